@@ -5,6 +5,7 @@
 use leptos::prelude::*;
 
 use crate::homework::{self, HomeworkPage};
+use crate::lab::SimpleLab;
 use crate::lesson::pages::LessonPage;
 use crate::matrix::MatrixPage;
 use crate::run::components::run_view;
@@ -16,7 +17,9 @@ use crate::ui::{frame, missing};
 pub enum Page {
     /// `/`: the start page.
     Start,
-    /// `/lab` and `/runs/{id}`: the view of one run. Boxed because it is much larger than the other variants.
+    /// `/lab`: the lab's first view.
+    Lab(Box<SimpleLab>),
+    /// The full lab, and `/runs/{id}`: the view of one run. Boxed because it is much larger than the other variants.
     Run(Box<RunPage>),
     /// `/lesson` and the pages below it.
     Lesson(LessonPage),
@@ -44,7 +47,8 @@ impl Page {
     /// Returns the path of the top bar link to highlight, the page's title, and the HTML of its `<main>` element.
     fn parts(self) -> (&'static str, &'static str, String) {
         match self {
-            Page::Start => ("/", "", page::start::page().to_html()),
+            Page::Start => ("/", "", crate::home::page().to_html()),
+            Page::Lab(lab) => ("/lab", "Lab", crate::lab::ROOT.render(*lab).to_html()),
             Page::Run(run) if run.owner && run.live => ("/lab", "Lab", stage("Lab", *run)),
             Page::Run(run) => ("/runs", "Run", stage("Run", *run)),
             Page::Lesson(page @ LessonPage::Systems) => ("/systems", page.title(), page.main().to_html()),
@@ -77,7 +81,7 @@ fn stage(heading: &str, run: RunPage) -> String {
 /// Render the whole document of a page.
 pub fn document(page: Page) -> String {
     let program = match &page {
-        Page::Start | Page::Run(_) | Page::Matrix(_) | Page::Runs(_) => PROGRAM.to_owned(),
+        Page::Start | Page::Lab(_) | Page::Run(_) | Page::Matrix(_) | Page::Runs(_) => PROGRAM.to_owned(),
         Page::Lesson(lesson) if lesson.is_interactive() => PROGRAM.to_owned(),
         Page::Queue(queue) if queue.fields.is_empty() => format!("{PROGRAM}{RELOAD_WITHOUT_SCRIPTS}"),
         Page::Homework(_) | Page::Queue(_) => PROGRAM.to_owned(),

@@ -5,7 +5,9 @@
 //! | module, from the bottom | what it holds |
 //! |---|---|
 //! | [`ui`] | what all pages share |
-//! | [`run`] | the stage that shows a run, and the pages around it |
+//! | [`theatre`] | the stage that draws a run as code, state machines and messages |
+//! | [`run`] | the full view of a run, and the pages around it |
+//! | `home`, [`lab`] | the home page, and the lab's first view |
 //! | [`matrix`] | the matrix page and the race |
 //! | [`homework`] | texts and pages of the homework |
 //! | [`lesson`] | texts, scenes and pages of the lesson |
@@ -27,22 +29,28 @@
 
 #[cfg(feature = "ssr")]
 mod document;
+mod home;
 pub mod homework;
+pub mod lab;
 pub mod lesson;
 pub mod matrix;
 pub mod run;
+pub mod theatre;
 pub mod ui;
 
 /// Hydrate the interactive parts of this page.
 #[cfg(feature = "hydrate")]
 pub fn hydrate() {
     run::components::run_view::hydrate();
-    lesson::scenes::hydrate();
+    lesson::scenes::ROOT.hydrate();
+    lesson::job::ROOT.hydrate();
+    ui::import::PROGRESS.hydrate();
     homework::view::ROOT.hydrate();
     matrix::ROOT.hydrate();
     run::page::queue::ROOT.hydrate();
     run::page::runs::ROOT.hydrate();
-    run::page::start::ROOT.hydrate();
+    home::ROOT.hydrate();
+    lab::ROOT.hydrate();
 }
 
 #[cfg(feature = "ssr")]

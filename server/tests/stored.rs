@@ -3,7 +3,9 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use common::learner::Learner;
+use app::lesson::scenes::data::LearnerState;
+use app::theatre::screening::RunStatus;
+use common::learner::{Learner, form};
 use common::served::{Served, serve};
 use common::{OwnArena, data_dir, until};
 use locks::event::Event;
@@ -124,6 +126,8 @@ async fn data_of_the_second_release_is_complete() {
         assert_eq!(other.post("/api/lesson/progress", &progress).status, 204, "learner {number}");
         assert_eq!(json(&other.page("/api/lesson/progress")), progress, "import of learner {number}");
 
+        check_results(learner);
+
         let own: Vec<&str> = runs.lines().filter_map(|line| line.strip_prefix(&format!("{number} "))).collect();
         check_runs(learner, &control, &own).await;
     }
@@ -133,6 +137,22 @@ async fn data_of_the_second_release_is_complete() {
     check_export(&learners[2], "c33093cc49a162be590b69359d937816", "stored-v2/run.json.gz");
     drop(served);
     arena.close().await;
+}
+
+/// Checks that each stored result of the lesson opens its run on the stage.
+fn check_results(learner: &Learner) {
+    for step in course::lesson::STEPS.iter().map(|step| step.number) {
+        let state = || learner.json::<LearnerState>(&format!("/api/lesson/steps/{step}"));
+        for (stage, stored) in state().results {
+            // Pressing so many buttons at once may exceed the rate limit.
+            let mut answers =
+                std::iter::repeat_with(|| learner.press(&format!("/lesson/{step}"), &form(&[("watch", &stage)])));
+            assert_eq!(answers.find(|answer| answer.status != 429).unwrap().status, 303, "{stage}");
+            let LearnerState { run, show, .. } = state();
+            assert_eq!(run.map(|run| (run.id, run.status)), Some((stored.run, RunStatus::Ended)), "{stage}");
+            assert!(show.cuts.len() > 4, "{stage} has {} frames", show.cuts.len());
+        }
+    }
 }
 
 #[test]

@@ -3,8 +3,10 @@
 //! | module | what it holds |
 //! |---|---|
 //! | [`scenes`] | a step as scenes: predict, watch, answer, keep |
+//! | [`job`] | the last page: a recommendation for the learner's own job |
 //! | `pages` | the texts, and the pages around the scenes; server only |
 
+pub mod job;
 #[cfg(feature = "ssr")]
 pub mod pages;
 pub mod scenes;

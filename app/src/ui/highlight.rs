@@ -1,4 +1,4 @@
-//! Syntax highlighting for the homework's languages, and for the commands that replicas send.
+//! Syntax highlighting for the homework's languages, the stage's listings, and for the commands that replicas send.
 
 use super::html::escaped;
 
@@ -33,6 +33,12 @@ const COMMAND: Syntax = Syntax {
     is_sql: true,
 };
 
+const JAVA: Syntax = Syntax {
+    spans: &[("//", "\n", "com"), ("\"", "\"", "str")],
+    keywords: "void var if return null true false Scheduled",
+    is_sql: false,
+};
+
 const TOML_OR_EXPRESSION: Syntax = Syntax {
     spans: &[
         ("#", "\n", "com"),
@@ -48,6 +54,7 @@ const TOML_OR_EXPRESSION: Syntax = Syntax {
 /// Returns escaped, highlighted HTML. No element spans a line break, so the result can be split into lines.
 pub(crate) fn html(extension: &str, text: &str) -> String {
     match extension {
+        "java" => JAVA.html(text),
         "lua" => LUA.html(text),
         "sql" => SQL.html(text),
         _ => TOML_OR_EXPRESSION.html(text),

@@ -28,6 +28,8 @@ pub mod problem;
 pub(crate) mod root;
 pub mod words;
 
+use std::hash::Hash;
+
 use leptos::prelude::*;
 
 /// Returns the letter (`a` to `i`) that selects a replica's colour and hatch pattern in CSS classes and SVG ids.
@@ -55,4 +57,16 @@ pub(crate) fn with_code(text: &str) -> AnyView {
         _ => view! { <code>{part}</code> }.into_any(),
     });
     parts.collect_view().into_any()
+}
+
+/// Builds the view anew only when `key` changes. This keeps the focus and running animations while other data changes.
+pub(crate) fn rebuilt<K>(
+    key: impl Fn() -> K + Send + Sync + 'static,
+    build: impl Fn(K) -> AnyView + Clone + Send + 'static,
+) -> AnyView
+where
+    K: Clone + Eq + Hash + Send + Sync + 'static,
+{
+    let key = Memo::new(move |_| key());
+    view! { <For each=move || [key.get()] key=K::clone children=move |key| untrack(|| build(key)) /> }.into_any()
 }

@@ -1,16 +1,20 @@
-//! Orders events for a lesson animation.
+//! Orders events for the stage.
 //!
 //! The observer sees changes in a store with a short lag. In timestamp order, a replica would seem to start working
 //! before the store granted the lock. To avoid that, each observation is moved in front of the reply that told the
 //! replica about the change.
 
-use std::collections::BTreeMap;
+use std::collections::HashMap;
+use std::mem::discriminant;
 
 use locks::event::{Event, Kind, Source};
 use locks::machine::LockState;
 
+use crate::ClaimState;
+use crate::store::claim_state;
+
 /// The longest expected lag between a replica learning of a change and the observer logging it.
-const MAX_LAG_US: u64 = 500_000;
+pub(crate) const MAX_LAG_US: u64 = 500_000;
 
 /// Pairs each event with its display time, and sorts the events by that time.
 pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(u64, &'a Event)> {
@@ -19,13 +23,13 @@ pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(
     timed.sort_by_key(|(at_us, event)| (*at_us, event.seq));
     // Iterate backwards, so that no observation is displayed later than the next one of the same store and event kind.
     // The map holds the display time of that next observation.
-    let mut next_reading_us = BTreeMap::new();
+    let mut next_reading_us = HashMap::new();
     for index in (0..timed.len()).rev() {
         let (at_us, event) = timed[index];
         if let (true, Source::Store(store)) = (is_reading(event), &event.source) {
             let recent = timed[..index].iter().rev().take_while(|(before_us, _)| at_us - before_us <= MAX_LAG_US);
             let answer = reply_for_reading(event, recent.map(|(_, event)| *event));
-            let shown_us = next_reading_us.entry((*store, matches!(event.kind, Kind::Key { .. }))).or_insert(at_us);
+            let shown_us = next_reading_us.entry((*store, discriminant(&event.kind))).or_insert(at_us);
             *shown_us = answer.map_or(at_us, |answer| answer.at_us.saturating_sub(1)).min(*shown_us);
             timed[index].0 = *shown_us;
         }
@@ -35,6 +39,9 @@ pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(
         if let Some(sent) = undisturbed_send(&timed[..=index]) {
             timed[index].0 = timed[sent].0;
             timed[sent + 1..=index].rotate_right(1);
+        } else if let Some(end) = end_of_audited(&timed[..=index]) {
+            timed[index].0 = timed[end].0;
+            timed[end + 1..=index].rotate_right(1);
         }
     }
     timed
@@ -63,11 +70,21 @@ fn undisturbed_send(timed: &[(u64, &Event)]) -> Option<usize> {
     (is_send && settled_us - sent_us <= MAX_LAG_US).then_some(index)
 }
 
-fn is_reading(event: &Event) -> bool {
-    matches!(event.kind, Kind::StoreSays { .. } | Kind::Key { .. })
+/// If the last event reports a row of the audit table, returns the index of the event that ended that row's attempt.
+fn end_of_audited(timed: &[(u64, &Event)]) -> Option<usize> {
+    let ((audited_us, audited), before) = timed.split_last()?;
+    let Kind::Audited { attempt: audited, .. } = &audited.kind else { return None };
+    let mut recent = before.iter().enumerate().rev().take_while(|(_, (at_us, _))| audited_us - at_us <= MAX_LAG_US);
+    let end =
+        recent.find(|(_, (_, event))| matches!(&event.kind, Kind::Finished { attempt, .. } if attempt == audited));
+    end.map(|(index, _)| index)
 }
 
-/// `reading` is the observer's report of a grant or release. Finds the reply that told a replica about that same
+fn is_reading(event: &Event) -> bool {
+    matches!(event.kind, Kind::StoreSays { .. } | Kind::Key { .. }) || claim_state(&event.kind).is_some()
+}
+
+/// `reading` is the observer's report of a change in the store. Finds the reply that told a replica about that same
 /// change. `recent` yields the events before `reading`, newest first.
 fn reply_for_reading<'a>(reading: &Event, mut recent: impl Iterator<Item = &'a Event>) -> Option<&'a Event> {
     match (&reading.kind, &reading.source) {
@@ -77,14 +94,23 @@ fn reply_for_reading<'a>(reading: &Event, mut recent: impl Iterator<Item = &'a E
         (Kind::Key { value: Some(value), .. }, Source::Store(node)) => recent.find(|event| {
             matches!(&event.kind, Kind::Granted { token, nodes, .. } if token.to_string() == *value && nodes.contains(node))
         }),
-        (Kind::StoreSays { state: LockState::Free, .. } | Kind::Key { value: None, .. }, _) => {
-            let latest = recent.find(|event| match &event.kind {
-                Kind::Sent { command, .. } => command.name == "release",
-                Kind::Answered { name, .. } => name == "release",
-                _ => false,
-            });
-            latest.filter(|event| matches!(event.kind, Kind::Answered { .. }))
-        }
-        _ => None,
+        (Kind::StoreSays { state: LockState::Free, .. }, _) => latest_reply(recent, &["release", "complete", "rescue"]),
+        (Kind::Key { value: None, .. }, _) => latest_reply(recent, &["release"]),
+        (row, _) => match claim_state(row)? {
+            ClaimState::Due => latest_reply(recent, &["look", "release"]),
+            ClaimState::Claimed | ClaimState::Doubtful => latest_reply(recent, &["acquire", "rescue"]),
+            ClaimState::Sending => latest_reply(recent, &["key"]),
+            ClaimState::Done | ClaimState::Failed => latest_reply(recent, &["complete"]),
+        },
     }
+}
+
+/// Finds the reply to the latest command with one of these names. `None` if that command is still unanswered.
+fn latest_reply<'a>(mut recent: impl Iterator<Item = &'a Event>, names: &[&str]) -> Option<&'a Event> {
+    let latest = recent.find(|event| match &event.kind {
+        Kind::Sent { command, .. } => names.contains(&command.name.as_str()),
+        Kind::Answered { name, .. } => names.contains(&name.as_str()),
+        _ => false,
+    });
+    latest.filter(|event| matches!(event.kind, Kind::Answered { .. }))
 }

@@ -1,199 +1,158 @@
-//! Describes the store in a lesson animation. It shows the lock's state as read from the store, not as the replicas
-//! believe it to be.
+//! Updates the store's card from what the lab has read in the store.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use locks::event::{Event, Kind, Param, ProcessName, ProcessState, Source};
-use locks::ids::{Endpoint, LockName};
-use locks::log_model::LockReading;
+use locks::event::{Event, Kind, Param, Source};
+use locks::ids::{AttemptId, Endpoint};
 use locks::machine::LockState;
-use locks::strategy::{self, LockAt};
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StoreLane {
-    /// The replicas that hold a lock. There can be several only if the strategy uses a separate lock for each slot.
-    pub holders: Vec<String>,
-    /// The Redis nodes of a lock that needs a majority. Empty for other locks.
-    pub nodes: Vec<Node>,
-    /// Whether the last lease ran out, and nobody has taken the lock since.
-    pub is_expired: bool,
-    /// Whether the store contains a claim that marks a slot as done.
-    pub has_done_claim: bool,
-    pub status_text: String,
+use crate::{Claim, ClaimState, Frame, Node, Store, Tenant, pills};
+
+/// A key that disappears this close to the end of its lease has expired, and was not deleted.
+const EXPIRY_MARGIN_MS: i64 = 100;
+
+/// What a reading has changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Shift {
+    LockExpired,
+    /// One node's key has expired. The lock as a whole expires with the majority.
+    KeyExpired,
+    Other,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Node {
-    Free,
-    /// The node stores the lock key of the named replica.
-    Held(String),
-    Down,
-    /// The node has restarted without its data, and no key was written to it since.
-    Restarted,
-}
-
-#[derive(Clone, Debug, Default)]
-pub(super) struct StoreState {
-    /// Where the lock is stored, or `None` if the strategy has no lock.
-    lock_at: Option<LockAt>,
-    pub(super) has_lease: bool,
-    /// The state that the store last reported for each lock.
-    locks: BTreeMap<LockName, LockReading>,
-    /// The locks that were released. For a lock on one slot (a claim), this means that the slot is marked as done.
-    released: BTreeSet<LockName>,
-    /// The replica that held a lock most recently.
-    last_holder: Option<String>,
-    nodes: BTreeMap<u8, Node>,
-    /// Maps each lock token to the replica that sent it in an `acquire` command.
+#[derive(Debug, Default)]
+pub(crate) struct StoreReader {
+    /// The replica that sent each token.
     senders: BTreeMap<String, String>,
+    /// The nodes of each replica's grant, and the time until which the replica trusts it.
+    grants: BTreeMap<String, (Vec<Endpoint>, u64)>,
 }
 
-impl StoreState {
-    pub(super) fn has_lock(&self) -> bool {
-        self.lock_at.is_some()
-    }
-
-    /// Whether the lock is kept on several nodes, so that the answer of a single node decides nothing.
-    pub(super) fn is_quorum(&self) -> bool {
-        !self.nodes.is_empty()
-    }
-
-    /// Whether each slot has its own lock (a claim), which also records whether the slot is done.
-    pub(super) fn is_claim(&self) -> bool {
-        self.lock_at == Some(LockAt::SlotRow)
-    }
-
-    pub(super) fn apply(&mut self, event: &Event) {
-        match (&event.kind, &event.source) {
-            (Kind::Began { setup, .. } | Kind::Set { setup, .. }, _) => {
-                let info = strategy::info(&setup.strategy.strategy);
-                self.has_lease = info.is_some_and(|info| info.has_lease);
-                let lock_at = info.map(|info| info.lock_at);
-                self.lock_at = lock_at.filter(|at| *at != LockAt::Nowhere);
-                self.nodes = match lock_at {
-                    Some(LockAt::Keys { nodes: nodes @ 2.., .. }) => (1..=nodes).map(|n| (n, Node::Free)).collect(),
-                    _ => BTreeMap::new(),
-                };
-            }
-            (Kind::Sent { attempt: Some(attempt), command, .. }, _) if command.name == "acquire" => {
-                for param in &command.params {
-                    if let Param::Text(token) = param {
-                        self.senders.insert(token.clone(), attempt.replica.clone());
-                    }
-                }
-            }
-            (Kind::Key { value, .. }, Source::Store(Endpoint::Redis(number))) => {
-                let holder = value.as_ref().and_then(|token| self.senders.get(token));
-                match (self.nodes.get_mut(number), holder) {
-                    (Some(node), Some(holder)) => *node = Node::Held(holder.clone()),
-                    (Some(node @ Node::Held(_)), None) => *node = Node::Free,
-                    _ => {}
-                }
-            }
-            (Kind::Process { process: ProcessName::Store(Endpoint::Redis(number)), state, .. }, _) => {
-                match (self.nodes.get_mut(number), state) {
-                    (Some(node), ProcessState::Gone) => *node = Node::Down,
-                    (Some(node @ Node::Down), ProcessState::Started) => *node = Node::Restarted,
-                    _ => {}
-                }
-            }
-            _ => {
-                let Some(reading) = LockReading::of(event) else { return };
-                if let Some(owner) = &reading.owner {
-                    self.last_holder = Some(owner.replica.clone());
-                }
-                let is_free = reading.state == LockState::Free;
-                let before = self.locks.insert(reading.lock.clone(), reading);
-                let released = before.filter(|before| is_free && before.state == LockState::Held);
-                self.released.extend(released.map(|before| before.lock));
-            }
+impl StoreReader {
+    pub fn note_tokens(&mut self, replica: &str, params: &[Param]) {
+        for token in params.iter().filter_map(locks::log_model::token_in) {
+            self.senders.insert(token.to_owned(), replica.to_owned());
         }
     }
 
-    pub(super) fn lane(&self) -> Option<StoreLane> {
-        Some(match self.lock_at? {
-            LockAt::Keys { nodes: 2.., quorum } => self.quorum_lane(usize::from(quorum)),
-            _ => self.single_lane(),
-        })
+    /// Marks the nodes that a new grant shares with a grant that its replica still trusts.
+    pub fn note_grant(&mut self, frame: &mut Frame, replica: &str, nodes: &[Endpoint], at_us: u64, until_us: u64) {
+        self.grants.retain(|name, (_, until_us)| {
+            name != replica && *until_us > at_us && frame.replica(name).is_some_and(|other| other.is_running)
+        });
+        for (number, node) in (1..).zip(&mut frame.store.nodes) {
+            let has_voted = |nodes: &[Endpoint]| nodes.contains(&Endpoint::Redis(number));
+            node.has_voted_twice = has_voted(nodes) && self.grants.values().any(|(nodes, _)| has_voted(nodes));
+        }
+        self.grants.insert(replica.to_owned(), (nodes.to_vec(), until_us));
     }
 
-    /// Returns a text to highlight if a lease has expired, or if several slots are claimed at once.
-    pub(super) fn highlight(&self) -> Option<String> {
-        let store = self.lane()?;
-        match store.holders.len() {
-            0 if store.is_expired => Some(format!("{}'s lease ran out", self.last_holder.as_ref()?)),
-            2.. => Some("each slot has its own claim".to_owned()),
+    /// Applies a reading that was made at `read_ms`. Returns `None` if nothing visible has changed.
+    pub fn apply(&self, frame: &mut Frame, event: &Event, read_ms: i64) -> Option<Shift> {
+        match (&event.kind, &event.source) {
+            (Kind::StoreSays { state, token, owner, epoch, ttl_ms, .. }, _) => {
+                frame.store.fencing_token = epoch.or(frame.store.fencing_token);
+                let tenant = owner.as_ref().map(|owner| Tenant {
+                    replica: owner.replica.clone(),
+                    token: token.as_ref().map(|token| pills::token(&token.to_string())).unwrap_or_default(),
+                    since_ms: read_ms,
+                    until_ms: ttl_ms.map(|ms| read_ms.saturating_add(ms)),
+                });
+                read_lock(&mut frame.store, *state, tenant, read_ms)
+            }
+            (Kind::Key { value, pttl_ms, .. }, Source::Store(Endpoint::Redis(number))) => {
+                let tenant = value.as_ref().and_then(|token| {
+                    Some(Tenant {
+                        replica: self.senders.get(token)?.clone(),
+                        token: pills::token(token),
+                        since_ms: read_ms,
+                        until_ms: (*pttl_ms >= 0).then(|| read_ms.saturating_add(*pttl_ms)),
+                    })
+                });
+                read_key(frame.store.nodes.get_mut(usize::from(*number).checked_sub(1)?)?, tenant, read_ms)
+            }
+            (Kind::Row { key, row: Some(row), .. }, _) => {
+                let state = claim_state(&event.kind)?;
+                let tick = frame.ticks.iter().position(|tick| key.ends_with(&format!("@{tick}")))?;
+                let known = frame.store.claims.iter().position(|claim| claim.tick == tick);
+                let before = known.map(|index| frame.store.claims.remove(index));
+                let owner = row.get("owner").and_then(|owner| owner.as_str()?.parse::<AttemptId>().ok());
+                let version = row.get("version").and_then(|version| version.as_u64()).unwrap_or_default();
+                let mut path = before.as_ref().map(|claim| claim.path.clone()).unwrap_or_default();
+                path.push(state);
+                path.dedup();
+                frame.store.claims.push(Claim { tick, path, owner: owner.map(|owner| owner.replica), version });
+                (frame.store.claims.last() != before.as_ref()).then_some(Shift::Other)
+            }
             _ => None,
         }
     }
+}
 
-    /// Returns the lock's holder if it is not `replica`. A late release by `replica` could free that holder's lock.
-    /// Always `None` for quorum locks, slot claims and locks without a lease.
-    pub(super) fn other_holder(&self, replica: &str) -> Option<String> {
-        let applies = self.has_lease && !self.is_quorum() && !self.is_claim();
-        self.lane().filter(|_| applies)?.holders.pop().filter(|holder| holder != replica)
-    }
-
-    /// The time from `now_us` until the held lock expires. `None`: no lock is held, or it does not expire.
-    pub(super) fn lease_left_us(&self, now_us: u64) -> Option<u64> {
-        let reading = self.readings(LockState::Held).next()?;
-        let ttl_us = u64::try_from(reading.ttl_ms?).ok()?.saturating_mul(1000);
-        Some(reading.at.at_us.saturating_add(ttl_us).saturating_sub(now_us))
-    }
-
-    fn readings(&self, state: LockState) -> impl Iterator<Item = &LockReading> {
-        self.locks.values().filter(move |reading| reading.state == state)
-    }
-
-    /// Describes a lock that a single store keeps.
-    fn single_lane(&self) -> StoreLane {
-        let is_claim = self.is_claim();
-        let owners = |state| self.readings(state).filter_map(|reading| Some(reading.owner.as_ref()?.replica.clone()));
-        let holders: Vec<String> = owners(LockState::Held).collect();
-        let status_text = match (holders.as_slice(), owners(LockState::Expired).next()) {
-            ([one], _) if is_claim => format!("{one} has claimed the slot"),
-            ([one], _) => format!("{one} holds the lock"),
-            ([], Some(owner)) if is_claim => format!("{owner}'s claim has run out"),
-            ([], Some(owner)) => format!("{owner}'s lease has run out"),
-            ([], None) if is_claim => match self.released.len() {
-                0 => "nobody has claimed the slot".to_owned(),
-                1 => "the slot is marked as done".to_owned(),
-                slots => format!("{slots} slots are marked as done"),
-            },
-            ([], None) if self.readings(LockState::Expired).next().is_some() => "the lease has run out".to_owned(),
-            ([], None) => "nobody holds the lock".to_owned(),
-            (several, _) => format!("{} have claimed one slot each", several.join(" and ")),
-        };
-        let is_expired = self.readings(LockState::Expired).next().is_some();
-        StoreLane {
-            holders,
-            nodes: Vec::new(),
-            is_expired,
-            has_done_claim: is_claim && !self.released.is_empty(),
-            status_text,
+/// The column `state`, if the event reports a row of `slot_claims`.
+pub(crate) fn claim_state(kind: &Kind) -> Option<ClaimState> {
+    match kind {
+        Kind::Row { table, row: Some(row), .. } if table == "slot_claims" => {
+            ClaimState::deserialize(row.get("state")?).ok()
         }
+        _ => None,
     }
+}
 
-    fn quorum_lane(&self, quorum: usize) -> StoreLane {
-        let mut counts: BTreeMap<&String, usize> = BTreeMap::new();
-        let mut facts = Vec::new();
-        for (number, node) in &self.nodes {
-            match node {
-                Node::Held(holder) => *counts.entry(holder).or_default() += 1,
-                Node::Down => facts.push(format!("node {number} is down")),
-                Node::Restarted => facts.push(format!("node {number} came back empty")),
-                Node::Free => {}
+fn read_lock(store: &mut Store, state: LockState, tenant: Option<Tenant>, read_ms: i64) -> Option<Shift> {
+    match (state, store.holder().cloned()) {
+        (LockState::Held, Some(holder)) if is_same(tenant.as_ref(), Some(&holder)) => {
+            store.tenant = tenant.map(|tenant| Tenant { since_ms: holder.since_ms, ..tenant });
+            None
+        }
+        (LockState::Held, holder) => {
+            // A lease that is taken over at once may never be read as expired.
+            let has_run_out = holder.as_ref().is_some_and(|holder| holder.left_ms(read_ms) == Some(0));
+            if has_run_out {
+                expire(store, read_ms);
             }
+            store.overwritten = holder.filter(|_| !has_run_out);
+            store.tenant = tenant;
+            store.path.push(LockState::Held);
+            store.path.dedup();
+            Some(Shift::Other)
         }
-        facts
-            .extend(counts.iter().map(|(holder, count)| format!("{holder} has {count} of {} nodes", self.nodes.len())));
-        StoreLane {
-            holders: counts.iter().filter(|(_, count)| **count >= quorum).map(|(name, _)| (*name).clone()).collect(),
-            nodes: self.nodes.values().cloned().collect(),
-            is_expired: false,
-            has_done_claim: false,
-            status_text: if facts.is_empty() { "all nodes are free".to_owned() } else { facts.join(", ") },
+        (state, _) if state == store.state() => None,
+        (LockState::Expired, _) => {
+            expire(store, read_ms);
+            Some(Shift::LockExpired)
+        }
+        (LockState::Free, _) => {
+            store.tenant = None;
+            store.overwritten = None;
+            store.path.push(LockState::Free);
+            Some(Shift::Other)
         }
     }
+}
+
+fn expire(store: &mut Store, read_ms: i64) {
+    let end_ms = |tenant: &Tenant| tenant.until_ms.map_or(read_ms, |until_ms| until_ms.min(read_ms));
+    store.expired = store.tenant.as_ref().map(|tenant| (tenant.replica.clone(), end_ms(tenant)));
+    store.path.push(LockState::Expired);
+}
+
+fn read_key(node: &mut Node, tenant: Option<Tenant>, read_ms: i64) -> Option<Shift> {
+    if is_same(tenant.as_ref(), node.tenant.as_ref()) {
+        if let (Some(known), Some(read)) = (&mut node.tenant, tenant) {
+            known.until_ms = read.until_ms;
+        }
+        return None;
+    }
+    let left_ms = node.tenant.as_ref().and_then(|before| before.left_ms(read_ms));
+    let has_expired = tenant.is_none() && left_ms.is_some_and(|ms| ms < EXPIRY_MARGIN_MS);
+    node.has_voted_twice &= tenant.is_some();
+    node.tenant = tenant;
+    Some(if has_expired { Shift::KeyExpired } else { Shift::Other })
+}
+
+fn is_same(one: Option<&Tenant>, other: Option<&Tenant>) -> bool {
+    let identity = |tenant: &Tenant| (tenant.replica.clone(), tenant.token.clone());
+    one.map(identity) == other.map(identity)
 }

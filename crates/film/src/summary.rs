@@ -2,17 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Extra information that a scene's animation displays.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Detail {
-    #[default]
-    None,
-    /// The epoch of each replica's grant.
-    Epochs,
-    /// The time that is left of the holder's lease.
-    LeaseTime,
-}
-
 /// A short summary of a run's result, such as "paid twice".
 ///
 /// It is stored as JSON with the learner's progress, hence the fixed field names.

@@ -24,7 +24,7 @@ const TIMING_SCRIPT: &str = "
 /// Measures page loads for a run that has already started. The time to start a run is measured by the `arena`
 /// benchmark.
 pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
-    let (chrome, lab) = (&visit.chrome, format!("{}/lab", visit.serve.url));
+    let (chrome, lab) = (&visit.chrome, format!("{}/lab?view=full", visit.serve.url));
     chrome.before_each_page(TIMING_SCRIPT).await;
     let mut took = Samples::default();
     for time in 0..=REPEATS {

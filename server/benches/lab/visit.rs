@@ -43,7 +43,7 @@ impl Visit {
 
     async fn begin(data: &Path, chrome: Chrome) -> Result<Visit, Failure> {
         let serve = Serve::start(data).await?;
-        chrome.client.goto(&format!("{}/lab", serve.url)).await?;
+        chrome.client.goto(&format!("{}/lab?view=full", serve.url)).await?;
         chrome.until("the page shows events", SHOWS_EVENTS).await;
         // Read the run id from the export link in the scenario tab, then switch back to the first tab.
         let export = "return document.querySelector('#tab-panel a[href$=\"/export\"]')?.getAttribute('href')";

@@ -116,7 +116,9 @@ async fn serve(args: Args, shutdown: CancellationToken) -> Result<(), ServeError
     let catalog = args.catalog.as_deref().map(CatalogFile::open).transpose().map_err(ServeError::Options)?;
     let setup = Setup { schedules: catalog.map(|file| file.schedules).unwrap_or_default(), ..Setup::live() };
     let mut limits = Limits::default();
-    limits.sessions = args.labs.map_or(limits.sessions, usize::from);
+    if let Some(labs) = args.labs.map(usize::from) {
+        (limits.sessions, limits.stepped) = (labs, labs);
+    }
 
     // This goes to standard error, because scripts read the address from the first line of standard output.
     output::error("setting up the stores; the first start takes a few seconds ...");

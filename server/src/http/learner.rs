@@ -2,14 +2,14 @@
 //! session and data. There are no accounts or passwords.
 
 use axum::extract::{FromRequestParts, Request};
-use axum::http::{HeaderValue, header, request::Parts};
+use axum::http::{HeaderMap, HeaderValue, header, request::Parts};
 use axum::middleware::Next;
 use axum::response::Response;
 use std::convert::Infallible;
 
 const COOKIE: &str = "aegis_learner";
 /// The cookie's lifetime: one year.
-const COOKIE_AGE_S: u32 = 31_536_000;
+pub(super) const COOKIE_AGE_S: u32 = 31_536_000;
 
 /// The learner who sent the request.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -18,6 +18,11 @@ pub struct Learner(pub String);
 impl Learner {
     fn new() -> Self {
         Learner(format!("{:032x}", rand::random::<u128>()))
+    }
+
+    /// The learner whom the request's cookie names.
+    pub(super) fn of(headers: &HeaderMap) -> Option<Self> {
+        headers.get_all(header::COOKIE).iter().filter_map(|value| value.to_str().ok()).find_map(Learner::from_cookie)
     }
 
     fn from_cookie(header: &str) -> Option<Self> {
@@ -40,8 +45,7 @@ impl<S: Sync> FromRequestParts<S> for Learner {
 
 /// Read the learner from the cookie, or create a new learner and set the cookie.
 pub async fn identify(mut request: Request, next: Next) -> Response {
-    let known = request.headers().get_all(header::COOKIE).iter().filter_map(|value| value.to_str().ok());
-    let known = known.filter_map(Learner::from_cookie).next();
+    let known = Learner::of(request.headers());
     let is_new = known.is_none();
     let learner = known.unwrap_or_else(Learner::new);
     request.extensions_mut().insert(learner.clone());

@@ -4,21 +4,23 @@
 //! | route | purpose |
 //! |---|---|
 //! | `GET /lesson`, `/lesson/glossary`, `/lesson/certificate` | pages |
-//! | `GET /lesson/{step}` | the page of a step; `?scene=` selects a row of its table |
+//! | `GET /lesson/{step}` | the page of a step; `?scene=` selects one of its tabs |
 //! | `POST /lesson/{step}` | a form of a step; `run_form` lists the fields |
 //! | `GET /api/lesson/steps/{step}`, `/lesson/{step}/parts` | the state of a step as JSON, and as an HTML fragment |
-//! | `GET /lesson/guide`, `POST /lesson/guide` | the learner's decision |
+//! | `GET /lesson/guide`, `POST /lesson/guide` | the recommendation for the learner's own job |
+//! | `GET /api/lesson/guide` | the state of that page as JSON |
 //! | `GET /api/lesson/progress`, `POST /api/lesson/progress` | export and import of the progress |
 //! | `GET /api/lesson/events` | an event stream that notifies of changes |
 
 use std::collections::BTreeMap;
 
 use app::Page;
+use app::lesson::job::JobPage;
 use app::lesson::pages::LessonPage;
 use app::lesson::pages::certificate::CertificateData;
+use app::lesson::pages::decision::Decision;
 use app::lesson::pages::step::fragment;
 use app::lesson::scenes::data::LearnerState;
-use app::lesson::scenes::decision::Decision;
 use axum::body::Bytes;
 use axum::extract::{DefaultBodyLimit, Path, Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
@@ -26,17 +28,19 @@ use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Form, Json, Router};
 use course::lesson::LessonStep;
+use course::lesson::advice::QUESTIONS;
+use course::lesson::trial::Trial;
 use engine::text;
 
 use super::App;
 use super::homework::homework_progress;
 use super::learner::Learner;
-use super::live::rate_limited;
 use super::pages::{problem, show};
 use super::problem::ApiError;
-use crate::tutor::{TutorError, progress};
+use super::rate::rate_limited;
+use crate::tutor::{TutorError, progress, trial};
 
-/// The rate limit for the lesson's `POST` requests, per IP address.
+/// The rate limit for the lesson's `POST` requests, per learner.
 const PER_SECOND: u64 = 10;
 const BURST: u32 = 40;
 
@@ -51,7 +55,7 @@ const PARTS: &str = "x-parts";
 pub fn router() -> Router<App> {
     let changes = Router::new()
         .route("/lesson/{step}", post(press))
-        .route("/lesson/guide", post(decide))
+        .route("/lesson/guide", post(press_in_guide))
         .route(PROGRESS_PATH, post(import).layer(DefaultBodyLimit::max(PROGRESS_LIMIT)));
     let changes = rate_limited(changes, BURST, 1000 / PER_SECOND);
     Router::new()
@@ -59,6 +63,7 @@ pub fn router() -> Router<App> {
         .route("/lesson/glossary", get(async || show(Page::Lesson(LessonPage::Glossary))))
         .route("/lesson/certificate", get(certificate))
         .route("/lesson/guide", get(guide))
+        .route("/api/lesson/guide", get(job))
         .route("/api/lesson/steps/{step}", get(learned))
         .route("/lesson/{step}", get(step))
         .route("/lesson/{step}/parts", get(parts))
@@ -101,23 +106,47 @@ async fn certificate(State(app): State<App>, learner: Learner) -> Response {
 async fn guide(State(app): State<App>, learner: Learner) -> Response {
     match app.tutor.guide(&learner.0).await {
         Ok(guide) => show(Page::Lesson(LessonPage::Guide(Box::new(guide)))),
-        Err(error) => problem(ApiError::lab(error)),
+        Err(error) => problem(error.into()),
     }
 }
 
-async fn decide(
+async fn job(State(app): State<App>, learner: Learner) -> Result<Json<JobPage>, ApiError> {
+    Ok(Json(app.tutor.job_page(&learner.0).await?))
+}
+
+async fn press_in_guide(
     State(app): State<App>,
     learner: Learner,
     headers: HeaderMap,
     Form(mut fields): Form<BTreeMap<String, String>>,
 ) -> Response {
-    fields.retain(|_, text| !text.trim().is_empty());
-    match (app.tutor.decide(&learner.0, &Decision(fields)).await, wants_json(&headers)) {
+    let is_about_job = fields.keys().any(|name| name == "see" || QUESTIONS.iter().any(|known| known.field == name));
+    let done = if is_about_job {
+        run_guide_form(&app, &learner.0, fields).await
+    } else {
+        // Pages of earlier releases send a decision in free text. Keep accepting it.
+        fields.retain(|_, text| !text.trim().is_empty());
+        app.tutor.decide(&learner.0, &Decision(fields)).await
+    };
+    match (done, wants_json(&headers)) {
+        (Ok(()), true) if is_about_job => job(State(app), learner).await.into_response(),
         (Ok(()), true) => StatusCode::NO_CONTENT.into_response(),
         (Ok(()), false) => Redirect::to("/lesson/guide").into_response(),
         (Err(error), true) => ApiError::from(error).into_response(),
         (Err(error), false) => problem(error.into()),
     }
+}
+
+/// Stores the answers about the learner's job. `see` names the case to run, and is empty to go back.
+async fn run_guide_form(app: &App, learner: &str, mut fields: BTreeMap<String, String>) -> Result<(), TutorError> {
+    let see = fields.remove("see");
+    if !fields.is_empty() {
+        let job = serde_json::from_value(serde_json::json!(fields));
+        let job =
+            job.map_err(|error| TutorError::Bad(format!("The answers cannot be read: {error}. Reload the page.")))?;
+        app.tutor.describe_job(learner, job).await?;
+    }
+    app.tutor.see_case(learner, &see.unwrap_or_default()).await
 }
 
 async fn step(
@@ -155,7 +184,7 @@ fn find_step(number: &str) -> Result<&'static LessonStep, TutorError> {
     progress::number(number).and_then(course::lesson::step).ok_or(TutorError::NoStep)
 }
 
-fn wants_json(headers: &HeaderMap) -> bool {
+pub(super) fn wants_json(headers: &HeaderMap) -> bool {
     headers.get(header::ACCEPT).is_some_and(|accept| accept == "application/json")
 }
 
@@ -167,8 +196,8 @@ async fn press(
     headers: HeaderMap,
     Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    if let Some(file) = saved_file(&fields) {
-        return file;
+    if field(&fields, "save").is_some() {
+        return saved_file(&app, &learner.0, &fields).await.unwrap_or_else(|error| problem(error.into()));
     }
     let (wants_json, wants_parts) = (wants_json(&headers), headers.contains_key(PARTS));
     match run_form(&app, &learner.0, &step, &fields).await {
@@ -180,22 +209,30 @@ async fn press(
     }
 }
 
-/// If the learner pressed `save`, returns their scenario as a download. The scenario is not validated.
-fn saved_file(fields: &[(String, String)]) -> Option<Response> {
-    let value = |name: &str| fields.iter().find(|(other, _)| other == name).map(|(_, value)| value.as_str());
-    let script = value("save").and(value("script"))?;
+fn field<'a>(fields: &'a [(String, String)], name: &str) -> Option<&'a str> {
+    fields.iter().find(|(other, _)| other == name).map(|(_, value)| value.as_str())
+}
+
+/// Returns a download: the scenario in the editor, which is not validated, or the test that the learner has built.
+async fn saved_file(app: &App, learner: &str, fields: &[(String, String)]) -> Result<Response, TutorError> {
+    let in_form = Trial::of(trial::FIELDS.map(|name| field(fields, name).unwrap_or_default()));
+    let (name, text) = match (field(fields, "script"), in_form) {
+        // Browsers send form fields with CRLF line ends.
+        (Some(script), _) => ("own", script.replace("\r\n", "\n")),
+        (None, Some(trial)) => ("my-test", trial.file()),
+        (None, None) => ("my-test", app.tutor.trial(learner).await?.file()),
+    };
     let headers = [
-        (header::CONTENT_TYPE, "application/toml; charset=utf-8"),
-        (header::CONTENT_DISPOSITION, "attachment; filename=\"own.toml\""),
+        (header::CONTENT_TYPE, "application/toml; charset=utf-8".to_owned()),
+        (header::CONTENT_DISPOSITION, format!("attachment; filename=\"{name}.toml\"")),
     ];
-    // Browsers send form fields with CRLF line ends.
-    Some((headers, script.replace("\r\n", "\n")).into_response())
+    Ok((headers, text).into_response())
 }
 
 /// Performs the action that a lesson form requests. One form may both submit a prediction and open a run.
 async fn run_form(app: &App, learner: &str, step: &str, fields: &[(String, String)]) -> Result<(), TutorError> {
     let (tutor, step) = (&app.tutor, find_step(step)?);
-    let field = |name: &str| fields.iter().find(|(other, _)| other == name).map(|(_, value)| value.as_str());
+    let field = |name: &str| field(fields, name);
     if let Some(question) = field("predict") {
         let choices: Vec<&str> =
             fields.iter().filter(|(name, _)| name == "choice").map(|(_, value)| &**value).collect();
@@ -208,6 +245,13 @@ async fn run_form(app: &App, learner: &str, step: &str, fields: &[(String, Strin
             ("step", _) => tutor.step_replica(learner, step, value).await,
             ("back", _) => tutor.step_back(learner, step).await,
             ("go_on", _) => tutor.resume(learner, step, value).await,
+            ("skip", _) => tutor.skip_question(learner, step, value).await,
+            ("test", _) => {
+                tutor.build_test(learner, step, trial::FIELDS.map(field)).await?;
+                // The button follows the form's hidden field of the same name.
+                let is_run = fields.iter().any(|(name, value)| name == "test" && value == "run");
+                if is_run { tutor.run_test(learner, step).await } else { Ok(()) }
+            }
             ("seen", _) => tutor.finish_watching(learner, step, value).await,
             ("watch", _) => tutor.watch_again(learner, step, value).await,
             ("finish", _) => tutor.finish(learner, step, value).await,

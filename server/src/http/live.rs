@@ -7,23 +7,20 @@ use axum::Json;
 use axum::Router;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
-use axum::response::IntoResponse;
 use axum::routing::post;
 use engine::run::ActError;
 use locks::action::{Action, Advance};
 use locks::event::Blame;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use tower_governor::GovernorError;
-use tower_governor::GovernorLayer;
-use tower_governor::governor::GovernorConfigBuilder;
 
 use super::App;
 use super::learner::Learner;
 use super::problem::ApiError;
+use super::rate::rate_limited;
 use crate::live::{DecisionSummary, LiveSession, OpenError};
 
-/// The rate limit for actions from one IP address.
+/// The rate limit for the actions of one learner.
 const PER_SECOND: u64 = 20;
 const BURST: u32 = 60;
 
@@ -37,17 +34,6 @@ pub fn router() -> Router<App> {
         .route("/api/runs/{id}/pause-holder", post(pause_holder))
         .route("/api/runs/{id}/fire-again", post(fire_again));
     rate_limited(routes, BURST, 1000 / PER_SECOND)
-}
-
-/// Limits the requests from one IP address to `burst` at once, and then to one every `interval_ms`.
-pub(super) fn rate_limited(routes: Router<App>, burst: u32, interval_ms: u64) -> Router<App> {
-    let Some(limit) = GovernorConfigBuilder::default().per_millisecond(interval_ms).burst_size(burst).finish() else {
-        return routes;
-    };
-    routes.layer(GovernorLayer::new(limit).error_handler(|error| match error {
-        GovernorError::TooManyRequests { .. } => ApiError::TooMany.into_response(),
-        error => ApiError::lab(error).into_response(),
-    }))
 }
 
 /// Runs one action in a live session. Responds after the action completes, with its step number in the scenario.

@@ -30,9 +30,9 @@ use serde_json::{Value, json};
 
 use super::App;
 use super::learner::Learner;
-use super::live::rate_limited;
 use super::pages::{problem, show};
 use super::problem::ApiError;
+use super::rate::rate_limited;
 use crate::matrix::board::{Board, BoardError};
 use crate::matrix::job::Job;
 use crate::matrix::queue::StartError;

@@ -8,6 +8,8 @@
 //! | `GET /runs/compare?run={id}&run={id}` | two runs side by side |
 //! | `/lesson...`, `/api/lesson...` | the guided lesson, see `lesson` |
 //! | `/homework...`, `/api/homework...` | exercises, see `homework` |
+//! | `GET /lab?view=simple`, `?view=full` | choose a view of the lab, see `lab` |
+//! | `POST /lab/tick`, `GET /api/lab/tick` | play a tick in a new live session; that tick's frames |
 //! | `POST /lab` | start a new live session; with `gated=true` the learner steps through it |
 //! | `GET /lab/moves?setup=S&do=M`, `POST /lab/moves` | show a list of moves; play it in a new live session |
 //! | `/matrix`, `/api/matrix...` | the failure matrix, see `matrix` |
@@ -34,6 +36,7 @@
 
 mod headers;
 pub(crate) mod homework;
+mod lab;
 mod learner;
 mod lesson;
 pub(crate) mod listen;
@@ -43,6 +46,7 @@ pub(crate) mod metrics;
 pub(crate) mod origin;
 mod pages;
 pub(crate) mod problem;
+mod rate;
 mod regression;
 mod rejections;
 mod runs;
@@ -123,6 +127,7 @@ pub(crate) fn router(app: App) -> Router {
         .merge(live::router())
         .merge(matrix::router())
         .merge(schedules::router())
+        .merge(lab::router())
         .merge(lesson::router())
         .merge(pages::router())
         .layer(CompressionLayer::new().compress_when(compressible))

@@ -38,7 +38,7 @@ const START_LIMIT: Duration = Duration::from_secs(25);
 pub fn router() -> Router<App> {
     Router::new()
         .route("/", get(async || show(Page::Start)))
-        .route("/lab", get(lab).post(change_session))
+        .route("/lab", post(change_session))
         .route("/lab/moves", get(moves).post(play_moves))
         .route("/runs", get(runs))
         .route("/runs/compare", get(compare))
@@ -54,13 +54,13 @@ pub fn fallback(app: &App) -> MethodRouter {
 }
 
 /// Show the learner's live session, and start one if there is none.
-async fn lab(State(app): State<App>, learner: Learner) -> Response {
+pub(super) async fn full_lab(app: &App, learner: &Learner) -> Response {
     let opened = tokio::time::timeout(START_LIMIT, app.sessions.open(&learner.0)).await;
     let live = match opened.unwrap_or(Err(OpenError::InLine { position: 0 })) {
         Ok(live) => live,
-        Err(error) => return not_opened(&app, error, "/lab", &[]),
+        Err(error) => return not_opened(app, error, "/lab", &[]),
     };
-    run_page(&app, live.id(), &learner).await.map_or_else(problem, |mut page| {
+    run_page(app, live.id(), learner).await.map_or_else(problem, |mut page| {
         if let Some(previous_run) = app.sessions.take_suspended(&learner.0) {
             page.heading = Heading::NewLab { previous_run };
         }
@@ -70,7 +70,7 @@ async fn lab(State(app): State<App>, learner: Learner) -> Response {
 
 /// Responds when a live session could not be opened. If the session limit is reached, shows a waiting page that retries
 /// once a session is available. Otherwise shows the error.
-fn not_opened(app: &App, error: OpenError, path: &str, fields: &[(&str, &str)]) -> Response {
+pub(super) fn not_opened(app: &App, error: OpenError, path: &str, fields: &[(&str, &str)]) -> Response {
     let OpenError::InLine { position } = error else { return problem(error.into()) };
     let fields = fields.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())).collect();
     show(Page::Queue(QueuePage { position, labs: app.sessions.labs(), path: path.to_owned(), fields }))
@@ -98,12 +98,14 @@ async fn change_session(State(app): State<App>, learner: Learner, Form(form): Fo
 
 async fn set_gated(app: &App, learner: &Learner, gated: bool) -> Result<(), OpenError> {
     let mut setup = app.sessions.initial_setup();
-    if let Some(live) = app.sessions.find(&learner.0, None) {
+    if let Some(live) = app.sessions.find(&learner.0) {
         let now = live.setup();
-        if (now.gated != Gated::No) == gated {
+        if (now.gated != Gated::No) == gated && live.script().is_none() {
             return Ok(());
         }
         let Setup { strategy, guard, handler, sink, schedules, .. } = now;
+        // The job of a scripted tick fires only at night.
+        let schedules = if live.script().is_some() { setup.schedules.clone() } else { schedules };
         setup = Setup { strategy, guard, handler, sink, schedules, ..setup };
     }
     if gated {

@@ -5,11 +5,18 @@ use std::time::Duration;
 const LABS_PER_CORE: usize = 4;
 /// The memory budget per learner, in bytes: enough for one lab session and one lesson session.
 const BYTES_PER_LAB: u64 = 384 << 20;
+/// How many lesson sessions may wait for their learner's next step, per lab session. They use memory, but no CPU time.
+const STEPPED_PER_LAB: usize = 4;
+/// The memory budget of such a session, in bytes.
+const BYTES_PER_STEPPED: u64 = 128 << 20;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// The maximum number of concurrent lab sessions. Lesson sessions are counted separately, with the same limit.
+    /// The maximum number of concurrent lab sessions. The lesson's scripted runs are counted separately, with the
+    /// same limit.
     pub sessions: usize,
+    /// The maximum number of lesson sessions that learners step by hand.
+    pub stepped: usize,
     /// A session is idle if no page has shown it for this long. An idle lab session is paused, and an idle lesson
     /// session is closed.
     pub unwatched: Duration,
@@ -24,8 +31,12 @@ pub struct Limits {
 impl Default for Limits {
     fn default() -> Self {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        let memory = memory_bytes();
+        let sessions = labs_for(cores, memory);
+        let by_memory = memory.map_or(usize::MAX, |bytes| (bytes / BYTES_PER_STEPPED) as usize);
         Limits {
-            sessions: labs_for(cores, memory_bytes()),
+            sessions,
+            stepped: by_memory.clamp(sessions, sessions * STEPPED_PER_LAB),
             unwatched: Duration::from_secs(60),
             inactive: Duration::from_secs(10 * 60),
             abandoned: Duration::from_secs(15 * 60),

@@ -1,6 +1,6 @@
 //! Live sessions are runs that learners control in the browser. [`Sessions`] opens, finds and closes them, limits their
-//! number, and recovers their logs after a server crash. A learner has at most one session per kind of page, such as
-//! the lab or the lesson. If all lab sessions are in use, learners wait in a queue.
+//! number, and recovers their logs after a server crash. A learner has at most one lab session. If all of them are
+//! in use, learners wait in a queue. The lesson has a line of its own for its sessions.
 
 mod limits;
 mod queue;
@@ -18,7 +18,7 @@ use locks::setup::Setup;
 
 pub use self::limits::Limits;
 use self::queue::WaitingQueue;
-pub use self::session::{DecisionSummary, LiveSession, WatchGuard};
+pub use self::session::{DecisionSummary, LiveSession, REPORT_DELAY, Script, WatchGuard};
 use crate::control::archive::RunArchive;
 use engine::lab::Lab;
 use engine::run::error::ActError;
@@ -30,7 +30,7 @@ use engine::run::log::{Log, RunId};
 pub enum OpenError {
     #[error("all labs are in use; you are number {position} in the line")]
     InLine { position: usize },
-    /// The server has too many lesson sessions, or the shared Postgres has too few free connections.
+    /// The lesson's line is full, or the shared Postgres has too few free connections.
     #[error("{0}")]
     Full(String),
     #[error("the lab could not be opened: {0}")]
@@ -107,7 +107,7 @@ impl Sessions {
 
     /// The learner's lab session. Opens one with the given set-up if there is none.
     pub async fn open_with(&self, owner: &str, setup: Setup) -> Result<Arc<LiveSession>, OpenError> {
-        if let Some(live) = self.find(owner, None) {
+        if let Some(live) = self.find(owner) {
             live.note_activity();
             return Ok(live);
         }
@@ -125,7 +125,7 @@ impl Sessions {
         run_detached(async move {
             let Reservation { sessions, owner } = &reservation;
             let _guard = sessions.0.opening.lock().await;
-            match sessions.find(owner, None) {
+            match sessions.find(owner) {
                 Some(live) if replaces => live.close().await,
                 Some(live) => return Ok(live),
                 None => {}
@@ -158,23 +158,19 @@ impl Sessions {
         self.0.limits.sessions
     }
 
-    /// Opens a session for a page other than the lab, such as the lesson. A learner has one session per kind of page,
-    /// so opening `lesson/4` first closes `lesson/3`.
+    pub fn limits(&self) -> Limits {
+        self.0.limits
+    }
+
+    /// Opens a session for a page other than the lab, such as the lesson. The caller limits their number, and must not
+    /// cancel the future.
     pub async fn open_labelled(
         &self,
         owner: &str,
         called: SessionLabel,
         setup: Setup,
     ) -> Result<Arc<LiveSession>, OpenError> {
-        let (sessions, owner) = (self.clone(), owner.to_owned());
-        run_detached(async move {
-            let _guard = sessions.0.opening.lock().await;
-            while let Some(before) = sessions.find(&owner, Some(tag_prefix(&called.tag))) {
-                before.close().await;
-            }
-            sessions.begin(&owner, Some(called), setup).await
-        })
-        .await
+        self.begin(owner, Some(called), setup).await
     }
 
     async fn begin(
@@ -183,11 +179,6 @@ impl Sessions {
         called: Option<SessionLabel>,
         setup: Setup,
     ) -> Result<Arc<LiveSession>, OpenError> {
-        let scenes = self.0.open().iter().filter(|live| live.tag().is_some()).count();
-        if called.is_some() && scenes >= self.labs() {
-            let why = format!("the server is at its limit of {scenes} running lesson sessions. Try again in a minute");
-            return Err(OpenError::Full(why));
-        }
         let opened = LiveSession::open(&self.0, owner, called, setup).await;
         let live = opened.map_err(|error| match error {
             ActError::NoConnections(why) => OpenError::Full(why),
@@ -198,12 +189,9 @@ impl Sessions {
         Ok(live)
     }
 
-    /// Finds the learner's open session whose tag has the prefix `to`, such as `lesson`. `None` finds the session of
-    /// the lab page, which has no tag.
-    pub fn find(&self, owner: &str, to: Option<&str>) -> Option<Arc<LiveSession>> {
-        let its =
-            |live: &&Arc<LiveSession>| live.owner() == owner && live.tag().map(tag_prefix) == to && !live.is_over();
-        self.0.open().iter().find(its).cloned()
+    /// Finds the learner's lab session.
+    pub fn find(&self, owner: &str) -> Option<Arc<LiveSession>> {
+        self.0.open().iter().find(|live| live.owner() == owner && live.tag().is_none() && !live.is_over()).cloned()
     }
 
     /// Removes and returns the run id of the learner's previous lab session, if that session was closed for being idle.
@@ -286,16 +274,13 @@ impl Shared {
     }
 }
 
-/// The tag and title of a session opened outside the lab page, for example by the lesson.
+/// Names a session that is opened outside the lab page, for example by the lesson.
 #[derive(Clone, Debug)]
 pub struct SessionLabel {
-    /// What the session belongs to, such as `lesson/3`. [`Sessions::find`] looks for the part before the first slash.
+    /// The run's id, which a page may know before the session opens.
+    pub id: RunId,
+    /// What the session belongs to, such as `lesson/3/both`.
     pub tag: String,
     /// The title shown in the list of stored runs.
     pub title: String,
-}
-
-/// Returns the part of a session's tag before the first slash: `lesson` for `lesson/3`.
-fn tag_prefix(tag: &str) -> &str {
-    tag.split('/').next().unwrap_or(tag)
 }

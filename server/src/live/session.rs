@@ -11,7 +11,7 @@ use engine::run::decisions::{self, Decision, Decisions, Position};
 use engine::run::environment::{Environment, Plan};
 use engine::run::error::ActError;
 use engine::run::journal::Journal;
-use engine::run::log::{Log, RunId};
+use engine::run::log::{Log, RunId, new_run_id};
 use engine::run::runner::script_hash;
 use engine::run::undo::StepRunner;
 use engine::run::{actions, script};
@@ -19,7 +19,7 @@ use locks::action::Action;
 use locks::event::{EndReason, Kind};
 use locks::setup::{Gated, Setup, SetupChange};
 use scenario::Scenario;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::watchdog::Activity;
@@ -31,6 +31,9 @@ const SUMMARY_LIMIT: Duration = Duration::from_millis(100);
 /// How long a replay waits for the replicas to process one action before it executes the next.
 const SETTLE_LIMIT: Duration = Duration::from_millis(500);
 
+/// How long an event from a replica, a store or the simulated bank may take to reach the event log.
+pub const REPORT_DELAY: Duration = Duration::from_millis(150);
+
 /// A run that a learner controls in the browser.
 pub struct LiveSession {
     owner: String,
@@ -40,6 +43,7 @@ pub struct LiveSession {
     history: tokio::sync::Mutex<History>,
     /// A summary of `history` that can be read while a running action holds the `history` mutex.
     summary: Mutex<DecisionSummary>,
+    script: Mutex<Option<Script>>,
     activity: Mutex<Activity>,
     /// The ids of the earlier log segments.
     full_segments: Mutex<Vec<RunId>>,
@@ -48,6 +52,15 @@ pub struct LiveSession {
     /// Writes the current log segment to disk.
     journal: Mutex<Option<Journal>>,
     pub(super) shared: Weak<Shared>,
+}
+
+/// A script with which a lab session began.
+#[derive(Clone)]
+pub struct Script {
+    pub name: String,
+    pub log: Arc<Log>,
+    /// How many events the log had when the script ended. `None` while it plays.
+    pub length: Option<usize>,
 }
 
 /// The learner's actions in this session, kept for undo and replay.
@@ -87,9 +100,12 @@ impl LiveSession {
     ) -> Result<Arc<LiveSession>, ActError> {
         let empty = Scenario { setup: Setup { cron: false, ..setup.clone() }, ..script::of_log(&[]) };
         let script = script_hash(&empty);
-        let (tag, title) = called.map_or((None, empty.title), |called| (Some(called.tag), called.title));
+        let (id, tag, title) = match called {
+            Some(SessionLabel { id, tag, title }) => (id, Some(tag), title),
+            None => (new_run_id(), None, empty.title),
+        };
         let plan =
-            Plan { name: empty.name, title, tag: tag.clone(), script, setup, pairs: BTreeSet::new(), live: true };
+            Plan { id, name: empty.name, title, tag: tag.clone(), script, setup, pairs: BTreeSet::new(), live: true };
         let decisions = Decisions::new(plan.setup.clone());
         let env = Environment::open(&shared.lab, plan).await?;
         let summary = Mutex::new(DecisionSummary::of(&decisions, None));
@@ -100,6 +116,7 @@ impl LiveSession {
             env,
             history: tokio::sync::Mutex::new(history),
             summary,
+            script: Mutex::default(),
             activity: Mutex::new(Activity::now()),
             full_segments: Mutex::default(),
             ending: CancellationToken::new(),
@@ -170,6 +187,34 @@ impl LiveSession {
                 return;
             }
         }
+    }
+
+    /// Plays the actions in the background, and remembers them as the session's [`Script`].
+    pub fn begin_with(self: &Arc<Self>, name: &str, actions: Vec<Action>) {
+        let script = Script { name: name.to_owned(), log: self.log(), length: None };
+        self.set_script(script.clone());
+        let live = self.clone();
+        tokio::spawn(async move {
+            live.play(actions).await;
+            live.settle().await;
+            live.set_script(Script { length: Some(script.log.after(0).len()), ..script });
+        });
+    }
+
+    /// Waits until the log has what replicas and stores report about the latest action.
+    pub async fn settle(&self) {
+        // If the stores cannot be read, the log simply ends with their previous state.
+        _ = self.ending.run_until_cancelled(self.env.observer.read_now()).await;
+        sleep(REPORT_DELAY).await;
+    }
+
+    pub fn script(&self) -> Option<Script> {
+        self.script.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// A poisoned mutex is safe to use here, because the script is replaced in one assignment.
+    fn set_script(&self, script: Script) {
+        *self.script.lock().unwrap_or_else(PoisonError::into_inner) = Some(script);
     }
 
     /// Executes an action. If the action is part of a script, `script` holds the `undo_count` from when that script
@@ -263,14 +308,20 @@ impl LiveSession {
         self.ending.is_cancelled()
     }
 
+    /// Returns when the session begins to end.
+    pub async fn over(&self) {
+        self.ending.cancelled().await;
+    }
+
     /// Ends and stores the session. Returns when all its processes are gone.
     pub async fn close(&self) {
         self.end(EndReason::Closed).await;
     }
 
     /// Like [`LiveSession::close`], but remembers the set-up, so that the owner's next lab session starts with it.
+    /// The set-up of a script is not worth keeping.
     pub async fn suspend(&self) {
-        if let Some(shared) = self.shared.upgrade().filter(|_| self.tag.is_none()) {
+        if let Some(shared) = self.shared.upgrade().filter(|_| self.tag.is_none() && self.script().is_none()) {
             let setup = self.setup();
             let previous = (self.id(), Setup { cron: setup.gated == Gated::No, ..setup });
             shared.suspended().insert(self.owner.clone(), previous);

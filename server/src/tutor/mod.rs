@@ -5,10 +5,12 @@
 //! | module | what it holds |
 //! |---|---|
 //! | [`service`] | the data of the lesson's pages, and the learner's answers |
-//! | [`stages`] | looks up a lesson scenario (stage) by its name |
 //! | `scenes` | which scene and run a step's page shows, and when a result counts |
 //! | `playback` | how much of a run the learner may see |
-//! | `sessions` | starts the run of a scene, and steps its replicas by hand |
+//! | `line` | plays the runs of all learners in order of arrival, a few at a time |
+//! | `stepping` | steps the replicas of a run by hand |
+//! | [`trial`] | the test that the learner builds |
+//! | `job` | the learner's own job, on the last page |
 //! | `tasks` | checks activities, and stores proofs |
 //! | `own` | runs scenarios that the learner wrote |
 //! | `costs` | what each strategy costs, measured in the learner's runs |
@@ -17,13 +19,15 @@
 #[cfg(test)]
 mod claims;
 mod costs;
+mod job;
+mod line;
 mod own;
-mod playback;
+pub(crate) mod playback;
 pub mod progress;
 mod scenes;
 pub mod service;
-mod sessions;
-pub mod stages;
+mod stepping;
 mod tasks;
+pub mod trial;
 
 pub use crate::tutor::service::{Tutor, TutorError};

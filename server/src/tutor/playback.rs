@@ -1,74 +1,173 @@
-//! Decides from a run's event log which animation frames the learner may see, and whether the run completes the lesson
-//! scene.
+//! Decides from the event logs of a scene's runs which frames the learner may see, and whether the runs count.
 
-use app::lesson::scenes::data::RunStatus;
-use course::lesson::{Check, Evaluation, LessonStep, Record, Scene};
+use app::lesson::pages::Text;
+use app::theatre::screening::RunStatus;
+use course::lesson::scene::Ending;
+use course::lesson::{Check, Evaluation, LessonStep, Proof, Record, Scene, stages};
+use engine::clock;
+use engine::run::log::Log;
 use film::turns::{self, Turn};
-use film::{Film, Frame, RunResult};
+use film::{Film, Picture, RunResult, Show};
 use locks::event::Event;
+use locks::setup::Setup;
+use scenario::Scenario;
 
+use crate::live::REPORT_DELAY;
+
+const UNEXPECTED: &str = "The run didn’t go as the script meant it to, which can happen on a busy machine.";
+
+/// One run, as far as it has come.
+pub(crate) struct Recording {
+    pub film: Film,
+    pub record: Record,
+    pub status: RunStatus,
+}
+
+impl Recording {
+    /// A run that has no log.
+    pub(crate) fn before(setup: &Setup, status: RunStatus) -> Recording {
+        Recording { film: Film::before(setup, stages::TICK_MS), record: Record::default(), status }
+    }
+
+    /// Reads a run of `scenario`. A stored result needs no scenario, because it has been checked before.
+    pub(crate) fn of(log: &Log, scenario: Option<&Scenario>, picture: Picture) -> Option<Recording> {
+        // Skip the newest events of a live run, because events with earlier timestamps may still arrive.
+        let until_us = if log.is_ended() { u64::MAX } else { clock::now_us() - REPORT_DELAY.as_micros() as u64 };
+        let events = log.after(0);
+        let settled = events.iter().enumerate().filter(|(index, event)| *index == 0 || event.at_us <= until_us);
+        Recording::of_events(settled.map(|(_, event)| &**event), scenario, picture)
+    }
+
+    pub(crate) fn of_events<'a>(
+        events: impl Iterator<Item = &'a Event>,
+        scenario: Option<&Scenario>,
+        picture: Picture,
+    ) -> Option<Recording> {
+        let events = turns::since_reset(events);
+        let (film, record) = (Film::of(events.iter().copied())?, Record::of(events.iter().copied()));
+        let turns = if picture == Picture::ByHand { turns::turns(events) } else { Vec::new() };
+        let status = scenario.map_or(RunStatus::Ended, |scenario| status(&film, &record, turns, scenario));
+        Some(Recording { film, record, status })
+    }
+
+    /// Fails a run that has ended in another way than its text says.
+    pub(crate) fn expect(&mut self, ending: Ending) {
+        if self.status == RunStatus::Ended && !ending.holds(&self.film) {
+            self.status = RunStatus::Failed(UNEXPECTED.to_owned());
+        }
+    }
+}
+
+fn status(film: &Film, record: &Record, turns: Vec<Turn>, scenario: &Scenario) -> RunStatus {
+    let steps = scenario.steps.len() as u32;
+    let is_script_over = film.steps >= steps;
+    let can_step = turns.iter().any(|turn| turn.until.is_some());
+    match &record.failed_step {
+        Some((step, why)) if *step <= steps => RunStatus::Failed(format!("The script could not go on: {why}.")),
+        _ if !film.is_over && is_script_over && can_step => {
+            RunStatus::Waiting { can_undo: turns.iter().any(|turn| turn.has_moved), turns }
+        }
+        _ if !film.is_over => RunStatus::Playing,
+        _ if !is_script_over || can_step => {
+            RunStatus::Failed("The run was closed early, because you left it or the lab was stopped.".to_owned())
+        }
+        _ => RunStatus::Ended,
+    }
+}
+
+/// The runs of a scene that the learner has opened.
 pub(super) struct Playback {
-    scene: &'static Scene,
-    film: Film,
-    record: Record,
-    turns: Vec<Turn>,
-    /// The number of steps in the scenario being played.
-    script_steps: u32,
-    /// The result of checking each of the scene's tasks against the log, keyed by task id.
-    pub(super) evaluations: Vec<(&'static str, Evaluation)>,
+    pub step: &'static LessonStep,
+    pub text: &'static Text,
+    pub scene: &'static Scene,
+    /// Never empty.
+    pub runs: Vec<Recording>,
 }
 
 impl Playback {
-    pub(super) fn new<'a>(
-        step: &'static LessonStep,
-        scene: &'static Scene,
-        script_steps: u32,
-        events: impl Iterator<Item = &'a Event>,
-    ) -> Playback {
-        let events = turns::since_reset(events);
-        let (film, record) = (Film::of(events.iter().copied()), Record::of(events.iter().copied()));
-        let tasks = step.tasks.iter().filter_map(|task| match task.check {
-            Check::Log(check) => Some((task.id, check(&record))),
+    /// Returns what the learner may see, and the status of the runs as a whole. With `must_stop`, the show ends at the
+    /// scene's question.
+    pub(super) fn visible(&self, must_stop: bool) -> (Show, RunStatus) {
+        let mut show = self.show();
+        let status = self.status();
+        match self.stop_in(&show).filter(|_| must_stop && !matches!(status, RunStatus::Failed(_))) {
+            Some(cut) => {
+                show.end_at(cut);
+                (show, RunStatus::Stopped)
+            }
+            None if must_stop && status == RunStatus::Ended => (show, self.missed()),
+            None => (show, status),
+        }
+    }
+
+    pub(super) fn results(&self) -> impl Iterator<Item = RunResult> {
+        self.runs.iter().map(|run| (self.scene.result)(&run.film, &run.record))
+    }
+
+    /// Checks each of the scene's tasks. Every proof names its run.
+    pub(super) fn evaluations(&self) -> Vec<(&'static str, Evaluation)> {
+        let named = |mut found: Evaluation, record: &Record| {
+            found.proved.iter_mut().for_each(|proof| _ = proof.run.get_or_insert_with(|| record.run.clone()));
+            found
+        };
+        let check = |check: Check| match (check, &self.runs[..]) {
+            (Check::Log(check), runs) => runs.iter().map(|run| named(check(&run.record), &run.record)).collect(),
+            (Check::Trial(check), [broken, sound]) => vec![check(&broken.record, &sound.record)],
+            (Check::Scenes, [Recording { record, .. }, ..]) => {
+                let proof = Proof { mark: self.scene.id, event: record.seq, run: Some(record.run.clone()) };
+                vec![Evaluation { proved: vec![proof], hint: None }]
+            }
+            _ => Vec::new(),
+        };
+        let tasks = self.scene.tasks.iter().filter_map(|id| self.step.task(id));
+        tasks.flat_map(|task| check(task.check).into_iter().map(|found| (task.id, found))).collect()
+    }
+
+    /// Fails new runs that have ended without proving anything, if the scene has no other way to complete its tasks.
+    pub(super) fn expect_proofs(&mut self) {
+        let checks = self.scene.tasks.iter().filter_map(|id| self.step.task(id)).map(|task| match task.check {
+            Check::Log(check) => Some(check),
             _ => None,
         });
-        let evaluations = tasks.filter(|(task, _)| scene.tasks.contains(task)).collect();
-        let turns = if scene.is_by_hand { turns::turns(events) } else { Vec::new() };
-        Playback { scene, film, record, turns, script_steps, evaluations }
-    }
-
-    /// Returns the animation frames that the learner may see, and the run's status. If `must_stop` is set, the frames
-    /// end where playback pauses to ask the scene's main question.
-    pub(super) fn visible(&self, must_stop: bool) -> (&[Frame], RunStatus) {
-        match self.scene.stop.filter(|_| must_stop).and_then(|stop| self.film.first(stop.at)) {
-            Some(stop) => (&self.film.frames[..=stop], RunStatus::Stopped),
-            None => (&self.film.frames, self.status(must_stop)),
-        }
-    }
-
-    pub(super) fn result(&self) -> RunResult {
-        (self.scene.result)(&self.film, &self.record)
-    }
-
-    fn status(&self, must_stop: bool) -> RunStatus {
-        let is_script_over = self.film.steps >= self.script_steps;
-        let can_step = self.turns.iter().any(|turn| turn.until.is_some());
-        if !self.film.is_over {
-            let can_undo = self.turns.iter().any(|turn| !turn.heard.is_empty());
-            return match is_script_over && can_step {
-                true => RunStatus::Waiting { turns: self.turns.clone(), can_undo },
-                false => RunStatus::Playing,
-            };
-        }
-        let is_proved =
-            self.scene.tasks.is_empty() || self.evaluations.iter().any(|(_, found)| !found.proved.is_empty());
-        RunStatus::Failed(match &self.record.failed_step {
-            Some((step, why)) if *step <= self.script_steps => format!("The script could not go on: {why}."),
-            _ if !is_script_over || can_step => {
-                "The run was closed early, because you left it or the lab was stopped.".to_owned()
+        let Some(checks) = checks.collect::<Option<Vec<_>>>().filter(|checks| !checks.is_empty()) else { return };
+        let missed = self.missed();
+        for run in self.runs.iter_mut().filter(|run| run.status == RunStatus::Ended) {
+            if checks.iter().all(|check| check(&run.record).proved.is_empty()) {
+                run.status = missed.clone();
             }
-            _ if is_proved && !must_stop => return RunStatus::Ended,
-            _ if self.scene.is_by_hand => "Stepping the replicas in this order did not solve the task.".to_owned(),
-            _ => "The run did not produce the expected result. This can happen on a busy machine.".to_owned(),
-        })
+        }
+    }
+
+    fn show(&self) -> Show {
+        match (&self.runs[..], self.text.beats.get(self.scene.id)) {
+            ([_, _, ..], Some(beats)) => Show::together(self.runs.iter().map(|run| run.film.clone()).collect(), beats),
+            (runs, _) => runs.first().map(|run| Show::of(run.film.clone())).unwrap_or_default(),
+        }
+    }
+
+    /// The cut at which the question is asked, once its frame is complete.
+    fn stop_in(&self, show: &Show) -> Option<usize> {
+        let stop = self.scene.stop?;
+        let Recording { film, status, .. } = self.runs.get(stop.run)?;
+        let frame =
+            film.first(stop.at).filter(|frame| frame + 1 < film.frames.len() || *status != RunStatus::Playing)?;
+        show.cuts.iter().position(|cut| cut.frames[stop.run] >= frame)
+    }
+
+    /// The status of the run that is furthest behind. A failure comes first.
+    fn status(&self) -> RunStatus {
+        let rank = |status: &&RunStatus| match status {
+            RunStatus::Failed(_) => 0,
+            RunStatus::InLine(_) => 1,
+            RunStatus::Starting => 2,
+            RunStatus::Playing | RunStatus::Waiting { .. } | RunStatus::Stopped => 3,
+            RunStatus::Ended => 4,
+        };
+        self.runs.iter().map(|run| &run.status).min_by_key(rank).cloned().unwrap_or(RunStatus::Ended)
+    }
+
+    fn missed(&self) -> RunStatus {
+        let why = if self.scene.picture == Picture::ByHand { "This order didn’t get you there." } else { UNEXPECTED };
+        RunStatus::Failed(why.to_owned())
     }
 }

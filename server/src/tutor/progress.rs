@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use app::lesson::pages::decision::Decision;
 use app::lesson::pages::{Lesson, LessonProgress, ProofAt};
 use app::lesson::scenes::data::StoredResult;
-use app::lesson::scenes::decision::Decision;
 use chrono::{DateTime, Datelike, Utc};
 use course::homework::Graded;
+use course::lesson::advice::Job;
 use course::lesson::{Check, STEPS};
 use engine::error::LabError;
 use serde::{Deserialize, Serialize};
@@ -19,7 +20,9 @@ use crate::control::lesson::{AnswerRow, ProofRow};
 /// The version of the file format.
 const VERSION: u32 = 1;
 
-/// The storage key of the "Your decision" form, which the learner fills in on the lesson's last page.
+/// The storage key of the learner's answers about their own job, on the lesson's last page.
+pub(super) const JOB_KEY: &str = "lesson/job";
+/// The storage key of what the learner wrote on that page in earlier releases.
 pub(super) const DECISION_KEY: &str = "lesson/decision";
 /// The maximum length of each text field in an imported result, in bytes.
 const MAX_RESULT_BYTES: usize = 100;
@@ -44,6 +47,8 @@ pub struct File {
     results: BTreeMap<u8, Results>,
     #[serde(default, skip_serializing_if = "Decision::is_empty")]
     decision: Decision,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    job: Option<Job>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     homework: SavedHomework,
 }
@@ -73,8 +78,9 @@ impl File {
         }
         results.retain(|_, results| !results.is_empty());
         let decision = control.lesson_value(learner, DECISION_KEY).await?;
+        let job = control.lesson_value(learner, JOB_KEY).await?;
         let homework = control.export_homework(learner).await?;
-        Ok(File { version: VERSION, answers, proofs, results, decision, homework })
+        Ok(File { version: VERSION, answers, proofs, results, decision, job, homework })
     }
 
     /// Parses and validates a progress file. Rejects questions, tasks and runs that the lesson does not have.
@@ -110,7 +116,8 @@ impl File {
     /// Merges the file into the learner's progress atomically. Existing entries are never overwritten.
     pub async fn add(&self, control: &Control, learner: &str) -> Result<(), LabError> {
         let results = self.results.iter().map(|(step, results)| (results_key(*step), json!(results)));
-        let values: Vec<_> = results.chain([(DECISION_KEY.to_owned(), json!(self.decision))]).collect();
+        let job = self.job.map(|job| (JOB_KEY.to_owned(), json!(job)));
+        let values: Vec<_> = results.chain([(DECISION_KEY.to_owned(), json!(self.decision))]).chain(job).collect();
         control.import_progress(learner, &self.answers, &self.proofs, &values, &self.homework).await
     }
 }
@@ -140,7 +147,7 @@ fn check_proof(row: &ProofRow) -> Result<(), InvalidFile> {
             "The proof of task {mark:?} has an invalid run id ({run:?}) or event number ({event})."
         )));
     }
-    if matches!(check, Check::Log(_)) && (run.is_empty() || *event == 0) {
+    if matches!(check, Check::Log(_) | Check::Scenes | Check::Trial(_)) && (run.is_empty() || *event == 0) {
         return Err(InvalidFile(format!(
             "Task {mark:?} needs a run as proof, but the run id or event number is missing from the file."
         )));

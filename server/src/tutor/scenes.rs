@@ -1,98 +1,169 @@
-//! Tracks which scene and run a lesson page shows, and saves the results of runs. A task is completed once the event
-//! log shows that its goal was reached, the learner has answered the scene's main question, and playback has ended.
+//! Tracks which scene and runs a lesson page shows, and saves their results. A task is completed once the event log
+//! shows that its goal was reached, the learner has passed the scene's question, and playback has ended.
 
-use app::lesson::scenes::data::{LearnerState, OpenRun, RunStatus, StoredResult};
-use course::lesson::LessonStep;
-use engine::clock;
+use std::time::Duration;
+
+use app::lesson::scenes::data::{LearnerState, OpenRun, SceneData, StoredResult};
+use app::theatre::screening::RunStatus;
+use course::lesson::{LessonStep, stages};
 use engine::error::LabError;
+use engine::run::log::new_run_id;
+use film::Picture;
 use locks::ids::Gate;
 use serde::{Deserialize, Serialize};
+use tokio::time::timeout;
 
-use super::playback::Playback;
+use super::line::{Driver, Order};
+use super::playback::{Playback, Recording};
 use super::progress::{self, Results};
 use super::service::{LESSON, Tutor, TutorError, bad, text};
-use super::sessions::REPORT_DELAY;
-use super::{stages, tasks};
+use super::{tasks, trial};
 use crate::control::archive::RunArchiveError;
+use crate::live::SessionLabel;
 
-/// The scene and run that the learner has selected in a lesson step. Persisted, so that it survives a page reload.
+/// How long a request that opens a run for stepping waits until the replicas can be stepped.
+const READY_LIMIT: Duration = Duration::from_secs(5);
+
+/// What the learner has selected in a lesson step. Persisted, so that it survives a page reload.
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct Selection {
     scene: String,
-    /// The run that the learner opened last. The page shows it only if it belongs to the selected `scene`.
-    run: Option<SelectedRun>,
+    /// The runs that the learner opened last. The page shows them only if they belong to the selected `scene`.
+    #[serde(default)]
+    take: Option<Take>,
 }
 
-#[derive(Debug, Serialize, Deserialize)]
-pub(super) struct SelectedRun {
-    pub(super) id: String,
-    pub(super) stage: String,
-    /// Whether playback must pause until the learner has answered the scene's main question.
-    pub(super) must_stop: bool,
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Take {
+    scene: String,
+    /// Never empty, except that a test without runs shows its form.
+    runs: Vec<TakenRun>,
+    state: TakeState,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+enum TakeState {
+    /// The scene stops at its question.
+    BeforeQuestion,
+    Free,
+    /// The runs are stored results.
+    Replay,
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct TakenRun {
+    pub id: String,
+    pub stage: String,
 }
 
 impl Tutor {
-    /// Loads the learner's state in a lesson step: the results, the selected scene, and that scene's run or activity.
+    /// Loads the learner's state in a lesson step: the results, the selected scene, and that scene's runs or activity.
     pub async fn learned(&self, learner: &str, step: &'static LessonStep) -> Result<LearnerState, TutorError> {
         let (text, mut learned) = (text(step)?, self.table(learner, step).await?);
         let selection = self.selection(learner, step).await?;
-        let scenes = &text.page.scenes;
-        let scene = text.scene(&selection.scene).or_else(|| scenes.iter().find(|scene| !learned.is_complete(scene)));
-        let scene = scene.or(scenes.last()).ok_or(TutorError::NoStep)?;
+        let required = || text.page.scenes.iter().filter(|scene| !scene.is_extra);
+        let scene = text.scene(&selection.scene).or_else(|| required().find(|scene| !learned.is_complete(scene)));
+        let scene = scene.or(required().next_back()).ok_or(TutorError::NoStep)?;
         learned.scene.clone_from(&scene.id);
         if let Some(activity) = &scene.activity {
             return self.with_activity(learner, step, activity, learned).await;
         }
-        if let Some(run) = selection.run.filter(|run| scene.runs.iter().any(|cell| cell.stage == run.stage)) {
-            let (frames, status) = match self.playback(learner, step, &run).await? {
-                Some(playback) => {
-                    let goal = playback.evaluations.first().filter(|_| scene.is_by_hand);
-                    learned.hints = goal.and_then(|(task, evaluation)| tasks::hints(text, task, evaluation));
-                    let (frames, status) = playback.visible(run.must_stop);
-                    (frames.to_vec(), status)
-                }
-                None => (Vec::new(), RunStatus::Failed("This run is not stored on this server.".to_owned())),
-            };
-            learned.run = Some(OpenRun { id: run.id, stage: run.stage, frames, status });
+        if scene.picture == Picture::Test {
+            learned.test = Some(trial::form(&self.trial(learner).await?));
         }
+        let take = selection.take.filter(|take| take.scene == scene.id).or_else(|| replay(scene, &learned));
+        let Some(take) = take.filter(|take| !take.runs.is_empty()) else {
+            learned.show = self.opening(learner, step, scene).await?.visible(false).0;
+            return Ok(learned);
+        };
+        let playback = self.playback(learner, step, &take).await?;
+        let status;
+        (learned.show, status) = playback.visible(take.state == TakeState::BeforeQuestion);
+        if matches!(scene.picture, Picture::ByHand | Picture::Test) {
+            learned.hints = playback.evaluations().first().and_then(|(task, found)| tasks::hints(text, task, found));
+        }
+        let TakenRun { id, stage } = take.runs[0].clone();
+        learned.run = Some(OpenRun { id, stage, runs: take.runs.into_iter().map(|run| run.id).collect(), status });
         Ok(learned)
     }
 
-    /// Selects the scene that the lesson page shows. The last opened run is remembered, and reappears if the learner
-    /// returns to its scene.
+    /// Selects the scene that the lesson page shows. The last runs that the learner started are remembered, and
+    /// reappear if the learner returns to their scene.
     pub async fn select(&self, learner: &str, step: &LessonStep, scene: &str) -> Result<(), TutorError> {
-        text(step)?
-            .scene(scene)
-            .ok_or_else(|| bad("This lesson step has no such scene. Choose one from the table."))?;
-        let selection = Selection { scene: scene.to_owned(), ..self.selection(learner, step).await? };
-        Ok(self.store(learner, &selection_key(step), &selection).await?)
+        text(step)?.scene(scene).ok_or_else(|| bad("This lesson step has no such scene. Choose one of its tabs."))?;
+        let take = self.selection(learner, step).await?.take.filter(|take| take.state != TakeState::Replay);
+        Ok(self.store(learner, &selection_key(step), &Selection { scene: scene.to_owned(), take }).await?)
     }
 
-    pub(super) async fn select_run(
+    /// Starts all runs of the scene that has the scenario `stage`, and selects them.
+    pub async fn open(&self, learner: &str, step: &'static LessonStep, stage: &str) -> Result<(), TutorError> {
+        let scene = text(step)?
+            .scene_of(stage)
+            .ok_or_else(|| bad("This lesson step has no such scenario. Reload the page."))?;
+        let driver = if scene.picture == Picture::ByHand { Driver::Learner } else { Driver::Script };
+        let runs = self.start(learner, &step.number.to_string(), self.stages(learner, scene).await?, driver)?;
+        let table = self.table(learner, step).await?;
+        let has_question = scene.key.as_ref().is_some_and(|key| !table.is_right(key));
+        let state = if has_question { TakeState::BeforeQuestion } else { TakeState::Free };
+        let first = runs[0].id.clone();
+        self.select_take(learner, step, Take { scene: scene.id.clone(), runs, state }).await?;
+        if driver == Driver::Learner {
+            _ = timeout(READY_LIMIT, self.0.line.played(&first)).await;
+        }
+        Ok(())
+    }
+
+    /// Puts a run of each scenario into the line. `place` is the step's number, or the name of another page.
+    pub(super) fn start(
         &self,
         learner: &str,
-        step: &LessonStep,
-        run: SelectedRun,
-    ) -> Result<(), TutorError> {
-        let scene = text(step)?.scene_of(&run.stage).ok_or(TutorError::NoRun)?.id.clone();
-        Ok(self.store(learner, &selection_key(step), &Selection { scene, run: Some(run) }).await?)
+        place: &str,
+        stages: Vec<String>,
+        driver: Driver,
+    ) -> Result<Vec<TakenRun>, TutorError> {
+        let runs: Vec<TakenRun> = stages.into_iter().map(|stage| TakenRun { id: new_run_id(), stage }).collect();
+        let orders = runs.iter().map(|TakenRun { id, stage }| {
+            let scenario = stages::find(stage)?;
+            let (tag, title) = (format!("{LESSON}/{place}/{stage}"), format!("Lesson {place}: {}", scenario.title));
+            Some(Order { label: SessionLabel { id: id.clone(), tag, title }, scenario })
+        });
+        let orders = orders.collect::<Option<_>>().ok_or(TutorError::NoRun)?;
+        self.0.tasks.spawn(self.0.line.join(learner, driver, orders, self.0.ending.child_token())?);
+        Ok(runs)
+    }
+
+    /// Selects a scene, and hides its runs.
+    pub(super) async fn clear(&self, learner: &str, step: &LessonStep, scene: &str) -> Result<(), TutorError> {
+        self.select_take(learner, step, Take { scene: scene.to_owned(), runs: Vec::new(), state: TakeState::Replay })
+            .await
     }
 
     /// Replays the run that produced one of the learner's saved results.
     pub async fn watch_again(&self, learner: &str, step: &LessonStep, stage: &str) -> Result<(), TutorError> {
-        let kept = self.table(learner, step).await?.results.remove(stage);
-        let id = kept.ok_or_else(|| bad("This scenario has no result to replay yet. Run it first."))?.run;
-        self.select_run(learner, step, SelectedRun { id, stage: stage.to_owned(), must_stop: false }).await
+        let kept = self.table(learner, step).await?.results.remove(stage).zip(text(step)?.scene_of(stage));
+        let (kept, scene) = kept.ok_or_else(|| bad("This scenario has no result to replay yet. Run it first."))?;
+        let runs = vec![TakenRun { id: kept.run, stage: stage.to_owned() }];
+        self.select_take(learner, step, Take { scene: scene.id.clone(), runs, state: TakeState::Replay }).await
     }
 
-    /// Resumes a playback that paused to ask a question. Fails unless the learner has answered correctly. In a manually
-    /// stepped run, also lets the next replica take the lock, because the question is about that move.
+    /// Goes on after the scene's question. Fails unless the learner has answered it correctly.
     pub async fn resume(&self, learner: &str, step: &'static LessonStep, run: &str) -> Result<(), TutorError> {
-        let run = self.selected_run(learner, step, run).await?;
-        if self.has_open_question(learner, step, &run.stage).await? {
-            return Err(TutorError::OpenQuestion);
+        let take = self.selected_take(learner, step, run).await?;
+        let table = self.table(learner, step).await?;
+        match text(step)?.scene(&take.scene).and_then(|scene| scene.key.as_ref()) {
+            Some(key) if !table.is_right(key) => Err(TutorError::OpenQuestion),
+            _ => self.skip_question(learner, step, run).await,
         }
-        self.select_run(learner, step, SelectedRun { must_stop: false, ..run }).await?;
+    }
+
+    /// Goes on after the scene's question, whatever its answer. In a manually stepped run, also lets the next replica
+    /// take the lock, because the question is about that move.
+    pub async fn skip_question(&self, learner: &str, step: &'static LessonStep, run: &str) -> Result<(), TutorError> {
+        let take = self.selected_take(learner, step, run).await?;
+        if take.state != TakeState::BeforeQuestion {
+            return Ok(());
+        }
+        self.select_take(learner, step, Take { state: TakeState::Free, ..take }).await?;
         if let Some(OpenRun { status: RunStatus::Waiting { turns, .. }, .. }) = self.learned(learner, step).await?.run
             && let Some(turn) = turns.iter().find(|turn| turn.until == Some(Gate::Effect))
         {
@@ -101,80 +172,126 @@ impl Tutor {
         Ok(())
     }
 
-    /// Whether playback of the lesson scenario `stage` must pause to ask the learner a question. Only the first
-    /// scenario of a scene pauses, and only until the learner has answered correctly.
-    pub(super) async fn has_open_question(
-        &self,
-        learner: &str,
-        step: &LessonStep,
-        stage: &str,
-    ) -> Result<bool, TutorError> {
-        let scene =
-            text(step)?.scene_of(stage).filter(|scene| scene.runs.first().is_some_and(|run| run.stage == stage));
-        let table = self.table(learner, step).await?;
-        Ok(scene.and_then(|scene| scene.key.as_ref()).is_some_and(|key| !table.is_right(key)))
-    }
-
-    /// Called when the learner has watched a run to its end. Saves the result and completes the tasks that the run
-    /// proves.
+    /// Called when the learner has watched a scene's runs to their end. Saves the results, and completes the tasks that
+    /// the runs prove.
     pub async fn finish_watching(&self, learner: &str, step: &'static LessonStep, run: &str) -> Result<(), TutorError> {
-        let run = self.selected_run(learner, step, run).await?;
-        if run.must_stop {
-            return Err(TutorError::OpenQuestion);
+        let take = self.selected_take(learner, step, run).await?;
+        match take.state {
+            TakeState::BeforeQuestion => return Err(TutorError::OpenQuestion),
+            TakeState::Replay => return Ok(()),
+            TakeState::Free => {}
         }
-        let playback = self.playback(learner, step, &run).await?.ok_or(TutorError::NoRun)?;
+        let playback = self.playback(learner, step, &take).await?;
         match playback.visible(false).1 {
             RunStatus::Ended => {}
             RunStatus::Failed(why) => return Err(TutorError::Bad(format!("{why} Run it again."))),
             _ => return Err(bad("This run has not ended yet. Wait for it to finish.")),
         }
-        for (task, evaluation) in &playback.evaluations {
-            self.store_proofs(learner, step, task, evaluation, &run.id).await?;
+        for (task, evaluation) in playback.evaluations() {
+            self.store_proofs(learner, step, task, &evaluation).await?;
         }
         let _guard = self.0.updating_runs.lock().await;
         let key = progress::results_key(step.number);
         let mut results: Results = self.stored(learner, &key).await?;
-        results.insert(run.stage, StoredResult { run: run.id, result: playback.result() });
+        let names = playback.text.scene(&take.scene).into_iter().flat_map(|scene| &scene.runs);
+        for ((name, run), result) in names.zip(take.runs).zip(playback.results()) {
+            results.insert(name.stage.clone(), StoredResult { run: run.id, result });
+        }
         Ok(self.store(learner, &key, &results).await?)
+    }
+
+    /// Reads a run from the line, its live session or the archive. `is_new` is false for a stored result.
+    pub(super) async fn recording(
+        &self,
+        learner: &str,
+        run: &TakenRun,
+        picture: Picture,
+        is_new: bool,
+    ) -> Result<Recording, TutorError> {
+        let scenario = stages::find(&run.stage);
+        let setup = scenario.as_ref().map(|scenario| scenario.setup.clone()).unwrap_or_default();
+        if let Some(status) = self.0.line.status(&run.id) {
+            return Ok(Recording::before(&setup, status));
+        }
+        let log = match self.0.sessions.get(&run.id).filter(|live| live.owner() == learner) {
+            Some(live) => {
+                // Reset the session's idle timeout.
+                drop(live.watch());
+                Some(live.log())
+            }
+            None => match self.0.archive.log(&run.id).await {
+                Ok(log) => Some(log),
+                Err(RunArchiveError::NotFound) => None,
+                Err(error) => return Err(error.into()),
+            },
+        };
+        let recording = log.and_then(|log| Recording::of(&log, scenario.as_ref().filter(|_| is_new), picture));
+        let missing = || RunStatus::Failed("This run is not stored on this server.".to_owned());
+        Ok(recording.unwrap_or_else(|| Recording::before(&setup, missing())))
+    }
+
+    async fn playback(&self, learner: &str, step: &'static LessonStep, take: &Take) -> Result<Playback, TutorError> {
+        let (text, scene) = (text(step)?, step.scene(&take.scene).ok_or(TutorError::NoRun)?);
+        let is_new = take.state != TakeState::Replay;
+        let mut playback = Playback { step, text, scene, runs: Vec::new() };
+        for run in &take.runs {
+            playback.runs.push(self.recording(learner, run, scene.picture, is_new).await?);
+        }
+        if is_new {
+            playback.expect_proofs();
+            for (recording, run) in playback.runs.iter_mut().zip(&take.runs) {
+                text.endings.get(&run.stage).inspect(|ending| recording.expect(**ending));
+            }
+        }
+        Ok(playback)
+    }
+
+    /// A scene before its runs.
+    async fn opening(
+        &self,
+        learner: &str,
+        step: &'static LessonStep,
+        scene: &SceneData,
+    ) -> Result<Playback, TutorError> {
+        let scenarios = self.stages(learner, scene).await?.into_iter().filter_map(|stage| stages::find(&stage));
+        let runs = scenarios.map(|scenario| Recording::before(&scenario.setup, RunStatus::Starting)).collect();
+        Ok(Playback { step, text: text(step)?, scene: step.scene(&scene.id).ok_or(TutorError::NoRun)?, runs })
+    }
+
+    /// The names of the scenarios that a scene runs for this learner.
+    async fn stages(&self, learner: &str, scene: &SceneData) -> Result<Vec<String>, LabError> {
+        Ok(match scene.picture {
+            Picture::Test => self.trial(learner).await?.stages().into(),
+            _ => scene.runs.iter().map(|run| run.stage.clone()).collect(),
+        })
     }
 
     async fn selection(&self, learner: &str, step: &LessonStep) -> Result<Selection, LabError> {
         self.stored(learner, &selection_key(step)).await
     }
 
-    /// Returns the selected run. Fails if its id is not `id`, for example because another tab has started a new run.
-    async fn selected_run(&self, learner: &str, step: &LessonStep, id: &str) -> Result<SelectedRun, TutorError> {
-        let run = self.selection(learner, step).await?.run.filter(|run| run.id == id);
-        run.ok_or_else(|| bad("You have opened a newer run, perhaps in another tab. Continue with that run."))
+    async fn select_take(&self, learner: &str, step: &LessonStep, take: Take) -> Result<(), TutorError> {
+        Ok(self
+            .store(learner, &selection_key(step), &Selection { scene: take.scene.clone(), take: Some(take) })
+            .await?)
     }
 
-    /// Builds the playback from the run's log. Returns `None` if the run was deleted or took place on another server.
-    async fn playback(
-        &self,
-        learner: &str,
-        step: &'static LessonStep,
-        run: &SelectedRun,
-    ) -> Result<Option<Playback>, TutorError> {
-        let log = match self.0.sessions.get(&run.id).filter(|live| live.owner() == learner) {
-            Some(live) => {
-                // Reset the session's idle timeout.
-                drop(live.watch());
-                live.log()
-            }
-            None => match self.0.archive.log(&run.id).await {
-                Ok(log) => log,
-                Err(RunArchiveError::NotFound) => return Ok(None),
-                Err(error) => return Err(error.into()),
-            },
-        };
-        let scene = text(step)?.scene_of(&run.stage).and_then(|scene| step.scene(&scene.id));
-        let (scene, scenario) = scene.zip(stages::find(&run.stage)).ok_or(TutorError::NoRun)?;
-        // Skip the newest events of a live run, because events with earlier timestamps may still arrive.
-        let until_us = if log.is_ended() { u64::MAX } else { clock::now_us() - REPORT_DELAY.as_micros() as u64 };
-        let events = log.after(0);
-        let events = events.iter().map(|event| &**event).filter(|event| event.at_us <= until_us);
-        Ok(Some(Playback::new(step, scene, scenario.steps.len() as u32, events)))
+    /// Returns the selected take. Fails unless its first run is `id`, for example if another tab has started a new one.
+    async fn selected_take(&self, learner: &str, step: &LessonStep, id: &str) -> Result<Take, TutorError> {
+        let take =
+            self.selection(learner, step).await?.take.filter(|take| take.runs.first().is_some_and(|run| run.id == id));
+        take.ok_or_else(|| bad("You have opened a newer run, perhaps in another tab. Continue with that run."))
     }
+}
+
+/// The stored runs of a scene that the learner has completed.
+fn replay(scene: &SceneData, learned: &LearnerState) -> Option<Take> {
+    let runs = scene
+        .runs
+        .iter()
+        .map(|run| Some(TakenRun { id: learned.results.get(&run.stage)?.run.clone(), stage: run.stage.clone() }));
+    let runs = runs.collect::<Option<_>>().filter(|_| learned.is_complete(scene))?;
+    Some(Take { scene: scene.id.clone(), runs, state: TakeState::Replay })
 }
 
 fn selection_key(step: &LessonStep) -> String {

@@ -1,16 +1,14 @@
-//! Loads the data of the lesson's pages. Stores the learner's answers, and the final "Your decision" form.
+//! Loads the data of the lesson's pages. Stores the learner's answers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use app::homework::HomeworkProgress;
 use app::lesson::pages::certificate::CertificateData;
-use app::lesson::pages::guide::Guide;
 use app::lesson::pages::{Lesson, LessonProgress, Text};
-use app::lesson::scenes::data::{Activity, LearnerState, OwnRun, ScenePage};
-use app::lesson::scenes::decision::Decision;
+use app::lesson::scenes::data::{Activity, LearnerState, OwnRun, SceneData, ScenePage};
 use chrono::Utc;
-use course::lesson::{LessonStep, STEPS};
+use course::lesson::{Check, LessonStep};
 use engine::error::LabError;
 use engine::lab::Lab;
 use engine::run::ActError;
@@ -22,6 +20,7 @@ use tokio::sync::{Semaphore, watch as signal};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use super::line::Line;
 use super::progress::{self, File};
 use crate::control::Control;
 use crate::control::archive::{RunArchive, RunArchiveError};
@@ -59,6 +58,7 @@ pub(super) struct Shared {
     pub(super) lab: Arc<Lab>,
     pub(super) archive: RunArchive,
     pub(super) sessions: Arc<Sessions>,
+    pub(super) line: Arc<Line>,
     /// Incremented whenever any learner's lesson page needs a refresh.
     changed: signal::Sender<u64>,
     /// The scenario that each learner last submitted in the editor.
@@ -81,6 +81,7 @@ impl Tutor {
         Tutor(Arc::new(Shared {
             lab,
             archive,
+            line: Arc::new(Line::new(sessions.clone())),
             sessions,
             changed: signal::Sender::new(0),
             own: Mutex::default(),
@@ -116,36 +117,24 @@ impl Tutor {
     }
 
     /// Loads the learner's answers, results and completed tasks for one lesson step.
-    pub(super) async fn table(&self, learner: &str, step: &LessonStep) -> Result<LearnerState, LabError> {
+    pub(super) async fn table(&self, learner: &str, step: &LessonStep) -> Result<LearnerState, TutorError> {
         let lesson_progress = self.lesson_progress(learner).await?;
-        let results = self.stored(learner, &progress::results_key(step.number)).await?;
+        let results: progress::Results = self.stored(learner, &progress::results_key(step.number)).await?;
         let prefix = format!("{}/", step.number);
         let answers = lesson_progress.answers.iter();
         let answers = answers.filter_map(|(id, answer)| Some((id.strip_prefix(&prefix)?.to_owned(), answer.clone())));
         let done =
             step.tasks.iter().filter(|task| lesson_progress.is_done(step.number, task)).map(|task| task.id.to_owned());
+        let complete =
+            text(step)?.page.scenes.iter().filter(|scene| is_complete(step, scene, &lesson_progress, &results));
         Ok(LearnerState {
             steps: lesson_progress.steps(),
+            complete: complete.map(|scene| scene.id.clone()).collect(),
             answers: answers.collect(),
             results,
             done: done.collect(),
             ..LearnerState::default()
         })
-    }
-
-    pub async fn guide(&self, learner: &str) -> Result<Guide, LabError> {
-        let mut tables = BTreeMap::new();
-        for step in STEPS {
-            tables.insert(step.number, self.table(learner, step).await?);
-        }
-        let decision = self.stored(learner, progress::DECISION_KEY).await?;
-        let steps = self.lesson_progress(learner).await?.steps();
-        Ok(Guide { decision, steps, tables, at_ms: Utc::now().timestamp_millis() })
-    }
-
-    pub async fn decide(&self, learner: &str, decision: &Decision) -> Result<(), TutorError> {
-        decision.check().map_err(|error| TutorError::Bad(error.to_string()))?;
-        Ok(self.store(learner, progress::DECISION_KEY, decision).await?)
     }
 
     /// Loads the learner's proofs of completed tasks, and checks which of the runs that they cite still exist.
@@ -216,6 +205,19 @@ impl Tutor {
     pub(super) async fn store(&self, learner: &str, key: &str, value: &impl Serialize) -> Result<(), LabError> {
         Control::of(&self.0.lab).await?.set_progress(learner, key, &json!(value)).await
     }
+}
+
+/// A scene is complete if each of its runs has a result, and it has nothing left to prove for finishing the step.
+fn is_complete(step: &LessonStep, scene: &SceneData, progress: &LessonProgress, results: &progress::Results) -> bool {
+    let Some(rules) = step.scene(&scene.id) else {
+        return step.task(&scene.id).is_some_and(|task| progress.is_done(step.number, task));
+    };
+    let is_proved = rules.tasks.iter().filter_map(|id| step.task(id)).all(|task| match task.check {
+        Check::Scenes => progress.is_step_done(step) || progress.proof(step.number, task.id, rules.id).is_some(),
+        Check::Trial(_) => progress.is_done(step.number, task),
+        _ => true,
+    });
+    is_proved && scene.runs.iter().all(|run| results.contains_key(&run.stage))
 }
 
 impl Shared {

@@ -37,7 +37,7 @@ impl Tutor {
         if evaluation.hint.is_some() {
             return Err(bad("This task is not done yet. Its hints say what is missing."));
         }
-        self.store_proofs(learner, step, task, &evaluation, "").await?;
+        self.store_proofs(learner, step, task, &evaluation).await?;
         self.select(learner, step, task).await
     }
 
@@ -51,24 +51,24 @@ impl Tutor {
                 let table = self.table(learner, step).await?;
                 check(text(step)?.quiz().filter(|question| table.is_right(question)).count())
             }
-            Some(Check::Log(_)) | None => return Err(bad("This step has no such activity. Reload the page.")),
+            Some(Check::Log(_) | Check::Scenes | Check::Trial(_)) | None => {
+                return Err(bad("This step has no such activity. Reload the page."));
+            }
         })
     }
 
-    /// Stores a proof for each subgoal of `task` that the learner has reached. A proof that names no run is attributed
-    /// to `run`.
+    /// Stores a proof for each subgoal of `task` that the learner has reached.
     pub(super) async fn store_proofs(
         &self,
         learner: &str,
         step: &LessonStep,
         task: &str,
         evaluation: &Evaluation,
-        run: &str,
     ) -> Result<(), LabError> {
         for proof in &evaluation.proved {
             let row = ProofRow {
                 mark: format!("{}/{task}/{}", step.number, proof.mark),
-                run: proof.run.as_deref().unwrap_or(run).to_owned(),
+                run: proof.run.clone().unwrap_or_default(),
                 event: i64::try_from(proof.event).unwrap_or(i64::MAX),
                 proved_at: Utc::now(),
             };

@@ -31,7 +31,7 @@ const NAVIGATION: &str = "
       const stops = [...document.querySelectorAll('a[href], button, input, select, textarea, summary, [tabindex]')]
         .filter(element => element.tabIndex >= 0 && !element.disabled && element.checkVisibility())
         .filter(element => element.type !== 'radio' || element === here || element ===
-          (element.form.querySelector('input:checked') ?? element.form.querySelector('input')));
+          element.closest('fieldset').querySelector('input:checked'));
       const from = stops.indexOf(here);
       return from < 0 ? 1 : stops.indexOf(to) - from || 1;
     };
@@ -67,15 +67,11 @@ impl InputDevice {
         }
     }
 
-    /// Choose one answer of a question: a radio button or a checkbox.
+    /// Choose one answer of a question: a radio button.
     pub async fn tick(self, chrome: &Chrome, question: &str, value: &str) {
         let answer = by(&format!("{question} input[value='{value}']"));
         if self == InputDevice::Mouse {
             return chrome.element(&answer).await.click().await.unwrap();
-        }
-        if chrome.script(&format!("return {answer}.type === 'checkbox'")).await == true {
-            chrome.tab_to(&answer).await;
-            return chrome.key(' ').await;
         }
         // Tab focuses the checked radio button, or the first if none is checked. The arrow keys then change the choice.
         let stop = format!("{} ?? {}", by(&format!("{question} input:checked")), by(&format!("{question} input")));

@@ -101,7 +101,7 @@ const fn case(
 async fn every_fault_can_be_set_by_menu_and_is_shown() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;
-    chrome.client.goto(&format!("{}/lab", lab.url)).await.unwrap();
+    chrome.client.goto(&format!("{}/lab?view=full", lab.url)).await.unwrap();
     chrome.until("the map", "return hydrated() && named('store redis-5') === 'redis-5: not used'").await;
     chrome.choose("Strategy", "pg-lease").await;
     for case in CASES.iter().chain([&FAILOVER]) {

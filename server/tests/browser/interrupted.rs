@@ -14,21 +14,20 @@ async fn learner_continues_after_interruptions_and_is_isolated() {
     for chrome in [&one, &other] {
         chrome.to_step(&lab, 3).await;
     }
-    one.predict("yes").await;
-    one.submit("open", "look-alone").await;
+    one.submit("choice", "yes").await;
     one.step("AAAA").await;
     // The page saves the result automatically. Wait for that to finish.
     one.at_moment("keep").await;
     one.submit("scene", "both").await;
-    one.press("Run without an answer").await;
+    one.press("Just run it").await;
     one.step("A").await;
-    let has_looked = async || one.reads("[data-hydrated] .turns [value=A]", "GET answered nil").await;
+    let has_looked = async || one.reads("[data-hydrated] .st-step[value=A]", "SET").await;
     has_looked().await;
 
     // The other learner has no answers and no results, and gets a run of their own.
     other.reload().await;
-    other.sees("#scenes:not(:has([name=watch])) #prediction").await;
-    other.press("Run without an answer").await;
+    other.sees("#scenes:not(:has(.scene-tab .ic use[href='#i-check'])) [name=predict]").await;
+    other.press("Just run it").await;
     other.step("AA").await;
 
     // The page shows the same run after a reload, and after returning from another lesson step or another run.
@@ -37,20 +36,19 @@ async fn learner_continues_after_interruptions_and_is_isolated() {
     one.to_step(&lab, 4).await;
     one.client.back().await.unwrap();
     has_looked().await;
-    one.press_by(".found-t[value=orders]").await;
+    one.press_by(".scene-tab[value=orders]").await;
     one.at_moment("predict").await;
-    one.press_by(".found-t[value=both]").await;
+    one.press_by(".scene-tab[value=both]").await;
     has_looked().await;
 
     // Restart the server. The learner's progress must survive.
     lab.signal(nix::sys::signal::Signal::SIGTERM);
     lab.process.wait().unwrap();
-    one.press_by(".found-t[value=both]").await;
+    one.press_by(".scene-tab[value=both]").await;
     one.reads(".dock [role=alert]", "not answer").await;
     lab.start_again();
     one.reads(".dock:not(:has([role=alert]))", "closed early").await;
-    one.reads(".found-row", "Wrong guess: Yes").await;
-    one.reads(".cell[value=look-alone]", "paid once").await;
+    one.reads(".scene-tab[value=alone]", "Paid once").await;
     one.submit("open", "look-then-take").await;
     one.step("ABA").await;
     one.at_moment("stop").await;

@@ -13,6 +13,11 @@ use crate::device::{InputDevice, by, saying};
 /// The timeout for the scripted run of a lesson scene.
 const SCRIPT: Duration = Duration::from_secs(120);
 
+/// A script that lists the parts of the stage whose text does not fit.
+const CLIPPED: &str =
+    "return [...document.querySelectorAll('.st-line code, .st-card > header, .st-fields > div, .st-payment')]
+    .filter(part => part.checkVisibility() && part.scrollWidth > part.clientWidth + 1).map(part => part.textContent)";
+
 /// A learner with their own browser.
 pub struct Learner {
     chrome: Chrome,
@@ -55,14 +60,14 @@ impl Learner {
     }
 
     pub async fn at_moment(&self, moment: &str) {
-        self.sees(&format!(".dock[data-moment={moment}]")).await;
+        self.sees(&format!("[data-moment={moment}]")).await;
     }
 
     /// Clicks "Skip ahead" until playback stops. Then asserts that the lesson scene is in the phase named by `moment`.
     pub async fn skip_to(&self, moment: &str) {
         let skip = "[...document.querySelectorAll('.dock button')].find(b => b.textContent === 'Skip ahead')?.click();
-            const dock = document.querySelector('.dock');
-            return !['watch', 'step'].includes(dock.dataset.moment) && [dock.dataset.moment, dock.textContent]";
+            const { moment } = document.querySelector('[data-moment]').dataset;
+            return !['watch', 'step'].includes(moment) && [moment, document.querySelector('.dock').textContent]";
         let reached = self.value_within(SCRIPT, moment, skip).await;
         assert_eq!(reached[0], moment, "{}", reached[1]);
     }
@@ -80,8 +85,11 @@ impl Learner {
     /// Press the button that sends `name=value`, and wait for the server's answer. The page must not reload.
     pub async fn submit(&self, name: &str, value: &str) {
         self.script("window.isSamePage = true").await;
-        self.press_by(&format!(".scene-stage button[name={name}][value='{value}']:not([aria-disabled=true])")).await;
-        self.until(name, "return window.isSamePage && !document.querySelector('.lesson-scenes[data-busy]')").await;
+        self.press_by(&format!(
+            ".playhouse :is(.dock, .theatre, .own) button[name={name}][value='{value}']:not([aria-disabled=true])"
+        ))
+        .await;
+        self.until(name, "return window.isSamePage && !document.querySelector('.playhouse[data-busy]')").await;
     }
 
     pub async fn to_step(&self, lab: &Served, step: u8) {
@@ -132,9 +140,19 @@ impl Learner {
         self.sees("[data-hydrated]").await;
     }
 
-    /// Selects an answer to the scene's prediction question.
-    pub async fn predict(&self, value: &str) {
-        self.device.tick(self, "#prediction", value).await;
+    /// Opens a scene by its tab, from the menu of extras, or by the switch of a shared tab.
+    pub async fn to_scene(&self, id: &str) {
+        let button = format!("button[name=scene][value='{id}']");
+        if self.script(&format!("return {} !== null", by(&format!(".scene-menu {button}")))).await == true {
+            self.press_by(".scene-tab.more").await;
+        }
+        self.press_by(&button).await;
+        self.until(id, &format!("return location.search === '?scene={id}' && !{}", by("[data-busy]"))).await;
+    }
+
+    /// Selects a radio button of the group `name`.
+    pub async fn pick(&self, name: &str, value: &str) {
+        self.device.tick(self, &format!("fieldset:has([name={name}])"), value).await;
     }
 
     /// Answers a multiple-choice question, correctly if `right` is set. In keyboard mode, presses the choice's number.
@@ -144,7 +162,7 @@ impl Learner {
             InputDevice::Mouse => self.submit("choice", &choice.value).await,
             InputDevice::Keyboard => self.key(number).await,
         }
-        self.reads(".dock .reply", if right { "Right." } else { "Try again." }).await;
+        self.reads(".dock .reply", if right { "Right" } else { "Not quite." }).await;
     }
 
     /// Advances one replica per letter of `order`. For example, `ABA` steps A, then B, then A.
@@ -178,6 +196,12 @@ impl Learner {
         assert_eq!(self.overflow(width).await, 0, "{name} is wider than the window");
         let page_height = self.script("return document.documentElement.scrollHeight").await;
         assert!(width < height || page_height == height, "{name} is {page_height} px high, and needs scrolling");
+        if width > height {
+            self.resize(1280, 720).await;
+            assert_eq!(self.script(CLIPPED).await, Value::Array(Vec::new()), "{name} is clipped at 1280×720");
+            self.resize(width, height).await;
+        }
+        assert_eq!(self.script(CLIPPED).await, Value::Array(Vec::new()), "{name} is clipped");
         if with_axe {
             assert_eq!(self.accessibility_problems(None).await, Vec::<String>::new(), "{name}");
         }

@@ -2,8 +2,8 @@
 //! tests the guide at the end of the lesson.
 
 use app::lesson::pages::Lesson;
-use app::lesson::scenes::decision::MAX_CHARS;
-use serde_json::{Map, Value, json};
+use app::lesson::pages::decision::MAX_CHARS;
+use serde_json::{Value, json};
 
 use crate::common::served::Served;
 use crate::device::InputDevice;
@@ -24,19 +24,21 @@ async fn terms_and_explanation_open_in_place() {
     one.to_step(&lab, 1).await;
     let bytes = one.script(TRANSFERRED).await.as_u64().unwrap();
 
-    one.press_by("[popovertarget=term-slot]").await;
-    one.reads("#term-slot:popover-open", "One logical firing").await;
+    one.press_by("[popovertarget=term-tick]").await;
+    one.reads("#term-tick:popover-open", "One planned firing").await;
     one.inspect("term", true).await;
     one.key(ESCAPE).await;
-    one.sees("body:not(:has(:popover-open)) [popovertarget=term-slot]:focus").await;
+    one.sees("body:not(:has(:popover-open)) [popovertarget=term-tick]:focus").await;
 
-    one.press("Explanation").await;
-    one.reads(":popover-open details:not([open]) summary", "gives away").await;
+    one.press_by(".scene-tab.more").await;
+    one.press("Read the explanation").await;
+    one.reads("#explanation:popover-open details:not([open]) summary", "gives away").await;
+    one.key(ESCAPE).await;
     one.key(ESCAPE).await;
 
     // The animation plays to its end without further input, and the run's result is saved.
-    one.press("Run without an answer").await;
-    one.sees(".dock[data-moment=keep]:focus").await;
+    one.press("Just run it").await;
+    one.sees("[data-moment=keep] .dock:focus").await;
     assert!((1000..MAX_BYTES).contains(&bytes), "{bytes} bytes transferred");
     one.close().await;
 }
@@ -54,13 +56,13 @@ async fn click_while_a_result_is_saved_is_not_lost() {
             return send(request);
         }";
     one.script(hold_saving).await;
-    one.press("Run without an answer").await;
+    one.press("Just run it").await;
     one.until("the result is being saved", "return window.letGo").await;
     let next = &Lesson::step(1).unwrap().page.scenes[1].id;
     one.press_by(&format!("button[name=scene][value={next}]")).await;
     one.script("window.letGo()").await;
     one.at_moment("predict").await;
-    one.sees(".cell[name=watch][value=alone]").await;
+    one.reads(".scene-tab[value=one]", "Paid once").await;
     one.close().await;
 }
 
@@ -71,65 +73,64 @@ async fn scene_with_moves_and_a_question_works_without_scripts() {
     let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
     one.forbid_scripts().await;
     one.client.goto(&format!("{}/lesson/3", lab.url)).await.unwrap();
-    let (a, b) = (".turns [value=A]", ".turns [value=B]");
-    let until_question = [".found-t[value=both]", ".btn-quiet[name=open]", a, b, a, ".dock [value=overwrite]"];
+    let (a, b) = (".st-step[value=A]", ".st-step[value=B]");
+    let until_question = [".scene-tab[value=both]", ".btn-quiet[name=open]", a, b, a, ".dock [value=overwrite]"];
     for button in until_question.into_iter().chain(["[name=go_on]", a, b, a, b, "[name=seen]"]) {
         one.navigate_by(button).await;
     }
-    let cell = one.script("return document.querySelector('.cell[name=watch]').textContent").await;
-    assert!(cell.as_str().unwrap().contains("both got in"), "{cell}");
+    let cell = one.script("return document.querySelector('.scene-tab[value=both]').textContent").await;
+    assert!(cell.as_str().unwrap().contains("Paid twice"), "{cell}");
     one.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
-async fn decision_is_saved_and_the_fullest_guide_prints_on_one_page() {
+async fn messages_travel_and_states_change_smoothly_unless_motion_is_reduced() {
+    const WATCH: &str = "window.moved = new Set();
+        addEventListener('animationstart', event => moved.add(event.animationName));
+        addEventListener('transitionrun', event => event.target.closest('.st-state') && moved.add('state'))";
     let lab = Served::start();
-    let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
+    for (device, moves) in [(InputDevice::Mouse, true), (InputDevice::Keyboard, false)] {
+        let one = Learner::open(device, 1440, 900).await;
+        one.to_step(&lab, 1).await;
+        one.script(WATCH).await;
+        one.press("Just run it").await;
+        one.at_moment("keep").await;
+        let moved = one.script("return ['st-arrive', 'st-leave', 'state'].map(name => moved.has(name))").await;
+        assert_eq!(moved, json!([moves, moves, moves]));
+        one.close().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn answers_give_a_recommendation_that_opens_runs_and_prints_on_one_page() {
+    let lab = Served::start();
+    let one = Learner::open(InputDevice::Keyboard, 1440, 900).await;
     one.to_step(&lab, 8).await;
-    assert_eq!(one.fetched("/api/lesson/progress", "POST", &full_progress().to_string()).await, Value::Null);
-    one.reload().await;
+    let text = "word ".repeat(MAX_CHARS / 5);
+    let decision = json!({ "job": "</dd><b>mail", "cost": text, "lock": text, "check": text, "open": text });
+    let progress = json!({ "version": 1, "answers": [], "proofs": [], "decision": decision });
+    assert_eq!(one.fetched("/api/lesson/progress", "POST", &progress.to_string()).await, Value::Null);
     one.follow("#l-steps a[href='/lesson/guide']").await;
-    one.write("[name=job]", "</textarea><b>mail").await;
-    one.reads("#decision [role=status]", "Saved.").await;
+    one.reads(".decision", "</dd><b>mail").await;
+    one.pick("store", "redis").await;
+    one.pick("key", "no").await;
+    one.reads(".advice h2", "Use Redis SET NX, and expect a rare double").await;
     one.reload().await;
-    one.reads(".decision-text", "Job: </textarea><b>mail. Cost").await;
-    assert_eq!(one.script("return document.querySelector('[name=job]').value").await, "</textarea><b>mail");
+    one.press_by("[name=see][value='m2@redis-set-nx']").await;
+    let to_end = "const scrubber = document.querySelector('.st-scrubber input');
+        scrubber.value = scrubber.max;
+        scrubber.dispatchEvent(new Event('input', { bubbles: true }));
+        return document.querySelector('.st-bank').textContent.includes('Paid twice')";
+    one.sees("h1:focus").await;
+    one.until("the run pays twice", to_end).await;
+    assert_eq!(one.accessibility_problems(None).await, Vec::<String>::new());
+    one.press("Back to the recommendation").await;
+    one.sees("[name=key][value=no]:checked").await;
 
     let pdf = one.client.print(fantoccini::wd::PrintConfiguration::default()).await.unwrap();
     let pdf = String::from_utf8_lossy(&pdf);
     assert_eq!(pdf.matches("/Type /Page").count() - pdf.matches("/Type /Pages").count(), 1);
     one.close().await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test --all runs it"]
-async fn unsaved_decision_is_not_called_saved_and_survives_leaving_the_page() {
-    let lab = Served::start();
-    let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
-    one.to_step(&lab, 8).await;
-    one.follow("#l-steps a[href='/lesson/guide']").await;
-    one.write("[name=job]", "mail").await;
-    one.reads("#decision [role=status]", "Saved.").await;
-
-    // Replace `fetch`, so that all further requests hang.
-    one.script("window.fetch = () => new Promise(() => {})").await;
-    one.write("[name=lock]", "last words").await;
-    one.reads("#decision [role=status]", "Saving").await;
-    one.reload().await;
-    let is_stored = "fetch('/lesson/guide').then(page => page.text()).then(text => text.includes('last words'))";
-    one.until("the text is stored", &format!("{is_stored}.then(is => window.found ||= is); return window.found")).await;
-    one.close().await;
-}
-
-/// Builds a progress file with a result for every run, and a `decision` text of the maximum length.
-fn full_progress() -> Value {
-    let result = json!({ "run": "0".repeat(32), "result": { "words": "only A got in", "note": "paid twice" } });
-    let tables = Lesson::get().unwrap().steps.iter().map(|(number, text)| {
-        let runs = text.page.scenes.iter().flat_map(|scene| &scene.runs);
-        (number.to_string(), runs.map(|run| (run.stage.clone(), result.clone())).collect::<Value>())
-    });
-    let text = "word ".repeat(MAX_CHARS / 5);
-    let decision = json!({ "job": text, "cost": text, "lock": text, "check": text, "open": text });
-    json!({ "version": 1, "answers": [], "proofs": [], "results": tables.collect::<Map<_, _>>(), "decision": decision })
 }

@@ -14,7 +14,7 @@ const LIT: &str = "const lit = () => [...document.querySelectorAll('.mach-svg .s
 async fn machine_shows_the_state_at_an_event_and_can_be_stepped() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;
-    chrome.client.goto(&format!("{}/lab", lab.url)).await.unwrap();
+    chrome.client.goto(&format!("{}/lab?view=full", lab.url)).await.unwrap();
     chrome.until("the stage", "return hydrated()").await;
     chrome.choose("Strategy", "pg-lease").await;
 

@@ -43,6 +43,14 @@ async fn visitor_sees_a_collision_then_a_lease_then_a_paused_holder() {
     chrome.save_screenshot("start").await;
     chrome.press("Open the lab").await;
 
+    // The lab opens with one tick on the stage. The full lab shows the same run, and can then run freely.
+    chrome.until("the first view", "return document.querySelector('#simple-lab[data-hydrated]') !== null").await;
+    chrome.press("No lock").await;
+    chrome.until("the bank pays twice", "return document.querySelector('.st-bank.wrong') !== null").await;
+    chrome.press("More").await;
+    chrome.until("the same run", "return hydrated() && tally('effects per slot') === 2").await;
+    chrome.press("Run freely").await;
+
     // Without a lock, several replicas soon run the same slot. The timeline, the caption, the violation counts and the
     // audit table all show this collision.
     chrome.until("three replicas", "return document.querySelectorAll('article.card').length === 3").await;

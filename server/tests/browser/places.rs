@@ -8,7 +8,7 @@ use crate::chrome::Chrome;
 use crate::common::served::Served;
 
 /// A recorded run, imported so that the list of runs is not empty.
-const RECORDED: &str = include_str!("../../../app/src/run/page/start/collision.json");
+const RECORDED: &str = include_str!("../../../app/src/home/collision.json");
 /// Time limit for measuring a cell of the matrix.
 const MEASURE_LIMIT: Duration = Duration::from_secs(90);
 
@@ -45,8 +45,12 @@ pub async fn places(chrome: &Chrome, lab: &Served) -> Vec<TestPage> {
             first: "document.getElementById('help-b').click()",
             ..place("help", "/".to_owned(), "return document.getElementById('help') !== null")
         },
-        place("lab", "/lab".to_owned(), STAGE),
-        TestPage { first: "document.querySelector('[id^=menu-]').click()", ..place("menu", "/lab".to_owned(), STAGE) },
+        place("simple-lab", "/lab?view=simple".to_owned(), HEADING),
+        place("lab", "/lab?view=full".to_owned(), STAGE),
+        TestPage {
+            first: "document.querySelector('[id^=menu-]').click()",
+            ..place("menu", "/lab?view=full".to_owned(), STAGE)
+        },
         place("moves", format!("/lab/moves?do={MOVES}"), HEADING),
         place("matrix", "/matrix".to_owned(), HEADING),
         place("cell", "/matrix?cell=none/two-at-once&race=two-at-once".to_owned(), HEADING),
@@ -56,6 +60,7 @@ pub async fn places(chrome: &Chrome, lab: &Served) -> Vec<TestPage> {
         place("choose", format!("/runs/compare?run={a}"), HEADING),
         place("agenda", "/lesson".to_owned(), HEADING),
         place("step", "/lesson/1".to_owned(), HEADING),
+        place("own-test", "/lesson/7?scene=test".to_owned(), HEADING),
         place("editor", "/lesson/7?scene=a".to_owned(), HEADING),
         place("quiz", "/lesson/8?scene=d".to_owned(), HEADING),
         place("costs", "/lesson/8?scene=a".to_owned(), HEADING),

@@ -9,7 +9,7 @@ use crate::learner::Learner;
 async fn learner_edits_the_catalog_and_sees_an_outdated_replica() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Mouse, 1440, 1500).await;
-    one.client.goto(&format!("{}/lab", lab.url)).await.unwrap();
+    one.client.goto(&format!("{}/lab?view=full", lab.url)).await.unwrap();
     one.until(
         "the tab opens",
         "document.querySelector('#tab-schedules').click(); return document.querySelector('#crontab')",

@@ -31,21 +31,16 @@ async fn every_page_in_both_themes_and_sizes() {
     {
         chrome.resize(1440, 900).await;
         chrome.visit(&lab, &place).await;
-        if place.name == "start" {
-            // Wait until the replay has ended.
-            chrome
-                .until("the run was played", "return document.getAnimations().every(a => a.playState !== 'running')")
-                .await;
-        }
         chrome.shoot(place.name).await;
     }
+    shoot_stage(&chrome, &lab).await;
     shoot_matrix(&chrome, &lab).await;
     chrome.close().await;
 }
 
 /// Takes screenshots of the live lab with a collision, a lease, a paused holder, and nine replicas.
 async fn shoot_lab(chrome: &Chrome, lab: &Served) {
-    chrome.client.goto(&format!("{}/lab", lab.url)).await.unwrap();
+    chrome.client.goto(&format!("{}/lab?view=full", lab.url)).await.unwrap();
     chrome.until_within(EVENT_LIMIT, "an overlap", "return hydrated() && tally('overlap') > 0").await;
     chrome.shoot("lab-collision").await;
 
@@ -75,6 +70,14 @@ async fn shoot_lab(chrome: &Chrome, lab: &Served) {
     chrome.fetched(&path, "POST", &json!({ "add": more }).to_string()).await;
     chrome.until_within(LONG, "nine replicas", "return names().length === 9 && holder() !== undefined").await;
     chrome.shoot("lab-nine").await;
+}
+
+/// Takes screenshots of the lesson where a paused holder is about to wake up.
+async fn shoot_stage(chrome: &Chrome, lab: &Served) {
+    chrome.client.goto(&format!("{}/lesson/5?scene=pause", lab.url)).await.unwrap();
+    chrome.press("Just run it").await;
+    chrome.until_within(LONG, "the question", "return document.querySelector('[data-moment=stop]') !== null").await;
+    chrome.shoot("stage").await;
 }
 
 /// Takes screenshots of the failure matrix page with some results, an opened cell, and a strategy comparison.

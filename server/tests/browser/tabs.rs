@@ -12,7 +12,7 @@ async fn seven_tabs_of_the_lab_all_work() {
     let chrome = Chrome::open_with_reduced_motion(1440, 900).await;
     // A hidden tab closes its event stream, so give each tab its own window to keep it visible.
     chrome.before_each_page("addEventListener('visibilitychange', () => { window.wasHidden = true; });").await;
-    let address = format!("{}/lab", lab.url);
+    let address = format!("{}/lab?view=full", lab.url);
     let mut tabs = vec![chrome.client.window().await.unwrap()];
     while tabs.len() < TABS {
         tabs.push(chrome.client.new_window(false).await.unwrap().handle);

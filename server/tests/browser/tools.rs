@@ -18,7 +18,7 @@ async fn visitor_waits_for_a_lab_and_keeps_a_named_run() {
     let chrome = Chrome::open_with_reduced_motion(1440, 900).await;
     let first = Learner::new(&lab);
     let first_run = first.live_run();
-    chrome.client.goto(&format!("{}/lab", lab.url)).await.unwrap();
+    chrome.client.goto(&format!("{}/lab?view=full", lab.url)).await.unwrap();
     shows(&chrome, "You are number 1 in the line").await;
     first.press(&format!("/runs/{first_run}/end"), "");
     chrome.client.wait().for_element(Locator::Css(".map .sto")).await.expect("the lab should open by itself");
@@ -46,7 +46,7 @@ async fn visitor_waits_for_a_lab_and_keeps_a_named_run() {
     chrome.press("End run").await;
     chrome.client.wait().for_element(Locator::Css(".run-h .tally")).await.expect("the stored run should open");
 
-    let mut cell: Value = serde_json::from_str(include_str!("../../../app/src/run/page/start/collision.json")).unwrap();
+    let mut cell: Value = serde_json::from_str(include_str!("../../../app/src/home/collision.json")).unwrap();
     cell["events"][0]["tag"] = json!("matrix/two-at-once/none/none");
     chrome.fetched("/api/runs/import", "POST", &cell.to_string()).await;
     chrome.client.goto(&format!("{}/runs", lab.url)).await.unwrap();
@@ -69,7 +69,7 @@ async fn visitor_waits_for_a_lab_and_keeps_a_named_run() {
 async fn search_follows_the_setup_and_links_to_the_real_run() {
     let lab = Served::start();
     let chrome = Chrome::open_with_reduced_motion(1440, 900).await;
-    chrome.client.goto(&format!("{}/lab", lab.url)).await.unwrap();
+    chrome.client.goto(&format!("{}/lab?view=full", lab.url)).await.unwrap();
     chrome.client.wait().for_element(Locator::Css(".map .sto")).await.expect("the lab should open");
     let says = async |harm: &str, text: &str| {
         let script = format!("return document.getElementById('search-{harm}').innerText.includes({text:?})");

@@ -48,6 +48,11 @@ impl<'a> Learner<'a> {
         link.chars().take_while(char::is_ascii_hexdigit).collect()
     }
 
+    /// Loads JSON that must exist.
+    pub fn json<T: serde::de::DeserializeOwned>(&self, path: &str) -> T {
+        serde_json::from_str(&self.page(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
+    }
+
     /// Load a page that must exist.
     pub fn page(&self, path: &str) -> String {
         let page = self.ask("GET", path, "text/plain", "");

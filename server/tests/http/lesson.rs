@@ -2,7 +2,7 @@
 
 use std::io::Write;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::common::learner::{FORM, Learner, form};
 use crate::common::served::Served;
@@ -16,7 +16,8 @@ fn every_page_exists() {
     for step in course::lesson::STEPS {
         assert!(agenda.contains(&format!("href=\"/lesson/{}\"", step.number)));
         let page = learner.page(&format!("/lesson/{}", step.number));
-        assert!(page.contains("id=\"prediction\""), "step {} begins with a prediction", step.number);
+        assert!(page.contains("Before it runs") && page.contains("The stage") != (step.number == 2), "{}", step.number);
+        assert!(agenda.contains(&format!("{} min", step.minutes)));
         assert!(learner.page(&format!("/lesson/{}/parts", step.number)).contains("id=\"l-steps\""));
         assert_eq!(page.matches("<main").count(), 1);
         assert_eq!(page.matches("<h1").count(), 1);
@@ -39,8 +40,8 @@ fn prediction_is_stored_for_its_learner_only() {
     let (learner, other) = (Learner::new(&lab), Learner::new(&lab));
     let response = learner.press("/lesson/3", "choice=1&predict=p1");
     assert_eq!((response.status, response.header("location")), (303, Some("/lesson/3")), "{}", response.body);
-    assert!(learner.page("/lesson/3").contains("Guess: One"));
-    assert!(!other.page("/lesson/3").contains("Guess: "));
+    assert_eq!(learned(&learner, 3)["answers"], json!({ "p1": "1" }));
+    assert_eq!(learned(&other, 3)["answers"], json!({}));
     for (step, body, says) in [
         (3, "choice=three&predict=p1", "Choose one"),
         (3, "predict=p1", "Choose one"),
@@ -48,6 +49,8 @@ fn prediction_is_stored_for_its_learner_only() {
         (3, "open=m1@pg-lease", "no such scenario"),
         (3, "scene=nine", "no such scene"),
         (3, "finish=a", "no such activity"),
+        (3, "test=run", "no test to build"),
+        (7, "test=show&bug=no-check&gap=pay", "each of the four groups"),
         (8, "finish=d", "not done yet"),
         (3, "jump=high", "does not know this button"),
         (1, "choice=three&predict=p1", "Choose one"),
@@ -76,23 +79,22 @@ async fn result_counts_when_it_was_explained_and_seen() {
         let run = learned()["run"]["id"].as_str().unwrap().to_owned();
         let see = || learner.press("/lesson/2", &format!("seen={run}"));
         let resume = || learner.press("/lesson/2", &format!("go_on={run}")).status;
-        until("the run is stored", || lab.get("/metrics").body.contains("aegis_live_sessions 0\n")).await;
-        let stopped = learned()["run"].take();
-        assert_eq!(stopped["status"], "Stopped");
-        assert!(!stopped.to_string().contains("two payments"), "the consequence is not sent before the answer");
+        until("the run stops", || learned()["run"]["status"] == "Stopped").await;
+        until("the runs are stored", || lab.get("/metrics").body.contains("aegis_live_sessions 0\n")).await;
+        assert!(!learned().to_string().contains("paid twice"), "the consequence is not sent before the answer");
         assert!(see().body.contains("Answer the question first"));
         assert_eq!(learner.press("/lesson/2", "predict=k1&choice=lock").status, 303);
         assert_eq!(resume(), 409, "a wrong answer does not count");
         assert_eq!(learner.press("/lesson/2", "predict=k1&choice=nothing").status, 303);
         assert_eq!(see().status, 409, "the picture is still stopped");
         assert_eq!(resume(), 303);
-        assert!(learner.page("/lesson").contains("0 of 3 tasks"), "nobody has seen the result");
+        assert_eq!(learned()["done"], json!([]), "nobody has seen the result");
         assert_eq!(see().status, 303);
         assert!(learner.press("/lesson/2", "predict=p1&choice=effect").body.contains("cannot be changed"));
         let learned = learned();
         assert_eq!(learned["results"]["m2@pg-lease"]["result"]["words"], "paid twice", "{learned}");
-        assert_eq!(learned["done"], serde_json::json!(["b"]));
-        assert!(learner.page("/lesson").contains("1 of 3 tasks"));
+        assert_eq!(learned["done"], json!(["b"]));
+        assert!(learner.page("/lesson").contains("1 of 2 tasks"));
         assert!(learner.page("/lesson/certificate").contains("A lock that kept its promise"));
         assert_eq!(learner.press("/lesson/2", "scene=next").status, 303);
         let left = self::learned(&learner, 2)["run"].take();
@@ -104,8 +106,8 @@ async fn result_counts_when_it_was_explained_and_seen() {
     let learner = Learner { lab: &lab, cookie };
     let data = learned(&learner, 2);
     assert_eq!(data["results"]["m2@pg-lease"]["result"]["words"], "paid twice", "the result is kept");
-    assert!(data["run"].to_string().contains("two payments"), "the page shows the stored run");
-    assert!(learner.page("/runs").contains("Lesson 2: The same slot again"), "the list names the step of the run");
+    assert!(data["show"].to_string().contains("paid twice"), "the page shows the stored run");
+    assert!(learner.page("/runs").contains("Lesson 2: The same "), "the list names the step of the run");
     let proofs: Value = serde_json::from_str(&file).unwrap();
     let run = proofs["proofs"][0]["run"].as_str().unwrap();
     assert_eq!(lab.get(&format!("/runs/{run}")).status, 200);
@@ -124,12 +126,12 @@ async fn result_counts_when_it_was_explained_and_seen() {
         let refused = import(&wrong);
         assert_eq!(refused.status, 422, "{}", refused.body);
         assert!(refused.body.contains(says), "{says}: {}", refused.body);
-        assert!(other.page("/lesson").contains("0 of 3 tasks"));
+        assert_eq!(learned(&other, 2)["done"], json!([]));
     }
     // The import must accept a byte order mark, because some editors write one.
     let taken = import(&format!("\u{feff}{file}"));
     assert_eq!(taken.status, 204, "{}", taken.body);
-    assert!(other.page("/lesson").contains("1 of 3 tasks"));
+    assert!(other.page("/lesson").contains("1 of 2 tasks"));
     assert_eq!(learned(&other, 2)["results"], data["results"]);
 }
 
@@ -141,10 +143,10 @@ fn activity_counts_only_when_the_learner_keeps_its_result() {
         let right = question.choices.iter().find(|choice| choice.right).unwrap();
         assert_eq!(learner.press("/lesson/8", &format!("predict={}&choice={}", question.id, right.value)).status, 303);
     }
-    assert!(learner.page("/lesson/8?scene=d").contains("Keep this result"));
-    assert_eq!(learned(&learner, 8)["done"], serde_json::json!([]));
+    assert!(learner.page("/lesson/8?scene=d").contains("Finish the quiz"));
+    assert_eq!(learned(&learner, 8)["done"], json!([]));
     assert_eq!(learner.press("/lesson/8", "finish=d").status, 303);
-    assert_eq!(learned(&learner, 8)["done"], serde_json::json!(["d"]));
+    assert_eq!(learned(&learner, 8)["done"], json!(["d"]));
 }
 
 #[test]
@@ -162,7 +164,24 @@ fn decision_is_limited_and_an_import_does_not_replace_it() {
     let file = learner.page("/api/lesson/progress");
     assert_eq!(other.ask("POST", "/api/lesson/progress", "application/json", &file).status, 204);
     let page = other.page("/lesson/guide");
-    assert!(page.contains("Job: invoices.") && page.contains("Lock: a lease."), "{page}");
+    assert!(page.contains("<dd>invoices") && page.contains("<dd>a lease"), "{page}");
+}
+
+#[test]
+fn answers_about_the_own_job_give_a_recommendation_and_move_with_the_progress() {
+    let lab = Served::start();
+    let (learner, other) = (Learner::new(&lab), Learner::new(&lab));
+    assert_eq!(learner.press("/lesson/guide", "job=%3Cb%3Email").status, 303);
+    assert_eq!(learner.press("/lesson/guide", "worse=twice&store=postgres&key=no&length=hour").status, 303);
+    for (body, says) in [("worse=both", "cannot be read"), ("see=meet@redlock", "no such run")] {
+        let refused = learner.press("/lesson/guide", body);
+        assert!(refused.status == 422 && refused.body.contains(says), "{says}: {}", refused.body);
+    }
+    assert!(other.page("/lesson/guide").contains("Use a database lease"));
+    let file = learner.page("/api/lesson/progress");
+    assert_eq!(other.ask("POST", "/api/lesson/progress", "application/json", &file).status, 204);
+    let page = other.page("/lesson/guide");
+    assert!(page.contains("Claim each tick in Postgres") && page.contains("&lt;b&gt;mail"), "{page}");
 }
 
 #[test]

@@ -2,9 +2,11 @@
 
 mod back;
 mod catalog;
+mod class;
 mod end;
 mod homework;
 mod incident;
+mod lab;
 mod lesson;
 mod live;
 mod matrix;
@@ -12,5 +14,6 @@ mod origin;
 mod pages;
 mod queue;
 mod race;
+mod scenes;
 mod search;
 mod slow;

@@ -63,7 +63,7 @@ fn health_and_metrics_are_available() {
 
 /// Import the run that the start page replays, and return its id.
 fn imported(lab: &Served, headers: &[(&str, &str)]) -> String {
-    let file = include_str!("../../../app/src/run/page/start/collision.json");
+    let file = include_str!("../../../app/src/home/collision.json");
     let made = lab.ask("POST", "/api/runs/import", headers, file);
     assert_eq!(made.status, 201, "{}", made.body);
     made.body.split('"').nth(3).unwrap().to_owned()

@@ -197,7 +197,7 @@ async fn the_lessons_race_for_one_claim_does_not_depend_on_who_reads_first() {
     for slow in ["A", "B"] {
         let delay =
             format!("[[step]]\ndelay = {{ replica = \"{slow}\", endpoint = \"postgres\", ms = 150 }}\n[[step]]");
-        let stage = course::lesson::stage("m1").unwrap().replacen("[[step]]", &delay, 1);
+        let stage = course::lesson::stages::file("m1").unwrap().replacen("[[step]]", &delay, 1);
         let stage = stage.replace("[setup]", "[setup]\nstrategy = \"pg-claim\"");
         let expect = r#"outcomes = { A = ["executed"], B = ["skipped"] }"#;
         assert_held(&run_text(&format!("{stage}\n[expect]\n{expect}")).await);

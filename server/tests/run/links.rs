@@ -99,6 +99,7 @@ async fn changes_of_redis_keys_are_logged() {
     let data = data_dir();
     let lab = lab(data.path()).await;
     let plan = Plan {
+        id: engine::run::log::new_run_id(),
         name: "keys".to_owned(),
         title: "A key is set and expires".to_owned(),
         tag: None,

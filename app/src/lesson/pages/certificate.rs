@@ -23,14 +23,15 @@ pub struct CertificateData {
 }
 
 pub(super) fn main(data: &CertificateData) -> AnyView {
-    let steps = data.progress.steps();
-    let tasks: usize = steps.iter().map(|step| step.tasks).sum();
-    let done: usize = steps.iter().map(|step| step.done).sum();
+    let steps = STEPS.iter().filter(|step| data.progress.is_step_done(step)).count();
+    let tasks = STEPS.iter().flat_map(|step| step.tasks.iter().filter(|task| data.progress.is_done(step.number, task)));
+    let done = tasks.count();
     let passed = data.homework.passed();
     let says = format!(
-        "You completed {done} of {tasks} tasks of the guided lesson and {passed} of {} homework exercises, as of {} \
+        "You completed {steps} of {} steps of the guided lesson and {passed} of {} homework exercises, as of {} \
          (UTC). If you completed a task in a run, the proof is an event in that run's log. The run and the event are \
          named below the task. Proofs that were imported from a file are not checked.",
+        STEPS.len(),
         EXERCISES.len(),
         words::date(data.at_ms)
     );
@@ -87,7 +88,9 @@ fn homework(homework_progress: &HomeworkProgress) -> Option<AnyView> {
 fn evidence(data: &CertificateData, ProofAt { run, event }: &ProofAt, check: Check) -> AnyView {
     let id = view! { <code>{run.clone()}</code> };
     match (event, check) {
-        (0, Check::Log(_)) => "completed, but the id of the run was not saved".into_any(),
+        (0, Check::Log(_) | Check::Scenes | Check::Trial(_)) => {
+            "completed, but the id of the run was not saved".into_any()
+        }
         (0, Check::Matrix(_)) => "predicted or measured on the failure matrix".into_any(),
         (0, Check::OwnRuns(_)) => "by running your own scenario".into_any(),
         (0, Check::Quiz(_)) => "answered in the quiz".into_any(),

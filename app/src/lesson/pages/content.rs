@@ -5,7 +5,9 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
+use course::lesson::scene::Ending;
 use course::lesson::{GLOSSARY, STEPS};
+use film::Beat;
 
 use super::read;
 use crate::lesson::scenes::data::{Activity, Question, SceneData, ScenePage};
@@ -23,6 +25,8 @@ pub struct Lesson {
 #[derive(Clone, Debug)]
 pub struct Term {
     pub word: String,
+    /// What commands and files call it, if that differs.
+    pub other_name: Option<String>,
     /// The term's definition, as HTML.
     pub html: String,
 }
@@ -33,8 +37,10 @@ pub struct Text {
     /// The step's page, without the learner's progress.
     pub page: ScenePage,
     pub tasks: Vec<TaskText>,
-    /// The questions that this lesson step adds to the printable summary page, as HTML. May be empty.
-    pub guide: String,
+    /// The beats of each scene with several runs, by the scene's id.
+    pub beats: BTreeMap<String, Vec<Beat>>,
+    /// How each run must end, by its scenario name.
+    pub endings: BTreeMap<String, Ending>,
     /// The text's claims about which strategy covers which fault.
     pub claims: Vec<Claim>,
 }

@@ -17,13 +17,18 @@ pub(super) fn main() -> AnyView {
 }
 
 fn entry(term: &Term) -> AnyView {
-    view! { <dt id=term_id(&term.word)>{term.word.clone()}</dt> <dd inner_html=term.html.clone()></dd> }.into_any()
+    // The other name is an anchor too, because it was the term's address.
+    let other = term.other_name.clone().map(|name| {
+        view! { <span class="muted" id=term_id(&name)>{format!(" (in commands, files and the full lab: {name})")}</span> }
+    });
+    view! { <dt id=term_id(&term.word)>{term.word.clone()}{other}</dt> <dd inner_html=term.html.clone()></dd> }
+        .into_any()
 }
 
 /// Renders a popover for each glossary term in this Markdown text. Popovers work without JavaScript.
 pub(super) fn popovers(text: &str) -> AnyView {
     let used = Lesson::terms().iter().filter(|term| text.contains(&format!("[[{}", term.word)));
-    let popovers = used.map(|Term { word, html }| {
+    let popovers = used.map(|Term { word, html, .. }| {
         view! {
             <div id=format!("term-{}", term_id(word)) class="panel term-text" popover="auto" role="note" tabindex="-1" autofocus>
                 <b>{word.clone()}</b>

@@ -1,103 +1,53 @@
-//! The last page of the lesson (`/lesson/guide`). It shows the learner's locking decision next to their results, and
-//! prints on one sheet.
+//! The last page of the lesson (`/lesson/guide`), around the recommendation for the learner's own job.
 
-use std::collections::BTreeMap;
-
+use course::lesson::advice::{Case, Job, QUESTIONS};
 use leptos::prelude::*;
 
-use super::content::{Lesson, Text};
-use crate::lesson::scenes::data::{LearnerState, SceneData, StepProgress};
-use crate::lesson::scenes::decision::{self, Decision};
+use super::decision::Decision;
+use crate::lesson::job::{self, CaseLine, JobPage, Recommendation};
+use crate::lesson::scenes::data::{Choice, Picks, StepProgress};
 use crate::lesson::scenes::view::step_bar::step_bar;
-use crate::ui::words;
-
-/// The terms of the glossary that the printed guide explains.
-pub(super) const TERMS: [&str; 10] =
-    ["slot", "effect", "lease", "token", "epoch", "pause", "stale", "guard", "unique-slot", "current-epoch"];
+use crate::theatre::screening::Screening;
 
 #[derive(Clone, Debug)]
 pub struct Guide {
+    pub job: JobPage,
     pub decision: Decision,
     pub steps: Vec<StepProgress>,
-    /// The learner's results, by step number.
-    pub tables: BTreeMap<u8, LearnerState>,
-    /// The current time, in milliseconds since the Unix epoch.
-    pub at_ms: i64,
+}
+
+/// The page's data for these answers. `watched` is the case that the learner has opened, with its run.
+pub fn job_page(job: Job, watched: Option<(&Case, Screening)>) -> JobPage {
+    let answers = serde_json::json!(job);
+    let questions = QUESTIONS.iter().map(|question| {
+        let choices = question.choices.iter().map(|&(value, html, note)| Choice {
+            value: value.to_owned(),
+            html: html.to_owned(),
+            note: note.to_owned(),
+            right: false,
+        });
+        let chosen = answers[question.field].as_str().unwrap_or_default().to_owned();
+        (question.text.to_owned(), Picks { field: question.field.to_owned(), choices: choices.collect(), chosen })
+    });
+    let line = |case: &Case| CaseLine { what: case.what.into(), then: case.then.into(), stage: case.stage.clone() };
+    let advice = job.advice();
+    let advice = Recommendation {
+        title: advice.title.to_owned(),
+        why: advice.why.to_owned(),
+        timing: advice.timing.to_owned(),
+        covers: advice.covers.iter().map(line).collect(),
+        open: advice.open.iter().map(line).collect(),
+    };
+    JobPage { questions: questions.collect(), advice, watched: watched.map(|(case, run)| (line(case), run)) }
 }
 
 pub(super) fn main(guide: Guide) -> AnyView {
-    let tables: Vec<(&Text, &LearnerState)> =
-        guide.tables.iter().filter_map(|(number, learned)| Some((Lesson::step(*number)?, learned))).collect();
-    let questions: String = tables.iter().map(|(text, _)| text.guide.as_str()).collect();
-    let popovers = super::glossary::popovers(course::lesson::STEPS.last().map_or("", |step| step.text));
     view! {
-        <main id="main">
+        <main id="main" class="guide">
             {step_bar(&guide.steps, None)}
-            <div class="guide read">
-                <header>
-                    <h1>"A decision for your own job"</h1>
-                    <p class="question">"Know which failure your lock covers."</p>
-                    <p class="only-print">{format!("Aegis, {} (UTC)", words::date(guide.at_ms))}</p>
-                </header>
-                <div>{decision::ROOT.render(guide.decision)} {next_steps(&tables)}</div>
-                <div>
-                    <h2>"Ask in this order"</h2>
-                    <div class="prose" inner_html=questions></div>
-                    {results(&tables)}
-                </div>
-                {terms()}
-                {popovers}
-            </div>
+            {job::ROOT.render(guide.job)}
+            {guide.decision.view()}
         </main>
     }
     .into_any()
-}
-
-fn next_steps(tables: &[(&Text, &LearnerState)]) -> AnyView {
-    let open = tables.iter().find_map(|(text, learned)| {
-        let scene = text.page.scenes.iter().find(|scene| !learned.is_complete(scene))?;
-        let href = format!("/lesson/{}?scene={}", text.page.step, scene.id);
-        Some(
-            view! { <a class="btn" href=href>{format!("Go to an unanswered question in step {}", text.page.step)}</a> },
-        )
-    });
-    view! {
-        <nav class="acts no-print" aria-label="After the lesson">
-            <a class="btn" href="/lab">"Test it in the lab"</a>
-            <a class="btn" href="/homework">"Do the homework"</a>
-            {open}
-        </nav>
-    }
-    .into_any()
-}
-
-fn results(tables: &[(&Text, &LearnerState)]) -> AnyView {
-    let rows = tables.iter().flat_map(|(text, learned)| {
-        let seen = text.page.scenes.iter().filter(|scene| learned.has_result(scene));
-        seen.map(|scene| result_row(text.page.step, scene, learned))
-    });
-    let rows: Vec<AnyView> = rows.collect();
-    let list = match rows.is_empty() {
-        true => view! { <p class="muted">"The results of your runs in the lesson will appear here."</p> }.into_any(),
-        false => view! { <ul class="guide-results">{rows}</ul> }.into_any(),
-    };
-    view! { <h2>"What you found"</h2> {list} }.into_any()
-}
-
-fn result_row(step: u8, scene: &SceneData, learned: &LearnerState) -> AnyView {
-    let cells = scene.runs.iter().filter_map(|run| {
-        let result = &learned.results.get(&run.stage)?.result;
-        let note = if result.note.is_empty() { String::new() } else { format!(", {}", result.note) };
-        Some(format!("{}: {}{note}", run.label, result.words))
-    });
-    let (href, cells) = (format!("/lesson/{step}?scene={}", scene.id), cells.collect::<Vec<_>>().join(" · "));
-    view! { <li><a href=href>{format!("{step}. {}", scene.title)}</a> <span>{cells}</span></li> }.into_any()
-}
-
-fn terms() -> AnyView {
-    let terms = TERMS.iter().filter_map(|word| Lesson::terms().iter().find(|term| term.word == *word));
-    let lines =
-        terms.map(|term| view! { <li><b>{term.word.clone()} ": "</b> <span inner_html=term.html.clone()></span></li> });
-    view! { <section class="only-print"><h2>"Terms"</h2> <ul class="guide-terms">{lines.collect_view()}</ul></section> }
-        .into_any()
 }

@@ -5,11 +5,13 @@
 //! | [`content`] | the parsed texts of all steps, and the glossary |
 //! | `read` | parses a step's text: Markdown with embeds for scenes, questions and tasks |
 //! | [`state`] | the learner's answers and proofs |
+//! | [`decision`] | what learners wrote on the last page in earlier releases |
 //! | `agenda`, [`step`], [`guide`], `glossary`, [`systems`], [`certificate`] | the pages |
 
 mod agenda;
 pub mod certificate;
 pub mod content;
+pub mod decision;
 mod glossary;
 pub mod guide;
 mod read;
@@ -31,7 +33,7 @@ pub enum LessonPage {
     Agenda(Vec<StepProgress>),
     /// One lesson step, at `/lesson/{n}`.
     Step(Box<ScenePage>),
-    /// The printable summary of the learner's decision and results, at `/lesson/guide`.
+    /// The recommendation for the learner's own job, at `/lesson/guide`.
     Guide(Box<guide::Guide>),
     /// The definitions of terms, at `/lesson/glossary`.
     Glossary,
@@ -44,8 +46,9 @@ pub enum LessonPage {
 impl LessonPage {
     pub(crate) fn title(&self) -> &'static str {
         match self {
-            LessonPage::Agenda(_) | LessonPage::Step(_) => "Lesson",
-            LessonPage::Guide(_) => "Your decision",
+            LessonPage::Agenda(_) => "Lesson",
+            LessonPage::Step(page) => course::lesson::step(page.step).map_or("Lesson", |step| step.title()),
+            LessonPage::Guide(_) => "Your own job",
             LessonPage::Glossary => "Glossary",
             LessonPage::Systems => "Real systems",
             LessonPage::Certificate(_) => "What was proved",

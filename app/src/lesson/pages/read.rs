@@ -1,11 +1,15 @@
-//! Parses the text of a step: Markdown with embeds. The first line is `# Title`, followed by a question as a quote
+//! Parses the text of a step: Markdown with embeds. The first line is `# Title`, followed by the subtitle as a quote
 //! (`>`). An embed begins with `:::kind words` and ends with `:::`. Each parser below documents the syntax of its
 //! embed. Unknown embeds, terms and lines are errors.
 
+use course::lesson::scene::Ending;
 use course::lesson::{Check, LessonStep};
+use film::{Beat, Moment};
+use pulldown_cmark::{Event, Options, Parser};
 
 use super::content::{TaskText, Term, Text};
-use crate::lesson::scenes::data::{Activity, Choice, Question, RunData, SceneData};
+use crate::lesson::scenes::data::{Activity, Choice, Profile, Question, RunData, SceneData, Switch};
+use crate::ui::highlight;
 use crate::ui::markup::{Markup, inline};
 
 struct Reader<'a> {
@@ -14,18 +18,21 @@ struct Reader<'a> {
     text: Text,
 }
 
-/// Parses the glossary: headings `## word`, each followed by an explanation. Returns the terms and all problems.
+/// Parses the glossary: headings `## word` or `## word | other name`, each followed by an explanation. Returns the
+/// terms and all problems.
 pub(super) fn glossary(text: &str) -> (Vec<Term>, Vec<String>) {
-    let words: Vec<String> = text.lines().filter_map(|line| line.strip_prefix("## ")).map(str::to_owned).collect();
+    let headings = text.lines().filter_map(|line| line.strip_prefix("## "));
+    let words: Vec<String> = headings.map(|heading| columns::<2>(heading)[0].to_owned()).collect();
     let mut reader = Reader::new(&words);
     let mut terms = Vec::new();
     for section in text.split("\n## ").skip(1) {
-        let (word, rest) = section.split_once('\n').unwrap_or((section, ""));
+        let (heading, rest) = section.split_once('\n').unwrap_or((section, ""));
+        let [word, other_name] = columns(heading).map(str::to_owned);
         let html = reader.line(rest);
         if html.is_empty() {
             reader.problems.push(format!("the term {word:?} has no explanation"));
         }
-        terms.push(Term { word: word.trim().to_owned(), html });
+        terms.push(Term { word, other_name: Some(other_name).filter(|name| !name.is_empty()), html });
     }
     (terms, reader.problems)
 }
@@ -47,11 +54,11 @@ pub(super) fn step(step: &LessonStep, text: &str, terms: &[String]) -> (Text, Ve
         (quoted, lines.collect())
     };
     if quoted.is_empty() {
-        reader.problems.push("the title must be followed by a question, as `> …`".to_owned());
+        reader.problems.push("the title must be followed by a subtitle, as `> …`".to_owned());
     }
     reader.text.page.step = step.number;
     reader.text.page.title = title.trim().to_owned();
-    reader.text.page.question = reader.line(&quoted.join(" "));
+    reader.text.page.topic = quoted.join(" ");
     reader.parts(step, &rest);
     (reader.text, reader.problems)
 }
@@ -69,6 +76,15 @@ fn strategy_names() -> Vec<String> {
 fn columns<const N: usize>(line: &str) -> [&str; N] {
     let mut columns = line.splitn(N, '|').map(str::trim);
     std::array::from_fn(|_| columns.next().unwrap_or_default())
+}
+
+/// Turns one line of Markdown into text without markup, with typographic quotes.
+fn plain(line: &str) -> String {
+    let text = Parser::new_ext(line, Options::ENABLE_SMART_PUNCTUATION).filter_map(|event| match event {
+        Event::Text(text) | Event::Code(text) => Some(text.into_string()),
+        _ => None,
+    });
+    text.collect()
 }
 
 impl<'a> Reader<'a> {
@@ -110,45 +126,63 @@ impl<'a> Reader<'a> {
             "task" => self.task(words, body),
             "explain" => self.prose(&body.join("\n")),
             "real" => self.prose(&format!("### In practice: {words}\n\n{}", body.join("\n"))),
-            "guide" => self.text.guide = self.html(&body.join("\n")),
+            "meet" => self.profile(words, body),
             "editor" => self.fill(Activity::Editor { example: body.join("\n") + "\n", strategies: strategy_names() }),
             "quiz" => {
                 let questions = self.quiz(body);
                 self.fill(Activity::Quiz(questions));
             }
             other => self.problems.push(format!(
-                "unknown embed type {other:?}; use scene, activity, prediction, key, task, explain, real, guide, \
+                "unknown embed type {other:?}; use scene, activity, prediction, key, task, explain, real, meet, \
                  editor or quiz"
             )),
         }
     }
 
-    /// Text before the first scene is the introduction. All later text belongs to the explanation.
+    /// All text outside scenes and questions belongs to the explanation.
     fn prose(&mut self, text: &str) {
-        let (html, page) = (self.html(text), &mut self.text.page);
-        if page.scenes.is_empty() { page.intro += &html } else { page.explanation += &html }
+        let html = self.html(text);
+        self.text.page.explanation += &html;
     }
 
     fn scene(&mut self, step: &LessonStep, words: &str, body: &[&str]) {
-        let row = self.row(words, body);
-        let Some(rules) = step.scene(&row.id).filter(|_| !row.runs.is_empty()) else {
+        let row = self.row(step, words, body);
+        let Some(rules) = step.scene(&row.id).filter(|_| !row.runs.is_empty() && !row.headline.is_empty()) else {
             let id = row.id;
             return self.problems.push(format!(
-                "scene {id:?} must be listed in its lesson step's `SCENES`, and must have a line `+ scenario | label`"
+                "scene {id:?} must be listed in its lesson step's `SCENES`, and must have the lines \
+                 `+ scenario | label | ending` and `! headline`"
             ));
         };
-        let look = rules.stop.map_or("", |stop| stop.look).to_owned();
-        self.text.page.scenes.push(SceneData { look, is_by_hand: rules.is_by_hand, detail: rules.detail, ..row });
+        if (row.runs.len() > 1) != self.text.beats.contains_key(&row.id) {
+            self.problems.push(format!("scene {:?} must have beats if, and only if, it has several runs", row.id));
+        }
+        self.text.page.scenes.push(SceneData { look: rules.stop.map(|stop| stop.look), picture: rules.picture, ..row });
+    }
+
+    /// Parses the introduction of a scene's strategy. The header names the scene. The body has a code block with the
+    /// deciding command, `+ when to choose it`, and `- what to watch out for`.
+    fn profile(&mut self, scene: &str, body: &[&str]) {
+        let code: Vec<&str> = body.iter().skip(1).take_while(|line| **line != "```").copied().collect();
+        let mut line = |start| body.iter().find_map(|line| line.strip_prefix(start)).map(|text| self.line(text));
+        let profile = line("+ ").zip(line("- "));
+        let command = highlight::html("sql", &code.join("\n"));
+        match (self.text.page.scenes.iter_mut().find(|other| other.id == scene), profile) {
+            (Some(scene), Some((choose, beware))) => scene.profile = Some(Profile { command, choose, beware }),
+            _ => {
+                self.problems.push(format!("`meet {scene}` must name an earlier scene, and have a `+` and a `-` line"))
+            }
+        }
     }
 
     /// Parses an `:::activity` embed: a matrix, editor or quiz task. The embed's id is the task's letter.
     fn activity(&mut self, step: &LessonStep, words: &str, body: &[&str]) {
-        let row = self.row(words, body);
+        let row = self.row(step, words, body);
         let activity = match step.task(&row.id).map(|task| task.check) {
             Some(Check::Matrix(_)) => Activity::Matrix,
             Some(Check::OwnRuns(_)) => Activity::Editor { example: String::new(), strategies: Vec::new() },
             Some(Check::Quiz(_)) => Activity::Quiz(Vec::new()),
-            Some(Check::Log(_)) | None => {
+            Some(Check::Log(_) | Check::Scenes | Check::Trial(_)) | None => {
                 return self.problems.push(format!(
                     "the id of activity {:?} must match the id of a matrix, editor or quiz task",
                     row.id
@@ -169,42 +203,68 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Parses a scene or activity. The header is `id | title`. The body has a description, one
-    /// `+ scenario | label | explanation` line per run, and `= text` for the conclusion.
-    fn row(&mut self, words: &str, body: &[&str]) -> SceneData {
-        let [id, title] = columns(words).map(str::to_owned);
-        let (mut prose, mut after, mut runs) = (Vec::new(), Vec::new(), Vec::new());
+    /// Parses a scene or activity. The header is `id | title`, optionally followed by `| subtitle`. Besides the story,
+    /// the body has these lines:
+    ///
+    /// - `+ scenario | label | ending | explanation` for each run
+    /// - `@ [replica] moment | caption` for each beat, if there are several runs
+    /// - `~ first scene | label`, if the scene shares a tab
+    /// - `! headline` and `= text` for the conclusion
+    fn row(&mut self, step: &LessonStep, words: &str, body: &[&str]) -> SceneData {
+        let [id, title, subtitle] = columns(words).map(str::to_owned);
+        let mut row = SceneData { is_extra: step.is_extra(&id), id, title, subtitle, ..SceneData::default() };
+        let mut story = Vec::new();
         for line in body {
-            if let Some([stage, label, after]) = line.strip_prefix("+ ").map(columns) {
-                runs.push(RunData { stage: stage.to_owned(), label: label.to_owned(), after: self.html(after) });
-            } else if let Some(text) = line.strip_prefix("= ") {
-                after.push(text);
-            } else {
-                prose.push(*line);
+            match line.split_at_checked(2) {
+                Some(("+ ", run)) => row.runs.push(self.run(run)),
+                Some(("@ ", beat)) => self.beat(&row.id, beat),
+                Some(("~ ", switch)) => {
+                    let [tab, label] = columns(switch).map(str::to_owned);
+                    row.switch = Some(Switch { tab, label });
+                }
+                Some(("! ", text)) => row.headline = self.line(text),
+                Some(("= ", text)) => row.after += &self.html(text),
+                _ => story.push(*line),
             }
         }
-        let (html, after) = (self.html(&prose.join("\n")), self.html(&after.join("\n")));
-        if title.is_empty() || html.is_empty() || after.is_empty() || runs.iter().any(|run| run.label.is_empty()) {
-            self.problems.push(format!(
-                "scene or activity {id:?} must have a title, a text, a label for each run, and a conclusion (`= text`)"
-            ));
+        row.html = self.html(&story.join("\n"));
+        if row.title.is_empty() || row.html.is_empty() || row.after.is_empty() {
+            let id = &row.id;
+            self.problems
+                .push(format!("scene or activity {id:?} must have a title, a text and a conclusion (`= text`)"));
         }
-        SceneData { id, title, html, runs, after, ..SceneData::default() }
+        row
+    }
+
+    fn run(&mut self, line: &str) -> RunData {
+        let [stage, label, ending, after] = columns(line);
+        match Ending::named(ending) {
+            Some(ending) => drop(self.text.endings.insert(stage.to_owned(), ending)),
+            None => self.problems.push(format!(
+                "run {stage:?} must have a label and an ending: once, twice, missed, together, apart or open"
+            )),
+        }
+        RunData { stage: stage.to_owned(), label: label.to_owned(), after: self.line(after) }
+    }
+
+    fn beat(&mut self, scene: &str, line: &str) {
+        let [when, caption] = columns(line);
+        let (replica, moment) = when.split_once(' ').unwrap_or(("", when));
+        let Some(moment) = Moment::named(moment) else {
+            return self.problems.push(format!("scene {scene:?}: there is no moment {moment:?}; see `film::Moment`"));
+        };
+        let beat = Beat { moment, replica: replica.to_owned(), caption: plain(caption) };
+        self.text.beats.entry(scene.to_owned()).or_default().push(beat);
     }
 
     /// Parses a question that is asked before a run (`prediction`) or during playback (`key`). The header is
-    /// `id [several] in scene [about run]`.
+    /// `id in scene`.
     fn scene_question(&mut self, kind: &str, words: &str, body: &[&str]) {
-        let (words, run) = words.split_once(" about ").map_or((words, None), |(words, run)| (words, Some(run)));
-        let (head, scene) = words.split_once(" in ").unwrap_or((words, ""));
-        let id = head.trim_end_matches(" several");
-        let question = Some(Question { several: id != head, ..self.question(id.to_owned(), body) });
+        let (id, scene) = words.split_once(" in ").unwrap_or((words, ""));
+        let question = Some(self.question(id.to_owned(), body));
         match self.text.page.scenes.iter_mut().find(|other| other.id == scene) {
             Some(scene) if kind == "key" => scene.key = question,
-            Some(scene) if run.is_some_and(|run| scene.runs.iter().all(|other| other.stage != run)) => {
-                self.problems.push(format!("prediction {id:?}: `about` must name a run of scene {:?}", scene.id));
-            }
-            Some(scene) => (scene.prediction, scene.predicted_run) = (question, run.map(str::to_owned)),
+            Some(scene) => scene.prediction = question,
             None => self
                 .problems
                 .push(format!("question {id:?} must name an earlier scene in its header: `{id} in <scene>`")),
@@ -242,7 +302,7 @@ impl<'a> Reader<'a> {
             self.problems.push(format!("question {id:?} lacks its name, its text or its explanation (`= text`)"));
         }
         let (html, after) = (self.line(&asked.join("\n")), self.line(&after.join("\n")));
-        Question { id, html, choices, several: false, hint, after }
+        Question { id, html, choices, hint, after }
     }
 
     /// Parses a quiz. Each question is `? question`, followed by its choices and `= explanation`.

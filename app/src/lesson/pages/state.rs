@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use course::lesson::{STEPS, Task};
+use course::lesson::{LessonStep, STEPS, Task};
 
 use crate::lesson::scenes::data::StepProgress;
 
@@ -32,12 +32,20 @@ impl LessonProgress {
         task.marks.iter().all(|mark| self.proof(step, task.id, mark).is_some())
     }
 
+    /// Whether the learner has done the tasks that finish the step, or those that finished it in earlier releases.
+    pub fn is_step_done(&self, step: &LessonStep) -> bool {
+        [step.required, step.formerly_required].iter().any(|tasks| self.count_done(step, tasks) == tasks.len())
+    }
+
+    fn count_done(&self, step: &LessonStep, tasks: &[&str]) -> usize {
+        tasks.iter().filter_map(|id| step.task(id)).filter(|task| self.is_done(step.number, task)).count()
+    }
+
     pub fn steps(&self) -> Vec<StepProgress> {
-        let steps = STEPS.iter().map(|step| StepProgress {
-            number: step.number,
-            title: step.title().to_owned(),
-            done: step.tasks.iter().filter(|task| self.is_done(step.number, task)).count(),
-            tasks: step.tasks.len(),
+        let steps = STEPS.iter().map(|step| {
+            let (is_done, tasks) = (self.is_step_done(step), step.required.len());
+            let done = if is_done { tasks } else { self.count_done(step, step.required) };
+            StepProgress { number: step.number, title: step.title().to_owned(), is_done, done, tasks }
         });
         steps.collect()
     }

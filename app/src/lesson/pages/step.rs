@@ -9,7 +9,7 @@ use crate::lesson::scenes::data::ScenePage;
 pub(super) fn main(page: ScenePage) -> AnyView {
     let step = page.step;
     let terms = course::lesson::step(step).map(|step| glossary::popovers(step.text));
-    view! { <main id="main" data-step=step>{scenes::ROOT.render(page)} {terms}</main> }.into_any()
+    view! { <main id="main" class="lesson" data-step=step>{scenes::ROOT.render(page)} {terms}</main> }.into_any()
 }
 
 /// Renders a lesson step as an HTML fragment.

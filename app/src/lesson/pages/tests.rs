@@ -2,12 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use course::lesson::{Check, STEPS};
+use course::lesson::{Check, STEPS, advice, stages};
+use film::Picture;
 
-use super::content::Lesson;
+use super::{Lesson, LessonProgress, ProofAt};
+use crate::ui::markup::term_id;
 
-/// The allowed number of words in a lesson step.
-const WORDS: std::ops::RangeInclusive<usize> = 600..=1800;
+/// The allowed number of words in a lesson step, with its extras and its explanation.
+const WORDS: std::ops::RangeInclusive<usize> = 600..=3000;
 /// The maximum number of words that a learner must read in a lesson step before reaching its first button.
 const BEFORE_FIRST_PRESS: usize = 120;
 
@@ -22,11 +24,38 @@ fn words(text: &str) -> usize {
 }
 
 #[test]
-fn printed_guide_has_its_questions_and_terms() {
-    let questions: usize = lesson().steps.values().map(|text| text.guide.matches("<li>").count()).sum();
-    assert_eq!(questions, 5);
-    for word in super::guide::TERMS {
-        assert!(lesson().terms.iter().any(|term| term.word == word), "the glossary lacks {word}");
+fn the_texts_open_every_scenario_and_no_other() {
+    let scenes = lesson().steps.values().flat_map(|text| &text.page.scenes);
+    let runs = scenes.filter(|scene| scene.picture != Picture::Test).flat_map(|scene| &scene.runs);
+    let names = runs.map(|run| run.stage.clone()).chain(advice::all_cases().into_iter().map(|case| case.stage));
+    let mut unused: BTreeSet<&str> = stages::files().map(|(name, _)| *name).collect();
+    for name in names {
+        assert!(stages::find(&name).is_some(), "there is no scenario {name}");
+        unused.remove(name.split('@').next().unwrap());
+    }
+    assert_eq!(unused, BTreeSet::new());
+}
+
+#[test]
+fn a_step_that_was_finished_in_an_earlier_release_stays_finished() {
+    for step in STEPS {
+        let mut progress = LessonProgress::default();
+        for task in step.formerly_required.iter().filter_map(|id| step.task(id)) {
+            assert!(!progress.is_step_done(step) || step.required.len() < step.formerly_required.len());
+            let proof =
+                |mark| (format!("{}/{}/{mark}", step.number, task.id), ProofAt { run: String::new(), event: 1 });
+            progress.proofs.extend(task.marks.iter().map(proof));
+        }
+        assert!(progress.steps()[usize::from(step.number) - 1].is_done, "step {}", step.number);
+    }
+}
+
+#[test]
+fn no_scene_that_finishes_a_step_links_to_another_page() {
+    for (number, text) in &lesson().steps {
+        for scene in text.page.scenes.iter().filter(|scene| !scene.is_extra) {
+            assert!(!(scene.html.clone() + &scene.after).contains("href="), "step {number}, {}", scene.id);
+        }
     }
 }
 
@@ -38,7 +67,7 @@ fn texts_have_a_reasonable_length_and_start_with_something_to_do() {
         // Count the words up to the end of the first `:::` block, because that block renders the page's first button.
         let (before, rest) = source.split_once("\n:::").unwrap();
         let asked = rest.split(":::").next().unwrap();
-        let asked: Vec<&str> = asked.lines().filter(|line| !line.starts_with(['=', '+'])).collect();
+        let asked: Vec<&str> = asked.lines().filter(|line| !line.starts_with(['=', '+', '@', '!'])).collect();
         let count = words(before) + words(&asked.join("\n"));
         assert!(count <= BEFORE_FIRST_PRESS, "step {number} has {count} words before the first button");
     }
@@ -52,10 +81,10 @@ fn text_and_tasks_match() {
         for (task, rules) in text.tasks.iter().zip(step.tasks) {
             let name = format!("task {number}{}", task.id);
             let mut scenes = step.scenes.iter().filter(|scene| scene.tasks.contains(&rules.id));
-            assert!(scenes.clone().count() > 0 || text.scene(rules.id).is_some(), "{name} has no row in the table");
+            assert!(scenes.clone().count() > 0 || text.scene(rules.id).is_some(), "{name} has no tab");
             // Tasks that the learner performs by hand need hints. Scripted scenes do not.
-            let needs_hints =
-                matches!(rules.check, Check::Matrix(_) | Check::OwnRuns(_)) || scenes.any(|scene| scene.is_by_hand);
+            let needs_hints = matches!(rules.check, Check::Matrix(_) | Check::OwnRuns(_) | Check::Trial(_))
+                || scenes.any(|scene| scene.picture == Picture::ByHand);
             assert!(rules.hints.iter().all(|key| task.hints(key).is_some() == needs_hints), "hints of {name}");
             assert!(task.hints.keys().all(|key| key == "*" || rules.hints.contains(&&**key)), "hints of {name}");
             let marks: BTreeSet<&str> = task.marks.keys().map(String::as_str).collect();
@@ -65,8 +94,7 @@ fn text_and_tasks_match() {
         let mut ids = BTreeSet::new();
         for question in text.questions() {
             assert!(ids.insert(&question.id), "step {number} has two questions {}", question.id);
-            let right = question.choices.iter().filter(|choice| choice.right).count();
-            assert!(right == 1 || (question.several && right > 0), "step {number}, {}", question.id);
+            assert!((1..question.choices.len()).contains(&question.right().count()), "step {number}, {}", question.id);
         }
     }
 }
@@ -90,39 +118,26 @@ fn no_text_calls_something_safe_without_saying_against_what() {
     }
 }
 
-/// Where a step introduces a term, the first occurrence links to the glossary.
+/// The scenes that finish a step use a term only after a link to its explanation, and never use the engine's own words.
 #[test]
-fn new_terms_link_to_the_glossary() {
-    const NEW: &[(u8, &[&str])] = &[
-        (1, &["schedule", "slot", "replica", "effect", "sink", "guard"]),
-        (2, &["strategy", "scope", "handler", "section"]),
-        (3, &["attempt", "grant", "token", "gate"]),
-        (4, &["epoch", "lease", "fault"]),
-        (5, &["pause", "stubborn", "stale"]),
-        (6, &["quorum", "cut", "takeover"]),
-        (7, &["verdict", "seed"]),
-        (8, &["max-seen"]),
-    ];
-    for (number, source) in STEPS.iter().map(|step| (step.number, step.text)) {
-        let Some((_, terms)) = NEW.iter().find(|(step, _)| *step == number) else { continue };
-        // Search only the text that readers see.
-        let prose: String = source
-            .lines()
-            .filter(|line| !line.starts_with(":::") && !line.starts_with('%'))
-            .collect::<Vec<_>>()
-            .join("\n");
-        for term in *terms {
-            let first = prose.match_indices(term).find(|(at, _)| {
-                let before = prose[..*at].chars().next_back().unwrap_or(' ');
-                let after = prose[at + term.len()..].chars().next().unwrap_or(' ');
-                !before.is_alphanumeric()
-                    && !"-`_/".contains(before)
-                    && !after.is_alphanumeric()
-                    && !"-`_/".contains(after)
-            });
-            let (at, _) = first.unwrap_or_else(|| panic!("step {number} never says {term:?}"));
-            assert!(prose[..at].ends_with("[["), "step {number}: the first {term:?} must link to the glossary");
+fn no_term_comes_before_its_explanation() {
+    let scenes = lesson().steps.values().flat_map(|text| &text.page.scenes).filter(|scene| !scene.is_extra);
+    let mut read = String::new();
+    for scene in scenes {
+        read += &scene.html;
+        for question in scene.prediction.iter().chain(&scene.key) {
+            read += &question.html;
+            read.extend(question.choices.iter().map(|choice| format!(" {} {} ", choice.html, choice.note)));
         }
+        read += &format!("{} {} ", scene.headline, scene.after);
+    }
+    for term in ["tick", "replica", "idempotency key", "catalog", "handler", "claim", "token", "lease", "majority"] {
+        let mut uses = read.match_indices(term).filter(|(at, _)| read[..*at].ends_with([' ', '>']));
+        let (at, _) = uses.next().unwrap_or_else(|| panic!("the lesson never says {term:?}"));
+        assert!(read[..at].ends_with(&format!("term-{}\">", term_id(term))), "the first {term:?} has no link");
+    }
+    for word in ["slot", "sink", "epoch", "guard", "effect", "grant"] {
+        assert!(!read.to_lowercase().contains(&format!(" {word}")), "the lesson says {word:?}");
     }
 }
 
@@ -133,10 +148,11 @@ fn scenes_and_their_questions_match() {
         for rules in step.scenes {
             let name = format!("step {number}, scene {}", rules.id);
             let scene = text.scene(rules.id).unwrap_or_else(|| panic!("{name} has no text"));
-            assert!(scene.prediction.is_some(), "{name} needs a prediction");
             assert_eq!(rules.stop.is_some(), scene.key.is_some(), "{name}: a stop needs a key question");
             assert!(scene.key.iter().all(|key| !key.hint.is_empty()), "{name}: a key question needs a hint");
-            let is_explained = scene.runs.len() == 1 || scene.runs.iter().all(|run| !run.after.is_empty());
+            let is_explained = scene.runs.len() == 1
+                || scene.picture == Picture::Test
+                || scene.runs.iter().all(|run| !run.after.is_empty());
             assert!(is_explained, "{name}: each of several runs needs its own explanation");
         }
         assert!(step.scenes.iter().any(|scene| scene.stop.is_some()), "step {number} never stops for a question");
@@ -167,6 +183,9 @@ fn an_invalid_text_is_reported() {
         ("[maybe](matrix:pg-lease/pause)", "a claim must be"),
         ("a <b>b</b>", "raw HTML"),
         (":::scene nine | T\nText.\n+ alone | A\n= End.\n:::", "SCENES"),
+        (":::scene one | T\nText.\n+ alone | A | maybe\n! So.\n= End.\n:::", "once, twice"),
+        (":::scene one | T\nText.\n+ alone | A | once\n@ A dances | B\n! So.\n= End.\n:::", "no moment"),
+        (":::meet nine\n+ a\n- b\n:::", "earlier scene"),
         (":::activity a | T\nText.\n= End.\n:::", "matrix, editor or quiz task"),
         (":::task a | T\nText.\n? x :: one :: two\n:::", "three hints"),
         (":::prediction p\nWhat?\n- a | b\n:::", "lacks"),

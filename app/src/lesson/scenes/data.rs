@@ -3,46 +3,68 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use film::turns::Turn;
-use film::{Cost, Detail, Frame, RunResult};
+use film::{Cost, Line, Part, Picture, RunResult, Show};
+use locks::strategy::Anchor;
 use serde::{Deserialize, Serialize};
+
+use crate::theatre::screening::RunStatus;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ScenePage {
     pub step: u8,
     pub title: String,
-    /// The question below the title, as HTML.
-    pub question: String,
-    /// The step's introduction, as HTML.
-    pub intro: String,
+    /// The step's subtitle.
+    pub topic: String,
     /// The explanation to read after the runs, as HTML. It includes real-world examples and references.
     pub explanation: String,
     pub scenes: Vec<SceneData>,
     pub learned: LearnerState,
 }
 
-/// One row of a lesson step's results table: either a scene with runs to watch, or an activity.
+/// One tab of a lesson step: either a scene with runs to watch, or an activity.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct SceneData {
     /// The scene's id (see `course::lesson::Scene`). An activity uses the id of its task.
     pub id: String,
     pub title: String,
-    /// The description of the scene or activity, as HTML.
+    /// Stands on the tab in place of the result. May be empty.
+    pub subtitle: String,
+    /// The story that leads into the scene, as HTML.
     pub html: String,
+    /// Whether this is a side trip, which does not count for finishing the step.
+    pub is_extra: bool,
+    /// Set if the scene shares its tab with others.
+    pub switch: Option<Switch>,
     pub prediction: Option<Question>,
-    /// The scenario name of the run whose outcome the learner predicts. `None` if the prediction covers all runs of the
-    /// scene.
-    pub predicted_run: Option<String>,
-    /// The question that interrupts playback of the scene's first run. Playback resumes once the learner answers it.
+    /// The question at which the scene stops.
     pub key: Option<Question>,
-    /// The id of the diagram row to highlight while playback is paused for the `key` question.
-    pub look: String,
+    /// The part of the stage that `key` is about.
+    pub look: Option<Part>,
     pub runs: Vec<RunData>,
-    /// The conclusion shown once the scene or activity is complete, as HTML.
+    /// The conclusion in one sentence, as HTML. Empty for an activity.
+    pub headline: String,
+    /// The conclusion in full, as HTML.
     pub after: String,
-    pub is_by_hand: bool,
-    pub detail: Detail,
+    pub picture: Picture,
+    pub profile: Option<Profile>,
     pub activity: Option<Activity>,
+}
+
+/// A scene's position in a switch between the scenes of one tab.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Switch {
+    /// The id of the tab's first scene.
+    pub tab: String,
+    pub label: String,
+}
+
+/// Introduces a strategy. Each field is HTML.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Profile {
+    /// The command that decides who gets the lock.
+    pub command: String,
+    pub choose: String,
+    pub beware: String,
 }
 
 /// A task that the learner solves on the failure matrix page, in the scenario editor or in a quiz.
@@ -58,7 +80,7 @@ pub enum Activity {
     Quiz(Vec<Question>),
 }
 
-/// One run of a scene, shown as one cell in the results table.
+/// One run of a scene.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct RunData {
     /// The name of the scenario to run. It may override strategy and guard: `name@strategy+guard`.
@@ -73,8 +95,6 @@ pub struct Question {
     /// A name that is unique within the step. Answers are stored under it.
     pub id: String,
     pub html: String,
-    /// Whether several choices can be selected.
-    pub several: bool,
     pub choices: Vec<Choice>,
     /// An explanation that is shown with the right answer, as HTML.
     pub after: String,
@@ -105,8 +125,14 @@ pub struct LearnerState {
     pub results: BTreeMap<String, StoredResult>,
     /// The ids of the step's tasks that are done.
     pub done: BTreeSet<String>,
+    /// The ids of the scenes and activities that the learner has completed.
+    pub complete: BTreeSet<String>,
+    /// The frames that the learner may see so far. Before a run, only its opening frame.
+    pub show: Show,
     pub run: Option<OpenRun>,
-    /// Hints for the current activity or manually stepped run. `None` once the task's requirements are met.
+    /// The test that the learner is building. Only in the scene for it.
+    pub test: Option<TestForm>,
+    /// Hints for the current activity, test or manually stepped run. `None` once the task's requirements are met.
     pub hints: Option<Hints>,
     /// The scenario that the learner ran last in the editor.
     pub own: Option<OwnRun>,
@@ -118,7 +144,8 @@ pub struct LearnerState {
 pub struct StepProgress {
     pub number: u8,
     pub title: String,
-    /// The number of tasks that are done.
+    pub is_done: bool,
+    /// The number of tasks that are done, without extras.
     pub done: usize,
     pub tasks: usize,
 }
@@ -138,28 +165,40 @@ pub struct StoredResult {
     pub result: RunResult,
 }
 
-/// The run that the page shows.
+/// The runs that the page shows.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct OpenRun {
+    /// The id of the first run. Forms use it to name all of them.
     pub id: String,
+    /// The scenario name of the first run.
     pub stage: String,
-    /// The snapshots of the run (frames) that the learner is allowed to see so far.
-    pub frames: Vec<Frame>,
+    /// The id of each run, in the order of the show's reels.
+    pub runs: Vec<String>,
     pub status: RunStatus,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum RunStatus {
-    /// The scenario is still running, so more frames will follow.
-    Playing,
-    /// The replicas are at gates, and wait for the learner to resume one of them.
-    Waiting { turns: Vec<Turn>, can_undo: bool },
-    /// Playback stops for a question. The server withholds the remaining frames until the learner answers correctly.
-    Stopped,
-    /// The run has finished, and its result can be saved.
-    Ended,
-    /// The run cannot be used to complete the lesson task. Contains the reason.
-    Failed(String),
+/// The form in which the learner builds a test.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct TestForm {
+    pub bug: Picks,
+    pub strike: Picks,
+    pub gap: Picks,
+    pub promise: Picks,
+    /// The listing of the broken lock.
+    pub lines: Vec<Line>,
+    /// For each choice of `gap`, the line below it. `None` stands for the end of the listing.
+    pub below: Vec<Option<Anchor>>,
+    /// The test as a scenario file.
+    pub file: String,
+}
+
+/// A group of radio buttons.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Picks {
+    /// The name of the form's field.
+    pub field: String,
+    pub choices: Vec<Choice>,
+    pub chosen: String,
 }
 
 /// A scenario that the learner wrote.
@@ -189,34 +228,30 @@ pub enum OwnState {
 }
 
 impl Question {
-    /// Whether `values` is a well-formed answer: only known choices, and an allowed number of them.
+    /// Whether `values` is a well-formed answer. A question with several right choices takes several values.
     pub fn accepts(&self, values: &[impl AsRef<str>]) -> bool {
         let is_choice = |value: &str| self.choices.iter().any(|choice| choice.value == value);
-        let most = if self.several { self.choices.len() } else { 1 };
+        let most = if self.right().count() > 1 { self.choices.len() } else { 1 };
         (1..=most).contains(&values.len()) && values.iter().all(|value| is_choice(value.as_ref()))
     }
 
-    /// Whether the comma-separated `answer` selects exactly the correct choices.
-    pub fn is_right(&self, answer: &str) -> bool {
-        self.choices.iter().all(|choice| choice.right == answer.split(',').any(|value| value == choice.value))
+    pub fn right(&self) -> impl Iterator<Item = &Choice> {
+        self.choices.iter().filter(|choice| choice.right)
     }
 }
 
-impl StepProgress {
-    pub fn is_done(&self) -> bool {
-        self.done == self.tasks
+impl SceneData {
+    /// The id of the first scene on this scene's tab.
+    pub fn tab(&self) -> &str {
+        self.switch.as_ref().map_or(&self.id, |switch| &switch.tab)
     }
 }
 
 impl LearnerState {
-    /// Whether the learner selected at least one correct choice.
-    pub fn is_partly_right(&self, question: &Question) -> bool {
-        self.chosen(question).iter().any(|choice| choice.right)
-    }
-
-    /// Whether the learner has answered a question correctly.
+    /// Whether the learner has answered a question, and has chosen nothing wrong.
     pub fn is_right(&self, question: &Question) -> bool {
-        self.answers.get(&question.id).is_some_and(|answer| question.is_right(answer))
+        let chosen = self.chosen(question);
+        !chosen.is_empty() && chosen.iter().all(|choice| choice.right)
     }
 
     /// The choices that the learner selected for a question.
@@ -225,25 +260,17 @@ impl LearnerState {
         question.choices.iter().filter(|choice| answer.split(',').any(|value| value == choice.value)).collect()
     }
 
-    /// The first run of a scene that has no result yet.
-    pub fn next_run<'a>(&self, scene: &'a SceneData) -> Option<&'a RunData> {
-        scene.runs.iter().find(|run| !self.results.contains_key(&run.stage))
-    }
-
     /// Whether any run of the scene has a result. If so, it is too late to make a prediction.
     pub fn has_result(&self, scene: &SceneData) -> bool {
         scene.runs.iter().any(|run| self.results.contains_key(&run.stage))
     }
 
-    /// Whether the learner has seen the runs that the scene's prediction asks about.
-    pub fn is_prediction_decided(&self, scene: &SceneData) -> bool {
-        scene.predicted_run.as_ref().map_or_else(|| self.is_complete(scene), |stage| self.results.contains_key(stage))
+    /// The stored result that the run with this id has produced, and the run's scenario name.
+    pub fn result_of(&self, run: &str) -> Option<(&String, &RunResult)> {
+        self.results.iter().find(|(_, stored)| stored.run == run).map(|(stage, stored)| (stage, &stored.result))
     }
 
     pub fn is_complete(&self, scene: &SceneData) -> bool {
-        match scene.activity {
-            Some(_) => self.done.contains(&scene.id),
-            None => self.next_run(scene).is_none(),
-        }
+        self.complete.contains(&scene.id)
     }
 }

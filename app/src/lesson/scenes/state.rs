@@ -1,12 +1,13 @@
 //! The client state of a lesson step. The server owns the learner's progress and decides what is visible. The client
 //! adds only the playback position.
 
-use film::Frame;
+use film::Picture;
 use leptos::prelude::*;
 
-use super::data::{LearnerState, RunData, RunStatus, SceneData, ScenePage};
-use crate::run::components::view_state::Notice;
-use crate::ui::client::http::{self, Body, Fields};
+use super::data::{LearnerState, SceneData, ScenePage};
+use crate::theatre::player::{Pace, Player};
+use crate::theatre::screening::RunStatus;
+use crate::ui::client::http::{self, Body, Fields, Notice};
 
 /// The current phase of a scene, which determines what the learner does next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -19,7 +20,7 @@ pub(crate) enum Phase {
     Step,
     /// Playback is paused just before the outcome, until the learner answers a question about the run.
     Stop,
-    /// The result has been saved to the step's results table.
+    /// The result has been saved.
     Keep,
     /// The run cannot be used to complete the lesson task, so the learner must repeat it.
     Retry,
@@ -31,11 +32,7 @@ pub(crate) enum Phase {
 pub(crate) struct SceneState {
     page: StoredValue<ScenePage>,
     pub learned: RwSignal<LearnerState>,
-    /// The index of the frame that is shown.
-    pub at: RwSignal<usize>,
-    pub is_paused: RwSignal<bool>,
-    /// Whether playback is fast-forwarding to the next question or the end of the run.
-    pub is_skipping: RwSignal<bool>,
+    pub player: Player,
     /// Whether a form submission is in flight.
     pub is_busy: RwSignal<bool>,
     /// Whether the request in flight is an automatic save, as opposed to a form that the learner submitted.
@@ -55,13 +52,11 @@ pub(crate) struct SceneState {
 
 impl SceneState {
     pub(crate) fn new(mut page: ScenePage) -> SceneState {
-        let learned = std::mem::take(&mut page.learned);
+        let mut learned = std::mem::take(&mut page.learned);
         SceneState {
             page: StoredValue::new(page),
-            at: RwSignal::new(last_frame(&learned)),
+            player: Player::new(std::mem::take(&mut learned.show), Pace::Reading),
             learned: RwSignal::new(learned),
-            is_paused: RwSignal::new(false),
-            is_skipping: RwSignal::new(false),
             is_busy: RwSignal::new(false),
             is_saving: StoredValue::new(false),
             queued: StoredValue::new(None),
@@ -96,57 +91,42 @@ impl SceneState {
         self.learned.read().run.as_ref().map(|run| run.status.clone())
     }
 
-    /// Returns the description of the run that is on screen.
-    pub(crate) fn cell(self) -> Option<RunData> {
-        let stage = self.learned.read().run.as_ref()?.stage.clone();
-        self.scene(|scene| scene.runs.iter().find(|cell| cell.stage == stage).cloned())
+    pub(crate) fn is_by_hand(self) -> bool {
+        self.scene(|scene| scene.picture == Picture::ByHand)
     }
 
-    /// Returns the label that distinguishes the displayed run from the scene's other runs. `None` if the scene has only
-    /// one run.
-    pub(crate) fn run_label(self) -> Option<String> {
-        self.cell().filter(|_| self.scene(|scene| scene.runs.len() > 1)).map(|cell| cell.label)
+    /// Whether the results of the runs on screen have been saved.
+    pub(crate) fn is_kept(self) -> bool {
+        let learned = self.learned.read();
+        learned.run.as_ref().is_some_and(|run| learned.result_of(&run.id).is_some())
     }
 
-    /// Calls `read` with the current playback frame, if any.
-    pub(crate) fn frame<R>(self, read: impl FnOnce(&Frame) -> R) -> Option<R> {
-        self.learned.read().run.as_ref()?.frames.get(self.at.get()).map(read)
-    }
-
-    pub(crate) fn last_frame(self) -> usize {
-        last_frame(&self.learned.read())
-    }
-
-    /// Whether the learner has completed every scene and activity of this step.
+    /// Whether the learner has completed this step, extras aside.
     pub(crate) fn is_complete(self) -> bool {
-        self.page(|page| page.scenes.iter().all(|scene| self.learned.read().is_complete(scene)))
+        self.page(|page| page.scenes.iter().all(|scene| scene.is_extra || self.learned.read().is_complete(scene)))
     }
 
     pub(crate) fn phase(self) -> Phase {
-        let learned = self.learned.read();
-        let Some(run) = &learned.run else {
+        let Some(status) = self.status() else {
             return self.scene(|scene| match scene.activity {
-                _ if learned.is_complete(scene) => Phase::Keep,
-                Some(_) => Phase::Activity,
                 None => Phase::Predict,
+                Some(_) if self.learned.read().is_complete(scene) => Phase::Keep,
+                Some(_) => Phase::Activity,
             });
         };
-        let is_kept = learned.results.get(&run.stage).is_some_and(|stored| stored.run == run.id);
-        let is_at_end = self.at.get() >= last_frame(&learned);
-        match run.status {
-            RunStatus::Failed(_) if is_at_end => Phase::Retry,
-            RunStatus::Stopped if is_at_end => Phase::Stop,
-            RunStatus::Ended if is_at_end && is_kept => Phase::Keep,
-            _ if !is_kept && self.scene(|scene| scene.is_by_hand) => Phase::Step,
+        let has_reached_end = self.player.has_reached_end();
+        match status {
+            RunStatus::Failed(_) if has_reached_end => Phase::Retry,
+            RunStatus::Stopped if has_reached_end => Phase::Stop,
+            RunStatus::Ended if has_reached_end && self.is_kept() => Phase::Keep,
+            _ if status.has_begun() && self.is_by_hand() && !self.is_kept() => Phase::Step,
             _ => Phase::Watch,
         }
     }
 
-    /// Shows the run from its first frame.
-    pub(crate) fn rewind(self) {
-        self.at.set(0);
-        self.is_paused.set(false);
-        self.is_skipping.set(false);
+    /// The speed at which the selected scene plays.
+    fn pace(self) -> Pace {
+        untrack(|| if self.is_by_hand() && !self.is_kept() { Pace::Quick } else { Pace::Reading })
     }
 
     /// Asks the server to save the result of a run that the learner has watched to its end.
@@ -170,12 +150,15 @@ impl SceneState {
         self.request.update_value(|number| *number += 1);
         leptos::task::spawn_local(async move {
             let answer = http::json("POST", &self.address(), Body::Form(&fields)).await;
+            let has = |field: &str| fields.iter().any(|(name, _)| name == field);
             let error = answer.map(|learned| self.show(learned)).err();
             if error.is_some() {
                 // The learner may have changed this lesson step's state in another tab, so fetch it again.
                 self.is_stale.set_value(true);
-            } else if fields.iter().any(|(name, _)| name == "watch") {
-                self.rewind();
+            } else if has("watch") {
+                self.player.rewind(Pace::Reading);
+            } else if has("go_on") || has("skip") || has("step") || has("back") {
+                self.player.pace.set(self.pace());
             }
             self.error.set(error.map(|Notice { title, detail }| if detail.is_empty() { title } else { detail }));
             self.is_busy.set(false);
@@ -218,19 +201,19 @@ impl SceneState {
         }
     }
 
-    pub(super) fn show(self, learned: LearnerState) {
-        if *self.learned.read_untracked() == learned {
-            return;
+    pub(super) fn show(self, mut learned: LearnerState) {
+        let runs = |learned: &LearnerState| learned.run.as_ref().map(|run| run.runs.clone());
+        let is_other_run = runs(&learned) != runs(&self.learned.read_untracked());
+        self.player.update(std::mem::take(&mut learned.show));
+        if *self.learned.read_untracked() != learned {
+            self.learned.set(learned);
         }
-        if untrack(|| self.run_id()).as_ref() != learned.run.as_ref().map(|run| &run.id) {
-            self.rewind();
+        if is_other_run {
+            self.player.rewind(self.pace());
+            // A run that the learner has seen before opens at its result.
+            if untrack(|| self.is_kept()) {
+                self.player.seek(usize::MAX);
+            }
         }
-        // Clamp the playback position, because undoing a move removes frames.
-        self.at.update(|at| *at = last_frame(&learned).min(*at));
-        self.learned.set(learned);
     }
-}
-
-fn last_frame(learned: &LearnerState) -> usize {
-    learned.run.as_ref().map_or(0, |run| run.frames.len().saturating_sub(1))
 }

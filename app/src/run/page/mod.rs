@@ -1,4 +1,4 @@
-//! The shared page layout and the smaller pages. Of these, only the run list and the start page's replay are hydrated.
+//! The shared page layout and the smaller pages. Of these, only the run list and the waiting page are hydrated.
 
 #[cfg(feature = "ssr")]
 pub mod compare;
@@ -8,7 +8,6 @@ pub mod help;
 pub mod moves;
 pub mod queue;
 pub mod runs;
-pub mod start;
 
 /// The first characters of a run's id, which are enough for a reader to tell runs apart.
 pub(crate) fn short_id(id: &str) -> String {

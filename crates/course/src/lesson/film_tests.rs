@@ -1,209 +1,164 @@
-//! Tests that build animation frames from small logs.
+//! Tests that build the stage's frames from small logs. The server's tests compare the frames of every scene with the
+//! log of a real run.
 
-use film::RunResult;
 use film::turns::{since_reset, turns};
 use film::*;
 use locks::action::Action;
 use locks::event::Source;
 use locks::ids::Gate;
+use locks::machine::TaskState;
 
-use crate::lesson::scene;
+use crate::lesson::scene::{self, Ending};
 use crate::lesson::test_log::*;
 
-/// A and B work on one slot, one after the other.
-fn in_turn() -> Log {
-    let setup = Setup { strategy: "pg-lease".into(), ..Setup::default() };
-    let mut log = Log::new("lesson/2/m2", setup);
-    log.due(10, "A.1.1", 1).entered(20, "A.1.1").settled(30, "A.1.1", 1, EffectAnswer::Accepted);
-    log.left(40, "A.1.1").finished(50, "A.1.1", 1, Outcome::Executed);
-    log.due(60, "B.1.1", 1).entered(70, "B.1.1").settled(80, "B.1.1", 1, EffectAnswer::Accepted);
-    log.left(90, "B.1.1").finished(100, "B.1.1", 1, Outcome::Executed);
+fn under(strategy: &str) -> Log {
+    Log::new("lesson/5/x", Setup { strategy: strategy.into(), ..Setup::default() })
+}
+
+fn film(log: &Log) -> Film {
+    Film::of(&log.events).unwrap()
+}
+
+fn changes(log: &Log) -> Vec<Change> {
+    film(log).frames.iter().skip(1).map(|frame| frame.change).collect()
+}
+
+/// Adds an attempt at tick 1 that works and pays without asking anybody.
+fn pays(log: &mut Log, ms: u64, attempt: &str, answer: EffectAnswer) {
+    log.due(ms, attempt, 1).task(ms, attempt, TaskState::Due).task(ms + 1, attempt, TaskState::Running);
+    log.entered(ms + 1, attempt).paying(ms + 2, attempt, 1).settled(ms + 3, attempt, 1, answer).left(ms + 4, attempt);
+    log.task(ms + 5, attempt, TaskState::Executed).finished(ms + 5, attempt, 1, Outcome::Executed);
+}
+
+fn in_turn(second: EffectAnswer) -> Log {
+    let mut log = under("none");
+    pays(&mut log, 10, "A.1.1", EffectAnswer::Accepted);
+    pays(&mut log, 500, "B.1.1", second);
+    log.ended(600);
     log
 }
 
 #[test]
 fn each_visible_change_is_one_frame() {
-    let film = Film::of(&in_turn().events);
-    let captions: Vec<&str> = film.frames.iter().skip(1).map(|frame| frame.caption.as_str()).collect();
-    assert_eq!(
-        captions,
-        [
-            "A works, and believes that it has the lock.",
-            "The bank: one payment, from A.",
-            "A stops working.",
-            "A is done.",
-            "B has a slot to work on.",
-            "B works, and believes that it has the lock.",
-            "The bank: two payments for one slot.",
-            "B stops working.",
-            "B is done.",
-        ]
-    );
-    assert!(film.frames.last().unwrap().bank.is_double);
+    let attempt =
+        [Change::Due, Change::Starts, Change::Sent(Verb::Pay), Change::Replied(Verb::Pay, Answer::Yes), Change::Ends];
+    assert_eq!(changes(&in_turn(EffectAnswer::Accepted)), [attempt, attempt].concat());
 }
 
 #[test]
-fn the_table_counts_payments_per_slot() {
-    let shown = |log: &Log| scene::payments(&Film::of(&log.events), &Record::of(&log.events));
-    let twice = RunResult { words: "paid twice".to_owned(), note: String::new(), is_harm: true };
-    assert_eq!(shown(&in_turn()), twice);
-    let mut log = Log::new("lesson/2/m1", Setup::default());
-    log.due(10, "A.1.1", 1).due(10, "B.1.1", 1).entered(20, "A.1.1").entered(21, "B.1.1");
-    log.settled(30, "A.1.1", 1, EffectAnswer::Accepted);
-    log.settled(31, "B.1.1", 1, EffectAnswer::Rejected(Guard::UniqueSlot));
-    let once = RunResult { words: "paid once".to_owned(), note: "both worked at once".to_owned(), is_harm: false };
-    assert_eq!(shown(&log), once);
+fn results_and_endings_count_the_payments_of_a_tick() {
+    for (second, words, ending) in [
+        (EffectAnswer::Accepted, "paid twice", Ending::Twice),
+        (EffectAnswer::Rejected(Guard::UniqueSlot), "paid once", Ending::Once),
+    ] {
+        let log = in_turn(second);
+        assert_eq!(scene::payments(&film(&log), &Record::of(&log.events)).words, words);
+        let all = [Ending::Once, Ending::Twice, Ending::Missed, Ending::Together, Ending::Apart];
+        assert_eq!(all.into_iter().filter(|one| one.holds(&film(&log))).collect::<Vec<_>>(), [ending, Ending::Apart]);
+    }
 }
 
 #[test]
 fn retries_of_a_waiting_replica_are_not_shown() {
-    let setup = Setup { strategy: "redis-set-nx".into(), ..Setup::default() };
-    let mut log = Log::new("lesson/5/x", setup);
+    let mut log = under("redis-set-nx");
     log.due(10, "B.1.1", 1);
-    for ms in [20, 30, 40] {
+    for ms in [200, 400, 600] {
         log.command(ms, "B.1.1", "acquire", Reply::Redis(Param::Null));
     }
-    let film = Film::of(&log.events);
-    let captions: Vec<&str> = film.frames.iter().skip(1).map(|frame| frame.caption.as_str()).collect();
-    assert_eq!(captions, ["B asks for the lock.", "B was told that the lock is taken."]);
+    assert_eq!(changes(&log), [Change::Sent(Verb::Acquire), Change::Replied(Verb::Acquire, Answer::No)]);
 }
 
 #[test]
-fn a_claim_remembers_that_its_slot_is_done() {
-    let setup = Setup { strategy: "pg-claim".into(), ..Setup::default() };
-    let mut log = Log::new("lesson/2/m2", setup);
-    log.due(10, "A.1.1", 1).store_reports(20, LockState::Held, Some("A.1.1")).store_reports(30, LockState::Free, None);
-    let film = Film::of(&log.events);
-    let captions: Vec<&str> = film.frames.iter().skip(1).map(|frame| frame.caption.as_str()).collect();
-    assert_eq!(captions, ["The store: A has claimed the slot.", "The store: the slot is marked as done."]);
-    assert!(film.frames.last().unwrap().store.as_ref().unwrap().has_done_claim);
+fn a_late_reading_is_shown_with_the_reply_that_it_confirms() {
+    let mut log = under("pg-lease");
+    log.due(10, "A.1.1", 1).command(15, "A.1.1", "acquire", Reply::Rows { affected: 1, row: Vec::new() });
+    log.granted(20, "A.1.1", &[Endpoint::Postgres]).paying(30, "A.1.1", 1);
+    log.store_reports(300, LockState::Held, Some("A.1.1"));
+    let holds: Vec<bool> = film(&log).frames.iter().map(|frame| frame.store.is_held_by("A")).collect();
+    assert_eq!(holds, [false, false, true, true], "{:?}", changes(&log));
 }
 
 #[test]
-fn keys_on_several_nodes_are_one_change_and_a_restarted_node_is_empty() {
-    use locks::event::Source;
-    let mut log = Log::new("lesson/6/x", Setup { strategy: "redlock".into(), ..Setup::default() });
-    log.due(10, "A.1.1", 1).command(20, "A.1.1", "acquire", Reply::Redis(Param::Text("OK".to_owned())));
-    for event in &mut log.events {
-        if let Kind::Sent { command, .. } = &mut event.kind {
-            command.params = vec![Param::Text("token".to_owned())];
+fn a_late_release_says_whose_lock_it_freed() {
+    for (affected, says) in [(1, "has just freed B’s lock"), (0, "leaves it alone")] {
+        let mut log = under("pg-lease");
+        log.due(10, "A.1.1", 1).granted(20, "A.1.1", &[Endpoint::Postgres]);
+        log.store_reports(20, LockState::Held, Some("A.1.1")).store_reports(3000, LockState::Expired, Some("A.1.1"));
+        log.store_reports(4000, LockState::Held, Some("B.1.1"));
+        log.command(5000, "A.1.1", "release", Reply::Rows { affected, row: Vec::new() });
+        log.events.last_mut().unwrap().at_us += 2000;
+        if affected == 1 {
+            log.store_reports(5010, LockState::Free, None);
         }
-    }
-    for node in 1..=3 {
-        let key = Kind::Key { key: "lock".to_owned(), value: Some("token".to_owned()), pttl_ms: 1000 };
-        log.add(30 + u64::from(node), Source::Store(Endpoint::Redis(node)), key);
-    }
-    for (ms, state) in [(40, ProcessState::Gone), (41, ProcessState::Started)] {
-        let process = ProcessName::Store(Endpoint::Redis(3));
-        log.add(ms, Source::Runner, Kind::Process { process, pid: 1, incarnation: 1, state });
-    }
-    let film = Film::of(&log.events);
-    let shown: Vec<_> =
-        film.frames.iter().skip(2).map(|frame| (frame.caption.as_str(), frame.is_holder("A"))).collect();
-    assert_eq!(
-        shown,
-        [
-            ("The store: A has 3 of 5 nodes.", true),
-            ("The store: node 3 is down, A has 2 of 5 nodes.", false),
-            ("The store: node 3 came back empty, A has 2 of 5 nodes.", false),
-        ]
-    );
-}
-
-fn captions(log: &Log) -> Vec<String> {
-    Film::of(&log.events).frames.into_iter().skip(1).map(|frame| frame.caption).collect()
-}
-
-#[test]
-fn a_late_reading_is_shown_before_the_answer_that_it_confirms() {
-    let mut log = Log::new("lesson/5/x", Setup { strategy: "pg-lease".into(), ..Setup::default() });
-    log.due(10, "A.1.1", 1).granted(20, "A.1.1", &[Endpoint::Postgres]).entered(21, "A.1.1");
-    log.store_reports(25, LockState::Held, Some("A.1.1"));
-    assert_eq!(captions(&log), ["The store: A holds the lock.", "A works, and believes that it has the lock."]);
-    log.command(30, "A.1.1", "release", Reply::Rows { affected: 1, row: Vec::new() });
-    log.finished(35, "A.1.1", 1, Outcome::Executed).store_reports(40, LockState::Free, None);
-    assert_eq!(captions(&log).last().unwrap(), "A is done.");
-}
-
-#[test]
-fn zero_rows_mean_a_lost_lease_but_not_a_lost_row_lock() {
-    for (strategy, is_lost) in [("pg-lease", true), ("pg-row-lock", false)] {
-        let mut log = Log::new("lesson/6/x", Setup { strategy: strategy.into(), ..Setup::default() });
-        log.due(10, "A.1.1", 1).granted(20, "A.1.1", &[Endpoint::Postgres]);
-        log.command(30, "A.1.1", "release", Reply::Rows { affected: 0, row: Vec::new() });
-        assert_eq!(captions(&log).concat().contains("already lost the lock"), is_lost, "{strategy}");
-    }
-}
-
-fn highlights(log: &Log) -> Vec<String> {
-    let last = Film::of(&log.events).frames.pop().unwrap();
-    last.highlights.into_iter().map(|Highlight { lane, text }| format!("{lane}: {text}")).collect()
-}
-
-#[test]
-fn timeout_and_precautionary_release_stay_visible() {
-    let mut log = Log::new("lesson/4/x", Setup { strategy: "redis-set-nx".into(), ..Setup::default() });
-    log.due(10, "A.1.1", 1).command(20, "A.1.1", "acquire", Reply::Unknown).store_reports(
-        25,
-        LockState::Held,
-        Some("A.1.1"),
-    );
-    log.command(30, "A.1.1", "release", Reply::Redis(Param::Int(1))).finished(40, "A.1.1", 1, Outcome::Skipped);
-    assert_eq!(highlights(&log), ["A: timed out", "A: sent a release, just in case"]);
-}
-
-#[test]
-fn late_release_names_the_holder_whose_lock_it_freed() {
-    for (affected, expected) in [(1, "A: freed B's lock"), (0, "A: its release answered 0: no change")] {
-        let mut log = Log::new("lesson/5/x", Setup { strategy: "pg-lease".into(), ..Setup::default() });
-        log.due(10, "A.1.1", 1).granted(20, "A.1.1", &[Endpoint::Postgres]);
-        log.store_reports(20, LockState::Held, Some("A.1.1")).store_reports(30, LockState::Expired, Some("A.1.1"));
-        log.store_reports(40, LockState::Held, Some("B.1.1"));
-        log.command(50, "A.1.1", "release", Reply::Rows { affected, row: Vec::new() });
-        assert_eq!(highlights(&log), ["store: A's lease ran out", expected]);
+        let caption = film(&log).frames.pop().unwrap().caption;
+        assert!(caption.contains(says), "{caption}");
     }
 }
 
 #[test]
-fn payment_is_shown_right_after_its_sending_unless_another_replica_acted_in_between() {
-    let last_caption = |is_disturbed| {
-        let mut log = Log::new("lesson/5/x", Setup { strategy: "pg-lease".into(), ..Setup::default() });
+fn a_replica_gives_up_only_if_the_bank_has_not_answered() {
+    for is_settled in [true, false] {
+        let mut log = under("pg-lease");
         log.due(10, "A.1.1", 1).entered(20, "A.1.1").paying(30, "A.1.1", 1).left(31, "A.1.1");
-        if is_disturbed {
-            log.due(32, "B.1.1", 1);
+        if is_settled {
+            log.settled(33, "A.1.1", 1, EffectAnswer::Accepted);
         }
-        log.settled(33, "A.1.1", 1, EffectAnswer::Accepted);
-        captions(&log).pop().unwrap()
-    };
-    assert_eq!([false, true].map(last_caption), ["A stops working.", "The bank: one payment, from A."]);
-}
-
-fn reach(log: &mut Log, attempt: &str, gate: &str, text: &str) {
-    let params = vec![Param::Key("job".to_owned()), Param::Text("c0ffee99".to_owned()), Param::Int(500)];
-    let gate = gate.parse().unwrap();
-    log.add(1, by(attempt), Kind::GateReached { attempt: id(attempt), gate, text: text.to_owned(), params });
+        assert_eq!(changes(&log).contains(&Change::GivesUp), !is_settled);
+    }
 }
 
 #[test]
-fn a_turn_shows_the_last_answer_and_the_next_command() {
+fn runs_side_by_side_wait_for_each_other() {
+    let beat = |replica: &str, moment| Beat { moment, replica: replica.to_owned(), caption: String::new() };
+    let beats =
+        [beat("", Moment::Start), beat("A", Moment::Settled), beat("B", Moment::Settled), beat("", Moment::End)];
+    let (whole, mut alone) = (in_turn(EffectAnswer::Accepted), under("none"));
+    pays(&mut alone, 10, "A.1.1", EffectAnswer::Accepted);
+    let cuts = |alone: &Log| -> Vec<Vec<usize>> {
+        let show = Show::together(vec![film(&whole), film(alone)], &beats);
+        assert_eq!(show.reels[0].frames.len(), show.cuts.last().unwrap().frames[0] + 1, "later frames are withheld");
+        show.cuts.into_iter().map(|cut| cut.frames).collect()
+    };
+    assert_eq!(cuts(&alone), [[0, 0], [4, 4]], "B may still pay in the second run");
+    alone.ended(600);
+    assert_eq!(cuts(&alone), [[0, 0], [4, 4], [9, 4], [10, 5]]);
+}
+
+/// A page may read a log at any moment, and an imported log may lack any event.
+#[test]
+fn every_part_of_a_log_gives_frames_in_order_of_time() {
+    let events = in_turn(EffectAnswer::Accepted).events;
+    for (end, gap) in (1..=events.len()).flat_map(|end| (1..=end).map(move |gap| (end, gap))) {
+        let part = events[..end].iter().enumerate().filter(|(index, _)| *index != gap).map(|(_, event)| event);
+        let frames = Film::of(part).unwrap().frames;
+        assert!(frames.is_sorted_by_key(|frame| frame.time_ms), "up to {end}, without {gap}");
+    }
+    assert_eq!(Film::of(&events[1..]), None);
+}
+
+fn reach(log: &mut Log, attempt: &str, gate: &str) {
+    let gate = gate.parse().unwrap();
+    log.add(1, by(attempt), Kind::GateReached { attempt: id(attempt), gate, text: String::new(), params: Vec::new() });
+}
+
+#[test]
+fn a_turn_leads_to_the_next_command() {
     let mut log = Log::new("", Setup::default());
-    reach(&mut log, "A.1.1", "send:look", "GET $1");
-    log.command(2, "A.1.1", "look", Reply::Redis(Param::Null));
-    reach(&mut log, "A.1.1", "send:acquire", "SET $1 $2 PX $3");
-    reach(&mut log, "B.1.1", "done", "");
-    let [a, b] = &turns(&log.events)[..] else { panic!("two replicas have a slot") };
-    assert_eq!((&*a.heard, &*a.command), ("GET answered nil: the lock is free.", "SET lock c0ff… PX 500"));
-    assert_eq!(a.until, Some(Gate::Effect));
+    reach(&mut log, "A.1.1", "send:look");
+    reach(&mut log, "A.1.1", "send:acquire");
+    reach(&mut log, "B.1.1", "done");
+    let [a, b] = &turns(&log.events)[..] else { panic!("two replicas have a tick") };
+    assert_eq!((a.has_moved, &a.until), (true, &Some(Gate::Effect)));
     assert_eq!(b.action(), None);
 }
 
 #[test]
 fn moves_before_a_reset_do_not_count() {
     let mut log = Log::new("", Setup::default());
-    reach(&mut log, "B.1.1", "effect", "");
+    reach(&mut log, "B.1.1", "effect");
     log.add(2, Source::Runner, Kind::StepBegan { step: 3, action: Action::Reset });
-    reach(&mut log, "A.2.1", "send:look", "GET $1");
+    reach(&mut log, "A.2.1", "send:look");
     let current = since_reset(&log.events);
     assert!(matches!(current[0].kind, Kind::Began { .. }));
-    assert_eq!(turns(current).iter().map(|turn| &*turn.command).collect::<Vec<_>>(), ["GET lock"]);
+    assert_eq!(turns(current).iter().map(|turn| (&*turn.replica, turn.has_moved)).collect::<Vec<_>>(), [("A", false)]);
 }

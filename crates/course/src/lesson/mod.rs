@@ -10,17 +10,22 @@
 //! | module | what it holds |
 //! |---|---|
 //! | [`record`] | a run's event log, grouped by attempts, slots and faults |
-//! | [`scene`] | the rows of a step's results table: where animations pause, and how runs are summarized |
+//! | [`scene`] | a step's scenes: where they stop for a question, and how their runs are summarized |
+//! | [`stages`] | finds the scenario of a run by its name |
+//! | [`trial`] | the test that the learner builds in step 7 |
+//! | [`advice`] | the recommendation at the end of the lesson |
 //! | [`cost`] | what a strategy costs: grant time, commands, takeover time |
 //! | `step1` … | one step: `text.md`, its tasks, and the scenario files that it opens |
 //!
 //! To add a step, create its folder, declare its module here, and list it in [`STEPS`].
 
+pub mod advice;
 pub mod cost;
 #[cfg(test)]
 mod film_tests;
 pub mod record;
 pub mod scene;
+pub mod stages;
 mod step1;
 mod step2;
 mod step3;
@@ -33,6 +38,7 @@ mod step8;
 mod test_log;
 #[cfg(test)]
 mod tests;
+pub mod trial;
 
 pub use cost::cost_of;
 pub use record::Record;
@@ -51,15 +57,18 @@ pub struct LessonStep {
     /// Steps are numbered from 1, without gaps. The page's address (`/lesson/{number}`) and stored progress contain the
     /// number.
     pub number: u8,
-    /// A one-line summary, shown in the list of steps.
-    pub summary: &'static str,
+    /// How long the step takes at the default speed, with reading and without extras. A test adds it up.
+    pub minutes: u8,
     /// The step's Markdown, with embedded predictions, tasks and scenarios. `app::lesson::pages` parses it.
     pub text: &'static str,
     /// The step's scenario files, as (name, TOML). The text of any step can refer to a scenario by its name.
     pub stages: &'static [(&'static str, &'static str)],
     pub tasks: &'static [Task],
-    /// The experiments that the learner runs in this lesson step. Each is a row in the step's results table. The table
-    /// also has a row for each task that needs no event log.
+    /// The ids of the tasks that finish the step. The others are extras.
+    pub required: &'static [&'static str],
+    /// The tasks that finished the step in earlier releases. A learner who has done them all stays finished.
+    pub formerly_required: &'static [&'static str],
+    /// The situations that the learner runs in this step. The page also has a tab for each task that needs no run.
     pub scenes: &'static [Scene],
 }
 
@@ -81,6 +90,10 @@ pub struct Task {
 pub enum Check {
     /// Checks the event log of a run that the learner started from this lesson step.
     Log(fn(&Record) -> Evaluation),
+    /// Each mark is the id of a scene. It is reached when that scene's runs have ended as its text says.
+    Scenes,
+    /// Checks the two runs of the test that the learner has built: first under the broken lock, then under the other.
+    Trial(fn(&Record, &Record) -> Evaluation),
     /// Checks the cells of the failure matrix that the learner predicted or measured.
     Matrix(fn(&[MatrixAnswer]) -> Evaluation),
     /// Checks the runs of scenarios that the learner wrote.
@@ -182,9 +195,11 @@ pub fn step(number: u8) -> Option<&'static LessonStep> {
     STEPS.iter().find(|step| step.number == number)
 }
 
-/// Looks up a scenario file by name, across all lesson steps.
-pub fn stage(name: &str) -> Option<&'static str> {
-    STEPS.iter().flat_map(|step| step.stages).find(|(stage, _)| *stage == name).map(|(_, file)| *file)
+impl Task {
+    /// A task that is done when the learner has seen these scenes.
+    const fn of_scenes(id: &'static str, scenes: &'static [&'static str]) -> Task {
+        Task { id, marks: scenes, hints: &[], check: Check::Scenes }
+    }
 }
 
 impl LessonStep {
@@ -195,6 +210,14 @@ impl LessonStep {
 
     pub fn task(&self, id: &str) -> Option<&'static Task> {
         self.tasks.iter().find(|task| task.id == id)
+    }
+
+    /// Whether a scene or activity is a side trip, which does not count for finishing the step.
+    pub fn is_extra(&self, id: &str) -> bool {
+        match self.scene(id) {
+            Some(scene) => !scene.tasks.iter().any(|task| self.required.contains(task)),
+            None => !self.required.contains(&id),
+        }
     }
 
     pub fn scene(&self, id: &str) -> Option<&'static Scene> {

@@ -1,7 +1,7 @@
-//! A scene is a situation that the learner predicts, watches and explains. Each scene is a row in its lesson step's
-//! results table, with one cell per run. A `:::scene` block in the step's `text.md` defines the texts and runs.
+//! A scene is a situation that the learner predicts, watches and explains. It is one tab of its step's page. If it has
+//! several runs, they run together. A `:::scene` block in the step's `text.md` defines the texts and runs.
 
-use film::{Detail, Film, Frame, RunResult};
+use film::{Film, Frame, Part, Picture, RunResult};
 
 use super::Record;
 
@@ -9,77 +9,106 @@ use super::Record;
 pub struct Scene {
     /// The scene's id, unique within its lesson step. Stored with the learner's progress.
     pub id: &'static str,
-    /// Where the animation of the scene's first run pauses until the learner has answered a question.
+    /// Where the scene stops until the learner has answered or skipped a question.
     pub stop: Option<Stop>,
-    /// Summarizes a run for the step's results table.
+    /// Summarizes a run for the scene's tab.
     pub result: fn(&Film, &Record) -> RunResult,
     /// The ids of the lesson tasks that belong to this scene. A run's result is recorded only if the run reaches a
-    /// subgoal of one of these tasks. If the list is empty, every result is recorded.
+    /// subgoal of one of these tasks.
     pub tasks: &'static [&'static str],
-    /// Whether the learner advances the replicas manually after the scripted steps have ended.
-    pub is_by_hand: bool,
-    pub detail: Detail,
+    pub picture: Picture,
 }
 
 impl Scene {
-    /// Creates a scripted scene that plays without pausing and reports how often each slot was paid.
+    /// Creates a scripted scene that plays without stopping and reports how often each tick was paid.
     pub const fn new(id: &'static str, tasks: &'static [&'static str]) -> Scene {
-        Scene { id, stop: None, result: payments, tasks, is_by_hand: false, detail: Detail::None }
+        Scene { id, stop: None, result: payments, tasks, picture: Picture::Stages }
+    }
+
+    /// Stops at the first frame of the scene's first run for which `at` is true.
+    pub const fn stops(self, at: fn(&Frame) -> bool, look: Part) -> Scene {
+        Scene { stop: Some(Stop { run: 0, at, look }), ..self }
     }
 }
 
-/// The frame at which an animation pauses for a question. The frame shows enough to work out the answer, but does not
-/// reveal it.
+/// The frame at which a scene stops for a question. The frame shows enough to work out the answer, but does not reveal
+/// it.
 #[derive(Clone, Copy, Debug)]
 pub struct Stop {
-    /// Returns `true` for the frame at which the animation pauses.
+    /// The index of the run that the question is about.
+    pub run: usize,
     pub at: fn(&Frame) -> bool,
-    /// The part of the animation that the learner should look at: a replica's name, `store`, `links` or `bank`.
-    pub look: &'static str,
+    pub look: Part,
 }
 
-/// Summarizes a run by the number of payments per slot, such as "paid twice" or "one slot missed".
+/// How a run must end for the text about it to be true. On a busy machine a lease can run out too early, and such a run
+/// does not count.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Ending {
+    /// Every tick was paid once.
+    Once,
+    Twice,
+    /// A tick was not paid.
+    Missed,
+    /// Two replicas were running at once.
+    Together,
+    Apart,
+    /// The learner decides what happens.
+    Open,
+}
+
+impl Ending {
+    pub fn named(name: &str) -> Option<Ending> {
+        Some(match name {
+            "once" => Ending::Once,
+            "twice" => Ending::Twice,
+            "missed" => Ending::Missed,
+            "together" => Ending::Together,
+            "apart" => Ending::Apart,
+            "open" => Ending::Open,
+            _ => return None,
+        })
+    }
+
+    pub fn holds(self, film: &Film) -> bool {
+        let Some(last) = film.frames.last() else { return false };
+        let is_missed = last.unpaid().next().is_some();
+        match self {
+            Ending::Once => !is_missed && last.bank.most_per_tick() == 1,
+            Ending::Twice => last.bank.most_per_tick() == 2,
+            Ending::Missed => is_missed,
+            Ending::Together => film.has_overlap(),
+            Ending::Apart => !film.has_overlap(),
+            Ending::Open => true,
+        }
+    }
+}
+
+/// Summarizes a run by the number of payments per tick, such as "paid twice" or "one tick missed".
 pub fn payments(film: &Film, _: &Record) -> RunResult {
     let Some(last) = film.frames.last() else { return RunResult::default() };
-    let missed = last.slots.iter().filter(|slot| !last.bank.has_paid(slot)).count();
-    let refused = last.bank.payments.iter().filter(|payment| !payment.is_accepted).count();
-    let words = match last.bank.most_per_slot() {
-        0 => "not paid".to_owned(),
-        _ if missed == 1 => "one slot missed".to_owned(),
-        _ if missed > 1 => format!("{missed} slots missed"),
-        1 if last.slots.len() > 1 => "each slot paid once".to_owned(),
+    let missed = last.unpaid().count();
+    let most = last.bank.most_per_tick();
+    let words = match most {
+        0 => "never paid".to_owned(),
+        1 if missed == 1 => "one tick missed".to_owned(),
+        1 if missed > 1 => format!("{missed} ticks missed"),
+        1 if last.ticks.len() > 1 => "each paid once".to_owned(),
         1 => "paid once".to_owned(),
         2 => "paid twice".to_owned(),
         times => format!("paid {times} times"),
     };
-    let note = if missed > 0 && missed < last.slots.len() {
-        if last.slots.len() - missed == 1 { "the other was paid" } else { "the others were paid" }.to_owned()
-    } else if film.frames.iter().any(|frame| frame.inside() > 1) {
-        "both worked at once".to_owned()
-    } else if refused > 0 {
-        format!("{refused} refused")
-    } else {
-        String::new()
-    };
-    RunResult { words, note, is_harm: last.bank.is_double || missed > 0 }
+    let note = if film.has_overlap() { "both were running" } else { "" };
+    RunResult { words, note: note.to_owned(), is_harm: most > 1 || missed > 0 }
 }
 
-/// Which replicas entered the critical section, and whether two were inside at once.
-pub fn entries(film: &Film, record: &Record) -> RunResult {
-    let entered = record.attempts.values().filter(|attempt| attempt.entered.is_some());
-    let names: Vec<&str> = entered.map(|attempt| attempt.replica.as_str()).collect();
-    let has_overlap = film.frames.iter().any(|frame| frame.inside() > 1);
-    let words = match names[..] {
-        _ if has_overlap => "both got in".to_owned(),
-        [] => "nobody got in".to_owned(),
-        [one] => format!("only {one} got in"),
-        _ => "one after the other".to_owned(),
+/// Summarizes a run that ends before anybody pays, by who was running the job.
+pub fn entries(film: &Film, _: &Record) -> RunResult {
+    let last = film.frames.last().map_or(&[][..], |frame| &frame.replicas);
+    let words = match last.iter().filter(|replica| replica.is_running).collect::<Vec<_>>()[..] {
+        [] => "nobody running".to_owned(),
+        [one] => format!("only {} running", one.name),
+        _ => "both running".to_owned(),
     };
-    RunResult { words, note: String::new(), is_harm: has_overlap }
-}
-
-/// Like [`entries`], but adds a note that says how often the slots were paid.
-pub fn entries_and_payments(film: &Film, record: &Record) -> RunResult {
-    let (entries, payments) = (entries(film, record), payments(film, record));
-    RunResult { words: entries.words, note: payments.words, is_harm: entries.is_harm || payments.is_harm }
+    RunResult { words, note: String::new(), is_harm: film.has_overlap() }
 }

@@ -127,7 +127,9 @@ impl Log {
 
     pub(super) fn settled(&mut self, ms: u64, attempt: &str, n: i64, answer: EffectAnswer) -> &mut Self {
         let lock = SCHEDULE.to_owned();
-        let kind = Kind::EffectSettled { attempt: id(attempt), lock, slot: slot(n), epoch: None, answer, nth: 1 };
+        let is_earlier = |event: &&Event| matches!(&event.kind, Kind::EffectSettled { slot: of, answer: EffectAnswer::Accepted, .. } if *of == slot(n));
+        let nth = 1 + self.events.iter().filter(is_earlier).count() as u32;
+        let kind = Kind::EffectSettled { attempt: id(attempt), lock, slot: slot(n), epoch: None, answer, nth };
         self.add(ms, Source::Sink(SinkName::Bank), kind)
     }
 

@@ -14,10 +14,19 @@ fn steps_are_numbered_and_have_a_title() {
 fn task_ids_are_unique_within_a_step() {
     for step in STEPS {
         for (index, task) in step.tasks.iter().enumerate() {
-            assert!(!task.hints.is_empty() && !task.marks.is_empty());
+            assert!(!task.marks.is_empty());
             assert!(step.tasks[..index].iter().all(|other| other.id != task.id), "{}{}", step.number, task.id);
         }
     }
+}
+
+#[test]
+fn the_steps_name_their_own_tasks_and_take_45_minutes_at_most() {
+    for step in STEPS {
+        let mut named = step.required.iter().chain(step.formerly_required);
+        assert!(named.all(|id| step.task(id).is_some()), "step {}", step.number);
+    }
+    assert!(STEPS.iter().map(|step| step.minutes).sum::<u8>() <= 45);
 }
 
 /// A task's check must return one of the hints that the task declares, because the page has no text for any other.
@@ -27,6 +36,12 @@ fn an_empty_log_proves_nothing_and_gives_a_listed_hint() {
         for task in step.tasks {
             let evaluation = match task.check {
                 Check::Log(check) => check(&Record::default()),
+                Check::Trial(check) => check(&Record::default(), &Record::default()),
+                Check::Scenes => {
+                    let is_its_scene = |id: &&str| step.scene(id).is_some_and(|scene| scene.tasks.contains(&task.id));
+                    assert!(task.marks.iter().all(is_its_scene), "{}{}", step.number, task.id);
+                    continue;
+                }
                 Check::Matrix(check) => check(&[]),
                 Check::OwnRuns(check) => check(&[]),
                 Check::Quiz(check) => check(0),

@@ -46,6 +46,7 @@ const WAITS_FOR_REPLICA: &str = "wait-1";
 /// Describes the run to start.
 #[derive(Clone, Debug)]
 pub struct Plan {
+    pub id: RunId,
     pub name: String,
     /// A human-readable, one-line description of the run.
     pub title: String,
@@ -165,7 +166,7 @@ impl Environment {
         let recorder = Recorder::default();
         let state_watch = Arc::new(StateWatch::new(recorder.clone()));
         let traffic = Arc::new(Traffic::new(recorder.clone()));
-        let (id, setup) = (new_run_id(), plan.setup.clone());
+        let (id, setup) = (plan.id.clone(), plan.setup.clone());
 
         let (effect_sender, effects) = mpsc::unbounded_channel();
         let (observer, bank) = tokio::join!(

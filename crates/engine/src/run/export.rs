@@ -255,7 +255,7 @@ mod tests {
 
     #[test]
     fn the_run_on_the_start_page_can_be_read_and_has_two_effects_for_one_slot() {
-        let export = Export::read(include_bytes!("../../../../app/src/run/page/start/collision.json")).unwrap();
+        let export = Export::read(include_bytes!("../../../../app/src/home/collision.json")).unwrap();
         assert_eq!(export.scenario.name, "start-collision");
         let certain = export.verdict.overlaps.iter().filter(|found| found.certain).count();
         assert_eq!((certain, export.verdict.most_effects()), (1, 2));

@@ -21,6 +21,7 @@ use tokio_util::sync::CancellationToken;
 use super::environment::{Environment, Plan};
 use super::error::ActError;
 use super::export::judged;
+use super::log::new_run_id;
 use super::{actions, connections};
 use crate::lab::Lab;
 
@@ -91,6 +92,7 @@ pub async fn run_cancellable(
         return not_started(scenario, Outcome::BadScenario(error.to_string()));
     }
     let plan = Plan {
+        id: new_run_id(),
         name: scenario.name.clone(),
         title: scenario.title.clone(),
         tag,

@@ -34,15 +34,15 @@ use serde::Deserialize;
 use self::submissions::SubmitError;
 use super::App;
 use super::learner::Learner;
-use super::live::rate_limited;
 use super::pages::{problem, show};
 use super::problem::ApiError;
+use super::rate::rate_limited;
 use crate::control::homework::{ExerciseSummary as Row, Submission};
 
-/// How many submissions one IP address may send in a burst. After that, it may send one every `SUBMISSION_MS`.
+/// How many submissions one learner may send in a burst. After that, it may send one every `SUBMISSION_MS`.
 const SUBMISSIONS: u32 = 12;
 const SUBMISSION_MS: u64 = 1500;
-/// The rate limit for drafts from one IP address.
+/// The rate limit for drafts from one learner.
 const DRAFTS_PER_SECOND: u64 = 10;
 const DRAFTS: u32 = 40;
 

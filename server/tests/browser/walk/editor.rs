@@ -12,7 +12,7 @@ const MEASURE_LIMIT: Duration = Duration::from_secs(120);
 
 pub async fn holds_and_fails(one: &Learner) {
     run_own_test(one, "pg-lease", "an expectation failed").await;
-    one.reads(".dock .reply", "Now see it hold").await;
+    one.reads(".dock .reply", "Now see it pass").await;
     run_own_test(one, "pg-row-lock", "all expectations held").await;
 }
 

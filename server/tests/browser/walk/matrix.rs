@@ -8,11 +8,15 @@ use crate::learner::Learner;
 /// The timeout for measuring a few matrix cells, or for comparing several strategies under one fault.
 const MEASURE_LIMIT: Duration = Duration::from_secs(120);
 
+const RACE_IS_SHOWN: &str =
+    "return document.querySelector('#race.marked').getBoundingClientRect().top < innerHeight - 100";
+
 /// Runs a strategy comparison for each of three faults. Before each one, predicts the results of four strategies.
 pub async fn races(one: &Learner) {
     for race in ["two-at-once", "crash-while-holding", "pause-past-lease"] {
         one.sees(".dock:not(:has([name=finish]))").await;
-        one.in_new_tab(&format!(".dock a[href='/matrix?race={race}']"), async || {
+        one.in_new_tab(&format!(".lede a[href$='race={race}']"), async || {
+            one.until("the race is on the screen", RACE_IS_SHOWN).await;
             for strategy in ["pg-lease", "pg-claim", "redis-set-nx", "redlock"] {
                 predict(one, strategy, race).await;
             }
@@ -35,7 +39,7 @@ pub async fn costs(one: &Learner) {
 }
 
 pub async fn lock_and_guard(one: &Learner) {
-    one.in_new_tab(".dock a[href='/matrix']", async || measure_with_guard(one).await).await;
+    one.in_new_tab(".lede a[href='/matrix']", async || measure_with_guard(one).await).await;
 }
 
 async fn measure_with_guard(one: &Learner) {

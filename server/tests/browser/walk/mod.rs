@@ -1,5 +1,5 @@
 //! Walks through every run and activity of the lesson, including learner mistakes and page reloads. Each test runs once
-//! by mouse and once by keyboard.
+//! by mouse, and once by keyboard. The walk by keyboard includes the extras.
 
 mod editor;
 mod matrix;
@@ -49,8 +49,12 @@ async fn walk(device: InputDevice, steps: &[u8], (width, height): (u32, u32)) {
     learner.to_step(&lab, 1).await;
     for &step in steps {
         learner.follow(&format!("#l-steps a[href='/lesson/{step}']")).await;
-        for (index, scene) in Lesson::step(step).unwrap().page.scenes.iter().enumerate() {
-            if index > 0 {
+        first_answer_is_near(&learner).await;
+        let scenes = Lesson::step(step).unwrap().page.scenes.iter();
+        for (index, scene) in scenes.filter(|scene| !scene.is_extra || device == InputDevice::Keyboard).enumerate() {
+            if scene.is_extra {
+                learner.to_scene(&scene.id).await;
+            } else if index > 0 {
                 learner.submit("scene", &scene.id).await;
             }
             match scene.activity {
@@ -64,6 +68,17 @@ async fn walk(device: InputDevice, steps: &[u8], (width, height): (u32, u32)) {
         learner.sees(is_done).await;
     }
     learner.close().await;
+}
+
+async fn first_answer_is_near(learner: &Learner) {
+    learner.sees(".dock:focus").await;
+    for _ in 0..5 {
+        learner.key('\u{e004}').await;
+        if learner.script("return document.activeElement.matches('.dock :is(.opt, .btn-main)')").await == true {
+            return;
+        }
+    }
+    panic!("the first answer is more than five presses of Tab away");
 }
 
 async fn activity(learner: &Learner, step: u8, task: &str) {
@@ -91,6 +106,8 @@ async fn quiz(learner: &Learner, step: u8) {
         learner.sees(&format!(".dock:not(:has([name=finish])) [value={}]", question.id)).await;
         learner.answer(question, false).await;
         learner.answer(question, true).await;
-        learner.press("Next question").await;
+        if !learner.script("return document.querySelector('.dock [name=finish]') !== null").await.as_bool().unwrap() {
+            learner.press("Next question").await;
+        }
     }
 }

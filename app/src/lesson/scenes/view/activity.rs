@@ -1,31 +1,33 @@
-//! The instruction panel for an activity. It shows the task with hints, and a save button once the task is solved.
+//! The dock of an activity: hints or the quiz, and a save button once the task is solved.
 
 use leptos::prelude::*;
 
-use super::controls::{MAIN, QUIET, actions, button, heading, prose, rebuilt, submit};
+use super::controls::{MAIN, QUIET, actions, body, button, heading, submit};
 use super::{questions, stepping};
 use crate::lesson::scenes::data::{Activity, Question, SceneData};
 use crate::lesson::scenes::state::SceneState;
+use crate::ui::rebuilt;
 
 pub(super) fn activity(state: SceneState) -> AnyView {
-    let SceneData { id, title, html, activity, .. } = state.scene(SceneData::clone);
-    let quiz = if let Some(Activity::Quiz(questions)) = activity { Some(quiz(state, questions)) } else { None };
-    let has_hints = quiz.is_none();
+    let SceneData { id, title, activity, .. } = state.scene(SceneData::clone);
+    if let Some(Activity::Quiz(questions)) = activity {
+        return quiz(state, id, questions);
+    }
     let hints = Memo::new(move |_| state.learned.read().hints.clone());
     let status = move || match hints.get() {
-        Some(hints) => has_hints.then(|| stepping::open_hints(&hints)).into_any(),
+        Some(hints) => stepping::open_hints(&hints),
         None => view! {
-            <p class="reply">"You have done what this task asks for."</p>
+            <p class="reply">"You’ve done what this task asks for."</p>
             {actions(state, vec![submit(MAIN, "finish", &id, "Keep this result")])}
         }
         .into_any(),
     };
-    view! { {heading("Your turn", &title)} {prose(&html)} {quiz} <div role="status">{status}</div> }.into_any()
+    (heading("Your turn", &title), body(view! { <div role="status">{status}</div> })).into_any()
 }
 
 /// Renders the quiz one question at a time. Skipped questions are asked again at the end.
-fn quiz(state: SceneState, questions: Vec<Question>) -> AnyView {
-    let (count, questions) = (questions.len(), StoredValue::new(questions));
+fn quiz(state: SceneState, task: String, questions: Vec<Question>) -> AnyView {
+    let (count, questions, task) = (questions.len(), StoredValue::new(questions), StoredValue::new(task));
     let is_right = move |index: &usize| questions.with_value(|all| state.learned.read().is_right(&all[*index]));
     let next_open = move |from: usize| (from..count).chain(0..from).find(|index| !is_right(index));
     let current = RwSignal::new(next_open(0).unwrap_or_default());
@@ -34,21 +36,21 @@ fn quiz(state: SceneState, questions: Vec<Question>) -> AnyView {
         current.update(|index| *index = untrack(|| next_open(*index + 1)).unwrap_or(*index));
         _ = section.get_untracked().map(|section| section.focus());
     };
-    let below = move |is_right| match is_right {
-        true => actions(state, next_open(0).map(|_| button(MAIN, "Next question", go_on)).into_iter().collect()),
-        false => actions(state, vec![button(QUIET, "Skip this question", go_on)]),
+    let below = move |is_right| {
+        let next = match is_right {
+            true => next_open(0).map(|_| button(MAIN, "Next question", go_on)),
+            false => Some(button(QUIET, "Skip this question", go_on)),
+        };
+        let class = if next_open(0).is_some() { "btn" } else { MAIN };
+        let is_passed = state.learned.read().hints.is_none();
+        let finish = is_passed.then(|| submit(class, "finish", &task.get_value(), "Finish the quiz"));
+        actions(state, next.into_iter().chain(finish).collect())
     };
-    let question = move |state| {
-        let question = questions.with_value(|all| all.get(current.get()).cloned()).unwrap_or_default();
-        questions::with_replies(state, question, Box::new(below))
+    let question = move |index: usize| {
+        let question = questions.with_value(|all| all.get(index).cloned()).unwrap_or_default();
+        let label = format!("Question {} of {count} · {} right so far", index + 1, (0..count).filter(is_right).count());
+        questions::with_replies(state, label, question, Box::new(below))
     };
-    let score =
-        move || format!("Question {} of {count} · {} right", current.get() + 1, (0..count).filter(is_right).count());
-    view! {
-        <div class="quiz" tabindex="-1" node_ref=section>
-            <p class="dock-k">{score}</p>
-            {rebuilt(move || current.get(), question)}
-        </div>
-    }
-    .into_any()
+    view! { <div class="quiz" tabindex="-1" node_ref=section>{rebuilt(move || current.get(), question)}</div> }
+        .into_any()
 }

@@ -1,27 +1,13 @@
 //! Small building blocks that all parts of a step's page use.
 
-use std::hash::Hash;
-
 use leptos::prelude::*;
+use wasm_bindgen::JsCast;
 
-use super::scene_state;
+use crate::lesson::scenes::data::{Choice, Picks};
 use crate::lesson::scenes::state::SceneState;
 
 pub(super) const MAIN: &str = "btn btn-main";
 pub(super) const QUIET: &str = "btn btn-quiet";
-
-/// Rebuilds the view only when `key` changes. This keeps the focus and the selected answers when data is refetched, but
-/// resets them for a new question.
-pub(super) fn rebuilt<K>(
-    key: impl Fn() -> K + Send + Sync + 'static,
-    build: impl Fn(SceneState) -> AnyView + Clone + Send + 'static,
-) -> AnyView
-where
-    K: Clone + Eq + Hash + Send + Sync + 'static,
-{
-    let (state, key) = (scene_state(), Memo::new(move |_| key()));
-    view! { <For each=move || [key.get()] key=K::clone children=move |_| untrack(|| build(state)) /> }.into_any()
-}
 
 /// Wraps a row of buttons in a form that posts to the lesson step's URL.
 pub(super) fn actions(state: SceneState, buttons: Vec<AnyView>) -> AnyView {
@@ -39,13 +25,40 @@ pub(super) fn button(class: &'static str, text: &'static str, press: impl Fn() +
         .into_any()
 }
 
-/// Renders a title below a small label for the scene's phase, such as "Your turn".
-pub(super) fn heading(moment: &str, title: &str) -> AnyView {
+/// The left side of the dock: a small label, and the one thing to read now. Both are HTML from the lesson text.
+pub(super) fn heading(label: &str, title: &str) -> AnyView {
     view! {
-        <p class="dock-k">{moment.to_owned()}</p>
-        <h2>{title.to_owned()}</h2>
+        <div class="dock-head">
+            <p class="dock-k" inner_html=label.to_owned()></p>
+            <h2 id="dock-h" inner_html=title.to_owned()></h2>
+        </div>
     }
     .into_any()
+}
+
+/// The right side of the dock.
+pub(super) fn body(content: impl IntoView) -> AnyView {
+    view! { <div class="dock-body">{content}</div> }.into_any()
+}
+
+pub(crate) fn radios(legend: &str, picks: &Picks) -> AnyView {
+    let choices = picks.choices.iter().cloned().map(|Choice { value, html, note, .. }| {
+        view! {
+            <label class="opt">
+                <input type="radio" name=picks.field.clone() checked=value == picks.chosen value=value />
+                <span><b inner_html=html></b><small inner_html=note></small></span>
+            </label>
+        }
+        .into_any()
+    });
+    view! { <fieldset class="radios"><legend>{legend.to_owned()}</legend><div>{choices.collect_view()}</div></fieldset> }
+        .into_any()
+}
+
+/// Handles a form's `change` event by submitting the form.
+pub(crate) fn submit_on_change(event: web_sys::Event) {
+    let input = event.target().and_then(|target| target.dyn_into::<web_sys::HtmlInputElement>().ok());
+    _ = input.and_then(|input| input.form()).map(|form| form.request_submit());
 }
 
 /// Renders trusted HTML from the lesson text, without escaping.

@@ -45,7 +45,7 @@ pub(super) fn costs(costs: &[(String, Cost)]) -> AnyView {
     });
     view! {
         <section id="l-costs" class="panel costs" aria-labelledby="costs-h">
-            <header class="film-h"><h2 id="costs-h">"What each lock costs on this machine"</h2></header>
+            <header class="tool-h"><h2 id="costs-h">"What each lock costs on this machine"</h2></header>
             <div class="scroll-x" tabindex="0" role="group" aria-label="Costs">
                 <table>
                     <thead><tr><th scope="col">"Strategy"</th> {heads}</tr></thead>

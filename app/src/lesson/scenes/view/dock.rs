@@ -1,13 +1,18 @@
 //! The dock: the panel below the picture that says what to do now.
 
+use film::Picture;
 use leptos::html;
 use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 
-use super::controls::{MAIN, QUIET, actions, button, rebuilt, reveal, submit};
-use super::{activity, questions, result, scene_state, stepping};
-use crate::lesson::scenes::data::RunStatus;
+use super::controls::{MAIN, QUIET, actions, body, button, heading, reveal, submit};
+use super::{activity, questions, result, scene_state, stepping, test_form};
 use crate::lesson::scenes::state::{Phase, SceneState};
+use crate::theatre::controls::is_shortcut;
+use crate::theatre::player::Pace;
+use crate::theatre::screening::RunStatus;
+use crate::ui::client::is_narrow;
+use crate::ui::rebuilt;
 
 const OFFLINE: &str = "The lab does not answer. Is it still running? This page continues when the lab is back.";
 
@@ -16,40 +21,56 @@ pub(super) fn Dock() -> impl IntoView {
     let state = scene_state();
     let dock = NodeRef::<html::Section>::new();
     let shown = Memo::new(move |_| (state.phase(), state.learned.read().scene.clone(), state.run_id()));
-    // Move the focus to the new question or result, unless a popover (glossary term or explanation) is open.
     Effect::new(move |before: Option<()>| {
-        shown.track();
-        let is_reading = matches!(document().query_selector(":popover-open"), Ok(Some(_)));
-        if let (Some(()), false, Some(dock)) = (before, is_reading, dock.get_untracked()) {
-            let options = web_sys::FocusOptions::new();
-            options.set_prevent_scroll(true);
-            _ = dock.focus_with_options(&options);
-            // Scroll the question or result into view, because it may be partly off screen on a phone.
-            if matches!(shown.read().0, Phase::Stop | Phase::Keep | Phase::Retry) {
-                reveal(dock.into());
-            }
+        let phase = shown.read().0;
+        if let Some(dock) = dock.get_untracked() {
+            draw_attention(dock, phase, before.is_none());
         }
     });
     Effect::new(move |_| {
-        let keys = window_event_listener(leptos::ev::keydown, move |event| untrack(|| on_key(state, &event)));
+        let keys = window_event_listener(leptos::ev::keydown, |event| press_option(&event));
         on_cleanup(move || keys.remove());
     });
-    let moment = move || format!("{:?}", shown.read().0).to_lowercase();
     let error = Memo::new(move |_| if state.is_offline.get() { Some(OFFLINE.to_owned()) } else { state.error.get() });
     view! {
-        <section class="panel dock" data-moment=moment node_ref=dock tabindex="-1" aria-label="What to do now">
-            {rebuilt(move || shown.get(), content)}
+        <section class="panel dock" node_ref=dock tabindex="-1" aria-label="What to do now" aria-describedby="lede dock-h">
+            {rebuilt(move || shown.get(), move |(phase, ..)| content(state, phase))}
             {move || error.get().map(|error| view! { <p class="bad" role="alert">{error}</p> })}
         </section>
     }
     .into_any()
 }
 
-fn content(state: SceneState) -> AnyView {
-    match state.phase() {
+/// Moves the focus to what the learner needs next, and scrolls there on a phone. Leaves the focus alone if the learner
+/// is reading a popover, or has put it somewhere while the page was loading.
+fn draw_attention(dock: web_sys::HtmlElement, phase: Phase, is_page_new: bool) {
+    let find = |css| document().query_selector(css).ok().flatten();
+    if find(".term-text:popover-open, .explanation:popover-open").is_some() || (is_page_new && find(":focus").is_some())
+    {
+        return;
+    }
+    let step_button = find(".st-step").filter(|_| phase == Phase::Step).map(JsCast::unchecked_into);
+    let options = web_sys::FocusOptions::new();
+    options.set_prevent_scroll(true);
+    _ = step_button.as_ref().unwrap_or(&dock).focus_with_options(&options);
+    match phase {
+        _ if is_page_new => {}
+        Phase::Stop | Phase::Keep | Phase::Retry => reveal(dock.into()),
+        Phase::Watch | Phase::Step if is_narrow() => find(".theatre").into_iter().for_each(reveal),
+        Phase::Predict | Phase::Activity if is_narrow() => window().scroll_to_with_x_and_y(0.0, 0.0),
+        _ => {}
+    }
+}
+
+fn content(state: SceneState, phase: Phase) -> AnyView {
+    match phase {
+        Phase::Predict if state.scene(|scene| scene.picture == Picture::Test) => {
+            (heading("Your turn", "Build a test that only the broken lock fails."), body(test_form::buttons()))
+                .into_any()
+        }
         Phase::Predict => questions::predict(state),
-        Phase::Watch => (watch(state), manual_progress(state)).into_any(),
-        Phase::Step => (stepping::step(state), manual_progress(state)).into_any(),
+        Phase::Watch => watch(state),
+        Phase::Step => stepping::step(state, manual_progress(state)),
         Phase::Stop => questions::stop(state),
         Phase::Keep => result::keep(state),
         Phase::Retry => result::retry(state),
@@ -57,59 +78,41 @@ fn content(state: SceneState) -> AnyView {
     }
 }
 
-/// Handles shortcuts. Space toggles playback, the arrow keys step by one frame, and a digit selects the option with
-/// that number.
-fn on_key(state: SceneState, event: &web_sys::KeyboardEvent) {
-    let is_used = event.ctrl_key() || event.meta_key() || event.alt_key() || event.default_prevented();
-    let target = event.target().and_then(|target| target.dyn_into::<web_sys::Element>().ok());
-    let is_on = |css: &str| target.as_ref().is_some_and(|target| matches!(target.closest(css), Ok(Some(_))));
-    if is_used || is_on("select, textarea, dialog, [popover]") || (event.key() == " " && is_on("a, button, summary")) {
+/// A digit presses the answer or the step button with that number.
+fn press_option(event: &web_sys::KeyboardEvent) {
+    let Some(number) = event.key().parse::<u8>().ok().filter(|number| *number > 0 && is_shortcut(event)) else {
         return;
+    };
+    let css = format!(".dock .opt:nth-child({number}), .st-replica.at-{} .st-step", number - 1);
+    if let Ok(Some(option)) = document().query_selector(&css) {
+        option.unchecked_into::<web_sys::HtmlElement>().click();
+        event.prevent_default();
     }
-    match (state.phase(), event.key().as_str()) {
-        (Phase::Watch, " ") => state.is_paused.update(|paused| *paused = !*paused),
-        (Phase::Watch, "ArrowLeft") => move_by(state, -1),
-        (Phase::Watch, "ArrowRight") => move_by(state, 1),
-        (_, key) => {
-            let Ok(number) = key.parse::<u8>() else { return };
-            let Ok(Some(option)) = document().query_selector(&format!(".dock .opt:nth-child({number})")) else {
-                return;
-            };
-            option.unchecked_into::<web_sys::HtmlElement>().click();
-        }
-    }
-    event.prevent_default();
-}
-
-/// Pauses playback and seeks by `frames`. Playback resumes if the seek reaches the last frame.
-fn move_by(state: SceneState, frames: isize) {
-    let (to, last) = untrack(|| (state.at.get().saturating_add_signed(frames), state.last_frame()));
-    state.is_skipping.set(false);
-    state.is_paused.set(to < last);
-    state.at.set(to.min(last));
 }
 
 fn watch(state: SceneState) -> AnyView {
-    let caption = move || state.frame(|frame| frame.caption.clone()).unwrap_or_else(|| "The run begins.".to_owned());
-    let is_waiting = move || state.status() == Some(RunStatus::Playing) && state.at.get() >= state.last_frame();
-    let skip = move || {
-        state.is_paused.set(false);
-        state.is_skipping.set(true);
-    };
-    view! {
-        <p class="dock-k">{move || if is_waiting() { "Watch · waiting for the next event" } else { "Watch" }}</p>
-        <h2 class="dock-caption">{caption}</h2>
-        <div class="acts">
-            <button class="btn pause with-scripts" on:click=move |_| state.is_paused.update(|paused| *paused = !*paused)>
-                {move || if state.is_paused.get() { "Play" } else { "Pause" }}
-                <kbd class="hide-s">"space"</kbd>
+    let player = state.player;
+    let notice = Memo::new(move |_| state.status().filter(|status| !status.has_begun())?.notice());
+    let question = state.scene(|scene| scene.prediction.as_ref().map(|question| question.html.clone()));
+    let title = question.unwrap_or_else(|| match player.show.read_untracked().reels.len() {
+        ..=1 => "Follow the marker in the code, and the messages on the wires.".to_owned(),
+        _ => "The runs move together, so you can compare them at each change.".to_owned(),
+    });
+    let pause = move || if player.pace.get() == Pace::Paused { "Play on" } else { "Pause" };
+    let content = view! {
+        {result::profile(state)}
+        <p class="dock-text" role="status">
+            {move || notice.get().unwrap_or_else(|| "The sentence below the picture says what has just changed.".to_owned())}
+        </p>
+        <div class="acts with-scripts">
+            <button class="btn pause" on:click=move |_| player.toggle(Pace::Reading, false)>
+                {pause}<kbd class="hide-s">"space"</kbd>
             </button>
-            {button(QUIET, "Back", move || move_by(state, -1))}
-            {button(QUIET, "Forward", move || move_by(state, 1))}
-            {button(QUIET, "Skip ahead", skip)}
+            {button(QUIET, "Skip ahead", move || player.pace.set(Pace::Skipping))}
         </div>
-    }
-    .into_any()
+        {manual_progress(state)}
+    };
+    (heading(&questions::with_guess(state, "Watch"), &title), body(content)).into_any()
 }
 
 /// Fallback buttons that fetch new frames and save the result. Both normally happen automatically, so the buttons
@@ -117,7 +120,9 @@ fn watch(state: SceneState) -> AnyView {
 fn manual_progress(state: SceneState) -> AnyView {
     let buttons = move || match state.status() {
         Some(RunStatus::Ended) => vec![submit(MAIN, "seen", &state.run_id().unwrap_or_default(), "Keep this result")],
-        Some(RunStatus::Playing) => vec![submit(MAIN, "scene", &state.learned.read().scene, "Update the picture")],
+        Some(status) if status.poll_ms().is_some() => {
+            vec![submit(MAIN, "scene", &state.learned.read().scene, "Update the picture")]
+        }
         _ => Vec::new(),
     };
     let class = move || if state.error.read().is_some() { "after-error" } else { "without-scripts" };

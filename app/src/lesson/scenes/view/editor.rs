@@ -31,7 +31,7 @@ pub(super) fn editor(state: SceneState, example: String, strategies: Vec<String>
     };
     view! {
         <form id="editor" class="panel own" method="post" action=state.address()>
-            <header class="film-h">
+            <header class="tool-h">
                 <h2><label for="own-t">"Your scenario"</label></h2>
                 <span class="grow"></span>
                 {submit(QUIET, "save", "own", "Save as file")}

@@ -29,3 +29,7 @@ pub(super) fn Explanation() -> impl IntoView {
 pub(super) fn opener(class: &'static str, text: &'static str) -> AnyView {
     view! { <button type="button" class=class popovertarget=ID>{text}</button> }.into_any()
 }
+
+pub(super) fn is_open() -> bool {
+    matches!(document().query_selector(&format!("#{ID}:popover-open")), Ok(Some(_)))
+}

@@ -1,56 +1,59 @@
-//! The questions of a lesson scene: a prediction before the first run, and a "key question" that interrupts playback.
+//! The questions of a lesson scene: a prediction before it runs, and a "key question" at which it stops.
 
 use leptos::html;
 use leptos::prelude::*;
 
-use super::controls::{MAIN, QUIET, actions, heading, hint, prose, reveal, submit};
+use super::controls::{MAIN, QUIET, actions, body, heading, hint, reveal, submit};
+use super::result;
 use crate::lesson::scenes::data::{Choice, Question, SceneData};
 use crate::lesson::scenes::state::SceneState;
 
-/// Renders the scene's description and the button that starts the next run. Also asks for a prediction, unless the
-/// learner has already made one or seen a result.
+/// Asks for a prediction, which also starts the scene. If there is none to make, offers only the start.
 pub(super) fn predict(state: SceneState) -> AnyView {
     let (scene, learned) = (state.scene(SceneData::clone), state.learned.read());
-    let run = learned.next_run(&scene).cloned().unwrap_or_default();
+    let stage = scene.runs.first().map(|run| run.stage.clone()).unwrap_or_default();
+    let earlier = scene.runs.iter().filter(|run| learned.results.contains_key(&run.stage));
+    let earlier = earlier.map(|run| submit(QUIET, "watch", &run.stage, &format!("Your earlier run: {}", run.label)));
+    let buttons = |start| actions(state, [start].into_iter().chain(earlier).chain(result::switch(state)).collect());
     let is_open = |question: &Question| !learned.answers.contains_key(&question.id) && !learned.has_result(&scene);
-    let start = match scene.prediction.clone().filter(is_open) {
-        Some(question) => prediction(state, question, &scene, &run.stage),
-        None => actions(state, vec![submit(MAIN, "open", &run.stage, &format!("Run: {}", run.label))]),
+    let Some(Question { id, html, choices, .. }) = scene.prediction.clone().filter(is_open) else {
+        let content = (result::profile(state), buttons(submit(MAIN, "open", &stage, "Run it")));
+        return (heading("Before it runs", "Run it when you’re ready."), body(content)).into_any();
     };
-    (heading("Before it runs", &scene.title), prose(&scene.html), start).into_any()
-}
-
-fn prediction(state: SceneState, question: Question, scene: &SceneData, stage: &str) -> AnyView {
-    let Question { id, html, several, choices, .. } = question;
-    let choices = choices.into_iter().map(|Choice { value, html, note, .. }| {
+    let options = (1..).zip(choices).map(|(number, Choice { value, html, note, .. }): (usize, _)| {
         view! {
-            <label class="opt">
-                <input type=if several { "checkbox" } else { "radio" } name="choice" value=value required=!several />
-                <span><b inner_html=html></b> <small inner_html=note></small></span>
-            </label>
+            <button class="opt" name="choice" value=value>
+                <kbd aria-hidden="true">{number}</kbd>
+                <span><b inner_html=html></b><small inner_html=note></small></span>
+            </button>
         }
         .into_any()
     });
-    let html = if several { format!("{html} Choose one or more.") } else { html };
-    let note = match (scene.runs.len(), &scene.predicted_run) {
-        (runs @ 2.., None) => format!("The answer comes after {runs} runs."),
-        _ => "A wrong guess costs nothing.".to_owned(),
-    };
-    view! {
-        <form id="prediction" method="post" action=state.address()>
-            <fieldset>
-                <legend inner_html=html></legend>
-                <div class="opts">{choices.collect_view()}</div>
-            </fieldset>
+    let content = view! {
+        <form method="post" action=state.address() aria-labelledby="dock-h">
             <input type="hidden" name="predict" value=id />
+            <input type="hidden" name="open" value=stage.clone() />
+            <div class="opts">{options.collect_view()}</div>
         </form>
-        <form class="acts" method="post" action=state.address()>
-            <button class=MAIN form="prediction" name="open" value=stage.to_owned()>"Keep my answer and run"</button>
-            {submit(QUIET, "open", stage, "Run without an answer")}
-            <span class="note">{note}</span>
-        </form>
+        <div class="dock-foot">
+            <p class="dock-text">"Your guess starts the run, and a wrong one costs you nothing."</p>
+            {buttons(submit(QUIET, "open", &stage, "Just run it"))}
+        </div>
+    };
+    (heading("Before it runs", &html), body(content)).into_any()
+}
+
+/// Adds the learner's prediction to the dock's label.
+pub(super) fn with_guess(state: SceneState, label: &str) -> String {
+    let question = state.scene(|scene| scene.prediction.clone()).unwrap_or_default();
+    match &state.learned.read().chosen(&question)[..] {
+        [] => label.to_owned(),
+        chosen => format!("{label} · you guessed {}", quoted(chosen.iter().copied(), "and")),
     }
-    .into_any()
+}
+
+pub(super) fn quoted<'a>(choices: impl Iterator<Item = &'a Choice>, joint: &str) -> String {
+    choices.map(|choice| format!("“{}”", choice.html)).collect::<Vec<_>>().join(&format!(" {joint} "))
 }
 
 pub(super) fn stop(state: SceneState) -> AnyView {
@@ -58,15 +61,16 @@ pub(super) fn stop(state: SceneState) -> AnyView {
     let (run, help) = (state.run_id().unwrap_or_default(), key.hint.clone());
     let below = move |is_right| match is_right {
         true => actions(state, vec![submit(MAIN, "go_on", &run, "See what happens")]),
-        false => hint("A hint", &help),
+        false => actions(state, vec![hint("A hint", &help), submit(QUIET, "skip", &run, "Skip the question")]),
     };
-    view! { <p class="dock-k">"Stopped for you"</p> {with_replies(state, key, Box::new(below))} }.into_any()
+    with_replies(state, "Stopped here for you".to_owned(), key, Box::new(below))
 }
 
-/// Renders a question that gives feedback on each answer. `below` renders the content under the feedback, and is told
+/// Renders a question that gives feedback on each answer. `below` renders the content beside the feedback, and is told
 /// whether the answer was correct.
 pub(super) fn with_replies(
     state: SceneState,
+    label: String,
     question: Question,
     below: Box<dyn Fn(bool) -> AnyView + Send>,
 ) -> AnyView {
@@ -77,7 +81,7 @@ pub(super) fn with_replies(
         let html = match chosen.get()? {
             choice if choice.right && choice.note.is_empty() => format!("Right. {after}"),
             choice if choice.right => choice.note,
-            choice => format!("<b>Try again.</b> {}", choice.note),
+            choice => format!("<b>Not quite.</b> {}", choice.note),
         };
         Some(view! { <p class="reply" inner_html=html></p> })
     };
@@ -90,18 +94,17 @@ pub(super) fn with_replies(
         }
     });
     let options = (1..).zip(choices).map(|(number, choice)| option(number, choice, chosen)).collect_view();
-    view! {
-        <form method="post" action=state.address()>
-            <h2 inner_html=html></h2>
+    let content = view! {
+        <form method="post" action=state.address() aria-labelledby="dock-h">
             <input type="hidden" name="predict" value=id />
             <div class="opts">{options}</div>
         </form>
-        <div class="replied" node_ref=replied>
+        <div class="dock-foot" node_ref=replied>
             <div role="status">{reply}</div>
             {move || below(is_right.get())}
         </div>
-    }
-    .into_any()
+    };
+    (heading(&label, &html), body(content)).into_any()
 }
 
 fn option(number: usize, choice: Choice, chosen: Memo<Option<Choice>>) -> AnyView {

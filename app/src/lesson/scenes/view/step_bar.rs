@@ -5,27 +5,27 @@ use leptos::prelude::*;
 use crate::lesson::scenes::data::StepProgress;
 use crate::ui::icons::Icon;
 
-/// Renders the step navigation. `current` is the step to highlight, or `None` on the final "Your decision" page.
+/// Renders the step navigation. `current` is the step to highlight, or `None` on the last page.
 pub(crate) fn step_bar(steps: &[StepProgress], current: Option<u8>) -> AnyView {
     let links = steps.iter().map(|step| {
         let (href, current) = (format!("/lesson/{}", step.number), (current == Some(step.number)).then_some("step"));
-        view! { <li><a href=href aria-current=current>{badge(step)} <span class="st">{step.title.clone()}</span></a></li> }
+        view! { <li><a href=href aria-current=current>{badge(step)} <span class="step-name">{step.title.clone()}</span></a></li> }
     });
     view! {
         <nav class="steps" id="l-steps" aria-label="Steps of the lesson">
             <ol>
                 {links.collect_view()}
-                <li><a href="/lesson/guide" aria-current=current.is_none().then_some("step")>"Your decision"</a></li>
+                <li><a href="/lesson/guide" aria-current=current.is_none().then_some("step")>"Your own job"</a></li>
             </ol>
         </nav>
     }
     .into_any()
 }
 
-/// The step's number, or a tick if all its tasks are done.
+/// The step's number, or a tick if the step is done.
 pub(crate) fn badge(step: &StepProgress) -> AnyView {
     let label = format!("Step {}, done", step.number);
-    match step.is_done() {
+    match step.is_done {
         true => view! { <span class="sn done"><Icon name="check" /> <span class="sr">{label}</span></span> }.into_any(),
         false => view! { <span class="sn">{step.number}</span> }.into_any(),
     }

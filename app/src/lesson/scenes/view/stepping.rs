@@ -1,47 +1,64 @@
 //! The controls of a run that the learner steps by hand.
 
-use film::turns::Turn;
 use leptos::prelude::*;
 
-use super::controls::{QUIET, actions, hint, prose, submit};
-use crate::lesson::scenes::data::{Hints, RunStatus};
+use super::controls::{QUIET, actions, body, heading, hint, submit};
+use super::{orders, questions};
+use crate::lesson::scenes::data::Hints;
 use crate::lesson::scenes::state::SceneState;
+use crate::theatre::marks::badge;
+use crate::theatre::screening::RunStatus;
 
-pub(super) fn step(state: SceneState) -> AnyView {
-    // When no replica is waiting for the learner, disable the step buttons instead of removing them, so that the layout
-    // does not shift.
-    let turns = Memo::new(move |before: Option<&Vec<Turn>>| match state.status() {
-        Some(RunStatus::Waiting { turns, .. }) => turns,
-        _ => before.into_iter().flatten().map(|turn| Turn { until: None, ..turn.clone() }).collect(),
-    });
+/// The dock's content. `fallback` has the buttons for a browser without scripts.
+pub(super) fn step(state: SceneState, fallback: AnyView) -> AnyView {
     let can_undo = Signal::derive(move || matches!(state.status(), Some(RunStatus::Waiting { can_undo: true, .. })));
-    let back = focusable_submit("btn", "back", String::new(), can_undo, "Step back".into_any());
-    let restart = submit(QUIET, "open", &state.cell().unwrap_or_default().stage, "Start again");
+    let back = focusable_submit("btn", "back", String::new(), can_undo, "Take that back".into_any());
+    let stage = state.learned.read_untracked().run.as_ref().map(|run| run.stage.clone()).unwrap_or_default();
     let hints = Memo::new(move |_| state.learned.read().hints.clone());
-    view! {
-        <p class="dock-k">"Your move"</p>
-        {state.scene(|scene| prose(&scene.html))}
-        <form class="opts turns" method="post" action=state.address()>
-            <For each=move || 0..turns.read().len() key=|index| *index children=move |index| turn(turns, index) />
-        </form>
-        {actions(state, vec![back, restart])}
-        <div role="status">{move || help(hints.get(), turns.read().iter().any(|turn| turn.until.is_some()))}</div>
-    }
-    .into_any()
+    let content = view! {
+        <ol class="sent"><li class="label">"Your moves so far:"</li>{move || moves(state)}</ol>
+        <div class="dock-foot">
+            <div role="status">{move || help(hints.get())}</div>
+            {actions(state, vec![back, submit(QUIET, "open", &stage, "Start again")])}
+        </div>
+        {fallback}
+    };
+    let title = "Press the button on a replica’s card to send its next command.";
+    (heading(&questions::with_guess(state, "Your move"), title), body(content)).into_any()
 }
 
-fn turn(turns: Memo<Vec<Turn>>, index: usize) -> AnyView {
-    let turn = move || turns.read().get(index).cloned().unwrap_or_default();
-    let replica = untrack(turn).replica;
-    let label = view! {
-        <kbd aria-hidden="true">{index + 1}</kbd>
-        <span>
-            <b>{format!("Step {replica}")}</b>
-            <small>{move || turn().heard}</small>
-            <small>{move || format!("Next: {} ", turn().next)} <code>{move || turn().command}</code></small>
-        </span>
+/// The first word of each command that the stage has shown.
+fn moves(state: SceneState) -> AnyView {
+    let commands = orders::answered(&state.player.show.read(), 0, state.player.at.get());
+    let moves = commands.iter().map(|message| {
+        let word = message.command.split_whitespace().next().unwrap_or("pay").to_owned();
+        view! { <li>{badge(&message.replica)}<code>{word}</code></li> }
+    });
+    moves.collect_view().into_any()
+}
+
+/// The button on a replica's card. It shows the command that waits at the replica's gate, even while the stage is
+/// still catching up.
+pub(super) fn button(state: SceneState, index: usize) -> AnyView {
+    let replica = Memo::new(move |_| {
+        let show = state.player.show.read();
+        show.frame(0, show.last_cut()).and_then(|frame| frame.replicas.get(index).cloned()).unwrap_or_default()
+    });
+    let name = replica.read_untracked().name.clone();
+    let is_enabled = Signal::derive(move || match state.status() {
+        Some(RunStatus::Waiting { turns, .. }) => {
+            turns.iter().any(|turn| turn.replica == replica.read().name && turn.until.is_some())
+        }
+        _ => false,
+    });
+    let command = move || {
+        let replica = replica.get();
+        let text = if replica.state().is_final() { "nothing left to send".to_owned() } else { replica.next? };
+        Some(view! { <code>{text}</code> })
     };
-    focusable_submit("opt", "step", replica, Signal::derive(move || turn().until.is_some()), label.into_any())
+    let label = view! { <kbd aria-hidden="true">{index + 1}</kbd><b>{format!("Step {name}")}</b>{command} };
+    let button = focusable_submit("st-step", "step", name, is_enabled, label.into_any());
+    view! { <form class="st-hand" method="post" action=state.address()>{button}</form> }.into_any()
 }
 
 /// A submit button that keeps the keyboard focus when it becomes disabled.
@@ -57,14 +74,13 @@ fn focusable_submit(
     view! { <button class=class type=kind name=name value=value aria-disabled=is_disabled>{label}</button> }.into_any()
 }
 
-fn help(hints: Option<Hints>, can_step: bool) -> AnyView {
+fn help(hints: Option<Hints>) -> AnyView {
     match hints {
-        _ if !can_step => ().into_any(),
-        None => view! { <p class="reply">"You did it. Keep stepping until both replicas finish. Watch the bank."</p> }
-            .into_any(),
+        None => view! { <p class="reply">"That’s it. Keep stepping to the end, and watch the bank."</p> }.into_any(),
         Some(hints) if hints.is_too_late => open_hints(&hints),
         Some(Hints { texts: [nudge, pointer, moves], .. }) => {
-            (hint("A hint", &nudge), hint("A clearer hint", &pointer), hint("The solution", &moves)).into_any()
+            let hints = (hint("A hint", &nudge), hint("A clearer hint", &pointer), hint("The solution", &moves));
+            view! { <div class="hint-row">{hints}</div> }.into_any()
         }
     }
 }
@@ -72,6 +88,9 @@ fn help(hints: Option<Hints>, can_step: bool) -> AnyView {
 /// Renders the three hints, with the first visible and the others collapsed.
 pub(super) fn open_hints(hints: &Hints) -> AnyView {
     let [nudge, pointer, moves] = &hints.texts;
-    view! { <p class="reply" inner_html=nudge.clone()></p> {hint("A clearer hint", pointer)} {hint("The solution", moves)} }
-        .into_any()
+    view! {
+        <p class="reply" inner_html=nudge.clone()></p>
+        <div class="hint-row">{hint("A clearer hint", pointer)} {hint("The solution", moves)}</div>
+    }
+    .into_any()
 }

@@ -33,6 +33,7 @@ pub(super) fn ToolBar(can_rename: bool) -> impl IntoView {
             <form method="post" action=format!("/runs/{}/end", state.id.get_value())>
                 <button class="btn btn-s" title="Saves this run and stops its processes">"End run"</button>
             </form>
+            <a class="btn btn-s" href="/lab?view=simple">"Simple view"</a>
         }
     });
     view! {

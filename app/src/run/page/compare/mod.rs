@@ -125,7 +125,7 @@ mod tests {
 
     /// Loads the start page's recorded run and applies `change` to its set-up.
     fn run(id: &str, change: impl FnOnce(&mut Setup)) -> ComparedRun {
-        let mut recorded: Recorded = serde_json::from_str(include_str!("../start/collision.json")).unwrap();
+        let mut recorded: Recorded = serde_json::from_str(include_str!("../../../home/collision.json")).unwrap();
         let Kind::Began { setup, .. } = &mut recorded.events[0].kind else { panic!("the first event is not `Began`") };
         change(setup);
         ComparedRun { id: id.repeat(16), stage: Stage::of(&recorded.events) }
@@ -134,7 +134,7 @@ mod tests {
     /// An imported log can contain arbitrary timestamps, and a huge time span must not inflate the page.
     #[test]
     fn huge_time_span_does_not_inflate_the_page() {
-        let mut recorded: Recorded = serde_json::from_str(include_str!("../start/collision.json")).unwrap();
+        let mut recorded: Recorded = serde_json::from_str(include_str!("../../../home/collision.json")).unwrap();
         let century_us = 1 << 52;
         let apart = century_us / recorded.events.len() as u64;
         for (event, nth) in recorded.events.iter_mut().zip(0..) {

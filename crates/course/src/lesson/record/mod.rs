@@ -84,6 +84,8 @@ impl AttemptRecord {
 /// The log of one run, grouped by attempts, slots and faults.
 #[derive(Clone, Debug, Default)]
 pub struct Record {
+    /// The run's id.
+    pub run: String,
     /// The part of the lesson that the run belongs to, such as `lesson/3/look-then-take`. Read from the first event.
     pub tag: String,
     /// The run's current settings, such as the strategy and the lease duration.
@@ -131,7 +133,8 @@ impl Record {
         self.now_us = self.now_us.max(event.at_us);
         let at = Moment::of(event);
         match &event.kind {
-            Kind::Began { tag, setup, .. } => {
+            Kind::Began { run, tag, setup, .. } => {
+                self.run.clone_from(run);
                 self.tag = tag.clone().unwrap_or_default();
                 self.setup = (**setup).clone();
             }

@@ -28,11 +28,6 @@ impl Record {
         self.processes.iter().any(|(_, _, process)| process.gone.is_none() && process.is_stopped)
     }
 
-    /// Counts the replicas that were ready when a slot became due at `due`.
-    pub fn present(&self, due: Moment) -> usize {
-        self.processes.iter().filter(|(_, _, process)| was_ready(process, due)).count()
-    }
-
     /// Returns the slots of the job [`SCHEDULE`] in order, each with the time of its first attempt.
     pub fn slots(&self) -> Vec<(&Slot, Moment)> {
         let mut slots: BTreeMap<&Slot, Moment> = BTreeMap::new();

@@ -5,33 +5,34 @@ mod tests;
 
 use std::collections::BTreeSet;
 
-use film::Frame;
+use film::{Frame, Part};
 use locks::guard::Guard;
 use locks::ids::Slot;
 use locks::setup::Setup;
 
 use super::record::Moment;
-use super::scene::Stop;
 use super::{Check, DONE_ONLY, Evaluation, LessonStep, Record, Scene, Task};
 
 pub(super) const STEP: LessonStep = LessonStep {
     number: 1,
-    summary: "A job runs once with one scheduler. What happens with two?",
+    minutes: 4,
     text: include_str!("text.md"),
     stages: &[("alone", include_str!("alone.toml")), ("both", include_str!("both.toml"))],
     tasks: TASKS,
+    required: &["a", "b", "c"],
+    formerly_required: &["a", "b", "c"],
     scenes: SCENES,
 };
 
 const SCENES: &[Scene] = &[
     Scene::new("one", &["a"]),
-    Scene { stop: Some(Stop { at: nobody_has_paid, look: "B" }), ..Scene::new("two", &["b"]) },
+    Scene::new("two", &["b"]).stops(nobody_has_paid, Part::Replica(1)),
     Scene::new("checked", &["c"]),
 ];
 
 /// Whether both replicas are in their critical sections and neither has paid yet.
 fn nobody_has_paid(frame: &Frame) -> bool {
-    frame.inside() == 2 && frame.bank.payments.is_empty()
+    frame.running() == 2 && frame.bank.payments.is_empty()
 }
 
 const TASKS: &[Task] = &[
@@ -55,14 +56,13 @@ const TASKS: &[Task] = &[
     },
 ];
 
-/// Checks that a single replica paid two consecutive slots exactly once each.
+/// Checks that a single replica paid a slot exactly once.
 fn single_replica_settles_once(record: &Record) -> Evaluation {
-    let is_settled_once = |(slot, due): &(&Slot, Moment)| {
-        record.present(*due) == 1 && record.is_closed(slot) && record.accepted(slot).count() == 1
+    let is_settled_once = |(slot, _): &&(&Slot, Moment)| {
+        record.setup.replicas.len() == 1 && record.is_closed(slot) && record.accepted(slot).count() == 1
     };
-    let slots = record.slots();
-    match slots.windows(2).find(|two| two.iter().all(is_settled_once)) {
-        Some(two) => Evaluation::proves(super::DONE, last_settled_event(record, two[1].0)),
+    match record.slots().iter().find(is_settled_once) {
+        Some((slot, _)) => Evaluation::proves(super::DONE, last_settled_event(record, slot)),
         None if record.alive().len() > 1 => Evaluation::hint("not-alone"),
         None => Evaluation::hint("waiting"),
     }

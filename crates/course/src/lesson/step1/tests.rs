@@ -16,23 +16,20 @@ fn rejected() -> EffectAnswer {
 }
 
 #[test]
-fn one_replica_settles_two_slots_once_each() {
+fn one_replica_settles_a_slot_once() {
     let mut log = one_replica();
     assert_eq!(log.hint("1a"), "waiting");
     run_attempt(&mut log, 5000, "A.1.1", 1, EffectAnswer::Accepted);
-    run_attempt(&mut log, 10_000, "A.1.2", 2, EffectAnswer::Accepted);
     assert_eq!(log.hint("1a"), "waiting", "a late effect may still arrive");
-    log.store_reports(10_600, LockState::Free, None);
+    log.store_reports(5600, LockState::Free, None);
     assert_eq!(log.proved("1a"), ["done"]);
 }
 
 #[test]
 fn a_second_replica_fails_the_first_task() {
-    let mut log = one_replica();
+    let mut log = Log::new("lesson/1/both", Setup::default());
     run_attempt(&mut log, 5000, "A.1.1", 1, EffectAnswer::Accepted);
-    log.ready(6000, "B.1.0");
-    run_attempt(&mut log, 10_000, "A.1.2", 2, EffectAnswer::Accepted);
-    log.store_reports(10_700, LockState::Free, None);
+    log.ended(6000);
     assert_eq!(log.hint("1a"), "not-alone");
 }
 

@@ -4,14 +4,14 @@
 #[cfg(test)]
 mod tests;
 
-use film::Frame;
+use film::{Film, Frame, Part, Picture, RunResult};
 use locks::guard::Guard;
 use locks::ids::Slot;
 use locks::setup::Setup;
 use locks::strategy::{self, LockScope};
 
 use super::record::{AttemptRecord, SCHEDULE};
-use super::scene::Stop;
+use super::scene::{self, Stop};
 use super::{Check, DONE_ONLY, Evaluation, LessonStep, Proof, Record, Scene, Task};
 
 const CELLS: &[&str] =
@@ -19,22 +19,39 @@ const CELLS: &[&str] =
 
 pub(super) const STEP: LessonStep = LessonStep {
     number: 2,
-    summary: "You can protect the scheduler's tick, the job's handler or its payment. What can still go wrong?",
+    minutes: 4,
     text: include_str!("text.md"),
     stages: &[("m1", include_str!("m1.toml")), ("m2", include_str!("m2.toml")), ("m3", include_str!("m3.toml"))],
     tasks: TASKS,
+    required: &["a", "b"],
+    formerly_required: &["a", "b", "c"],
     scenes: SCENES,
 };
 
 const SCENES: &[Scene] = &[
-    Scene::new("both", &["a", "c"]),
-    Scene { stop: Some(Stop { at: second_payment_is_next, look: "bank" }), ..Scene::new("again", &["a", "b", "c"]) },
-    Scene::new("next", &["a", "c"]),
+    places("both", &["a"]),
+    Scene { stop: Some(Stop { run: 1, at: second_run_has_begun, look: Part::Bank }), ..places("again", &["a", "b"]) },
+    Scene { result: side_by_side, ..places("next", &["a"]) },
+    Scene::new("combined", &["c"]),
 ];
 
-/// A has paid, and B is about to pay.
-fn second_payment_is_next(frame: &Frame) -> bool {
-    frame.bank.paid_by("A").count() == 1 && frame.replica("B").is_some_and(|b| b.is_about_to_pay)
+const fn places(id: &'static str, tasks: &'static [&'static str]) -> Scene {
+    Scene { picture: Picture::Places, ..Scene::new(id, tasks) }
+}
+
+/// A has paid, and B is running the same tick.
+fn second_run_has_begun(frame: &Frame) -> bool {
+    frame.bank.has_paid("A") && frame.replica("B").is_some_and(|b| b.is_running)
+}
+
+/// Like [`scene::payments`], but the headline of a run with an overlap is that overlap.
+fn side_by_side(film: &Film, record: &Record) -> RunResult {
+    match scene::payments(film, record) {
+        paid if film.has_overlap() => {
+            RunResult { words: "ran side by side".to_owned(), note: paid.words, is_harm: true }
+        }
+        paid => paid,
+    }
 }
 
 const TASKS: &[Task] = &[

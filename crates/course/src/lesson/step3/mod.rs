@@ -16,7 +16,7 @@ const STRATEGY: &str = "redis-set-nx";
 
 pub(super) const STEP: LessonStep = LessonStep {
     number: 3,
-    summary: "Advance two replicas step by step until both are in the critical section, without injecting any fault.",
+    minutes: 5,
     text: include_str!("text.md"),
     stages: &[
         ("look-alone", include_str!("look-alone.toml")),
@@ -29,6 +29,8 @@ pub(super) const STEP: LessonStep = LessonStep {
         ("order-bbaa", include_str!("order-bbaa.toml")),
     ],
     tasks: TASKS,
+    required: &["a", "b", "c", "d"],
+    formerly_required: &["a", "b", "c"],
     scenes: scenes::SCENES,
 };
 
@@ -51,6 +53,7 @@ const TASKS: &[Task] = &[
         hints: &["other-lock", "one-alone", "not-both", TOO_LATE, NOT_CLOSED],
         check: Check::Log(only_one_enters),
     },
+    Task::of_scenes("d", &["orders"]),
 ];
 
 /// Checks that an attempt went through every state from `Due` to `Executed` and released its lock.

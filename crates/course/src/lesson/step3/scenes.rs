@@ -1,23 +1,23 @@
-//! The scenes of lesson step 3. Defines where each animation pauses and how each run is summarized.
+//! The scenes of lesson step 3. Defines where each one stops and how each run is summarized.
 
-use film::Frame;
+use film::{Frame, Part, Picture};
+use locks::strategy::Anchor;
 
-use crate::lesson::scene::{self, Scene, Stop};
+use crate::lesson::scene::{self, Scene};
 
 pub(super) const SCENES: &[Scene] = &[
-    Scene { is_by_hand: true, ..Scene::new("alone", &["a"]) },
-    Scene {
-        is_by_hand: true,
-        stop: Some(Stop { at: second_take_is_next, look: "store" }),
-        result: scene::entries_and_payments,
-        ..Scene::new("both", &["b"])
-    },
-    Scene { result: scene::entries, ..Scene::new("orders", &[]) },
-    Scene { is_by_hand: true, result: scene::entries_and_payments, ..Scene::new("atomic", &["c"]) },
+    by_hand("alone", &["a"]),
+    by_hand("both", &["b"]).stops(second_set_is_next, Part::Store),
+    Scene { picture: Picture::Orders, result: scene::entries, ..Scene::new("orders", &["d"]) },
+    by_hand("atomic", &["c"]),
 ];
 
-/// Whether one replica holds the lock while the other still believes that the lock is free.
-fn second_take_is_next(frame: &Frame) -> bool {
-    frame.replicas.iter().any(|replica| replica.is_about_to_pay && frame.is_holder(&replica.name))
-        && frame.replicas.iter().any(|replica| replica.was_told_free)
+const fn by_hand(id: &'static str, tasks: &'static [&'static str]) -> Scene {
+    Scene { picture: Picture::ByHand, ..Scene::new(id, tasks) }
+}
+
+/// Whether one replica holds the lock while the other is about to write its own token.
+fn second_set_is_next(frame: &Frame) -> bool {
+    frame.replicas.iter().any(|replica| replica.is_running && frame.store.is_held_by(&replica.name))
+        && frame.replicas.iter().any(|replica| replica.marker == Some(Anchor::Acquire) && !replica.has_grant)
 }

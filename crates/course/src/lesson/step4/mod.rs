@@ -1,16 +1,15 @@
 //! Step 4 shows the rows and keys that a replica writes for one slot, and what a replica can conclude from a timeout.
 
-use film::{Detail, Film, Frame, RunResult, Status};
+use film::{Change, Frame, Part, Verb};
 use locks::event::EffectAnswer;
 use locks::guard::Guard;
 
 use super::record::{AttemptRecord, Command};
-use super::scene::{self, Stop};
 use super::{Check, DONE_ONLY, Evaluation, LessonStep, Record, Scene, Task};
 
 pub(super) const STEP: LessonStep = LessonStep {
     number: 4,
-    summary: "A message gets lost. What does the sender know?",
+    minutes: 5,
     text: include_str!("text.md"),
     stages: &[
         ("clean-slot", include_str!("clean-slot.toml")),
@@ -19,41 +18,28 @@ pub(super) const STEP: LessonStep = LessonStep {
         ("lost-answer", include_str!("lost-answer.toml")),
     ],
     tasks: TASKS,
+    required: &["a", "b", "c", "d", "e"],
+    formerly_required: &["a", "b", "c", "d"],
     scenes: SCENES,
 };
 
 const SCENES: &[Scene] = &[
-    Scene { result: answers, detail: Detail::Epochs, ..Scene::new("clean", &["a"]) },
-    Scene { stop: Some(Stop { at: timed_out_but_granted, look: "A" }), result: answers, ..Scene::new("reply", &["b"]) },
-    Scene { result: answers, ..Scene::new("request", &["c"]) },
-    Scene { result: answers, ..Scene::new("payment", &["d"]) },
+    Scene::new("clean", &["a"]),
+    Scene::new("rows", &["e"]),
+    Scene::new("reply", &["b"]).stops(has_timed_out, Part::Wire),
+    Scene::new("request", &["c"]),
+    Scene::new("payment", &["d"]),
 ];
 
-/// Whether A's request has timed out although the store granted A the lock.
-fn timed_out_but_granted(frame: &Frame) -> bool {
-    frame.is_holder("A") && frame.replica("A").is_some_and(|a| a.status == Status::NoAnswer)
-}
-
-/// Summarizes whether one of A's requests timed out, and whether that request succeeded anyway.
-fn answers(film: &Film, record: &Record) -> RunResult {
-    let with_status =
-        |status: Status| film.frames.iter().find(|frame| frame.replica("A").is_some_and(|a| a.status == status));
-    let held = |frame: &Frame| frame.store.as_ref().is_some_and(|store| !store.holders.is_empty());
-    let note = match (with_status(Status::NoAnswer), with_status(Status::NoAnswerFromBank)) {
-        (Some(frame), _) if held(frame) => "A got no reply, but had the lock",
-        (Some(_), _) if film.frames.iter().any(held) => "A got no reply, and got the lock later",
-        (None, Some(frame)) if frame.bank.paid_by("A").next().is_some() => "A got no reply, but had paid",
-        (None, None) => "every answer came",
-        _ => "A got no reply",
-    };
-    RunResult { note: note.to_owned(), ..scene::payments(film, record) }
+fn has_timed_out(frame: &Frame) -> bool {
+    frame.shows(Change::TimedOut(Verb::Acquire), "A")
 }
 
 const TASKS: &[Task] = &[
     Task {
         id: "a",
         marks: DONE_ONLY,
-        hints: &["not-fired", "under-way", "no-epochs", "out-of-order"],
+        hints: &["not-fired", "under-way", "out-of-order"],
         check: Check::Log(complete_slot),
     },
     Task {
@@ -74,29 +60,22 @@ const TASKS: &[Task] = &[
         hints: &["not-fired", "answered", "not-again", "not-rejected", "twice"],
         check: Check::Log(lost_effect_answer),
     },
+    Task::of_scenes("e", &["rows"]),
 ];
 
-/// Checks that an attempt did the following in order: get a new epoch (`mint`), acquire the lock, publish the epoch,
-/// pay, and release the lock. The payment must carry the published epoch.
+/// Checks that an attempt acquired the lock, paid and released the lock, in this order.
 fn complete_slot(record: &Record) -> Evaluation {
     if record.attempts.is_empty() {
         return Evaluation::hint("not-fired");
     }
     let mut hint = "under-way";
     for (id, attempt) in record.attempts.iter().filter(|(_, attempt)| attempt.finished.is_some()) {
-        hint = "no-epochs";
-        let sent = |name: &str| attempt.commands(name).find_map(|command| command.sent).map(|at| at.at_us);
-        let (Some(mint), Some(acquire), Some(publish), Some(release)) =
-            (sent("mint"), sent("acquire"), sent("publish"), sent("release"))
-        else {
-            continue;
-        };
         hint = "out-of-order";
+        let sent = |name: &str| attempt.commands(name).find_map(|command| command.sent).map(|at| at.at_us);
         let settled = record.settled.iter().find(|settled| settled.attempt == *id);
         if let Some(settled) = settled.filter(|settled| settled.answer == EffectAnswer::Accepted) {
-            let in_order =
-                mint < acquire && acquire < publish && publish < settled.at.at_us && settled.at.at_us < release;
-            if in_order && attempt.epoch().is_some() && settled.epoch == attempt.epoch() {
+            let paid_us = settled.at.at_us;
+            if sent("acquire").is_some_and(|us| us < paid_us) && sent("release").is_some_and(|us| us > paid_us) {
                 return Evaluation::proves(super::DONE, settled.at.seq);
             }
         }

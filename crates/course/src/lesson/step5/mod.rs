@@ -14,7 +14,7 @@ const STATES: &[&str] = &["free", "held", "expired", "executed", "skipped", "los
 
 pub(super) const STEP: LessonStep = LessonStep {
     number: 5,
-    summary: "When is a replica wrong about its own lock?",
+    minutes: 6,
     text: include_str!("text.md"),
     stages: &[
         ("short-work", include_str!("short-work.toml")),
@@ -25,6 +25,8 @@ pub(super) const STEP: LessonStep = LessonStep {
         ("late-release", include_str!("late-release.toml")),
     ],
     tasks: TASKS,
+    required: &["b", "d"],
+    formerly_required: &["a", "b", "c"],
     scenes: scenes::SCENES,
 };
 
@@ -42,6 +44,7 @@ const TASKS: &[Task] = &[
         hints: &["not-fired", "under-way", "no-harm", "still-harm"],
         check: Check::Log(late_release),
     },
+    Task::of_scenes("d", &["dies", "release"]),
 ];
 
 /// Completes one subgoal for each lock state (free, held, expired) and each outcome (executed, skipped, lost) that
@@ -64,7 +67,7 @@ fn every_state(record: &Record) -> Evaluation {
 }
 
 /// Checks that A stayed paused until its lease expired and B got the lock. The task needs two runs: one pauses A before
-/// the critical section, the other after A's last lease check.
+/// its last lease check (the mark `enter`), the other after it.
 fn pause_past_lease(record: &Record) -> Evaluation {
     if record.faults.is_empty() {
         return Evaluation::hint("not-paused");
@@ -97,9 +100,9 @@ fn proof_of_pause(record: &Record, pause: &Span) -> Result<Proof, &'static str> 
     let slot = own.slot.as_ref().ok_or("not-hit")?;
     let (_, end) = own.finished.ok_or("not-over")?;
     let effects: Vec<_> = record.accepted(slot).collect();
-    let of_own = effects.iter().filter(|settled| settled.attempt.replica == "A").count();
+    let has_sent = record.settled.iter().any(|settled| settled.attempt.replica == "A");
     let inside = own.entered.is_some_and(|entered| entered.at_us < pause.began.at_us);
-    if !inside && of_own == 0 && effects.len() == 1 && record.is_closed(slot) {
+    if !has_sent && effects.len() == 1 && record.is_closed(slot) {
         return Ok(Proof::new("enter", end.seq));
     }
     let stale = record.verdict().stale_effects.iter().filter(|finding| finding.certain).count();
@@ -112,12 +115,11 @@ fn proof_of_pause(record: &Record, pause: &Span) -> Result<Proof, &'static str> 
 /// Checks a run in which A releases the lock after B has taken it over. The task needs two runs: one with an owner
 /// check, and one in which A frees B's lock.
 fn late_release(record: &Record) -> Evaluation {
-    let attempts = record.newest();
-    let setup = record.setup_of(attempts.iter().copied());
+    let setup = record.setup_of(record.attempts.values());
     let name = setup.map(|setup| setup.strategy.to_string()).unwrap_or_default();
-    let of = |replica: &str| attempts.iter().copied().find(|attempt| attempt.replica == replica);
+    let of = |replica: &str| record.attempts.values().find(|attempt| attempt.replica == replica);
     let (Some(a), Some(b), Some(c)) = (of("A"), of("B"), of("C")) else { return Evaluation::hint("not-fired") };
-    if [a, b, c].iter().any(|attempt| attempt.finished.is_none()) {
+    if a.finished.is_none() || (c.entered.is_none() && c.finished.is_none()) {
         return Evaluation::hint("under-way");
     }
     let foreign = record.verdict().foreign_releases.into_iter().filter(|finding| finding.certain);

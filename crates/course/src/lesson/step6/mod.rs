@@ -18,15 +18,21 @@ const MAX_TAKEOVER_US: u64 = 4_000_000;
 
 pub(super) const STEP: LessonStep = LessonStep {
     number: 6,
-    summary: "Under the same fault, which strategies let a second replica take the lock?",
+    minutes: 8,
     text: include_str!("text.md"),
     stages: &[
+        ("meet", include_str!("meet.toml")),
+        ("race-both", include_str!("meet.toml")),
+        ("race-after", include_str!("race-after.toml")),
+        ("race-before", include_str!("../step5/holder-dies.toml")),
         ("quorum-of-three", include_str!("quorum-of-three.toml")),
         ("quorum-of-four", include_str!("quorum-of-four.toml")),
         ("pause-while-acquiring", include_str!("pause-while-acquiring.toml")),
         ("row-lock-cut", include_str!("row-lock-cut.toml")),
     ],
     tasks: TASKS,
+    required: &["e", "f"],
+    formerly_required: &["a", "b", "c", "d"],
     scenes: scenes::SCENES,
 };
 
@@ -50,6 +56,9 @@ const TASKS: &[Task] = &[
         hints: &["not-fired", "not-cut", "nobody-waits", "not-healed", "next"],
         check: Check::Log(cut_row_lock),
     },
+    Task::of_scenes("e", &["lease", "claim", "key", "node"]),
+    Task::of_scenes("f", &["race", "earlier"]),
+    Task::of_scenes("g", &["calm"]),
 ];
 
 /// Checks that the learner ran three faults of the matrix, each against at least [`MIN_RESULTS`] strategies.

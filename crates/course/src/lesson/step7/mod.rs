@@ -7,6 +7,7 @@ mod tests;
 
 use locks::event::Fault;
 
+use super::trial::Trial;
 use super::{Check, DONE_ONLY, Evaluation, LessonStep, Proof, Record, ScenarioRun, Task};
 
 /// How many times the run must kill a lock holder and have another replica take over.
@@ -16,10 +17,12 @@ const MAX_TAKEOVER_MS: u64 = 4000;
 
 pub(super) const STEP: LessonStep = LessonStep {
     number: 7,
-    summary: "How do you know that your test can fail?",
+    minutes: 5,
     text: include_str!("text.md"),
     stages: &[("pause-too-late", include_str!("pause-too-late.toml")), ("five-kills", include_str!("five-kills.toml"))],
     tasks: TASKS,
+    required: &["e", "f"],
+    formerly_required: &["a", "b", "c", "d"],
     scenes: scenes::SCENES,
 };
 
@@ -43,11 +46,30 @@ const TASKS: &[Task] = &[
         hints: &["not-fired", "no-delay", "too-few", "nobody", "too-slow", "harm"],
         check: Check::Log(takeovers),
     },
+    Task::of_scenes("e", &["green"]),
+    Task {
+        id: "f",
+        marks: &["failed", "held"],
+        hints: &["no-hit", "both-held", "both-failed"],
+        check: Check::Trial(catches_the_bug),
+    },
 ];
 
 impl ScenarioRun {
     fn proves(&self, mark: &'static str) -> Proof {
         Proof { mark, event: self.event, run: Some(self.run.clone()) }
+    }
+}
+
+/// Checks that the learner's test failed under the broken lock and held under the sound one.
+fn catches_the_bug(broken: &Record, sound: &Record) -> Evaluation {
+    let holds = |record: &Record| Trial::of_stage(record.stage()).is_none_or(|trial| trial.holds(&record.verdict()));
+    let proof = |mark, record: &Record| Proof { mark, event: record.seq, run: Some(record.run.clone()) };
+    match (holds(broken), holds(sound)) {
+        _ if !broken.has_hit() || !sound.has_hit() => Evaluation::hint("no-hit"),
+        (false, true) => Evaluation { proved: vec![proof("failed", broken), proof("held", sound)], hint: None },
+        (true, _) => Evaluation::hint("both-held"),
+        (false, false) => Evaluation::hint("both-failed"),
     }
 }
 

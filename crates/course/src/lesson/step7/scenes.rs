@@ -1,26 +1,31 @@
-//! The scenes of lesson step 7. Defines where each animation pauses and how each run is summarized.
+//! The scenes of lesson step 7. Defines where each one stops and how each run is summarized.
 
-use film::{Detail, Film, Frame, RunResult};
+use film::{Film, Frame, Part, Picture, RunResult};
 
 use crate::lesson::Record;
-use crate::lesson::scene::{Scene, Stop};
+use crate::lesson::scene::Scene;
+use crate::lesson::trial::Trial;
 
 pub(super) const SCENES: &[Scene] = &[
-    Scene { stop: Some(Stop { at: verdict_is_next, look: "A" }), result: test_result, ..Scene::new("green", &[]) },
-    Scene { result: takeovers, detail: Detail::LeaseTime, ..Scene::new("kills", &["d"]) },
+    Scene { result: test_result, ..Scene::new("green", &["e"]) }.stops(verdict_is_next, Part::Replica(0)),
+    Scene { result: test_result, picture: Picture::Test, ..Scene::new("test", &["f"]) },
+    Scene { result: takeovers, ..Scene::new("kills", &["d"]) },
 ];
 
-/// Whether B has finished while A is still paused. The animation stops here, before it reveals the test's verdict.
+/// Whether B has finished while A is still paused. The scene stops here, before it reveals the test's verdict.
 fn verdict_is_next(frame: &Frame) -> bool {
-    frame.replica("A").is_some_and(|a| a.is_stopped) && frame.replica("B").is_some_and(|b| b.has_finished)
+    frame.replica("A").is_some_and(|a| a.is_paused()) && frame.replica("B").is_some_and(|b| b.state().is_final())
 }
 
-/// Summarizes the run as a test that fails on any overlap. Also notes whether the fault hit a lock holder.
+/// Summarizes the run as a test. Unless the learner has built it, the test fails on any overlap.
 fn test_result(_: &Film, record: &Record) -> RunResult {
-    let has_failed = !record.overlaps().is_empty();
-    let words = if has_failed { "test failed" } else { "test held" };
+    let holds = match Trial::of_stage(record.stage()) {
+        Some(trial) => trial.holds(&record.verdict()),
+        None => record.overlaps().is_empty(),
+    };
+    let words = if holds { "test passed" } else { "test failed" };
     let note = if record.has_hit() { "the fault hit the holder" } else { "the fault hit no holder" };
-    RunResult { words: words.to_owned(), note: note.to_owned(), is_harm: has_failed }
+    RunResult { words: words.to_owned(), note: note.to_owned(), is_harm: !holds }
 }
 
 fn takeovers(_: &Film, record: &Record) -> RunResult {

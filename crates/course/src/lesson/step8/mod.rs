@@ -17,13 +17,15 @@ const REQUIRED_FAULTS: [&str; 4] = ["crash-while-holding", "pause-past-lease", "
 
 pub(super) const STEP: LessonStep = LessonStep {
     number: 8,
-    summary: "Which strategy and guard would you use in production?",
+    minutes: 8,
     text: include_str!("text.md"),
     stages: &[
         ("stale-first", include_str!("stale-first.toml")),
         ("stale-then-crash", include_str!("stale-then-crash.toml")),
     ],
     tasks: TASKS,
+    required: &["b", "d", "e"],
+    formerly_required: &["a", "b", "c", "d"],
     scenes: scenes::SCENES,
 };
 
@@ -47,6 +49,7 @@ const TASKS: &[Task] = &[
         check: Check::Matrix(covers_required_faults),
     },
     Task { id: "d", marks: DONE_ONLY, hints: &["unanswered", "too-few"], check: Check::Quiz(quiz) },
+    Task::of_scenes("e", &["token", "crash"]),
 ];
 
 /// Checks that the learner predicted enough matrix cells before measuring them. Wrong predictions count too.

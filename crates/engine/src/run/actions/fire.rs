@@ -1,5 +1,5 @@
-//! `fire`: makes a slot due on replicas immediately, bypassing their timers. The fire time is the current wall-clock
-//! time, rounded up to a millisecond that is unique within the run.
+//! `fire`: makes a slot due on replicas immediately, bypassing their timers. The fire time is the current time on
+//! the run's scripted clock or else on the wall clock, rounded up to a millisecond that is unique within the run.
 
 use locks::action::Fire;
 use locks::event::Kind;
@@ -36,12 +36,13 @@ fn latest_slot(env: &Environment, fire: &Fire) -> Result<Slot, ActError> {
 }
 
 fn new_slot(env: &Environment, fire: &Fire) -> Result<Slot, ActError> {
+    let now_ms = super::time::now_ms(env);
     let mut state = env.state();
     if !state.catalog.iter().any(|schedule| schedule.name == fire.schedule) {
         let existing = state.catalog.iter().map(|schedule| schedule.name.clone()).collect();
         return Err(ActError::NoSchedule { name: fire.schedule.clone(), known_names: existing });
     }
-    let next = (chrono::Utc::now().timestamp_millis() + 1).max(state.newest_fire_ms + 1);
+    let next = (now_ms + 1).max(state.newest_fire_ms + 1);
     // Avoid whole seconds: timers fire at those times, so this slot could be identical to a timer's slot.
     state.newest_fire_ms = if next % 1_000 == 0 { next + 1 } else { next };
     let slot = Slot { schedule: fire.schedule.clone(), fire_ms: state.newest_fire_ms };

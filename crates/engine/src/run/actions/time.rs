@@ -44,8 +44,13 @@ pub(super) async fn sync(env: &Environment, name: &str) -> Result<(), ActError> 
     })
 }
 
+/// The time on the run's scripted clock if it has one, and on the wall clock otherwise.
+pub(super) fn now_ms(env: &Environment) -> i64 {
+    scripted_ms(env).unwrap_or_else(|| chrono::Utc::now().timestamp_millis())
+}
+
 pub(super) fn remember_kill(env: &Environment, name: &str) {
-    let now_ms = scripted_ms(env).unwrap_or_else(|| chrono::Utc::now().timestamp_millis());
+    let now_ms = now_ms(env);
     let schedules = env.state().setup.schedules.clone();
     env.state().killed.insert(name.to_owned(), (now_ms, schedules));
 }

@@ -4,15 +4,29 @@
 //! A stage name may override the strategy and the guard of the file: `pause-at-effect@redlock+unique-slot`. A name with
 //! `@` but no `+` runs without a guard.
 
-use scenario::{Problem, Scenario};
+use locks::catalog::Schedule;
+use scenario::Scenario;
+
+use super::record::SCHEDULE;
+use super::trial::Trial;
+use super::{STEPS, advice};
+
+/// Every run of the lesson fires at this time, on a scripted clock.
+pub const TICK: &str = "2027-01-15T02:00:00Z";
+/// [`TICK`] in milliseconds since the Unix epoch.
+pub const TICK_MS: i64 = 1_799_978_400_000;
+pub const CRON: &str = "0 0 2 * * *";
 
 /// Returns the lesson scenario with this name, or `None` if the file, strategy or guard does not exist.
 pub fn find(name: &str) -> Option<Scenario> {
-    let (file, overrides) = match name.split_once('@') {
-        Some((file, overrides)) => (file, Some(overrides)),
+    let (base, overrides) = match name.split_once('@') {
+        Some((base, overrides)) => (base, Some(overrides)),
         None => (name, None),
     };
-    let mut scenario = read(file)?.ok()?;
+    let text = file(base).map(str::to_owned).or_else(|| Trial::of_stage(name).map(|trial| trial.file()))?;
+    let mut scenario = Scenario::parse(&text).ok()?;
+    scenario.setup.start_time = Some(TICK.to_owned());
+    scenario.setup.schedules = vec![Schedule::new(SCHEDULE, CRON)];
     if let Some(overrides) = overrides {
         let (strategy, guard) = overrides.split_once('+').unwrap_or((overrides, "none"));
         scenario.setup.strategy = strategy.into();
@@ -25,50 +39,35 @@ pub fn find(name: &str) -> Option<Scenario> {
     Some(scenario)
 }
 
-fn read(name: &str) -> Option<Result<Scenario, Vec<Problem>>> {
-    course::lesson::stage(name).map(Scenario::parse)
+/// The name and text of every scenario file. Two scenes that play the same file give it two names, because results are
+/// stored by name.
+pub fn files() -> impl Iterator<Item = &'static (&'static str, &'static str)> {
+    STEPS.iter().flat_map(|step| step.stages).chain(advice::STAGES)
+}
+
+pub fn file(name: &str) -> Option<&'static str> {
+    files().find(|(stage, _)| *stage == name).map(|(_, text)| *text)
 }
 
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
 
-    use app::lesson::pages::Lesson;
-    use course::lesson::STEPS;
     use locks::setup::Setup;
+    use scenario::Problem;
 
     use super::*;
 
-    fn names() -> impl Iterator<Item = &'static str> {
-        STEPS.iter().flat_map(|step| step.stages).map(|(name, _)| *name)
-    }
-
     #[test]
     fn every_stage_is_valid_and_fits_a_live_session() {
-        for name in names() {
+        let mut names = BTreeSet::new();
+        for (name, text) in files() {
             let scenario =
-                read(name).unwrap().unwrap_or_else(|problems| panic!("{}", Problem::render_all(&problems, name)));
-            assert_eq!(scenario.name, name);
+                Scenario::parse(text).unwrap_or_else(|found| panic!("{}", Problem::render_all(&found, name)));
             assert!(scenario.setup.replicas.len() <= Setup::MAX_LIVE_REPLICAS, "{name}");
+            assert!(names.insert(name), "two stages are called {name}");
         }
-    }
-
-    #[test]
-    fn the_text_opens_existing_stages_and_uses_all_of_them() {
-        let lesson = Lesson::get().unwrap();
-        let opened: BTreeSet<&str> = lesson
-            .steps
-            .values()
-            .flat_map(|text| &text.page.scenes)
-            .flat_map(|scene| &scene.runs)
-            .map(|run| run.stage.as_str())
-            .collect();
-        for name in &opened {
-            assert!(find(name).is_some(), "there is no stage {name}");
-        }
-        let files: BTreeSet<&str> = opened.iter().map(|name| name.split('@').next().unwrap()).collect();
-        assert_eq!(files, names().collect());
-        assert_eq!(files.len(), names().count(), "two stages have the same name");
+        assert_eq!(scenario::cron::timetable::parse_time(TICK).unwrap(), TICK_MS);
     }
 
     #[test]
@@ -78,6 +77,6 @@ mod tests {
         assert_eq!(other.setup.strategy.to_string(), "pg-lease/no-owner-check");
         assert_eq!(other.setup.guard, [locks::guard::Guard::UniqueSlot]);
         assert_eq!((plain.steps, plain.setup.replicas), (other.steps, other.setup.replicas));
-        assert!(find("one-replica@no-such-lock").is_none() && find("no-such-file").is_none());
+        assert!(find("alone@no-such-lock").is_none() && find("no-such-file").is_none());
     }
 }

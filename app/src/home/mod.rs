@@ -1,0 +1,47 @@
+//! The home page: the problem in a few lines, a recorded run that shows it, and the three ways into Aegis.
+
+#[cfg(feature = "ssr")]
+mod page;
+
+use film::{Show, time_of_day};
+use leptos::prelude::*;
+#[cfg(feature = "ssr")]
+pub(crate) use page::page;
+
+use crate::theatre::player::{Pace, Player};
+use crate::theatre::stage::Stage;
+use crate::ui::client::prefers_reduced_motion;
+use crate::ui::icons::Icon;
+use crate::ui::root::Root;
+
+pub(crate) const ROOT: Root<Show> = Root { id: "replay", view: replay };
+
+/// Plays the recorded run in a loop. Without scripts, or with reduced motion, it stands at its end.
+fn replay(show: Show) -> AnyView {
+    let player = Player::new(show, Pace::Paused);
+    Effect::new(move |_| {
+        untrack(|| player.start());
+        if !prefers_reduced_motion() {
+            player.pace.set(Pace::Looping);
+        }
+    });
+    let button = move || {
+        let (icon, label) = if player.pace.get() == Pace::Paused { ("play", "Play") } else { ("pause", "Pause") };
+        view! { <Icon name=icon /><span class="sr">{label}</span> }
+    };
+    view! {
+        <figure class="panel theatre" aria-label="A recording of a real run">
+            <p class="shell">
+                <code>"$ kubectl scale deploy/scheduler --replicas=2"</code>
+                <Icon name="clock" />
+                <b>{move || player.frame(0).map(|frame| time_of_day(frame.time_ms))}</b>
+            </p>
+            <Stage player noun="Pod" />
+            <figcaption class="st-controls">
+                <p class="st-caption">{move || player.caption()}</p>
+                <button class="btn btn-quiet btn-ic with-scripts" on:click=move |_| player.toggle(Pace::Looping, true)>{button}</button>
+            </figcaption>
+        </figure>
+    }
+    .into_any()
+}

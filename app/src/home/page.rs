@@ -1,0 +1,120 @@
+//! The parts of the home page that only the server renders.
+//!
+//! The run on it is a real one. To record it again, with a built lab:
+//!
+//! ```sh
+//! aegis run server/scenarios/start-collision.toml --record target/recorded
+//! mv target/recorded/*.json app/src/home/collision.json
+//! ```
+
+use std::sync::LazyLock;
+
+use course::lesson::STEPS;
+use film::{Film, Show};
+use leptos::prelude::*;
+use locks::event::Event;
+use serde::Deserialize;
+
+use super::ROOT;
+use crate::ui::icons::Icon;
+
+/// A file written by `aegis run --record`. Only the events are deserialized.
+#[derive(Deserialize)]
+struct Recorded {
+    events: Vec<Event>,
+}
+
+static SHOW: LazyLock<Option<Show>> = LazyLock::new(|| {
+    let recorded: Recorded = serde_json::from_str(include_str!("collision.json")).ok()?;
+    Film::of(&recorded.events).map(Show::of)
+});
+
+struct Way {
+    icon: &'static str,
+    title: &'static str,
+    text: &'static str,
+    href: &'static str,
+    button: &'static str,
+}
+
+const LESSON: Way = Way {
+    icon: "book",
+    title: "Take the lesson",
+    text: "You begin without a lock, build one, and then break four real ones. At the end you get a recommendation \
+           for a job of your own.",
+    href: "/lesson/1",
+    button: "Begin the lesson",
+};
+
+const LAB: Way = Way {
+    icon: "flask",
+    title: "Open the lab",
+    text: "Choose a lock, fire a tick, and pause or crash whoever holds it. You can wind every run back, and read each \
+           command that was sent.",
+    href: "/lab",
+    button: "Open the lab",
+};
+
+const OWN_LOCK: Way = Way {
+    icon: "term",
+    title: "Test your own lock",
+    text: "The lock that you run in production can go through the same faults. You’ll see which of them it covers, and \
+           which it doesn’t.",
+    href: "/homework/own-lock",
+    button: "See how",
+};
+
+/// Renders the home page, `/`.
+pub(crate) fn page() -> AnyView {
+    let minutes: u32 = STEPS.iter().map(|step| u32::from(step.minutes)).sum();
+    view! {
+        <main id="main" class="home">
+            <div class="hero">
+                <div class="hero-text">
+                    <p class="dock-k">"Distributed locks for cron jobs and task schedulers"</p>
+                    <h1>"You added a second pod, and the nightly job paid everyone twice."</h1>
+                    <p>
+                        "Each pod has its own timer for your " <code>"@Scheduled"</code> " method. A lock takes care of \
+                         that, right up to the night when a pod stalls, a reply goes missing or Redis restarts."
+                    </p>
+                    <p class="hide-s">
+                        "Aegis starts real replicas, Postgres and Redis on your machine, and breaks them in front of \
+                         you. That way you know which failure your lock covers before production shows you."
+                    </p>
+                    <a class="btn btn-main btn-l show-s" href=LESSON.href>{LESSON.button}</a>
+                </div>
+                {SHOW.clone().map(|show| ROOT.render(show))}
+            </div>
+            <div class="ways">
+                {way(LESSON, "btn btn-main btn-l", format!("{} steps, about {minutes} minutes", STEPS.len()))}
+                {way(LAB, "btn btn-l", "Nobody asks you questions".to_owned())}
+                {way(OWN_LOCK, "btn btn-l", "A small adapter, in any language".to_owned())}
+            </div>
+        </main>
+    }
+    .into_any()
+}
+
+fn way(Way { icon, title, text, href, button }: Way, class: &'static str, note: String) -> AnyView {
+    view! {
+        <section class="panel">
+            <h2><Icon name=icon />{title}</h2>
+            <p>{text}</p>
+            <p class="row"><a class=class href=href>{button}</a><span class="muted">{note}</span></p>
+        </section>
+    }
+    .into_any()
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_recorded_run_is_complete_without_a_script() {
+        let page = crate::document(crate::Page::Start);
+        let figure = &page[page.find("<figure").unwrap()..page.find("</figure>").unwrap()];
+        for part in ["Pod A", "Pod B", "Paid twice", "One tick, two runs", "02:00:0", "@"] {
+            assert!(figure.contains(part), "{part} is not in {figure}");
+        }
+        assert!(!figure.contains("style="), "the content security policy forbids inline styles");
+    }
+}

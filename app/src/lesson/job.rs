@@ -1,0 +1,130 @@
+//! The lesson's last page. Four answers about the learner's own job give a recommendation, and each thing that it
+//! covers or leaves open can be watched in a real run.
+
+use leptos::html;
+use leptos::prelude::*;
+use serde::{Deserialize, Serialize};
+
+use super::scenes::data::Picks;
+use super::scenes::view::controls::{radios, submit_on_change};
+use crate::theatre::remote::{Poll, Remote};
+use crate::theatre::screening::{Screening, screening};
+use crate::ui::icons::Icon;
+use crate::ui::rebuilt;
+use crate::ui::root::Root;
+
+pub(crate) const ROOT: Root<JobPage> = Root { id: "job", view: page };
+
+const PATH: &str = "/lesson/guide";
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct JobPage {
+    /// Each question with its choices.
+    pub questions: Vec<(String, Picks)>,
+    pub advice: Recommendation,
+    /// The case that the learner is watching.
+    pub watched: Option<(CaseLine, Screening)>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Recommendation {
+    pub title: String,
+    pub why: String,
+    pub timing: String,
+    pub covers: Vec<CaseLine>,
+    pub open: Vec<CaseLine>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct CaseLine {
+    pub what: String,
+    pub then: String,
+    /// The name of the scenario that shows it.
+    pub stage: String,
+}
+
+fn page(page: JobPage) -> AnyView {
+    let poll = |page: &JobPage| Some(Poll { after_ms: page.watched.as_ref()?.1.status.poll_ms()?, form: None });
+    let remote = Remote::new(page, (PATH, "/api/lesson/guide"), poll);
+    let page = remote.data;
+    let case = move || page.read().watched.as_ref().map(|(case, _)| case.clone());
+    view! {
+        <div on:submit=move |event| remote.submit(event)>
+            {rebuilt(case, move |case| case.map_or_else(|| questions(page), |case| watching(page, case)))}
+            {remote.alert()}
+        </div>
+    }
+    .into_any()
+}
+
+fn questions(page: RwSignal<JobPage>) -> AnyView {
+    let questions = page.read().questions.clone();
+    let questions = (1..).zip(questions).map(|(n, (text, picks)): (u8, _)| radios(&format!("{n}. {text}"), &picks));
+    let advice = Memo::new(move |_| page.read().advice.clone());
+    view! {
+        <form class="own-job" method="post" action=PATH on:change=submit_on_change>
+            <div>
+                <h1>"Now for your own job"</h1>
+                <p class="lede">"Think of a scheduled job that you look after. Four answers are enough to choose its lock."</p>
+                {questions.collect_view()}
+                <p class="acts no-print">
+                    <button class="btn btn-main without-scripts">"Show the recommendation"</button>
+                    <a class="btn" href="/lab"><Icon name="flask" />"Try it in the lab"</a>
+                    <button type="button" class="btn btn-quiet with-scripts" on:click=|_| _ = window().print()>"Print this page"</button>
+                    <a class="btn btn-quiet" href="/homework">"Homework"</a>
+                </p>
+            </div>
+            <section class="panel advice" aria-live="polite">{move || recommendation(advice.get())}</section>
+        </form>
+    }
+    .into_any()
+}
+
+fn recommendation(Recommendation { title, why, timing, covers, open }: Recommendation) -> AnyView {
+    view! {
+        <p class="dock-k">"Our recommendation"</p>
+        <h2>{title}</h2>
+        <p class="lede">{format!("{why} {timing}")}</p>
+        <div class="advice-lists">{cases("What this covers", "check", covers)}{cases("What stays open", "open", open)}</div>
+    }
+    .into_any()
+}
+
+fn cases(title: &'static str, icon: &'static str, cases: Vec<CaseLine>) -> AnyView {
+    let lines = cases.into_iter().map(|CaseLine { what, then, stage }| {
+        view! {
+            <li>
+                <Icon name=icon />
+                <span>{what.clone()}<small>{then}</small></span>
+                <button class="no-print" name="see" value=stage>
+                    <Icon name="play" small=true />"See the run"<span class="sr">{format!(": {what}")}</span>
+                </button>
+            </li>
+        }
+        .into_any()
+    });
+    view! { <div><h3>{title}</h3><ul>{lines.collect_view()}</ul></div> }.into_any()
+}
+
+fn watching(page: RwSignal<JobPage>, CaseLine { what, then, .. }: CaseLine) -> AnyView {
+    let Some((_, first)) = page.read().watched.clone() else { return ().into_any() };
+    let current = Memo::new(move |_| page.get().watched.map_or_else(|| first.clone(), |(_, screening)| screening));
+    let heading = NodeRef::<html::H1>::new();
+    Effect::new(move |_| heading.get().map(|heading| heading.focus()));
+    view! {
+        <div class="playhouse">
+            <div class="story">
+                <div class="story-text">
+                    <hgroup><h1 tabindex="-1" node_ref=heading>{what}</h1><p>{page.read().advice.title.clone()}</p></hgroup>
+                    <p class="lede">{then}</p>
+                </div>
+                <form class="lab-picks" method="post" action=PATH>
+                    <a class="btn without-scripts" href=PATH>"Update the picture"</a>
+                    <button class="btn btn-main" name="see" value="">"Back to the recommendation"</button>
+                </form>
+            </div>
+            {screening(current)}
+        </div>
+    }
+    .into_any()
+}

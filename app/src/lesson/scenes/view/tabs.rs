@@ -1,0 +1,112 @@
+//! The tabs of a step. Each keeps its scene's result. Extras and the explanation are in a menu at the end.
+
+use film::Picture;
+use leptos::prelude::*;
+
+use super::{explanation, scene_state};
+use crate::lesson::scenes::data::{LearnerState, SceneData};
+use crate::lesson::scenes::state::{Phase, SceneState};
+use crate::theatre::marks::capitalized;
+use crate::ui::icons::Icon;
+
+const MENU: &str = "extras";
+
+#[component]
+pub(super) fn Tabs() -> impl IntoView {
+    let state = scene_state();
+    let scenes = state.page(|page| page.scenes.clone());
+    let (extras, required): (Vec<_>, Vec<_>) =
+        scenes.into_iter().filter(|scene| scene.tab() == scene.id).partition(|scene| scene.is_extra);
+    let ids: Vec<String> = extras.iter().map(|scene| scene.id.clone()).collect();
+    let is_in_extra = Memo::new(move |_| ids.contains(&state.learned.read().scene));
+    let selected = Memo::new(move |_| state.learned.read().scene.clone());
+    Effect::new(move |_| {
+        selected.track();
+        request_animation_frame(show_current_tab);
+    });
+    let has_extras = !extras.is_empty();
+    let more = move || if is_in_extra.get() { state.scene(|scene| scene.title.clone()) } else { "More".to_owned() };
+    view! {
+        <form class="scene-tabs" method="post" action=state.address() aria-label="Scenes">
+            {required.into_iter().map(|scene| tab(state, scene)).collect_view()}
+            <button type="button" class="scene-tab more" popovertarget=MENU aria-current=move || is_in_extra.get().to_string()>
+                <b>{more}<Icon name="down" small=true /></b>
+                <small>{if has_extras { "Extras" } else { "Background" }}</small>
+            </button>
+            <div id=MENU class="panel scene-menu" popover="auto" on:click=|_| close_menu()>
+                {explanation::opener("scene-tab", "Read the explanation, with its sources")}
+                {has_extras.then(|| view! { <p class="muted">"You don’t need these to finish the step."</p> })}
+                {extras.into_iter().map(|scene| tab(state, scene)).collect_view()}
+            </div>
+        </form>
+    }
+    .into_any()
+}
+
+/// On a phone the tabs scroll sideways.
+fn show_current_tab() {
+    let found = [".scene-tabs", ".scene-tabs > [aria-current=true]"].map(|css| document().query_selector(css));
+    if let [Ok(Some(tabs)), Ok(Some(tab))] = found {
+        let middle = |element: &web_sys::Element| {
+            let area = element.get_bounding_client_rect();
+            area.left().midpoint(area.right())
+        };
+        tabs.set_scroll_left(tabs.scroll_left() + (middle(&tab) - middle(&tabs)) as i32);
+    }
+}
+
+/// Closes the menu once the click has had its effect, unless that has opened the explanation on top of it.
+fn close_menu() {
+    request_animation_frame(|| {
+        let menu = document().get_element_by_id(MENU).filter(|_| !explanation::is_open());
+        _ = menu.map(|menu| wasm_bindgen::JsCast::unchecked_into::<web_sys::HtmlElement>(menu).hide_popover());
+    });
+}
+
+fn tab(state: SceneState, scene: SceneData) -> AnyView {
+    let (id, title) = (scene.id.clone(), scene.title.clone());
+    let scene = StoredValue::new(scene);
+    let is_current = Memo::new(move |_| scene.with_value(|first| state.scene(|selected| selected.tab() == first.id)));
+    let status = Memo::new(move |_| {
+        let learned = state.learned.read();
+        let phase = is_current.get().then(|| state.phase());
+        scene.with_value(|scene| state.page(|page| status(scene, &page.scenes, &learned, phase)))
+    });
+    let status = move || {
+        let (icon, text) = status.get();
+        (icon.map(|name| view! { <Icon name small=true /> }), text)
+    };
+    view! {
+        <button class="scene-tab" name="scene" value=id aria-current=move || is_current.get().to_string()>
+            <b>{title}</b>
+            <small>{status}</small>
+        </button>
+    }
+    .into_any()
+}
+
+/// The icon and the text below a tab's title. `phase` is given for the selected tab.
+fn status(
+    scene: &SceneData,
+    all: &[SceneData],
+    learned: &LearnerState,
+    phase: Option<Phase>,
+) -> (Option<&'static str>, String) {
+    let mut on_tab = all.iter().filter(|other| other.tab() == scene.id && other.is_extra == scene.is_extra);
+    let is_complete = on_tab.all(|other| learned.is_complete(other));
+    let result = scene.runs.first().and_then(|run| learned.results.get(&run.stage)).map(|stored| &stored.result);
+    let text = match (phase, result) {
+        _ if !scene.subtitle.is_empty() => scene.subtitle.clone(),
+        (_, Some(result)) if is_complete && scene.runs.len() == 1 => {
+            return (Some(if result.is_harm { "oct" } else { "check" }), capitalized(&result.words));
+        }
+        _ if is_complete && (scene.activity.is_some() || scene.picture == Picture::Test) => "Done".to_owned(),
+        _ if is_complete => format!("{} runs compared", scene.runs.len()),
+        (Some(Phase::Watch), _) => "Running".to_owned(),
+        (Some(Phase::Stop), _) => "Stopped for you".to_owned(),
+        (Some(Phase::Step | Phase::Activity), _) => "Your turn".to_owned(),
+        _ if scene.activity.is_some() || scene.picture == Picture::Test => "Not done yet".to_owned(),
+        _ => "Not run yet".to_owned(),
+    };
+    (is_complete.then_some("check"), text)
+}

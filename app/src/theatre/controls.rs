@@ -1,0 +1,108 @@
+//! The bar below the stage: the caption, the link to the real commands, and the scrubber. Also the player's keys.
+
+use leptos::prelude::*;
+use wasm_bindgen::JsCast;
+
+use super::player::{Pace, Player};
+use crate::ui::icons::Icon;
+
+#[component]
+pub(crate) fn Controls(
+    player: Player,
+    /// Whether no more cuts will arrive before the learner does something.
+    #[prop(into)]
+    is_complete: Signal<bool>,
+    /// The id of the run whose listing is shown, once it has begun.
+    #[prop(into)]
+    run: Signal<Option<String>>,
+) -> impl IntoView {
+    let is_playing = move || player.pace.get() != Pace::Paused && !(player.is_at_end() && is_complete.get());
+    let toggle = move || player.toggle(Pace::Reading, is_complete.get_untracked());
+    Effect::new(move |_| {
+        let keys = window_event_listener(leptos::ev::keydown, move |event| untrack(|| on_key(player, &event, toggle)));
+        on_cleanup(move || keys.remove());
+    });
+    let commands = move || match (run.get(), player.frame(0)) {
+        (Some(run), Some(frame)) if frame.seq > 0 => format!("/runs/{run}?at={}", frame.seq),
+        (Some(run), _) => format!("/runs/{run}"),
+        (None, _) => "/systems".to_owned(),
+    };
+    let is_at_start = Signal::derive(move || player.at.get() == 0);
+    let is_still = Signal::derive(move || player.last() == 0);
+    let play = move || {
+        let (icon, label) = if is_playing() { ("pause", "Pause") } else { ("play", "Play") };
+        view! { <Icon name=icon /><span class="sr">{label}</span> }
+    };
+    view! {
+        <div class="st-controls">
+            // A screen reader hears a caption when the learner steps to it, and is not interrupted during playback.
+            <p class="st-caption" aria-live=move || if is_playing() && player.pace.get() != Pace::Quick { "off" } else { "polite" }>
+                {move || player.caption()}
+            </p>
+            <p class="st-sketch">"The code is a sketch. " <a href=commands target="_blank">"See the real commands"</a></p>
+            <div class="st-scrubber with-scripts">
+                {button("redo", "Play from the start", is_still, move || player.rewind(Pace::Reading))}
+                {button("prev", "One change back", is_at_start, move || step(player, -1))}
+                <button type="button" class="btn btn-quiet btn-ic st-play" aria-disabled=move || is_still.get().to_string() on:click=move |_| toggle()>{play}</button>
+                {button("next", "One change forward", Signal::derive(move || player.is_at_end()), move || step(player, 1))}
+                <input
+                    type="range"
+                    min="0"
+                    max=move || player.last()
+                    aria-label="Position in the run"
+                    aria-valuetext=move || player.caption()
+                    prop:value=move || player.at.get()
+                    on:input=move |event| player.seek(event_target_value(&event).parse().unwrap_or_default())
+                />
+                <span class="num">{move || format!("{} / {}", player.at.get() + 1, player.last() + 1)}</span>
+            </div>
+        </div>
+    }
+    .into_any()
+}
+
+/// A button that keeps the keyboard focus when it has nothing to do.
+fn button(
+    icon: &'static str,
+    label: &'static str,
+    is_idle: Signal<bool>,
+    press: impl Fn() + Send + 'static,
+) -> AnyView {
+    let press = move |_| {
+        if !is_idle.get_untracked() {
+            press();
+        }
+    };
+    view! {
+        <button type="button" class=format!("btn btn-quiet btn-ic st-{icon}") aria-label=label title=label aria-disabled=move || is_idle.get().to_string() on:click=press>
+            <Icon name=icon />
+        </button>
+    }
+    .into_any()
+}
+
+fn step(player: Player, cuts: isize) {
+    player.seek(player.at.get_untracked().saturating_add_signed(cuts));
+}
+
+/// Whether a key is free for the page's own use: no modifier is down, and the focused element does not need it.
+pub(crate) fn is_shortcut(event: &web_sys::KeyboardEvent) -> bool {
+    let is_used = event.ctrl_key() || event.meta_key() || event.alt_key() || event.default_prevented();
+    let target = event.target().and_then(|target| target.dyn_into::<web_sys::Element>().ok());
+    let is_on = |css: &str| target.as_ref().is_some_and(|target| matches!(target.closest(css), Ok(Some(_))));
+    !(is_used
+        || is_on("input, select, textarea, dialog, [popover]")
+        || (event.key() == " " && is_on("a, button, summary")))
+}
+
+/// Space pauses and plays, and the arrow keys step by one cut.
+fn on_key(player: Player, event: &web_sys::KeyboardEvent, toggle: impl Fn()) {
+    match event.key().as_str() {
+        _ if !is_shortcut(event) || player.last() == 0 => return,
+        " " => toggle(),
+        "ArrowLeft" => step(player, -1),
+        "ArrowRight" if !player.is_at_end() => step(player, 1),
+        _ => return,
+    }
+    event.prevent_default();
+}

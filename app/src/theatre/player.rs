@@ -1,0 +1,181 @@
+//! Plays a show cut by cut. The real run does not wait for the player, so reading slowly cannot make a lease expire.
+
+use std::cell::Cell;
+use std::time::Duration;
+
+use film::{Frame, Show};
+use leptos::prelude::*;
+
+use crate::ui::client::performance_ms;
+
+/// How often the player checks whether the next cut is due.
+const TICK: Duration = Duration::from_millis(40);
+/// The shortest time for which a cut is shown.
+const CUT_MS: f64 = 1700.0;
+/// A long caption stays for this long per letter.
+const LETTER_MS: f64 = 30.0;
+/// The time for which a cut is shown if the learner has asked for it by stepping a replica.
+const QUICK_CUT_MS: f64 = 900.0;
+/// The time in which a message finishes its trip, before the next cut shows what it has caused.
+const LEAVING_MS: f64 = 300.0;
+/// The time for which the last cut stays before a looping show begins again.
+const LOOP_REST_MS: f64 = 4500.0;
+
+/// How long a cut with this caption is shown at the default speed.
+pub fn cut_ms(caption: &str) -> f64 {
+    CUT_MS.max(LETTER_MS * caption.chars().count() as f64)
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Pace {
+    Paused,
+    Reading,
+    /// Follows the learner's own moves.
+    Quick,
+    /// Goes straight to the last cut, also when more cuts arrive.
+    Skipping,
+    /// Reads, and begins again after the last cut.
+    Looping,
+}
+
+/// How the current cut is animated.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Motion {
+    /// It was reached out of order, so nothing moves.
+    Jumped,
+    Arrived,
+    Leaving,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) struct Player {
+    pub show: RwSignal<Show>,
+    /// The index of the cut that is shown.
+    pub at: RwSignal<usize>,
+    /// The highest index that has been shown.
+    furthest: RwSignal<usize>,
+    pub pace: RwSignal<Pace>,
+    pub motion: RwSignal<Motion>,
+}
+
+impl Player {
+    /// Starts at the last cut, so that a page is complete without scripts, and a reload loses nothing.
+    pub(crate) fn new(show: Show, pace: Pace) -> Player {
+        Player {
+            at: RwSignal::new(show.last_cut()),
+            furthest: RwSignal::new(show.last_cut()),
+            show: RwSignal::new(show),
+            pace: RwSignal::new(pace),
+            motion: RwSignal::new(Motion::Jumped),
+        }
+    }
+
+    pub(crate) fn frame(self, reel: usize) -> Option<Frame> {
+        self.show.read().frame(reel, self.at.get())
+    }
+
+    pub(crate) fn caption(self) -> String {
+        self.show.read().cuts.get(self.at.get()).map(|cut| cut.caption.clone()).unwrap_or_default()
+    }
+
+    pub(crate) fn last(self) -> usize {
+        self.show.read().last_cut()
+    }
+
+    pub(crate) fn is_at_end(self) -> bool {
+        self.at.get() >= self.last()
+    }
+
+    /// Whether the last cut has been shown, even if the learner has gone back since.
+    pub(crate) fn has_reached_end(self) -> bool {
+        self.furthest.get() >= self.last()
+    }
+
+    /// Takes a longer or shorter version of the same show, and stays at its place.
+    pub(crate) fn update(self, show: Show) {
+        if *self.show.read_untracked() != show {
+            self.at.update(|at| *at = show.last_cut().min(*at));
+            self.furthest.update(|at| *at = show.last_cut().min(*at));
+            self.show.set(show);
+        }
+    }
+
+    /// Plays from the first cut.
+    pub(crate) fn rewind(self, pace: Pace) {
+        self.furthest.set(0);
+        self.jump(0);
+        self.pace.set(pace);
+    }
+
+    /// Goes to a cut and stays there. A step forward is animated.
+    pub(crate) fn seek(self, cut: usize) {
+        let is_next = cut.checked_sub(1) == Some(self.at.get_untracked());
+        self.jump(cut);
+        self.pace.set(Pace::Paused);
+        if is_next {
+            self.motion.set(Motion::Arrived);
+        }
+    }
+
+    fn jump(self, cut: usize) {
+        let cut = cut.min(untrack(|| self.last()));
+        self.motion.set(Motion::Jumped);
+        self.at.set(cut);
+        self.furthest.update(|furthest| *furthest = cut.max(*furthest));
+    }
+
+    /// Starts the timer, which runs until its stage is removed. Call this in the browser only.
+    pub(crate) fn start(self) {
+        let shown = Cell::new((self.at.get_untracked(), performance_ms()));
+        let tick = move || {
+            let (now_ms, at) = (performance_ms(), self.at.get());
+            // Nothing plays in a hidden tab, because a result counts only once the learner has seen it.
+            if shown.get().0 != at || self.pace.get() == Pace::Paused || document().hidden() {
+                shown.set((at, now_ms));
+            } else if self.is_at_end() && self.pace.get() != Pace::Looping {
+                // When the next cut arrives, the messages of this one still get the time to finish their trip.
+                shown.set((at, shown.get().1.max(now_ms - self.cut_ms() + LEAVING_MS)));
+            } else {
+                self.play(now_ms - shown.get().1);
+            }
+        };
+        if let Ok(timer) = set_interval_with_handle(move || untrack(&tick), TICK) {
+            on_cleanup(move || timer.clear());
+        }
+    }
+
+    fn cut_ms(self) -> f64 {
+        match self.pace.get() {
+            Pace::Quick => QUICK_CUT_MS,
+            _ => cut_ms(&self.caption()),
+        }
+    }
+
+    /// Moves on if the current cut has been shown for long enough.
+    fn play(self, shown_ms: f64) {
+        if self.pace.get() == Pace::Skipping {
+            self.jump(self.last());
+        } else if self.is_at_end() {
+            if shown_ms >= LOOP_REST_MS {
+                self.jump(0);
+            }
+        } else if shown_ms >= self.cut_ms() {
+            self.jump(self.at.get() + 1);
+            self.motion.set(Motion::Arrived);
+        } else if shown_ms >= self.cut_ms() - LEAVING_MS && self.motion.get() != Motion::Leaving {
+            self.motion.set(Motion::Leaving);
+        }
+    }
+
+    /// Pauses, or plays on. After the last cut of a show that is complete, plays it again.
+    pub(crate) fn toggle(self, pace: Pace, is_complete: bool) {
+        if untrack(|| self.is_at_end()) && is_complete && pace != Pace::Looping {
+            self.jump(0);
+            self.pace.set(pace);
+        } else if self.pace.get_untracked() == Pace::Paused {
+            self.pace.set(pace);
+        } else {
+            self.seek(self.at.get_untracked());
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! One run that the server plays for a page: a tick in the lab, or a case on the lesson's last page.
+
+use film::Show;
+use film::turns::Turn;
+use leptos::prelude::*;
+use serde::{Deserialize, Serialize};
+
+use super::controls::Controls;
+pub use super::player::cut_ms;
+use super::player::{Pace, Player};
+use super::stage::Stage;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Screening {
+    /// The run's id. Empty if there is no run yet.
+    pub run: String,
+    pub show: Show,
+    pub status: RunStatus,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RunStatus {
+    /// The server is busy with other learners' runs. Contains the position in the line, from 1.
+    InLine(usize),
+    /// The stores and replicas are being started.
+    Starting,
+    /// The scenario is still running, so more frames will follow.
+    Playing,
+    /// The replicas are at gates, and wait for the learner to resume one of them.
+    Waiting { turns: Vec<Turn>, can_undo: bool },
+    /// The run stops for a question. The server withholds the remaining frames until it is answered or skipped.
+    Stopped,
+    /// The run has finished, and its result can be saved.
+    Ended,
+    /// The run cannot be used. Contains the reason.
+    Failed(String),
+}
+
+impl RunStatus {
+    /// How often a page should ask for news, or `None` if nothing changes until the learner acts.
+    pub(crate) fn poll_ms(&self) -> Option<f64> {
+        match self {
+            RunStatus::InLine(_) => Some(1000.0),
+            RunStatus::Starting | RunStatus::Playing => Some(500.0),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn has_begun(&self) -> bool {
+        !matches!(self, RunStatus::InLine(_) | RunStatus::Starting)
+    }
+
+    /// Says why there is nothing to see yet, or nothing more.
+    pub(crate) fn notice(&self) -> Option<String> {
+        Some(match self {
+            RunStatus::InLine(1) => "Other people’s runs are using the machine, and yours is next.".to_owned(),
+            RunStatus::InLine(place) => {
+                format!("Other people’s runs are using the machine. You’re number {place} in line.")
+            }
+            RunStatus::Starting => "We’re starting fresh stores and replicas for your run.".to_owned(),
+            RunStatus::Failed(why) => why.clone(),
+            _ => return None,
+        })
+    }
+}
+
+/// Plays a screening, and starts over when its run changes.
+pub(crate) fn screening(current: Memo<Screening>) -> AnyView {
+    let player = Player::new(current.read_untracked().show.clone(), Pace::Reading);
+    Effect::new(move |_| untrack(|| player.start()));
+    Effect::new(move |before: Option<String>| {
+        let Screening { run, show, .. } = current.get();
+        player.update(show);
+        if before.is_some_and(|before| before != run) {
+            player.rewind(Pace::Reading);
+            crate::ui::client::reveal(".theatre");
+        }
+        run
+    });
+    let is_complete = Signal::derive(move || current.read().status.poll_ms().is_none());
+    let run = Signal::derive(move || {
+        current.with(|now| (now.status.has_begun() && !now.run.is_empty()).then(|| now.run.clone()))
+    });
+    let notice = move || current.read().status.notice().map(|text| view! { <p class="st-notice">{text}</p> });
+    view! {
+        <section class="panel theatre" aria-label="The run">
+            <Stage player />
+            <div role="status">{notice}</div>
+            <Controls player is_complete run />
+        </section>
+    }
+    .into_any()
+}

@@ -1,0 +1,266 @@
+//! The store's card: the real row or key, the time that the lease has left, and the state of the lock.
+
+use film::{Claim, ClaimState, Frame, Node, Part, Scenery, Store, StoreKind, Tenant, seconds, time_of_day};
+use leptos::prelude::*;
+use locks::machine::LockState;
+
+use super::machine::{CLAIM, Diagram, LOCK, PLAIN_LOCK, machine};
+use super::marks::{alarm, badge, classes, colour, header};
+use super::stage::Scene;
+use crate::ui::icons::Icon;
+
+pub(super) fn card(scene: Scene) -> AnyView {
+    let Scenery { store: kind, store_name, schedule, cron, .. } = scene.scenery.get_value();
+    let (place, body) = match kind {
+        StoreKind::Catalog => ("table schedules", catalog(schedule, cron)),
+        StoreKind::PlainKey => ("one key", (key(scene, schedule), lock_state(scene, &PLAIN_LOCK)).into_any()),
+        StoreKind::LeaseKey => ("one node", lease(scene)),
+        StoreKind::LeaseRow => ("table locks", lease(scene)),
+        StoreKind::Holder => ("", lease(scene)),
+        StoreKind::Claim => ("table slot_claims", claim(scene)),
+        StoreKind::Nodes(count) => ("five nodes", nodes(scene, count)),
+        StoreKind::Hidden => {
+            ("", view! { <p class="st-remark">"The lab cannot read this lock in its store."</p> }.into_any())
+        }
+    };
+    let class = move || {
+        classes(
+            "st-card st-store",
+            [("look", scene.is_looked_at(Part::Store)), ("crashed", scene.frame.read().store.is_down)],
+        )
+    };
+    let icon =
+        if matches!(kind, StoreKind::PlainKey | StoreKind::LeaseKey | StoreKind::Nodes(_)) { "node" } else { "db" };
+    let aside = move || if scene.frame.read().store.is_down { "down" } else { place };
+    view! { <div class=class>{header(icon, &store_name, aside.into_any())}{body}</div> }.into_any()
+}
+
+fn catalog(schedule: String, cron: String) -> AnyView {
+    view! {
+        <table class="st-row">
+            <thead><tr><th>"name"</th><th>"cron"</th></tr></thead>
+            <tbody><tr><td>{schedule}</td><td>{cron}</td></tr></tbody>
+        </table>
+        <p class="st-remark">"Every replica has read this row and set its own timer. It says when the job runs, and that is all."</p>
+    }
+    .into_any()
+}
+
+fn holder_colour(store: &Store) -> String {
+    store.holder().map_or_else(|| "c-none".to_owned(), |holder| colour(&holder.replica))
+}
+
+fn lock_state(scene: Scene, diagram: &'static Diagram) -> AnyView {
+    let path = Signal::derive(move || {
+        [LockState::Free].iter().chain(&scene.frame.read().store.path).map(|state| state.name()).collect()
+    });
+    let owner = move |state: &str| {
+        let store = &scene.frame.read().store;
+        let held = store.holder().map(|holder| (LockState::Held, holder.replica.clone()));
+        let expired = store.expired.clone().map(|(replica, _)| (LockState::Expired, replica));
+        held.into_iter().chain(expired).find(|(of, _)| of.name() == state).map(|(_, replica)| replica)
+    };
+    view! { <footer class=move || holder_colour(&scene.frame.read().store)>{machine(diagram, path, owner)}</footer> }
+        .into_any()
+}
+
+/// A Redis key in large print.
+fn key(scene: Scene, schedule: String) -> AnyView {
+    let store = Memo::new(move |_| scene.frame.read().store.clone());
+    let value = move || match store.read().holder() {
+        Some(holder) => (badge(&holder.replica), format!("\"{}\"", holder.token)).into_any(),
+        None => "nil".into_any(),
+    };
+    let remark = move || match (&store.read().overwritten, store.read().holder()) {
+        (Some(old), _) => format!("{}’s token \"{}\" was overwritten", old.replica, old.token),
+        (None, Some(holder)) => format!("{}’s token", holder.replica),
+        (None, None) => "the key does not exist".to_owned(),
+    };
+    view! {
+        <div class=move || classes(&format!("st-key {}", holder_colour(&store.read())), [("set", store.read().holder().is_some())])>
+            <code>{format!("lock:{schedule}")}</code>
+            <b>{value}</b>
+            <span>{remark}</span>
+        </div>
+    }
+    .into_any()
+}
+
+fn lease(scene: Scene) -> AnyView {
+    let expired = Memo::new(move |_| scene.frame.read().store.expired.clone());
+    let past = move || {
+        let (replica, at_ms) = expired.get()?;
+        let end = format!("expired at {}", time_of_day(at_ms));
+        Some(view! { <p class="st-past">{badge(&replica)}<span>{format!("{replica}’s lease ")}<b>{end}</b></span></p> })
+    };
+    let fields = move || scene.scenery.with_value(|scenery| fields(scenery, &scene.frame.read()));
+    view! {
+        <div class="st-lease">{ring(scene)}<dl class="st-fields">{fields}</dl></div>
+        {past}
+        {lock_state(scene, &LOCK)}
+    }
+    .into_any()
+}
+
+/// The columns of the lock's row, or its key. An expired row keeps its values, and an expired key is gone.
+fn fields(scenery: &Scenery, frame: &Frame) -> AnyView {
+    let store = &frame.store;
+    let nothing = |word: &'static str| view! { <span class="muted">{word}</span> }.into_any();
+    let or_else = |word, text: Option<String>| text.map_or_else(|| nothing(word), IntoAny::into_any);
+    let owner = |tenant: Option<&Tenant>| tenant.map_or_else(|| nothing("null"), |tenant| badge(&tenant.replica));
+    let (holder, tenant) = (store.holder(), store.tenant.as_ref());
+    let mut fields = match scenery.store {
+        StoreKind::LeaseKey => {
+            let value = holder.map(|holder| (badge(&holder.replica), format!("\"{}\"", holder.token)).into_any());
+            vec![
+                ("key", or_else("none", holder.map(|_| "lock:…".to_owned()))),
+                ("value", value.unwrap_or_else(|| nothing("nil"))),
+                (
+                    "PTTL",
+                    or_else("–", holder.and_then(|holder| holder.left_ms(frame.time_ms)).map(|ms| ms.to_string())),
+                ),
+            ]
+        }
+        StoreKind::LeaseRow => vec![
+            ("token", or_else("null", tenant.map(|tenant| tenant.token.clone()))),
+            ("owner", if tenant.is_some() { owner(tenant) } else { nothing("–") }),
+            ("expires_at", or_else("–", tenant.and_then(|tenant| tenant.until_ms).map(time_of_day))),
+        ],
+        _ => vec![("holder", owner(holder))],
+    };
+    if scenery.is_fenced() {
+        fields.push(("fencing token", or_else("–", store.fencing_token.map(|token| token.to_string()))));
+    }
+    fields
+        .into_iter()
+        .map(|(name, value)| view! { <div><dt>{name}</dt><dd>{value}</dd></div> })
+        .collect_view()
+        .into_any()
+}
+
+/// How much of the tenant's lease is left, in per cent. A lock without an end is always full.
+fn percent_left(tenant: Option<&Tenant>, now_ms: i64) -> i64 {
+    let Some(tenant) = tenant else { return 0 };
+    let lease_ms = tenant.until_ms.map(|until_ms| (until_ms - tenant.since_ms).max(1));
+    tenant
+        .left_ms(now_ms)
+        .zip(lease_ms)
+        .map_or(100, |(left_ms, lease_ms)| (left_ms.saturating_mul(100) / lease_ms).min(100))
+}
+
+fn ring(scene: Scene) -> AnyView {
+    let words = Memo::new(move |_| {
+        let frame = scene.frame.read();
+        match (frame.store.state(), frame.store.holder()) {
+            (LockState::Expired, _) => (seconds(0), "expired".to_owned()),
+            (_, Some(holder)) => match holder.left_ms(frame.time_ms) {
+                Some(ms) => (seconds(ms), format!("left for {}", holder.replica)),
+                None => ("held".to_owned(), "no lease".to_owned()),
+            },
+            (_, None) => ("–".to_owned(), "no lease".to_owned()),
+        }
+    });
+    let used = move || scene.frame.with(|frame| 100 - percent_left(frame.store.holder(), frame.time_ms));
+    view! {
+        <div class=move || format!("st-ring {}", holder_colour(&scene.frame.read().store))>
+            <svg viewBox="0 0 80 80" aria-hidden="true">
+                <circle cx="40" cy="40" r="35" />
+                <circle class="left" cx="40" cy="40" r="35" pathLength="100" stroke-dashoffset=used />
+            </svg>
+            <span><b>{move || words.get().0}</b><small>{move || words.get().1}</small></span>
+        </div>
+    }
+    .into_any()
+}
+
+fn claim(scene: Scene) -> AnyView {
+    let claim = Memo::new(move |_| scene.frame.read().store.claims.last().cloned());
+    let row = move || match claim.get() {
+        Some(claim) => claim_row(&claim, scene.frame.read_untracked().tick_name(claim.tick)),
+        None => view! { <tr><td colspan="4" class="st-empty">"No row for this tick yet"</td></tr> }.into_any(),
+    };
+    let remark = move || match claim.get() {
+        _ if scene.frame.read().store.state() == LockState::Expired => "The owner’s heartbeat is overdue.".to_owned(),
+        Some(Claim { version: version @ 1.., .. }) => {
+            format!("An update that still expects version {} matches nothing.", version - 1)
+        }
+        _ => "Nobody has claimed this tick yet.".to_owned(),
+    };
+    let path = Signal::derive(move || {
+        let states = claim.get().map(|claim| [&[ClaimState::Due], &claim.path[..]].concat()).unwrap_or_default();
+        states.into_iter().map(ClaimState::name).collect()
+    });
+    view! {
+        <table class="st-row claim">
+            <thead><tr><th>"tick"</th><th>"state"</th><th>"owner"</th><th class="decides">"version"</th></tr></thead>
+            <tbody>{row}</tbody>
+        </table>
+        <p class="st-remark">{remark}</p>
+        <footer class=move || holder_colour(&scene.frame.read().store)>{machine(&CLAIM, path, |_| None)}</footer>
+    }
+    .into_any()
+}
+
+fn claim_row(claim: &Claim, tick: String) -> AnyView {
+    let before = claim.version.checked_sub(1).map(|version| view! { <small>{format!("{version} → ")}</small> });
+    view! {
+        <tr>
+            <td>{tick}</td>
+            <td>{claim.state().name()}</td>
+            <td>{claim.owner.as_deref().map_or_else(|| "null".into_any(), badge)}</td>
+            <td class="decides">{before}<b>{claim.version}</b></td>
+        </tr>
+    }
+    .into_any()
+}
+
+fn nodes(scene: Scene, count: u8) -> AnyView {
+    view! {
+        <div class="st-nodes">{(1..=count).map(|number| node(scene, number)).collect_view()}</div>
+        {lock_state(scene, &LOCK)}
+    }
+    .into_any()
+}
+
+fn node(scene: Scene, number: u8) -> AnyView {
+    let node =
+        Memo::new(move |_| scene.frame.read().store.nodes.get(usize::from(number) - 1).cloned().unwrap_or_default());
+    let class = move || {
+        let Node { tenant, is_down, has_voted_twice, .. } = node.get();
+        let colour = tenant.as_ref().map_or_else(|| "c-none".to_owned(), |tenant| colour(&tenant.replica));
+        let is_looked_at = scene.is_looked_at(Part::Node(number));
+        classes(
+            &format!("st-node {colour}"),
+            [("set", tenant.is_some()), ("crashed", is_down), ("wrong", has_voted_twice), ("look", is_looked_at)],
+        )
+    };
+    let content = move || match node.get() {
+        Node { is_down: true, .. } => "Crashed".into_any(),
+        Node { has_voted_twice: true, .. } => alarm("Voted twice"),
+        Node { tenant: Some(tenant), .. } => view! { <code>{format!("lock:… = {}", tenant.token)}</code> }.into_any(),
+        Node { forgot: Some(_), .. } => "Restarted, with no keys".into_any(),
+        Node { .. } => "No key".into_any(),
+    };
+    let now_ms = move || scene.frame.read().time_ms;
+    let left = move || node.read().tenant.as_ref().and_then(|tenant| tenant.left_ms(now_ms())).map(seconds);
+    let owner = move || match &node.read().tenant {
+        Some(tenant) => badge(&tenant.replica),
+        None => view! { <span class="st-badge none" aria-hidden="true">"–"</span> }.into_any(),
+    };
+    view! {
+        <div class=class>
+            <b><Icon name="node" />{format!("Node {number}")}</b>
+            <span class="st-node-key">
+                {content}
+                <span class="st-ttl">
+                    <svg viewBox="0 0 100 4" preserveAspectRatio="none" aria-hidden="true">
+                        <rect height="4" width=move || percent_left(node.read().tenant.as_ref(), now_ms()) />
+                    </svg>
+                    {left}
+                </span>
+            </span>
+            {owner}
+        </div>
+    }
+    .into_any()
+}

@@ -1,0 +1,349 @@
+//! What the stage shows at one moment of a run. Times are milliseconds since the Unix epoch on the run's clock, which
+//! reads the tick's planned time when the tick fires.
+
+use locks::ids::Endpoint;
+use locks::machine::{LockState, Outcome, TaskState};
+use locks::strategy::Anchor;
+use serde::{Deserialize, Serialize};
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Frame {
+    /// The sequence number of the event that began this frame, or 0 for the opening frame.
+    pub seq: u64,
+    pub time_ms: i64,
+    pub change: Change,
+    /// The replicas that the change is about.
+    pub who: Vec<String>,
+    /// One sentence about the change.
+    pub caption: String,
+    pub replicas: Vec<Replica>,
+    pub store: Store,
+    pub messages: Vec<Message>,
+    pub bank: Bank,
+    pub audit: Vec<AuditRow>,
+    /// The planned times of the ticks that have fired, in order. Everything else names a tick by its index here.
+    pub ticks: Vec<i64>,
+}
+
+/// What is new in a frame.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Change {
+    #[default]
+    Opening,
+    Due,
+    Sent(Verb),
+    Replied(Verb, Answer),
+    TimedOut(Verb),
+    /// The command has arrived, and a link holds its reply back.
+    ReplyStuck(Verb),
+    /// A link lets go of a request that it held back.
+    ArrivesLate,
+    Starts,
+    Checked,
+    /// The replica leaves the job before the bank has answered a payment.
+    GivesUp,
+    Ends,
+    Paused,
+    Resumed,
+    Crashed,
+    Restarted,
+    /// Nothing moves but the clock and the lease.
+    TimePasses,
+    Expired,
+    /// The store's content changed without a command that the stage shows.
+    StoreChanged,
+    StoreDown(Endpoint),
+    StoreBack(Endpoint),
+    FailedOver,
+    Cut,
+    Healed,
+}
+
+/// The commands that the stage shows. Renewals and the bookkeeping of fencing tokens are not among them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Verb {
+    Look,
+    Acquire,
+    /// Takes over a claim whose owner has gone silent.
+    Rescue,
+    /// Writes into the claim that the payment is about to leave.
+    MarkSending,
+    Pay,
+    /// Marks a claim or a queue entry as done.
+    Complete,
+    Release,
+}
+
+/// Whether a command did what it asked for. For `Look`, `Yes` means that something was found.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Answer {
+    Error,
+    No,
+    Yes,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Replica {
+    pub name: String,
+    /// The states of the current attempt, in order. Empty before the first tick.
+    pub path: Vec<TaskState>,
+    pub tick: Option<usize>,
+    /// The line that is running, or that will run next.
+    pub marker: Option<Anchor>,
+    /// The line from which the wire to the store starts: the one that sent the latest command.
+    pub port: Option<Anchor>,
+    /// The results beside the lines.
+    pub notes: Vec<(Anchor, String)>,
+    pub health: Health,
+    /// The replica was granted the lock in this attempt. The store may have given it to another one since.
+    pub has_grant: bool,
+    pub is_running: bool,
+    pub fencing_token: Option<u64>,
+    /// The command that waits at the replica's gate.
+    pub next: Option<String>,
+    /// The stores that the replica cannot reach.
+    pub cut_from: Vec<Endpoint>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Health {
+    #[default]
+    Up,
+    Paused {
+        since_ms: i64,
+    },
+    Crashed,
+}
+
+/// The lock as the store reports it, whatever the replicas believe.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Store {
+    /// The states that the lock has gone through after the initial `Free`.
+    pub path: Vec<LockState>,
+    /// The latest holder. It stays after its lease has expired, and goes when the lock is released.
+    pub tenant: Option<Tenant>,
+    /// The last lease that ran out, as its owner and its end.
+    pub expired: Option<(String, i64)>,
+    /// The holder whose token was overwritten by the current one.
+    pub overwritten: Option<Tenant>,
+    /// The highest fencing token that the store has given out.
+    pub fencing_token: Option<u64>,
+    /// The rows of the ticks. The one that changed last is at the end.
+    pub claims: Vec<Claim>,
+    pub nodes: Vec<Node>,
+    pub is_down: bool,
+}
+
+/// A replica that a store names as the owner of a lock or key.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tenant {
+    pub replica: String,
+    /// The first characters of its token.
+    pub token: String,
+    pub since_ms: i64,
+    /// `None` if the lock does not expire.
+    pub until_ms: Option<i64>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Claim {
+    pub tick: usize,
+    /// The values that the column `state` has had, in order.
+    pub path: Vec<ClaimState>,
+    pub owner: Option<String>,
+    pub version: u64,
+}
+
+/// The column `state` of the table `slot_claims`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ClaimState {
+    #[default]
+    Due,
+    Claimed,
+    Sending,
+    Done,
+    Doubtful,
+    Failed,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Node {
+    pub tenant: Option<Tenant>,
+    pub is_down: bool,
+    /// The replica whose key the node lost when it crashed.
+    pub forgot: Option<String>,
+    /// The node counts towards two grants at once.
+    pub has_voted_twice: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Message {
+    pub replica: String,
+    pub to: Endpoint,
+    /// The real command, shortened. May have two lines.
+    pub command: String,
+    /// `None` while the command is on its way.
+    pub reply: Option<String>,
+    pub is_stuck: bool,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Bank {
+    /// Accepted and refused payments, in order of arrival.
+    pub payments: Vec<Payment>,
+    /// Every replica is done or dead, and a tick has no payment.
+    pub is_owed: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Payment {
+    pub replica: String,
+    pub tick: usize,
+    pub fencing_token: Option<u64>,
+    /// How many payments of this tick the bank had accepted with this one, or the check that refused it.
+    pub nth: Result<u32, locks::guard::Guard>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct AuditRow {
+    pub replica: String,
+    pub tick: usize,
+    pub outcome: Outcome,
+}
+
+impl Frame {
+    pub fn replica(&self, name: &str) -> Option<&Replica> {
+        self.replicas.iter().find(|replica| replica.name == name)
+    }
+
+    /// Whether this frame shows `change`, and the change is about the replica `name`.
+    pub fn shows(&self, change: Change, name: &str) -> bool {
+        self.change == change && self.who.iter().any(|who| who == name)
+    }
+
+    /// The number of replicas that are in their critical section, paused ones included.
+    pub fn running(&self) -> usize {
+        self.replicas.iter().filter(|replica| replica.is_running).count()
+    }
+
+    /// The name of a tick on the stage: its planned time. Ticks that a script fired within one minute are counted.
+    pub fn tick_name(&self, tick: usize) -> String {
+        let minute = |tick: usize| self.ticks.get(tick).map(|ms| ms.div_euclid(60_000));
+        match tick {
+            1 if minute(1) == minute(0) => "next".to_owned(),
+            2.. if minute(tick) == minute(0) => format!("no. {}", tick + 1),
+            _ => super::time_of_day(self.ticks.get(tick).copied().unwrap_or(self.time_ms + 1000))[..5].to_owned(),
+        }
+    }
+
+    /// The ticks for which the bank has accepted no payment.
+    pub fn unpaid(&self) -> impl Iterator<Item = usize> {
+        (0..self.ticks.len()).filter(|tick| self.bank.accepted().all(|payment| payment.tick != *tick))
+    }
+}
+
+impl Verb {
+    /// The verb of a strategy's command, or `None` if the stage leaves that command out.
+    pub fn of(command: &str) -> Option<Verb> {
+        Some(match command {
+            "look" => Verb::Look,
+            "acquire" => Verb::Acquire,
+            "rescue" => Verb::Rescue,
+            "key" => Verb::MarkSending,
+            "complete" => Verb::Complete,
+            "release" => Verb::Release,
+            _ => return None,
+        })
+    }
+
+    /// The line that sends the command.
+    pub fn anchor(self) -> Anchor {
+        match self {
+            Verb::Look => Anchor::Look,
+            Verb::Acquire | Verb::Rescue => Anchor::Acquire,
+            Verb::MarkSending => Anchor::Check,
+            Verb::Pay => Anchor::Pay,
+            Verb::Complete | Verb::Release => Anchor::Release,
+        }
+    }
+}
+
+impl Replica {
+    pub fn state(&self) -> TaskState {
+        self.path.last().copied().unwrap_or_default()
+    }
+
+    pub fn is_paused(&self) -> bool {
+        matches!(self.health, Health::Paused { .. })
+    }
+
+    pub fn note(&self, anchor: Anchor) -> Option<&str> {
+        self.notes.iter().find(|(at, _)| *at == anchor).map(|(_, text)| text.as_str())
+    }
+}
+
+impl Store {
+    pub fn state(&self) -> LockState {
+        self.path.last().copied().unwrap_or_default()
+    }
+
+    /// The tenant, for as long as it holds the lock.
+    pub fn holder(&self) -> Option<&Tenant> {
+        self.tenant.as_ref().filter(|_| self.state() == LockState::Held)
+    }
+
+    pub fn is_held_by(&self, replica: &str) -> bool {
+        self.holder().is_some_and(|holder| holder.replica == replica)
+    }
+
+    /// The number of nodes that have the replica's key.
+    pub fn votes(&self, replica: &str) -> usize {
+        self.nodes.iter().filter(|node| node.tenant.as_ref().is_some_and(|tenant| tenant.replica == replica)).count()
+    }
+}
+
+impl Tenant {
+    pub fn left_ms(&self, now_ms: i64) -> Option<i64> {
+        Some(self.until_ms?.saturating_sub(now_ms).max(0))
+    }
+}
+
+impl Claim {
+    pub fn state(&self) -> ClaimState {
+        self.path.last().copied().unwrap_or_default()
+    }
+}
+
+impl ClaimState {
+    pub fn name(self) -> &'static str {
+        match self {
+            ClaimState::Due => "due",
+            ClaimState::Claimed => "claimed",
+            ClaimState::Sending => "sending",
+            ClaimState::Done => "done",
+            ClaimState::Doubtful => "doubtful",
+            ClaimState::Failed => "failed",
+        }
+    }
+}
+
+impl Bank {
+    pub fn accepted(&self) -> impl Iterator<Item = &Payment> {
+        self.payments.iter().filter(|payment| payment.nth.is_ok())
+    }
+
+    pub fn has_paid(&self, replica: &str) -> bool {
+        self.accepted().any(|payment| payment.replica == replica)
+    }
+
+    /// The highest number of accepted payments of any tick.
+    pub fn most_per_tick(&self) -> u32 {
+        self.payments.iter().filter_map(|payment| payment.nth.ok()).max().unwrap_or_default()
+    }
+
+    /// The highest fencing token among the accepted payments.
+    pub fn highest_token(&self) -> Option<u64> {
+        self.accepted().filter_map(|payment| payment.fencing_token).max()
+    }
+}

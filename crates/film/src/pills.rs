@@ -1,0 +1,134 @@
+//! Commands, replies, amounts and times in the short form that fits on the stage.
+
+use locks::event::{Param, Reply};
+use locks::strategy::{Commands, listing};
+
+use crate::{Answer, Verb};
+
+/// The amount of every payment, in euros. It is dressing: the replicas send no amount.
+pub const AMOUNT: u64 = 48_200;
+/// The most characters in one line of a pill.
+const LINE_CHARS: usize = 18;
+
+pub fn euros(amount: u64) -> String {
+    match amount {
+        ..1000 => format!("€{amount}"),
+        _ => format!("{},{:03}", euros(amount / 1000), amount % 1000),
+    }
+}
+
+/// A duration in tenths of a second, or in minutes if it is long.
+pub fn seconds(ms: i64) -> String {
+    match ms.max(0) {
+        ms @ ..99_950 => format!("{}.{} s", (ms + 50) / 1000, (ms + 50) % 1000 / 100),
+        ms => format!("{} min", ms.saturating_add(30_000) / 60_000),
+    }
+}
+
+/// The time of day in UTC, with tenths of a second: `02:00:03.6`.
+pub fn time_of_day(time_ms: i64) -> String {
+    let ms = time_ms.rem_euclid(86_400_000);
+    format!("{:02}:{:02}:{:02}.{}", ms / 3_600_000, ms / 60_000 % 60, ms / 1000 % 60, ms % 1000 / 100)
+}
+
+pub(crate) fn token(text: &str) -> String {
+    text.chars().take(4).collect()
+}
+
+/// Shortens the command `text`. Uses the strategy's short form if it fits this text: a variant may send another one.
+pub(crate) fn command(name: &str, text: &str, params: &[Param], short_commands: Commands) -> String {
+    let short = short_commands.iter().find(|(of, short)| *of == name && listing::abbreviates(short, text));
+    let short = short.map(|(_, short)| filled(short, params));
+    if text.contains("redis.call(") {
+        return format!("EVAL {}", short.as_deref().unwrap_or("…"));
+    }
+    short.unwrap_or_else(|| two_lines(&filled(text, params)))
+}
+
+/// Replaces the placeholders `$1` to `$9` with their shortened values.
+fn filled(text: &str, params: &[Param]) -> String {
+    (1..=9).zip(params).fold(text.to_owned(), |text, (number, param)| {
+        let value = match param {
+            Param::Key(_) => "lock:…".to_owned(),
+            Param::Text(key) if key.contains(Param::KEY) => "lock:…".to_owned(),
+            Param::Text(word) if word.len() <= 8 => format!("'{word}'"),
+            Param::Text(long) => token(long),
+            Param::Int(value) => value.to_string(),
+            Param::Null | Param::Bool(_) | Param::Time(_) | Param::WallClock => "…".to_owned(),
+        };
+        text.replace(&format!("${number}"), &value)
+    })
+}
+
+/// Wraps a command into two lines at most, and marks what is left out.
+fn two_lines(text: &str) -> String {
+    let mut lines = vec![String::new()];
+    for word in text.split_whitespace() {
+        let word: String = word.chars().take(LINE_CHARS).collect();
+        let is_last = lines.len() == 2;
+        match lines.last_mut() {
+            Some(line) if line.is_empty() => *line = word,
+            Some(line) if line.chars().count() + word.chars().count() < LINE_CHARS => *line += &format!(" {word}"),
+            Some(line) if is_last => {
+                *line += " …";
+                break;
+            }
+            _ => lines.push(word),
+        }
+    }
+    lines.join("\n")
+}
+
+/// The text of a reply, and what it means. `None` for a timeout.
+pub(crate) fn reply(verb: Verb, reply: &Reply) -> Option<(String, Answer)> {
+    let answer = |is_yes| if is_yes { Answer::Yes } else { Answer::No };
+    Some(match reply {
+        Reply::Redis(Param::Null) => ("nil".to_owned(), Answer::No),
+        Reply::Redis(Param::Int(number)) => (number.to_string(), answer(*number != 0)),
+        Reply::Redis(Param::Text(text)) if verb == Verb::Look => (format!("\"{}\"", token(text)), Answer::Yes),
+        Reply::Redis(Param::Text(text)) => (token(text), Answer::Yes),
+        Reply::Redis(_) => ("…".to_owned(), Answer::Yes),
+        Reply::Rows { affected, row } => match (verb, row.as_slice()) {
+            (Verb::Look, [Param::Text(state), Param::Int(version), ..]) if state.len() <= 8 => {
+                (format!("{state}, {version}"), Answer::Yes)
+            }
+            (Verb::Rescue, [_, Param::Text(state)]) => (state.clone(), Answer::Yes),
+            _ if *affected == 1 => ("1 row".to_owned(), Answer::Yes),
+            _ => (format!("{affected} rows"), answer(*affected > 0)),
+        },
+        Reply::Busy => ("busy".to_owned(), Answer::No),
+        Reply::Refused { .. } => ("error".to_owned(), Answer::Error),
+        Reply::NotSent => ("not sent".to_owned(), Answer::Error),
+        Reply::Adapter { line, .. } => (two_lines(line), Answer::Yes),
+        Reply::Unknown => return None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use locks::strategy::{pg_claim, redis_keys, redis_set_nx};
+
+    use super::*;
+
+    #[test]
+    fn commands_keep_their_real_values() {
+        let params = [Param::Key("job".into()), Param::Text("c0ffee99c0ffee".into()), Param::Int(3000)];
+        let short = redis_set_nx::INFO.short_commands;
+        assert_eq!(command("acquire", redis_keys::SET, &params, short), "SET lock:… c0ff NX\nPX 3000");
+        assert_eq!(command("release", redis_keys::DELETE_OWN, &params, short), "EVAL …\n'DEL' …");
+        assert_eq!(command("release", redis_keys::DELETE, &params, short), "DEL lock:…");
+
+        let params = [Param::Null, Param::Null, Param::Null, Param::Null, Param::Int(7)];
+        let short = pg_claim::INFO.short_commands;
+        assert_eq!(command("acquire", pg_claim::sql::CLAIM, &params, short), "UPDATE … WHERE\n… version = 7");
+        let unchecked = command("acquire", pg_claim::sql::CLAIM_BY_ID, &params, short);
+        assert!(!unchecked.contains("version") && unchecked.ends_with('…'), "{unchecked}");
+    }
+
+    #[test]
+    fn times_and_amounts() {
+        assert_eq!([-5, 2_951, 99_949, 3_600_000].map(seconds), ["0.0 s", "3.0 s", "99.9 s", "60 min"]);
+        assert_eq!([7_203_650, -1000].map(time_of_day), ["02:00:03.6", "23:59:59.0"]);
+        assert_eq!([0, AMOUNT, 1_002_003].map(euros), ["€0", "€48,200", "€1,002,003"]);
+    }
+}

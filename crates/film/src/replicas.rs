@@ -1,0 +1,125 @@
+//! Updates a replica's card from what the replica reports: its task state, the marker and the notes beside the lines.
+
+use locks::event::{EffectAnswer, Kind, WorkEnd};
+use locks::ids::Gate;
+use locks::machine::TaskState;
+use locks::strategy::{Anchor, Commands};
+
+use crate::{AMOUNT, Answer, Replica, Scenery, StoreKind, Verb, euros, pills};
+
+impl Replica {
+    /// Clears what the previous attempt has left on the card.
+    pub(crate) fn begin(&mut self, tick: usize) {
+        *self = Replica {
+            name: std::mem::take(&mut self.name),
+            cut_from: std::mem::take(&mut self.cut_from),
+            health: self.health,
+            path: vec![TaskState::Scheduled],
+            tick: Some(tick),
+            marker: Some(Anchor::Tick),
+            ..Replica::default()
+        };
+    }
+
+    /// Applies an event of the replica's current attempt.
+    pub(crate) fn apply(&mut self, kind: &Kind, scenery: &Scenery, short_commands: Commands) {
+        match kind {
+            Kind::Task { to, .. } => {
+                self.path.push(*to);
+                self.marker = match to {
+                    TaskState::Skipped => Some(Anchor::Skip),
+                    TaskState::Releasing if scenery.has_lock() => Some(Anchor::Release),
+                    TaskState::Releasing => Some(Anchor::Audit),
+                    _ => self.marker,
+                };
+            }
+            Kind::GateReached { gate, text, params, .. } => match gate {
+                Gate::Send(Some(name)) => {
+                    if let Some(verb) = Verb::of(name) {
+                        self.marker = Some(verb.anchor());
+                        self.next = Some(pills::command(name, text, params, short_commands));
+                    }
+                }
+                Gate::Enter => self.marker = Some(Anchor::Work),
+                Gate::Effect => {
+                    self.reach_payment(scenery);
+                    self.next = Some(format!("pay {}", euros(AMOUNT)));
+                }
+                Gate::Send(None) | Gate::Leave | Gate::Done => {}
+            },
+            Kind::GatePassed { .. } => self.next = None,
+            Kind::Sent { command, .. } => {
+                if let Some(verb) = Verb::of(&command.name) {
+                    self.marker = Some(verb.anchor());
+                    self.port = self.marker;
+                }
+            }
+            Kind::Answered { name, reply, .. } => {
+                if let Some(verb) = Verb::of(name) {
+                    self.note_reply(verb, pills::reply(verb, reply), scenery.store);
+                }
+            }
+            Kind::Granted { epoch, nodes, .. } => {
+                self.has_grant = true;
+                self.fencing_token = *epoch;
+                let note = match (scenery.store, epoch) {
+                    (_, Some(token)) if scenery.is_fenced() => format!("token {token}"),
+                    (StoreKind::Nodes(all), _) => format!("{} of {all}", nodes.len()),
+                    _ => "got it".to_owned(),
+                };
+                self.set_note(Anchor::Acquire, note);
+            }
+            Kind::Entered { .. } => {
+                self.is_running = true;
+                self.marker = Some(Anchor::Work);
+            }
+            Kind::WorkEnded { how: WorkEnd::Done, .. } => {
+                self.marker = Some(Anchor::Check);
+                self.set_note(Anchor::Work, euros(AMOUNT));
+            }
+            Kind::EffectSent { .. } => self.reach_payment(scenery),
+            Kind::EffectAnswered { answer, .. } => self.set_note(Anchor::Pay, bank_reply(answer).to_owned()),
+            Kind::Left { .. } => {
+                self.is_running = false;
+                if self.note(Anchor::Check).is_none() && scenery.has_line(Anchor::Check) {
+                    self.marker = Some(Anchor::Check);
+                    self.set_note(Anchor::Check, false.to_string());
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// The payment lies behind the last check, so that check has passed.
+    fn reach_payment(&mut self, scenery: &Scenery) {
+        self.marker = Some(Anchor::Pay);
+        if scenery.has_line(Anchor::Check) {
+            self.set_note(Anchor::Check, true.to_string());
+        }
+    }
+
+    fn note_reply(&mut self, verb: Verb, reply: Option<(String, Answer)>, store: StoreKind) {
+        let note = match (verb, reply) {
+            // One node's reply decides nothing.
+            _ if matches!(store, StoreKind::Nodes(_)) => return,
+            (_, None) => "timeout".to_owned(),
+            (Verb::Acquire, Some((_, Answer::No))) => "refused".to_owned(),
+            (Verb::MarkSending, Some((_, answer))) => (answer == Answer::Yes).to_string(),
+            (_, Some((text, _))) => text,
+        };
+        self.set_note(verb.anchor(), note);
+    }
+
+    fn set_note(&mut self, anchor: Anchor, text: String) {
+        self.notes.retain(|(at, _)| *at != anchor);
+        self.notes.push((anchor, text));
+    }
+}
+
+pub(crate) fn bank_reply(answer: &EffectAnswer) -> &'static str {
+    match answer {
+        EffectAnswer::Accepted => "accepted",
+        EffectAnswer::Rejected(_) | EffectAnswer::GuardUnreachable(_) => "refused",
+        EffectAnswer::Unknown => "timeout",
+    }
+}

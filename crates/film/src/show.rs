@@ -1,0 +1,181 @@
+//! What the scrubber moves through: the frames of one run, or of several runs that advance together. Several runs
+//! differ in their frames, so they are kept in step by named beats, such as "A pays".
+
+use locks::strategy::Anchor;
+use serde::de::value::StrDeserializer;
+use serde::{Deserialize, Serialize};
+
+use crate::{Change, Film, Frame, Health, Scenery, Verb};
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Show {
+    pub reels: Vec<Reel>,
+    pub cuts: Vec<Cut>,
+}
+
+/// The frames of one run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Reel {
+    pub scenery: Scenery,
+    pub frames: Vec<Frame>,
+}
+
+/// One position of the scrubber.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Cut {
+    /// The index of the frame that each reel shows.
+    pub frames: Vec<usize>,
+    pub caption: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Beat {
+    pub moment: Moment,
+    /// The replica that the moment is about. Empty if it is about none.
+    pub replica: String,
+    pub caption: String,
+}
+
+/// Something that happens in a run, whatever its strategy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Moment {
+    Start,
+    Due,
+    /// The run's next command, whoever sends it, has been answered.
+    Reply,
+    Asks,
+    Answered,
+    Runs,
+    /// The replica has passed its last check.
+    Ready,
+    Pays,
+    Settled,
+    Ends,
+    Paused,
+    Resumed,
+    Crashed,
+    Expired,
+    End,
+}
+
+/// How a scene draws its runs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Picture {
+    /// One stage for a single run, and small stages side by side for several.
+    #[default]
+    Stages,
+    /// One stage, on which the learner lets each replica send its next command.
+    ByHand,
+    /// The path of a tick through the scheduler, with one run for each place of the lock.
+    Places,
+    /// Each run as the list of its commands.
+    Orders,
+    /// The learner builds a test, and it runs under two locks.
+    Test,
+}
+
+/// A part of the stage that a question points at.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Part {
+    /// The replica with this index.
+    Replica(usize),
+    Store,
+    Node(u8),
+    /// The first replica's wire to the store.
+    Wire,
+    Bank,
+}
+
+impl Moment {
+    /// Reads a moment's name, such as `pays`.
+    pub fn named(name: &str) -> Option<Moment> {
+        Moment::deserialize(StrDeserializer::<serde::de::value::Error>::new(name)).ok()
+    }
+}
+
+impl Show {
+    /// Shows one run frame by frame.
+    pub fn of(film: Film) -> Show {
+        let cut = |(index, frame): (usize, &Frame)| Cut { frames: vec![index], caption: frame.caption.clone() };
+        let cuts = film.frames.iter().enumerate().map(cut).collect();
+        Show { reels: vec![Reel { scenery: film.scenery, frames: film.frames }], cuts }
+    }
+
+    /// Shows several runs beat by beat. A run in which a beat never happens stands still during that beat, and a
+    /// beat in which all runs stand still is left out. The show ends at the first beat that a run may still reach.
+    pub fn together(films: Vec<Film>, beats: &[Beat]) -> Show {
+        let mut cuts: Vec<Cut> = Vec::new();
+        for beat in beats {
+            let from = |reel: usize| cuts.last().map_or(0, |cut| cut.frames[reel]);
+            let frames = films.iter().enumerate().map(|(reel, film)| beat.frame_in(film, from(reel)));
+            let Some(frames) = frames.collect::<Option<Vec<_>>>() else { break };
+            if beat.moment == Moment::End || cuts.last().is_none_or(|cut| cut.frames != frames) {
+                cuts.push(Cut { frames, caption: beat.caption.clone() });
+            }
+        }
+        let reels = films.into_iter().map(|film| Reel { scenery: film.scenery, frames: film.frames }).collect();
+        let mut show = Show { reels, cuts };
+        show.end_at(show.last_cut());
+        show
+    }
+
+    pub fn last_cut(&self) -> usize {
+        self.cuts.len().saturating_sub(1)
+    }
+
+    /// Removes everything after this cut, so that the page does not even receive it.
+    pub fn end_at(&mut self, cut: usize) {
+        self.cuts.truncate(cut + 1);
+        for (reel, frame) in self.reels.iter_mut().zip(self.cuts.last().map_or(&[][..], |cut| &cut.frames)) {
+            reel.frames.truncate(frame + 1);
+        }
+    }
+
+    /// The frame that a reel shows at a cut. If the reel stands still, its messages have arrived and are gone.
+    pub fn frame(&self, reel: usize, cut: usize) -> Option<Frame> {
+        let index = |cut: usize| self.cuts.get(cut)?.frames.get(reel).copied();
+        let cut = cut.min(self.last_cut());
+        let mut frame = self.reels.get(reel)?.frames.get(index(cut)?)?.clone();
+        if cut.checked_sub(1).and_then(index) == index(cut) {
+            frame.messages.retain(|message| message.is_stuck);
+        }
+        Some(frame)
+    }
+}
+
+impl Beat {
+    /// Finds the beat's frame, from index `from` on. `None` while the run may still get there.
+    fn frame_in(&self, film: &Film, from: usize) -> Option<usize> {
+        let last = film.frames.len().saturating_sub(1);
+        let first = if self.moment == Moment::Reply { from + 1 } else { from };
+        match (first..=last).find(|index| self.is_in(&film.frames[*index])) {
+            _ if self.moment == Moment::End => film.is_over.then_some(last),
+            // The last frame of a live run may still be completed.
+            Some(index) => (index < last || index == 0 || film.is_over).then_some(index),
+            None => film.is_over.then_some(from),
+        }
+    }
+
+    fn is_in(&self, frame: &Frame) -> bool {
+        let is_about = frame.who.contains(&self.replica);
+        let replica = frame.replica(&self.replica);
+        match self.moment {
+            Moment::Start => true,
+            Moment::Due => is_about && frame.change == Change::Due,
+            Moment::Reply => matches!(frame.change, Change::Replied(..)),
+            Moment::Asks => is_about && matches!(frame.change, Change::Sent(Verb::Acquire | Verb::Rescue)),
+            Moment::Answered => is_about && matches!(frame.change, Change::Replied(Verb::Acquire | Verb::Rescue, _)),
+            Moment::Runs => replica.is_some_and(|replica| replica.is_running),
+            Moment::Ready => replica.is_some_and(|replica| replica.note(Anchor::Check).is_some()),
+            Moment::Pays => is_about && frame.change == Change::Sent(Verb::Pay),
+            Moment::Settled => is_about && matches!(frame.change, Change::Replied(Verb::Pay, _)),
+            Moment::Ends => replica.is_some_and(|replica| replica.state().is_final()),
+            Moment::Paused => replica.is_some_and(|replica| replica.is_paused()),
+            Moment::Resumed => is_about && frame.change == Change::Resumed,
+            Moment::Crashed => replica.is_some_and(|replica| replica.health == Health::Crashed),
+            Moment::Expired => frame.change == Change::Expired,
+            Moment::End => false,
+        }
+    }
+}

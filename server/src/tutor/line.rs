@@ -1,0 +1,184 @@
+//! Plays the lesson's runs. A whole class may start a scene at once, so runs wait in one line, and only a few play at
+//! a time. A learner has one *take* at a time: the runs that one click has started. A new take ends the previous one.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use app::theatre::screening::RunStatus;
+use engine::run::log::RunId;
+use futures_util::future::join_all;
+use scenario::Scenario;
+use tokio::sync::{Semaphore, watch};
+use tokio_util::sync::CancellationToken;
+
+use crate::live::{LiveSession, OpenError, SessionLabel, Sessions};
+
+/// The most takes that may wait or play.
+const MAX_TAKES: usize = 500;
+/// How often a run tries to get connections to a shared Postgres. Each try waits for them for a while.
+const MAX_TRIES: usize = 12;
+
+pub(super) struct Line {
+    sessions: Arc<Sessions>,
+    /// In order of arrival. A take stays after its end only to report a run that could not be opened.
+    takes: Mutex<Vec<Take>>,
+    scripted: Semaphore,
+    stepped: Semaphore,
+    /// Starting stores and replicas takes a whole core. More starts at once would upset the timing of other runs.
+    starting: Semaphore,
+}
+
+struct Take {
+    learner: String,
+    driver: Driver,
+    runs: Vec<(RunId, watch::Sender<Progress>)>,
+    cancel: CancellationToken,
+}
+
+/// Who moves a run's replicas once its script has ended.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Driver {
+    /// Nobody does, so the run ends with its script.
+    Script,
+    Learner,
+}
+
+#[derive(Clone, PartialEq)]
+enum Progress {
+    Waiting,
+    Starting,
+    Playing,
+    /// The script has ended.
+    Played,
+    Failed(String),
+}
+
+pub(super) struct Order {
+    pub label: SessionLabel,
+    pub scenario: Scenario,
+}
+
+impl Line {
+    pub(super) fn new(sessions: Arc<Sessions>) -> Line {
+        let limits = sessions.limits();
+        Line {
+            sessions,
+            takes: Mutex::default(),
+            scripted: Semaphore::new(limits.sessions),
+            stepped: Semaphore::new(limits.stepped),
+            starting: Semaphore::new(std::thread::available_parallelism().map_or(1, usize::from)),
+        }
+    }
+
+    /// Puts a take at the end of the line. The returned future plays it, and must be polled to its end.
+    pub(super) fn join(
+        self: &Arc<Self>,
+        learner: &str,
+        driver: Driver,
+        orders: Vec<Order>,
+        cancel: CancellationToken,
+    ) -> Result<impl Future<Output = ()> + use<>, OpenError> {
+        let mut takes = self.takes();
+        takes.extract_if(.., |take| take.learner == learner).for_each(|take| take.cancel.cancel());
+        if takes.len() >= MAX_TAKES {
+            takes.retain(|take| !take.cancel.is_cancelled());
+        }
+        if takes.len() >= MAX_TAKES {
+            return Err(OpenError::Full(format!("{MAX_TAKES} learners are waiting for a run. Try again in a minute")));
+        }
+        let runs: Vec<_> =
+            orders.iter().map(|order| (order.label.id.clone(), watch::Sender::new(Progress::Waiting))).collect();
+        takes.push(Take { learner: learner.to_owned(), driver, runs: runs.clone(), cancel: cancel.clone() });
+        let (line, learner) = (self.clone(), learner.to_owned());
+        Ok(async move {
+            let orders = orders.into_iter().zip(&runs);
+            join_all(orders.map(|(order, (_, progress))| line.play(&learner, driver, order, progress, &cancel))).await;
+            cancel.cancel();
+            let has_failed = runs.iter().any(|(_, progress)| matches!(*progress.borrow(), Progress::Failed(_)));
+            line.takes().retain(|take| has_failed || take.runs.iter().all(|(id, _)| *id != runs[0].0));
+        })
+    }
+
+    /// The status of a run that has no log yet. `None` if it has one, or if the line does not know it.
+    pub(super) fn status(&self, run: &str) -> Option<RunStatus> {
+        let takes = self.takes();
+        let progress = |take: &Take| Some(take.runs.iter().find(|(id, _)| id == run)?.1.borrow().clone());
+        let (index, progress) = takes.iter().enumerate().find_map(|(index, take)| Some((index, progress(take)?)))?;
+        let is_ahead = |take: &&Take| {
+            take.driver == takes[index].driver && take.runs.iter().any(|(_, run)| *run.borrow() == Progress::Waiting)
+        };
+        match progress {
+            Progress::Waiting => Some(RunStatus::InLine(1 + takes[..index].iter().filter(is_ahead).count())),
+            Progress::Starting => Some(RunStatus::Starting),
+            Progress::Failed(why) => Some(RunStatus::Failed(why)),
+            Progress::Playing | Progress::Played => None,
+        }
+    }
+
+    /// Returns when the run's script has ended, or when it cannot be played.
+    pub(super) async fn played(&self, run: &str) {
+        let found =
+            self.takes().iter().flat_map(|take| &take.runs).find(|(id, _)| id == run).map(|run| run.1.subscribe());
+        if let Some(mut progress) = found {
+            _ = progress.wait_for(|progress| matches!(progress, Progress::Played | Progress::Failed(_))).await;
+        }
+    }
+
+    async fn play(
+        &self,
+        learner: &str,
+        driver: Driver,
+        order: Order,
+        progress: &watch::Sender<Progress>,
+        cancel: &CancellationToken,
+    ) {
+        let places = if driver == Driver::Script { &self.scripted } else { &self.stepped };
+        let turn = async { (places.acquire().await, self.starting.acquire().await) };
+        let Some((_place, start)) = cancel.run_until_cancelled(turn).await else { return };
+        progress.send_replace(Progress::Starting);
+        let opened = self.open(learner, &order, cancel).await;
+        drop(start);
+        let live = match opened {
+            Ok(live) => live,
+            Err(error) => {
+                return drop(progress.send_replace(Progress::Failed(format!("The run could not start: {error}."))));
+            }
+        };
+        progress.send_replace(Progress::Playing);
+        let script = async {
+            let keep_open = live.watch();
+            live.play(order.scenario.steps.into_iter().map(|step| step.action)).await;
+            drop(keep_open);
+            live.settle().await;
+            if driver == Driver::Script || !super::stepping::has_moves(&live) {
+                live.close().await;
+            }
+            progress.send_replace(Progress::Played);
+        };
+        let end = async {
+            cancel.run_until_cancelled(live.over()).await;
+            live.close().await;
+        };
+        tokio::join!(script, end);
+    }
+
+    async fn open(
+        &self,
+        learner: &str,
+        order: &Order,
+        cancel: &CancellationToken,
+    ) -> Result<Arc<LiveSession>, OpenError> {
+        let open = || self.sessions.open_labelled(learner, order.label.clone(), order.scenario.setup.clone());
+        for _ in 1..MAX_TRIES {
+            match open().await {
+                Err(OpenError::Full(_)) if !cancel.is_cancelled() => {}
+                opened => return opened,
+            }
+        }
+        open().await
+    }
+
+    /// A poisoned mutex is safe to use here, because a panic cannot leave a take half added or removed.
+    fn takes(&self) -> MutexGuard<'_, Vec<Take>> {
+        self.takes.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

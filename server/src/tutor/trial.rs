@@ -1,0 +1,56 @@
+//! The test that the learner builds in a step: stores the choices, and fills the form with them.
+
+use app::lesson::scenes::data::{Choice, Picks, TestForm};
+use course::lesson::trial::{BUGS, GAPS, PROMISES, Pick, STRIKES, Trial};
+use course::lesson::{LessonStep, stages};
+use engine::error::LabError;
+use film::{Picture, Scenery};
+
+use super::service::{Tutor, TutorError, bad, text};
+
+/// The storage key of the learner's test. The value is the name of its first run.
+const KEY: &str = "lesson/test";
+
+/// The fields of the form, in the order of [`Trial::of`].
+pub const FIELDS: [&str; 4] = ["bug", "strike", "gap", "promise"];
+
+impl Tutor {
+    pub async fn trial(&self, learner: &str) -> Result<Trial, LabError> {
+        Ok(Trial::of_stage(&self.stored::<String>(learner, KEY).await?).unwrap_or_default())
+    }
+
+    /// Stores the form's choices, if it has sent any, and shows the form.
+    pub async fn build_test(&self, learner: &str, step: &LessonStep, ids: [Option<&str>; 4]) -> Result<(), TutorError> {
+        let scene = text(step)?.page.scenes.iter().find(|scene| scene.picture == Picture::Test);
+        let scene = scene.ok_or_else(|| bad("This step has no test to build. Step 7 has one."))?;
+        if ids.iter().any(Option::is_some) {
+            let trial = Trial::of(ids.map(Option::unwrap_or_default));
+            let trial = trial.ok_or_else(|| bad("Choose one answer in each of the four groups."))?;
+            self.store(learner, KEY, &trial.stages()[0]).await?;
+        }
+        self.clear(learner, step, &scene.id).await
+    }
+
+    /// Runs the stored test under the broken lock and under the sound one.
+    pub async fn run_test(&self, learner: &str, step: &'static LessonStep) -> Result<(), TutorError> {
+        let scene = text(step)?.page.scenes.iter().find(|scene| scene.picture == Picture::Test);
+        self.open(learner, step, &scene.and_then(|scene| scene.runs.first()).ok_or(TutorError::NoRun)?.stage).await
+    }
+}
+
+pub(super) fn form(trial: &Trial) -> TestForm {
+    fn picks<T>(field: &str, all: &[Pick<T>], chosen: &Pick<T>) -> Picks {
+        let choice = |pick: &Pick<T>| Choice { value: pick.id.into(), html: pick.text.into(), ..Choice::default() };
+        Picks { field: field.to_owned(), choices: all.iter().map(choice).collect(), chosen: chosen.id.to_owned() }
+    }
+    let [bug, strike, gap, promise] = FIELDS;
+    TestForm {
+        bug: picks(bug, &BUGS, trial.bug),
+        strike: picks(strike, &STRIKES, trial.strike),
+        gap: picks(gap, &GAPS, trial.gap),
+        promise: picks(promise, &PROMISES, trial.promise),
+        lines: stages::find(&trial.stages()[0]).map(|found| Scenery::of(&found.setup).lines).unwrap_or_default(),
+        below: GAPS.iter().map(|gap| gap.value.before).collect(),
+        file: trial.file(),
+    }
+}

@@ -1,0 +1,89 @@
+//! Many learners in the lesson at once, all from one address.
+
+use std::collections::BTreeSet;
+use std::sync::Barrier;
+use std::time::{Duration, Instant};
+
+use app::lesson::scenes::data::{LearnerState, OpenRun};
+use app::theatre::screening::RunStatus;
+
+use super::scenes::poll;
+use crate::common::data_dir;
+use crate::common::learner::Learner;
+use crate::common::served::{Served, serve};
+
+const CLASS: usize = 30;
+
+fn open(learner: &Learner, step: u8, stage: &str) {
+    let answer = learner.press(&format!("/lesson/{step}"), &format!("open={stage}"));
+    assert_eq!(answer.status, 303, "{}", answer.body);
+}
+
+fn run(learner: &Learner, step: u8) -> OpenRun {
+    learner.json::<LearnerState>(&format!("/api/lesson/steps/{step}")).run.unwrap()
+}
+
+#[test]
+fn runs_wait_in_a_line_and_a_new_run_ends_the_previous_one() {
+    let data = data_dir();
+    let lab = Served::spawn(serve(data.path(), 0).args(["--labs", "1"]), data);
+    let [first, second, third] = [(); 3].map(|()| Learner::new(&lab));
+    // A run that is stepped by hand keeps its place for as long as its learner looks at it.
+    for learner in [&first, &second, &third] {
+        open(learner, 3, "look-alone");
+    }
+    let is_waiting = |learner| matches!(run(learner, 3).status, RunStatus::Waiting { .. }).then_some(());
+    poll("the first run", || is_waiting(&first));
+    assert_eq!([&second, &third].map(|learner| run(learner, 3).status), [1, 2].map(RunStatus::InLine));
+    assert!(third.page("/lesson/3").contains("number 2 in line"));
+
+    open(&first, 1, "alone");
+    poll("the second run", || is_waiting(&second));
+    assert_eq!(run(&third, 3).status, RunStatus::InLine(1));
+    poll("a scripted run beside it", || (run(&first, 1).status == RunStatus::Ended).then_some(()));
+}
+
+#[test]
+fn a_rate_limit_stops_one_learner_and_not_the_class() {
+    let lab = Served::start();
+    let (eager, other) = (Learner::new(&lab), Learner::new(&lab));
+    let press = |learner: &Learner| learner.press("/lesson/1", "jump=high").status;
+    assert!((0..1000).any(|_| press(&eager) == 429));
+    assert_eq!([(); 20].map(|()| press(&other)), [422; 20]);
+}
+
+#[test]
+#[ignore = "needs the whole machine: scripts/test --all runs it"]
+#[expect(clippy::print_stdout, reason = "docs/benchmarks.md takes its figures from here")]
+fn thirty_learners_start_a_scene_at_once() {
+    let lab = Served::start();
+    let class: Vec<Learner> = (0..CLASS).map(|_| Learner::new(&lab)).collect();
+    for (step, stage) in [(1, "alone"), (5, "holder-dies")] {
+        let bell = Barrier::new(CLASS);
+        let take_part = |learner: &Learner| {
+            bell.wait();
+            let began = Instant::now();
+            open(learner, step, stage);
+            let mut waited = None;
+            let run = poll("the run", || {
+                let LearnerState { show, run, .. } = learner.json(&format!("/api/lesson/steps/{step}"));
+                waited = waited.or((show.cuts.len() > 1).then(|| began.elapsed()));
+                // A page in the line asks once a second.
+                if matches!(run.as_ref()?.status, RunStatus::InLine(_)) {
+                    std::thread::sleep(Duration::from_millis(750));
+                }
+                run.filter(|run| matches!(run.status, RunStatus::Ended | RunStatus::Failed(_)))
+            });
+            assert_eq!(run.status, RunStatus::Ended);
+            (waited.unwrap(), run.id)
+        };
+        let (waits, runs): (Vec<Duration>, BTreeSet<String>) = std::thread::scope(|scope| {
+            let learners: Vec<_> = class.iter().map(|learner| scope.spawn(|| take_part(learner))).collect();
+            learners.into_iter().map(|learner| learner.join().unwrap()).unzip()
+        });
+        let longest = waits.into_iter().max().unwrap();
+        println!("step {step}: the last run began after {longest:.1?}");
+        assert_eq!(runs.len(), CLASS, "everybody has a run of their own");
+        assert!(longest <= Duration::from_secs(30), "step {step}: {longest:?}");
+    }
+}

@@ -1,0 +1,208 @@
+//! Plays every scene of the lesson on real stores, and compares what the stage shows with the log of each run.
+
+pub mod frames;
+
+use std::time::{Duration, Instant};
+
+use app::lesson::job::JobPage;
+use app::lesson::pages::Lesson;
+use app::lesson::scenes::data::{LearnerState, SceneData};
+use app::theatre::screening::{RunStatus, cut_ms};
+use course::lesson::advice::{Job, Key, Store, Worse, all_cases};
+use film::{Picture, Show};
+
+use crate::common::learner::{Learner, form};
+use crate::common::served::Served;
+
+/// A run on a busy machine may not count. The learner then presses "Run again".
+const TRIES: usize = 3;
+const RUN_LIMIT: Duration = Duration::from_secs(120);
+const POLL: Duration = Duration::from_millis(250);
+
+const WORDS_PER_MINUTE: f64 = 200.0;
+/// The time to think about a question, after reading it.
+const THINKING_MS: f64 = 6000.0;
+/// The time to choose a move or a radio button.
+const MOVE_MS: f64 = 2000.0;
+
+/// Asks until `read` has an answer.
+pub fn poll<T>(what: &str, mut read: impl FnMut() -> Option<T>) -> T {
+    let began = Instant::now();
+    loop {
+        if let Some(answer) = read() {
+            return answer;
+        }
+        assert!(began.elapsed() < RUN_LIMIT, "{what} takes too long");
+        std::thread::sleep(POLL);
+    }
+}
+
+fn press(learner: &Learner, step: u8, fields: &[(&str, &str)]) {
+    let answer = learner.press(&format!("/lesson/{step}"), &form(fields));
+    assert_eq!(answer.status, 303, "{fields:?}: {}", answer.body);
+}
+
+fn learned(learner: &Learner, step: u8) -> LearnerState {
+    learner.json(&format!("/api/lesson/steps/{step}"))
+}
+
+fn moves(scene: &SceneData) -> &'static str {
+    match (scene.picture, scene.id.as_str()) {
+        (Picture::ByHand, "alone") => "AAAA",
+        (Picture::ByHand, "both") => "ABAABAB",
+        (Picture::ByHand, _) => "ABAA",
+        _ => "",
+    }
+}
+
+/// Plays a scene to its end, and keeps its result.
+fn play(learner: &Learner, step: u8, scene: &SceneData) -> LearnerState {
+    let mut failures = Vec::new();
+    while failures.len() < TRIES {
+        press(learner, step, &[("open", &scene.runs[0].stage)]);
+        let (mut moves, mut has_stopped) = (moves(scene).chars(), false);
+        let ended = poll(&scene.id, || {
+            let run = learned(learner, step).run.unwrap();
+            match run.status {
+                RunStatus::Stopped => {
+                    has_stopped = true;
+                    press(learner, step, &[("skip", &run.id)]);
+                }
+                RunStatus::Waiting { .. } => press(learner, step, &[("step", &moves.next().unwrap().to_string())]),
+                RunStatus::Failed(why) => return Some(Err(why)),
+                RunStatus::Ended => return Some(Ok(run.id)),
+                _ => {}
+            }
+            None
+        });
+        match ended {
+            Ok(run) => {
+                assert_eq!(has_stopped, scene.key.is_some(), "{} stops for its question", scene.id);
+                press(learner, step, &[("seen", &run)]);
+                return learned(learner, step);
+            }
+            Err(why) => failures.push(why),
+        }
+    }
+    panic!("scene {} of step {step} never counted: {failures:?}", scene.id)
+}
+
+fn build_test(learner: &Learner, [bug, strike, gap, promise]: [&str; 4]) {
+    press(learner, 7, &[("test", "show"), ("bug", bug), ("strike", strike), ("gap", gap), ("promise", promise)]);
+}
+
+/// How long a learner needs to read, answer and watch a scene.
+fn duration_ms(scene: &SceneData, show: &Show) -> f64 {
+    let quiz = Lesson::step(8).unwrap().quiz().filter(|_| scene.activity.is_some());
+    let questions: Vec<_> = scene.prediction.iter().chain(&scene.key).chain(quiz).collect();
+    let asked =
+        questions.iter().flat_map(|one| one.choices.iter().map(|choice| &choice.html).chain([&one.html, &one.after]));
+    let profile = scene.profile.iter().flat_map(|profile| [&profile.choose, &profile.beware]);
+    let texts = [&scene.html, &scene.headline, &scene.after].into_iter().chain(scene.runs.iter().map(|run| &run.after));
+    let words =
+        texts.chain(asked).chain(profile).flat_map(|html| html.split_whitespace()).filter(|word| !word.contains('='));
+    let moves = if scene.picture == Picture::Test { 30 } else { moves(scene).len() };
+    let watching: f64 = show.cuts.iter().map(|cut| cut_ms(&cut.caption)).sum();
+    words.count() as f64 * 60_000.0 / WORDS_PER_MINUTE
+        + questions.len() as f64 * THINKING_MS
+        + moves as f64 * MOVE_MS
+        + watching
+}
+
+/// Plays the scenes that finish a step, or its extras.
+fn play_step(step: u8, is_extra: bool) {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let mut needed_ms = 0.0;
+    for scene in Lesson::step(step).unwrap().page.scenes.iter().filter(|scene| scene.is_extra == is_extra) {
+        if scene.activity.is_some() {
+            needed_ms += duration_ms(scene, &Show::default());
+            continue;
+        }
+        if scene.picture == Picture::Test {
+            build_test(&learner, ["no-check", "pause", "work", "once"]);
+        }
+        let LearnerState { show, run, complete, .. } = play(&learner, step, scene);
+        assert!(complete.contains(&scene.id), "{}", scene.id);
+        assert_eq!(show.reels.len(), scene.runs.len());
+        for (reel, run) in show.reels.iter().zip(run.unwrap().runs) {
+            frames::compare(&learner, &run, reel, &format!("{step}/{} under {}", scene.id, reel.scenery.strategy));
+        }
+        needed_ms += duration_ms(scene, &show);
+    }
+    let (minutes, progress) = (course::lesson::step(step).unwrap().minutes, learned(&learner, step).steps);
+    assert!(
+        is_extra || needed_ms <= f64::from(minutes) * 60_000.0,
+        "step {step} takes {:.1} min",
+        needed_ms / 60_000.0
+    );
+    // Step 8 also has the quiz.
+    assert_eq!(progress[usize::from(step) - 1].is_done, !is_extra && step != 8);
+}
+
+macro_rules! steps {
+    ($($name:ident: $number:expr,)*) => {$(
+        #[test]
+        fn $name() {
+            play_step($number, false);
+        }
+    )*};
+}
+
+steps! { step_1: 1, step_2: 2, step_3: 3, step_4: 4, step_5: 5, step_6: 6, step_7: 7, step_8: 8, }
+
+#[test]
+#[ignore = "takes two minutes: scripts/test --all runs it"]
+fn extras() {
+    course::lesson::STEPS.iter().for_each(|step| play_step(step.number, true));
+}
+
+#[test]
+fn a_test_counts_only_if_it_tells_the_locks_apart() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let scene = Lesson::step(7).unwrap().scene("test").unwrap();
+    for (choices, hint) in [
+        (["no-check", "crash", "end", "once"], Some("nobody held the lock")),
+        (["no-check", "pause", "pay", "once"], Some("failed as well")),
+        (["plain-del", "pause", "work", "once"], Some("can’t see this bug")),
+        (["plain-del", "pause", "work", "own"], None),
+    ] {
+        build_test(&learner, choices);
+        let learned = play(&learner, 7, scene);
+        let given = learned.hints.map(|hints| hints.texts[0].clone()).unwrap_or_default();
+        assert!(given.contains(hint.unwrap_or_default()), "{choices:?}: {given}");
+        assert_eq!(learned.done.contains("f"), hint.is_none(), "{choices:?}");
+    }
+    let file = learner.press("/lesson/7", "save=test");
+    assert_eq!(file.header("content-disposition"), Some("attachment; filename=\"my-test.toml\""));
+    assert!(file.body.contains("foreign_releases = 0") && file.body.contains("plain-del"), "{}", file.body);
+}
+
+#[test]
+#[ignore = "takes two minutes: scripts/test --all runs it"]
+fn each_line_of_each_recommendation_is_what_its_run_shows() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let jobs = [Worse::Twice, Worse::Miss].into_iter().flat_map(|worse| {
+        let stores = [Store::Postgres, Store::Redis].into_iter();
+        stores.flat_map(move |store| [Key::Yes, Key::No].map(|key| Job { worse, store, key, ..Job::default() }))
+    });
+    let jobs: Vec<Job> = jobs.collect();
+    for case in all_cases() {
+        let job = jobs.iter().find(|job| job.advice().cases().any(|other| *other == case)).unwrap();
+        let answers = serde_json::json!(job);
+        let fields = answers.as_object().unwrap().iter().map(|(name, value)| (name.as_str(), value.as_str().unwrap()));
+        let fields: Vec<_> = fields.chain([("see", case.stage.as_str())]).collect();
+        let mut tries = (0..TRIES).map(|_| {
+            assert_eq!(learner.press("/lesson/guide", &form(&fields)).status, 303);
+            poll(&case.stage, || {
+                let (_, screening) = learner.json::<JobPage>("/api/lesson/guide").watched.unwrap();
+                matches!(screening.status, RunStatus::Ended | RunStatus::Failed(_)).then_some(screening)
+            })
+        });
+        let screening = tries.find(|screening| screening.status == RunStatus::Ended);
+        let screening = screening.unwrap_or_else(|| panic!("{} does not end as {:?}", case.stage, case.ending));
+        frames::compare(&learner, &screening.run, &screening.show.reels[0], &case.stage);
+    }
+}
