@@ -28,7 +28,7 @@ mod state;
 mod view;
 
 pub use cell::{CellState, Score};
-pub use place::{CellName, MatrixQuery};
+pub use place::{CellName, Columns, MatrixQuery};
 
 pub(crate) const ROOT: Root<MatrixPage> = Root { id: "matrix-page", view: view::matrix_page };
 

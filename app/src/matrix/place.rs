@@ -50,6 +50,17 @@ pub struct MatrixQuery {
     pub race: Option<String>,
     /// The strategy to display on narrow screens, which fit only one column.
     pub strategy: Option<String>,
+    pub columns: Columns,
+}
+
+/// Which strategies the page shows.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Columns {
+    /// The baseline, the four strategies of the lesson, and the learner's own locks.
+    #[default]
+    Main,
+    All,
 }
 
 impl MatrixQuery {
@@ -73,6 +84,9 @@ impl MatrixQuery {
         if let Some(strategy) = &self.strategy {
             parts.push(format!("strategy={strategy}"));
         }
+        if self.columns == Columns::All {
+            parts.push("columns=all".to_owned());
+        }
         if parts.is_empty() { String::new() } else { format!("?{}", parts.join("&")) }
     }
 
@@ -85,6 +99,12 @@ impl MatrixQuery {
     pub fn with_cell(&self, cell: Option<CellName>) -> MatrixQuery {
         let strategy = cell.as_ref().map(|cell| cell.strategy.clone()).or_else(|| self.strategy.clone());
         MatrixQuery { cell, strategy, ..self.clone() }
+    }
+
+    /// Returns a copy with the other set of columns. Deselects the cell and the strategy, which may not be among them.
+    pub(super) fn with_other_columns(&self) -> MatrixQuery {
+        let columns = if self.columns == Columns::All { Columns::Main } else { Columns::All };
+        MatrixQuery { columns, cell: None, strategy: None, ..self.clone() }
     }
 
     pub fn with_race(&self, race: &str) -> MatrixQuery {

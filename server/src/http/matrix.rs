@@ -17,7 +17,7 @@
 
 use app::Page;
 use app::lesson::pages::LessonPage;
-use app::matrix::{CellName, MatrixPage, MatrixQuery};
+use app::matrix::{CellName, Columns, MatrixPage, MatrixQuery};
 use axum::extract::{Path, Query, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Redirect, Response};
@@ -33,11 +33,11 @@ use super::learner::Learner;
 use super::pages::{problem, show};
 use super::problem::ApiError;
 use super::rate::rate_limited;
-use crate::matrix::board::{Board, BoardError};
+use crate::matrix::board::{Board, BoardError, is_shown};
 use crate::matrix::job::Job;
 use crate::matrix::queue::StartError;
 
-/// The rate limit for requests from one IP address that change the matrix. It is high, because learners enter their
+/// The rate limit for requests from one learner that change the matrix. It is high, because learners enter their
 /// predictions for a whole row in quick succession.
 const PER_SECOND: u64 = 20;
 const BURST: u32 = 60;
@@ -65,6 +65,8 @@ struct Params {
     cell: Option<String>,
     race: Option<String>,
     strategy: Option<String>,
+    #[serde(default)]
+    columns: Columns,
     /// The export format: `markdown` or `json`.
     form: Option<String>,
 }
@@ -75,7 +77,15 @@ impl Params {
         if let Some(name) = &self.strategy {
             check_strategy(name)?;
         }
-        Ok(MatrixQuery { guard: guard(self.guard.as_deref())?, cell, race: self.race, strategy: self.strategy })
+        let mut named = self.strategy.iter().chain(cell.as_ref().map(|cell| &cell.strategy));
+        let columns = if named.all(|name| is_shown(self.columns, name)) { self.columns } else { Columns::All };
+        Ok(MatrixQuery {
+            guard: guard(self.guard.as_deref())?,
+            cell,
+            race: self.race,
+            strategy: self.strategy,
+            columns,
+        })
     }
 }
 
@@ -169,7 +179,7 @@ async fn press(
 ) -> Response {
     let done = async {
         let place = params.place()?;
-        execute(&app, &learner, place.guard, command(&fields)?).await?;
+        execute(&app, &learner, place.guard, place.columns, command(&fields)?).await?;
         Ok::<_, ApiError>(place)
     };
     match done.await {
@@ -185,7 +195,8 @@ async fn press_in_background(
     learner: Learner,
     Form(fields): Form<Vec<(String, String)>>,
 ) -> Result<StatusCode, ApiError> {
-    execute(&app, &learner, params.place()?.guard, command(&fields)?).await?;
+    let place = params.place()?;
+    execute(&app, &learner, place.guard, place.columns, command(&fields)?).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -214,9 +225,16 @@ fn command(fields: &[(String, String)]) -> Result<Command, ApiError> {
 }
 
 /// Executes a matrix command. Returns how many runs were queued or cancelled.
-async fn execute(app: &App, learner: &Learner, guard: Option<Guard>, command: Command) -> Result<usize, ApiError> {
+async fn execute(
+    app: &App,
+    learner: &Learner,
+    guard: Option<Guard>,
+    columns: Columns,
+    command: Command,
+) -> Result<usize, ApiError> {
     let (board, learner) = (&app.board, learner.0.as_str());
-    let jobs: Vec<Job> = match command {
+    let is_named = matches!(command, Command::Run(Target::Cell(_) | Target::Column(_)));
+    let mut jobs: Vec<Job> = match command {
         Command::Predict { cell, covered } => {
             board.predict(learner, &cell, guard, covered).await?;
             return Ok(0);
@@ -234,6 +252,7 @@ async fn execute(app: &App, learner: &Learner, guard: Option<Guard>, command: Co
         Command::Run(Target::All) => board.unmeasured(learner, guard, |_| true).await?,
         Command::Run(Target::Race(script)) => board.race_jobs(learner, &script, guard).await?,
     };
+    jobs.retain(|job| is_named || is_shown(columns, &job.strategy.to_string()));
     Ok(app.matrix_queue.start(learner, jobs)?)
 }
 
@@ -259,7 +278,7 @@ async fn predict(
     Json(body): Json<PredictBody>,
 ) -> Result<StatusCode, ApiError> {
     let command = Command::Predict { cell: cell(&body.cell)?, covered: body.covered };
-    execute(&app, &learner, guard(body.guard.as_deref())?, command).await?;
+    execute(&app, &learner, guard(body.guard.as_deref())?, Columns::All, command).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -291,7 +310,7 @@ async fn run(
             return Err(ApiError::Bad(text.to_owned()));
         }
     };
-    let started = execute(&app, &learner, guard(body.guard.as_deref())?, Command::Run(target)).await?;
+    let started = execute(&app, &learner, guard(body.guard.as_deref())?, Columns::All, Command::Run(target)).await?;
     Ok((StatusCode::ACCEPTED, Json(json!({ "started": started }))))
 }
 

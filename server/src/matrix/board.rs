@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use app::matrix::{
-    CellName, Expected, MatrixPage, MatrixQuery, Measured, OpenedCell, PendingRun, Prediction, Race, Row, Score,
-    ShownCell,
+    CellName, Columns, Expected, MatrixPage, MatrixQuery, Measured, OpenedCell, PendingRun, Prediction, Race, Row,
+    Score, ShownCell,
 };
 use app::run::picture::timeline::FinishedRun;
 use app::ui::words;
@@ -255,7 +255,9 @@ impl Board {
 
     /// Loads the matrix page for the guard, matrix cell and strategy comparison that `place` selects.
     pub async fn page(&self, learner: &str, place: MatrixQuery) -> Result<MatrixPage, BoardError> {
-        let data = self.learner_data(learner).await?;
+        let mut data = self.learner_data(learner).await?;
+        let score = data.score();
+        data.columns.retain(|(name, _)| is_shown(place.columns, name));
         let rows = data.rows(place.guard);
         let opened = match &place.cell {
             Some(name) => Some(self.opened(&rows, name, place.guard).await?),
@@ -263,7 +265,7 @@ impl Board {
         };
         let race = self.race(&data, &place).await?;
         let strategies = data.columns.iter().map(|(name, _)| name.clone()).collect();
-        Ok(MatrixPage { score: data.score(), place, strategies, rows, opened, race })
+        Ok(MatrixPage { score, place, strategies, rows, opened, race })
     }
 
     async fn opened(&self, rows: &[Row], name: &CellName, guard: Option<Guard>) -> Result<OpenedCell, BoardError> {
@@ -413,4 +415,10 @@ fn read_row(lab: &Lab, row: MeasuredRow) -> Result<((String, String, String), Me
 /// need the lease and work durations, which are the same for all.
 fn any_scenario(fault: &Fault) -> Option<Scenario> {
     strategy::ALL.iter().find_map(|info| fault.script(info)?.ok())
+}
+
+/// Whether a strategy has a column on the page.
+pub fn is_shown(columns: Columns, strategy: &str) -> bool {
+    let is_in_lesson = course::lab::STRATEGIES.iter().any(|(name, _)| *name == strategy);
+    columns == Columns::All || is_in_lesson || strategy::ALL.iter().all(|info| info.name != strategy)
 }

@@ -74,7 +74,7 @@ async fn predict_reveal_and_race() {
     chrome.until("the verdicts of the measured cells", two).await;
     chrome.button("race", "two-at-once").await;
     let all = "const verdicts = [...document.querySelectorAll('.race-v b')].map(b => b.textContent);
-        return verdicts.length >= 6 && ['Overlap', 'No overlap'].every(word => verdicts.some(text => text.includes(word)))";
+        return verdicts.length === 5 && ['Overlap', 'No overlap'].every(word => verdicts.some(text => text.includes(word)))";
     chrome.until_within(RUN_LIMIT, "all verdicts", all).await;
     let is_over = "return document.getElementById('main').dataset.busy === 'false'";
     chrome.until_within(RUN_LIMIT, "the race ends", is_over).await;
@@ -194,6 +194,17 @@ async fn table_scrolls_to_the_column_of_a_linked_cell() {
     let is_visible = "const right = (of) => document.querySelector(of).getBoundingClientRect().right;
         return right('.matrix thead th:last-child') <= right('.mx-g .scroll-x') + 1";
     chrome.until("the last column is visible", is_visible).await;
+
+    // On a low window, the page also scrolls down to the cell. The other columns are one click away.
+    chrome.resize(1440, 500).await;
+    open(&chrome, &lab, "?cell=redlock/clock-jump").await;
+    let is_marked = "const cell = document.querySelector('td.marked:has(#c-redlock-clock-jump)');
+        return scrollY > 0 && cell.getBoundingClientRect().bottom < innerHeight";
+    chrome.until("the cell is marked and visible", is_marked).await;
+    let columns = "return document.querySelectorAll('.matrix thead code').length";
+    assert_eq!(chrome.script(columns).await, 5);
+    chrome.press("Show all").await;
+    chrome.until("all strategies", &format!("{columns} === {}", locks::strategy::ALL.len())).await;
     chrome.close().await;
 }
 

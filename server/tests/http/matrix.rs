@@ -156,7 +156,7 @@ async fn stream_notifies_of_changes_and_a_race_runs_every_strategy() {
     assert_eq!(begun.status, 202, "{}", begun.body);
     let all = locks::strategy::ALL.len();
     assert_eq!(begun.body, format!("{{\"started\":{all}}}"));
-    let address = format!("/matrix?race={run}");
+    let address = format!("/matrix?race={run}&columns=all");
     until("the race ends", || !learner.page(&address).contains("data-busy=\"true\"")).await;
     let page = learner.page(&address);
     assert_eq!(page.matches("class=\"race-v").count(), all, "each line ends with a verdict");

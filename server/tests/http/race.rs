@@ -33,7 +33,7 @@ impl Session<'_> {
     /// Replays the session under every strategy. Returns the HTML of the results and each strategy's run. Retries runs
     /// that were inconclusive because the machine was busy.
     async fn race(&self) -> (String, BTreeMap<String, String>) {
-        let address = format!("/matrix?race={}", self.run);
+        let address = format!("/matrix?race={}&columns=all", self.run);
         let mut race = String::new();
         for _ in 0..MAX_RACES {
             let begun = self.learner.post("/api/matrix/runs", &json!({ "race": self.run }));

@@ -19,10 +19,12 @@ pub(super) fn TableCell(state: MatrixState, row: usize, column: usize) -> impl I
     });
     let cell =
         state.select(move |page| page.rows.get(row).and_then(|row| row.cells.get(column)).cloned().unwrap_or_default());
+    let own_name = name.clone();
     let class = move || {
         let cell = cell.read();
+        let marked = if state.place.read().cell.as_ref() == Some(&own_name) { " marked" } else { "" };
         let selected = if *state.selected_strategy.read() == cell.strategy { " selected" } else { "" };
-        format!("mc {}{selected}", css_class(&cell))
+        format!("mc {}{selected}{marked}", css_class(&cell))
     };
     view! {
         <td class=class data-focus-fallback=name.id() on:keydown=move |event| handle_key(state, (row, column), &event)>

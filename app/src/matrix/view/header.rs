@@ -7,7 +7,7 @@ use locks::guard::{Guard, guard_name};
 use super::choice_link;
 use super::menu::LinkMenu;
 use crate::matrix::state::MatrixState;
-use crate::matrix::{PendingRun, Score};
+use crate::matrix::{Columns, PendingRun, Score};
 
 pub(super) const MAIN_BUTTON_ID: &str = "main-button";
 
@@ -31,9 +31,12 @@ pub(super) fn PageHeader(state: MatrixState) -> impl IntoView {
 
 fn score_text(Score { predicted, revealed, right }: Score) -> AnyView {
     if predicted == 0 {
-        return "Predict a cell’s result, then run the cell to check.".into_any();
+        return "Predict a cell with ✓ for covered or ✗ for not covered, and then run it.".into_any();
     }
     let cells = if predicted == 1 { " cell, " } else { " cells, " };
+    if revealed == 0 {
+        return view! { "You predicted " <b class="num">{predicted}</b> {cells} "and have run none yet." }.into_any();
+    }
     let total = if revealed == predicted { "them".to_owned() } else { format!("{revealed} revealed") };
     let end = format!(" of {total} right.");
     view! { "You predicted " <b class="num">{predicted}</b> {cells} <b class="num">{right}</b> {end} }.into_any()
@@ -107,6 +110,17 @@ pub(super) fn StrategyLinks(state: MatrixState) -> impl IntoView {
             (place.with_strategy(&name).href(), state.selected_strategy.get() == name)
         })
     });
-    view! { <nav class="mx-s" aria-label="Strategy shown"><span class="seg">{links.collect_view()}</span></nav> }
-        .into_any()
+    let other = match state.place.read_untracked().columns {
+        Columns::Main => format!("Show all {} strategies", locks::strategy::ALL.len()),
+        Columns::All => "Show only the lesson’s strategies".to_owned(),
+    };
+    view! {
+        <nav class="mx-s" aria-label="Strategy shown">
+            <span class="seg">{links.collect_view()}</span>
+            // The table's columns are fixed, so this link loads a new page.
+            <a class="btn" rel="external" href=move || state.place.read().with_other_columns().href()>{other}</a>
+            <a class="btn btn-quiet" href="/lesson/glossary">"These names in the lesson’s words"</a>
+        </nav>
+    }
+    .into_any()
 }

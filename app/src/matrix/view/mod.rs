@@ -2,6 +2,7 @@
 
 use leptos::ev::{self, MouseEvent, SubmitEvent};
 use leptos::prelude::*;
+use web_sys::ScrollLogicalPosition;
 
 use super::state::MatrixState;
 use super::{MatrixPage, MatrixQuery};
@@ -27,6 +28,7 @@ pub(super) fn matrix_page(page: MatrixPage) -> AnyView {
         let listener = window_event_listener(ev::popstate, move |_| state.refresh());
         on_cleanup(move || listener.remove());
     });
+    Effect::new(|_| request_animation_frame(scroll_to_marked));
     let submit = move |event: SubmitEvent| {
         event.prevent_default();
         state.submit(http::form_fields(&event));
@@ -66,6 +68,17 @@ fn TableAndDetails(state: MatrixState) -> impl IntoView {
     .into_any()
 }
 
+/// Scrolls to the cell or the race that the page's address names.
+fn scroll_to_marked() {
+    let wants_race = window().location().hash().is_ok_and(|hash| hash == "#race");
+    if let Ok(Some(marked)) = document().query_selector(if wants_race { "#race" } else { ".mx .marked" }) {
+        let options = web_sys::ScrollIntoViewOptions::new();
+        let is_race = marked.id() == "race";
+        options.set_block(if is_race { ScrollLogicalPosition::Start } else { ScrollLogicalPosition::Center });
+        marked.scroll_into_view_with_scroll_into_view_options(&options);
+    }
+}
+
 /// Scrolls the table sideways, if the selected strategy's column is not completely visible.
 fn scroll_to_selected_column() {
     let found = [".mx-g .scroll-x", ".matrix .c0", ".matrix thead .selected"]
@@ -83,7 +96,7 @@ fn follow_link(state: MatrixState, event: &MouseEvent) {
     if event.button() != 0 || event.ctrl_key() || event.meta_key() || event.shift_key() || event.alt_key() {
         return;
     }
-    let link = event_target::<web_sys::Element>(event).closest("a[href^='/matrix']").ok().flatten();
+    let link = event_target::<web_sys::Element>(event).closest("a[href^='/matrix']:not([rel=external])").ok().flatten();
     let Some(href) = link.and_then(|link| link.get_attribute("href")) else { return };
     event.prevent_default();
     // Drop the URL fragment. It is needed only without JavaScript, to scroll after a full page load.

@@ -22,8 +22,9 @@ pub(super) fn RacePanel(state: MatrixState) -> impl IntoView {
         let line = state.select(move |page| page.race.lines.get(index).cloned());
         move || line.get().map(|line| view! { <StrategyLine line /> })
     });
+    let class = move || if state.place.read().race.is_some() { "panel race marked" } else { "panel race" };
     view! {
-        <section class="panel race" id="race" aria-label="Race" data-focus-fallback=RACE_BUTTON_ID>
+        <section class=class id="race" aria-label="Race" data-focus-fallback=RACE_BUTTON_ID>
             <RaceHeader state />
             <ol>{move || axis.get().map(axis_line)}{lines.collect_view()}</ol>
         </section>
