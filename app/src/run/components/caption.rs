@@ -16,12 +16,16 @@ pub(crate) fn CaptionBar() -> impl IntoView {
     });
     let chip = Memo::new(move |_| caption.read().chip);
     let note = Memo::new(move |_| state.with(caption::strategy_note));
+    // The counters beside the caption cover all schedules, so the caption says which one it is about.
+    let has_several = Memo::new(move |_| state.with(|stage| stage.catalog.len() > 1));
+    let subject =
+        move || has_several.get().then(|| view! { <code class="about">{format!("{}: ", state.schedule.get())}</code> });
     let class = move || if chip.get().is_some() { "caption harm wide" } else { "caption wide" };
     view! {
         <section class=class aria-label="Current situation">
             <div class="said">
                 {move || chip.get().map(|word| view! { <span class="viol-chip"><Icon name="oct" />{word}</span> })}
-                <p><b>{move || caption.read().what.clone()}</b>{move || format!(" {}", caption.read().why)}</p>
+                <p>{subject}<b>{move || caption.read().what.clone()}</b>{move || format!(" {}", caption.read().why)}</p>
                 {move || note.get().map(|note| view! { <StrategyLine note /> })}
             </div>
             <Figures />

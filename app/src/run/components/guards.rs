@@ -17,13 +17,15 @@ pub(super) fn Guards() -> impl IntoView {
     let title = move || {
         guard_panel.read().as_ref().map_or("What each guard would do", |guard_panel| &guard_panel.title).to_owned()
     };
+    // Without an effect to show, say which schedule has none. The counters above cover all of them.
+    let note = move || guard_panel.read().as_ref().map_or_else(|| state.schedule.get(), |panel| panel.note.clone());
     let guards = std::iter::once(None).chain(Guard::ALL.map(Some));
     view! {
         <section class="panel" aria-label="Guards">
             <header class="panel-h">
                 <h2>{title}</h2>
                 <span class="grow"></span>
-                <span class="src">{move || guard_panel.read().as_ref().map(|panel| panel.note.clone())}</span>
+                <span class="src">{note}</span>
             </header>
             <dl class="ladder">{guards.map(|guard| view! { <GuardLine guard_panel guard /> }).collect_view()}</dl>
         </section>

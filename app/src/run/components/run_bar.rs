@@ -203,21 +203,21 @@ fn handlers() -> Vec<Group> {
     vec![("", all.map(|handler| choice(words::handler(handler), words::handler_text(handler))).into())]
 }
 
-/// The options of the strategy menu: each built-in strategy with its variants, then the user's own locks.
+/// The options of the strategy menu: each built-in strategy with its sound variants, then the user's own locks, and
+/// last the variants that are broken on purpose.
 fn strategies(setup: &Setup) -> Vec<Group> {
+    let variants = |info: &'static strategy::Info, broken: bool| {
+        let variants = info.variants.iter().filter(move |variant| variant.broken == broken);
+        variants
+            .map(move |variant| Choice { broken, ..choice(format!("{}/{}", info.name, variant.name), variant.text) })
+    };
     let own: Vec<Choice> =
         setup.own_locks.iter().map(|(name, lock)| choice(format!("own/{name}"), &lock.title)).collect();
     strategy::ALL
         .iter()
-        .map(|info| {
-            let mut values = vec![choice(info.name, info.text)];
-            values.extend(info.variants.iter().map(|variant| Choice {
-                broken: variant.broken,
-                ..choice(format!("{}/{}", info.name, variant.name), variant.text)
-            }));
-            (info.name, values)
-        })
+        .map(|info| (info.name, [choice(info.name, info.text)].into_iter().chain(variants(info, false)).collect()))
         .chain((!own.is_empty()).then_some(("your locks", own)))
+        .chain([("broken on purpose", strategy::ALL.iter().flat_map(|info| variants(info, true)).collect())])
         .collect()
 }
 
