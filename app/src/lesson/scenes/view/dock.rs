@@ -83,7 +83,7 @@ fn press_option(event: &web_sys::KeyboardEvent) {
     let Some(number) = event.key().parse::<u8>().ok().filter(|number| *number > 0 && is_shortcut(event)) else {
         return;
     };
-    let css = format!(".dock .opt:nth-child({number}), .st-replica.at-{} .st-step", number - 1);
+    let css = format!(".dock .opt:nth-child({number}), .st-replica.at-{} .st-step[type=submit]", number - 1);
     if let Ok(Some(option)) = document().query_selector(&css) {
         option.unchecked_into::<web_sys::HtmlElement>().click();
         event.prevent_default();
