@@ -27,7 +27,10 @@ mod summary;
 pub mod turns;
 mod wires;
 
-pub use frame::*;
+pub use frame::{
+    Answer, AuditRow, Bank, Change, Claim, ClaimState, Frame, Health, Message, Node, Payment, Replica, Store, Tenant,
+    Verb,
+};
 use locks::event::{Event, Kind};
 use locks::setup::Setup;
 pub use pills::{AMOUNT, euros, seconds, time_of_day};
