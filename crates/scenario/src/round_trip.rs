@@ -248,7 +248,11 @@ fn action() -> impl Strategy<Value = Action> {
         links().prop_map(Action::Cut),
         (links(), any::<bool>()).prop_map(|(links, drop)| Action::Heal { links, drop }),
         (links(), 0..1000_u64, 0..10_u64).prop_map(|(links, ms, jitter_ms)| Action::Delay { links, ms, jitter_ms }),
-        (links(), direction()).prop_map(|(links, what)| Action::Hold { links, what }),
+        (links(), direction(), proptest::option::of(1..9u64)).prop_map(|(links, what, nth)| Action::Hold {
+            links,
+            what,
+            nth
+        }),
         (links(), of(direction())).prop_map(|(links, what)| Action::LetGo { links, what }),
         (names(), -9000_i64..9000).prop_map(|(replica, shift_ms)| Action::Clock { replica, shift_ms }),
         on_stores(),

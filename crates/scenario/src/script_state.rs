@@ -123,7 +123,7 @@ impl ScriptState {
             }
             Action::Heal { links, .. } => self.heal(links),
             Action::Delay { links, .. } => self.check_exist(&links.replica),
-            Action::Hold { links, what } => {
+            Action::Hold { links, what, .. } => {
                 self.check_exist(&links.replica);
                 self.held.extend(links.each().into_iter().map(|(name, endpoint)| (name, endpoint, *what)));
             }

@@ -34,6 +34,7 @@ use locks::ids::Endpoint;
 use tokio::sync::{mpsc, watch};
 
 pub use decoder::Decoded;
+use decoder::RequestCounter;
 pub use delay::Delay;
 pub use rules::{Hold, Rules};
 pub use socket::Upstream;
@@ -83,12 +84,14 @@ struct LinkId {
 #[derive(Clone)]
 struct Reporter {
     sender: mpsc::UnboundedSender<Passed>,
-    is_for_adapters: bool,
+    /// Set on a port for adapters, whose traffic is decoded.
+    adapter_requests: Option<RequestCounter>,
 }
 
 struct Link {
     /// A second listening port, for the adapters of user-supplied locks. The same faults apply to it. Opened on demand.
     adapter_port: Option<u16>,
+    adapter_requests: RequestCounter,
     port: u16,
     rules: watch::Sender<Rules>,
     /// The number of connections on which the link may still have requests to forward.
@@ -146,7 +149,8 @@ impl Links {
             self.lock().iter_mut().filter(|(id, _)| id.replica == replica && id.endpoint != Endpoint::Bank)
         {
             if link.adapter_port.is_none() {
-                link.adapter_port = Some(self.listen(id, link.rules.subscribe(), watch::Sender::new(0), true)?);
+                let counter = Some(link.adapter_requests.clone());
+                link.adapter_port = Some(self.listen(id, link.rules.subscribe(), watch::Sender::new(0), counter)?);
             }
             ports.extend(link.adapter_port.map(|port| (id.endpoint, port)));
         }
@@ -156,7 +160,8 @@ impl Links {
     fn open_link(&self, id: &LinkId) -> Result<Link, LinkError> {
         let (sender, rules) = watch::channel(Rules::default());
         let (count, requesting) = watch::channel(0);
-        Ok(Link { port: self.listen(id, rules, count, false)?, adapter_port: None, rules: sender, requesting })
+        let port = self.listen(id, rules, count, None)?;
+        Ok(Link { port, adapter_port: None, adapter_requests: RequestCounter::default(), rules: sender, requesting })
     }
 
     fn listen(
@@ -164,7 +169,7 @@ impl Links {
         id: &LinkId,
         rules: watch::Receiver<Rules>,
         requesting: watch::Sender<usize>,
-        is_for_adapters: bool,
+        adapter_requests: Option<RequestCounter>,
     ) -> Result<u16, LinkError> {
         let bind = || {
             let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
@@ -175,7 +180,7 @@ impl Links {
         let (listener, port) =
             bind().map_err(|source| LinkError::Bind { replica: id.replica.clone(), endpoint: id.endpoint, source })?;
         self.new_links
-            .send(NewLink { id: id.clone(), listener, rules, requesting, is_for_adapters })
+            .send(NewLink { id: id.clone(), listener, rules, requesting, adapter_requests })
             .map_err(|_| LinkError::Ended)?;
         Ok(port)
     }
@@ -235,9 +240,30 @@ impl Links {
         self.change(replica, endpoint, |rules| rules.hold.set(direction, true))
     }
 
+    /// Like [`Links::hold`], but adapters may first send `nth - 1` more requests on this link, and get their replies.
+    pub fn hold_from(
+        &self,
+        replica: &str,
+        endpoint: Endpoint,
+        direction: Direction,
+        nth: u64,
+    ) -> Result<(), LinkError> {
+        let id = LinkId { replica: replica.to_owned(), endpoint };
+        let so_far = self.lock().get(&id).map_or(0, |link| link.adapter_requests.so_far());
+        self.change(replica, endpoint, |rules| {
+            rules.hold.set(direction, true);
+            rules.first_held = Some(so_far + nth);
+        })
+    }
+
     /// Undoes [`Links::hold`]: delivers the bytes buffered in `direction` and resumes forwarding.
     pub fn let_go(&self, replica: &str, endpoint: Endpoint, direction: Direction) -> Result<(), LinkError> {
-        self.change(replica, endpoint, |rules| rules.hold.set(direction, false))
+        self.change(replica, endpoint, |rules| {
+            rules.hold.set(direction, false);
+            if rules.hold == Hold::default() {
+                rules.first_held = None;
+            }
+        })
     }
 
     /// Resets every replica's connections to `endpoint`. Faults stay in force.

@@ -122,7 +122,7 @@ pub(super) async fn serve(
     };
     let conversation = RefCell::new(Conversation { last: None, sniffer: Sniffer::new(id.endpoint) });
     let replica_closed = Notify::new();
-    let decoder = reporter.is_for_adapters.then(|| RefCell::new(Decoder::new(id.endpoint)));
+    let decoder = reporter.adapter_requests.clone().map(|counter| RefCell::new(Decoder::new(id.endpoint, counter)));
     let connection =
         Connection { replica, upstream, accepted_at, number, id, reporter, conversation, decoder, replica_closed };
     let requests = async {
@@ -195,7 +195,7 @@ impl Connection {
                 Err(_) => flow.push_end(End::Reset, now_us(), rules),
             }
         }
-        let ignores_hold = self.decoder.as_ref().is_some_and(|decoder| !decoder.borrow().is_writing());
+        let ignores_hold = self.decoder.as_ref().is_some_and(|decoder| !decoder.borrow().is_caught());
         let rules = if ignores_hold { &Rules { hold: Hold::default(), ..rules.clone() } } else { rules };
         let mut wait = Wait::default();
         loop {
@@ -262,7 +262,7 @@ impl Connection {
 
     fn decode(&self, direction: Direction, bytes: &[u8], rules: &Rules) {
         let Some(decoder) = &self.decoder else { return };
-        for message in decoder.borrow_mut().feed(direction, bytes, rules.hold != Hold::default()) {
+        for message in decoder.borrow_mut().feed(direction, bytes, rules) {
             self.send_report(direction, now_us(), 0, Some(message));
         }
     }

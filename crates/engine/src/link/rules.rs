@@ -11,6 +11,10 @@ pub struct Rules {
     pub cut: bool,
     /// The directions in which the link buffers bytes instead of forwarding them.
     pub hold: Hold,
+    /// The number of the adapters' request at which the hold begins, as the link's `RequestCounter` counts. `None`: it
+    /// begins at the first request that may write.
+    #[serde(skip)]
+    pub(super) first_held: Option<u64>,
     /// The delay for bytes that are read from now on.
     pub delay: Delay,
     /// Incremented to reset all of the link's connections. A connection closes when this counter differs from its

@@ -13,6 +13,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::{LocalSet, spawn_local};
 use tokio::time::sleep;
 
+use super::decoder::RequestCounter;
 use super::pump::{self, ConnectionNumber, RequestingConnection};
 use super::rules::Rules;
 use super::socket::Upstream;
@@ -25,7 +26,8 @@ pub(super) type Upstreams = Arc<Mutex<BTreeMap<Endpoint, Upstream>>>;
 pub(super) struct NewLink {
     pub(super) id: LinkId,
     pub(super) listener: TcpListener,
-    pub(super) is_for_adapters: bool,
+    /// Set if the port is for adapters.
+    pub(super) adapter_requests: Option<RequestCounter>,
     pub(super) rules: watch::Receiver<Rules>,
     /// The number of connections on which the link may still have requests to forward.
     pub(super) requesting: watch::Sender<usize>,
@@ -44,7 +46,7 @@ pub(super) fn start(
             LocalSet::new().block_on(&runtime, async move {
                 let accepted = Rc::new(Cell::new(0));
                 while let Some(link) = new_links.recv().await {
-                    let reporter = Reporter { sender: passed.clone(), is_for_adapters: link.is_for_adapters };
+                    let reporter = Reporter { sender: passed.clone(), adapter_requests: link.adapter_requests.clone() };
                     spawn_local(accept(link, upstreams.clone(), reporter, accepted.clone()));
                 }
             });

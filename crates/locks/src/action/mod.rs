@@ -59,6 +59,10 @@ pub enum Action {
         #[serde(flatten)]
         links: Links,
         what: Direction,
+        /// With an own lock: the adapter's request at which the hold begins, counted from 1 on each link. `None`: its
+        /// first request that may write.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        nth: Option<u64>,
     },
     LetGo {
         #[serde(flatten)]

@@ -82,17 +82,19 @@ pub(super) fn read_delay(node: &Node, problems: &mut Problems) -> Option<Action>
     })
 }
 
-pub(super) fn write_hold(links: &Links, what: Direction) -> String {
+pub(super) fn write_hold(links: &Links, what: Direction, nth: Option<u64>) -> String {
     let mut table = write(links);
     table.add("what", write_direction(what));
+    table.add_some("nth", nth.map(|nth| nth.to_string()));
     table.inline()
 }
 
-/// `hold = { replica, endpoint, what }`: hold back requests or replies until `let_go`.
+/// `hold = { replica, endpoint, what, nth }`: hold back requests or replies until `let_go`.
 pub(super) fn read_hold(node: &Node, problems: &mut Problems) -> Option<Action> {
     read(node, "`hold`", problems, |table, links, problems| {
         let what = table.need("what", problems).and_then(|node| word(node, "what", DIRECTIONS, problems));
-        Some(Action::Hold { links: links?, what: what? })
+        let nth = table.get("nth").and_then(|node| number(node, "nth", 1..=1000, problems));
+        Some(Action::Hold { links: links?, what: what?, nth })
     })
 }
 

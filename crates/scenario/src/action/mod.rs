@@ -39,7 +39,7 @@ pub fn to_toml_inline(action: &Action) -> String {
         Action::Cut(links) => links::write_cut(links),
         Action::Heal { links, drop } => links::write_heal(links, *drop),
         Action::Delay { links, ms, jitter_ms } => links::write_delay(links, *ms, *jitter_ms),
-        Action::Hold { links, what } => links::write_hold(links, *what),
+        Action::Hold { links, what, nth } => links::write_hold(links, *what, *nth),
         Action::LetGo { links, what } => links::write_let_go(links, *what),
         Action::Node(action) => node::write(action),
         Action::Reset => reset::write(),

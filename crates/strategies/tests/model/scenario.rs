@@ -157,7 +157,7 @@ impl<S: Checkable> Script<'_, S> {
         let out_of_reach = |node: &u8| !reach.is_empty() && !reach.contains(node);
         let endpoint: Vec<_> = (1..=Endpoint::REDIS_NODES).filter(out_of_reach).map(Endpoint::Redis).collect();
         if !endpoint.is_empty() {
-            self.actions.push(Action::Hold { links: Links { replica, endpoint }, what: Direction::Request });
+            self.actions.push(Action::Hold { links: Links { replica, endpoint }, what: Direction::Request, nth: None });
         }
     }
 

@@ -2,7 +2,8 @@
 //! faults which messages to hold back.
 //!
 //! Many lock libraries connect inside `acquire`. If a `hold` fault blocked their handshake, they would never send the
-//! lock command. So on an adapter's connections, the fault blocks only requests that may write, and their replies.
+//! lock command. So on an adapter's connections, the fault catches only some requests, and blocks those or their
+//! replies: all from a given number on, or else those that look as if they may write.
 
 mod postgres;
 mod redis;
@@ -10,9 +11,13 @@ mod redis;
 mod tests;
 mod zookeeper;
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
 use locks::action::Direction;
 use locks::ids::Endpoint;
 
+use super::rules::{Hold, Rules};
 use crate::text::shortened;
 use crate::wire::{Cursor, Unreadable};
 
@@ -29,6 +34,22 @@ pub struct Decoded {
     pub is_held: bool,
 }
 
+/// Counts the requests that adapters send on one link, across all its connections.
+#[derive(Clone, Default)]
+pub(super) struct RequestCounter(Arc<AtomicU64>);
+
+impl RequestCounter {
+    pub(super) fn so_far(&self) -> u64 {
+        self.0.load(Ordering::Relaxed)
+    }
+
+    /// Counts a request and returns its number, from 1.
+    fn count(&self) -> u64 {
+        self.0.fetch_add(1, Ordering::Relaxed) + 1
+    }
+}
+
+#[derive(Clone, Default)]
 struct Request {
     text: String,
     may_write: bool,
@@ -48,29 +69,36 @@ pub(super) struct Decoder {
     unread: [Vec<u8>; 2],
     requests: u64,
     replies: u64,
-    /// The sequence number of the latest request that may write to the store.
-    last_write: u64,
+    /// The sequence number of the latest request that a `hold` fault catches.
+    last_caught: u64,
+    on_link: RequestCounter,
 }
 
 impl Decoder {
-    pub(super) fn new(endpoint: Endpoint) -> Decoder {
+    pub(super) fn new(endpoint: Endpoint, on_link: RequestCounter) -> Decoder {
         let protocol: Box<dyn Protocol> = match endpoint {
             Endpoint::Postgres => Box::<postgres::Postgres>::default(),
             Endpoint::ZooKeeper => Box::<zookeeper::ZooKeeper>::default(),
             _ => Box::new(redis::Redis),
         };
-        Decoder { protocol: Some(protocol), unread: Default::default(), requests: 0, replies: 0, last_write: 0 }
+        Decoder {
+            protocol: Some(protocol),
+            unread: Default::default(),
+            requests: 0,
+            replies: 0,
+            last_caught: 0,
+            on_link,
+        }
     }
 
-    /// Whether a request that may write to the store is still unanswered. A `hold` fault blocks this connection only
-    /// while that is true.
-    pub(super) fn is_writing(&self) -> bool {
-        self.last_write > self.replies
+    /// Whether a request that a `hold` fault catches is still unanswered. The fault blocks this connection only while
+    /// that is true.
+    pub(super) fn is_caught(&self) -> bool {
+        self.last_caught > self.replies
     }
 
-    /// Buffers `bytes` and returns the messages that are now complete. `has_hold` says whether a fault is holding back
-    /// traffic on this link.
-    pub(super) fn feed(&mut self, direction: Direction, bytes: &[u8], has_hold: bool) -> Vec<Decoded> {
+    /// Buffers `bytes` and returns the messages that are now complete.
+    pub(super) fn feed(&mut self, direction: Direction, bytes: &[u8], rules: &Rules) -> Vec<Decoded> {
         let side = usize::from(direction == Direction::Reply);
         let unread = [&std::mem::take(&mut self.unread[side]), bytes].concat();
         let (mut input, mut messages) = (Cursor(&unread), Vec::new());
@@ -78,7 +106,7 @@ impl Decoder {
             let rest = input.0;
             let message = match direction {
                 Direction::Request => {
-                    protocol.request(&mut input).map(|request| Some(self.count_request(request?, has_hold)))
+                    protocol.request(&mut input).map(|request| Some(self.count_request(request?, rules)))
                 }
                 Direction::Reply => protocol.reply(&mut input).map(|reply| self.count_reply(&reply?)),
             };
@@ -93,18 +121,20 @@ impl Decoder {
         }
         let text = format!("({} bytes that the lab cannot read)", bytes.len());
         messages.extend(match direction {
-            Direction::Request if self.is_writing() => None,
-            Direction::Request => Some(self.count_request(Request { text, may_write: true }, has_hold)),
+            Direction::Request if self.requests > self.replies => None,
+            Direction::Request => Some(self.count_request(Request { text, may_write: true }, rules)),
             Direction::Reply => self.count_reply(&text),
         });
         messages
     }
 
-    fn count_request(&mut self, request: Request, has_hold: bool) -> Decoded {
-        let is_held = has_hold && request.may_write && !self.is_writing();
+    fn count_request(&mut self, request: Request, rules: &Rules) -> Decoded {
+        let number = self.on_link.count();
+        let is_caught = rules.first_held.map_or(request.may_write, |first| number >= first);
+        let is_held = rules.hold != Hold::default() && is_caught && !self.is_caught();
         self.requests += 1;
-        if request.may_write {
-            self.last_write = self.requests;
+        if is_caught {
+            self.last_caught = self.requests;
         }
         Decoded { nth: self.requests, text: shortened(&request.text, 1500), is_held }
     }

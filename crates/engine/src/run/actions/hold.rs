@@ -9,10 +9,23 @@ use crate::run::error::ActError;
 
 use super::start_pairs;
 
-pub(super) async fn run(env: &Environment, links: &Links, direction: Direction) -> Result<(), ActError> {
+pub(super) async fn run(
+    env: &Environment,
+    links: &Links,
+    direction: Direction,
+    nth: Option<u64>,
+) -> Result<(), ActError> {
+    if nth.is_some() && env.state_watch.look(|run| run.adapters.profile.is_none()) {
+        let text = "`nth` counts the requests of an own lock's adapter; with a built-in strategy, advance to a gate \
+                    such as `send:acquire` and hold from there";
+        return Err(ActError::BadValue(text.to_owned()));
+    }
     start_pairs(env, links).await?;
     env.each_link(links, |replica, endpoint| {
-        env.links.hold(replica, endpoint, direction)?;
+        match nth {
+            Some(nth) => env.links.hold_from(replica, endpoint, direction, nth)?,
+            None => env.links.hold(replica, endpoint, direction)?,
+        }
         env.begin_fault(Fault::Hold { replica: replica.to_owned(), endpoint, direction }, now_us(), None);
         Ok(())
     })

@@ -92,7 +92,7 @@ async fn perform(env: &Environment, action: &Action) -> Result<(), ActError> {
         Action::Cut(links) => cut::run(env, links).await,
         Action::Heal { links, drop } => heal::run(env, links, *drop).await,
         Action::Delay { links, ms, jitter_ms } => delay::run(env, links, *ms, *jitter_ms).await,
-        Action::Hold { links, what } => hold::run(env, links, *what).await,
+        Action::Hold { links, what, nth } => hold::run(env, links, *what, *nth).await,
         Action::LetGo { links, what } => let_go::run(env, links, *what).await,
         Action::Clock { replica, shift_ms } => clock::run(env, replica, *shift_ms).await,
         Action::Node(node) => node::run(env, node).await,

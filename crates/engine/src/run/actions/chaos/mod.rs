@@ -88,7 +88,7 @@ async fn perform_fault(env: &Environment, action: &Action) -> Result<(), ActErro
         Action::Cut(links) => super::cut::run(env, links).await,
         Action::Heal { links, drop } => super::heal::run(env, links, *drop).await,
         Action::Delay { links, ms, jitter_ms } => super::delay::run(env, links, *ms, *jitter_ms).await,
-        Action::Hold { links, what } => super::hold::run(env, links, *what).await,
+        Action::Hold { links, what, nth } => super::hold::run(env, links, *what, *nth).await,
         Action::LetGo { links, what } => super::let_go::run(env, links, *what).await,
         Action::Clock { replica, shift_ms } => super::clock::run(env, replica, *shift_ms).await,
         Action::Node(node) => super::node::run(env, node).await,

@@ -100,7 +100,7 @@ fn draw_fault(random: &mut StdRng, state: &ChaosState) -> Option<(Target, Action
         }
         4 => {
             let what = if random.random_bool(0.5) { Direction::Request } else { Direction::Reply };
-            let hold = Action::Hold { links: links.clone(), what };
+            let hold = Action::Hold { links: links.clone(), what, nth: None };
             (of_replica, hold, Some(Action::LetGo { links, what: Some(what) }))
         }
         5 => {
