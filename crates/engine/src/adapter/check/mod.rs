@@ -165,24 +165,48 @@ impl Report {
             // Skip the expiry test: the library's shortest lease is too long to wait for.
             return a.release().await.map(drop);
         }
-        self.check_renewal(a, b, Duration::from_millis(short.lease_ms.unwrap_or(SHORT_MS))).await?;
-        let has_expired = b.acquire(LONG_MS, 4 * SHORT_MS).await?.success == Some(true);
-        let text = "Client A's lease of one second did not expire. If the lock has no lease, add \"lease_ms\":null \
-            to the answer to acquire.";
-        self.expect(has_expired, "B takes over an expired lease", b.mistake(text, GRANTED));
-        if has_expired && a.renew(SHORT_MS).await?.success == Some(true) {
+        // Test the expiry before any renewal, which would repair a wrong expiry of acquire.
+        if !self.takes_over(b, "acquire", "B takes over an expired lease").await? {
+            return a.release().await.map(drop);
+        }
+        if a.renew(SHORT_MS).await?.success == Some(true) {
             let text = "Client A renewed the lock while B held it. Renew only if the store still has your own token.";
             self.problems.push(a.mistake(text, r#"{"held":false}"#));
         }
         a.release().await?;
-        if has_expired {
-            let is_kept = a.acquire(LONG_MS, 0).await?.success != Some(true);
-            let text = "After client A's lease had expired, its late release freed B's lock. Release only if \
-                the store still has your own token.";
-            self.expect(is_kept, "A's late release leaves B's lock alone", a.mistake(text, REFUSED));
+        let is_kept = a.acquire(LONG_MS, 0).await?.success != Some(true);
+        let text = "After client A's lease had expired, its late release freed B's lock. Release only if the store \
+            still has your own token.";
+        self.expect(is_kept, "A's late release leaves B's lock alone", a.mistake(text, REFUSED));
+        if !is_kept {
+            a.release().await?;
+        }
+        b.release().await?;
+
+        if a.acquire(SHORT_MS, 0).await?.success != Some(true) {
+            return Err(a.mistake("Client A could not acquire the lock again, although it was free.", GRANTED));
+        }
+        self.check_renewal(a, b, Duration::from_millis(short.lease_ms.unwrap_or(SHORT_MS))).await?;
+        if self.takes_over(b, "renew", "a renewed lease expires too").await? {
             b.release().await?;
         }
-        Ok(())
+        a.release().await.map(drop)
+    }
+
+    /// Checks that B gets the lock when the short lease has ended that A's request `op` asked for.
+    async fn takes_over(&mut self, b: &mut Client, op: &str, passed: &str) -> Result<bool, String> {
+        let has_expired = b.acquire(LONG_MS, 4 * SHORT_MS).await?.success == Some(true);
+        // Redis has no sessions, so a lock there that never expires is a bug.
+        let exception = match self.profile.info().uses {
+            [Endpoint::Redis(_), ..] => "",
+            _ => " Only a lock that ends with its session, and has no lease, answers acquire with \"lease_ms\":null.",
+        };
+        let text = format!(
+            "Client A's lease of one second did not expire. Check that {op} sets the expiry, and in the unit that the \
+             store expects.{exception}"
+        );
+        self.expect(has_expired, passed, b.mistake(&text, GRANTED));
+        Ok(has_expired)
     }
 
     /// Renews A's lock several times, and checks that B cannot acquire it while the renewed lease is valid.
