@@ -17,10 +17,9 @@ const adapter = {
     mutex = new Mutex(redis, ask.lock, {
       lockTimeout: ask.lease_ms,
       ...(ask.wait_ms ? { acquireTimeout: ask.wait_ms } : { acquireAttemptsLimit: 1 }),
-      refreshInterval: ask.renew ? ask.lease_ms / 3 : 0, // 0: never
       onLockLost: () => send({ lost: true }), // without this the program would end
     })
-    return { granted: await mutex.tryAcquire(), renews: ask.renew }
+    return { granted: await mutex.tryAcquire(), renews: true }
   },
   renew: () => ({ unsupported: true }), // the library renews by itself
   async release() {
