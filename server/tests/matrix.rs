@@ -115,6 +115,29 @@ fn broken_variant_is_measured_without_an_expected_result() {
 }
 
 #[test]
+fn delayed_restart_covers_a_node_that_loses_its_memory() {
+    let cell = &measure("--strategies redlock/delayed-restart --faults node-memory-loss", 1)[0];
+    assert_eq!((&cell["measured"], &cell["figures"]["overlaps"]), (&json!("covered"), &json!(0)), "{cell}");
+}
+
+/// The strategy repeats a release that got no reply. Without the owner check, that frees the next holder's lock.
+#[test]
+#[ignore = "scripts/test --all"]
+fn lost_reply_exposes_a_release_without_an_owner_check() {
+    let cell = &measure("--strategies redis-set-nx/plain-del --faults lost-reply-to-release", 1)[0];
+    assert_eq!(cell["measured"], "not-covered", "{cell}");
+}
+
+/// This variant cannot get the lock on three nodes, so there is no holder whose node could forget it.
+#[test]
+#[ignore = "scripts/test --all"]
+fn fault_that_strikes_no_holder_is_inconclusive() {
+    let options = "--strategies redlock/all-nodes-needed --faults node-memory-loss";
+    let text = common::output_with_status(&mut matrix(common::data_dir().path(), options), common::INCONCLUSIVE);
+    assert!(text.contains("struck no holder"), "{text}");
+}
+
+#[test]
 fn unknown_names_are_refused_with_a_list_of_valid_ones() {
     let options = "--strategies pg-leese --faults earthquake --guards luck";
     let text = common::output_with_status(&mut matrix(common::data_dir().path(), options), 2);

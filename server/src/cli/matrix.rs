@@ -12,9 +12,10 @@ use std::time::Duration;
 
 use clap::Args as ClapArgs;
 use engine::lab::{Lab, LabConfig};
-use engine::matrix::cell::{Cell, CellError, Measured};
+use engine::matrix::cell::{Cell, Measured};
 use engine::matrix::faults::{self, Fault};
 use engine::matrix::timing::Timing;
+use engine::matrix::trial::CellError;
 use engine::run::export::Export;
 use engine::{output, own};
 use indicatif::{ProgressBar, ProgressStyle};

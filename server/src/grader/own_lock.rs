@@ -6,8 +6,9 @@ use std::sync::Arc;
 use course::homework::own_lock::FAULTS;
 use course::homework::{Failure, Graded};
 use engine::lab::Lab;
-use engine::matrix::cell::{Cell, TrialResult};
+use engine::matrix::cell::Cell;
 use engine::matrix::faults;
+use engine::matrix::trial::TrialResult;
 use engine::own::{self, OwnError, OwnLock};
 use engine::protocol::adapter::Program;
 use engine::run::export::judged;
@@ -85,8 +86,11 @@ async fn play(lab: &Lab, lock: &Arc<OwnLock>, fault: &'static faults::Fault, num
     let result = trial.run(lab, &CancellationToken::new()).await.map_err(|error| lab_failed(error.to_string()))?;
     match result.coverage {
         Coverage::Covered => Ok(1),
+        Coverage::NotApplicable => Ok(0),
         Coverage::NotCovered => Err(Box::new(Graded::Failed(Box::new(failure(fault, number, result))))),
-        _ => Err(lab_failed(format!("{} was inconclusive: {}", fault.name, result.why.unwrap_or_default()))),
+        Coverage::Inconclusive => {
+            Err(lab_failed(format!("{} was inconclusive: {}", fault.name, result.why.unwrap_or_default())))
+        }
     }
 }
 

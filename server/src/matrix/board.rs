@@ -93,10 +93,7 @@ impl LearnerData {
 
     fn rows(&self, guard: Option<Guard>) -> Vec<Row> {
         let cells = |fault: &Fault| {
-            self.columns
-                .iter()
-                .map(|(name, info)| self.cell(fault.name, name, guard, fault.script(info).is_some()))
-                .collect()
+            self.columns.iter().map(|(name, info)| self.cell(fault.name, name, guard, fault.concerns(info))).collect()
         };
         let row = |fault: &Fault| Row {
             fault: fault.name.to_owned(),
@@ -136,8 +133,7 @@ impl Board {
     /// Builds the queue job that measures the matrix cell `name`.
     pub fn job(&self, name: &CellName, guard: Option<Guard>) -> Result<Job, BoardError> {
         let fault = Board::fault(&name.fault)?;
-        let applies =
-            self.columns().iter().any(|(column, info)| *column == name.strategy && fault.script(info).is_some());
+        let applies = self.columns().iter().any(|(column, info)| *column == name.strategy && fault.concerns(info));
         if !applies {
             return Err(BoardError::NotApplicable { fault: fault.title, strategy: name.strategy.clone() });
         }
@@ -225,7 +221,7 @@ impl Board {
     /// Returns the rows of a strategy comparison: each strategy's result for `script`.
     fn race_lines(&self, data: &LearnerData, script: &Script, guard: Option<Guard>) -> Vec<ShownCell> {
         let applies = |info| match script {
-            Script::Fault(fault) => fault.script(info).is_some(),
+            Script::Fault(fault) => fault.concerns(info),
             Script::Run { .. } => true,
         };
         data.columns.iter().map(|(name, info)| data.cell(script.name(), name, guard, applies(info))).collect()
@@ -414,7 +410,7 @@ fn read_row(lab: &Lab, row: MeasuredRow) -> Result<((String, String, String), Me
 /// Returns the fault's scenario for the first strategy that the fault applies to. Any strategy will do: callers only
 /// need the lease and work durations, which are the same for all.
 fn any_scenario(fault: &Fault) -> Option<Scenario> {
-    strategy::ALL.iter().find_map(|info| fault.script(info)?.ok())
+    strategy::ALL.iter().find_map(|info| fault.scripts(info, None).pop()?.ok())
 }
 
 /// Whether a strategy has a column on the page.

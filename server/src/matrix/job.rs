@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
-use engine::matrix::cell::{Cell, CellError, Trial};
+use engine::matrix::cell::Cell;
 use engine::matrix::faults::Fault;
+use engine::matrix::trial::{CellError, Trial};
 use engine::run::log::RunId;
 use locks::action::{Action, Assert, Wait};
 use locks::guard::Guard;
@@ -57,8 +58,7 @@ impl Job {
             Script::Run { id, scenario } => {
                 let tag = format!("race/{id}/{}", self.strategy);
                 let scenario = with_strategy(scenario, &self.strategy, self.guard);
-                let script = id.clone();
-                Ok(Some(Trial { script, scenario, tag, disconnected: None, has_own_limit: false, longer: None, own }))
+                Ok(Some(Trial::of_scenario(id.clone(), scenario, tag, own)))
             }
         }
     }

@@ -13,9 +13,9 @@ flags = set(sys.argv[1:])
 IF_OURS = "return redis.call('get', KEYS[1]) == ARGV[1] and redis.call(%s) or 0"
 
 
-def redis(*words):
+def redis(*words, node=0):
     """Connects for each command and sends PING first, as a lazy client with a handshake does."""
-    with socket.create_connection(address) as connection, connection.makefile("rwb") as server:
+    with socket.create_connection(addresses[node]) as connection, connection.makefile("rwb") as server:
         for command in (["PING"], words):
             parts = "".join(f"${len(str(word))}\r\n{word}\r\n" for word in command)
             server.write(f"*{len(command)}\r\n{parts}".encode())
@@ -25,14 +25,15 @@ def redis(*words):
 
 
 def hello(ask):
-    global address
-    url = urlparse(ask["redis"][0])
-    address = (url.hostname, url.port)
+    global addresses
+    urls = map(urlparse, ask["redis"][: 5 if "five-nodes" in flags else 1])
+    addresses = [(url.hostname, url.port) for url in urls]
     assert "AEGIS_TEST_SECRET" not in os.environ
     # With the flag `later`, the adapter passes the protocol check, and misbehaves only as replica A of a real run.
     if "later" in flags and "A.1/" not in ask["postgres"]:
         flags.clear()
-    return {"ok": True, "lock": "<b>test lock</b>", "uses": ["redis-1"], "keys": ["my:{lock}"]}
+    uses = [f"redis-{node + 1}" for node in range(len(addresses))]
+    return {"ok": True, "lock": "<b>test lock</b>", "uses": uses, "keys": ["my:{lock}"]}
 
 
 def misbehave():
@@ -54,14 +55,29 @@ def misbehave():
         subprocess.run("sleep 600 &", shell=True, start_new_session=True)
 
 
+def take(lease_ms):
+    expiry = [] if "no-lease" in flags else ["EX" if "seconds" in flags else "PX", lease_ms]
+    command = ["SET", key, token, *expiry]
+    if "two-steps" in flags:
+        return redis("EXISTS", key) == ":0" and redis(*command) == "+OK"
+    if "rare-check" in flags:
+        return redis("STRLEN", key) == ":0" and redis(*command) == "+OK"
+    if "expire-later" in flags:
+        return redis("SETNX", key, token) == ":1" and redis("PEXPIRE", key, lease_ms) == ":1"
+    # Waits for every node, as Redlock libraries do by default.
+    votes = [redis(*command, "NX", node=node) for node in range(len(addresses))]
+    return 2 * votes.count("+OK") > len(votes)
+
+
 def acquire(ask):
     global token
     misbehave()
     token, give_up = uuid.uuid4().int, time.time() + ask["wait_ms"] / 1000
-    command = ["SET", key, token, "PX", ask["lease_ms"]]
     while True:
         until = deadline(ask)
-        if (redis("EXISTS", key) == ":0" and redis(*command) if "two-steps" in flags else redis(*command, "NX")) == "+OK":
+        if take(ask["lease_ms"]):
+            if "no-lease" in flags:
+                return {"granted": True, "lease_ms": None}
             fence = int(redis("INCR", "fence")[1:]) if "fence" in flags else None
             if "typo" in flags:
                 return {"granted": True, "validUntilMs": until}
@@ -76,7 +92,7 @@ def deadline(ask):
 
 
 def renew(ask):
-    if "no-renew" in flags:
+    if flags & {"no-renew", "no-lease", "five-nodes"}:
         return {"unsupported": True}
     if "idle-renew" in flags:
         return {"held": True}
@@ -86,8 +102,12 @@ def renew(ask):
 
 
 def release(ask):
-    answer = redis("DEL", key) if "plain-del" in flags else redis("EVAL", IF_OURS % "'del', KEYS[1]", 1, key, token)
-    return {"released": answer == ":1"}
+    if "plain-del" in flags:
+        return {"released": redis("DEL", key) == ":1"}
+    if "look-then-del" in flags:
+        return {"released": redis("EVAL", IF_OURS % "'exists', KEYS[1]", 1, key, token) == ":1" and redis("DEL", key) == ":1"}
+    answers = [redis("EVAL", IF_OURS % "'del', KEYS[1]", 1, key, token, node=node) for node in range(len(addresses))]
+    return {"released": ":1" in answers}
 
 
 for line in sys.stdin:

@@ -1,5 +1,6 @@
 //! Command-line tests of user-supplied locks ("own locks"), using the adapter `lock.py`.
 
+mod false_comfort;
 mod homework;
 mod pages;
 

@@ -15,6 +15,8 @@ const EXPIRY: &str = "Use a lease or a session timeout, so that the store frees 
     The holder must stop working before the lock expires.";
 const KEEP_TRYING: &str = "Make sure that the lock always expires, and retry the acquire until wait_ms has passed. \
     With several nodes, count a failed node as one missing vote, not as a failed acquire.";
+const EXPIRY_AT_ONCE: &str = "Take the lock and set its expiry in one command, such as SET with NX and PX. Otherwise a \
+    lost reply leaves a lock that never expires.";
 const ATOMIC: &str = "Check and take the lock in one atomic command, such as SET NX or an UPDATE with a condition. Use a new \
     token for each acquisition.";
 const DEADLINE: &str = "Read the clock before you send the acquire or renew command. Stop working at that time plus the \
@@ -37,6 +39,7 @@ pub fn explain(fault: &str, figures: &Figures, profile: &Profile, events: &[Arc<
     let remedy = match fault {
         _ if super::own::failed_without_fault(events) => REPAIR.to_owned(),
         _ if is_only_missed && !profile.has_lease => EXPIRY.to_owned(),
+        "lost-reply-to-acquire" if is_only_missed && !hangs => EXPIRY_AT_ONCE.to_owned(),
         _ if is_only_missed => if hangs { TIMEOUT } else { KEEP_TRYING }.to_owned(),
         "two-at-once" | "fifty-waiters" | "crash-while-holding" => ATOMIC.to_owned(),
         "crash-behind-effect" | "crash-behind-effect-ledger" => IDEMPOTENT.to_owned(),

@@ -1,11 +1,8 @@
-//! Runs and measures one cell of the failure matrix: a fault with one strategy and one guard. Strategy comparisons
-//! (races) use the same code.
+//! One cell of the failure matrix: a fault with one strategy and one guard, its scenarios, and its measured result.
 
 use std::sync::Arc;
 
-use locks::event::Event;
 use locks::guard::Guard;
-use locks::judge;
 use locks::matrix::{Coverage, Figures, Limit};
 use locks::setup::StrategyName;
 use locks::strategy;
@@ -14,12 +11,11 @@ use tokio_util::sync::CancellationToken;
 
 use super::expected::{self, Expected};
 use super::faults::{self, Fault};
+use super::own;
 use super::timing::Timing;
-use super::{advice, limit, machine, own};
+use super::trial::{CellError, Run, Trial, TrialResult};
 use crate::lab::Lab;
 use crate::own::OwnLock;
-use crate::run::adapters;
-use crate::run::runner::{Outcome, run_cancellable, script_hash};
 
 #[derive(Clone, Debug)]
 pub struct Cell {
@@ -46,164 +42,6 @@ pub struct Measured {
     pub longer_run: Option<Run>,
     /// Whether the fault's script has changed since the cell was measured.
     pub outdated: bool,
-}
-
-/// A scenario with the complete event log of its run.
-pub type Run = (Scenario, Vec<Arc<Event>>);
-
-/// Why a cell could not be measured. The cause is the lab or a script, never a strategy.
-#[derive(Debug, thiserror::Error)]
-pub enum CellError {
-    #[error("the scenario {script} cannot run with the strategy {strategy}: {why}")]
-    Script {
-        /// Names the scenario that failed: a fault's name, or the id of the earlier run that was being repeated.
-        script: String,
-        strategy: StrategyName,
-        why: String,
-    },
-    #[error("cancelled")]
-    Interrupted,
-    #[error("the lab failed while running {script} with {strategy}: {why}")]
-    Lab { script: String, strategy: StrategyName, why: String },
-}
-
-/// A scenario to be measured.
-#[derive(Clone, Debug)]
-pub struct Trial {
-    /// Where the scenario comes from: a fault's name, or the id of the earlier run that is being repeated.
-    pub script: String,
-    pub scenario: Scenario,
-    /// Stored with the run, to identify the matrix cell or strategy comparison that it belongs to.
-    pub tag: String,
-    /// The replica that the scenario deliberately cuts off from the sink. Its effects are expected to time out.
-    pub disconnected: Option<&'static str>,
-    /// Whether the lock has no lease and relies on some other timeout, such as that of an idle transaction. If such a
-    /// lock survives the fault, the trial also measures that timeout.
-    pub has_own_limit: bool,
-    /// A variant of the scenario with a longer fault, used to measure the lock's timeout.
-    pub longer: Option<Scenario>,
-    pub own: Option<Arc<OwnLock>>,
-}
-
-#[derive(Clone, Debug)]
-pub struct TrialResult {
-    pub coverage: Coverage,
-    /// Why the result is inconclusive or not applicable. In a strategy comparison, a conclusive result uses this field
-    /// to say which replicas the faults hit.
-    pub why: Option<String>,
-    pub figures: Figures,
-    pub scenario: Scenario,
-    /// The complete event log.
-    pub events: Vec<Arc<Event>>,
-    /// A second run in which the fault lasts longer, to measure the lock's timeout. Set only if the lock did not
-    /// withstand the longer fault.
-    pub longer_run: Option<Run>,
-}
-
-impl Trial {
-    /// Hashes the inputs that determine the result: the scenarios, the version of the code that judges runs, and the
-    /// program of a user-supplied lock. A stored result with a different hash is outdated.
-    pub fn hash(&self) -> String {
-        let longer = self.longer.as_ref().map(|longer| format!("+{}", script_hash(longer)));
-        let program =
-            self.own.as_ref().map(|lock| format!("@{:x}", crate::own::version(&lock.program))).unwrap_or_default();
-        format!("{}:{}{}{program}", judge::VERSION, script_hash(&self.scenario), longer.unwrap_or_default())
-    }
-
-    /// Runs the scenario. If the lock survives the fault and relies on a timeout instead of a lease, also measures that
-    /// timeout.
-    pub async fn run(&self, lab: &Lab, cancel: &CancellationToken) -> Result<TrialResult, CellError> {
-        if let Some(why) = self.own.as_ref().and_then(|lock| own::obstacle(&self.scenario, &lock.profile)) {
-            return Ok(TrialResult {
-                coverage: Coverage::NotApplicable,
-                why: Some(why.to_owned()),
-                figures: Figures::default(),
-                scenario: self.scenario.clone(),
-                events: Vec::new(),
-                longer_run: None,
-            });
-        }
-        let mut result = self.run_with_retry(&self.scenario, lab, cancel).await?;
-        if result.coverage != Coverage::Covered || !self.has_own_limit {
-            return Ok(result);
-        }
-        let Some(longer) = &self.longer else {
-            result.figures.limit = limit::taken_over_after(&result.figures, result.scenario.setup.lease_ms);
-            return Ok(result);
-        };
-        let longer = self.run_with_retry(longer, lab, cancel).await?;
-        match longer.coverage {
-            Coverage::NotCovered => {
-                let leases = limit::held_for(&longer.events, longer.scenario.setup.lease_ms);
-                result.figures.limit = leases.map(Limit::UpToLeases);
-                result.longer_run = Some((longer.scenario, longer.events));
-            }
-            Coverage::Covered | Coverage::NotApplicable => {}
-            Coverage::Inconclusive => {
-                let why = longer
-                    .why
-                    .unwrap_or_else(|| "the event log does not show which of two events came first".to_owned());
-                result.coverage = Coverage::Inconclusive;
-                result.why = Some(format!("could not measure how long the lock survives this fault: {why}"));
-            }
-        }
-        Ok(result)
-    }
-
-    /// Run a scenario, and repeat it once if the result is inconclusive, for example because the machine was too busy.
-    async fn run_with_retry(
-        &self,
-        scenario: &Scenario,
-        lab: &Lab,
-        cancel: &CancellationToken,
-    ) -> Result<TrialResult, CellError> {
-        let first = self.run_once(scenario, lab, cancel).await?;
-        if first.coverage != Coverage::Inconclusive {
-            return Ok(first);
-        }
-        tracing::info!(script = %self.script, why = first.why, "the run is inconclusive; repeating it once");
-        self.run_once(scenario, lab, cancel).await
-    }
-
-    async fn run_once(
-        &self,
-        scenario: &Scenario,
-        lab: &Lab,
-        cancel: &CancellationToken,
-    ) -> Result<TrialResult, CellError> {
-        let finished = run_cancellable(lab, scenario, Some(self.tag.clone()), cancel).await;
-        let (script, strategy) = (self.script.clone(), self.scenario.setup.strategy.clone());
-        let mut figures =
-            Figures { adapter_failures: adapters::failures(&finished.events), ..Figures::of(&finished.verdict) };
-        let (coverage, why) = match finished.outcome {
-            Outcome::Held if own::was_only_slow(&finished.events) => {
-                let why =
-                    "the adapter answered too late, although no fault was active; if the machine is busy, use --jobs 1";
-                (Coverage::Inconclusive, Some(why.to_owned()))
-            }
-            Outcome::Held if own::failed_without_fault(&finished.events) => (Coverage::NotCovered, None),
-            Outcome::Held | Outcome::Failed => match machine::too_busy(&finished.events, &figures, self.disconnected) {
-                Some(why) => (Coverage::Inconclusive, Some(why)),
-                None => (figures.coverage(!self.scenario.setup.guard.is_empty()), None),
-            },
-            Outcome::Inconclusive(why) => (Coverage::Inconclusive, Some(why)),
-            Outcome::NotApplicable(why) => (Coverage::NotApplicable, Some(why)),
-            Outcome::BadScenario(why) => return Err(CellError::Script { script, strategy, why }),
-            Outcome::Interrupted => return Err(CellError::Interrupted),
-            Outcome::LabFailed(why) => return Err(CellError::Lab { script, strategy, why }),
-        };
-        if let (Some(lock), Some(fault), Coverage::NotCovered) = (&self.own, faults::find(&script), coverage) {
-            figures.advice = Some(advice::explain(fault.name, &figures, &lock.profile, &finished.events));
-        }
-        Ok(TrialResult {
-            coverage,
-            why,
-            figures,
-            scenario: finished.scenario,
-            events: finished.events,
-            longer_run: None,
-        })
-    }
 }
 
 impl Cell {
@@ -253,12 +91,17 @@ impl Cell {
             }
             Ok(scenario)
         };
-        let Some(scenario) = self.fault.script(info).map(|read| of_cell(read, self.timing)).transpose()? else {
-            return Ok(None);
-        };
+        let scripts = self.fault.scripts(info, self.strategy.variant.as_deref());
+        let mut scenarios = scripts.into_iter().map(|read| of_cell(read, self.timing));
+        let Some(scenario) = scenarios.next().transpose()? else { return Ok(None) };
+        // A built-in strategy may keep B out because it remembers the slot. An own lock is not told the slot.
+        let expects_takeover = self.own.is_some() && !self.timing.may_end_within_lease(name);
+        let premises = self.fault.premises.iter().filter(|premise| expects_takeover || !premise.needs_takeover());
         Ok(Some(Trial {
             script: name.to_owned(),
             scenario,
+            further: scenarios.collect::<Result<_, _>>()?,
+            premises: premises.copied().collect(),
             tag: self.tag(),
             disconnected: self.fault.disconnected,
             has_own_limit: faults::has_own_limit(info),

@@ -80,7 +80,7 @@ mod tests {
             let column: Column =
                 toml::from_str(expected).unwrap_or_else(|error| panic!("expected.toml of {}: {error}", info.name));
             let mut concerned: Vec<_> =
-                faults::ALL.iter().filter(|fault| fault.script(info).is_some()).map(|fault| fault.name).collect();
+                faults::ALL.iter().filter(|fault| fault.concerns(info)).map(|fault| fault.name).collect();
             concerned.sort_unstable();
             assert_eq!(column.keys().collect::<Vec<_>>(), concerned, "expected.toml of {}", info.name);
             assert!(

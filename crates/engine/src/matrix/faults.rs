@@ -4,8 +4,17 @@
 //! kind of store. If it has no script for a strategy's store, the fault does not apply to that strategy.
 
 use locks::ids::Endpoint;
-use locks::strategy::{Info, LockAt};
+use locks::strategy::{Info, LockAt, redlock};
 use scenario::{Problem, Scenario};
+
+use super::premise::Premise::{self, Holder, LeaseEnds, LeaseLasts, Rival, UnrenewedLeaseEnds};
+
+macro_rules! script {
+    ($file:literal) => {
+        include_str!(concat!("../../matrix/", $file, ".toml"))
+    };
+}
+pub(super) use script;
 
 /// Where a strategy stores its lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -72,6 +81,8 @@ pub struct Fault {
     pub heavy: bool,
     /// The replica that the fault's script deliberately cuts off from the sink.
     pub disconnected: Option<&'static str>,
+    /// What must hold in a run for its result to count.
+    pub premises: &'static [Premise],
     /// The scenario scripts that inject the fault, each with the lock locations it supports. A strategy uses the first
     /// script that supports its location.
     scripts: &'static [(&'static [LockLocation], &'static str)],
@@ -86,14 +97,26 @@ pub fn has_own_limit(info: &Info) -> bool {
 }
 
 impl Fault {
-    /// Parses the fault's script for a strategy. Returns `None` if the fault does not apply to that strategy.
-    pub fn script(&self, info: &Info) -> Option<Result<Scenario, Vec<Problem>>> {
-        let place = LockLocation::of(info);
-        if place == LockLocation::Nowhere && !self.without_lock {
-            return None;
-        }
+    /// Whether the fault can happen to a strategy.
+    pub fn concerns(&self, info: &Info) -> bool {
+        self.usual_script(LockLocation::of(info)).is_some()
+    }
+
+    fn usual_script(&self, place: LockLocation) -> Option<&'static &'static str> {
         let (_, text) = self.scripts.iter().find(|(places, _)| places.contains(&place))?;
-        Some(read(super::own::script(self.name, info).unwrap_or(text), place))
+        (place != LockLocation::Nowhere || self.without_lock).then_some(text)
+    }
+
+    /// Parses the fault's scripts for a strategy, or for one of its variants. The lock must withstand all of them.
+    /// Returns none if the fault does not concern that strategy.
+    pub fn scripts(&self, info: &Info, variant: Option<&str>) -> Vec<Result<Scenario, Vec<Problem>>> {
+        let place = LockLocation::of(info);
+        let Some(usual) = self.usual_script(place) else { return Vec::new() };
+        let texts = match (self.name, variant) {
+            ("node-memory-loss", Some(redlock::DELAYED_RESTART)) => &[script!("node-memory-loss.delayed")],
+            _ => super::own::scripts(self.name, info).unwrap_or(std::slice::from_ref(usual)),
+        };
+        texts.iter().map(|text| read(text, place)).collect()
     }
 
     /// Parses the variant of the script in which the fault lasts longer. It measures how long a lock without a lease is
@@ -126,19 +149,19 @@ const ANY: &[LockLocation] = &[
 const ANY_BUT_LEADER: &[LockLocation] = ANY.split_at(1).1;
 const COORDINATORS: &[LockLocation] = &[LockLocation::Etcd, LockLocation::Leader, LockLocation::ZooKeeper];
 
-macro_rules! script {
-    ($file:literal) => {
-        include_str!(concat!("../../matrix/", $file, ".toml"))
-    };
-}
+/// The premises of a script in which B asks for the lock while A's lease lasts.
+const WITHIN_LEASE: &[Premise] = &[Holder, Rival, LeaseLasts];
+/// A lock that waits for replication rightly refuses A, so a failover needs no holder.
+const FAILOVER: &[Premise] = &[Rival, LeaseLasts];
 
 const fn fault(
     name: &'static str,
     title: &'static str,
     group: &'static str,
+    premises: &'static [Premise],
     scripts: &'static [(&'static [LockLocation], &'static str)],
 ) -> Fault {
-    Fault { name, title, group, without_lock: false, heavy: false, disconnected: None, scripts, longer: None }
+    Fault { name, title, group, without_lock: false, heavy: false, disconnected: None, premises, scripts, longer: None }
 }
 
 /// All faults, in the order of the matrix.
@@ -149,15 +172,23 @@ pub const ALL: &[Fault] = &[
             "two-at-once",
             "Two replicas at once",
             PROCESSES,
+            WITHIN_LEASE,
             &[(&[LockLocation::Nowhere], script!("two-at-once.none")), (ANY, script!("two-at-once"))],
         )
     },
-    fault("crash-while-holding", "Crash while holding", PROCESSES, &[(ANY, script!("crash-while-holding"))]),
-    fault("crash-behind-effect", "Crash after the effect", PROCESSES, &[(ANY, script!("crash-behind-effect"))]),
+    fault("crash-while-holding", "Crash while holding", PROCESSES, &[Holder], &[(ANY, script!("crash-while-holding"))]),
+    fault(
+        "crash-behind-effect",
+        "Crash after the effect",
+        PROCESSES,
+        &[Holder, LeaseEnds],
+        &[(ANY, script!("crash-behind-effect"))],
+    ),
     fault(
         "crash-behind-effect-ledger",
         "Crash after the effect, sink ledger",
         PROCESSES,
+        &[Holder, LeaseEnds],
         &[(ANY, script!("crash-behind-effect-ledger"))],
     ),
     Fault {
@@ -166,54 +197,72 @@ pub const ALL: &[Fault] = &[
             "pause-past-lease",
             "Pause past the lease",
             PROCESSES,
+            &[Holder, LeaseEnds],
             &[(&[LockLocation::Claim], script!("pause-past-lease.claim")), (ANY, script!("pause-past-lease"))],
         )
     },
-    fault("pause-while-acquiring", "Pause while acquiring", PROCESSES, &[(ANY, script!("pause-while-acquiring"))]),
+    fault(
+        "pause-while-acquiring",
+        "Pause while acquiring",
+        PROCESSES,
+        &[LeaseEnds],
+        &[(ANY, script!("pause-while-acquiring"))],
+    ),
     Fault {
         longer: Some(script!("work-longer-than-lease.beyond")),
         ..fault(
             "work-longer-than-lease",
             "Work longer than the lease",
             PROCESSES,
+            &[Holder, UnrenewedLeaseEnds],
             &[(ANY, script!("work-longer-than-lease"))],
         )
     },
     Fault {
         disconnected: Some("A"),
-        ..fault("cut-off", "Cut from the store and the sink", NETWORK, &[(ANY, script!("cut-off"))])
+        ..fault("cut-off", "Cut from the store and the sink", NETWORK, &[Holder], &[(ANY, script!("cut-off"))])
     },
     fault(
         "cut-from-store-only",
         "Cut from the store, not from the sink",
         NETWORK,
+        &[Holder, LeaseEnds],
         &[(ANY, script!("cut-from-store-only"))],
     ),
     Fault {
         disconnected: Some("A"),
-        ..fault("late-effect", "An effect arrives late", NETWORK, &[(ANY, script!("late-effect"))])
+        ..fault("late-effect", "An effect arrives late", NETWORK, &[Holder], &[(ANY, script!("late-effect"))])
     },
-    fault("lost-reply-to-acquire", "Reply to acquire is lost", NETWORK, &[(ANY, script!("lost-reply-to-acquire"))]),
+    fault(
+        "lost-reply-to-acquire",
+        "Reply to acquire is lost",
+        NETWORK,
+        &[],
+        &[(ANY, script!("lost-reply-to-acquire"))],
+    ),
     fault(
         "lost-reply-to-release",
         "Reply to release is lost",
         NETWORK,
+        &[LeaseLasts],
         &[(ANY_BUT_LEADER, script!("lost-reply-to-release"))],
     ),
     fault(
         "node-memory-loss",
         "A Redis node loses its memory",
         STORES,
+        WITHIN_LEASE,
         &[
             (&[LockLocation::OneNode], script!("node-memory-loss.one")),
             (&[LockLocation::Quorum], script!("node-memory-loss.quorum")),
         ],
     ),
-    fault("failover", "Redis fails over", STORES, &[(&[LockLocation::OneNode], script!("failover.one"))]),
+    fault("failover", "Redis fails over", STORES, FAILOVER, &[(&[LockLocation::OneNode], script!("failover.one"))]),
     fault(
         "clock-jump",
         "A Redis node’s clock jumps",
         STORES,
+        WITHIN_LEASE,
         &[
             (&[LockLocation::OneNode], script!("clock-jump.one")),
             (&[LockLocation::Quorum], script!("clock-jump.quorum")),
@@ -223,31 +272,35 @@ pub const ALL: &[Fault] = &[
         "postgres-restart",
         "Postgres restarts",
         STORES,
+        WITHIN_LEASE,
         &[(&[LockLocation::Postgres, LockLocation::Claim], script!("postgres-restart.postgres"))],
     ),
     fault(
         "postgres-failover",
         "Postgres fails over",
         STORES,
+        FAILOVER,
         &[(&[LockLocation::Postgres, LockLocation::Claim], script!("postgres-failover"))],
     ),
     fault(
         "coordinator-restart",
         "etcd or ZooKeeper restarts",
         STORES,
+        WITHIN_LEASE,
         &[(COORDINATORS, script!("coordinator-restart"))],
     ),
     fault(
         "coordinator-data-loss",
         "etcd or ZooKeeper loses its data",
         STORES,
+        WITHIN_LEASE,
         &[(COORDINATORS, script!("coordinator-data-loss"))],
     ),
-    fault("clock-ahead", "A replica’s clock is ahead", STORES, &[(ANY, script!("clock-ahead"))]),
+    fault("clock-ahead", "A replica’s clock is ahead", STORES, &[LeaseLasts], &[(ANY, script!("clock-ahead"))]),
     Fault {
         without_lock: true,
         heavy: true,
-        ..fault("fifty-waiters", "50 waiters", LOAD, &[(ANY_BUT_LEADER, script!("fifty-waiters"))])
+        ..fault("fifty-waiters", "50 waiters", LOAD, &[], &[(ANY_BUT_LEADER, script!("fifty-waiters"))])
     },
 ];
 
@@ -257,26 +310,20 @@ pub fn find(name: &str) -> Option<&'static Fault> {
 
 #[cfg(test)]
 mod tests {
-    use scenario::Problem;
+    use locks::ids::Endpoint::{Postgres, Redis, ZooKeeper};
+    use locks::strategy::own::Profile;
 
     use super::*;
 
     #[test]
-    fn every_script_is_valid_for_every_strategy() {
+    fn every_script_is_valid_for_every_lock_and_named_after_its_fault() {
+        let stores = [vec![Postgres], vec![ZooKeeper], vec![Redis(1)], redlock::NODES.to_vec()];
+        let own = stores.map(|uses| Profile { uses, ..Profile::default() }.info());
         for fault in ALL {
-            for info in locks::strategy::ALL {
-                if let Some(Err(problems)) = fault.script(info) {
-                    panic!("{}", Problem::render_all(&problems, fault.name));
-                }
-            }
-        }
-    }
-
-    #[test]
-    fn scripts_are_named_after_their_fault() {
-        for fault in ALL {
-            for info in locks::strategy::ALL {
-                if let Some(Ok(scenario)) = fault.script(info) {
+            for info in locks::strategy::ALL.iter().copied().chain(&own) {
+                let variants = info.variants.iter().map(|variant| Some(variant.name));
+                for read in variants.chain([None]).flat_map(|variant| fault.scripts(info, variant)) {
+                    let scenario = read.unwrap_or_else(|found| panic!("{}", Problem::render_all(&found, fault.name)));
                     assert_eq!(scenario.name, fault.name);
                 }
             }

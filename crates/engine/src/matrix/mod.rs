@@ -7,9 +7,12 @@
 //! |---|---|
 //! | [`faults`] | the faults, and their scripts for each kind of store |
 //! | [`expected`] | the expected result of each cell, and why |
-//! | [`cell`] | runs and measures one cell |
+//! | [`cell`] | one cell, its scenarios and its result |
+//! | [`trial`] | plays those scenarios, and decides what they prove |
 //! | [`timing`] | adapts the scripts to the lease, work and pause lengths of a user's job |
 //! | [`own`], [`advice`] | adapts the scripts to own locks, and explains their results |
+//! | `requests` | repeats a script for each store request of an own lock's call |
+//! | [`premise`] | detects runs in which the fault got no chance, or did not cause the result |
 //! | [`limit`] | measures the timeout of locks that have no lease |
 //! | [`machine`] | detects runs that prove nothing because the machine was too busy |
 //! | [`hits`] | finds which replicas the faults hit in a strategy comparison |
@@ -22,4 +25,7 @@ pub mod hits;
 pub mod limit;
 pub mod machine;
 pub mod own;
+pub mod premise;
+mod requests;
 pub mod timing;
+pub mod trial;

@@ -10,19 +10,26 @@ use locks::strategy::Info;
 use locks::strategy::own::{INFO, Profile};
 use scenario::{Scenario, Step};
 
+use super::faults::{LockLocation, script};
+
 /// Extra time for each `advance` step, so that a hanging adapter is detected before the step times out.
 const EXTRA_LIMIT_MS: u64 = 20_000;
 
-/// Returns the script that replaces a fault's usual one, if `info` describes a user-supplied lock.
-pub(super) fn script(fault: &str, info: &Info) -> Option<&'static str> {
-    match fault {
-        _ if info.name != INFO.name => None,
-        "two-at-once" => Some(include_str!("../../matrix/two-at-once.own.toml")),
-        "pause-while-acquiring" => Some(include_str!("../../matrix/pause-while-acquiring.own.toml")),
-        "lost-reply-to-acquire" => Some(include_str!("../../matrix/lost-reply-to-acquire.own.toml")),
-        "lost-reply-to-release" => Some(include_str!("../../matrix/lost-reply-to-release.own.toml")),
-        _ => None,
-    }
+/// Returns the scripts that replace a fault's usual one, if `info` describes a user-supplied lock. The lock must
+/// withstand all of them.
+pub(super) fn scripts(fault: &str, info: &Info) -> Option<&'static [&'static str]> {
+    let is_quorum = LockLocation::of(info) == LockLocation::Quorum;
+    Some(match fault {
+        _ if info.name != INFO.name => return None,
+        "two-at-once" => &[script!("two-at-once"), script!("two-at-once.own")],
+        "pause-while-acquiring" => &[script!("pause-while-acquiring.own"), script!("pause-while-acquiring.own-reply")],
+        "late-effect" => &[script!("late-effect.own")],
+        "lost-reply-to-acquire" => &[script!("lost-reply-to-acquire.own"), script!("lost-reply-to-acquire.own-reset")],
+        "lost-reply-to-release" => &[script!("lost-reply-to-release.own")],
+        "node-memory-loss" if is_quorum => &[script!("node-memory-loss.own-quorum")],
+        "clock-jump" if is_quorum => &[script!("clock-jump.own-quorum")],
+        _ => return None,
+    })
 }
 
 /// Why the lab cannot measure a user-supplied lock with this scenario, or `None` if it can.

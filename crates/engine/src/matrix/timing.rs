@@ -43,6 +43,19 @@ impl Timing {
         (!parts.is_empty()).then(|| format!("Measured with {}. {caveat}", parts.join(", ")))
     }
 
+    /// Whether the user's numbers decide how long the fault lasts. It may then rightly end before the lease does.
+    pub(super) fn may_end_within_lease(self, fault: &str) -> bool {
+        self.fault_ms(fault).is_some() || (self.renew && fault == "work-longer-than-lease")
+    }
+
+    fn fault_ms(self, fault: &str) -> Option<u64> {
+        match fault {
+            "work-longer-than-lease" => self.work_ms,
+            "pause-past-lease" | "pause-while-acquiring" => self.pause_ms,
+            _ => None,
+        }
+    }
+
     pub(super) fn apply(self, fault: &str, scenario: &mut Scenario) {
         if let Some(lease_ms) = self.lease_ms {
             scale_to_lease(scenario, lease_ms);
@@ -51,11 +64,7 @@ impl Timing {
         setup.renew |= self.renew;
         // In these scripts, the fault on A lasts until B gets the lock or gives up. B's acquire timeout therefore
         // limits the fault's duration.
-        let fault_ms = match fault {
-            "work-longer-than-lease" => self.work_ms,
-            "pause-past-lease" | "pause-while-acquiring" => self.pause_ms,
-            _ => None,
-        };
+        let fault_ms = self.fault_ms(fault);
         if fault_ms.is_some() {
             setup.replica.entry("B".to_owned()).or_default().acquire_timeout_ms = fault_ms;
         }

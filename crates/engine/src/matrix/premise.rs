@@ -1,0 +1,183 @@
+//! Checks that a fault got its chance, and that the result is the fault's doing. Each script rests on premises, such as
+//! "A held the lock when the fault struck". If the log shows that one did not hold, the cell is inconclusive.
+//!
+//! In all scripts, the fault strikes A, and B competes with it.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use locks::event::{Event, Kind, LoggedWhy, Reply, Why};
+use locks::ids::AttemptId;
+use locks::log_model::Attempt;
+use locks::strategy::own::protocol::AdapterReply;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Premise {
+    /// A got the lock that the fault is meant to strike.
+    Holder,
+    /// B put its question to the store, and was not stopped by an error of its own.
+    Rival,
+    /// No lease ran out while the script kept its holder waiting. That would be a pause, which is another fault.
+    LeaseLasts,
+    /// The fault outlasted A's lease, so that B got the lock.
+    LeaseEnds,
+    /// Like `LeaseEnds`, except if the library renews by itself.
+    UnrenewedLeaseEnds,
+}
+
+impl Premise {
+    /// Whether the premise is about the end of a lease, which a lock may keep from B for good reasons of its own.
+    pub(super) fn needs_takeover(self) -> bool {
+        matches!(self, Premise::LeaseEnds | Premise::UnrenewedLeaseEnds)
+    }
+}
+
+/// What the premises need to know about a run.
+pub(super) struct Facts {
+    attempts: BTreeMap<AttemptId, Attempt>,
+    /// Whether B's latest attempt ended with an error, or never ended.
+    rival_failed: bool,
+    renews_by_itself: bool,
+    /// `None` if the lock has no lease.
+    lease_ms: Option<u64>,
+}
+
+impl Facts {
+    pub(super) fn of(events: &[Arc<Event>], lease_ms: Option<u64>) -> Facts {
+        let mut facts = Facts { attempts: BTreeMap::new(), rival_failed: false, renews_by_itself: false, lease_ms };
+        for event in events {
+            match &event.kind {
+                Kind::SlotDue { attempt, .. } if attempt.replica == "B" => facts.rival_failed = true,
+                Kind::Finished { attempt, why, .. } if attempt.replica == "B" => {
+                    facts.rival_failed =
+                        matches!(why, LoggedWhy::Known(Why::NotSent | Why::NoAnswer | Why::AdapterError));
+                }
+                Kind::Answered { name, reply: Reply::Adapter { line, .. }, .. } => {
+                    facts.renews_by_itself |= AdapterReply::parse(name, line).is_ok_and(|answer| answer.renews);
+                }
+                _ => {}
+            }
+            if let Some(id) = event.kind.attempt() {
+                facts.attempts.entry(id.clone()).or_default().apply(event);
+            }
+        }
+        facts
+    }
+
+    /// Explains why the run proves nothing, if `premise` did not hold. `is_harmless` says whether the job was unharmed.
+    pub(super) fn against(&self, premise: Premise, is_harmless: bool) -> Option<String> {
+        let is_kept_out = is_harmless && !self.got_the_lock("B");
+        match premise {
+            Premise::Holder if !self.got_the_lock("A") => {
+                Some("A did not get the lock, so the fault struck no holder".to_owned())
+            }
+            Premise::Rival if is_kept_out && self.rival_failed => {
+                Some("B got no proper answer from the store, so it is unknown whether the lock kept B out".to_owned())
+            }
+            Premise::LeaseLasts if self.was_taken_after_expiry() => Some(
+                "a lease ran out while its holder waited for the script, so the run shows a pause instead".to_owned(),
+            ),
+            Premise::UnrenewedLeaseEnds if self.renews_by_itself => None,
+            Premise::LeaseEnds | Premise::UnrenewedLeaseEnds if is_kept_out && self.got_the_lock("A") => Some(format!(
+                "B never got the lock, although A's lease of {} ms should have ended. Check the expiry that \
+                     acquire sets, and its unit. If the library has a longer lease, give that with --lease-ms",
+                self.lease_ms?
+            )),
+            _ => None,
+        }
+    }
+
+    /// Whether the replica's latest attempt got the lock.
+    fn got_the_lock(&self, replica: &str) -> bool {
+        let latest = self.attempts.iter().rfind(|(id, _)| id.replica == replica);
+        latest.is_some_and(|(_, attempt)| attempt.held_us().is_some())
+    }
+
+    /// Whether an attempt got the lock while another was still inside, but past the end of its lease.
+    fn was_taken_after_expiry(&self) -> bool {
+        let grants: Vec<u64> = self.attempts.values().filter_map(Attempt::granted_us).collect();
+        self.attempts.values().filter(|attempt| attempt.entered.is_some()).any(|holder| {
+            let by_lease = || Some(holder.granted_us()? + self.lease_ms? * 1000);
+            let Some(end_us) = holder.trusted_until_us().or_else(by_lease) else { return false };
+            let overstay = end_us..holder.left_us().unwrap_or(u64::MAX);
+            grants.iter().any(|at_us| overstay.contains(at_us))
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use locks::event::Source;
+    use locks::ids::{CommandId, Slot, Token};
+    use locks::machine::Outcome;
+
+    use super::*;
+
+    fn id(replica: &str) -> AttemptId {
+        AttemptId { replica: replica.to_owned(), incarnation: 1, n: 1 }
+    }
+
+    fn at(ms: u64, kind: Kind) -> Arc<Event> {
+        Arc::new(Event { seq: ms, at_us: ms * 1000, until_us: None, source: Source::Runner, kind })
+    }
+
+    fn holds(ms: u64, replica: &str) -> Vec<Arc<Event>> {
+        let granted = Kind::Granted {
+            attempt: id(replica),
+            lock: String::new(),
+            token: Token(String::new()),
+            epoch: None,
+            trusted_until_us: None,
+            nodes: Vec::new(),
+        };
+        vec![at(ms, granted), at(ms, Kind::Entered { attempt: id(replica), lock: String::new(), epoch: None })]
+    }
+
+    fn skips(replica: &str, why: Why) -> Vec<Arc<Event>> {
+        let slot = Slot { schedule: String::new(), fire_ms: 0 };
+        vec![at(9000, Kind::Finished { attempt: id(replica), slot, outcome: Outcome::Skipped, why: why.into() })]
+    }
+
+    fn is_met(premise: Premise, parts: &[Vec<Arc<Event>>]) -> bool {
+        Facts::of(&parts.concat(), Some(3000)).against(premise, true).is_none()
+    }
+
+    #[test]
+    fn fault_needs_a_holder() {
+        assert!(is_met(Premise::Holder, &[holds(0, "A")]));
+        assert!(!is_met(Premise::Holder, &[skips("A", Why::NoAnswer), holds(0, "B")]));
+    }
+
+    #[test]
+    fn rival_with_an_error_was_not_kept_out_by_the_lock() {
+        assert!(is_met(Premise::Rival, &[holds(0, "A"), skips("B", Why::Busy)]));
+        assert!(!is_met(Premise::Rival, &[holds(0, "A"), skips("B", Why::AdapterError)]));
+    }
+
+    #[test]
+    fn lock_that_is_taken_after_the_lease_says_nothing_about_a_store_fault() {
+        assert!(is_met(Premise::LeaseLasts, &[holds(0, "A"), holds(2900, "B")]));
+        assert!(!is_met(Premise::LeaseLasts, &[holds(0, "A"), holds(3100, "B")]));
+        let left = at(3000, Kind::Left { attempt: id("A"), lock: String::new(), why: Why::GrantExpired.into() });
+        assert!(is_met(Premise::LeaseLasts, &[holds(0, "A"), vec![left], holds(3100, "B")]));
+    }
+
+    #[test]
+    fn lease_that_never_ends_gives_a_pause_no_chance() {
+        assert!(is_met(Premise::LeaseEnds, &[holds(0, "A"), holds(3100, "B")]));
+        let kept = [holds(0, "A"), skips("B", Why::Busy)].concat();
+        assert!(!is_met(Premise::UnrenewedLeaseEnds, std::slice::from_ref(&kept)));
+        assert_eq!(Facts::of(&kept, None).against(Premise::LeaseEnds, true), None, "the lock has no lease");
+        assert_eq!(Facts::of(&kept, Some(3000)).against(Premise::LeaseEnds, false), None, "a missed slot is a result");
+        let renews = Kind::Answered {
+            attempt: Some(id("A")),
+            lock: String::new(),
+            command: CommandId(1),
+            name: "acquire".to_owned(),
+            reply: Reply::Adapter { line: r#"{"granted":true,"renews":true}"#.to_owned(), valid_until: None },
+            took_us: 1,
+        };
+        let renewed = [kept, vec![at(0, renews)]];
+        assert!(is_met(Premise::UnrenewedLeaseEnds, &renewed) && !is_met(Premise::LeaseEnds, &renewed));
+    }
+}
