@@ -11,9 +11,10 @@ use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use rustix::io::{FdFlags, fcntl_setfd};
 use rustix::net::{
     RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer, SendAncillaryMessage, SendFlags,
-    Shutdown,
+    Shutdown, sockopt,
 };
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use tokio::io::Interest;
@@ -25,6 +26,8 @@ pub(super) type Id = u64;
 const DESCRIPTORS: usize = 3;
 /// The maximum message size in bytes. It is ample for a spawn request, and several messages fit in the socket buffer.
 const MAX_MESSAGE_BYTES: usize = 32 * 1024;
+/// The size of the socket's buffers. The default of macOS is smaller than one message of the maximum size.
+const BUFFER_BYTES: usize = 8 * MAX_MESSAGE_BYTES;
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Request {
@@ -113,8 +116,11 @@ impl fmt::Display for Exit {
 /// Creates the socket pair. Neither end is inherited by child processes unless it is passed on explicitly.
 pub(super) fn pair() -> io::Result<(UnixStream, UnixStream)> {
     let (one, other) = UnixStream::pair()?;
-    one.set_nonblocking(true)?;
-    other.set_nonblocking(true)?;
+    for end in [&one, &other] {
+        end.set_nonblocking(true)?;
+        sockopt::set_socket_send_buffer_size(end, BUFFER_BYTES)?;
+        sockopt::set_socket_recv_buffer_size(end, BUFFER_BYTES)?;
+    }
     Ok((one, other))
 }
 
@@ -150,7 +156,8 @@ impl Sender {
                     "too many file descriptors for one socket message",
                 ));
             }
-            Ok(rustix::net::sendmsg(&self.socket, &[IoSlice::new(&text)], &mut ancillary, SendFlags::NOSIGNAL)?)
+            // Rust programs ignore SIGPIPE, so a closed socket is an ordinary error without any flag.
+            Ok(rustix::net::sendmsg(&self.socket, &[IoSlice::new(&text)], &mut ancillary, SendFlags::empty())?)
         };
         if self.socket.async_io(Interest::WRITABLE, send).await? < text.len() {
             self.shut();
@@ -191,11 +198,15 @@ impl Receiver {
                 let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(DESCRIPTORS))];
                 let mut ancillary = RecvAncillaryBuffer::new(&mut space);
                 let mut buffers = [IoSliceMut::new(&mut part)];
-                let length =
-                    rustix::net::recvmsg(&*socket, &mut buffers, &mut ancillary, RecvFlags::CMSG_CLOEXEC)?.bytes;
+                let length = rustix::net::recvmsg(&*socket, &mut buffers, &mut ancillary, RecvFlags::empty())?.bytes;
                 for message in ancillary.drain() {
                     if let RecvAncillaryMessage::ScmRights(some) = message {
-                        descriptors.extend(some);
+                        for descriptor in some {
+                            // macOS cannot set this flag while receiving. No child can inherit the descriptor in
+                            // between, because the warden starts its children on this thread.
+                            fcntl_setfd(&descriptor, FdFlags::CLOEXEC)?;
+                            descriptors.push_back(descriptor);
+                        }
                     }
                 }
                 bytes.extend_from_slice(&part[..length]);
@@ -216,5 +227,33 @@ impl Receiver {
             || io::Error::new(io::ErrorKind::InvalidData, "a socket message arrived without its file descriptors");
         let mut next = || self.descriptors.pop_front().ok_or_else(missing);
         Ok([next()?, next()?, next()?])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs::File;
+    use std::os::fd::AsFd;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn received_descriptors_are_not_inherited() {
+        let (one, other) = pair().unwrap();
+        let (sender, _) = open(one).unwrap();
+        let (_, mut receiver) = open(other).unwrap();
+        let file = File::open("/dev/null").unwrap();
+        sender.send(&7, &[file.as_fd(); DESCRIPTORS]).await.unwrap();
+        assert_eq!(receiver.receive().await.unwrap(), Some(7));
+        for descriptor in receiver.descriptors().unwrap() {
+            assert_eq!(rustix::io::fcntl_getfd(descriptor).unwrap(), FdFlags::CLOEXEC);
+        }
+    }
+
+    #[tokio::test]
+    async fn sending_to_a_closed_socket_is_an_error() {
+        let (one, _) = pair().unwrap();
+        let (sender, _) = open(one).unwrap();
+        assert_eq!(sender.send(&7, &[]).await.unwrap_err().kind(), io::ErrorKind::BrokenPipe);
     }
 }
