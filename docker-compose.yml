@@ -83,7 +83,7 @@ services:
       AEGIS_ETCD_URL: ${AEGIS_ETCD_URL:-}
       AEGIS_ZOOKEEPER: ${AEGIS_ZOOKEEPER:-}
       # Learners, progress and runs are stored in a separate database, which no fault touches.
-      DATABASE_URL: postgres://aegis:aegis@postgres:5432/aegis
+      AEGIS_DATABASE_URL: postgres://aegis:aegis@postgres:5432/aegis
     ports:
       # Publish the port only on this machine: the lab has no login, and runs SQL and Lua for every visitor.
       - "127.0.0.1:3000:3000"

@@ -1,14 +1,20 @@
-//! Tests of the control plane: its data survives a restart, and only one server can open it at a time.
+//! Tests of the control plane: its data survives a restart, and only one server can open it at a time. It
+//! stays out of the databases of other programs.
+
+use std::fs::{self, File};
 
 use chrono::{DateTime, Utc};
-use common::{config, data_dir, lab, processes_of, until, until_async};
+use common::served::{Served, serve};
+use common::{OwnArena, config, data_dir, lab, processes_of, until, until_async};
 use engine::error::LabError;
-use engine::lab::Lab;
+use engine::lab::{Lab, LabConfig};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::json;
 use server::control::Control;
+use server::control::place::Place;
 use server::control::runs::StoredRun;
+use sqlx::{AssertSqlSafe, ConnectOptions};
 
 use crate::common;
 
@@ -86,14 +92,13 @@ async fn second_server_cannot_use_the_control_plane_but_can_run_scenarios() {
 
 #[tokio::test]
 async fn database_url_replaces_the_private_postgres() {
-    use sqlx::ConnectOptions;
     let data = data_dir();
     let host = lab(data.path()).await;
     let arena = host.arena(&Default::default()).await.unwrap();
     let mut beside = arena.connect_postgres().await.unwrap();
     sqlx::query("create database control").execute(&mut beside).await.unwrap();
     let url = arena.postgres_options().database("control").to_url_lossy().to_string();
-    let guest = Lab::open(engine::lab::LabConfig { database_url: Some(url), ..config(data.path()) }).await.unwrap();
+    let guest = Lab::open(LabConfig { database_url: Some(url), ..config(data.path()) }).await.unwrap();
     let control = Control::of(&guest).await.unwrap();
     control.save_run(&run("1", None, 0), "").await.unwrap();
     assert_eq!(control.load_log("1").await.unwrap().as_deref(), Some(""));
@@ -101,6 +106,69 @@ async fn database_url_replaces_the_private_postgres() {
     guest.close().await;
     arena.close().await;
     host.close().await;
+}
+
+/// Creates a database in the arena's Postgres, runs `sql` in it, and returns its URL.
+async fn database(arena: &OwnArena, name: &str, sql: &'static str) -> String {
+    let mut postgres = arena.connect_postgres().await.unwrap();
+    sqlx::query(AssertSqlSafe(format!("create database {name}"))).execute(&mut postgres).await.unwrap();
+    let options = arena.postgres_options().database(name);
+    sqlx::raw_sql(sql).execute(&mut options.connect().await.unwrap()).await.unwrap();
+    options.to_url_lossy().to_string()
+}
+
+#[tokio::test]
+async fn common_variable_counts_only_for_an_empty_database() {
+    let arena = OwnArena::open().await;
+    for (name, sql, counts) in [
+        ("empty", "select", true),
+        ("only_an_extension", "create table part (); alter extension plpgsql add table part", true),
+        ("interrupted_start", "create table _sqlx_migrations (checksum bytea)", true),
+        ("shop", "create table orders ()", false),
+        ("other_schema", "create schema shop; create table shop.orders ()", false),
+        ("same_names", "create table learners (); create table progress (); create table runs ()", false),
+        ("also_sqlx", "create table _sqlx_migrations as select 1 as version, 'a'::bytea as checksum", false),
+    ] {
+        let config = LabConfig { common_database_url: Some(database(&arena, name, sql).await), ..LabConfig::default() };
+        let place = Place::choose(&config).await.unwrap();
+        assert_eq!(matches!(place, Place::Database { .. }), counts, "{name}: {place}");
+    }
+    arena.close().await;
+}
+
+/// Starts and stops `aegis serve`. Returns its messages, and whether it has started a private Postgres.
+fn serve_with(variables: &[(&str, &str)]) -> (String, bool) {
+    let data = data_dir();
+    let messages = data.path().join("messages");
+    let mut command = serve(data.path(), 0);
+    command.env_remove("AEGIS_DATABASE_URL").envs(variables.iter().copied()).stderr(File::create(&messages).unwrap());
+    let served = Served::spawn(&mut command, data);
+    (fs::read_to_string(messages).unwrap(), served.data.path().join("control").exists())
+}
+
+#[tokio::test]
+async fn serve_leaves_another_programs_database_alone_and_says_where_the_data_goes() {
+    let arena = OwnArena::open().await;
+    let shop = database(&arena, "shop", "create table orders ()").await;
+    let mut connection = arena.postgres_options().database("shop").connect().await.unwrap();
+    let mut tables = async || -> i64 {
+        let count = sqlx::query_scalar("select count(*) from pg_tables where schemaname = 'public'");
+        count.fetch_one(&mut connection).await.unwrap()
+    };
+
+    let (messages, is_private) = serve_with(&[("DATABASE_URL", &shop)]);
+    assert_eq!(tables().await, 1);
+    assert!(is_private && messages.contains("stored in a private Postgres in /"), "{messages}");
+    assert!(messages.contains("DATABASE_URL is ignored") && messages.contains("set AEGIS_DATABASE_URL"), "{messages}");
+
+    let (messages, is_private) = serve_with(&[("AEGIS_DATABASE_URL", &shop), ("DATABASE_URL", "invalid")]);
+    assert!(tables().await > 1);
+    assert!(!is_private && messages.contains("/shop (AEGIS_DATABASE_URL)"), "{messages}");
+
+    // The lab's tables are now beside the other one.
+    let (messages, is_private) = serve_with(&[("DATABASE_URL", &shop)]);
+    assert!(!is_private && messages.contains("/shop (DATABASE_URL)"), "{messages}");
+    arena.close().await;
 }
 
 #[tokio::test]

@@ -9,12 +9,18 @@ use common::{aegis, data_dir};
 
 fn doctor(arguments: &[&str]) -> (i32, String) {
     let mut command = Command::new(aegis());
-    for name in ["AEGIS_HOST", "AEGIS_PORT", "AEGIS_DATA_DIR", "DATABASE_URL", "AEGIS_POSTGRES_URL", "AEGIS_REDIS_URLS"]
-    {
+    let databases = ["AEGIS_DATABASE_URL", "DATABASE_URL", "AEGIS_POSTGRES_URL", "AEGIS_REDIS_URLS"];
+    for name in ["AEGIS_HOST", "AEGIS_PORT", "AEGIS_DATA_DIR"].into_iter().chain(databases) {
         command.env_remove(name);
     }
     let Output { status, stdout, .. } = command.arg("doctor").args(arguments).output().unwrap();
     (status.code().unwrap(), String::from_utf8(stdout).unwrap())
+}
+
+/// Runs `aegis doctor`, and returns its line about `what`.
+fn finding(doctor: &mut Command, what: &str) -> String {
+    let text = String::from_utf8(doctor.output().unwrap().stdout).unwrap();
+    text.lines().find(|line| line.contains(what)).unwrap_or_else(|| panic!("{what} is not in\n{text}")).to_owned()
 }
 
 #[test]
@@ -78,8 +84,15 @@ fn allowed_hosts_are_checked() {
 fn wrong_database_address_is_explained() {
     let data = data_dir();
     let arguments = ["doctor", "--data-dir", data.path().to_str().unwrap(), "--port", "0"];
-    let output = Command::new(aegis()).args(arguments).env("DATABASE_URL", "mysql://localhost/aegis").output().unwrap();
-    let text = String::from_utf8(output.stdout).unwrap();
-    let problem = text.lines().find(|line| line.starts_with("problem") && line.contains("DATABASE_URL"));
-    assert!(problem.is_some_and(|line| line.contains("postgres://user:password@host:5432/database")), "{text}");
+    let absent = format!("postgres://me:secret@localhost/app?host={}", data.path().display());
+    for (variable, url, state, wanted) in [
+        ("AEGIS_DATABASE_URL", "mysql://me:secret@localhost/app", "problem", "postgres://user:password@host:5432/"),
+        ("AEGIS_DATABASE_URL", &absent, "problem", "AEGIS_DATABASE_URL (postgres://me@localhost/app)"),
+        ("DATABASE_URL", "mysql://me:secret@localhost/app", "ok", "DATABASE_URL is ignored"),
+        ("DATABASE_URL", &absent, "problem", "env -u DATABASE_URL"),
+        ("DATABASE_URL", "", "ok", "a private Postgres"),
+    ] {
+        let line = finding(Command::new(aegis()).args(arguments).env(variable, url), "control plane");
+        assert!(line.starts_with(state) && line.contains(wanted) && !line.contains("secret"), "{url}: {line}");
+    }
 }

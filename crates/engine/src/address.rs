@@ -39,7 +39,7 @@ pub(crate) fn unsuitable(variable: &'static str, urls: &[&str], why: impl std::f
 }
 
 /// Removes the password from a URL. Also removes the query parameters, because they may contain a password.
-fn without_password(url: &str) -> String {
+pub fn without_password(url: &str) -> String {
     let url = url.split(['?', '#']).next().unwrap_or_default();
     let (scheme, rest) = match url.split_once("://") {
         Some((scheme, rest)) => (format!("{scheme}://"), rest),

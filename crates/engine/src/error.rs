@@ -23,7 +23,7 @@ pub enum LabError {
     /// Another process has locked the data folder of the lab's own database.
     #[error(
         "another `aegis serve` is using {path}. Stop it, or start this one with another folder (--data-dir) or with a \
-         database of its own (DATABASE_URL)"
+         database of its own (AEGIS_DATABASE_URL)"
     )]
     ControlBusy { path: PathBuf },
     /// The configured stores do not support the operation. For example, a shared store cannot be killed.

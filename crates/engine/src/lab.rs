@@ -41,8 +41,11 @@ pub struct LabConfig {
     #[arg(long, value_name = "FOLDER", env = "AEGIS_DATA_DIR")]
     pub data_dir: Option<PathBuf>,
     /// URL of the Postgres database for learners and stored runs (default: the lab starts its own).
-    #[arg(long, value_name = "URL", env = "DATABASE_URL", hide_env_values = true)]
+    #[arg(long, value_name = "URL", env = "AEGIS_DATABASE_URL", hide_env_values = true)]
     pub database_url: Option<String>,
+    /// The variable `DATABASE_URL`. Unlike `database_url`, it may be meant for another program.
+    #[arg(skip = std::env::var("DATABASE_URL").ok())]
+    pub common_database_url: Option<String>,
     /// URL of a Postgres that all runs share, with a user who may create databases and roles (default: each run starts
     /// its own). Requires --redis-urls.
     #[arg(long, value_name = "URL", env = "AEGIS_POSTGRES_URL", hide_env_values = true)]

@@ -6,19 +6,17 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Args as ClapArgs;
-use engine::address;
 use engine::arena::shared;
 use engine::data_dir::DataDir;
 use engine::error::LabError;
 use engine::lab::{LabConfig, check_environment};
 use engine::output;
-use engine::stores::StoreError;
 use engine::stores::coordinators::programs::Installed;
 use engine::stores::programs::{Postgres, find_redis};
 use engine::stores::user::store_user;
 use locks::ids::Endpoint;
 
-use crate::control::DATABASE_URL;
+use crate::control::place::{Place, check_database};
 use crate::http::origin::{AllowedHosts, host_name};
 use crate::site::Site;
 
@@ -155,13 +153,7 @@ async fn check(args: &Args) -> Vec<Finding> {
     let data = DataDir::open(args.lab.data_dir.as_deref(), user.ok().flatten().as_ref());
     let data = data.and_then(|data| data.check_writable().map(|()| data));
     all.add("data folder", with_message(data.as_ref().map(|data| data.root().display().to_string())));
-    let control = match &args.lab.database_url {
-        None => with_message(own_control(data.as_ref().ok())),
-        Some(url) => {
-            with_message(check_database(url).await.map(|()| "the database in DATABASE_URL responds".to_owned()))
-        }
-    };
-    all.add("control plane", control);
+    all.add("control plane", with_message(check_control(&args.lab, data.as_ref().ok()).await));
     let port = match TcpListener::bind((args.host, args.port)) {
         Ok(_) => Ok(format!("{} on {} is free", args.port, args.host)),
         Err(error) => Err(format!(
@@ -185,13 +177,20 @@ async fn check(args: &Args) -> Vec<Finding> {
     all.0
 }
 
-/// Checks that the control plane's private Postgres can start. An existing cluster can only be opened with the major
-/// version that created it.
-fn own_control(data: Option<&DataDir>) -> Result<String, StoreError> {
-    let major = data.and_then(DataDir::control_version);
-    let postgres = major.map(Postgres::find_major).transpose()?;
-    let program = postgres.map(|postgres| format!(", opened with {}", postgres.postgres)).unwrap_or_default();
-    Ok(format!("a private Postgres in the data folder{program}"))
+/// Checks that the control plane's database responds, or that its private Postgres can start. An existing cluster can
+/// only be opened with the major version that created it.
+async fn check_control(config: &LabConfig, data: Option<&DataDir>) -> Result<String, LabError> {
+    let place = Place::choose(config).await?;
+    match &place {
+        Place::Database { variable, url } => check_database(variable, url).await?,
+        Place::Private { .. } => {
+            if let Some(major) = data.and_then(DataDir::control_version) {
+                let postgres = Postgres::find_major(major)?.postgres;
+                return Ok(format!("{place}. The private Postgres is opened with {postgres}"));
+            }
+        }
+    }
+    Ok(place.to_string())
 }
 
 fn with_message<E: std::fmt::Display>(result: Result<String, E>) -> Result<String, String> {
@@ -200,14 +199,4 @@ fn with_message<E: std::fmt::Display>(result: Result<String, E>) -> Result<Strin
 
 fn own_path() -> String {
     std::env::current_exe().map_or_else(|_| "path unknown".to_owned(), |path| path.display().to_string())
-}
-
-async fn check_database(url: &str) -> Result<(), LabError> {
-    use sqlx::{ConnectOptions, Connection};
-    let options = address::postgres(DATABASE_URL, url)?;
-    let limit = std::time::Duration::from_secs(5);
-    match tokio::time::timeout(limit, options.connect()).await {
-        Ok(connection) => Ok(connection.map_err(|error| address::no_answer(DATABASE_URL, url, error))?.close().await?),
-        Err(_) => Err(LabError::Silent { what: "the database in DATABASE_URL".to_owned(), limit }),
-    }
 }

@@ -163,8 +163,8 @@ mod tests {
 
     #[test]
     fn manual_lists_every_environment_variable() {
-        // These two variables are not read by clap.
-        let mut variables = BTreeSet::from(["AEGIS_LOG".to_owned(), "AEGIS_WASM_TOOLCHAIN".to_owned()]);
+        // These variables are not read by clap.
+        let mut variables = BTreeSet::from(["AEGIS_LOG", "AEGIS_WASM_TOOLCHAIN", "DATABASE_URL"].map(str::to_owned));
         for command in visible_commands() {
             let names = command.get_arguments().filter_map(Arg::get_env);
             variables.extend(names.map(|name| name.to_string_lossy().into_owned()));

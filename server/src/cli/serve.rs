@@ -146,7 +146,7 @@ async fn serve_lab(
 ) -> Result<(), ServeError> {
     // Start the control plane's database now, so that the first request does not wait for it. This also makes a second
     // `aegis serve` on the same data folder fail immediately.
-    Control::of(lab).await?;
+    output::error(Control::of(lab).await?.place());
     let archive = RunArchive::new(lab.clone());
     let sessions = Arc::new(sessions(archive.clone()));
     sessions.recover().await;

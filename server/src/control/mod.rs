@@ -1,6 +1,6 @@
 //! The control plane: the Postgres database that stores learners, their progress, and finished runs. It has normal
-//! durability, and faults never touch it. It is either a private Postgres in the data folder, or the database that
-//! `DATABASE_URL` names. It starts when it is first needed, so `aegis run` works without it.
+//! durability, and faults never touch it. It is either a private Postgres in the data folder, or a database that the
+//! user names. It starts when it is first needed, so `aegis run` works without it.
 //!
 //! | module | content |
 //! |---|---|
@@ -10,6 +10,7 @@
 //! | [`learners`] | learners and progress |
 //! | [`lesson`] | answers and proofs of the lesson |
 //! | [`matrix`] | predictions and measured cells |
+//! | [`place`] | chooses between the private Postgres and the user's database |
 //! | [`runs`] | finished runs and their logs |
 
 /// Implements `FromRow` for a struct: reads each field from the column of the same name.
@@ -30,6 +31,7 @@ pub mod homework_file;
 pub mod learners;
 pub mod lesson;
 pub mod matrix;
+pub mod place;
 pub mod runs;
 
 use std::sync::{Arc, LazyLock};
@@ -45,6 +47,7 @@ use tokio::sync::OnceCell;
 use tokio::time::timeout;
 
 use cluster::{Embedded, EmbeddedConfig};
+use place::Place;
 
 static MIGRATIONS: LazyLock<Migrator> = LazyLock::new(|| engine::migrations::embedded("control"));
 
@@ -55,24 +58,22 @@ const IDLE_LIMIT: Duration = Duration::from_secs(10);
 const PING_LIMIT: Duration = Duration::from_secs(1);
 const STATEMENT_LIMIT_MS: &str = "10000";
 
-/// The name of the environment variable that holds the control plane's URL. Used in error messages.
-pub(crate) const DATABASE_URL: &str = "DATABASE_URL";
-
 pub struct Control {
     pool: PgPool,
     embedded: Option<Embedded>,
+    place: Place,
 }
 
 impl Control {
     /// Returns the lab's control plane, and starts it at the first call. It closes with the lab.
     pub async fn of(lab: &Lab) -> Result<Arc<Control>, LabError> {
         let start = async || {
-            let control = Arc::new(match &lab.config().database_url {
-                Some(url) => Control::at(url).await?,
-                None => {
+            let control = Arc::new(match Place::choose(lab.config()).await? {
+                Place::Database { variable, url } => Control::in_database(variable, url).await?,
+                place @ Place::Private { .. } => {
                     let config =
                         EmbeddedConfig { warden: lab.warden(), user: lab.store_user(), data_dir: lab.data_dir() };
-                    Control::embedded(config).await?
+                    Control::embedded(config, place).await?
                 }
             });
             let closing = control.clone();
@@ -83,21 +84,29 @@ impl Control {
     }
 
     pub async fn at(url: &str) -> Result<Control, LabError> {
-        let options = address::postgres(DATABASE_URL, url)?;
-        let pool = open(options).await.map_err(|error| address::no_answer(DATABASE_URL, url, error))?;
-        Ok(Control { pool, embedded: None })
+        Control::in_database(place::OWN_VARIABLE, url.to_owned()).await
+    }
+
+    async fn in_database(variable: &'static str, url: String) -> Result<Control, LabError> {
+        let options = address::postgres(variable, &url)?;
+        let pool = open(options).await.map_err(|error| address::no_answer(variable, &url, error))?;
+        Ok(Control { pool, embedded: None, place: Place::Database { variable, url } })
     }
 
     /// Start a private Postgres in the data folder.
-    async fn embedded(config: EmbeddedConfig<'_>) -> Result<Control, LabError> {
+    async fn embedded(config: EmbeddedConfig<'_>, place: Place) -> Result<Control, LabError> {
         let embedded = Embedded::start(config).await?;
         match open(embedded.options()).await {
-            Ok(pool) => Ok(Control { pool, embedded: Some(embedded) }),
+            Ok(pool) => Ok(Control { pool, embedded: Some(embedded), place }),
             Err(error) => {
                 embedded.stop().await;
                 Err(error)
             }
         }
+    }
+
+    pub fn place(&self) -> &Place {
+        &self.place
     }
 
     pub fn pool(&self) -> &PgPool {

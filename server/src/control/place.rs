@@ -1,0 +1,164 @@
+//! Chooses where the control plane keeps its data.
+//!
+//! Many projects use the variable `DATABASE_URL`, so it may be set for another one. It counts only if its database is
+//! empty or already has the lab's tables. `AEGIS_DATABASE_URL` and `--database-url` always count.
+
+use std::fmt;
+use std::path::PathBuf;
+
+use engine::address;
+use engine::data_dir::default_data_dir;
+use engine::error::LabError;
+use engine::lab::LabConfig;
+use sqlx::{ConnectOptions, Connection, PgConnection};
+use tokio::time::timeout;
+
+use super::{ACQUIRE_LIMIT, MIGRATIONS};
+
+/// The names of the environment variables that hold the control plane's URL. Used in messages.
+pub(super) const OWN_VARIABLE: &str = "AEGIS_DATABASE_URL";
+const COMMON_VARIABLE: &str = "DATABASE_URL";
+
+/// Whether the database has a table, view or sequence, apart from those of Postgres, of extensions, and sqlx's list of
+/// migrations. Unlike `information_schema`, the catalog also shows what the user may not read.
+const HAS_TABLES: &str = "\
+select exists (
+    select from pg_class c join pg_namespace n on n.oid = c.relnamespace
+    where c.relkind in ('r', 'p', 'v', 'm', 'f', 'S')
+      and n.nspname !~ '^pg_' and n.nspname <> 'information_schema'
+      and c.oid is distinct from to_regclass('_sqlx_migrations')
+      and not exists (
+          select from pg_depend d where d.classid = 'pg_class'::regclass and d.objid = c.oid and d.deptype = 'e'))";
+
+/// Null if sqlx's list of migrations does not exist.
+const CAN_READ_MIGRATIONS: &str = "select has_table_privilege(to_regclass('_sqlx_migrations')::oid, 'select')";
+
+/// Where learners' progress and stored runs are kept. It is displayed as a sentence for the user, without passwords.
+pub enum Place {
+    /// A private Postgres in this data folder.
+    Private {
+        folder: PathBuf,
+        ignored: Option<Ignored>,
+    },
+    Database {
+        variable: &'static str,
+        url: String,
+    },
+}
+
+/// Why `DATABASE_URL` does not count, although it is set.
+pub enum Ignored {
+    NotPostgres,
+    OtherTables { url: String },
+}
+
+impl Place {
+    /// Reads the catalog of the database in `DATABASE_URL`, if there is one. Changes nothing in it.
+    pub async fn choose(config: &LabConfig) -> Result<Place, LabError> {
+        if let Some(url) = &config.database_url {
+            return Ok(Place::Database { variable: OWN_VARIABLE, url: url.clone() });
+        }
+        let ignored = match config.common_database_url.as_deref() {
+            None | Some("") => None,
+            Some(url) if has_other_scheme(url) => Some(Ignored::NotPostgres),
+            Some(url) => match ask(COMMON_VARIABLE, url, is_empty_or_ours).await {
+                Ok(true) => return Ok(Place::Database { variable: COMMON_VARIABLE, url: url.to_owned() }),
+                Ok(false) => Some(Ignored::OtherTables { url: url.to_owned() }),
+                // The database may hold the lab's data. Going on without it would split that data between two places.
+                Err(error) => {
+                    return Err(LabError::Config(format!(
+                        "{error}. If {COMMON_VARIABLE} is meant for another program, start the lab without it: \
+                         env -u {COMMON_VARIABLE} ..."
+                    )));
+                }
+            },
+        };
+        Ok(Place::Private { folder: config.data_dir.clone().unwrap_or_else(default_data_dir), ignored })
+    }
+}
+
+impl fmt::Display for Place {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("progress and runs are stored in ")?;
+        match self {
+            Place::Database { variable, url } => write!(f, "{} ({variable})", address::without_password(url)),
+            Place::Private { folder, ignored } => {
+                write!(f, "a private Postgres in {}", folder.display())?;
+                ignored.iter().try_for_each(|ignored| write!(f, ". {COMMON_VARIABLE} is ignored, because {ignored}"))
+            }
+        }
+    }
+}
+
+impl fmt::Display for Ignored {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Ignored::NotPostgres => f.write_str("it does not begin with postgres://"),
+            Ignored::OtherTables { url } => write!(
+                f,
+                "{} has the tables of another program. To use that database anyway, set {OWN_VARIABLE}",
+                address::without_password(url)
+            ),
+        }
+    }
+}
+
+/// Checks that the database in `variable` accepts a connection.
+pub async fn check_database(variable: &'static str, url: &str) -> Result<(), LabError> {
+    ask(variable, url, PgConnection::close).await
+}
+
+/// Connects to the database in `variable`, and hands the connection to `question`. Both together have a time limit.
+async fn ask<T, F: Future<Output = sqlx::Result<T>>>(
+    variable: &'static str,
+    url: &str,
+    question: impl FnOnce(PgConnection) -> F,
+) -> Result<T, LabError> {
+    let options = address::postgres(variable, url)?;
+    match timeout(ACQUIRE_LIMIT, async { question(options.connect().await?).await }).await {
+        Ok(answer) => answer.map_err(|error| address::no_answer(variable, url, error)),
+        Err(_) => Err(LabError::Silent { what: format!("the database in {variable}"), limit: ACQUIRE_LIMIT }),
+    }
+}
+
+/// Whether this is a URL for something else than Postgres, such as `mysql://...` or `sqlite:app.db`.
+fn has_other_scheme(url: &str) -> bool {
+    let is_scheme = |text: &str| text.chars().all(|c| c.is_ascii_alphanumeric() || "+-.".contains(c));
+    url.split_once(':').is_some_and(|(scheme, _)| is_scheme(scheme) && !["postgres", "postgresql"].contains(&scheme))
+}
+
+/// The lab's tables are recognised by the checksums of its migrations, because names such as `runs` are common.
+async fn is_empty_or_ours(mut connection: PgConnection) -> sqlx::Result<bool> {
+    // Ask this first: if another lab creates its tables at this moment, its migration is then seen as well.
+    let has_tables: bool = sqlx::query_scalar(HAS_TABLES).fetch_one(&mut connection).await?;
+    let applied: Option<Vec<Vec<u8>>> = match sqlx::query_scalar(CAN_READ_MIGRATIONS).fetch_one(&mut connection).await?
+    {
+        None => Some(Vec::new()),
+        Some(false) => None,
+        Some(true) => {
+            Some(sqlx::query_scalar("select checksum from _sqlx_migrations").fetch_all(&mut connection).await?)
+        }
+    };
+    connection.close().await?;
+    Ok(applied.is_some_and(|applied| {
+        let is_ours = MIGRATIONS.iter().any(|migration| applied.iter().any(|one| **one == *migration.checksum));
+        is_ours || (applied.is_empty() && !has_tables)
+    }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::has_other_scheme;
+
+    #[test]
+    fn urls_of_other_databases_and_drivers_are_recognised() {
+        for url in
+            ["mysql://host/db", "sqlite:app.db", "file:./dev.db", "jdbc:postgresql://h/db", "postgresql+asyncpg://h"]
+        {
+            assert!(has_other_scheme(url), "{url}");
+        }
+        for url in ["postgres://host/db", "postgresql://me:secret@host", "postgres:/host", "host/db"] {
+            assert!(!has_other_scheme(url), "{url}");
+        }
+    }
+}
