@@ -15,6 +15,8 @@ group_of() {
     # Each of these tests already runs many labs in parallel. Run it alone, because delays caused by other tests would
     # look like faults.
     *:scenarios::every_* | *:matrix::every_cell_* | *:matrix::sample_* | *:class::thirty_*) echo alone ;;
+    # Fifty replicas take both cores.
+    *:install::*_fifty_replicas) echo alone ;;
     # Twenty clients reach the bank at once, and it gives its database only three seconds for each.
     *:bank::disconnects::*) echo alone ;;
     # These tests use a browser, grade two answers at a time, run endless loops, or measure several matrix cells.

@@ -19,7 +19,7 @@ use tempfile::TempDir;
 
 use crate::common::learner::{Learner, form};
 use crate::common::served::Served;
-use crate::common::until;
+use crate::common::{output_with_status, until, with_ulimit};
 use chrome::Chrome;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -62,6 +62,17 @@ async fn lab_works_from_the_deb() {
     check_program(&root.path().join("usr/bin/aegis")).await;
 }
 
+#[test]
+#[ignore = "needs the installed program: scripts/test --all runs it"]
+fn lab_works_with_fifty_replicas() {
+    let home = empty_folder();
+    let program = home.path().join("aegis");
+    fs::copy(prepared("bin/aegis"), &program).unwrap();
+    let mut matrix = as_new_user(&program, "matrix --strategies redlock --faults fifty-waiters", home.path());
+    let report = output_with_status(&mut matrix, 0);
+    assert!(!report.contains("open files"), "{report}");
+}
+
 fn prepared(path: &str) -> PathBuf {
     Path::new(&std::env::var_os("AEGIS_INSTALLATION").expect("scripts/test should set AEGIS_INSTALLATION")).join(path)
 }
@@ -93,10 +104,11 @@ fn check_unit(path: &Path) {
     assert!(unit.contains("\nUser=aegis\n") && unit.contains("\nExecStart=aegis serve\n"), "{unit}");
 }
 
-/// Builds a command that mimics a first-time user: run from the home folder, without settings, and not as root.
-fn as_new_user(program: &Path, subcommand: &str, home: &Path) -> Command {
-    let mut command = Command::new(program);
-    command.args([subcommand, "--port", "0"]).current_dir(home).env_clear().env("HOME", home);
+/// Builds a command that mimics a first-time user: run from the home folder, without settings, not as root, and with the
+/// usual limit on open files.
+fn as_new_user(program: &Path, arguments: &str, home: &Path) -> Command {
+    let mut command = with_ulimit("-Sn 1024", program);
+    command.args(arguments.split(' ')).current_dir(home).env_clear().env("HOME", home);
     command.envs(std::env::vars_os().filter(|(name, _)| name == "PATH" || name == "TMPDIR"));
     if getuid().is_root() {
         let user = User::from_name("nobody").unwrap().expect("the user `nobody` should exist");
@@ -108,13 +120,13 @@ fn as_new_user(program: &Path, subcommand: &str, home: &Path) -> Command {
 
 async fn check_program(program: &Path) {
     let home = empty_folder();
-    let mut doctor = as_new_user(program, "doctor", home.path());
+    let mut doctor = as_new_user(program, "doctor --port 0", home.path());
     let report = output_of(&mut doctor);
     assert!(report.contains("part of the program") && report.ends_with("The lab can start.\n"), "{report}");
     let report = output_of(doctor.env("AEGIS_SITE", home.path()));
     assert!(report.contains("pkg/aegis.js is missing"), "{report}");
 
-    let lab = Served::spawn(&mut as_new_user(program, "serve", home.path()), home);
+    let lab = Served::spawn(&mut as_new_user(program, "serve --port 0", home.path()), home);
     let chrome = Chrome::open(1440, 900).await;
     chrome.client.goto(&format!("{}/lab?view=full", lab.url)).await.unwrap();
     chrome.until("the hydrated lab", "return hydrated() && names().length === 3").await;

@@ -27,7 +27,7 @@ use crate::stores::template::{self, Template, TemplateRecipe};
 use crate::stores::user::store_user;
 use crate::stores::{cluster, private_folder};
 use crate::warden::limits::ResourceLimits;
-use crate::warden::{User, Warden};
+use crate::warden::{User, Warden, open_files};
 
 /// How long an orderly shutdown may take before every process is killed.
 const SHUTDOWN_LIMIT: Duration = Duration::from_secs(8);
@@ -94,6 +94,10 @@ impl Lab {
     /// Finds the store programs, cleans up after crashed labs, and starts the warden. The first call also
     /// creates the Postgres template cluster, which takes a few seconds.
     pub async fn open(config: LabConfig) -> Result<Arc<Lab>, LabError> {
+        // Small runs work with a low limit, so this does not stop the lab.
+        if let Err(error) = open_files::raise_limit() {
+            output::error(error);
+        }
         let user = store_user()?;
         let shared = match (&config.postgres_url, config.redis_urls.as_slice()) {
             (None, []) => None,

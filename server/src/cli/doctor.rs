@@ -14,6 +14,7 @@ use engine::output;
 use engine::stores::coordinators::programs::Installed;
 use engine::stores::programs::{Postgres, find_redis};
 use engine::stores::user::store_user;
+use engine::warden::open_files;
 use locks::ids::Endpoint;
 
 use crate::control::place::{Place, check_database};
@@ -168,6 +169,10 @@ async fn check(args: &Args) -> Vec<Finding> {
     let links = TcpListener::bind(("127.0.0.1", 0))
         .map(|_| "127.0.0.1 has free ports for the connections of replicas".to_owned());
     all.add("loopback", with_message(links));
+    all.0.push(match open_files::raise_limit() {
+        Ok(limit) => Finding::new("open files", Ok(format!("up to {limit}"))),
+        Err(error) => Finding { what: "open files", state: State::Warning, text: error.to_string() },
+    });
     let site = Site::find(args.site_root.as_deref());
     // Missing web page files are not fatal, because scenarios can run without a browser.
     all.0.push(match site.problem() {

@@ -46,6 +46,13 @@ pub fn aegis() -> PathBuf {
     PathBuf::from(env!("CARGO_BIN_EXE_aegis"))
 }
 
+/// A command that starts `program` after `ulimit` with these options.
+pub fn with_ulimit(options: &str, program: &Path) -> Command {
+    let mut command = Command::new("/bin/sh");
+    command.arg("-c").arg(format!("ulimit {options} && exec \"$0\" \"$@\"")).arg(program);
+    command
+}
+
 /// Creates a temporary data folder for one test. The unprivileged user that runs the stores can access it.
 pub fn data_dir() -> tempfile::TempDir {
     let folder = tempfile::Builder::new().prefix("aegis-test-").tempdir().unwrap();

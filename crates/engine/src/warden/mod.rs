@@ -14,6 +14,7 @@
 //! | [`client`] | the server's side: spawn, stop, continue, kill, wait |
 //! | [`child`] | the warden's main loop |
 //! | [`limits`] | resource limits of a process |
+//! | [`open_files`] | raises the limit on open files, which all processes inherit |
 //! | `protocol` | the messages between server and warden, and how file descriptors are passed |
 //! | `processes` | finds and kills processes |
 //! | `linux`, `portable` | what `processes` needs from the operating system. Everything else runs on any Unix |
@@ -23,6 +24,7 @@ pub mod client;
 pub mod limits;
 #[cfg(target_os = "linux")]
 mod linux;
+pub mod open_files;
 #[cfg(any(test, not(target_os = "linux")))]
 mod portable;
 pub mod processes;
