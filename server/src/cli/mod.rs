@@ -9,6 +9,7 @@ mod junit;
 mod lock;
 mod lock_options;
 mod log_levels;
+mod log_repeats;
 mod matrix;
 mod run;
 pub mod run_report;
@@ -23,6 +24,7 @@ use engine::{adapter, output, replica, warden};
 use tracing_subscriber::EnvFilter;
 
 use self::command::{EXIT_OK, EXIT_USAGE};
+use self::log_repeats::WithoutRepeats;
 use crate::grader;
 
 /// The log levels if `AEGIS_LOG` is not set.
@@ -82,7 +84,8 @@ pub fn main() -> ExitCode {
         }
     };
     let colours = std::io::stderr().is_terminal();
-    tracing_subscriber::fmt().with_env_filter(filter).with_ansi(colours).with_writer(std::io::stderr).init();
+    let log = tracing_subscriber::fmt().with_env_filter(filter).with_ansi(colours).with_writer(std::io::stderr);
+    log.map_event_format(WithoutRepeats::new).init();
     match Cli::parse().command {
         Command::Serve(args) => serve::main(args),
         Command::Run(args) => run::main(args, grader::run_scenario),
