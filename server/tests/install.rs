@@ -48,15 +48,21 @@ async fn lab_works_from_the_deb() {
     assert!(depends.contains("postgresql") && depends.contains("redis-server"), "{depends}");
     output_of(Command::new("dpkg-deb").arg("--raw-extract").arg(&deb).arg(root.path()));
 
-    // Put only fake programs in `PATH`, so that the package's install script creates no real user.
+    // Put only fake programs in `PATH`, so that the package's scripts create no real user and delete nothing.
     let fakes = empty_folder();
-    for (name, script) in [("getent", "exit 2"), ("adduser", "echo adduser \"$@\""), ("systemctl", "")] {
+    let scripts =
+        [("getent", "exit 2"), ("adduser", "echo adduser \"$@\""), ("rm", "echo rm \"$@\""), ("systemctl", "")];
+    for (name, script) in scripts {
         let path = fakes.path().join(name);
         fs::write(&path, format!("#!/bin/sh\n{script}\n")).unwrap();
         fs::set_permissions(path, Permissions::from_mode(0o755)).unwrap();
     }
     let calls = output_of(Command::new(root.path().join("DEBIAN/postinst")).arg("configure").env("PATH", fakes.path()));
     assert!(calls.starts_with("adduser --system") && calls.ends_with(" aegis\n"), "{calls}");
+    for (action, calls) in [("upgrade", ""), ("remove", ""), ("purge", "rm -rf /var/lib/aegis\n")] {
+        let mut postrm = Command::new(root.path().join("DEBIAN/postrm"));
+        assert_eq!(output_of(postrm.arg(action).env("PATH", fakes.path())), calls, "{action}");
+    }
 
     check_unit(&root.path().join("usr/lib/systemd/system/aegis.service"));
     check_program(&root.path().join("usr/bin/aegis")).await;
