@@ -57,6 +57,13 @@ check() {
     say "   $time  $label"
 }
 
+# skip LABEL REASON: lists a check that cannot run on this machine. It counts neither as passed nor as failed.
+skip() {
+    say "== $1"
+    say "   skipped: $2"
+    CHECK_LINES+=("$(printf '%-7s %14s  %s' skipped '' "$1: $2")")
+}
+
 # failure_reasons LOG: prints each failed test, where it panicked, and the first lines of its message.
 failure_reasons() {
     sed 's/\x1b\[[0-9;]*m//g' "$1" | awk '

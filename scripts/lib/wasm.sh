@@ -11,14 +11,26 @@ WASM_ENV=()
 WASM_FOLDER=$ROOT/target
 WASM_CLIPPY=clippy-driver
 
-# has_wasm_library RUSTC: does this compiler have the standard library for wasm?
-has_wasm_library() {
+# has_library TARGET: does the installed compiler have the standard library for this target?
+has_library() {
     local folder found
-    folder=$("$1" --print target-libdir --target "$WASM_TARGET" 2>/dev/null) || return 1
+    folder=$(rustc --print target-libdir --target "$1" 2>/dev/null) || return 1
     for found in "$folder"/libstd-*.rlib; do
         [ -e "$found" ] && return
     done
     return 1
+}
+
+# add_target TARGET: installs the standard library for this target with rustup, if it is missing.
+add_target() {
+    has_library "$1" && return
+    have rustup || return 1
+    say "   rustup target add $1"
+    if ! within 60 rustup target add "$1" >/dev/null 2>&1 </dev/null; then
+        say "   rustup could not download the standard library for $1"
+        return 1
+    fi
+    has_library "$1"
 }
 
 # Says what `get_wasm_toolchain` will install, if anything.
@@ -26,9 +38,9 @@ announce_wasm_toolchain() {
     local debian="Debian's rustc-web into $DEBIAN_RUST, and its LLVM with apt"
     case ${AEGIS_WASM_TOOLCHAIN:-any} in
     debian) [ -e "$DEBIAN_RUST/complete" ] || say "   to install: $debian" ;;
-    rustup) has_wasm_library rustc || say "   to install with rustup: the target $WASM_TARGET" ;;
+    rustup) has_library "$WASM_TARGET" || say "   to install with rustup: the target $WASM_TARGET" ;;
     *)
-        has_wasm_library rustc || [ -e "$DEBIAN_RUST/complete" ] ||
+        has_library "$WASM_TARGET" || [ -e "$DEBIAN_RUST/complete" ] ||
             say "   to install with rustup: the target $WASM_TARGET. If that fails: $debian"
         ;;
     esac
@@ -40,7 +52,7 @@ get_wasm_toolchain() {
     *) die "AEGIS_WASM_TOOLCHAIN is \"$AEGIS_WASM_TOOLCHAIN\"; set it to rustup or debian, or unset it" ;;
     esac
     if [ "${AEGIS_WASM_TOOLCHAIN:-any}" != debian ]; then
-        use_own_rustc && return
+        add_target "$WASM_TARGET" && return
         [ "${AEGIS_WASM_TOOLCHAIN:-any}" = any ] ||
             die "\"rustup target add $WASM_TARGET\" failed; run it by hand to see why, or unset AEGIS_WASM_TOOLCHAIN"
     fi
@@ -51,18 +63,6 @@ get_wasm_toolchain() {
     # shellcheck disable=SC2034 # For scripts/test.
     WASM_CLIPPY=$DEBIAN_RUST/usr/bin/clippy-driver
     WASM_ENV=("RUSTC=$DEBIAN_RUST/usr/bin/rustc" "LD_LIBRARY_PATH=$(debian_libraries)")
-}
-
-use_own_rustc() {
-    if ! has_wasm_library rustc; then
-        have rustup || return 1
-        say "   rustup target add $WASM_TARGET"
-        if ! within 60 rustup target add "$WASM_TARGET" >/dev/null 2>&1 </dev/null; then
-            say "   rustup could not download the standard library for wasm"
-            return 1
-        fi
-        has_wasm_library rustc
-    fi
 }
 
 wasm_build() {

@@ -6,9 +6,9 @@ use std::path::Path;
 use std::process::Command;
 
 /// The programs that the scripts need before they install anything. Every Linux has them.
-const BASIC_PROGRAMS: [&str; 19] = [
-    "bash", "cat", "chmod", "cp", "cut", "date", "dirname", "env", "find", "grep", "head", "id", "mkdir", "mktemp",
-    "realpath", "rm", "sed", "sort", "tail",
+const BASIC_PROGRAMS: [&str; 22] = [
+    "awk", "bash", "cat", "chmod", "cp", "cut", "date", "dirname", "env", "find", "grep", "head", "id", "mkdir",
+    "mktemp", "realpath", "rm", "sed", "sort", "tail", "tee", "timeout",
 ];
 
 /// A simulated system: a folder to use as `PATH`, with basic Unix tools and a test's fake programs.
@@ -43,6 +43,17 @@ impl System {
         assert!(!run.status.success());
         String::from_utf8(run.stderr).unwrap()
     }
+}
+
+/// Runs only the check for macOS of `scripts/test`. Returns whether it passed, and its summary.
+fn macos_check(programs: &[(&str, &str)]) -> (bool, String) {
+    let system = System::with(programs);
+    let script = "for part in all checks macos; do source scripts/lib/$part.sh; done\n\
+        CHECKS_LOG=$HOME/log CHECKS_BEGAN=$(now_ms); check_macos; end_checks";
+    let mut bash = Command::new(system.0.path().join("bash"));
+    bash.args(["-euo", "pipefail", "-c", script]).current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/.."));
+    let run = bash.env_clear().envs([("PATH", system.0.path()), ("HOME", system.0.path())]).output().unwrap();
+    (run.status.success(), String::from_utf8(run.stdout).unwrap())
 }
 
 /// A fake `cargo` that fails, so that these tests install and build nothing.
@@ -97,4 +108,17 @@ fn etcd_and_zookeeper_are_installed_only_on_request() {
     let system = System::with(&[CARGO, POSTGRES, ("initdb", ""), ("cc", "")]);
     assert!(system.error_of("run").contains("packages: redis-server\n"));
     assert!(system.error_of("run --all-stores").contains("packages: redis-server etcd-server zookeeper\n"));
+}
+
+#[test]
+fn macos_check_adds_its_target_or_says_that_it_was_skipped() {
+    let rustc = ("rustc", "echo \"$HOME\"");
+    let cargo = ("cargo", "echo \"cargo $*\"; exit 9");
+    let (passed, text) = macos_check(&[rustc, cargo, ("rustup", ": >\"$HOME/libstd-1.rlib\"")]);
+    assert!(!passed && text.contains("cargo check --locked -p server --target aarch64-apple-darwin"), "{text}");
+    for programs in [&[rustc, cargo, ("rustup", "exit 1")][..], &[rustc, cargo]] {
+        let (passed, text) = macos_check(programs);
+        let skipped = text.lines().find(|line| line.starts_with("skipped"));
+        assert!(passed && skipped.is_some_and(|line| line.contains("rustup target add")), "{text}");
+    }
 }
