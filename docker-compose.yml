@@ -1,5 +1,6 @@
 # The lab on shared stores: one Postgres and five Redis nodes that all runs use. Faults that need a store's
-# process, such as a failover, are not applicable here.
+# process, such as a failover, are not applicable here, and own locks do not work. The README has the commands for
+# the whole lab in one container.
 #
 # Run `docker compose up --build`, then open http://localhost:3000
 

@@ -1,6 +1,6 @@
-# The lab for docker-compose.yml: the program, built by the same script as on a learner's machine. Runs use the stores of
-# the compose file. The programs of Postgres and Redis are here for homework, which starts a store of its own for each
-# attempt.
+# The whole lab, built by the same script as on a learner's machine. With `docker run`, it starts private stores inside
+# the container. With docker-compose.yml, runs use the stores of that file, and only homework starts its own.
+# Python is here for own locks.
 
 FROM rust:1-bookworm AS build
 WORKDIR /src
@@ -8,8 +8,11 @@ COPY . .
 RUN scripts/build --release
 
 FROM debian:bookworm-slim
-RUN apt-get update \
-    && apt-get install -y --no-install-recommends ca-certificates curl postgresql redis-server \
+# The slim image lacks a folder for manual pages that the installation of Java may need.
+RUN mkdir -p /usr/share/man/man1 \
+    && apt-get update \
+    && apt-get install -y --no-install-recommends \
+        ca-certificates curl etcd-server postgresql python3 python3-pip redis-server zookeeper \
     && rm -rf /var/lib/apt/lists/* /var/lib/postgresql/* \
     && useradd --system --create-home aegis \
     && install --directory --owner aegis /data
