@@ -32,7 +32,11 @@ pub(super) fn expect(node: &Node, problems: &mut Problems) -> Expect {
     }
     if let Some(node) = table.get("event") {
         match &node.value {
-            Value::List(items) => expect.event = items.iter().filter_map(|item| event(item, problems)).collect(),
+            Value::List(items) => {
+                let each =
+                    items.iter().map_while(|item| problems.has_room_at(&item.span).then(|| event(item, problems)));
+                expect.event = each.flatten().collect();
+            }
             Value::Table(_) => expect.event = event(node, problems).into_iter().collect(),
             _ => problems.add(&node.span, "`expect.event` must be a list of tables", "`[[expect.event]]`"),
         }
@@ -76,7 +80,11 @@ fn outcomes(node: &Node, replica: &str, problems: &mut Problems) -> Vec<Outcome>
     let words = Outcome::ALL.map(|outcome| (outcome.name(), outcome));
     match &node.value {
         Value::List(items) => {
-            items.iter().filter_map(|item| word(item, &format!("outcomes.{replica}"), &words, problems)).collect()
+            let name = format!("outcomes.{replica}");
+            let each = items
+                .iter()
+                .map_while(|item| problems.has_room_at(&item.span).then(|| word(item, &name, &words, problems)));
+            each.flatten().collect()
         }
         _ => {
             let what = format!("`outcomes.{replica}` must be a list, not {}", node.kind());
@@ -148,6 +156,9 @@ pub(crate) fn pattern(table: &mut Table<'_>, problems: &mut Problems) -> Option<
     };
     let mut fields = std::collections::BTreeMap::new();
     for entry in table.rest() {
+        if !problems.has_room_at(&entry.span) {
+            break;
+        }
         let Some(field) = known.iter().find(|field| field.eq_ignore_ascii_case(&entry.key)) else {
             let near = hint(&entry.key, known.iter().copied());
             let what = format!("events of kind `{kind}` have no field `{}`{near}", entry.key);

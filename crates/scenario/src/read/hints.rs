@@ -12,6 +12,7 @@ pub(crate) fn hint<'a>(written: &str, names: impl IntoIterator<Item = &'a str>) 
     let limit = if length < 3 { 0 } else { (length / 3).max(1) };
     names
         .into_iter()
+        .filter(|name| name.chars().count().abs_diff(length) <= limit)
         .map(|name| (distance(&written, &name.to_lowercase()), name))
         .filter(|(distance, _)| *distance <= limit)
         .min()

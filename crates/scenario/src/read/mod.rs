@@ -1,4 +1,4 @@
-//! Parses scenario files, and single actions in JSON. Returns either a valid scenario or all errors found. Unknown keys
+//! Parses scenario files, and single actions in JSON. Returns either a valid scenario or its first errors. Unknown keys
 //! and impossible steps are errors.
 //!
 //! `typed` fixes typing slips such as curly quotes. `syntax` and `places` explain common mistakes. `node` is the syntax
@@ -20,6 +20,8 @@ mod syntax;
 mod tests;
 mod typed;
 pub(crate) mod values;
+
+use std::collections::BTreeSet;
 
 use locks::action::Action;
 use locks::setup::{Gated, Setup};
@@ -93,6 +95,12 @@ fn scenario(root: &Node, problems: &mut Problems) -> Option<Scenario> {
     let setup_node = table.get("setup");
     let mut setup = setup_node.map_or_else(Setup::default, |node| setup::setup(node, problems));
     if let Some(node) = setup_node {
+        if setup.replica.len() > values::MAX_NAMES {
+            let what = format!("`setup.replica` has {} entries", setup.replica.len());
+            let span = node.find("replica").unwrap_or_else(|| node.span.clone());
+            problems.add(&span, what, format!("{} at most", values::MAX_NAMES));
+            setup.replica.clear();
+        }
         setup::check_conflicts(&setup, node, problems);
     }
     if let Some(node) = table.get("schedule") {
@@ -138,14 +146,12 @@ fn scenario(root: &Node, problems: &mut Problems) -> Option<Scenario> {
             problems.add(&entry.span, what, "`gated = true` in `[setup]`, in a file without `timed = true`");
         }
         let named = expect.outcomes.keys().chain(expect.event.iter().filter_map(|event| event.event.replica.as_ref()));
-        for name in named {
-            check_replica(&script, name, &entry.node, problems);
+        if let Some(script) = &script {
+            check_replicas(script, named, &entry.node, problems);
         }
     }
-    if let Some(node) = setup_node {
-        for name in setup.replica.keys() {
-            check_replica(&script, name, node, problems);
-        }
+    if let Some((script, node)) = script.as_ref().zip(setup_node) {
+        check_replicas(script, setup.replica.keys(), node, problems);
     }
     let steps = steps.into_iter().map(|(step, _)| step).collect();
     Some(Scenario { name: name?, title: title?, timed, setup, steps, expect, homework })
@@ -172,18 +178,33 @@ fn name(node: &Node, problems: &mut Problems) -> Option<String> {
 }
 
 fn steps<'n>(nodes: &'n [Node], problems: &mut Problems) -> Vec<(Step, &'n Node)> {
-    nodes
-        .iter()
-        .filter_map(|node| Some((Step { span: node.extent(), action: action::action(node, problems)? }, node)))
-        .collect()
+    let mut steps = Vec::new();
+    for node in nodes {
+        if !problems.has_room_at(&node.span) {
+            break;
+        }
+        steps.extend(action::action(node, problems).map(|action| (Step { span: node.extent(), action }, node)));
+    }
+    steps
 }
 
 /// Simulates the steps in order, and reports each one that is impossible after the earlier ones. `nodes` has the syntax
 /// nodes of all steps, and `steps` has only those that parsed successfully.
-fn check_script(setup: &Setup, nodes: &[Node], steps: &[(Step, &Node)], problems: &mut Problems) -> ScriptState {
+///
+/// Gives up and returns `None` after too many errors or too many replicas. The scenario is refused in both cases.
+fn check_script(
+    setup: &Setup,
+    nodes: &[Node],
+    steps: &[(Step, &Node)],
+    problems: &mut Problems,
+) -> Option<ScriptState> {
     let mut script = ScriptState::new(setup);
     let mut steps = steps.iter().peekable();
     for node in nodes {
+        let has_too_many_replicas = !problems.is_empty() && script.names().count() > Setup::MAX_REPLICAS;
+        if has_too_many_replicas || !problems.has_room_at(&node.span) {
+            return None;
+        }
         let Some((step, _)) = steps.next_if(|(_, read)| std::ptr::eq(*read, node)) else {
             script.is_uncertain = true;
             continue;
@@ -194,15 +215,21 @@ fn check_script(setup: &Setup, nodes: &[Node], steps: &[(Step, &Node)], problems
             problems.add(&span.unwrap_or_else(key), impossible.what, impossible.allowed);
         }
     }
-    script
+    Some(script)
 }
 
-/// Reports an error if the scenario never has a replica called `name`.
-fn check_replica(script: &ScriptState, name: &str, node: &Node, problems: &mut Problems) {
-    if !script.knows(name) {
-        let names: Vec<&str> = script.names().collect();
-        let near = hint(name, names.iter().copied());
-        let span = node.find(name).unwrap_or_else(|| node.span.clone());
-        problems.add(&span, format!("no replica is called `{name}`{near}"), list(names));
-    }
+/// Reports each of `names` that is never a replica of the scenario, at its first place in `node`.
+fn check_replicas<'a>(
+    script: &ScriptState,
+    names: impl Iterator<Item = &'a String>,
+    node: &Node,
+    problems: &mut Problems,
+) {
+    let mut unknown: BTreeSet<&str> = names.map(String::as_str).filter(|name| !script.knows(name)).collect();
+    node.visit_words(&mut |word, span| {
+        if unknown.remove(word) && problems.has_room_at(span) {
+            let near = hint(word, script.names());
+            problems.add(span, format!("no replica is called `{word}`{near}"), list(script.names()));
+        }
+    });
 }

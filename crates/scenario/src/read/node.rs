@@ -43,18 +43,7 @@ impl Node {
     pub fn of_toml(text: &str, problems: &mut Problems) -> Node {
         let text = typed::normalize(text);
         let (table, errors) = DeTable::parse_recoverable(&text);
-        let mut errors: Vec<_> = errors.into_iter().map(|error| (error.span().unwrap_or(0..0), error)).collect();
-        errors.sort_by_key(|(span, _)| span.start);
-        let mut read = 0;
-        for (span, error) in errors {
-            // Report only the first error of each line. Later ones are usually caused by it.
-            if span.start < read {
-                continue;
-            }
-            read = text[span.start..].find('\n').map_or(text.len(), |end| span.start + end);
-            let correction = syntax::correction(&text, span.start).unwrap_or_default();
-            problems.add(&span, format!("not TOML: {}", error.message()), correction);
-        }
+        syntax::explain(&text, errors.iter().map(|error| error.span().unwrap_or(0..0)).collect(), problems);
         Node { span: table.span(), value: of_table(table.get_ref()) }
     }
 
@@ -130,6 +119,21 @@ impl Node {
                 false => entry.node.find(text),
             }),
             _ => None,
+        }
+    }
+
+    /// Calls `visit` with every nested string and key, and its position.
+    pub(super) fn visit_words(&self, visit: &mut impl FnMut(&str, &Range<usize>)) {
+        match &self.value {
+            Value::Text(text) => visit(text, &self.span),
+            Value::List(items) => items.iter().for_each(|item| item.visit_words(visit)),
+            Value::Table(entries) => {
+                for entry in entries {
+                    visit(&entry.key, &entry.span);
+                    entry.node.visit_words(visit);
+                }
+            }
+            _ => {}
         }
     }
 }
@@ -221,9 +225,8 @@ impl<'n> Table<'n> {
 
     /// Returns the entries that were never looked up.
     pub fn rest(&self) -> impl Iterator<Item = &'n Entry> {
-        let read =
-            |entry: &Entry| self.known.iter().any(|key| self.find(key).is_some_and(|found| std::ptr::eq(found, entry)));
-        self.entries.iter().filter(move |entry| !read(entry))
+        let read: Vec<&Entry> = self.known.iter().filter_map(|key| self.find(key)).collect();
+        self.entries.iter().filter(move |entry| !read.iter().any(|found| std::ptr::eq(*found, *entry)))
     }
 
     /// Reports an error for every unknown key. Call this after looking up all known keys.
@@ -235,6 +238,9 @@ impl<'n> Table<'n> {
     /// error message and a description of what is allowed.
     pub fn done_with(self, problems: &mut Problems, explain: impl Fn(&str, &str) -> Option<(String, String)>) {
         for entry in self.rest() {
+            if !problems.has_room_at(&entry.span) {
+                break;
+            }
             let unknown = || {
                 let near = hint(&entry.key, self.known.iter().copied());
                 (format!("{} has no key `{}`{near}", self.name, entry.key), list(self.known.iter().copied()))

@@ -4,22 +4,41 @@ use std::ops::Range;
 
 use crate::Problem;
 
+/// How many errors of one file are shown.
+const MAX_SHOWN: usize = 20;
+
+/// The first errors, sorted by position. One more is kept than is shown, to know whether the list is complete.
 #[derive(Debug, Default)]
 pub struct Problems(Vec<Problem>);
 
 impl Problems {
     pub fn add(&mut self, span: &Range<usize>, what: impl Into<String>, allowed: impl Into<String>) {
-        let (span, what, allowed) = (span.clone(), what.into(), allowed.into());
-        self.0.push(Problem { span, line: 0, column: 0, what, allowed });
+        let place = self.place_of(span);
+        let problem = Problem { span: span.clone(), line: 0, column: 0, what: what.into(), allowed: allowed.into() };
+        self.0.insert(place, problem);
+        self.0.truncate(MAX_SHOWN + 1);
+    }
+
+    /// Whether an error at `span` would be kept. If not, a loop over the rest of the file can stop.
+    pub(crate) fn has_room_at(&self, span: &Range<usize>) -> bool {
+        self.place_of(span) <= MAX_SHOWN
+    }
+
+    fn place_of(&self, span: &Range<usize>) -> usize {
+        self.0.partition_point(|problem| problem.span.start <= span.start)
     }
 
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Returns the errors sorted by position, with line and column numbers filled in.
+    /// Returns the errors sorted by position, with line and column numbers filled in. If there are too many to show,
+    /// the last one says where the list ends.
     pub fn in_text(mut self, text: &str) -> Vec<Problem> {
-        self.0.sort_by_key(|problem| problem.span.start);
+        if let Some(next) = self.0.get_mut(MAX_SHOWN) {
+            next.what = format!("there are more mistakes from here on; correct the first {MAX_SHOWN} to see them");
+            next.allowed.clear();
+        }
         for problem in &mut self.0 {
             // Spans refer to the text after curly quotes were replaced. In the original text, a span may start in the
             // middle of a multi-byte quote.

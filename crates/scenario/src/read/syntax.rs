@@ -1,18 +1,326 @@
-//! Suggests corrections for common TOML mistakes, such as syntax from other formats.
+//! Explains TOML syntax errors to somebody who typed the file by hand. The TOML parser only says where an error is.
+//! What went wrong is concluded from the tokens around that place, because the parser's messages describe its grammar.
 
 use std::ops::Range;
 
-/// Suggests a fix for the TOML syntax error at byte `at`, if the mistake is a known one.
-pub(super) fn correction(text: &str, at: usize) -> Option<String> {
-    let (before, after) = text.split_at(text.floor_char_boundary(at));
-    if after.starts_with(':') {
-        return Some("`=` between a key and its value".to_owned());
+use toml_parser::Source;
+use toml_parser::lexer::TokenKind as Kind;
+
+use super::problems::Problems;
+
+/// How many characters of the file a message quotes.
+const MAX_QUOTED: usize = 60;
+
+/// Adds a problem for each of the parser's `errors`, except for those that follow from an earlier one.
+pub(super) fn explain(text: &str, mut errors: Vec<Range<usize>>, problems: &mut Problems) {
+    if errors.is_empty() {
+        return;
     }
-    let is_bare = |c: char| c.is_ascii_alphanumeric() || "_-/.".contains(c);
-    let word = after.split(|c| !is_bare(c)).next().unwrap_or_default();
-    let line = before.rsplit('\n').next().unwrap_or_default();
-    let is_value = line.contains('=') && line.trim_end().ends_with(['=', '[', ',']);
-    (is_value && word.starts_with(|c: char| c.is_ascii_alphabetic())).then(|| format!("text in quotes: `\"{word}\"`"))
+    errors.sort_by_key(|span| span.start);
+    let file = File::of(text);
+    let mut next_line = 0;
+    for span in errors {
+        // Report only the first error of each line. Later ones are usually caused by it.
+        if span.start < next_line {
+            continue;
+        }
+        let at = text.floor_char_boundary(span.start);
+        next_line = file.line_at(at).end + 1;
+        let place = file.place_of(at);
+        let mistake = file.mistake(&place, at);
+        let span = if let Mistake::OpenBracket(bracket) = mistake { bracket.start..bracket.start + 1 } else { span };
+        let (what, allowed) = mistake.words();
+        problems.add(&span, format!("not TOML: {what}"), allowed);
+        // The parser takes the rest of the file for the content of a bracket that is never closed.
+        if file.unclosed(&place).is_some() || !problems.has_room_at(&span) {
+            break;
+        }
+    }
+}
+
+#[derive(Clone, Copy)]
+enum Mistake<'t> {
+    ControlCharacter(char),
+    CarriageReturn,
+    OpenQuote(&'static str),
+    Backslash,
+    OpenBracket(Token<'t>),
+    ForeignComment,
+    Json,
+    Colon,
+    Twice(&'t str),
+    Header,
+    NoPair,
+    NoValue,
+    SecondEquals,
+    NoComma,
+    LineEnd(char),
+    AfterValue,
+    Number(&'t str),
+    Unquoted(&'t str),
+}
+
+impl Mistake<'_> {
+    /// What is wrong, and what to write instead.
+    fn words(self) -> (String, String) {
+        let plain = |what: &str, allowed: &str| (what.to_owned(), allowed.to_owned());
+        let shown = |text: &str| text.chars().filter(|c| !c.is_control()).take(MAX_QUOTED).collect::<String>();
+        let in_quotes = |text: &str| match text.chars().count() > MAX_QUOTED {
+            true => "text in quotes".to_owned(),
+            false => format!("text in quotes: `{}`", crate::toml_text::quoted(text.trim_matches(['"', '\'']))),
+        };
+        match self {
+            Mistake::ControlCharacter(c) => (
+                format!("there is an invisible control character here (U+{:04X})", u32::from(c)),
+                "the same line without it".to_owned(),
+            ),
+            Mistake::CarriageReturn => {
+                plain("this line ends with a carriage return alone", "a file that is saved with LF or CRLF line ends")
+            }
+            Mistake::OpenQuote(quote) => ("this text has no closing quote".to_owned(), format!("`{quote}` at its end")),
+            Mistake::Backslash => plain(
+                "in double quotes, a backslash starts an escape such as `\\n`, and this one is not valid",
+                "`\\\\` for each backslash, or single quotes, as in `'C:\\jobs'`",
+            ),
+            Mistake::OpenBracket(bracket) => {
+                let closing = if bracket.kind == Kind::LeftCurlyBracket { '}' } else { ']' };
+                (format!("this `{}` is never closed", bracket.text), format!("a `{closing}` for it"))
+            }
+            Mistake::ForeignComment => plain("this is a comment of another language", "`#` before a comment"),
+            Mistake::Json => plain("a line cannot begin with `{`, as it does in JSON", "one `key = value` per line"),
+            Mistake::Colon => plain("a key cannot be followed by `:`", "`=` between a key and its value"),
+            Mistake::Twice(key) => (
+                format!("`{}` is already defined", shown(key)),
+                "each key once in its table, and each `[table]` once in the file".to_owned(),
+            ),
+            Mistake::Header => plain("this is not a valid table header", "`[name]` or `[[name]]`, alone on its line"),
+            Mistake::NoPair => plain(
+                "a key and its value are expected here",
+                "`key = value`, with a key of letters, digits, `-` and `_`",
+            ),
+            Mistake::NoValue => plain("a value is missing here", "a value after each `=`, and between two commas"),
+            Mistake::SecondEquals => plain("there is a second `=` here", "one `=` between a key and its value"),
+            Mistake::NoComma => plain("a comma is missing between two entries", "`[1, 2]`, `{ a = 1, b = 2 }`"),
+            Mistake::LineEnd(c) => (format!("a line cannot end with `{c}`"), "the same line without it".to_owned()),
+            Mistake::AfterValue => plain(
+                "the line goes on after its value",
+                "one `key = value` per line, `#` before a comment, single quotes around text that contains `\"`",
+            ),
+            Mistake::Number(text) => (
+                format!("`{}` is not a valid number or date", shown(text)),
+                format!("a number without unit, separators or leading zeros, such as `3000`; or {}", in_quotes(text)),
+            ),
+            Mistake::Unquoted(text) => (format!("`{}` needs quotes", shown(text)), in_quotes(text)),
+        }
+    }
+}
+
+#[derive(Clone, Copy)]
+struct Token<'t> {
+    kind: Kind,
+    start: usize,
+    text: &'t str,
+}
+
+impl Token<'_> {
+    fn end(&self) -> usize {
+        self.start + self.text.len()
+    }
+
+    /// The quotes that a string must end with. `None` for other tokens.
+    fn quote(&self) -> Option<&'static str> {
+        match self.kind {
+            Kind::BasicString => Some("\""),
+            Kind::LiteralString => Some("'"),
+            Kind::MlBasicString => Some("\"\"\""),
+            Kind::MlLiteralString => Some("'''"),
+            _ => None,
+        }
+    }
+
+    fn opens(&self) -> bool {
+        matches!(self.kind, Kind::LeftSquareBracket | Kind::LeftCurlyBracket)
+    }
+
+    fn closes(&self) -> bool {
+        matches!(self.kind, Kind::RightSquareBracket | Kind::RightCurlyBracket)
+    }
+
+    fn ends_line(&self) -> bool {
+        matches!(self.kind, Kind::Newline | Kind::Comment | Kind::Eof)
+    }
+}
+
+/// The part of a statement that is being read.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Part {
+    Header,
+    Key,
+    Value,
+}
+
+/// The state of the syntax at one position. The numbers are indexes of tokens.
+struct Place {
+    /// The token at the position.
+    token: usize,
+    part: Part,
+    /// The first token of the part.
+    first: usize,
+    /// The open brackets, the innermost last.
+    brackets: Vec<usize>,
+}
+
+struct File<'t> {
+    text: &'t str,
+    /// All tokens but spaces. The last one is `Eof`.
+    tokens: Vec<Token<'t>>,
+}
+
+impl<'t> File<'t> {
+    fn of(text: &'t str) -> File<'t> {
+        let tokens = Source::new(text).lex().filter(|token| token.kind() != Kind::Whitespace).map(|token| {
+            let span = token.span();
+            Token { kind: token.kind(), start: span.start(), text: &text[span.start()..span.end()] }
+        });
+        File { text, tokens: tokens.collect() }
+    }
+
+    fn line_at(&self, at: usize) -> Range<usize> {
+        let start = self.text[..at].rfind('\n').map_or(0, |end| end + 1);
+        start..self.text[at..].find('\n').map_or(self.text.len(), |length| at + length)
+    }
+
+    fn place_of(&self, at: usize) -> Place {
+        let token = self.tokens.partition_point(|token| token.end() <= at).min(self.tokens.len() - 1);
+        let mut place = Place { token, part: Part::Key, first: 0, brackets: Vec::new() };
+        for (index, token) in self.tokens[..token].iter().enumerate() {
+            let innermost = place.brackets.last().map(|bracket| self.tokens[*bracket].kind);
+            let begins = |part| (part, index + 1);
+            (place.part, place.first) = match (token.kind, place.part, innermost) {
+                (Kind::Newline, _, None) | (Kind::Comma, _, Some(Kind::LeftCurlyBracket)) => begins(Part::Key),
+                (Kind::Newline | Kind::Comment, part, Some(_)) if place.first == index => begins(part),
+                (Kind::LeftSquareBracket, Part::Key, None) if place.first == index => (Part::Header, index),
+                (Kind::LeftCurlyBracket, Part::Value, _) => begins(Part::Key),
+                (Kind::Equals, Part::Key, _)
+                | (Kind::LeftSquareBracket, Part::Value, _)
+                | (Kind::Comma, Part::Value, Some(_)) => begins(Part::Value),
+                (_, part, _) => (part, place.first),
+            };
+            if token.opens() {
+                place.brackets.push(index);
+            } else if token.closes()
+                && let Some(bracket) = place.brackets.pop()
+                && place.part != Part::Header
+            {
+                (place.part, place.first) = (Part::Value, bracket);
+            }
+        }
+        place
+    }
+
+    /// The innermost bracket around `place` that the rest of the file does not close.
+    fn unclosed(&self, place: &Place) -> Option<Token<'t>> {
+        let mut open: Vec<Token> = place.brackets.iter().map(|bracket| self.tokens[*bracket]).collect();
+        let mut depth = 0_usize;
+        for token in &self.tokens[place.token..] {
+            let innermost = open.last()?;
+            if token.opens() {
+                depth += 1;
+            } else if token.closes() && depth > 0 {
+                depth -= 1;
+            } else if token.closes() {
+                if (innermost.kind == Kind::LeftCurlyBracket) != (token.kind == Kind::RightCurlyBracket) {
+                    break;
+                }
+                open.pop();
+            }
+        }
+        open.pop()
+    }
+
+    fn mistake(&self, place: &Place, at: usize) -> Mistake<'t> {
+        if let Some(mistake) = self.in_characters(at).or_else(|| self.in_string(place, at)) {
+            return mistake;
+        }
+        let line = self.text[self.line_at(at)].trim_start();
+        if ["//", "/*", ";", "--"].iter().any(|start| line.starts_with(start)) {
+            return Mistake::ForeignComment;
+        }
+        if let Some(bracket) = self.unclosed(place) {
+            return Mistake::OpenBracket(bracket);
+        }
+        match place.part {
+            Part::Value => self.in_value(place),
+            _ if self.is_valid_key(place) => Mistake::Twice(self.tokens[place.token].text),
+            Part::Header => Mistake::Header,
+            Part::Key if place.brackets.is_empty() && line.starts_with('{') => Mistake::Json,
+            Part::Key if self.rest_of_part(place).iter().take(2).any(|token| token.text.contains(':')) => {
+                Mistake::Colon
+            }
+            Part::Key => Mistake::NoPair,
+        }
+    }
+
+    fn in_characters(&self, at: usize) -> Option<Mistake<'t>> {
+        let (before, after) = self.text.split_at(at);
+        if before.ends_with('\r') && !after.starts_with('\n') {
+            return Some(Mistake::CarriageReturn);
+        }
+        let is_forbidden = |c: &char| c.is_ascii_control() && !matches!(c, '\t' | '\r' | '\n');
+        self.text[self.line_at(at)].chars().find(is_forbidden).map(Mistake::ControlCharacter)
+    }
+
+    fn in_string(&self, place: &Place, at: usize) -> Option<Mistake<'t>> {
+        // A string without a closing quote ends with its line, and the error may be just behind it.
+        let near = &self.tokens[place.token.saturating_sub(1)..=place.token];
+        near.iter().filter(|token| (token.start + 1..=token.end()).contains(&at)).find_map(|token| {
+            let quote = token.quote()?;
+            match token.text[quote.len()..].strip_suffix(quote) {
+                None => Some(Mistake::OpenQuote(quote)),
+                Some(inside) => (quote.starts_with('"') && inside.contains('\\')).then_some(Mistake::Backslash),
+            }
+        })
+    }
+
+    /// Whether the error is at a well-formed key. The parser can then only object that the key is taken.
+    fn is_valid_key(&self, place: &Place) -> bool {
+        let token = self.tokens[place.token];
+        let is_bare = token.kind == Kind::Atom && crate::toml_text::key(token.text) == token.text;
+        let follows_dot_or_bracket = self.tokens[place.first.min(place.token)..place.token]
+            .last()
+            .is_none_or(|before| matches!(before.kind, Kind::Dot | Kind::LeftSquareBracket));
+        let end = if place.part == Part::Header { Kind::RightSquareBracket } else { Kind::Equals };
+        let is_ended = self.tokens.get(place.token + 1).is_some_and(|next| next.kind == Kind::Dot || next.kind == end);
+        (is_bare || token.quote().is_some()) && follows_dot_or_bracket && is_ended
+    }
+
+    /// The tokens from the start of the part to the end of its line. Within brackets, they end with their entry.
+    fn rest_of_part(&self, place: &Place) -> &[Token<'t>] {
+        let ends_entry = |token: &Token| !place.brackets.is_empty() && (token.kind == Kind::Comma || token.closes());
+        let rest = &self.tokens[place.first..];
+        &rest[..rest.iter().position(|token| token.ends_line() || ends_entry(token)).unwrap_or(rest.len())]
+    }
+
+    fn in_value(&self, place: &Place) -> Mistake<'t> {
+        let tokens = self.rest_of_part(place);
+        let (Some(first), Some(last)) = (tokens.first(), tokens.last()) else { return Mistake::NoValue };
+        let value = &self.text[first.start..last.end()];
+        let is_nested = !place.brackets.is_empty();
+        let is_complete = first.quote().is_some() || first.opens();
+        match value.chars().last() {
+            _ if first.kind == Kind::Equals => Mistake::SecondEquals,
+            _ if tokens[1..].iter().any(|token| token.text.starts_with("//")) => Mistake::ForeignComment,
+            Some(end @ (',' | ';')) if !is_nested => Mistake::LineEnd(end),
+            _ if is_nested && (is_complete || value.contains('=') || place.token > place.first + tokens.len()) => {
+                Mistake::NoComma
+            }
+            _ if is_complete => Mistake::AfterValue,
+            _ if value.trim_start_matches(['+', '-']).starts_with(|c: char| c.is_ascii_digit()) => {
+                Mistake::Number(value)
+            }
+            _ => Mistake::Unquoted(value),
+        }
+    }
 }
 
 /// Finds `[step]` and `[expect.event]` headers, which need double brackets. If such a header is repeated, the TOML
@@ -27,4 +335,75 @@ pub(super) fn single_brackets(text: &str) -> impl Iterator<Item = (Range<usize>,
         let is_list = ["step", "expect.event"].iter().any(|list| list.eq_ignore_ascii_case(name));
         is_list.then(|| (start..start + header.len(), name.to_ascii_lowercase()))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::Problem;
+    use crate::read::node::Node;
+
+    fn problems_of(text: &str) -> Vec<Problem> {
+        let mut problems = Problems::default();
+        Node::of_toml(text, &mut problems);
+        problems.in_text(text)
+    }
+
+    #[test]
+    fn each_mistake_gets_one_explanation() {
+        let mut wrong = Vec::new();
+        for (texts, line, words) in [
+            (&["a = \"x", "a = { b = \"x }\n[c]\nd = 1", "a = 'x\" # c\nb = 1"][..], 1, "no closing quote"),
+            (&["a = '''x\nb = 1"], 2, "`'''` at its end"),
+            (&[r#"a = "C:\Users\x""#, r#"a = "C:\dir""#, r#"a = "C:\""#], 1, "single quotes"),
+            (&["a = 1\na = 2", "[a]\n[a]", "a = 1\n[a]", "a = 1\na.b = 2", "a = {}\n[a.c]"], 2, "`a` is already"),
+            (&["b = { a = 1, a = 2 }"], 1, "`a` is already"),
+            (&["a = [1\nb = 2", "a = [1", "a = { b = [1 }", "[a", "[[a]\nb = 1"], 1, "`[` is never closed"),
+            (&["a = { b = 1\n[[step]]\nc = { d = 1 }"], 1, "`{` is never closed"),
+            (&["[a]]", "[]", "[a] b = 1", "[a b]"], 1, "table header"),
+            (&["a =", "a = # b", "a = [1,,2]", "a = { b = }"], 1, "a value is missing"),
+            (&["a", "a b = 1", "= 1", "ü = 1", "- a", "a = { b }"], 1, "`key = value`, with a key"),
+            (&["a: 1", "a : 1", "\"a\": 1", "a = { b: 1 }"], 1, "followed by `:`"),
+            (&["{\"a\": 1}"], 1, "JSON"),
+            (&["a == 1"], 1, "second `=`"),
+            (&["a = [\"A\" \"B\"]", "a = { b = 1 c = 2 }", "a = { b = \"x\" c = 2 }"], 1, "comma is missing"),
+            (&["a = [\n  1\n  2\n]"], 3, "comma is missing"),
+            (&["a = 1;", "a = true;", "a = \"x\","], 1, "cannot end with"),
+            (&["// a", "; a", "a = 1 // b", "a = \"x\" // b"], 1, "`#` before a comment"),
+            (&["a = \"x\" y", "a = \"say \"hi\" now\"", "a = { b = 1 }}"], 1, "goes on after its value"),
+            (&["a = 5s", "a = 3 000", "a = 3,000", "a = 007", "a = 1.", "a = 2026-13-01"], 1, "not a valid number"),
+            (&["a = Two words # c", "a = Two words\"", "a = { b = Two words }"], 1, "`\"Two words\"`"),
+            (&["a = */5 * * * *", "a = [*/5 * * * *]"], 1, "`\"*/5 * * * *\"`"),
+            (&["a = 1\rb = 2"], 1, "carriage return"),
+            (&["a = \"\u{1}\"", "a = 1 # \u{1}"], 1, "U+0001"),
+        ] {
+            for text in texts.iter().flat_map(|text| [(*text).to_owned(), text.replace('\n', "\r\n")]) {
+                let found = problems_of(&text);
+                if !matches!(&found[..], [one] if one.line == line && one.to_string().contains(words)) {
+                    wrong.push(format!("{text:?}: {}", Problem::render_all(&found, "")));
+                }
+            }
+        }
+        assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    }
+
+    #[test]
+    fn independent_mistakes_are_all_reported() {
+        let lines: Vec<usize> = problems_of("a = 5s\nb = 1\nc: 2\nd = two\n").iter().map(|one| one.line).collect();
+        assert_eq!(lines, [1, 3, 4]);
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: proptest::test_runner::RngSeed::Fixed(7), cases: 3000, ..ProptestConfig::default() })]
+
+        #[test]
+        fn every_syntax_error_is_reported_with_a_remedy(text in r#"[a1ü =.,:;#"'“\\\[\]{}\n\r]{0,14}"#) {
+            let problems = problems_of(&text);
+            let is_valid = toml::de::DeTable::parse(&crate::read::typed::normalize(&text)).is_ok();
+            prop_assert_eq!(problems.is_empty(), is_valid);
+            prop_assert!(problems.iter().all(|problem| !problem.allowed.is_empty()));
+        }
+    }
 }

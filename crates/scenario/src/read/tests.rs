@@ -27,6 +27,7 @@ fn steps(steps: &[&str]) -> String {
     script("", &all)
 }
 
+mod large;
 mod typed;
 
 const FIRE: &str = "fire = { schedule = \"settle-invoices\" }";
@@ -105,7 +106,10 @@ fn valid_steps_are_accepted() {
 
 #[test]
 fn wrong_keys_and_values_name_what_is_allowed() {
-    assert_snapshot!(file("name = \"x\ntitle = 3"), @r#"bad.toml:1:10: not TOML: invalid basic string, expected `"`"#);
+    assert_snapshot!(file("name = \"x\ntitle = 3"), @r#"
+    bad.toml:1:10: not TOML: this text has no closing quote
+        allowed: `"` at its end
+    "#);
     assert_snapshot!(file("name = \"Bad Name\"\n"), @r#"
     bad.toml:1:1: a scenario needs `title`
     bad.toml:1:1: this scenario has no steps

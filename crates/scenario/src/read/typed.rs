@@ -9,7 +9,10 @@ const SINGLE: [char; 6] = ['‘', '’', '‚', '‛', '′', '＇'];
 
 /// Corrects quotes, spaces and booleans, but never inside strings and comments.
 pub(super) fn normalize(text: &str) -> String {
-    let mut normalizer = Normalizer { out: String::with_capacity(text.len()), rest: text, header: false };
+    let mut normalizer =
+        Normalizer { out: String::with_capacity(text.len()), rest: text, header: false, after_line: text.len() };
+    // Whether the line has only had spaces and `[` so far.
+    let mut is_line_start = true;
     while let Some(next) = normalizer.rest.chars().next() {
         match next {
             '#' => normalizer.copy(line(normalizer.rest).len()),
@@ -23,12 +26,12 @@ pub(super) fn normalize(text: &str) -> String {
             _ if next.is_ascii_alphanumeric() || next == '_' || next == '-' => normalizer.word(),
             _ if is_hidden(next) => normalizer.blank(next),
             '[' => {
-                let line = normalizer.out.rsplit('\n').next().unwrap_or_default();
-                normalizer.header = line.trim_start_matches([' ', '\t', '[']).is_empty();
+                normalizer.header = is_line_start;
                 normalizer.copy(1);
             }
             _ => normalizer.copy(next.len_utf8()),
         }
+        is_line_start = next == '\n' || (is_line_start && (matches!(next, ' ' | '\t' | '[') || is_hidden(next)));
     }
     normalizer.out
 }
@@ -50,9 +53,19 @@ struct Normalizer<'t> {
     /// Whether the next word starts a table header. Such a word is lower-cased, so that `[[Step]]` and `[[step]]` form
     /// one list.
     header: bool,
+    /// The length of the text behind the line that [`Self::rest_of_line`] saw last.
+    after_line: usize,
 }
 
-impl Normalizer<'_> {
+impl<'t> Normalizer<'t> {
+    /// The text up to the end of the line. The end is searched only once, because a line may hold many strings.
+    fn rest_of_line(&mut self) -> &'t str {
+        if self.rest.len() <= self.after_line {
+            self.after_line = self.rest.len() - line(self.rest).len();
+        }
+        &self.rest[..self.rest.len() - self.after_line]
+    }
+
     fn copy(&mut self, bytes: usize) {
         let (done, rest) = self.rest.split_at(bytes);
         self.out.push_str(done);
@@ -87,7 +100,7 @@ impl Normalizer<'_> {
             let end = end_of(&self.rest[3..], &three, quote == '"').map_or(self.rest.len(), |at| at + 6);
             return self.copy(end);
         }
-        let inside = line(&self.rest[1..]);
+        let inside = &self.rest_of_line()[1..];
         if let Some(at) = end_of(inside, quote.encode_utf8(&mut [0; 4]), quote == '"') {
             return self.copy(at + 2);
         }
@@ -106,7 +119,7 @@ impl Normalizer<'_> {
     /// straight.
     fn curly(&mut self, quote: char, kind: &[char]) {
         let opening = self.rest.chars().next().map_or(0, char::len_utf8);
-        let inside = line(&self.rest[opening..]);
+        let inside = &self.rest_of_line()[opening..];
         let Some(at) = inside.find(kind).or_else(|| inside.find(quote)) else {
             return self.copy(opening);
         };

@@ -18,6 +18,8 @@ use super::problems::Problems;
 pub(crate) const DAY_MS: u64 = 86_400_000;
 /// The range by which a scenario may shift a clock: one day in either direction.
 pub(crate) const SHIFTS_MS: RangeInclusive<i64> = -(DAY_MS as i64)..=DAY_MS as i64;
+/// The maximum length of a list of names. It is several times the number of replicas that a run can have.
+pub(crate) const MAX_NAMES: usize = 200;
 
 pub(crate) fn text(node: &Node, name: &str, problems: &mut Problems) -> Option<String> {
     match &node.value {
@@ -141,6 +143,10 @@ pub(crate) fn one_or_list<T: PartialEq>(
     let Value::List(items) = &node.value else { return one(node, problems) };
     if items.is_empty() {
         problems.add(&node.span, format!("`{name}` is empty"), "a name, or a list of names");
+    }
+    if items.len() > MAX_NAMES {
+        problems.add(&node.span, format!("`{name}` has {} entries", items.len()), format!("{MAX_NAMES} at most"));
+        return None;
     }
     let mut values = Vec::new();
     let mut is_valid = !items.is_empty();

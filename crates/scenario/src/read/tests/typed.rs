@@ -112,15 +112,15 @@ fn misplaced_keys_name_their_table() {
 #[test]
 fn mistakes_from_other_formats_are_explained() {
     assert_snapshot!(script("strategy = pg-lease", &[FIRE]), @r#"
-    bad.toml:4:12: not TOML: string values must be quoted, expected literal string
+    bad.toml:4:12: not TOML: `pg-lease` needs quotes
         allowed: text in quotes: `"pg-lease"`
     "#);
     assert_snapshot!(script("strategy: \"pg-lease\"", &[FIRE]), @"
-    bad.toml:4:9: not TOML: invalid unquoted key, expected letters, numbers, `-`, `_`
+    bad.toml:4:9: not TOML: a key cannot be followed by `:`
         allowed: `=` between a key and its value
     ");
     assert_snapshot!(script("", &["fire = { schedule: \"settle-invoices\" }"]), @"
-    bad.toml:6:18: not TOML: invalid unquoted key, expected letters, numbers, `-`, `_`
+    bad.toml:6:18: not TOML: a key cannot be followed by `:`
         allowed: `=` between a key and its value
     ");
     assert_snapshot!(script("lease_ms = \"3000\"\nrenew = \"true\"", &[FIRE]), @"
