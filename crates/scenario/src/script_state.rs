@@ -391,7 +391,7 @@ impl ScriptState {
     fn heal(&mut self, links: &Links) {
         self.check_exist(&links.replica);
         for link in links.each() {
-            if !self.cut.remove(&link) && self.link_exists(&link) {
+            if !self.cut.remove(&link) && self.link_exists(&link) && self.problems.is_empty() {
                 let cut = self.cut.iter().map(|(name, endpoint)| format!("{name} to {endpoint}")).collect::<Vec<_>>();
                 self.add_problem(
                     &link.1.to_string(),

@@ -92,6 +92,9 @@ pub(super) fn zone_rules(node: &Node, problems: &mut Problems) -> BTreeMap<Strin
         return BTreeMap::new();
     };
     let rules = entries.iter().filter_map(|entry| {
+        if !problems.has_room_at(&entry.span) {
+            return None;
+        }
         let name = reported(timetable::zone(&entry.key), node, problems)?.name().to_owned();
         Some((name, zone(&entry.node, problems)?))
     });
