@@ -5,7 +5,9 @@ use std::path::{Path, PathBuf};
 
 use engine::protocol::adapter::Program;
 use locks::strategy::own::is_valid_name;
-use serde::Deserialize;
+use scenario::Problem;
+use scenario::read::node::{Node, Table, Value};
+use scenario::read::problems::Problems;
 
 use super::command::read_text;
 use super::gallery;
@@ -53,12 +55,6 @@ pub struct LockOptions {
     locks: Option<PathBuf>,
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct SettingsFile {
-    locks: BTreeMap<String, String>,
-}
-
 impl LockOptions {
     pub fn programs(&self) -> Result<Programs, String> {
         let mut all = self.locks.as_deref().map_or(Ok(Vec::new()), read_file)?;
@@ -87,15 +83,35 @@ impl LockOptions {
     }
 }
 
+/// Reads a settings file with the parser of scenario files, which forgives the same typing mistakes.
 fn read_file(path: &Path) -> Result<Vec<(String, Program)>, String> {
-    let file: SettingsFile = toml::from_str(&read_text(path, MAX_FILE_BYTES)?).map_err(|error| {
-        format!(
-            "{}: {error}Write the file like this, with straight quotes:\n[locks]\nmine = \"python3 my_lock.py\"",
-            path.display()
-        )
-    })?;
+    let text = read_text(path, MAX_FILE_BYTES)?;
     let folder = Path::new(".").join(path.parent().unwrap_or(path));
-    file.locks.into_iter().map(|(name, command)| Ok((name, parse_command(&command, &folder)?))).collect()
+    let mut problems = Problems::default();
+    let root = Node::of_toml(&text, &mut problems);
+    let locks = if problems.is_empty() { locks(&root, &folder, &mut problems) } else { None };
+    locks.filter(|_| problems.is_empty()).ok_or_else(|| {
+        let problems = Problem::render_all(&problems.in_text(&text), &path.display().to_string());
+        format!("{problems}\nWrite the file like this:\n[locks]\nmine = \"python3 my_lock.py\"")
+    })
+}
+
+fn locks(root: &Node, folder: &Path, problems: &mut Problems) -> Option<Vec<(String, Program)>> {
+    let mut file = Table::of(root, "the file", problems)?;
+    let table = file.need("locks", problems).and_then(|node| Table::of(node, "`locks`", problems));
+    file.done(problems);
+    let mut locks = Vec::new();
+    for entry in table?.rest() {
+        let program = match &entry.node.value {
+            Value::Text(command) => parse_command(command, folder),
+            _ => Err(format!("the command of `{}` must be text, not {}", entry.key, entry.node.kind())),
+        };
+        match program {
+            Ok(program) => locks.push((entry.key.clone(), program)),
+            Err(why) => problems.add(&entry.node.span, why, ""),
+        }
+    }
+    Some(locks)
 }
 
 /// Splits a command into words as a shell would, but expands nothing.
@@ -114,4 +130,51 @@ pub fn program(words: &[String], folder: &Path) -> Result<Program, String> {
     let folder = folder.canonicalize().map_err(|error| format!("{}: {error}", folder.display()))?;
     let env = INHERITED.iter().filter_map(|name| Some(((*name).to_owned(), std::env::var(name).ok()?))).collect();
     Ok(Program { command: command.clone(), args: args.to_vec(), folder, env })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Reads a settings file, and returns each lock as `name: command arguments`.
+    fn read(bytes: impl AsRef<[u8]>) -> Result<Vec<String>, String> {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("locks.toml");
+        std::fs::write(&file, bytes).unwrap();
+        let programs = LockOptions { lock: Vec::new(), locks: Some(file) }.programs()?;
+        Ok(programs.iter().map(|(name, one)| format!("{name}: {} {}", one.command, one.args.join("|"))).collect())
+    }
+
+    #[test]
+    fn a_file_may_be_saved_and_typed_like_a_scenario() {
+        let plain = "[locks]\nmine = \"python3 'my lock.py' -u\"\n";
+        let typed = [
+            plain.to_owned(),
+            format!("\u{feff}{}", plain.replace('\n', "\r\n")),
+            plain.replacen('"', "“", 1).replace('"', "”"),
+            plain.replace(" = ", "\u{a0}=\u{a0}"),
+            plain.replace("[locks]\nmine", "[Locks]\nMine"),
+            format!("```toml\n{plain}```\n"),
+        ];
+        for text in typed {
+            let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+            for bytes in [text.as_bytes(), &utf16] {
+                assert_eq!(read(bytes), Ok(vec!["mine: python3 my lock.py|-u".to_owned()]), "{text}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_mistake_is_named_with_its_place() {
+        for (text, words) in [
+            ("[locks]\nmine = python3 my_lock.py", "2:8: not TOML: `python3 my_lock.py` needs quotes"),
+            ("[lock]\nmine = 'x'", "1:2: the file has no key `lock`, did you mean `locks`?"),
+            ("mine = 'x'", "1:1: the file needs `locks`"),
+            ("[locks]\nmine = ['python3', 'x.py']", "2:8: the command of `mine` must be text, not a list"),
+            ("[locks]\nmine = ''", "2:8: a lock needs a command"),
+        ] {
+            let error = read(text).unwrap_err();
+            assert!(error.contains(&format!("locks.toml:{words}")), "{error}");
+        }
+    }
 }
