@@ -166,7 +166,7 @@ async fn a_failed_random_series_is_reduced_to_the_steps_that_matter() {
     let lab = lab(folder.path()).await;
     // These bugs pass the hand-written test cases. Only the randomly generated ones detect them.
     for (slug, right, wrong) in [
-        ("renew", "'PEXPIRE', KEYS[1]", "'PEXPIRE', 'lock:settle'"),
+        ("renew", "'PEXPIRE', KEYS[1]", "'PEXPIRE', (KEYS[1]:gsub('dispatch', 'settle'))"),
         ("pay", "returning customer", "returning lower(customer)"),
     ] {
         let exercise = course::homework::exercise(slug).unwrap();

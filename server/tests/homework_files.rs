@@ -35,7 +35,7 @@ pub async fn replay_difference(lab: &Lab, name: &str, failure: &Failure) -> Opti
     assert!(actions(&printed).starts_with(&actions(&exported)), "{name}");
     let played = run(lab, &exported).await;
     let found = played.checks.first().map(|check| (check.what.as_str(), check.holds, check.first_event));
-    let expected = (failure.reason.as_str(), false, Some(failure.at));
+    let expected = (failure.headline(), false, Some(failure.at));
     let is_same = played.outcome == Outcome::Failed && found == Some(expected);
     (!is_same).then(|| format!("{name}: {:?}, {found:?} instead of {expected:?}", played.outcome))
 }

@@ -99,7 +99,7 @@ fn run_links(failure: &Failure) -> Vec<(String, String)> {
 pub(super) fn summary_line(graded: &Graded) -> String {
     match graded {
         Graded::Passed { schedules, score, .. } => passed_summary_line(*schedules, *score),
-        Graded::Failed(failure) => format!("failed: {}", failure.reason),
+        Graded::Failed(failure) => format!("failed: {}", failure.headline()),
         Graded::YourError(mistake) => format!("error in your code: {}", mistake.message),
         Graded::LabFailed { .. } => "the lab failed".to_owned(),
     }

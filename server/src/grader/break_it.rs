@@ -81,7 +81,7 @@ async fn play(lab: &Lab, scenario: &Scenario, part: &str, progress: &Progress) -
     progress.track(part.trim_start_matches("part"), &scenario.title, played).await
 }
 
-/// Returns the learner's scenario from part 1, with the fencing check `current-epoch` enabled.
+/// Returns the learner's scenario from part 1, with the guard `current-epoch` enabled.
 fn with_guard(answer: &BreakAnswer) -> Scenario {
     let mut scenario = answer.parts[0].0.clone();
     scenario.name = "homework-break-part3".to_owned();

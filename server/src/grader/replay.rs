@@ -86,7 +86,7 @@ fn run_result(exercise: &Exercise, graded: Graded, log: Vec<Event>) -> (Outcome,
         }
         Graded::Failed(failure) => {
             let broken = Checked {
-                what: failure.reason,
+                what: failure.headline().to_owned(),
                 expected: failure.expected,
                 observed: failure.observed,
                 holds: false,

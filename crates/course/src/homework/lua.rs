@@ -31,6 +31,38 @@ pub(super) fn acquire(key: &str, token: &[u8], lease_ms: Option<u64>) -> CaseSte
     CaseStep::Redis(parts)
 }
 
+/// A token that holds the lock, and other tokens that a lenient comparison takes for the same one.
+pub(super) struct LookAlikes {
+    pub title: &'static str,
+    pub held: String,
+    pub others: Vec<String>,
+}
+
+/// Tokens that are equal only after a script has dropped, folded or reordered some of their characters.
+pub(super) fn look_alike_tokens() -> [LookAlikes; 4] {
+    const UUID: &str = "7f3a9c21-e05d-44b8-a1c6-02d9b7e4f358";
+    let marks = || (' '..='~').filter(|c| !c.is_ascii_alphanumeric()).chain(['0', '\t', '\r', '\n']);
+    let of = |title, held: &str, others| LookAlikes { title, held: held.to_owned(), others };
+    let spellings = vec![
+        UUID.replace('-', ""),
+        UUID.to_uppercase(),
+        format!("{{{UUID}}}"),
+        UUID.replace("44b8", "44b9"),
+        UUID.replace("44b8", "4b48"),
+    ];
+    [
+        of("tokens that look like the same UUID", UUID, spellings),
+        of("tokens with one more character in the middle", "7f3a", marks().map(|c| format!("7f{c}3a")).collect()),
+        of("tokens with one more character at the start", "7f3a", marks().map(|c| format!("{c}7f3a")).collect()),
+        of("tokens with one more character at the end", "7f3a", marks().map(|c| format!("7f3a{c}")).collect()),
+    ]
+}
+
+/// A token with every punctuation mark. A script that cleans up only one side of its comparison does not recognise it.
+pub(super) fn token_of_all_marks() -> String {
+    ('!'..='~').filter(char::is_ascii_punctuation).chain(['a', 'B']).collect()
+}
+
 /// Maps each Redis key to its value and expiry. The expiry is in Unix milliseconds, or `None` if the key never expires.
 pub type Keys = BTreeMap<Vec<u8>, (Vec<u8>, Option<i64>)>;
 

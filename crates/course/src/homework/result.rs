@@ -55,6 +55,31 @@ pub struct Failure {
     pub run: Option<String>,
 }
 
+impl Failure {
+    /// The kind of mistake in a few words. Most keys in [`Failure::reason`] can be shown as they are. The others are
+    /// reworded here, because stored results and readers of the JSON output rely on them.
+    pub fn headline(&self) -> &str {
+        match self.reason.as_str() {
+            "answer" => "wrong return value",
+            "freed another's" => "freed another replica's lock",
+            "freed another's (look-alike token)" => "freed a lock with a similar token",
+            "freed another's, acquired between two steps" => "freed a lock that changed hands between two scripts",
+            "changed another's lease" => "changed another replica's lease",
+            "changed another's lock" => "changed another replica's lock",
+            "expired never taken" => "did not take an expired lease",
+            "another lock decided" => "looked at another lock's row",
+            "let go without trouble" => "gave up the lock although nothing failed",
+            "stale accepted" => "accepted a stale write",
+            "stale accepted before the newer wrote" => "accepted a stale write before the new holder's first one",
+            "live nodes given up" => "did not wait for slow nodes",
+            "nothing left" => "a dead node uses up the lease",
+            "nobody came" => "the scenario got stuck",
+            "not there" => "needs a store that the system does not have",
+            key => key,
+        }
+    }
+}
+
 /// A syntax or runtime error in the learner's submission.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Mistake {
@@ -155,6 +180,17 @@ mod tests {
         assert_eq!(explained(None, curly), "syntax error. Line 1 has the curly quote ’; type ' instead");
         assert_eq!(explained(Some(3), curly), "syntax error");
         assert!(explained(None, "select\u{a0}1").contains("Line 1 has a no-break space"));
+    }
+
+    #[test]
+    fn a_stored_reason_keeps_its_key_and_is_shown_in_plain_words() {
+        let stored = serde_json::json!({
+            "schedule": "4", "title": "", "reason": "stale accepted before the newer wrote", "why": "",
+            "expected": "", "observed": "", "steps": "", "at": 0,
+        });
+        let failure: Failure = serde_json::from_value(stored.clone()).unwrap();
+        assert_eq!(failure.headline(), "accepted a stale write before the new holder's first one");
+        assert_eq!(serde_json::to_value(failure).unwrap(), stored);
     }
 
     #[test]

@@ -35,6 +35,21 @@ pub struct Tables {
     pub keys: &'static [(&'static str, &'static str)],
 }
 
+/// Names of different locks that become equal if a statement folds, trims or shortens them.
+pub(super) const LOOK_ALIKE_NAMES: [&str; 11] = [
+    "my-jobs",
+    "My-Jobs",
+    "my-jobs ",
+    " my-jobs",
+    "my_jobs",
+    "my jobs",
+    "myjobs",
+    "my-jöbs",
+    "eu:my-jobs",
+    "my-jobs-that-settle-the-invoices-of-all-customers-in-the-region-with-the-number-1",
+    "my-jobs-that-settle-the-invoices-of-all-customers-in-the-region-with-the-number-2",
+];
+
 /// The name of the gate that pauses the learner's statement after it reads a row, and before it locks or writes
 /// one.
 pub const LOOK: &str = "look";

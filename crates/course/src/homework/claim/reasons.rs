@@ -35,6 +35,11 @@ pub fn reason(broken: &BrokenRule) -> Reason {
             "Another replica has locked most slots, but the last ones are free. A statement that looks only at the \
              first few rows misses the free slots. Skip every locked row, however many there are.",
         ),
+        ("18", "unclaimed") => (
+            "free slot not claimed",
+            "The slot was free again, but its row had been rewritten since your statement began. Every update gives a \
+             row a new `ctid` and a new `xmin`, so find the row that you picked by its id.",
+        ),
         (_, "not due") => ("not due", "The statement claimed a slot that is not due yet."),
         (_, "order") => (
             "not the earliest",

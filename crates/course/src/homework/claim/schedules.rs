@@ -212,6 +212,26 @@ pub fn schedules() -> Vec<Schedule> {
         ),
     ]);
     all.extend(about_order());
+    all.extend([
+        Schedule::new(
+            "18",
+            "a slot is claimed and given back after B has read it and before B has picked it",
+            vec![
+                three(),
+                install_look_gate("slot"),
+                CaseStep::Send("B", claim_args("B", 1), Some(LOOK)),
+                CaseStep::Sql("update slot set state = 'claimed', claimed_by = 'Z', token = 'Z-1' where id = 3".into()),
+                CaseStep::Sql("update slot set state = 'due', claimed_by = null, token = null where id = 3".into()),
+                CaseStep::Pass("B"),
+                CaseStep::Answer(learner("B")),
+            ],
+        ),
+        Schedule::new(
+            "19",
+            "the replica's name and its token have capitals and spaces",
+            vec![three(), CaseStep::Submit("A", vec![Arg::text(" Node-a "), Arg::text(" 7F-3a ")])],
+        ),
+    ]);
     all.extend((1..=SEEDS).map(random_series));
     all
 }

@@ -11,7 +11,7 @@ create table slot (
 -- row security, because it changes the query plans that other schedules test.
 create policy looked on slot to hw_learner using (gate.pass()) with check (true);
 create trigger noted after update or delete on slot
-    for each row execute function audit.note();
+    for each row when (session_user = 'hw_learner') execute function audit.note();
 grant select on slot to hw_learner;
 grant update (state, claimed_by, token) on slot to hw_learner;
 -- In some schedules, the grader acts as another replica and locks many slots.

@@ -12,6 +12,10 @@ pub fn reason(broken: &BrokenRule) -> Reason {
             "A acquired the lock twice, and your statement accepted a write with the epoch of the first grant. Compare \
              epochs, not holder names.",
         ),
+        ("13", "written") => (
+            "not written",
+            "The ledger entry differs from the write. Store the lock's name and the slot exactly as they are given.",
+        ),
         ("7" | "13", _) => (
             "mixed up two locks",
             "Each lock has its own epochs. Check the epoch of the lock that this write belongs to.",

@@ -1,6 +1,7 @@
 use std::collections::BTreeMap;
 
 use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, grader, learner};
+use crate::homework::sql::LOOK_ALIKE_NAMES;
 
 /// The number of randomly generated test cases.
 const SEEDS: u64 = 40;
@@ -163,9 +164,22 @@ pub fn schedules() -> Vec<Schedule> {
                 CaseStep::Submit("A", args("s_t%", "s6", 5, "A")),
             ],
         ),
+        look_alike_locks(),
     ]);
     all.extend((1..=SEEDS).map(random_series));
     all
+}
+
+/// Each lock has another epoch, so a statement that looks at the wrong lock rejects a current write.
+fn look_alike_locks() -> Schedule {
+    let locks = || (1..).zip(LOOK_ALIKE_NAMES);
+    let grants = locks().map(|(epoch, name)| grant(name, epoch, "A"));
+    let writes = locks().map(|(epoch, name)| CaseStep::Submit("A", args(name, &format!(" Slot-{epoch} "), epoch, "A")));
+    Schedule::new(
+        "13-2",
+        "A writes under several locks whose names differ only a little",
+        grants.chain(writes).collect(),
+    )
 }
 
 /// Generates random grants and writes on three locks. Some writes carry a stale epoch, or one that was never granted. A

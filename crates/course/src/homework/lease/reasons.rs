@@ -59,6 +59,11 @@ pub fn reason(broken: &BrokenRule) -> Reason {
             "B saw an expired lease, but A took it over before B locked the row, so both hold the lease. Check the \
              expiry in the part of your statement that locks the row.",
         ),
+        ("15", "no row") if broken.schedule == "15-3" => (
+            "mixed up two locks",
+            "The requested lock was free, but your statement took it for a held one with a similar name. Two names are \
+             the same lock only if they are exactly equal, so use the name as it is given.",
+        ),
         ("2b" | "15", "no row" | "expired") => (
             "another lock decided",
             "The requested lock was free, but your statement did not take it, because it looked at another lock's row. \

@@ -1,5 +1,5 @@
 use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, learner};
-use crate::homework::sql::{LOOK, align_to_tenth, install_look_gate};
+use crate::homework::sql::{LOOK, LOOK_ALIKE_NAMES, align_to_tenth, install_look_gate};
 
 /// The number of randomly generated test cases.
 const SEEDS: u64 = 40;
@@ -174,6 +174,20 @@ pub fn schedules() -> Vec<Schedule> {
             ],
         ),
         Schedule::new(
+            "14-3",
+            "the replica's name and its token have capitals and spaces",
+            vec![CaseStep::Submit(
+                "A",
+                vec![
+                    Arg::text("settle"),
+                    Arg::text(" Node-a "),
+                    Arg::text(" 7F-3a "),
+                    Arg::Int(LEASE_MS),
+                    Arg::Clock(0),
+                ],
+            )],
+        ),
+        Schedule::new(
             "15",
             "the table has other locks, both held and expired",
             vec![
@@ -195,6 +209,14 @@ pub fn schedules() -> Vec<Schedule> {
                 take("A", 1, LEASE_MS),
                 CaseStep::Submit("B", args("s_t%", "B", 2, LEASE_MS, 0)),
             ],
+        ),
+        Schedule::new(
+            "15-3",
+            "A takes several locks whose names differ only a little",
+            (1..)
+                .zip(LOOK_ALIKE_NAMES)
+                .map(|(n, name)| CaseStep::Submit("A", args(name, "A", n, LEASE_MS, 0)))
+                .collect(),
         ),
         Schedule::new(
             "16",

@@ -26,12 +26,19 @@ pub fn reason(broken: &BrokenRule) -> Reason {
             "freed another's (look-alike token)",
             "B's token is similar to A's, but not equal. Compare all bytes of the token, and nothing else.",
         ),
+        (_, "freed") if broken.kind() == "16" => (
+            "freed another's (look-alike token)",
+            "The two tokens are spelled differently, so they belong to different grants. Compare them exactly as they \
+             are, without dropping or changing any character.",
+        ),
         ("12", "freed") => (
             "freed the newer grant of the same replica",
             "The replica acquired the lock a second time, with a new token. A release with its old token must not \
              free the lock.",
         ),
-        ("10" | "10-2", "freed") => ("freed another lock", "The script freed a lock that it was not asked to free."),
+        ("10" | "10-2" | "17", "freed") => {
+            ("freed another lock", "The script freed a lock that it was not asked to free.")
+        }
         (_, "freed") if broken.kind() == "seed" => {
             ("freed another's", "Your script deleted a lock whose token was not the caller's.")
         }

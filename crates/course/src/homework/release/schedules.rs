@@ -1,4 +1,4 @@
-use crate::homework::lua::acquire;
+use crate::homework::lua::{acquire, look_alike_tokens, token_of_all_marks};
 use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, learner};
 
 /// The lock key that most test cases use.
@@ -122,6 +122,28 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
         both("14", "tokens that differ after a NUL byte", b"7f\x003a", b"7f\x009c"),
         both("14-2", "tokens that differ in a trailing NUL byte", b"7f3a", b"7f3a\0"),
         both("15", "tokens that differ in the first byte", b"7f3a9c21", b"af3a9c21"),
+    ]);
+    for (number, tokens) in (1..).zip(look_alike_tokens()) {
+        let mut steps = vec![acquire(KEY, tokens.held.as_bytes(), Some(UNUSUAL_LEASE_MS))];
+        steps.extend(tokens.others.iter().map(|token| release("A", KEY, token.as_bytes())));
+        all.push(Schedule::new(format!("16-{number}"), tokens.title, steps));
+    }
+    let marks = token_of_all_marks().into_bytes();
+    all.extend([
+        Schedule::new(
+            "16-5",
+            "A's own token has every punctuation mark",
+            vec![acquire(KEY, &marks, Some(LEASE_MS)), release("A", KEY, &marks)],
+        ),
+        Schedule::new(
+            "17",
+            "A holds two locks whose keys differ only in case",
+            vec![
+                acquire(KEY, A, Some(UNUSUAL_LEASE_MS)),
+                acquire("lock:Settle", A, Some(LEASE_MS)),
+                release("A", "lock:Settle", A),
+            ],
+        ),
     ]);
     all.extend((1..=SEEDS).map(random_series));
     all

@@ -44,6 +44,10 @@ pub const LUA: LuaExercise = LuaExercise {
 
 fn reason(broken: &BrokenRule) -> Reason {
     match (broken.kind(), broken.rule) {
+        ("9", "foreign") => (
+            "changed another lock",
+            "Your script changed a lock that it was not asked to renew. Use the key exactly as it is given.",
+        ),
         (_, "foreign") => (
             "changed another's lock",
             "The key did not hold the caller's token, but your script changed the key or its expiry.",

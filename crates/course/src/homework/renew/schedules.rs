@@ -60,6 +60,24 @@ pub(super) fn schedules(_scripts: usize) -> Vec<Schedule> {
             vec![a_acquires(), elapse(5), acquire(KEY, "A:12", 2), a_renews()],
         ),
     ];
+    for (number, tokens) in (1..).zip(lua::look_alike_tokens()) {
+        let mut steps = vec![acquire(KEY, &tokens.held, 2)];
+        steps.extend(tokens.others.iter().map(|token| renew("A", KEY, token, 4, 0)));
+        all.push(Schedule::new(format!("8-{number}"), tokens.title, steps));
+    }
+    let marks = lua::token_of_all_marks();
+    all.extend([
+        Schedule::new(
+            "8-5",
+            "A's own token has every punctuation mark",
+            vec![acquire(KEY, &marks, 2), renew("A", KEY, &marks, 4, 0)],
+        ),
+        Schedule::new(
+            "9",
+            "A holds two locks whose keys differ only in case",
+            vec![acquire(KEY, "A:1", 2), acquire("lock:Settle", "A:1", 2), renew("A", "lock:Settle", "A:1", 4, 0)],
+        ),
+    ]);
     all.extend((1..=RANDOM_SCHEDULES).map(random_series));
     all
 }

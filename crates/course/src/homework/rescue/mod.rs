@@ -61,6 +61,11 @@ fn reason(broken: &BrokenRule) -> Reason {
             "The worker changed its row after your statement had read it. When a row has changed, Postgres rechecks \
              only the conditions of the SELECT that locks the row. Put all conditions in that SELECT.",
         ),
+        ("9", "missed") => (
+            "dead claim left",
+            "The claim was still dead, but its row had been rewritten since your statement began. Every update gives a \
+             row a new `ctid` and a new `xmin`, so find the rows that you picked by their ids.",
+        ),
         (_, "alive") => (
             "rescued live work",
             "Your statement requeued the slot of a live worker, whose last heartbeat is recent. The slot would now run \

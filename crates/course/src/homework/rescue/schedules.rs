@@ -9,6 +9,7 @@ const LIMIT_MIN: i64 = 4;
 const RANDOM_SCHEDULES: u64 = 10;
 const HEARTBEAT: &str = "update slot set heartbeat_at = clock_timestamp() where id = 1 returning id";
 const FINISH: &str = "update slot set state = 'done' where id = 1";
+const EDIT: &str = "update slot set claimed_by = 'B (offline)' where id = 1";
 
 /// Adds a slot that worker B claimed an hour ago. B's last heartbeat was `silent_min` minutes ago.
 fn slot(id: i64, state: &str, silent_min: i64) -> CaseStep {
@@ -75,6 +76,7 @@ pub(super) fn schedules() -> Vec<Schedule> {
         Schedule::new("7", "two replicas rescue abandoned slots at the same time", two_rescuers.concat()),
         Schedule::new("8", "a heartbeat arrives while your statement runs", after_read(HEARTBEAT)),
         Schedule::new("8-2", "the worker finishes while your statement runs", after_read(FINISH)),
+        Schedule::new("9", "a dead claim's row is edited while your statement runs", after_read(EDIT)),
     ];
     all.extend((1..=RANDOM_SCHEDULES).map(random_series));
     all
