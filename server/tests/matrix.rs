@@ -108,6 +108,24 @@ fn report_ends_with_the_number_of_expected_results() {
 }
 
 #[test]
+fn report_counts_the_results_if_none_is_expected() {
+    let options = "--strategies pg-lease/replica-clock --faults two-at-once,node-memory-loss";
+    let report = common::output_with_status(matrix(common::data_dir().path(), options).env("AEGIS_LOG", "off"), 0);
+    let end = "1 covered, 0 not covered, 0 inconclusive, 1 n/a. None was compared with an expected result.\n";
+    assert!(report.ends_with(end), "{report}");
+}
+
+#[test]
+fn links_lead_to_the_running_server() {
+    let lab = common::served::Served::start();
+    let mut command = matrix(lab.data.path(), "--json --strategies none --faults two-at-once");
+    let report: Value = serde_json::from_str(&common::output_with_status(command.env("AEGIS_LOG", "off"), 0)).unwrap();
+    let link = report["cells"][0]["run"].as_str().unwrap();
+    let path = link.strip_prefix(&format!("http://localhost:{}", lab.port)).expect(link);
+    assert!(lab.get(path).header("location").unwrap().starts_with("/runs/"));
+}
+
+#[test]
 fn broken_variant_is_measured_without_an_expected_result() {
     let cell = &measure("--strategies pg-lease/replica-clock --faults clock-ahead", 1)[0];
     assert_eq!((&cell["measured"], &cell["expected"]), (&"not-covered".into(), &Value::Null));

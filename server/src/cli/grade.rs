@@ -16,8 +16,8 @@ use scenario::Scenario;
 use tokio_util::sync::CancellationToken;
 
 use super::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK, EXIT_USAGE};
-use super::matrix::recorded_url;
 use crate::grader::commented;
+use crate::matrix::address::recorded_url;
 use crate::matrix::report::default_folder;
 
 /// The name under which the learner's lock is registered in exercise `own-lock`.
@@ -128,7 +128,7 @@ fn record(lab: &Lab, failure: &Failure) -> Result<String, Box<dyn std::error::Er
     let (folder, name) = (default_folder(lab), format!("{}--homework", failure.reason));
     std::fs::create_dir_all(&folder)?;
     std::fs::write(folder.join(format!("{name}.json")), export.to_json()?)?;
-    Ok(recorded_url() + &name)
+    Ok(recorded_url(lab.data_dir().root()) + &name)
 }
 
 fn show(request: &Request, graded: &Graded) -> u8 {
@@ -160,7 +160,7 @@ fn text(exercise: &Exercise, graded: &Graded) -> String {
         Graded::Failed(failure) => {
             let place = format!("test case {}: {}", failure.schedule, failure.title);
             let seen = format!("expected: {}\nobserved: {}", failure.expected, failure.observed);
-            let summary = format!("failed: {title}: {}\n{}\n{place}\n{seen}", failure.reason, failure.why);
+            let summary = format!("failed: {title}: {}\n{}\n{place}\n{seen}", failure.headline(), failure.why);
             match failure.steps.contains("[[step]]") {
                 true => format!("{}\n{}", commented(&summary), failure.steps),
                 false => format!("{summary}\n\n{}", failure.steps),

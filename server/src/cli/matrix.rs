@@ -29,6 +29,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK};
 use super::lock_options::{LockOptions, Programs};
+use crate::matrix::address::recorded_url;
 use crate::matrix::report::{Matrix, default_folder};
 
 #[derive(Clone, Debug, ClapArgs)]
@@ -171,11 +172,6 @@ impl Selection {
     }
 }
 
-/// The URL prefix under which `aegis serve` shows the recorded runs in the default folder.
-pub fn recorded_url() -> String {
-    format!("http://localhost:{}/matrix/recorded/", std::env::var("AEGIS_PORT").as_deref().unwrap_or("3000"))
-}
-
 async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: CancellationToken) -> u8 {
     if let Err(status) = super::lock::load_or_close(&lab, &selection.programs, &cancel).await {
         return status;
@@ -211,11 +207,10 @@ async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: Cancel
         cells: measured,
         own_locks: own::all(&lab),
         required: args.require.iter().filter_map(|name| Some(faults::find(name)?.name)).collect(),
-        link: Some(
-            args.record
-                .as_ref()
-                .map_or_else(|| (recorded_url(), ""), |folder| (folder.join("").display().to_string(), ".json")),
-        ),
+        link: Some(args.record.as_ref().map_or_else(
+            || (recorded_url(lab.data_dir().root()), ""),
+            |folder| (folder.join("").display().to_string(), ".json"),
+        )),
     };
     if matrix.cells.iter().any(|measured| matrix.misses_requirement(measured))
         || matrix.rejected_locks().next().is_some()
@@ -235,23 +230,32 @@ async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: Cancel
         if matrix.cells.iter().any(|measured| !matrix.explanation(measured).is_empty()) {
             output::line(match args.record {
                 Some(_) => "\nTo see a run, import its file on the lab's page /runs.",
-                None => "\nThe links in this report work while `aegis serve` runs with the same data folder.",
+                None => {
+                    "\nThe links in this report work while `aegis serve` runs with the same data folder. If you start \
+                     it on another port, change the port in the links."
+                }
             });
         }
-        if let Some(summary) = summary(&matrix.cells) {
-            output::line(format_args!("\n{summary}"));
-        }
+        output::line(format_args!("\n{}", summary(&matrix.cells)));
     }
     status
 }
 
-/// Counts the measured cells whose result was as expected. Returns `None` if no measured cell has an expected result.
-fn summary(cells: &[Measured]) -> Option<String> {
+/// Counts the measured cells whose result was as expected. If no measured cell has an expected result, counts the
+/// results themselves.
+fn summary(cells: &[Measured]) -> String {
     let compared = || cells.iter().filter(|measured| measured.figures.is_some() && measured.cell.expected().is_some());
     let (total, good) = (compared().count(), compared().filter(|measured| status_of(measured) == EXIT_OK).count());
-    (total > 0).then(|| {
-        format!("{good} of {total} results were as expected. Cells without an expected result are not counted.")
-    })
+    if total > 0 {
+        return format!(
+            "{good} of {total} results were as expected. Cells without an expected result are not counted."
+        );
+    }
+    let counts =
+        [Coverage::Covered, Coverage::NotCovered, Coverage::Inconclusive, Coverage::NotApplicable].map(|coverage| {
+            format!("{} {coverage}", cells.iter().filter(|measured| measured.coverage == coverage).count())
+        });
+    format!("Results: {}. None was compared with an expected result.", counts.join(", "))
 }
 
 /// Collects the results of the cells as they finish.

@@ -5,7 +5,9 @@
 //! | [`job`], [`queue`], [`board`] | the matrix page: what to run, the queue of runs, and the data of the page |
 //! | [`outdated`] | detects results that were measured with an older script |
 //! | [`report`] | measured cells as text and as JSON |
+//! | [`address`] | where links to recorded runs lead |
 
+pub mod address;
 pub mod board;
 pub mod job;
 pub mod outdated;
