@@ -170,6 +170,8 @@ async fn serve_lab(
         metrics: Arc::new(metrics::Metrics::new()),
         streams: sse::Streams::default(),
     };
+    // If another server on this data folder has announced itself, links lead to that one, which is just as good.
+    let _announced = crate::matrix::address::announce(lab.data_dir().root(), &url(address));
     output::line(format_args!("Aegis is at {}", url(address)));
     if address.ip().is_unspecified() {
         for own in origin::listening_on(address.ip()) {
