@@ -4,7 +4,6 @@
 use std::borrow::Cow;
 
 use serde::de::{DeserializeOwned, IgnoredAny};
-use serde_json::error::Category;
 
 /// Decodes a UTF-8 or UTF-16 file. The error message suggests a fix and, for UTF-8, names the invalid line.
 pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, String> {
@@ -33,19 +32,33 @@ pub fn shortened(text: &str, max_chars: usize) -> String {
     if chars.next().is_some() { start + "…" } else { start }
 }
 
-/// Parses a JSON file. If the file is not JSON at all, returns that syntax error, even if serde met a value of the
-/// wrong type first.
-pub fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, serde_json::Error> {
-    serde_json::from_slice(bytes).map_err(|error| serde_json::from_slice::<IgnoredAny>(bytes).err().unwrap_or(error))
+/// Why an exported JSON file cannot be imported again. The text continues a sentence after "because".
+#[derive(Debug, thiserror::Error)]
+pub enum JsonError {
+    #[error("it cannot be read as text: {0}")]
+    Encoding(String),
+    #[error("it is empty or cut off")]
+    CutOff,
+    #[error("it is not valid JSON in line {0}")]
+    Syntax(usize),
+    #[error("it is not a JSON object, which begins with `{{`")]
+    NoObject,
+    #[error("it has other fields ({0})")]
+    Fields(#[from] serde_json::Error),
 }
 
-/// Explains why an exported JSON file cannot be imported again.
-pub fn json_problem(error: &serde_json::Error) -> String {
-    match error.classify() {
-        Category::Eof => "it is empty or cut off".to_owned(),
-        Category::Syntax | Category::Io => format!("it is not valid JSON in line {}", error.line()),
-        Category::Data => format!("it has other fields ({error})"),
+/// Parses a file with one JSON object, in any encoding that [`decode`] accepts. The fields are blamed only if the file
+/// is such an object.
+pub fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, JsonError> {
+    let text = decode(bytes).map_err(JsonError::Encoding)?;
+    if text.trim_start().starts_with(|c| c != '{') {
+        return Err(JsonError::NoObject);
     }
+    serde_json::from_str(&text).map_err(|error| match serde_json::from_str::<IgnoredAny>(&text) {
+        Ok(_) => JsonError::Fields(error),
+        Err(error) if error.is_eof() => JsonError::CutOff,
+        Err(error) => JsonError::Syntax(error.line()),
+    })
 }
 
 fn utf8(bytes: &[u8]) -> Result<Cow<'_, str>, String> {
@@ -81,12 +94,17 @@ mod tests {
     }
 
     #[test]
-    fn text_that_starts_like_json_is_reported_as_not_json() {
-        let problem = |text: &str| json_problem(&from_json::<Vec<u8>>(text.as_bytes()).unwrap_err());
-        assert_eq!(problem("2026 notes"), "it is not valid JSON in line 1");
-        assert_eq!(problem("\"name\",\"cron\"\n"), "it is not valid JSON in line 1");
-        assert_eq!(problem("[\"a\", "), "it is empty or cut off");
-        assert!(problem("[\"a\"]").starts_with("it has other fields"));
+    fn only_a_json_object_is_blamed_for_its_fields() {
+        let read = |bytes: &[u8]| from_json::<std::collections::BTreeMap<String, u8>>(bytes);
+        let problem = |text: &str| read(text.as_bytes()).unwrap_err().to_string();
+        for text in ["2026", "2026 notes", "true", "\"name\"\n", "\"name\",\"cron\"\n", "[1]", "[setup]", "<html>"] {
+            assert_eq!(problem(text), "it is not a JSON object, which begins with `{`", "{text}");
+        }
+        assert_eq!(problem("{\"a\": \"b\",\nnotes"), "it is not valid JSON in line 2");
+        assert_eq!([problem(" \n"), problem("{\"a\": \"b\", ")], ["it is empty or cut off"; 2]);
+        assert!(problem("{\"a\": \"b\"}").starts_with("it has other fields"));
+        assert!(read(b"\x89PNG\r\n\x1a\n\0").unwrap_err().to_string().contains("binary file"));
+        assert!(read(b"\xef\xbb\xbf{}").is_ok() && read(b"\xff\xfe{\0}\0").is_ok());
     }
 
     #[test]

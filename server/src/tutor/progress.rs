@@ -90,10 +90,8 @@ impl File {
             version: u32,
         }
         // The version is checked first: another version may have other fields.
-        let invalid = |error| {
-            let why = engine::text::json_problem(&error);
-            InvalidFile(format!("This is not a progress file, because {why}. Export your progress again."))
-        };
+        let invalid =
+            |why| InvalidFile(format!("This is not a progress file, because {why}. Export your progress again."));
         let Header { version } = engine::text::from_json(bytes).map_err(invalid)?;
         if version != VERSION {
             return Err(InvalidFile(format!(

@@ -11,6 +11,7 @@ use scenario::Scenario;
 use serde::{Deserialize, Serialize};
 
 use super::log::RunId;
+use crate::text::JsonError;
 
 /// The version of the file format. No other version can be read.
 pub const FORMAT: &str = "aegis-run/1";
@@ -45,11 +46,8 @@ pub struct Export {
 /// Why a file cannot be imported.
 #[derive(Debug, thiserror::Error)]
 pub enum ImportError {
-    #[error(
-        "the file is not an exported run, because {}. Export the run from its page, or with `aegis run --record`",
-        crate::text::json_problem(.0)
-    )]
-    Shape(#[from] serde_json::Error),
+    #[error("the file is not an exported run, because {0}. Export the run from its page, or with `aegis run --record`")]
+    Shape(#[from] JsonError),
     #[error("this run has the file format {0:?}, but only {FORMAT:?} can be read")]
     Format(String),
     #[error("the event log of this run is invalid: {0}")]
@@ -139,7 +137,7 @@ impl Export {
         }
         *run = id;
         // Postgres cannot store the character NUL in text.
-        let text = serde_json::to_string(&first.kind)?;
+        let text = serde_json::to_string(&first.kind).map_err(JsonError::from)?;
         if text.contains("\\u0000") {
             return Err(ImportError::Log(
                 "the run's name, title or set-up contains a NUL character, which cannot be stored",
