@@ -188,7 +188,8 @@ overlaps = 0
         ))
         .await;
         let Outcome::Inconclusive(why) = finished.outcome else { panic!("{:?}", finished.outcome) };
-        assert!(why.contains("A did not reach gate done within 100 ms (`limit_ms`)") && why.contains(cause), "{why}");
+        assert!(why.contains("A did not reach gate done within 100 ms") && why.contains(cause), "{why}");
+        assert!(why.ends_with("a higher `limit_ms` gives the step more time"), "{why}");
     }
 }
 

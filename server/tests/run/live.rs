@@ -115,6 +115,7 @@ async fn a_step_of_a_working_replica_is_refused_at_once() {
     let step = timeout(Duration::from_secs(20), live.act(advance(None)));
     let refused = step.await.expect("the step does not wait for the work").unwrap_err();
     assert!(matches!(refused, ActError::AtWork { .. }), "{refused}");
+    assert!(refused.to_string().contains("a higher `limit_ms` gives the step more time"), "{refused}");
     assert!(
         refused.to_string().contains("A is running its job") && refused.to_string().contains("the job ends within"),
         "{refused}"

@@ -35,7 +35,8 @@ pub enum ActError {
     NotPaused { name: String },
     /// The replica cannot be stepped, because it is still running its job.
     #[error(
-        "{name} is running its job, so it cannot be stepped; the job ends within {} s",
+        "{name} is running its job, so it cannot be stepped; the job ends within {} s. In a scenario file, a higher \
+         `limit_ms` gives the step more time",
         left.as_millis().div_ceil(1000)
     )]
     AtWork {
@@ -106,6 +107,11 @@ impl ActError {
     /// Converts the error to the form that the event log stores.
     pub fn problem(&self) -> Problem {
         Problem { whose: self.whose(), text: self.to_string() }
+    }
+
+    /// The error of a step that reached its `limit_ms`. `what` says what did not happen in time.
+    pub fn timed_out(what: String) -> ActError {
+        ActError::Inconclusive(format!("{what}. In a scenario file, a higher `limit_ms` gives the step more time"))
     }
 
     /// Wraps any error as an internal error (`ActError::Lab`).

@@ -190,7 +190,7 @@ fn missed_gate(env: &Environment, name: &str, advance: &Advance) -> ActError {
     let wanted = advance.until.as_ref().map_or("any gate".to_owned(), |gate| format!("gate {gate}"));
     let detail = at.map(|gate| format!("its last gate was {gate}")).or_else(|| activity(env, name));
     let detail = detail.map_or(String::new(), |detail| format!("; {detail}"));
-    ActError::Inconclusive(format!("{name} did not reach {wanted} within {} ms (`limit_ms`){detail}", advance.limit_ms))
+    ActError::timed_out(format!("{name} did not reach {wanted} within {} ms{detail}", advance.limit_ms))
 }
 
 /// Describes what a replica is doing between two gates, according to its latest events.
