@@ -34,7 +34,7 @@ pub(super) async fn run(env: &Environment, step: &RoleStep) -> Result<(), ActErr
             return Ok(());
         }
         if !matches!(timeout_at(deadline, changed.changed()).await, Ok(Ok(()))) {
-            return Err(ActError::Inconclusive(no_replica_has_role(step)));
+            return Err(ActError::timed_out(no_replica_has_role(step)));
         }
     }
 }
@@ -88,8 +88,7 @@ pub(super) async fn wait_for_lease_end(env: &Environment, replica: &str, limit_m
         });
         (!holds).then_some(())
     });
-    over.await
-        .ok_or_else(|| ActError::Inconclusive(format!("the lease of {replica} did not expire within {limit_ms} ms")))
+    over.await.ok_or_else(|| ActError::timed_out(format!("the lease of {replica} did not expire within {limit_ms} ms")))
 }
 
 /// Returns a message that names the lock holder blocking replica `name`, or `None` if `name` is not waiting for a lock.

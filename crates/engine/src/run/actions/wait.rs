@@ -50,7 +50,7 @@ async fn wait_for_lock(env: &Environment, states: &[LockState], limit_ms: u64) -
         let expected: Vec<_> = states.iter().map(|state| state.name()).collect();
         let found = env.state_watch.look(|state| state.locks.get(&lock).map(|lock| lock.state).unwrap_or_default());
         let (expected, found) = (expected.join(" or "), found.name());
-        ActError::Inconclusive(format!("lock {lock} was not {expected} within {limit_ms} ms; it is {found}"))
+        ActError::timed_out(format!("lock {lock} was not {expected} within {limit_ms} ms; it is {found}"))
     })
 }
 
@@ -61,7 +61,7 @@ async fn wait_until_blocked(env: &Environment, replica: &str, limit_ms: u64) -> 
     let deadline = Instant::now() + Duration::from_millis(limit_ms);
     while !env.observer.waits_for_a_lock(replica).await? {
         if Instant::now() >= deadline {
-            return Err(ActError::Inconclusive(format!(
+            return Err(ActError::timed_out(format!(
                 "{replica} did not start waiting for a lock in Postgres within {limit_ms} ms"
             )));
         }
@@ -91,7 +91,7 @@ async fn wait_for_event(env: &Environment, pattern: &EventPattern, count: u64, l
         if !matches!(timeout_at(deadline, changed.changed()).await, Ok(Ok(()))) {
             let of = pattern.replica.as_deref().map_or(String::new(), |name| format!(" of {name}"));
             let what = if count == 1 { "no".to_owned() } else { format!("only {found} of {count}") };
-            return Err(ActError::Inconclusive(format!("there was {what} {}{of} within {limit_ms} ms", pattern.kind)));
+            return Err(ActError::timed_out(format!("there was {what} {}{of} within {limit_ms} ms", pattern.kind)));
         }
     }
 }
