@@ -56,6 +56,11 @@ const TASKS: &[Task] = &[
 ];
 
 impl ScenarioRun {
+    /// Whether both runs played the same script under the same strategy.
+    fn repeats(&self, other: &ScenarioRun) -> bool {
+        self.script == other.script && self.strategy == other.strategy
+    }
+
     fn proves(&self, mark: &'static str) -> Proof {
         Proof { mark, event: self.event, run: Some(self.run.clone()) }
     }
@@ -99,11 +104,10 @@ fn holds_and_fails(runs: &[ScenarioRun]) -> Evaluation {
 fn same_on_command_line(runs: &[ScenarioRun]) -> Evaluation {
     let mut hint = "nothing-imported";
     for file in runs.iter().filter(|run| run.is_imported) {
-        let same = |own: &&ScenarioRun| !own.is_imported && own.script == file.script && own.strategy == file.strategy;
-        match runs.iter().find(same) {
-            None => hint = "other-script",
-            Some(own) if own.figures != file.figures => hint = "other-figures",
-            Some(_) => return Evaluation { proved: vec![file.proves(super::DONE)], hint: None },
+        let mut same = runs.iter().filter(|own| !own.is_imported && own.exit <= 1 && own.repeats(file)).peekable();
+        hint = if same.peek().is_some() { "other-figures" } else { "other-script" };
+        if same.any(|own| own.figures == file.figures) {
+            return Evaluation { proved: vec![file.proves(super::DONE)], hint: None };
         }
     }
     Evaluation::hint(hint)
@@ -114,13 +118,11 @@ fn same_seed_twice(runs: &[ScenarioRun]) -> Evaluation {
     let chaos: Vec<&ScenarioRun> = runs.iter().filter(|one| one.has_chaos && one.exit <= 1).collect();
     let mut hint = if chaos.is_empty() { "no-chaos" } else { "once" };
     for (n, one) in chaos.iter().enumerate() {
-        let same = |other: &&&ScenarioRun| other.script == one.script && other.strategy == one.strategy;
-        match chaos[..n].iter().find(same) {
-            Some(other) if other.figures == one.figures => {
+        for earlier in chaos[..n].iter().filter(|earlier| earlier.repeats(one)) {
+            if earlier.figures == one.figures {
                 return Evaluation { proved: vec![one.proves(super::DONE)], hint: None };
             }
-            Some(_) => hint = "differs",
-            None => {}
+            hint = "differs";
         }
     }
     Evaluation::hint(hint)

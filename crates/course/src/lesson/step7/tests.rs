@@ -61,3 +61,16 @@ fn two_runs_of_one_seed_must_have_the_same_figures() {
     assert_eq!(check("c", &[chaos.clone(), other]).hint, Some("differs"));
     assert_eq!(check("c", &[chaos.clone(), chaos]).proved.len(), 1);
 }
+
+#[test]
+fn an_earlier_run_with_other_figures_blocks_no_task() {
+    let own = ScenarioRun { has_chaos: true, ..run("s", "pg-lease", 0) };
+    let file = ScenarioRun { is_imported: true, ..own.clone() };
+    let stopped = ScenarioRun { exit: 3, figures: "other".to_owned(), ..own.clone() };
+    let unlucky = ScenarioRun { exit: 1, ..stopped.clone() };
+    assert_eq!(check("b", &[stopped.clone(), file.clone()]).hint, Some("other-script"));
+    for first in [stopped, unlucky] {
+        assert_eq!(check("b", &[first.clone(), own.clone(), file.clone()]).hint, None);
+        assert_eq!(check("c", &[first, own.clone(), own.clone()]).hint, None);
+    }
+}
