@@ -50,8 +50,9 @@ pub fn explain(fault: &str, figures: &Figures, profile: &Profile, events: &[Arc<
         "lost-reply-to-release" => OWN_TOKEN.to_owned(),
         "pause-past-lease" | "late-effect" => format!(
             "No check in the lock holder can prevent a late write. Instead, {add_fence}let the receiver reject \
-             writes with an outdated fencing token (--guards current-epoch). Without fencing, a unique key per \
-             scheduled time still keeps the job from taking effect twice."
+             writes with an outdated fencing token. The usual check (--guards max-seen) does so once the new holder \
+             has written; asking the lock's store (--guards current-epoch) does so at once. Without fencing, a unique \
+             key per scheduled time still keeps the job from taking effect twice."
         ),
         _ => "The store lost the lock while its holder was working. Keep the lock in durable, synchronously replicated data, \
               or let the receiver prevent duplicates with a unique key per scheduled time.".to_owned(),
