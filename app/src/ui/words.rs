@@ -75,21 +75,15 @@ pub fn guards(guards: &[Guard]) -> String {
     }
 }
 
-/// The handler's name in scenario files.
-pub fn handler(handler: Handler) -> &'static str {
-    match handler {
-        Handler::Cooperative => "cooperative",
-        Handler::Stubborn => "stubborn",
-        Handler::Blocking => "blocking",
-    }
-}
-
 /// Help text that says how this kind of job handler behaves while it works or when it loses the lock.
 pub fn handler_text(handler: Handler) -> &'static str {
     match handler {
         Handler::Cooperative => "stops working when it learns that it has lost the lock",
         Handler::Stubborn => "keeps working and sends its effect even after it has lost the lock",
         Handler::Blocking => "blocks the thread that manages the lock, so nothing can renew the lease or stop the work",
+        Handler::BlockingStubborn => {
+            "blocks the thread that renews the lease, and then sends its effect without a check"
+        }
     }
 }
 
@@ -118,7 +112,7 @@ pub fn change(change: &SetupChange) -> String {
         parts.push(format!("guard {}", guards(list)));
     }
     if let Some(how) = change.handler {
-        parts.push(handler(how).to_owned());
+        parts.push(how.name().to_owned());
     }
     if let Some(renew) = change.renew {
         parts.push(if renew { "renew".to_owned() } else { "no renewal".to_owned() });

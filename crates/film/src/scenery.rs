@@ -2,7 +2,7 @@
 
 use locks::guard::Guard;
 use locks::ids::Endpoint;
-use locks::setup::{Handler, Setup};
+use locks::setup::Setup;
 use locks::strategy::{Anchor, LockAt, listing};
 use serde::{Deserialize, Serialize};
 
@@ -66,7 +66,7 @@ impl Scenery {
             _ => StoreKind::Holder,
         };
         let body = info.map_or(listing::GENERAL, |info| info.listing(setup.strategy.variant.as_deref()));
-        let checks = store != StoreKind::PlainKey && setup.handler != Handler::Stubborn;
+        let checks = store != StoreKind::PlainKey && !setup.handler.is_stubborn();
         let (schedule, cron) = setup.catalog().into_iter().next().map(|job| (job.name, job.cron)).unwrap_or_default();
         Scenery {
             strategy: setup.strategy.to_string(),

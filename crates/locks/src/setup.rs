@@ -74,6 +74,34 @@ pub enum Handler {
     Stubborn,
     /// The handler blocks the thread of the lock's state machine, so that nothing can ask it to stop.
     Blocking,
+    /// The handler blocks like `Blocking`, and then performs its side effect without a check, like `Stubborn`.
+    #[serde(rename = "blocking-stubborn")]
+    BlockingStubborn,
+}
+
+impl Handler {
+    pub const ALL: [Handler; 4] =
+        [Handler::Cooperative, Handler::Stubborn, Handler::Blocking, Handler::BlockingStubborn];
+
+    /// The handler's name in scenario files.
+    pub fn name(self) -> &'static str {
+        match self {
+            Handler::Cooperative => "cooperative",
+            Handler::Stubborn => "stubborn",
+            Handler::Blocking => "blocking",
+            Handler::BlockingStubborn => "blocking-stubborn",
+        }
+    }
+
+    /// Whether the work runs on the thread that renews the lock.
+    pub fn blocks(self) -> bool {
+        matches!(self, Handler::Blocking | Handler::BlockingStubborn)
+    }
+
+    /// Whether the handler performs its side effect even after the grant has ended.
+    pub fn is_stubborn(self) -> bool {
+        matches!(self, Handler::Stubborn | Handler::BlockingStubborn)
+    }
 }
 
 /// The clock that measures a lease.

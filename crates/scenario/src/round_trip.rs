@@ -51,7 +51,7 @@ fn strategy_name() -> impl Strategy<Value = StrategyName> {
 }
 
 fn handler() -> impl Strategy<Value = Handler> {
-    select(vec![Handler::Cooperative, Handler::Stubborn, Handler::Blocking])
+    select(Handler::ALL.to_vec())
 }
 
 fn guards() -> impl Strategy<Value = Vec<Guard>> {

@@ -190,11 +190,7 @@ pub(crate) fn event_pattern(event: &EventPattern) -> TomlTable {
 }
 
 fn handler(handler: Handler) -> String {
-    quoted(match handler {
-        Handler::Cooperative => "cooperative",
-        Handler::Stubborn => "stubborn",
-        Handler::Blocking => "blocking",
-    })
+    quoted(handler.name())
 }
 
 fn clock(clock: Clock) -> String {

@@ -90,7 +90,7 @@ fn Settings(setup: Memo<Setup>) -> impl IntoView {
             label="Handler"
             mono=false
             groups=handlers()
-            value=Signal::derive(move || words::handler(setup.read().handler).to_owned())
+            value=Signal::derive(move || setup.read().handler.name().to_owned())
             change=|value| json!({ "handler": value })
         />
         <label class="check" title=words::RENEW>
@@ -199,8 +199,7 @@ fn choice(value: impl Into<String>, text: &str) -> Choice {
 }
 
 fn handlers() -> Vec<Group> {
-    let all = [Handler::Cooperative, Handler::Stubborn, Handler::Blocking];
-    vec![("", all.map(|handler| choice(words::handler(handler), words::handler_text(handler))).into())]
+    vec![("", Handler::ALL.map(|handler| choice(handler.name(), words::handler_text(handler))).into())]
 }
 
 /// The options of the strategy menu: each built-in strategy with its sound variants, then the user's own locks, and

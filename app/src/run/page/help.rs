@@ -65,9 +65,7 @@ const MARKS: [(&str, &str); 7] = [
 
 /// Returns the definitions that the help dialog gives for settings and metrics.
 fn terms() -> impl Iterator<Item = (String, &'static str)> {
-    let handlers = [Handler::Cooperative, Handler::Stubborn, Handler::Blocking];
-    let handlers =
-        handlers.map(|handler| (format!("handler {}", words::handler(handler)), words::handler_text(handler)));
+    let handlers = Handler::ALL.map(|handler| (format!("handler {}", handler.name()), words::handler_text(handler)));
     let guards = Guard::ALL.map(|guard| (format!("guard {guard}"), words::guard_text(guard)));
     let figures = [("renew", words::RENEW), ("takeover", figures::TAKEOVER), ("missed", figures::MISSED)];
     let figures = figures.map(|(term, text)| (term.to_owned(), text));

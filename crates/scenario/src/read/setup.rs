@@ -9,8 +9,6 @@ use super::problems::Problems;
 use super::values::{SHIFTS_MS, flag, guards, number, one_or_list, replica, replicas, strategy_name, text, word};
 use super::{places, schedule};
 
-const HANDLERS: &[(&str, Handler)] =
-    &[("cooperative", Handler::Cooperative), ("stubborn", Handler::Stubborn), ("blocking", Handler::Blocking)];
 const SINKS: &[(&str, SinkName)] = &[("bank", SinkName::Bank), ("ledger", SinkName::Ledger)];
 const CLOCKS: &[(&str, Clock)] = &[("store", Clock::Store), ("replica", Clock::Replica)];
 const ISOLATIONS: &[(&str, &str)] =
@@ -107,7 +105,7 @@ fn change(table: &mut Table<'_>, problems: &mut Problems) -> SetupChange {
         strategy: table.get("strategy").and_then(|node| strategy_name(node, problems)),
         lease_ms: table.ms("lease_ms", 1, problems),
         work_ms: table.ms("work_ms", 0, problems),
-        handler: table.get("handler").and_then(|node| word(node, "handler", HANDLERS, problems)),
+        handler: table.get("handler").and_then(|node| handler(node, problems)),
         renew: table.flag("renew", problems),
         acquire_timeout_ms: table.ms("acquire_timeout_ms", 0, problems),
         guard: table.get("guard").and_then(|node| guards(node, problems)),
@@ -119,6 +117,10 @@ fn change(table: &mut Table<'_>, problems: &mut Problems) -> SetupChange {
         node_timeout_ms: table.ms("node_timeout_ms", 1, problems),
         margin_ms: table.ms("margin_ms", 0, problems),
     }
+}
+
+fn handler(node: &Node, problems: &mut Problems) -> Option<Handler> {
+    word(node, "handler", &Handler::ALL.map(|handler| (handler.name(), handler)), problems)
 }
 
 /// Parses the boolean `cron`. If the user wrote a cron expression instead, the error explains how to set that interval.
@@ -202,7 +204,7 @@ fn of_replica(node: &Node, name: &str, problems: &mut Problems) -> ReplicaSetup 
     let own = ReplicaSetup {
         lease_ms: table.ms("lease_ms", 1, problems),
         work_ms: table.ms("work_ms", 0, problems),
-        handler: table.get("handler").and_then(|node| word(node, "handler", HANDLERS, problems)),
+        handler: table.get("handler").and_then(|node| handler(node, problems)),
         renew: table.flag("renew", problems),
         acquire_timeout_ms: table.ms("acquire_timeout_ms", 0, problems),
         strategy: table.get("strategy").and_then(|node| strategy_name(node, problems)),

@@ -123,7 +123,7 @@ fn wrong_keys_and_values_name_what_is_allowed() {
     "#);
     assert_snapshot!(script("handler = \"stuborn\"\nsink = 3\nrenew = \"yes\"", &[FIRE]), @r#"
     bad.toml:4:11: `handler` is "stuborn", did you mean `stubborn`?
-        allowed: `cooperative`, `stubborn`, `blocking`
+        allowed: `cooperative`, `stubborn`, `blocking`, `blocking-stubborn`
     bad.toml:5:8: `sink` must be text, not a number
         allowed: `bank`, `ledger`
     bad.toml:6:9: `renew` must be `true` or `false`, not text

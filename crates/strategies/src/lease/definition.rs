@@ -5,7 +5,7 @@ use std::hash::Hash;
 
 use locks::event::Why;
 use locks::ids::{AttemptId, Endpoint, LockName, Token};
-use locks::setup::{Handler, Setup};
+use locks::setup::Setup;
 use locks::strategy::Info;
 
 use crate::contract::{Op, Param, Reply, Session};
@@ -150,7 +150,7 @@ impl LeaseSettings {
             acquire_timeout_ms: setup.acquire_timeout_ms,
             renew: setup.renew,
             epochs: setup.needs_epochs(),
-            stubborn: setup.handler == Handler::Stubborn,
+            stubborn: setup.handler.is_stubborn(),
             quorum: 1,
         }
     }

@@ -4,7 +4,7 @@
 use locks::event::Why;
 use locks::ids::{At, AttemptId, CommandId, Endpoint, LockName, Token};
 use locks::machine::Outcome;
-use locks::setup::{Handler, Setup};
+use locks::setup::Setup;
 use locks::strategy::Info;
 use locks::strategy::own::protocol::{self, AdapterReply};
 use locks::strategy::own::{INFO, SESSION};
@@ -103,7 +103,7 @@ impl Strategy for OwnLock {
             wait_ms: setup.acquire_timeout_ms,
             store_timeout_ms: setup.store_timeout_ms,
             renew: setup.renew,
-            is_stubborn: setup.handler == Handler::Stubborn,
+            is_stubborn: setup.handler.is_stubborn(),
             publishes_fence: setup.needs_epochs(),
             last_command: CommandId(0),
             attempt: None,

@@ -4,7 +4,7 @@
 
 use locks::guard::{SinkState, rejects};
 use locks::ids::{At, Gate, Slot, Token};
-use locks::setup::{Handler, Setup};
+use locks::setup::Setup;
 use locks::strategy::LockAt;
 
 use super::scope::{MAX_WAIT_MS, grant_ms};
@@ -185,7 +185,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
     /// When replica `r`'s next timer is due. `None` if there is none, or if the replica is dead, paused or blocked.
     fn timer(&self, rules: &Rules<S>, r: usize) -> Option<At> {
         let replica = &self.world.replicas[r];
-        let is_blocked = rules.setup.handler == Handler::Blocking && replica.position == Position::Working;
+        let is_blocked = rules.setup.handler.blocks() && replica.position == Position::Working;
         replica.strategy.next_timer().filter(|_| replica.alive && !self.paused[r] && !is_blocked)
     }
 

@@ -1,7 +1,7 @@
 use locks::guard::Guard::{self, CurrentEpoch, MaxSeen, UniqueSlot};
 use locks::harm::Harm;
 use locks::ids::SinkName::{self, Bank, Ledger};
-use locks::setup::Setup;
+use locks::setup::{Handler, Setup};
 use locks::strategy;
 use scenario::Scenario;
 
@@ -68,6 +68,14 @@ fn work_longer_than_the_lease_is_lost_without_a_fault_unless_the_lease_is_renewe
     assert!(
         counterexample(&Setup { renew: true, ..long }, Harm::Lost).unwrap().moves.contains(&"A crashes.".to_owned())
     );
+}
+
+#[test]
+fn a_handler_that_blocks_its_renewals_pays_late_only_if_it_is_stubborn() {
+    let long = |handler| Setup { handler, renew: true, work_ms: 3000, ..setup("pg-lease", &[], Bank) };
+    assert!(counterexample(&long(Handler::Blocking), Harm::Double).is_none());
+    let moves = counterexample(&long(Handler::BlockingStubborn), Harm::TwoHolders).unwrap().moves;
+    assert!(!moves.concat().contains("paused"), "the lease ends without a fault: {moves:#?}");
 }
 
 #[test]

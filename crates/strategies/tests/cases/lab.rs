@@ -9,7 +9,7 @@ use locks::event::{
 };
 use locks::ids::{At, AttemptId, CommandId, Endpoint, SinkName, Slot, Token};
 use locks::judge::{Judge, Verdict};
-use locks::setup::{Handler, Setup, StrategyName};
+use locks::setup::{Setup, StrategyName};
 use locks::strategy::find;
 use strategies::pg_lease::{LeaseStatement, LeaseTables, PgLease};
 use strategies::{Input, Op, Output, Strategy};
@@ -56,7 +56,7 @@ impl Lab {
         let strategy = change(PgLease::new(&own, variant.map(|variant| variant.name), &setup.host_of(name)));
         let replica = Replica {
             strategy,
-            stubborn: own.handler == Handler::Stubborn,
+            stubborn: own.handler.is_stubborn(),
             n: 0,
             attempt: None,
             outputs: VecDeque::new(),

@@ -88,7 +88,7 @@ fn results(setup: &Setup) -> AnyView {
         }
     };
     let Setup { strategy, sink, lease_ms, work_ms, .. } = setup;
-    let (guard, handler) = (words::guards(&setup.guard), words::handler(setup.handler));
+    let (guard, handler) = (words::guards(&setup.guard), setup.handler.name());
     let renewal = if setup.renew { " with renewal" } else { "" };
     let settings = format!(
         "Strategy {strategy}, guard {guard}, sink {sink}, handler {handler}, lease {lease_ms} ms{renewal}, work {work_ms} ms."

@@ -56,7 +56,9 @@ pub(super) fn Shortcuts(status: RwSignal<Option<String>>) -> impl IntoView {
 fn paused(stage: &Stage, reply: &Value) -> String {
     let advice = match stage.setup.handler {
         _ if !stage.uses_store() => "This run has no distributed lock. Choose a strategy to see what a lock does.",
-        Handler::Stubborn => "Wait until the paused replica's lock expires, then click “Fire the same slot again”.",
+        Handler::Stubborn | Handler::BlockingStubborn => {
+            "Wait until the paused replica's lock expires, then click “Fire the same slot again”."
+        }
         _ => "To see a replica pay after its lease has expired, first set the handler to “stubborn”.",
     };
     format!("Paused {}. {advice}", reply["replica"].as_str().unwrap_or_default())

@@ -7,7 +7,6 @@ use std::time::Duration;
 use locks::event::{EffectAnswer, Kind, Param, Reply, StoreCommand, WorkEnd};
 use locks::ids::{At, AttemptId, CommandId, Endpoint, Gate};
 use locks::machine::TaskState;
-use locks::setup::Handler;
 use locks::strategy::own;
 use strategies::{Input, Language, Op, Output, Session, Strategy};
 use tokio::time::Instant;
@@ -282,7 +281,7 @@ impl<S: Strategy> Driver<S> {
         context.emit(Kind::Entered { attempt: attempt.clone(), lock: current.lock.clone(), epoch });
         current.set_state(&context, TaskState::Running);
         self.inputs.push_back(Input::Entered { attempt: attempt.clone() });
-        if kind == Handler::Blocking {
+        if kind.blocks() {
             self.blocking = Some(attempt);
             return;
         }

@@ -138,6 +138,6 @@ fn corrections_do_not_change_columns() {
     let typed = "\u{feff}name = “x”\ntitle = “X”\n[setup]\nhandler\u{a0}=\u{a0}“stuborn”\n[[step]]\npause = \"A\"";
     assert_snapshot!(file(typed), @r#"
     bad.toml:4:11: `handler` is "stuborn", did you mean `stubborn`?
-        allowed: `cooperative`, `stubborn`, `blocking`
+        allowed: `cooperative`, `stubborn`, `blocking`, `blocking-stubborn`
     "#);
 }
