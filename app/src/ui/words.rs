@@ -102,6 +102,10 @@ pub fn guard_text(guard: Guard) -> &'static str {
 pub const RENEW: &str =
     "The lease is renewed while the job runs. Without renewal, a job that outlasts its lease loses the lock";
 
+/// Help text for the `lock_at_least_ms` setting.
+pub const KEEP: &str = "The lock stays taken for at least this long, even if the job ends sooner, so a \
+                        replica whose timer is a little late skips the slot";
+
 /// Summarise a change of the set-up in a few words.
 pub fn change(change: &SetupChange) -> String {
     let mut parts = Vec::new();
@@ -117,7 +121,13 @@ pub fn change(change: &SetupChange) -> String {
     if let Some(renew) = change.renew {
         parts.push(if renew { "renew".to_owned() } else { "no renewal".to_owned() });
     }
-    for (name, value) in [("lease", change.lease_ms), ("work", change.work_ms), ("wait", change.acquire_timeout_ms)] {
+    let times = [
+        ("lease", change.lease_ms),
+        ("work", change.work_ms),
+        ("wait", change.acquire_timeout_ms),
+        ("keep", change.lock_at_least_ms),
+    ];
+    for (name, value) in times {
         if let Some(value) = value {
             parts.push(format!("{name} {} ms", grouped(value)));
         }

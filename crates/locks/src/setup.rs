@@ -219,6 +219,9 @@ pub struct Setup {
     pub renew: bool,
     /// How long to wait for a busy lock. With 0, the replica skips the slot immediately.
     pub acquire_timeout_ms: u64,
+    /// How long the lock stays taken even if the job ends sooner, counted from the request that got it.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub lock_at_least_ms: u64,
     /// The checks that the sink runs before it accepts a side effect, such as a fencing token check.
     pub guard: Vec<Guard>,
     pub sink: SinkName,
@@ -257,6 +260,10 @@ pub struct Setup {
     pub own_locks: BTreeMap<String, Profile>,
 }
 
+fn is_zero(ms: &u64) -> bool {
+    *ms == 0
+}
+
 impl Default for Setup {
     /// The defaults of scenario files.
     fn default() -> Self {
@@ -268,6 +275,7 @@ impl Default for Setup {
             handler: Handler::Cooperative,
             renew: false,
             acquire_timeout_ms: 0,
+            lock_at_least_ms: 0,
             guard: Vec::new(),
             sink: SinkName::Bank,
             clock: Clock::Store,
@@ -378,6 +386,7 @@ impl Setup {
         self.handler = change.handler.unwrap_or(self.handler);
         self.renew = change.renew.unwrap_or(self.renew);
         self.acquire_timeout_ms = change.acquire_timeout_ms.unwrap_or(self.acquire_timeout_ms);
+        self.lock_at_least_ms = change.lock_at_least_ms.unwrap_or(self.lock_at_least_ms);
         if let Some(guard) = &change.guard {
             self.guard = guard.clone();
         }
@@ -402,6 +411,7 @@ impl Setup {
             handler: of(&self.handler, &to.handler),
             renew: of(&self.renew, &to.renew),
             acquire_timeout_ms: of(&self.acquire_timeout_ms, &to.acquire_timeout_ms),
+            lock_at_least_ms: of(&self.lock_at_least_ms, &to.lock_at_least_ms),
             guard: of(&self.guard, &to.guard),
             sink: of(&self.sink, &to.sink),
             clock: of(&self.clock, &to.clock),
@@ -431,6 +441,8 @@ pub struct SetupChange {
     pub renew: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub acquire_timeout_ms: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lock_at_least_ms: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub guard: Option<Vec<Guard>>,
     #[serde(skip_serializing_if = "Option::is_none")]

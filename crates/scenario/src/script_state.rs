@@ -372,7 +372,14 @@ impl ScriptState {
     }
 
     fn set(&mut self, change: &SetupChange) {
+        let was_valid = self.setup.check_minimum().is_ok();
         self.setup.apply(change);
+        if let Err(error) = self.setup.check_minimum()
+            && was_valid
+        {
+            let about = if change.lock_at_least_ms.is_some() { "lock_at_least_ms" } else { "set" };
+            self.add_problem(about, error.to_string(), error.remedy());
+        }
         if self.setup.cron && self.setup.gated != Gated::No {
             self.add_problem(
                 "cron",

@@ -51,6 +51,10 @@ pub enum KeyAction {
     DeleteOwnAndSignal,
     /// Delete the key, without checking the owner.
     Delete,
+    /// Let the key expire `rest_ms` from now if it still holds this replica's token.
+    ShortenOwn { rest_ms: u64 },
+    /// Let the key expire `rest_ms` from now, without checking the owner.
+    Shorten { rest_ms: u64 },
     /// Wait up to `timeout_ms` until one Redis standby has acknowledged this connection's writes.
     Wait { timeout_ms: u64 },
 }
@@ -126,6 +130,8 @@ impl KeyCommand {
                 ("release", lua, DELETE_OWN_AND_SIGNAL, vec![key, signal, token])
             }
             KeyAction::Delete => ("release", plain, DELETE, vec![key]),
+            KeyAction::ShortenOwn { rest_ms } => ("release", lua, EXTEND_OWN, vec![key, token, int(rest_ms)]),
+            KeyAction::Shorten { rest_ms } => ("release", plain, EXPIRE, vec![key, int(rest_ms)]),
             KeyAction::Wait { timeout_ms } => ("confirm", plain, WAIT, vec![int(timeout_ms)]),
         };
         Wire { name, language, text, params }
@@ -166,13 +172,13 @@ impl KeyCommand {
                 }
                 count(current.is_none())
             }
-            KeyAction::Expire { lease_ms } => {
+            KeyAction::Expire { lease_ms } | KeyAction::Shorten { rest_ms: lease_ms } => {
                 if let Some(key) = store.keys.get_mut(&place).filter(|_| current.is_some()) {
                     key.expires_at = Some(now.plus(lease_ms));
                 }
                 count(current.is_some())
             }
-            KeyAction::ExtendOwn { lease_ms } => {
+            KeyAction::ExtendOwn { lease_ms } | KeyAction::ShortenOwn { rest_ms: lease_ms } => {
                 if is_ours {
                     put(Some(lease_ms));
                 }

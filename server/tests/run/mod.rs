@@ -10,6 +10,7 @@ mod effects_in_flight;
 mod gates;
 mod links;
 mod live;
+mod minimum;
 mod missed_slots;
 mod nodes;
 mod outsider;

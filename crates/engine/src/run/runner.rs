@@ -14,6 +14,7 @@ use locks::action::Action;
 use locks::event::{Blame, EndReason, Event, Kind};
 use locks::ids::Endpoint;
 use locks::judge::Verdict;
+use locks::strategy::MinimumError;
 use scenario::{Checked, Scenario};
 use sha2::{Digest, Sha256};
 use tokio_util::sync::CancellationToken;
@@ -88,6 +89,9 @@ pub async fn run_cancellable(
     if let Some(error) = unknown_zone(scenario) {
         return not_started(scenario, Outcome::BadScenario(error));
     }
+    if let Err(error) = check_minimum(scenario) {
+        return not_started(scenario, Outcome::NotApplicable(error.with_remedy()));
+    }
     if let Err(error) = connections::check_size(&scenario.setup) {
         return not_started(scenario, Outcome::BadScenario(error.to_string()));
     }
@@ -142,6 +146,20 @@ fn unknown_zone(scenario: &Scenario) -> Option<String> {
             .is_err()
             .then(|| format!("replica {name}: unknown time zone {zone:?}; use a name such as `Europe/Berlin`"))
     })
+}
+
+/// Checks `lock_at_least_ms` at every step. The parser has done that too, but the command line and the matrix replace
+/// the strategy afterwards.
+fn check_minimum(scenario: &Scenario) -> Result<(), MinimumError> {
+    let mut setup = scenario.setup.clone();
+    setup.check_minimum()?;
+    for step in &scenario.steps {
+        if let Action::Set(change) = &step.action {
+            setup.apply(change);
+            setup.check_minimum()?;
+        }
+    }
+    Ok(())
 }
 
 /// The Redis nodes that need a Redis replica, because the scenario has a failover or a fault on the replication link.

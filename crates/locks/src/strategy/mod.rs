@@ -8,11 +8,13 @@ pub mod epochs;
 mod info;
 mod lease;
 pub mod listing;
+mod minimum;
 mod recipe;
 pub mod redis_keys;
 
 pub use info::{Commands, Epochs, Info, LockAt, LockScope, SYNC_STANDBY, Variant};
 pub use listing::{Anchor, Listing};
+pub use minimum::MinimumError;
 pub use redlock::restart_delay_ms;
 
 pub mod etcd_lease;

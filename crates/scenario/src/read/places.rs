@@ -4,13 +4,14 @@ use super::node::Table;
 use super::problems::Problems;
 
 const TOP: [&str; 8] = ["schedule", "name", "title", "timed", "setup", "step", "expect", "homework"];
-const SETUP: [&str; 22] = [
+const SETUP: [&str; 23] = [
     "strategy",
     "lease_ms",
     "work_ms",
     "handler",
     "renew",
     "acquire_timeout_ms",
+    "lock_at_least_ms",
     "guard",
     "sink",
     "clock",

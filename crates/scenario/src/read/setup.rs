@@ -108,6 +108,7 @@ fn change(table: &mut Table<'_>, problems: &mut Problems) -> SetupChange {
         handler: table.get("handler").and_then(|node| handler(node, problems)),
         renew: table.flag("renew", problems),
         acquire_timeout_ms: table.ms("acquire_timeout_ms", 0, problems),
+        lock_at_least_ms: table.ms("lock_at_least_ms", 0, problems),
         guard: table.get("guard").and_then(|node| guards(node, problems)),
         sink: table.get("sink").and_then(|node| word(node, "sink", SINKS, problems)),
         clock: table.get("clock").and_then(|node| word(node, "clock", CLOCKS, problems)),
@@ -274,6 +275,9 @@ pub(super) fn check_conflicts(setup: &Setup, node: &Node, problems: &mut Problem
             let what = format!("`margin_ms` ({}) must be less than the lease of replica `{name}`", setup.margin_ms);
             problems.add(&at(name), what, "a margin below the lease");
         }
+    }
+    if let Err(error) = setup.check_minimum() {
+        problems.add(&at("lock_at_least_ms"), error.to_string(), error.remedy());
     }
     if setup.replicas.len() > Setup::MAX_REPLICAS {
         let what = format!("{} replicas are too many", setup.replicas.len());

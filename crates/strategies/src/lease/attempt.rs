@@ -87,6 +87,8 @@ pub(super) struct LeaseAttempt {
     pub give_up_at: At,
     /// The attempt sends no `release` after this time, because the lease has expired.
     pub lease_end: At,
+    /// Until when the lock must stay taken. `None` if there is no minimum, or if the job has not started.
+    pub keep_until: Option<At>,
     pub is_cancelled: bool,
     pub phase: Phase,
 }

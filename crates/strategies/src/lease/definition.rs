@@ -81,6 +81,8 @@ pub trait LeaseStrategy: Clone + Eq + Hash + Debug + Send + 'static {
     /// Extend the lease to `lease_ms` from now.
     fn renew(&self, request: &LockRequest, lease_ms: u64, at: Endpoint) -> Self::Op;
     fn release(&self, request: &LockRequest, at: Endpoint) -> Self::Op;
+    /// Takes the place of the release while `lock_at_least_ms` lasts: lets the lease expire `rest_ms` from now.
+    fn release_after(&self, request: &LockRequest, rest_ms: u64, at: Endpoint) -> Self::Op;
     fn read_acquire_reply(&self, reply: &Reply) -> AcquireReply;
     fn read_confirm_reply(&self, reply: &Reply) -> AcquireReply {
         self.read_acquire_reply(reply)
@@ -129,6 +131,8 @@ pub struct LeaseSettings {
     pub epoch_timeout_ms: u64,
     /// How long to retry while the lock is busy.
     pub acquire_timeout_ms: u64,
+    /// How long the lock stays taken even if the job ends sooner.
+    pub at_least_ms: u64,
     /// Whether to renew the lease during the work.
     pub renew: bool,
     /// Whether each grant needs an epoch (fencing token) from the Postgres sequence.
@@ -148,6 +152,7 @@ impl LeaseSettings {
             timeout_ms: setup.store_timeout_ms,
             epoch_timeout_ms: setup.store_timeout_ms,
             acquire_timeout_ms: setup.acquire_timeout_ms,
+            at_least_ms: setup.lock_at_least_ms,
             renew: setup.renew,
             epochs: setup.needs_epochs(),
             stubborn: setup.handler.is_stubborn(),

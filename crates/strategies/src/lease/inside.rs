@@ -44,12 +44,15 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
             (_, Input::Reply { .. }) => {}
             _ => section.on(now, input, out),
         }
+        if matches!(input, Input::EnterRefused { .. }) {
+            attempt.keep_until = None;
+        }
         self.renew_if_due(attempt, now, input, out);
         if let Phase::Inside { section, renewal } = &attempt.phase
             && let Some(end) = section.exit()
         {
             let renewal = renewal.clone();
-            self.begin_release(attempt, end.into(), renewal, out);
+            self.begin_release(attempt, now, end.into(), renewal, out);
         }
     }
 

@@ -80,6 +80,7 @@ impl<L: LeaseStrategy> Strategy for LeaseMachine<L> {
                     published: None,
                     give_up_at: now.plus(self.settings.acquire_timeout_ms),
                     lease_end: now,
+                    keep_until: None,
                     is_cancelled: false,
                     phase: Phase::Waiting(now),
                 };
@@ -259,7 +260,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
             return self.retry_later(attempt, now, end);
         }
         let after = if L::STORES.len() > 1 { AfterRelease::RetryOrEnd(end) } else { AfterRelease::End(end) };
-        self.begin_release(attempt, after, PendingCall::Idle, out);
+        self.begin_release(attempt, now, after, PendingCall::Idle, out);
         None
     }
 
@@ -310,7 +311,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
                 Why::NoAnswer
             }
         };
-        self.begin_release(attempt, AfterRelease::RetryOrEnd((Outcome::Skipped, why)), PendingCall::Idle, out);
+        self.begin_release(attempt, now, AfterRelease::RetryOrEnd((Outcome::Skipped, why)), PendingCall::Idle, out);
     }
 
     /// Stores the grant's epoch in Postgres if a guard checks epochs. Otherwise enters the critical section at once.
@@ -347,7 +348,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
                 AfterRelease::End((Outcome::Skipped, Why::EpochNotPublished))
             }
         };
-        self.begin_release(attempt, after, PendingCall::Idle, out);
+        self.begin_release(attempt, now, after, PendingCall::Idle, out);
     }
 
     /// Starts releasing the lock if the grant has expired or the attempt was cancelled. Returns `true` in that case.
@@ -365,13 +366,14 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         } else {
             return false;
         };
-        self.begin_release(attempt, AfterRelease::End((Outcome::Skipped, why)), PendingCall::Idle, out);
+        self.begin_release(attempt, now, AfterRelease::End((Outcome::Skipped, why)), PendingCall::Idle, out);
         true
     }
 
     fn enter(&mut self, attempt: &mut LeaseAttempt, grant: ReceivedGrant, out: &mut Outputs<L::Op>) {
         attempt.tries = 0;
         let ReceivedGrant { sent, epoch, nodes } = grant;
+        attempt.keep_until = (self.settings.at_least_ms > 0).then(|| sent.plus(self.settings.at_least_ms));
         let token = Some(attempt.request.token.clone());
         let grant = Grant { token, epoch, not_after: self.deadline(sent), nodes };
         let section = CriticalSection::enter(attempt.request.attempt.clone(), grant, self.settings.stubborn, out);

@@ -7,6 +7,8 @@ mod attempt;
 mod definition;
 mod inside;
 mod machine;
+#[cfg(test)]
+mod minimum_tests;
 mod quorum_call;
 mod release;
 #[cfg(test)]

@@ -1,5 +1,8 @@
 //! Releasing the lock. The replica sends the release with the same token until every store has answered or the lease
 //! has expired. The release itself cannot be cancelled.
+//!
+//! If the lock must be kept for a minimum time, the release shortens the lease to the rest of that time. The store then
+//! keeps the lock, whatever becomes of the replica.
 
 use locks::ids::At;
 
@@ -20,6 +23,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
     pub(super) fn begin_release(
         &mut self,
         attempt: &mut LeaseAttempt,
+        now: At,
         after: AfterRelease,
         renewal: PendingCall,
         out: &mut Outputs<L::Op>,
@@ -32,14 +36,18 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
             _ if attempt.is_cancelled && self.lease.defects().keeps_lock_when_cancelled => {
                 (PendingCall::Scheduled(attempt.lease_end), false)
             }
-            PendingCall::Scheduled(_) | PendingCall::Idle => (self.release(attempt, &remaining, out), false),
+            PendingCall::Scheduled(_) | PendingCall::Idle => (self.release(attempt, now, &remaining, out), false),
         };
         attempt.phase = Phase::Releasing { after, call, is_renewal, remaining };
     }
 
-    fn release(&mut self, attempt: &LeaseAttempt, stores: &[usize], out: &mut Outputs<L::Op>) -> PendingCall {
+    fn release(&mut self, attempt: &LeaseAttempt, now: At, stores: &[usize], out: &mut Outputs<L::Op>) -> PendingCall {
         let is_retry = attempt.tries > 0;
-        let calls = self.send_to(attempt, stores, is_retry, out, |lease, request, at| lease.release(request, at));
+        let rest_ms = attempt.keep_until.map_or(0, |until| until.minus(now.0).0);
+        let calls = self.send_to(attempt, stores, is_retry, out, |lease, request, at| match rest_ms {
+            0 => lease.release(request, at),
+            _ => lease.release_after(request, rest_ms, at),
+        });
         PendingCall::InFlight(QuorumCall::new(calls))
     }
 
@@ -67,7 +75,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
                         let may_be_renewed =
                             call.count(|reply| matches!(reply, ChangeReply::Applied | ChangeReply::Unknown)) > 0;
                         self.extend_lease_end(attempt, sent, may_be_renewed);
-                        (Some(self.release(attempt, &remaining, out)), false)
+                        (Some(self.release(attempt, now, &remaining, out)), false)
                     }
                     Some(_) => {
                         let retries_foreign = self.lease.defects().retries_foreign_release;
@@ -87,7 +95,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
             }
             (PendingCall::Scheduled(at), Input::Tick) if now >= at => {
                 let may_hold = now < attempt.lease_end || self.lease.defects().retries_foreign_release;
-                (may_hold.then(|| self.release(attempt, &remaining, out)), false)
+                (may_hold.then(|| self.release(attempt, now, &remaining, out)), false)
             }
             _ => return None,
         };

@@ -77,6 +77,10 @@ impl LeaseStrategy for PgLeaseCommands {
         self.statement(request, self.release_text(), LeaseAction::Release)
     }
 
+    fn release_after(&self, request: &LockRequest, rest_ms: u64, _: Endpoint) -> LeaseStatement {
+        self.statement(request, self.renew_text(), LeaseAction::ReleaseAfter { rest_ms })
+    }
+
     fn read_acquire_reply(&self, reply: &Reply) -> AcquireReply {
         match reply {
             Reply::Rows { affected: 0, .. } | Reply::Busy => AcquireReply::NotGranted(Why::Busy),

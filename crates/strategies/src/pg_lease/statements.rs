@@ -32,6 +32,10 @@ pub enum LeaseAction {
         lease_ms: u64,
     },
     Release,
+    /// Let the lease expire `rest_ms` from now.
+    ReleaseAfter {
+        rest_ms: u64,
+    },
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -70,6 +74,10 @@ impl Op for LeaseStatement {
                 "renew"
             }
             LeaseAction::Release => "release",
+            LeaseAction::ReleaseAfter { rest_ms } => {
+                params.push(ms(*rest_ms));
+                "release"
+            }
         };
         params.extend(self.replica_clock.map(|_| Param::WallClock));
         Wire { name, language: Language::Sql, text: self.text, params }
@@ -96,7 +104,7 @@ impl Op for LeaseStatement {
                 let epoch = i64::try_from(*epoch).unwrap_or(i64::MAX);
                 Reply::Rows { affected: 1, row: vec![Param::Int(epoch)] }
             }
-            LeaseAction::Renew { lease_ms } => {
+            LeaseAction::Renew { lease_ms } | LeaseAction::ReleaseAfter { rest_ms: lease_ms } => {
                 let row = row.filter(is_ours).map(|row| row.expires_at = until(*lease_ms));
                 Reply::Rows { affected: row.map_or(0, |()| 1), row: Vec::new() }
             }

@@ -92,6 +92,12 @@ impl LeaseStrategy for SetNxCommands {
         self.command(action, request, at)
     }
 
+    fn release_after(&self, request: &LockRequest, rest_ms: u64, at: Endpoint) -> KeyLockCommand {
+        let action =
+            if self.is(PLAIN_DEL) { KeyAction::Shorten { rest_ms } } else { KeyAction::ShortenOwn { rest_ms } };
+        self.command(action, request, at)
+    }
+
     fn read_acquire_reply(&self, reply: &Reply) -> AcquireReply {
         match reply {
             // The variant `look-then-take` starts with a GET: nil means that the lock is free.

@@ -72,6 +72,12 @@ impl LeaseStrategy for RedlockCommands {
         KeyLockCommand::Key(action.command(request, at))
     }
 
+    fn release_after(&self, request: &LockRequest, rest_ms: u64, at: Endpoint) -> KeyLockCommand {
+        let action =
+            if self.is(PLAIN_DEL) { KeyAction::Shorten { rest_ms } } else { KeyAction::ShortenOwn { rest_ms } };
+        KeyLockCommand::Key(action.command(request, at))
+    }
+
     fn read_acquire_reply(&self, reply: &Reply) -> AcquireReply {
         read_acquire_reply(reply)
     }

@@ -5,7 +5,7 @@ use locks::guard::Guard;
 use locks::ids::Endpoint;
 use locks::setup::Setup;
 use locks::strategy::pg_row_lock::idle_limit_ms;
-use locks::strategy::{self, Info, LockAt, Unknown, Variant};
+use locks::strategy::{self, Info, LockAt, MinimumError, Unknown, Variant};
 
 pub(super) const MAX_MOVES: usize = 8;
 pub(super) const MAX_FAULTS: usize = 2;
@@ -21,6 +21,8 @@ pub enum SearchError {
     NoModel,
     #[error("The lease must be longer than its safety margin of {0} ms.")]
     ShortLease(u64),
+    #[error("{}.", .0.with_remedy())]
+    Minimum(MinimumError),
     #[error(transparent)]
     Unknown(#[from] Unknown),
 }
@@ -42,6 +44,7 @@ impl Scope {
         if wanted.lease_ms <= wanted.margin_ms {
             return Err(SearchError::ShortLease(wanted.margin_ms));
         }
+        wanted.check_minimum().map_err(SearchError::Minimum)?;
         let grant_ms = grant_ms(info, wanted.lease_ms).max(wanted.lease_ms);
         // Cap the work time and the lock wait before scaling. All durations share one scale factor, so a huge value
         // would shrink a short lease to almost zero.
@@ -55,6 +58,7 @@ impl Scope {
             margin_ms: scaled(wanted.margin_ms),
             work_ms: scaled(work_ms),
             acquire_timeout_ms: scaled(wait_ms),
+            lock_at_least_ms: scaled(wanted.lock_at_least_ms),
             handler: wanted.handler,
             renew: wanted.renew,
             guard: Guard::ALL.into_iter().filter(|guard| wanted.guard.contains(guard)).collect(),
@@ -106,6 +110,9 @@ impl Scope {
                 "Durations are scaled down so that the replay on real stores is quick: lease \
                  {lease_ms} ms, work {work_ms} ms, waiting for the lock {acquire_timeout_ms} ms."
             ));
+        }
+        if self.setup.lock_at_least_ms > 0 {
+            lines.push(format!("A replica keeps the lock for at least {} ms.", self.setup.lock_at_least_ms));
         }
         if let Some(variant) = self.variant.filter(|variant| variant.broken) {
             let defect = variant.text;

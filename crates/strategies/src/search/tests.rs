@@ -79,6 +79,17 @@ fn a_handler_that_blocks_its_renewals_pays_late_only_if_it_is_stubborn() {
 }
 
 #[test]
+fn a_kept_lock_is_paid_twice_only_by_a_replica_that_comes_after_the_minimum() {
+    let keeping = |strategy| Setup { lock_at_least_ms: 1000, ..setup(strategy, &[], Bank) };
+    for strategy in ["pg-lease", "redis-set-nx", "redlock"] {
+        let found = counterexample(&keeping(strategy), Harm::Double).unwrap();
+        assert_eq!(found.moves.len(), 3, "{strategy}: {:#?}", found.moves);
+        assert_eq!(found.scenario.setup.lock_at_least_ms, 1000);
+    }
+    assert!(matches!(Scope::of(&keeping("pg-advisory")), Err(SearchError::Minimum(_))));
+}
+
+#[test]
 fn every_strategy_and_variant_has_a_counterexample_that_is_a_valid_scenario() {
     for info in strategy::ALL {
         let variants = info.variants.iter().map(|variant| format!("{}/{}", info.name, variant.name));

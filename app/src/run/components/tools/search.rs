@@ -51,6 +51,7 @@ fn request_body(setup: &Setup) -> String {
         "margin_ms": setup.margin_ms,
         "work_ms": setup.work_ms,
         "acquire_timeout_ms": setup.acquire_timeout_ms,
+        "lock_at_least_ms": setup.lock_at_least_ms,
     })
     .to_string()
 }

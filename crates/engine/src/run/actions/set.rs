@@ -55,6 +55,7 @@ fn check_conflicts(setup: &Setup) -> Result<(), ActError> {
         let (margin, lease) = (setup.margin_ms, setup.lease_ms);
         return Err(ActError::BadValue(format!("margin_ms ({margin}) must be below lease_ms ({lease})")));
     }
+    setup.check_minimum().map_err(|error| ActError::BadValue(error.with_remedy()))?;
     if setup.cron && setup.gated != Gated::No {
         return Err(ActError::BadValue(
             "cron timers do not work while replicas wait at gates; set gated = false".to_owned(),
@@ -73,6 +74,7 @@ fn check_limits(change: &SetupChange) -> Result<(), ActError> {
     within("lease_ms", change.lease_ms, 1, 600_000)?;
     within("work_ms", change.work_ms, 0, 600_000)?;
     within("acquire_timeout_ms", change.acquire_timeout_ms, 0, 600_000)?;
+    within("lock_at_least_ms", change.lock_at_least_ms, 0, 600_000)?;
     within("store_timeout_ms", change.store_timeout_ms, 1, 60_000)?;
     within("node_timeout_ms", change.node_timeout_ms, 1, 60_000)?;
     within("margin_ms", change.margin_ms, 0, 60_000)?;
