@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use locks::action::{
-    Action, Advance, Assert, Direction, EventPattern, Fire, Links, NodeAction, PostgresAction, Role, RoleStep, Wait,
+    Action, Advance, Assert, Direction, Drain, EventPattern, Fire, Links, NodeAction, PostgresAction, Role, RoleStep,
+    Wait,
 };
 use locks::catalog::{Change, Edit, Misfire};
 use locks::guard::Guard;
@@ -247,6 +248,8 @@ fn action() -> impl Strategy<Value = Action> {
         names().prop_map(Action::Cancel),
         names().prop_map(Action::Add),
         names().prop_map(Action::Remove),
+        (names(), prop_oneof![Just(Drain::DEFAULT_GRACE_MS), ms()])
+            .prop_map(|(replica, grace_ms)| Action::Drain(Drain { replica, grace_ms })),
         change().prop_filter("changes something", |change| *change != SetupChange::default()).prop_map(Action::Set),
         links().prop_map(Action::Cut),
         (links(), any::<bool>()).prop_map(|(links, drop)| Action::Heal { links, drop }),

@@ -116,6 +116,7 @@ impl ScriptState {
             Action::Clock { replica, .. } => self.check_alive(replica),
             Action::Add(names) => self.add(names),
             Action::Remove(names) => self.remove(names),
+            Action::Drain(drain) => self.drain(&drain.replica),
             Action::Set(change) => self.set(change),
             Action::Cut(links) => {
                 self.check_exist(&links.replica);
@@ -369,6 +370,18 @@ impl ScriptState {
             self.held.retain(|(of, _, _)| of != name);
             self.removed.insert(name.clone());
         }
+    }
+
+    fn drain(&mut self, names: &[String]) {
+        for name in names {
+            let (state, remedy) = match self.replicas.get(name) {
+                Some(Status::Paused) => ("paused", "`resume` it first, or `remove` it"),
+                Some(Status::Killed) => ("killed", "`start` it first, or `remove` it"),
+                Some(Status::Running) | None => continue,
+            };
+            self.add_problem(name, format!("`{name}` is {state}, so it cannot finish its job"), remedy);
+        }
+        self.remove(names);
     }
 
     fn set(&mut self, change: &SetupChange) {

@@ -115,6 +115,9 @@ pub(super) fn only_in_files(action: &Action) -> Option<&'static str> {
         Action::Advance(Advance { limit_ms, .. }) | Action::Chaos { limit_ms, .. } if *limit_ms > MAX_LIMIT_MS => {
             Some("An action in a live session may wait at most 25 s. Use a `limit_ms` of 25000 or less.")
         }
+        Action::Drain(drain) if drain.grace_ms > MAX_LIMIT_MS => {
+            Some("An action in a live session may wait at most 25 s. Use a `grace_ms` of 25000 or less.")
+        }
         Action::Role(_) => {
             Some("`role` is only allowed in scenario files. In a live session, select a replica by its name instead.")
         }

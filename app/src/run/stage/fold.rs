@@ -1,6 +1,6 @@
 //! Applies events to the run's state, `Stage`, by dispatching each event to the modules that it affects.
 
-use locks::action::Action;
+use locks::action::{Action, Drain};
 use locks::event::{Blame, Event, Kind, ProcessName, ProcessState, Source};
 use locks::ids::{AttemptId, Endpoint, Slot};
 use locks::log_model::{LockReading, Moment};
@@ -61,7 +61,7 @@ impl Stage {
             Kind::CatalogChanged { catalog } => self.catalog.clone_from(catalog),
             Kind::StepBegan { step, action } => {
                 (self.steps, self.step_seq) = (*step, event.seq);
-                if let Action::Remove(names) = action {
+                if let Action::Remove(names) | Action::Drain(Drain { replica: names, .. }) = action {
                     for name in names {
                         if let Some(replica) = self.replicas.get_mut(name) {
                             replica.leaving = true;
@@ -80,6 +80,7 @@ impl Stage {
                 // A refused action has changed nothing, so remove it from the timeline.
                 if problem.whose == Blame::Yours {
                     self.track.causes.retain(|cause| cause.seq != self.step_seq);
+                    self.replicas.values_mut().for_each(|replica| replica.leaving = false);
                 }
                 self.trouble = Some((event.seq, problem.clone()));
             }

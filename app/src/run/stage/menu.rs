@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use locks::action::Action;
+use locks::action::{Action, Drain};
 use locks::ids::Endpoint;
 use locks::strategy::LockAt;
 use serde_json::{Value, json};
@@ -151,6 +151,9 @@ fn replica_entries(stage: &Stage, name: &str) -> Vec<Entry> {
         });
         list.push(entry("clock", "Shift its clock", &words::signed(shift), EntryKind::Submenu(shifts.collect())));
         list.extend(act(Action::TerminateBackend));
+    }
+    if !matches!(process, Process::Dead | Process::Stopped) {
+        list.extend(act(|names| Action::Drain(Drain::of(names))));
     }
     list.extend(act(Action::Remove));
     // Remove submenus without entries: their actions are not possible in this state.

@@ -65,6 +65,8 @@ pub enum Control {
     },
     /// Release all locks, then exit.
     Shutdown,
+    /// Take no more slots, finish the attempts under way without stopping at gates, then exit.
+    Drain,
 }
 
 /// The exit status of a replica that cannot work safely. The replica logs the reason as an event before it exits.

@@ -118,6 +118,12 @@ impl Audit {
         }
     }
 
+    /// Waits until Postgres has answered all earlier records, or until they have timed out.
+    pub(super) async fn flush(&self) {
+        // The session sends its calls in order, so the end of any later call is proof enough.
+        _ = self.catalog().await;
+    }
+
     fn call(&self, text: &'static str, params: Vec<Param>, answered: impl FnOnce(Reply) + 'static) {
         let session = self.session.clone();
         self.session.call(Call { text, params }, Instant::now() + self.timeout, move |reply| {

@@ -13,7 +13,6 @@ use locks::strategy::Unknown;
 use scenario::cron::timetable::parse_time;
 use strategies::dispatch;
 use tokio::sync::mpsc;
-use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::audit::Audit;
@@ -115,6 +114,7 @@ impl Process {
                 control = controls.recv() => match control {
                     None => return Ok(()),
                     Some(Control::Shutdown) => return self.shut_down().await,
+                    Some(Control::Drain) => return self.drain().await,
                     Some(control) if !self.has_catalog => self.pending_controls.push(control),
                     Some(control) => self.handle(control)?,
                 },
@@ -164,7 +164,7 @@ impl Process {
                 self.send_to_all(|| Message::Elapsed);
             }
             // Unreachable, because `run` handles the shutdown itself.
-            Control::Shutdown => {}
+            Control::Shutdown | Control::Drain => {}
         }
         Ok(())
     }
@@ -346,19 +346,29 @@ impl Process {
     }
 
     /// Tells every driver to release its locks, and waits up to `END_LIMIT` for the drivers to stop.
-    async fn shut_down(self) -> Result<(), Error> {
-        self.send_to_all(|| Message::Shutdown);
-        let retired = self.retired.into_iter().map(|(_, driver)| driver);
-        let ended: Vec<JoinHandle<()>> = self.drivers.into_values().chain(retired).map(|driver| driver.task).collect();
-        let all = async {
-            for driver in ended {
-                let _ = driver.await;
-            }
-        };
-        if timeout(END_LIMIT, all).await.is_err() {
+    async fn shut_down(mut self) -> Result<(), Error> {
+        if timeout(END_LIMIT, self.end_drivers(|| Message::Shutdown)).await.is_err() {
             tracing::warn!("{}: some locks may not have been released before the replica shut down", self.context.name);
         }
         Ok(())
+    }
+
+    /// Lets every driver finish its attempt. There is no time limit here, because the server enforces the grace period.
+    async fn drain(mut self) -> Result<(), Error> {
+        self.end_drivers(|| Message::Drain).await;
+        if timeout(END_LIMIT, self.audit.flush()).await.is_err() {
+            tracing::warn!("{}: the last outcomes may be missing from the audit table", self.context.name);
+        }
+        Ok(())
+    }
+
+    /// Sends every driver its last message, and waits until all have ended.
+    async fn end_drivers(&mut self, last: impl Fn() -> Message) {
+        self.send_to_all(last);
+        let retired = self.retired.iter_mut().map(|(_, driver)| driver);
+        for driver in self.drivers.values_mut().chain(retired) {
+            let _ = (&mut driver.task).await;
+        }
     }
 }
 

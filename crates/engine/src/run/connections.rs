@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use locks::action::Action;
+use locks::action::{Action, Drain};
 use locks::guard::Guard;
 use locks::ids::{Endpoint, SinkName};
 use locks::setup::Setup;
@@ -52,7 +52,9 @@ pub(super) fn of_scenario(scenario: &Scenario) -> Demand {
     for step in &scenario.steps {
         match &step.action {
             Action::Add(names) => setup.replicas.extend_from_slice(names),
-            Action::Remove(names) => setup.replicas.retain(|name| !names.contains(name)),
+            Action::Remove(names) | Action::Drain(Drain { replica: names, .. }) => {
+                setup.replicas.retain(|name| !names.contains(name))
+            }
             Action::Set(change) => setup.apply(change),
             // Ignore an invalid catalog change here. The error is reported when its step runs.
             Action::Schedule(update) => setup.change_catalog(&update.changes).unwrap_or_default(),

@@ -238,6 +238,15 @@ impl Replicas {
         Ok(())
     }
 
+    /// Tells a replica to finish its attempts and exit. Returns whether it has exited within `grace`.
+    pub async fn drain(&self, name: &str, grace: Duration) -> Result<bool, ActError> {
+        let mut handle = self.handle(name)?;
+        handle.ending.store(true, Ordering::Release);
+        self.send_control(name, Control::Drain)?;
+        let has_ended = timeout(grace, handle.over.wait_for(|over| *over)).await.is_ok();
+        Ok(has_ended || handle.process.exit().is_some())
+    }
+
     /// Waits until the in-flight messages of exited replicas are delivered, except those that a network fault blocks.
     async fn wait_delivered(&self, names: &[String]) {
         let all = names.iter().map(|name| self.links.wait_until_delivered(name));

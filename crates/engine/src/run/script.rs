@@ -10,7 +10,7 @@ mod replay;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use locks::action::Action;
+use locks::action::{Action, Drain};
 use locks::event::{Blame, Event, Kind};
 use locks::setup::Setup;
 use scenario::{Expect, Homework, Scenario, Step};
@@ -62,7 +62,9 @@ fn start_after_reset(events: &[&Event], skipped: &BTreeSet<u32>, setup: &mut Set
             Kind::StepBegan { step, action: Action::Add(names) } if !skipped.contains(step) => {
                 replicas.extend(names.iter().cloned());
             }
-            Kind::StepBegan { step, action: Action::Remove(names) } if !skipped.contains(step) => {
+            Kind::StepBegan { step, action: Action::Remove(names) | Action::Drain(Drain { replica: names, .. }) }
+                if !skipped.contains(step) =>
+            {
                 replicas.retain(|name| !names.contains(name));
             }
             _ => {}

@@ -148,3 +148,20 @@ impl Role {
         }
     }
 }
+
+/// Stops replicas as a deployment does: they take no new slots, finish their attempts, and leave the run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+pub struct Drain {
+    pub replica: Vec<String>,
+    /// How long the replicas may take. Those that still run then are killed.
+    pub grace_ms: u64,
+}
+
+impl Drain {
+    pub const DEFAULT_GRACE_MS: u64 = 20_000;
+
+    /// Drains replicas with the default grace period.
+    pub fn of(replica: Vec<String>) -> Drain {
+        Drain { replica, grace_ms: Drain::DEFAULT_GRACE_MS }
+    }
+}

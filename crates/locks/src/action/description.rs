@@ -2,7 +2,7 @@
 
 use borsh::{BorshDeserialize, BorshSerialize};
 
-use super::{Action, CatalogUpdate, NodeAction, PostgresAction};
+use super::{Action, CatalogUpdate, Drain, NodeAction, PostgresAction};
 
 /// How an action appears in menus, reports and the timeline.
 #[derive(Clone, Debug)]
@@ -109,6 +109,10 @@ impl Action {
             Action::Remove(names) => Description::new("remove")
                 .menu("minus", "Remove", "shut down", "r")
                 .mark(MarkKind::Kill, format!("remove {}", names.join(", "))),
+            Action::Drain(Drain { replica: names, .. }) => Description::new("drain")
+                .menu("power", "Drain", "finishes its job first", "")
+                .mark(MarkKind::Other, format!("drain {}", names.join(", ")))
+                .victims("drained", names),
             // The timeline already labels every change of the set-up, so this action needs no mark.
             Action::Set(_) => Description::new("set"),
             Action::Cut(links) => Description::new("cut")

@@ -17,7 +17,7 @@ mod description;
 mod links;
 mod pattern;
 
-pub use arguments::{Advance, Assert, CatalogUpdate, Fire, NodeAction, PostgresAction, Role, RoleStep, Wait};
+pub use arguments::{Advance, Assert, CatalogUpdate, Drain, Fire, NodeAction, PostgresAction, Role, RoleStep, Wait};
 pub use description::{Description, MarkKind, MenuEntry, Timeouts};
 pub use links::{Direction, Links};
 pub use pattern::EventPattern;
@@ -101,6 +101,7 @@ pub enum Action {
     Role(RoleStep),
     Schedule(CatalogUpdate),
     Time(String),
+    Drain(Drain),
 }
 
 impl Action {
@@ -136,6 +137,7 @@ impl Action {
             | Action::Start(names)
             | Action::Cancel(names)
             | Action::Remove(names)
+            | Action::Drain(Drain { replica: names, .. })
             | Action::TerminateBackend(names)
             | Action::Fire(Fire { to: Some(names), .. })
             | Action::Schedule(CatalogUpdate { to: Some(names), .. })

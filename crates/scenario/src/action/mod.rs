@@ -5,6 +5,7 @@ mod advance;
 mod assert;
 mod chaos;
 mod clock;
+mod drain;
 mod elapse;
 mod fire;
 mod links;
@@ -35,6 +36,7 @@ pub fn to_toml_inline(action: &Action) -> String {
         Action::Advance(advance) => advance::write(advance),
         Action::Wait(wait) => wait::write(wait),
         Action::Assert(assert) => assert::write(assert),
+        Action::Drain(drain) => drain::write(drain),
         Action::Set(change) => set::write(change),
         Action::Cut(links) => links::write_cut(links),
         Action::Heal { links, drop } => links::write_heal(links, *drop),
@@ -66,6 +68,7 @@ pub(crate) const READERS: &[(&str, Reader)] = &[
     ("cancel", |node, problems| replicas(node, "cancel", problems).map(Action::Cancel)),
     ("add", |node, problems| replicas(node, "add", problems).map(Action::Add)),
     ("remove", |node, problems| replicas(node, "remove", problems).map(Action::Remove)),
+    ("drain", drain::read),
     ("clock", clock::read),
     ("terminate_backend", |node, problems| replicas(node, "terminate_backend", problems).map(Action::TerminateBackend)),
     ("set", set::read),

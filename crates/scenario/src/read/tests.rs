@@ -28,6 +28,7 @@ fn steps(steps: &[&str]) -> String {
 }
 
 mod large;
+mod drain;
 mod minimum;
 mod typed;
 

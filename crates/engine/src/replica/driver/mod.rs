@@ -64,6 +64,8 @@ pub(super) enum Message {
     Replaced,
     /// Release all locks, then end.
     Shutdown,
+    /// Finish the current attempt without stopping at gates, then end.
+    Drain,
     Replied {
         command: CommandId,
         sent: At,
@@ -187,6 +189,13 @@ impl<S: Strategy> Driver<S> {
                 self.inputs.push_back(Input::Shutdown);
                 for waiting in self.gates.open_all() {
                     self.reject_output(waiting);
+                }
+            }
+            Message::Drain => {
+                self.is_ending = true;
+                self.backlog.clear();
+                for waiting in self.gates.open_all() {
+                    self.pass_gate(waiting);
                 }
             }
             Message::Replied { command, sent, reply } => self.inputs.push_back(Input::Reply { command, sent, reply }),

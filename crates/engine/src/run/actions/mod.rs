@@ -20,6 +20,7 @@ mod chaos;
 mod clock;
 mod cut;
 mod delay;
+mod drain;
 mod elapse;
 mod failover;
 mod fire;
@@ -88,6 +89,7 @@ async fn perform(env: &Environment, action: &Action) -> Result<(), ActError> {
         Action::Cancel(names) => cancel::run(env, names),
         Action::Add(names) => add::run(env, names).await,
         Action::Remove(names) => remove::run(env, names).await,
+        Action::Drain(drain) => drain::run(env, drain).await,
         Action::Set(change) => set::run(env, change).await,
         Action::Cut(links) => cut::run(env, links).await,
         Action::Heal { links, drop } => heal::run(env, links, *drop).await,

@@ -125,7 +125,10 @@ fn advances(incident: &Incident, attempt: &IncidentAttempt) -> Vec<(u64, Action)
         None => lost_at.map(|at| at.max(winner_at)),
     };
     steps.push((done, advance(Some(Gate::Done))));
-    steps.into_iter().filter_map(|(at, action)| Some((at?, action))).collect()
+    // `drain` takes the attempt through its remaining gates.
+    let drains = incident.moves.iter().filter(|one| matches!(one.action, Action::Drain(_)) && one.disturbs(attempt));
+    let drained_us = drains.map(|one| one.at).min().unwrap_or(u64::MAX);
+    steps.into_iter().filter_map(|(at, action)| Some((at.filter(|at| *at < drained_us)?, action))).collect()
 }
 
 /// Returns the earliest time at which to replay an attempt that lost the race for the lock. The winner must go first in
