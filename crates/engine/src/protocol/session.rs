@@ -9,6 +9,10 @@ use locks::ids::InvalidName;
 /// Request header that carries a [`SessionName`] to the bank.
 pub const SESSION_HEADER: &str = "x-aegis-session";
 
+/// The setting with which a connection to Postgres asks for the run's pooler. It is sent among the `options` of the
+/// startup message, and means nothing to Postgres.
+pub const POOLER_SETTING: &str = "aegis.pooler";
+
 /// Identifies a connection across all replicas. Prints as `<replica>.<incarnation>/<session>`, for example
 /// `A.1/settle-invoices/lock`.
 ///

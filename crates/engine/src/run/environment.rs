@@ -25,6 +25,7 @@ use super::faults::ActiveFaults;
 use super::log::{Log, Recorder, RunId, new_run_id};
 use super::log_writers::LogWriters;
 use super::observer::Observer;
+use super::pooler::{self, Pooler};
 use super::replicas::Replicas;
 use super::state_watch::StateWatch;
 use super::store_faults::Stores;
@@ -114,6 +115,8 @@ pub struct MutableState {
     pub aliases: Aliases,
     /// Which of etcd and ZooKeeper the run has needed so far.
     pub coordinators: BTreeSet<Endpoint>,
+    /// The pooler in front of Postgres, once a strategy has needed it.
+    pub(super) pooler: Option<Pooler>,
     faults: ActiveFaults,
 }
 
@@ -131,6 +134,7 @@ impl MutableState {
             elapsed_ms: 0,
             aliases: Aliases::default(),
             coordinators: BTreeSet::new(),
+            pooler: None,
             faults: ActiveFaults::default(),
         }
     }
@@ -230,6 +234,7 @@ impl Environment {
         }
         coordinators::ready_for(self, setup).await?;
         postgres_pair::ready_for(self, setup).await?;
+        pooler::ready_for(self, setup).await?;
         self.start_replicas(setup).await
     }
 
@@ -250,6 +255,7 @@ impl Environment {
     pub async fn end(&self, why: EndReason) {
         self.stores.end();
         self.replicas.end().await;
+        self.state().pooler = None;
         self.bank.close().await;
         if let Err(error) = self.observer.flush_notices().await {
             tracing::warn!(%error, "the event log may be missing the run's last changes to Postgres rows");

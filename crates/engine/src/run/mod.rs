@@ -21,6 +21,7 @@
 //! | [`outsider`], [`keys`], [`backends`] | commands that are sent to a store by the lab, not by a replica |
 //! | `redis_nodes`, `coordinators` | start Redis nodes, etcd and ZooKeeper when the run first needs them |
 //! | [`redis_pair`] | a Redis node with a replica: replication and failover |
+//! | `pooler` | lets replicas share one session in Postgres |
 //! | `connections` | how many connections to Postgres a run needs |
 //! | [`aliases`] | which replica a name in a scenario refers to |
 //! | [`script`] | turns the log of a run into a scenario that repeats it |
@@ -46,6 +47,7 @@ pub mod log;
 mod log_writers;
 pub mod observer;
 pub mod outsider;
+mod pooler;
 mod postgres_pair;
 mod redis_nodes;
 pub mod redis_pair;

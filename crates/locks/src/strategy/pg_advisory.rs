@@ -6,6 +6,7 @@ use super::{Anchor, Epochs, Info, LockAt, LockScope, Variant, epochs};
 use crate::ids::Endpoint;
 
 pub const POOLED: &str = "pooled";
+pub const SHARED_SESSION: &str = "shared-session";
 pub const KEEPS_CONNECTION: &str = "keeps-connection";
 pub const LOCK_IN_WHERE: &str = "lock-in-where";
 pub const SHORT_KEY: &str = "short-key";
@@ -44,6 +45,13 @@ pub const INFO: Info = Info {
             name: POOLED,
             text: "The unlock is sent on a different pooled connection: Postgres returns false, and the lock stays \
                    held.",
+            broken: true,
+            commands: &[],
+        },
+        Variant {
+            name: SHARED_SESSION,
+            text: "A pooler runs the statements of all replicas in one Postgres session: a session may take its own \
+                   lock again, so every replica gets the lock.",
             broken: true,
             commands: &[],
         },

@@ -75,7 +75,7 @@ impl ModelAction for AdvisoryAction {
     }
 
     fn has_session(store: &Self::Store, replica: &str, now: At) -> bool {
-        store.holder(now) == Some(replica)
+        store.holder(now) == Some(replica) || store.is_shared(now)
     }
 }
 

@@ -8,18 +8,63 @@ use crate::recipe::{Action, LOCK, Request, found, int, nothing, text};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum AdvisoryAction {
-    Acquire { sql: &'static str, idle_ms: u64 },
-    Confirm { idle_ms: u64 },
-    Release { sql: &'static str, session: Session },
+    Acquire {
+        sql: &'static str,
+        idle_ms: u64,
+    },
+    Confirm {
+        idle_ms: u64,
+    },
+    Release {
+        sql: &'static str,
+        session: Session,
+    },
+    /// The statement goes through a pooler, which runs it in a session that all replicas share.
+    Pooled(Box<AdvisoryAction>),
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct AdvisoryLock {
     /// The replica whose session holds the lock, and the time at which that session's idle timeout expires.
     pub held: Option<(String, At)>,
+    /// Set while the pooler's session holds the lock.
+    shared: Option<SharedHold>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+struct SharedHold {
+    /// How often the session has taken the lock. It must unlock as often.
+    depth: u32,
+    /// When the session's idle timeout expires. `None` after an unlock, which turns the timeout off.
+    until: Option<At>,
 }
 
 impl AdvisoryLock {
+    /// Whether the pooler's session holds the lock.
+    pub fn is_shared(&self, now: At) -> bool {
+        self.shared.is_some_and(|hold| hold.until.is_none_or(|until| until > now))
+    }
+
+    fn apply_in_shared_session(&mut self, action: &AdvisoryAction, now: At) -> Reply {
+        match (action, self.shared.filter(|_| self.is_shared(now))) {
+            (AdvisoryAction::Acquire { idle_ms, .. }, hold) if self.holder(now).is_none() => {
+                let depth = hold.map_or(0, |hold| hold.depth) + 1;
+                self.shared = Some(SharedHold { depth, until: Some(now.plus(*idle_ms)) });
+                found(vec![int(1)])
+            }
+            (AdvisoryAction::Confirm { idle_ms }, Some(hold)) => {
+                self.shared = Some(SharedHold { until: hold.until.map(|_| now.plus(*idle_ms)), ..hold });
+                found(vec![int(1)])
+            }
+            (AdvisoryAction::Release { .. }, Some(hold)) => {
+                self.shared = (hold.depth > 1).then_some(SharedHold { depth: hold.depth - 1, until: None });
+                found(vec![text(0)])
+            }
+            (AdvisoryAction::Confirm { .. }, None) => Reply::Unknown,
+            _ => nothing(),
+        }
+    }
+
     pub fn holder(&self, now: At) -> Option<&str> {
         self.held.as_ref().filter(|(_, until)| *until > now).map(|(replica, _)| replica.as_str())
     }
@@ -33,6 +78,7 @@ impl Action for AdvisoryAction {
             Self::Acquire { sql, idle_ms } => ("acquire", sql, vec![text(&request.lock), text(idle_ms)]),
             Self::Confirm { .. } => ("confirm", CONFIRM, Vec::new()),
             Self::Release { sql, .. } => ("release", sql, vec![text(&request.lock)]),
+            Self::Pooled(ref action) => return action.wire(request),
         };
         Wire { name, language: Language::Sql, text, params }
     }
@@ -40,6 +86,8 @@ impl Action for AdvisoryAction {
     fn apply(&self, request: &Request, lock: &mut AdvisoryLock, now: At) -> Reply {
         let replica = &request.attempt.replica;
         match (self, lock.holder(now).map(|holder| holder == replica)) {
+            (Self::Pooled(action), _) => lock.apply_in_shared_session(action, now),
+            (Self::Acquire { .. }, _) if lock.is_shared(now) => nothing(),
             (Self::Acquire { idle_ms, .. }, None | Some(true)) | (Self::Confirm { idle_ms }, Some(true)) => {
                 lock.held = Some((replica.clone(), now.plus(*idle_ms)));
                 found(vec![int(1)])
@@ -55,7 +103,10 @@ impl Action for AdvisoryAction {
     }
 
     fn needs_same_connection(&self) -> bool {
-        matches!(self, Self::Confirm { .. })
+        match self {
+            Self::Pooled(action) => action.needs_same_connection(),
+            _ => matches!(self, Self::Confirm { .. }),
+        }
     }
 
     fn session(&self) -> Session {

@@ -22,6 +22,12 @@ pub struct AdvisoryRecipe {
     idle_ms: u64,
 }
 
+impl AdvisoryRecipe {
+    fn routed(&self, action: AdvisoryAction) -> AdvisoryAction {
+        if self.variant == Some(SHARED_SESSION) { AdvisoryAction::Pooled(Box::new(action)) } else { action }
+    }
+}
+
 impl Recipe for AdvisoryRecipe {
     type Action = AdvisoryAction;
     const INFO: &'static Info = &INFO;
@@ -37,7 +43,7 @@ impl Recipe for AdvisoryRecipe {
     }
 
     fn start(&mut self) -> AdvisoryAction {
-        AdvisoryAction::Acquire { sql: INFO.text_of(self.variant, "acquire"), idle_ms: self.idle_ms }
+        self.routed(AdvisoryAction::Acquire { sql: INFO.text_of(self.variant, "acquire"), idle_ms: self.idle_ms })
     }
 
     fn retry(&mut self, _: At, _: u64) -> AdvisoryAction {
@@ -57,13 +63,13 @@ impl Recipe for AdvisoryRecipe {
     }
 
     fn renew(&self) -> AdvisoryAction {
-        AdvisoryAction::Confirm { idle_ms: self.idle_ms }
+        self.routed(AdvisoryAction::Confirm { idle_ms: self.idle_ms })
     }
 
     fn release(&self, ending: Ending) -> Option<AdvisoryAction> {
         let session = if self.variant == Some(POOLED) { POOL } else { LOCK };
         let sql = INFO.text_of(self.variant, "release");
-        (ending != Ending::NotGranted).then_some(AdvisoryAction::Release { sql, session })
+        (ending != Ending::NotGranted).then(|| self.routed(AdvisoryAction::Release { sql, session }))
     }
 
     fn keeps_connection(&self) -> bool {

@@ -90,6 +90,15 @@ fn a_kept_lock_is_paid_twice_only_by_a_replica_that_comes_after_the_minimum() {
 }
 
 #[test]
+fn a_shared_session_gives_two_holders_without_a_fault() {
+    let moves = |strategy| counterexample(&setup(strategy, &[], Bank), Harm::TwoHolders).unwrap().moves;
+    assert!(moves("pg-advisory").concat().contains("paused"));
+    let shared = moves("pg-advisory/shared-session");
+    assert_eq!(shared.len(), 3, "{shared:#?}");
+    assert!(!shared.concat().contains("paused"), "{shared:#?}");
+}
+
+#[test]
 fn every_strategy_and_variant_has_a_counterexample_that_is_a_valid_scenario() {
     for info in strategy::ALL {
         let variants = info.variants.iter().map(|variant| format!("{}/{}", info.name, variant.name));

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use locks::ids::{At, Endpoint, LockName, SinkName, Slot};
 use locks::setup::Setup;
+use locks::strategy::pg_advisory::SHARED_SESSION;
 use locks::strategy::{LockScope, SYNC_STANDBY};
 use strategies::{SessionSpec, Strategy, Visitor};
 use tokio::sync::{mpsc, oneshot};
@@ -113,7 +114,7 @@ impl Visitor for Spec {
                 // Prepare the ledger statement too, because the job's write may run in this session's transaction.
                 prepare.push(LEDGER);
             }
-            let settings = Settings { from_strategy, ..settings.clone() };
+            let settings = Settings { from_strategy, is_pooled: variant == Some(SHARED_SESSION), ..settings.clone() };
             let client = Postgres::new(&context, &name, &settings, prepare).ok_or(Error::NoLink(to))?;
             let (store, first) = Session::start(context.clone(), client, spec);
             openings.push(Opening { first, limit: None });

@@ -15,6 +15,7 @@ use tokio_stream::StreamExt;
 
 use super::peer::Socket;
 use super::{Client, with_limit};
+use crate::protocol::session::POOLER_SETTING;
 use crate::replica::context::Context;
 
 /// Opens connections for a session.
@@ -46,6 +47,8 @@ pub(in crate::replica) struct Settings {
     pub(in crate::replica) isolation: Option<String>,
     /// Settings that the strategy asks for.
     pub(in crate::replica) from_strategy: Vec<(&'static str, String)>,
+    /// Whether the session goes through the run's pooler.
+    pub(in crate::replica) is_pooled: bool,
 }
 
 impl Postgres {
@@ -70,6 +73,9 @@ impl Postgres {
         if let Some(password) = &login.password {
             options = options.password(password);
         }
+        if settings.is_pooled {
+            options = options.options([(POOLER_SETTING, "on")]);
+        }
         Some(Postgres { context: context.clone(), port, options, settings: settings.sql(), prepare })
     }
 }
@@ -82,6 +88,7 @@ impl Settings {
             time_zone: own.and_then(|own| own.time_zone.clone()),
             isolation: own.and_then(|own| own.isolation.clone()),
             from_strategy: Vec::new(),
+            is_pooled: false,
         }
     }
 

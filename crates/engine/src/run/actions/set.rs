@@ -8,7 +8,7 @@ use locks::strategy;
 use crate::protocol::control::Control;
 use crate::run::environment::{Environment, check_observable, replicated_node};
 use crate::run::error::ActError;
-use crate::run::{connections, coordinators, postgres_pair, redis_nodes, redis_pair};
+use crate::run::{connections, coordinators, pooler, postgres_pair, redis_nodes, redis_pair};
 
 pub(super) async fn run(env: &Environment, change: &SetupChange) -> Result<(), ActError> {
     if let Some(name) = &change.strategy {
@@ -31,6 +31,7 @@ pub(super) async fn run(env: &Environment, change: &SetupChange) -> Result<(), A
     }
     coordinators::ready_for(env, &setup).await?;
     postgres_pair::ready_for(env, &setup).await?;
+    pooler::ready_for(env, &setup).await?;
     if change.strategy.is_some() || change.guard.is_some() {
         coordinators::carry_epochs_over(env, &setup).await?;
     }
