@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use locks::action::EventPattern;
 use locks::event::{EffectAnswer, Event, Kind};
 use locks::ids::{AttemptId, Slot};
 use locks::judge::{Finding, Verdict};
@@ -11,6 +12,8 @@ use locks::machine::Outcome;
 use serde::{Deserialize, Serialize};
 
 use super::{AtOnce, Bound, Expect, ExpectEvent};
+use crate::narrate::{readable_slots, sentence};
+use crate::toml_text;
 
 /// The result of one expectation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -65,7 +68,7 @@ fn check_findings(what: &str, bound: Bound, found: &[Finding]) -> Checked {
         observed += &format!(" (and {undecided} undecided)");
     }
     if let Some(first) = certain.first() {
-        observed += &format!(": {}", first.text);
+        observed += &format!(": {}", readable_slots(&first.text));
     }
     let (least, most) = (certain.len() as u64, found.len() as u64);
     let holds = (least..=most).all(|count| bound.holds(count));
@@ -199,7 +202,7 @@ fn check_events(expected: &ExpectEvent, events: &[Event]) -> Checked {
     }
     let first_event = first_excess(expected.count, &matching).or(too_late).or(group_excess);
     Checked {
-        what: format!("event {}", expected.event),
+        what: format!("event {}", pattern_in_words(&expected.event)),
         expected: expected_text,
         observed,
         holds: expected.count.holds(count) && too_late.is_none() && group_holds,
@@ -235,12 +238,36 @@ fn nearest(expected: &ExpectEvent, events: &[Event]) -> String {
     }
     match best {
         Some((_, event)) => {
-            let what = serde_json::to_string(&event.kind).unwrap_or_default();
-            format!("; nearest is event {} ({}): {what}", event.seq, event.source)
+            let told = sentence(event, &events[0]);
+            format!("; nearest is event {}: {told}{}", event.seq, differences(&expected.event, event))
         }
         None if expected.event.replica.is_none() && expected.event.fields.is_empty() => String::new(),
         None => format!("; the log has no other event of kind `{}`", expected.event.kind),
     }
+}
+
+/// Describes a pattern, with its values as the scenario file has them.
+fn pattern_in_words(pattern: &EventPattern) -> String {
+    let of = pattern.replica.as_ref().map_or(String::new(), |replica| format!(" of {replica}"));
+    let fields = pattern.fields.iter().map(|(field, value)| format!("{field} = {}", toml_text::json(value)));
+    let fields = fields.collect::<Vec<_>>().join(", ");
+    format!("{}{of}{}{fields}", pattern.kind, if fields.is_empty() { "" } else { " with " })
+}
+
+/// Names the fields in which an event differs from a pattern, with the values that would match it.
+fn differences(pattern: &EventPattern, event: &Event) -> String {
+    let written = serde_json::to_value(&event.kind).unwrap_or_default();
+    let mut found = Vec::new();
+    for (field, value) in &pattern.fields {
+        let fields = BTreeMap::from([(field.clone(), value.clone())]);
+        if !(EventPattern { kind: pattern.kind.clone(), replica: None, fields }).matches(event) {
+            found.push(match written.get(field) {
+                Some(value) => format!("{field} = {}", toml_text::json(value)),
+                None => format!("no {field}"),
+            });
+        }
+    }
+    if found.is_empty() { String::new() } else { format!("; it has {}", found.join(", ")) }
 }
 
 /// Sorts the events by time, in the same order as the judge does.
@@ -265,7 +292,6 @@ impl fmt::Display for Bound {
 mod tests {
     use super::*;
     use crate::AtOnce;
-    use locks::action::EventPattern;
     use locks::event::{Source, WorkEnd};
     use locks::ids::SinkName;
 
@@ -475,7 +501,11 @@ mod tests {
         let checked = check_events(&expected("A", "executed"), &events);
         assert_eq!((checked.holds, &checked.observed[..]), (true, "1"));
         let checked = check_events(&expected("B", "lost"), &events);
-        assert!(checked.observed.starts_with("0; nearest is event 1 (replica B.1): {"), "{}", checked.observed);
+        assert_eq!(
+            checked.observed,
+            "0; nearest is event 1: 0.000 s into the run, B finished the slot s (1970-01-01 00:00:00.001 UTC) as \
+             skipped; it has outcome = \"skipped\""
+        );
         let none = check_events(&expected("B", "lost"), &[]);
         assert_eq!(none.observed, "0; the log has no other event of kind `finished`");
     }

@@ -5,6 +5,7 @@
 //! | `read`, `write`, [`action`] | the file format. Every problem in a file gets its position and a remedy |
 //! | `script_state` | finds steps that cannot work, before anything runs |
 //! | `check` | compares a finished run with the expectations |
+//! | [`narrate`] | describes an event in a sentence |
 //! | [`cron`] | when schedules fire |
 //!
 //! Like `locks`, this crate does no I/O, and reads no clock.
@@ -20,6 +21,7 @@ use serde::{Deserialize, Serialize};
 pub mod action;
 mod check;
 pub mod cron;
+pub mod narrate;
 mod problem;
 pub mod read;
 #[cfg(test)]

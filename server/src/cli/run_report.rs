@@ -10,6 +10,7 @@ use locks::event::Event;
 use locks::judge::{Finding, Verdict};
 use locks::machine::Outcome as LockOutcome;
 use locks::setup::Gated;
+use scenario::narrate::sentence;
 use scenario::{Checked, Scenario};
 use serde_json::{Value, json};
 
@@ -36,8 +37,8 @@ fn write_text(out: &mut String, file: &str, run: &Finished) -> fmt::Result {
     for check in &run.checks {
         let mark = if check.holds { "ok  " } else { "FAIL" };
         writeln!(out, "    {mark} {}: wanted {}, observed {}", check.what, check.expected, check.observed)?;
-        if let Some(event) = breaking_event(run, check) {
-            writeln!(out, "         first broken by event {}", line(event))?;
+        if let Some((event, first)) = breaking_event(run, check).zip(run.events.first()) {
+            writeln!(out, "         first broken by event {}: {}", event.seq, sentence(event, first))?;
         }
     }
     Ok(())
@@ -150,10 +151,4 @@ fn counted(findings: &[Finding]) -> String {
 fn breaking_event<'a>(run: &'a Finished, check: &Checked) -> Option<&'a Arc<Event>> {
     let seq = check.first_event?;
     run.events.iter().find(|event| event.seq == seq)
-}
-
-/// Formats an event as one line: sequence number, source and JSON content.
-fn line(event: &Event) -> String {
-    let what = serde_json::to_string(&event.kind).unwrap_or_default();
-    format!("{} ({}): {what}", event.seq, event.source)
 }

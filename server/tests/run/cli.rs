@@ -85,6 +85,7 @@ fn the_exit_status_shows_the_result() {
     assert_eq!(failed.status, Some(1), "{}{}", failed.out, failed.errors);
     assert!(failed.out.contains("FAIL overlaps"), "{}", failed.out);
     assert!(failed.out.contains("broken by event"), "the report names the event: {}", failed.out);
+    assert!(failed.out.contains(" s into the run, B entered the critical section"), "{}", failed.out);
 
     let never = GOOD.replace("[expect]", "[[step]]\nwait = { lock = \"held\", limit_ms = 50 }\n[expect]");
     let inconclusive = run(data.path(), &["--json"], &never);

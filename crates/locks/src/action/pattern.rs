@@ -1,7 +1,6 @@
 //! Event patterns, used by `wait` steps and `[[expect.event]]` in scenario files.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
@@ -20,17 +19,4 @@ pub struct EventPattern {
     #[serde(default, flatten)]
     #[borsh(serialize_with = "crate::packed::fields::write", deserialize_with = "crate::packed::fields::read")]
     pub fields: BTreeMap<String, Value>,
-}
-
-impl fmt::Display for EventPattern {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.kind)?;
-        if let Some(replica) = &self.replica {
-            write!(f, " of {replica}")?;
-        }
-        for (n, (field, value)) in self.fields.iter().enumerate() {
-            write!(f, "{}{field} = {value}", if n == 0 { " with " } else { ", " })?;
-        }
-        Ok(())
-    }
 }

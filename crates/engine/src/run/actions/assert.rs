@@ -4,6 +4,7 @@
 use locks::action::Assert;
 use locks::ids::Endpoint;
 use locks::machine::LockState;
+use scenario::narrate::readable_slots;
 use serde_json::Value;
 
 use crate::run::environment::Environment;
@@ -32,7 +33,7 @@ pub(super) async fn run(env: &Environment, assert: &Assert) -> Result<(), ActErr
     }
 }
 
-/// Reads the lock of the most recently fired slot from the store. Returns the lock's name, state and holder.
+/// Reads the lock of the most recently fired slot from the store. Returns its readable name, state and holder.
 async fn latest_lock(env: &Environment) -> Result<(String, (LockState, Option<String>)), ActError> {
     let lock = env.observed_lock()?;
     env.observer.read_now().await?;
@@ -40,7 +41,7 @@ async fn latest_lock(env: &Environment) -> Result<(String, (LockState, Option<St
         let lock = state.locks.get(&lock);
         lock.map(|lock| (lock.state, lock.owner.as_ref().map(|attempt| attempt.replica.clone()))).unwrap_or_default()
     });
-    Ok((lock, found))
+    Ok((readable_slots(&lock), found))
 }
 
 async fn query_redis(env: &Environment, node: Endpoint, command: &str) -> Result<Value, ActError> {
