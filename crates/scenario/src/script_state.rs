@@ -208,6 +208,8 @@ impl ScriptState {
         self.check_alive(update.to.as_deref().unwrap_or_default());
         if let Err(error) = self.setup.change_catalog(&update.changes) {
             self.add_problem("schedule", error.to_string(), "");
+        } else if let Err(error) = crate::cron::check(&self.setup.schedules) {
+            self.add_problem("schedule", error.to_string(), "");
         }
     }
 

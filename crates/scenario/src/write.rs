@@ -68,9 +68,12 @@ pub fn catalog(schedules: &[Schedule]) -> String {
 
 pub(crate) fn add_schedule_settings(table: &mut TomlTable, edit: &Edit) {
     table.add_some("cron", edit.cron.as_deref().map(quoted));
+    table.add_some("dialect", edit.dialect.map(|dialect| quoted(dialect.name())));
     table.add_some("time_zone", edit.time_zone.as_deref().map(quoted));
     table.add_some("work_ms", edit.work_ms.map(|ms| ms.to_string()).or(edit.resets_work.then(|| quoted("default"))));
     table.add_some("misfire", edit.misfire.map(|rule| quoted(rule.name())));
+    let grace = edit.misfire_grace_ms.map(|ms| ms.to_string());
+    table.add_some("misfire_grace_ms", grace.or(edit.resets_grace.then(|| quoted("default"))));
     table.add_some("paused", edit.paused.map(|paused| paused.to_string()));
 }
 

@@ -128,7 +128,9 @@ fn scenario(path: &Path, file: &str) -> Result<Scenario, String> {
              can be imported on the lab's page /runs"
         ));
     }
-    Scenario::parse(&text).map_err(|problems| Problem::render_all(&problems, file))
+    let scenario = Scenario::parse(&text).map_err(|problems| Problem::render_all(&problems, file))?;
+    super::schedule::warn(&scenario.setup.schedules, scenario.setup.start_time.as_deref());
+    Ok(scenario)
 }
 
 fn variants(file: &str, scenario: Scenario, strategies: &[StrategyName], guards: &[Vec<Guard>]) -> Vec<PlannedRun> {

@@ -115,6 +115,7 @@ async fn serve(args: Args, shutdown: CancellationToken) -> Result<(), ServeError
     let programs = args.locks.programs().map_err(ServeError::Options)?;
     let catalog = args.catalog.as_deref().map(CatalogFile::open).transpose().map_err(ServeError::Options)?;
     let setup = Setup { schedules: catalog.map(|file| file.schedules).unwrap_or_default(), ..Setup::live() };
+    crate::cli::schedule::warn(&setup.schedules, None);
     let mut limits = Limits::default();
     if let Some(labs) = args.labs.map(usize::from) {
         (limits.sessions, limits.stepped) = (labs, labs);
