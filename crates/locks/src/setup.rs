@@ -132,6 +132,9 @@ pub const PROCESS_START: &str = "binder/process-start";
 /// A deliberate defect: timers match the cron expression against local time, and ignore daylight saving changes.
 pub const LOCAL_TIME: &str = "binder/local-time";
 
+/// A deliberate defect: timers do not remember which slots have fired.
+pub const NO_MEMORY: &str = "binder/no-memory";
+
 pub const BROKEN_PARTS: &[BrokenPart] = &[
     BrokenPart {
         name: PROCESS_START,
@@ -142,6 +145,11 @@ pub const BROKEN_PARTS: &[BrokenPart] = &[
         name: LOCAL_TIME,
         text: "A timer fires whenever the local time matches its cron expression. As a result, a nightly job runs \
                twice when daylight saving time ends, and is skipped when daylight saving time begins.",
+    },
+    BrokenPart {
+        name: NO_MEMORY,
+        text: "A timer looks only at the clock, and forgets which slots it has fired. As a result, a slot runs again \
+               when the clock is set back past its fire time.",
     },
 ];
 

@@ -45,7 +45,7 @@ impl Expect {
             checked.extend(bound.map(|bound| check_findings(what, bound, found)));
         }
         checked.extend(self.effects_per_slot.map(|bound| check_effects(bound, verdict, events)));
-        checked.extend(self.missed_slots.map(|bound| check_missed(bound, &verdict.missed_slots, events)));
+        checked.extend(self.missed_slots.map(|bound| check_missed(bound, verdict, events)));
         checked.extend(self.takeover_ms.map(|bound| check_takeovers(bound, &verdict.takeover_ms)));
         for (replica, expected) in &self.outcomes {
             checked.push(check_outcomes(replica, expected, &verdict.outcomes, events));
@@ -101,7 +101,11 @@ fn check_effects(bound: Bound, verdict: &Verdict, events: &[Event]) -> Checked {
     }
 }
 
-fn check_missed(bound: Bound, missed: &[Slot], events: &[Event]) -> Checked {
+fn check_missed(bound: Bound, verdict: &Verdict, events: &[Event]) -> Checked {
+    let missed = &verdict.missed_slots;
+    let count = missed.len() as u64;
+    // A count that was cut proves only that a limit was reached.
+    let undecided = verdict.has_unlisted_slots && bound.max.map_or(count < bound.min, |max| count <= max);
     let fired = |missed: &Slot| {
         let is = |event: &&Event| matches!(&event.kind, Kind::SlotFired { slot, .. } | Kind::SlotDue { slot, .. } if slot == missed);
         events.iter().find(is).map(|event| event.seq)
@@ -109,9 +113,9 @@ fn check_missed(bound: Bound, missed: &[Slot], events: &[Event]) -> Checked {
     Checked {
         what: "missed slots".to_owned(),
         expected: bound.to_string(),
-        observed: missed.len().to_string(),
-        holds: bound.holds(missed.len() as u64),
-        undecided: false,
+        observed: verdict.missed_in_words(),
+        holds: bound.holds(count) && !undecided,
+        undecided,
         first_event: first_excess(bound, missed).and_then(fired),
     }
 }
@@ -413,6 +417,18 @@ mod tests {
         let verdict = Verdict { missed_slots: vec![slot(4)], ..Verdict::default() };
         let expect = Expect { missed_slots: Some(Bound::exactly(0)), ..Expect::default() };
         assert_eq!(only(expect, &verdict, &[event(9, 1, "A", due)]).first_event, Some(9));
+    }
+
+    #[test]
+    fn a_count_of_missed_slots_that_was_cut_is_a_lower_bound() {
+        let verdict = Verdict { missed_slots: vec![slot(1), slot(2)], has_unlisted_slots: true, ..Verdict::default() };
+        let check = |min, max| {
+            let checked = only(Expect { missed_slots: Some(Bound { min, max }), ..Expect::default() }, &verdict, &[]);
+            assert_eq!(checked.observed, "at least 2");
+            (checked.holds, checked.undecided)
+        };
+        assert_eq!([check(2, None), check(0, Some(1))], [(true, false), (false, false)]);
+        assert_eq!([check(2, Some(2)), check(3, None)], [(false, true); 2]);
     }
 
     #[test]

@@ -122,7 +122,7 @@ fn figures(verdict: &Verdict) -> impl Display {
         verdict.most_effects(),
         counted(&verdict.stale_effects),
         counted(&verdict.foreign_releases),
-        verdict.missed_slots.len(),
+        verdict.missed_in_words(),
     );
     for (replica, outcomes) in &verdict.outcomes {
         let _ = write!(text, "; {replica} {}", outcomes_in_words(outcomes));

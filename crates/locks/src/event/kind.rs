@@ -112,6 +112,11 @@ pub enum Kind {
         /// Milliseconds since the Unix epoch.
         time_ms: i64,
     },
+    /// The replica has missed more slots of a schedule than it logs.
+    SlotsUnlisted {
+        /// The first missed slot that is not logged.
+        first: Slot,
+    },
     /// The offsets of the replica's clocks were changed.
     ClockSet {
         /// Offset of the replica's wall clock from the machine's clock.

@@ -18,6 +18,7 @@ pub(super) const KINDS: &[(&str, &[&str])] = &[
     ("ready", &[]),
     ("catalog_bound", &["catalog"]),
     ("time_set", &["time_ms"]),
+    ("slots_unlisted", &["first"]),
     ("clock_set", &["shift_ms", "elapsed_ms"]),
     ("session_opened", &["endpoint", "session", "settings"]),
     ("session_closed", &["endpoint", "session", "why"]),

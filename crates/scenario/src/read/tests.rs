@@ -172,9 +172,9 @@ fn wrong_keys_and_values_name_what_is_allowed() {
     "#);
     assert_snapshot!(script("mutant = [\"session/pooled\", \"binder/proces-start\"]", &[FIRE]), @r#"
     bad.toml:4:11: `session/pooled` is not supported yet
-        allowed: `binder/process-start`, `binder/local-time`; for a broken lock variant, write `strategy = "NAME/VARIANT"`
+        allowed: `binder/process-start`, `binder/local-time`, `binder/no-memory`; for a broken lock variant, write `strategy = "NAME/VARIANT"`
     bad.toml:4:29: no mutant is called "binder/proces-start", did you mean `binder/process-start`?
-        allowed: `binder/process-start`, `binder/local-time`; for a broken lock variant, write `strategy = "NAME/VARIANT"`
+        allowed: `binder/process-start`, `binder/local-time`, `binder/no-memory`; for a broken lock variant, write `strategy = "NAME/VARIANT"`
     "#);
     assert_snapshot!(script("[setup.replica.C]\nlease_ms = 10", &[FIRE]), @r#"
     bad.toml:4:16: `margin_ms` (50) must be less than the lease of replica `C`
@@ -265,7 +265,7 @@ fn malformed_steps_are_refused() {
     "#);
     assert_snapshot!(steps(&["wait = { event = { kind = \"entred\" } }"]), @r#"
     bad.toml:8:27: unknown event kind "entred", did you mean `entered`?
-        allowed: `began`, `set`, `catalog_changed`, `step_began`, `step_ended`, `slot_fired`, `process`, `fault_began`, `fault_ended`, `outsider`, `trouble`, `ended`, `ready`, `catalog_bound`, `time_set`, `clock_set`, `session_opened`, `session_closed`, `slot_due`, `task`, `strategy`, `gate_reached`, `gate_passed`, `sent`, `answered`, `granted`, `extended`, `entered`, `stop_asked`, `work_ended`, `effect_sent`, `effect_answered`, `left`, `finished`, `link_passed`, `adapter_traffic`, `adapter_output`, `adapter_failed`, `store_says`, `row`, `key`, `audited`, `effect_settled`, `slot_taken`
+        allowed: `began`, `set`, `catalog_changed`, `step_began`, `step_ended`, `slot_fired`, `process`, `fault_began`, `fault_ended`, `outsider`, `trouble`, `ended`, `ready`, `catalog_bound`, `time_set`, `slots_unlisted`, `clock_set`, `session_opened`, `session_closed`, `slot_due`, `task`, `strategy`, `gate_reached`, `gate_passed`, `sent`, `answered`, `granted`, `extended`, `entered`, `stop_asked`, `work_ended`, `effect_sent`, `effect_answered`, `left`, `finished`, `link_passed`, `adapter_traffic`, `adapter_output`, `adapter_failed`, `store_says`, `row`, `key`, `audited`, `effect_settled`, `slot_taken`
     "#);
     assert_snapshot!(steps(&["wait = { event = { kind = \"entered\", epok = 1 } }"]), @r#"
     bad.toml:8:38: events of kind `entered` have no field `epok`

@@ -83,6 +83,7 @@ fn missed(verdict: &Verdict) -> Figure {
     let count = verdict.missed_slots.len() as u64;
     let (value, title) = match count {
         0 if !verdict.open_slots.is_empty() => ("\u{2013}".to_owned(), PENDING_TOOLTIP),
+        _ if verdict.has_unlisted_slots => (format!("at least {}", words::grouped(count)), MISSED),
         _ => (words::grouped(count), MISSED),
     };
     Figure { value, name: "missed", title, harm: count > 0, event: None }

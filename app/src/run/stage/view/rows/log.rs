@@ -71,6 +71,10 @@ fn describe(kind: &Kind) -> (&'static str, String) {
         Kind::Ended { why } => ("run ended", words::ended(*why).to_owned()),
         Kind::CatalogBound { catalog } => ("catalog bound", format!("{} schedules", catalog.len())),
         Kind::TimeSet { time_ms } => ("time set", format!("{} UTC", words::clock(*time_ms))),
+        Kind::SlotsUnlisted { first } => (
+            "slots not listed",
+            format!("too many missed slots of {}, from {} UTC on", first.schedule, words::clock(first.fire_ms)),
+        ),
         Kind::Ready => ("ready", String::new()),
         Kind::ClockSet { shift_ms, elapsed_ms } => ("clocks set", format!("{shift_ms:+} ms, {elapsed_ms} ms elapsed")),
         Kind::SessionOpened { endpoint, session, .. } => ("session opened", format!("{session} to {endpoint}")),
