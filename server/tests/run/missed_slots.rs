@@ -97,3 +97,26 @@ set = { cron = false }
     assert!(finished.verdict.missed_slots.len() >= 6);
     assert!(count(&finished.events, is_missed) >= 6, "at least two of each of three schedules");
 }
+
+#[tokio::test]
+async fn count_that_was_cut_says_at_least() {
+    let finished = run_text(
+        r#"
+name = "week"
+title = "A misses a week of slots"
+schedule = [{ name = "poll", cron = "* * * * *" }]
+step = [{ time = "2027-05-10" }, { advance = { replica = "A", until = "done", limit_ms = 20000 } }]
+expect = { missed_slots = { min = 1000 } }
+[setup]
+strategy = "pg-lease"
+replicas = ["A"]
+lease_ms = 60000
+work_ms = 20
+store_timeout_ms = 5000
+start_time = "2027-05-03"
+"#,
+    )
+    .await;
+    assert_held(&finished);
+    assert_eq!(finished.verdict.missed_in_words(), "at least 1000");
+}

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use chrono::DateTime;
 use locks::event::{Blame, Kind, Problem, Schedule};
 use locks::ids::{Endpoint, Slot};
 use locks::setup::Setup;
@@ -190,13 +189,8 @@ impl Process {
                 driver.send(Message::Missed { lock: driver.lock_of(&slot), slot });
             }
         }
-        for Slot { schedule, fire_ms } in unlisted {
-            let from = DateTime::from_timestamp_millis(fire_ms).unwrap_or_default();
-            self.report_problem(format!(
-                "{replica} missed so many slots of {schedule} that those from {since} onwards are not listed",
-                replica = self.context.name,
-                since = from.format("%Y-%m-%d %H:%M:%S UTC")
-            ));
+        for first in unlisted {
+            self.context.emit(Kind::SlotsUnlisted { first });
         }
     }
 

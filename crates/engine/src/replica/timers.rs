@@ -3,18 +3,22 @@
 //! handles slots that were missed because the replica was stopped or its clock was set ahead.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::iter::successors;
 
 use locks::catalog::{Misfire, Schedule};
 use locks::ids::Slot;
-use locks::setup::{LOCAL_TIME, PROCESS_START, Setup};
+use locks::setup::{LOCAL_TIME, NO_MEMORY, PROCESS_START, Setup};
 use scenario::cron::timetable::Timetable;
 
-/// How late a timer may fire before its slot counts as missed under the misfire policy `skip`.
-const GRACE_MS: i64 = 1000;
+/// A slot that is less late than this is on time. It is also the default grace time of the misfire rule `skip`.
+const ON_TIME_MS: i64 = 1000;
 
-/// The maximum number of a schedule's overdue slots to handle at once, not counting the first. Further ones are
-/// skipped, because a clock jump can make a year of slots overdue.
-const MAX_LISTED: usize = 100;
+/// The maximum number of a schedule's late slots that run one after the other.
+const MAX_CAUGHT_UP: usize = 101;
+/// The maximum number of missed slots to log at once, because a clock jump can make a year of slots overdue. The
+/// schedules that are overdue share it, but each may log `MIN_LISTED`.
+const MAX_LISTED: usize = 1000;
+const MIN_LISTED: usize = 100;
 /// Number of fired slots that are remembered per schedule, so that a clock that is set back does not run them again.
 const MAX_REMEMBERED: usize = 10_000;
 
@@ -31,6 +35,8 @@ pub(super) struct Timers {
     /// Set only for the broken variant `binder/local-time`: timers fire whenever the local time matches, even twice
     /// when daylight saving time ends.
     ignores_clock_changes: bool,
+    /// Set only for the broken variant `binder/no-memory`: `fired` stays empty.
+    forgets_slots: bool,
     /// Simulates outdated time zone data: maps a time zone to the zone whose rules the replica uses instead.
     zone_rules: BTreeMap<String, String>,
 }
@@ -39,6 +45,8 @@ struct BoundSchedule {
     schedule: String,
     timetable: Timetable,
     misfire: Misfire,
+    /// A slot that is this late never runs.
+    grace_ms: Option<i64>,
     /// The offset added to the schedule's fire times. It is 0, except in the deliberately broken variant
     /// `binder/process-start`.
     shift_ms: i64,
@@ -51,26 +59,28 @@ struct BoundSchedule {
 pub(super) struct Due {
     /// The slots to run now, including late ones.
     pub(super) run: Vec<Slot>,
-    /// Late slots that run one after the other, under the misfire rule `all`.
+    /// Late slots that run one after the other, under the misfire rules `all` and `skip`.
     pub(super) backlog: Vec<Slot>,
     /// Missed slots that are not run.
     pub(super) missed: Vec<Slot>,
-    /// For each schedule that missed more than `MAX_LISTED` slots: the first slot that is left out of the lists above.
+    /// For each schedule that missed more slots than are logged: the first slot that is left out of the lists above.
     pub(super) unlisted: Vec<Slot>,
 }
 
 impl BoundSchedule {
     fn new(schedule: &Schedule, timers: &Timers) -> Result<BoundSchedule, String> {
         let zone = timers.zone_rules.get(&schedule.time_zone).unwrap_or(&schedule.time_zone);
-        let mut timetable =
-            Timetable::new(&schedule.cron, zone).map_err(|error| format!("schedule {}: {error}", schedule.name))?;
+        let mut timetable = Timetable::in_dialect(&schedule.cron, zone, schedule.dialect)
+            .map_err(|error| format!("schedule {}: {error}", schedule.name))?;
         if timers.ignores_clock_changes {
             timetable = timetable.ignoring_clock_changes();
         }
         let misfire = schedule.misfire;
+        let grace_ms =
+            schedule.misfire_grace_ms.map(u64::cast_signed).or((misfire == Misfire::Skip).then_some(ON_TIME_MS));
         let before = timers.counts_from_ms.and_then(|from_ms| Some(from_ms - timetable.at_or_before(from_ms)?));
         let (schedule, shift_ms) = (schedule.name.clone(), before.unwrap_or_default());
-        Ok(BoundSchedule { schedule, timetable, misfire, shift_ms, next_ms: None })
+        Ok(BoundSchedule { schedule, timetable, misfire, grace_ms, shift_ms, next_ms: None })
     }
 
     fn after(&self, ms: i64) -> Option<i64> {
@@ -85,6 +95,31 @@ impl BoundSchedule {
         }
     }
 
+    /// The fire times after `after_ms` and up to `now_ms` that have not fired yet.
+    fn between(&self, after_ms: i64, now_ms: i64, fired: &BTreeSet<i64>) -> impl Iterator<Item = i64> {
+        let times = successors(self.after(after_ms), |ms| self.after(*ms));
+        times.take_while(move |ms| *ms <= now_ms).filter(|ms| !fired.contains(ms))
+    }
+
+    /// The fire times from `oldest_ms` to `now_ms` that the misfire rule runs, in ascending order.
+    fn chosen(&self, oldest_ms: i64, now_ms: i64, fired: &BTreeSet<i64>) -> Vec<i64> {
+        let too_old_ms = self.grace_ms.map_or(i64::MIN, |grace_ms| now_ms - grace_ms).max(oldest_ms - 1);
+        let in_grace = self.between(too_old_ms, now_ms, fired);
+        match self.misfire {
+            Misfire::First => in_grace.take(1).collect(),
+            Misfire::Latest => {
+                let latest_ms = self.timetable.at_or_before(now_ms - self.shift_ms).map(|ms| ms + self.shift_ms);
+                latest_ms.into_iter().filter(|ms| *ms > too_old_ms && !fired.contains(ms)).collect()
+            }
+            Misfire::All | Misfire::Skip => {
+                let mut times: Vec<i64> = in_grace.take(MAX_CAUGHT_UP).collect();
+                let last_ms = times.last().copied().unwrap_or(too_old_ms);
+                times.extend(self.between(last_ms.max(now_ms - ON_TIME_MS), now_ms, fired));
+                times
+            }
+        }
+    }
+
     fn slot(&self, fire_ms: i64) -> Slot {
         Slot { schedule: self.schedule.clone(), fire_ms }
     }
@@ -95,6 +130,7 @@ impl Timers {
         Timers {
             counts_from_ms: setup.has_broken(PROCESS_START).then_some(started_ms),
             ignores_clock_changes: setup.has_broken(LOCAL_TIME),
+            forgets_slots: setup.has_broken(NO_MEMORY),
             zone_rules: setup.replica.get(replica).map(|own| own.zone_rules.clone()).unwrap_or_default(),
             ..Timers::default()
         }
@@ -142,31 +178,28 @@ impl Timers {
         }
         self.last_ms = now_ms;
         let mut due = Due::default();
+        let overdue = self.bound.iter().filter(|bound| bound.next_ms.is_some_and(|ms| ms <= now_ms)).count();
+        let max_listed = (MAX_LISTED / overdue.max(1)).max(MIN_LISTED);
         for bound in &mut self.bound {
+            let Some(oldest_ms) = bound.next_ms.filter(|ms| *ms <= now_ms) else { continue };
             let fired = self.fired.entry(bound.schedule.clone()).or_default();
-            for nth in 0.. {
-                let Some(fire_ms) = bound.next_ms.filter(|fire_ms| *fire_ms <= now_ms) else { break };
-                let (slot, is_on_time) = (bound.slot(fire_ms), now_ms - fire_ms < GRACE_MS);
-                match bound.misfire {
-                    _ if nth > MAX_LISTED && !is_on_time => {
-                        due.unlisted.push(slot);
-                        bound
-                            .set(if bound.misfire == Misfire::First { now_ms } else { now_ms - GRACE_MS }, Some(fired));
-                        continue;
-                    }
-                    Misfire::First if nth > 0 => due.missed.push(slot),
-                    Misfire::Skip if !is_on_time => due.missed.push(slot),
-                    rule => {
-                        let is_catching_up = rule == Misfire::All && (nth > 0 || !is_on_time);
-                        if is_catching_up { &mut due.backlog } else { &mut due.run }.push(slot);
-                        fired.insert(fire_ms);
-                        if fired.len() > MAX_REMEMBERED {
-                            fired.pop_first();
-                        }
-                    }
-                }
-                bound.set(fire_ms, Some(fired));
+            let chosen = bound.chosen(oldest_ms, now_ms, fired);
+            let others = bound.between(oldest_ms - 1, now_ms, fired).filter(|ms| !chosen.contains(ms));
+            let mut missed: Vec<Slot> = others.take(max_listed + 1).map(|ms| bound.slot(ms)).collect();
+            due.unlisted.extend(missed.drain(max_listed.min(missed.len())..));
+            due.missed.append(&mut missed);
+
+            let is_late = chosen.first().is_some_and(|ms| now_ms - ms >= ON_TIME_MS);
+            let is_catching_up = is_late && matches!(bound.misfire, Misfire::All | Misfire::Skip);
+            if is_catching_up { &mut due.backlog } else { &mut due.run }
+                .extend(chosen.iter().map(|ms| bound.slot(*ms)));
+            if !self.forgets_slots {
+                fired.extend(chosen);
             }
+            while fired.len() > MAX_REMEMBERED {
+                fired.pop_first();
+            }
+            bound.set(now_ms, Some(fired));
         }
         for slots in [&mut due.run, &mut due.missed] {
             slots.sort_by_key(|slot| slot.fire_ms);
@@ -283,6 +316,45 @@ mod tests {
         assert_eq!(after_jump(Misfire::Skip, 15_010), [vec![15], vec![], vec![5, 10]]);
         assert_eq!(after_jump(Misfire::Skip, 17_000), [vec![], vec![], vec![5, 10, 15]]);
         assert_eq!(after_jump(Misfire::Skip, 86_400_000)[0], [86_400]);
+    }
+
+    /// The slots that run and the number of missed ones, when a schedule with a slot every 5 s is checked at `now_s`.
+    fn after_downtime(misfire: Misfire, misfire_grace_ms: Option<u64>, now_s: i64) -> (Vec<i64>, usize) {
+        let mut timers = Timers::default();
+        timers.bind(&[Schedule { misfire, misfire_grace_ms, ..Schedule::new("s", "*/5 * * * * *") }], NOW);
+        let due = timers.due(NOW + now_s * 1000);
+        (seconds(&[due.run, due.backlog].concat()), due.missed.len())
+    }
+
+    #[test]
+    fn latest_runs_the_newest_slot_however_many_were_missed() {
+        assert_eq!(after_downtime(Misfire::Latest, None, 5), (vec![5], 0));
+        assert_eq!(after_downtime(Misfire::Latest, None, 23), (vec![20], 3));
+        assert_eq!(after_downtime(Misfire::Latest, None, 86_403), (vec![86_400], MAX_LISTED));
+    }
+
+    #[test]
+    fn every_rule_chooses_among_the_slots_within_the_grace_time() {
+        assert_eq!(after_downtime(Misfire::First, Some(10_000), 23), (vec![15], 3));
+        assert_eq!(after_downtime(Misfire::Latest, Some(10_000), 23), (vec![20], 3));
+        assert_eq!(after_downtime(Misfire::All, Some(10_000), 23), (vec![15, 20], 2));
+        assert_eq!(after_downtime(Misfire::Skip, Some(4_000), 23), (vec![20], 3));
+        for rule in Misfire::RULES {
+            assert_eq!(after_downtime(rule, Some(3_000), 23), (vec![], 4), "{rule:?}");
+        }
+    }
+
+    #[test]
+    fn slots_beyond_a_full_backlog_are_counted_as_missed() {
+        let (run, missed) = after_downtime(Misfire::All, None, 750);
+        assert_eq!((run.len(), run.last(), missed), (MAX_CAUGHT_UP + 1, Some(&750), 149 - MAX_CAUGHT_UP));
+    }
+
+    #[test]
+    fn no_memory_variant_runs_a_slot_again_after_the_clock_was_set_back() {
+        let mut timers = Timers { forgets_slots: true, ..bound("*/5 * * * * *", "UTC", NOW) };
+        let runs = [5_000, 4_000, 5_000].map(|ms| seconds(&timers.due(NOW + ms).run));
+        assert_eq!(runs, [vec![5], vec![], vec![5]]);
     }
 
     #[test]

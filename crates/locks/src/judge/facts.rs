@@ -186,6 +186,8 @@ pub(super) struct Facts {
     pub fired: BTreeMap<Slot, FiredSlot>,
     /// The times at which the user reset the run, in microseconds.
     pub resets_us: Vec<u64>,
+    /// When a replica last missed more slots than it logged, in microseconds.
+    pub unlisted_us: Option<u64>,
     catalogs: Catalogs,
 }
 
@@ -225,6 +227,7 @@ impl Facts {
                 self.apply_to_attempt(event, at);
             }
             Kind::StepBegan { action: Action::Reset, .. } => self.resets_us.push(event.at_us),
+            Kind::SlotsUnlisted { .. } => self.unlisted_us = self.unlisted_us.max(Some(event.at_us)),
             Kind::SlotFired { slot, to, .. } => {
                 let fired = self.fired.entry(slot.clone()).or_default();
                 fired.at_us = event.at_us;

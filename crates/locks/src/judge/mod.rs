@@ -83,6 +83,7 @@ impl Judge {
             foreign_releases: foreign::find(&view),
             takeover_ms: takeover::measure(&view),
             missed_slots,
+            has_unlisted_slots: self.facts.unlisted_us >= Some(view.began_us.max(view.done_us)),
             open_slots,
             outcomes: outcomes::by_replica(&view),
         }
@@ -201,6 +202,9 @@ pub struct Verdict {
     pub takeover_ms: Vec<Option<u64>>,
     /// Slots that were fired but have no accepted effect, and will not get one.
     pub missed_slots: Vec<Slot>,
+    /// Whether a replica missed more slots than it logged, so that `missed_slots` may be incomplete.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_unlisted_slots: bool,
     /// Slots that were fired and have no accepted effect yet, but may still get one. Empty once the run has ended.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub open_slots: Vec<Slot>,
@@ -212,6 +216,11 @@ impl Verdict {
     /// The largest number of accepted effects of any one slot.
     pub fn most_effects(&self) -> u32 {
         self.effects_per_slot.values().copied().max().unwrap_or(0)
+    }
+
+    /// The number of missed slots, with "at least" if the count was cut.
+    pub fn missed_in_words(&self) -> String {
+        format!("{}{}", if self.has_unlisted_slots { "at least " } else { "" }, self.missed_slots.len())
     }
 }
 

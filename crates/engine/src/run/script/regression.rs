@@ -145,12 +145,13 @@ fn expectations(verdict: &Verdict) -> Expect {
         })
     };
     let [overlaps, stale_effects, foreign_releases] = findings(verdict).map(bound);
+    let missed = verdict.missed_slots.len() as u64;
     Expect {
         overlaps,
         stale_effects,
         foreign_releases,
         effects_per_slot: Some(Bound::exactly(verdict.most_effects().into())),
-        missed_slots: Some(Bound::exactly(verdict.missed_slots.len() as u64)),
+        missed_slots: Some(Bound { min: missed, max: (!verdict.has_unlisted_slots).then_some(missed) }),
         ..Expect::default()
     }
 }
