@@ -21,7 +21,8 @@ async fn learner_edits_the_catalog_and_sees_an_outdated_replica() {
     let write = async |name: &str, text: &str| {
         let input = format!("const input = document.querySelector('.catalog-tools [name={name}]')");
         one.script(&format!(
-            "{input}; input.value = {text:?}; input.dispatchEvent(new Event('input', {{ bubbles: true }}))"
+            "{input}; input.value = {text:?}; \
+             for (const kind of ['input', 'change']) input.dispatchEvent(new Event(kind, {{ bubbles: true }}))"
         ))
         .await
     };
@@ -29,6 +30,18 @@ async fn learner_edits_the_catalog_and_sees_an_outdated_replica() {
 
     write("cron", "0 0 31 2 *").await;
     one.reads("#fire-times", "never fires").await;
+    write("from", "2027-01-01").await;
+    write("cron", "0 0 0 13 * FRI").await;
+    one.reads("#schedule-warnings", "Spring reads this expression differently").await;
+    write("dialect", "spring").await;
+    one.reads("#fire-times", "Fri 2027-08-13").await;
+    write("name", "unlucky").await;
+    write("misfire", "latest").await;
+    write("misfire_grace_ms", "60000").await;
+    click("#schedule-form .btn-main").await;
+    one.reads("[data-schedule=unlucky]", "0 0 0 13 * FRI (Spring)").await;
+    one.reads("[data-schedule=unlucky]", "run the latest, within 60000 ms").await;
+    one.reads("#fire-times", "Type an expression").await;
     for (name, text) in
         [("name", "mail"), ("cron", "30 2 * * *"), ("time_zone", "Europe/Berlin"), ("from", "2027-03-27")]
     {

@@ -37,6 +37,25 @@ fn imported_crontab_fires_like_cronsim_for_a_year() {
 }
 
 #[test]
+fn dialect_changes_the_fire_times_and_ends_the_warning() {
+    let folder = tempfile::tempdir().unwrap();
+    let run = |args: &str| schedule(folder.path(), &args.split('|').collect::<Vec<_>>());
+    let (status, output) = run("next|0 0 12 ? * 7|--from|2027-01-01");
+    assert!(status == 0 && output.starts_with("Sun") && output.contains("warning: Quartz"), "{output}");
+    let saturday = run("next|0 0 12 ? * 7|--from|2027-01-01|--count|1|--dialect|Quartz|--time-zone|-03:00");
+    assert_eq!(saturday, (0, "Sat 2027-01-02 12:00:00 -03:00\n".to_owned()));
+
+    assert!(run("add|x.toml|a|--cron|0 0 12 ? * 7").1.contains("warning: schedule a: Quartz"));
+    for args in ["--dialect|quartz", "--cron|0 0 12 ? * 7 *", "--misfire|latest|--misfire-grace-ms|60000"] {
+        let (status, output) = run(&format!("edit|x.toml|a|{args}"));
+        assert!(status == 0 && output.contains("(Quartz)") && !output.contains("warning"), "{output}");
+    }
+    assert!(run("list|x.toml").1.contains("run the latest, within 60000 ms"));
+    let (status, output) = run("edit|x.toml|a|--dialect|spring");
+    assert!(status == 2 && output.contains("must have six fields"), "{output}");
+}
+
+#[test]
 fn edits_keep_comments_and_never_leave_an_invalid_file() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("x.toml");

@@ -3,7 +3,7 @@
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
-use super::{DEFAULTS, MAX_SCHEDULES, Misfire, Schedule};
+use super::{DEFAULTS, Dialect, MAX_SCHEDULES, Misfire, Schedule};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
@@ -37,11 +37,18 @@ impl Change {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct Edit {
     pub cron: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dialect: Option<Dialect>,
     pub time_zone: Option<String>,
     pub work_ms: Option<u64>,
     /// Whether to remove the schedule's own job duration (`work_ms`), so that the run's default applies again.
     pub resets_work: bool,
     pub misfire: Option<Misfire>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub misfire_grace_ms: Option<u64>,
+    /// Whether to remove the schedule's grace time.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub resets_grace: bool,
     pub paused: Option<bool>,
 }
 
@@ -50,10 +57,13 @@ impl Edit {
     pub fn of(schedule: &Schedule) -> Edit {
         Edit {
             cron: Some(schedule.cron.clone()).filter(|cron| !cron.is_empty()),
+            dialect: Some(schedule.dialect).filter(|dialect| !dialect.is_default()),
             time_zone: Some(schedule.time_zone.clone()).filter(|zone| zone != "UTC"),
             work_ms: schedule.work_ms,
             resets_work: false,
             misfire: Some(schedule.misfire).filter(|rule| !rule.is_default()),
+            misfire_grace_ms: schedule.misfire_grace_ms,
+            resets_grace: false,
             paused: schedule.paused.then_some(true),
         }
     }
@@ -61,9 +71,11 @@ impl Edit {
     fn applied_to(&self, old: Schedule) -> Schedule {
         Schedule {
             cron: self.cron.clone().unwrap_or(old.cron),
+            dialect: self.dialect.unwrap_or(old.dialect),
             time_zone: self.time_zone.clone().unwrap_or(old.time_zone),
             work_ms: self.work_ms.or(old.work_ms).filter(|_| !self.resets_work),
             misfire: self.misfire.unwrap_or(old.misfire),
+            misfire_grace_ms: self.misfire_grace_ms.or(old.misfire_grace_ms).filter(|_| !self.resets_grace),
             paused: self.paused.unwrap_or(old.paused),
             ..old
         }
@@ -104,6 +116,11 @@ pub fn apply(mut catalog: Vec<Schedule>, changes: &[Change]) -> Result<Vec<Sched
             (Change::Resume(_), Some(at)) => catalog[at].paused = false,
             (Change::Delete(_), Some(at)) => drop(catalog.remove(at)),
         }
+    }
+    // The expressions that `every_s` stands for have no dialect.
+    if let Some(schedule) = catalog.iter().find(|schedule| schedule.follows_every_s() && !schedule.dialect.is_default())
+    {
+        return Err(CatalogError::NoExpression(schedule.name.clone()));
     }
     if catalog.is_empty() { Err(CatalogError::Empty) } else { Ok(catalog) }
 }

@@ -26,7 +26,9 @@ pub struct Schedule {
     pub name: String,
     /// A cron expression or an interval. Empty for the built-in schedules, which fire every `every_s` seconds.
     pub cron: String,
-    /// The time zone's IANA name, such as `Asia/Tokyo`.
+    #[serde(default, skip_serializing_if = "Dialect::is_default")]
+    pub dialect: Dialect,
+    /// The time zone's IANA name, such as `Asia/Tokyo`, or a fixed offset, such as `UTC+08:00`.
     pub time_zone: String,
     /// A short description of the job, such as "settles the invoices that are due".
     pub handler: String,
@@ -35,6 +37,9 @@ pub struct Schedule {
     pub work_ms: Option<u64>,
     #[serde(default, skip_serializing_if = "Misfire::is_default")]
     pub misfire: Misfire,
+    /// A slot that is this late, or later, never runs. `None` leaves it to the misfire rule.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub misfire_grace_ms: Option<u64>,
     /// Whether the schedule's timer is off. A scenario can still start the job with the `fire` action.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub paused: bool,
@@ -47,10 +52,12 @@ impl Schedule {
         Schedule {
             name: name.to_owned(),
             cron: cron.to_owned(),
+            dialect: Dialect::default(),
             time_zone: "UTC".to_owned(),
             handler: handler.to_owned(),
             work_ms: None,
             misfire: Misfire::default(),
+            misfire_grace_ms: None,
             paused: false,
         }
     }
@@ -59,15 +66,73 @@ impl Schedule {
         self.cron.is_empty()
     }
 
+    /// The expression, and its dialect if one is set.
+    pub fn cron_in_words(&self) -> String {
+        match self.dialect {
+            Dialect::Default => self.cron.clone(),
+            dialect => format!("{} ({})", self.cron, dialect.scheduler()),
+        }
+    }
+
+    /// The misfire rule, and the grace time if one is set.
+    pub fn misfire_in_words(&self) -> String {
+        let rule = self.misfire.description();
+        match (self.misfire, self.misfire_grace_ms) {
+            (_, None) => rule.to_owned(),
+            (Misfire::Skip, Some(ms)) => format!("{rule} after {ms} ms"),
+            (_, Some(ms)) => format!("{rule}, within {ms} ms"),
+        }
+    }
+
     /// Whether both schedules have the same name and fire at the same times.
     pub fn has_same_timer(&self, other: &Schedule) -> bool {
-        (&self.name, &self.cron, &self.time_zone, self.paused)
-            == (&other.name, &other.cron, &other.time_zone, other.paused)
+        (&self.name, &self.cron, self.dialect, &self.time_zone, self.paused)
+            == (&other.name, &other.cron, other.dialect, &other.time_zone, other.paused)
     }
 }
 
 pub fn defaults() -> Vec<Schedule> {
     DEFAULTS.iter().map(|(name, _)| Schedule::new(name, "")).collect()
+}
+
+/// The scheduler by whose rules an expression is read.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Dialect {
+    /// None was chosen: the rules of `Cron`, with a warning where another dialect would fire at other times.
+    #[default]
+    Default,
+    Cron,
+    Spring,
+    Quartz,
+}
+
+impl Dialect {
+    pub const ALL: [Dialect; 4] = [Dialect::Default, Dialect::Cron, Dialect::Spring, Dialect::Quartz];
+    pub const JAVA: [Dialect; 2] = [Dialect::Spring, Dialect::Quartz];
+
+    /// The dialect's keyword in scenario files.
+    pub fn name(self) -> &'static str {
+        match self {
+            Dialect::Default => "default",
+            Dialect::Cron => "cron",
+            Dialect::Spring => "spring",
+            Dialect::Quartz => "quartz",
+        }
+    }
+
+    pub fn scheduler(self) -> &'static str {
+        match self {
+            Dialect::Default | Dialect::Cron => "cron",
+            Dialect::Spring => "Spring",
+            Dialect::Quartz => "Quartz",
+        }
+    }
+
+    fn is_default(&self) -> bool {
+        *self == Dialect::default()
+    }
 }
 
 /// What a replica does with slots that became due while it was stopped.
@@ -77,17 +142,19 @@ pub fn defaults() -> Vec<Schedule> {
 pub enum Misfire {
     #[default]
     First,
+    Latest,
     All,
     Skip,
 }
 
 impl Misfire {
-    pub const RULES: [Misfire; 3] = [Misfire::First, Misfire::All, Misfire::Skip];
+    pub const RULES: [Misfire; 4] = [Misfire::First, Misfire::Latest, Misfire::All, Misfire::Skip];
 
     /// The policy's keyword in scenario files.
     pub fn name(self) -> &'static str {
         match self {
             Misfire::First => "first",
+            Misfire::Latest => "latest",
             Misfire::All => "all",
             Misfire::Skip => "skip",
         }
@@ -96,6 +163,7 @@ impl Misfire {
     pub fn description(self) -> &'static str {
         match self {
             Misfire::First => "run the first late",
+            Misfire::Latest => "run the latest",
             Misfire::All => "run all",
             Misfire::Skip => "skip",
         }
@@ -112,4 +180,7 @@ pub struct Imported {
     pub schedules: Vec<Schedule>,
     /// The number of each line that was not imported, with the reason.
     pub skipped: Vec<(usize, String)>,
+    /// The number of each line that was followed but may mean something else, with the reason.
+    #[serde(default)]
+    pub notes: Vec<(usize, String)>,
 }

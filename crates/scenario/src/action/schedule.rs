@@ -2,7 +2,7 @@
 //! The other verbs are `edit`, `pause`, `resume` and `delete`. A list of such tables is applied as one change.
 
 use super::prelude::*;
-use locks::catalog::Change;
+use locks::catalog::{Change, Dialect};
 
 use crate::toml_text::{TomlTable, list, quoted};
 use crate::write::add_schedule_settings;
@@ -56,8 +56,8 @@ fn read_change(table: &mut Table<'_>, problems: &mut Problems) -> Option<Change>
     };
     let name = schedule_name(table.get(verb)?, verb, problems)?;
     Some(match verb {
-        "add" => Change::Add(name, schedule_settings(table, problems)),
-        "edit" => Change::Edit(name, schedule_settings(table, problems)),
+        "add" => Change::Add(name, schedule_settings(table, Some(Dialect::Default), problems)),
+        "edit" => Change::Edit(name, schedule_settings(table, None, problems)),
         "pause" => Change::Pause(name),
         "resume" => Change::Resume(name),
         _ => Change::Delete(name),

@@ -3,54 +3,30 @@
 
 use std::collections::BTreeMap;
 
-use locks::catalog::{CatalogError, Imported, MAX_NAME, MAX_SCHEDULES, Schedule};
+use locks::catalog::{CatalogError, Dialect, Imported, MAX_SCHEDULES, Schedule};
 
-use super::expression::is_field;
-use super::timetable::{self, Timetable};
+use super::InvalidSchedule;
+use super::foreign::Foreign;
+use super::job_name::{self, USERS, unquoted};
+use super::timetable::Timetable;
+use super::words::is_field;
+use super::zone::Zone;
 
 pub const MAX_BYTES: usize = 64 * 1024;
 /// The import stops after this many skipped lines, because the file is probably not a crontab.
 const MAX_SKIPPED: usize = 100;
 
-/// Common names in the user column of a system crontab.
-const USERS: [&str; 4] = ["root", "www-data", "postgres", "nobody"];
-
-/// Words to skip when a job is named after its command: shells, interpreters and wrappers.
-const WRAPPERS: [&str; 27] = [
-    "sudo",
-    "env",
-    "nice",
-    "ionice",
-    "timeout",
-    "flock",
-    "chronic",
-    "exec",
-    "sh",
-    "bash",
-    "python",
-    "python3",
-    "php",
-    "perl",
-    "ruby",
-    "node",
-    "java",
-    "bundle",
-    "manage.py",
-    "artisan",
-    "console",
-    "rake",
-    "rails",
-    "runner",
-    "npm",
-    "yarn",
-    "run",
-];
+const DEBIAN_NOTE: &str = "the cron of Debian and Ubuntu has no CRON_TZ, and runs every job in the machine's time zone. \
+    The import follows CRON_TZ, as cronie does; if this file is from Debian or Ubuntu, remove the CRON_TZ lines and \
+    import it with the machine's zone";
 
 /// Parses a crontab. Its lines use `time_zone` until `CRON_TZ` sets another zone. `existing` lists the schedules that
 /// are already in the catalog.
 pub fn read(text: &str, time_zone: &str, existing: &[Schedule]) -> Imported {
-    let mut reader = Reader { time_zone, existing, variables: BTreeMap::new(), schedules: Vec::new() };
+    let unmatched = existing.iter().collect();
+    let mut reader = Reader { time_zone, existing, unmatched, variables: BTreeMap::new(), schedules: Vec::new() };
     let mut skipped = Vec::new();
+    let mut notes = Vec::new();
     let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
     for (number, line) in (1..).zip(text.split(['\n', '\r'])) {
         if skipped.len() == MAX_SKIPPED {
@@ -63,13 +39,18 @@ pub fn read(text: &str, time_zone: &str, existing: &[Schedule]) -> Imported {
             break;
         }
         skipped.extend(reader.line(line.trim()).err().map(|reason| (number, reason)));
+        if notes.is_empty() && reader.cron_tz().is_some() {
+            notes.push((number, DEBIAN_NOTE.to_owned()));
+        }
     }
-    Imported { schedules: reader.schedules, skipped }
+    Imported { schedules: reader.schedules, skipped, notes }
 }
 
 struct Reader<'a> {
     time_zone: &'a str,
     existing: &'a [Schedule],
+    /// The existing schedules that no line has been recognised as.
+    unmatched: Vec<&'a Schedule>,
     variables: BTreeMap<String, String>,
     schedules: Vec<Schedule>,
 }
@@ -88,8 +69,12 @@ impl Reader<'_> {
     }
 
     fn variable(&mut self, name: &str, value: &str) -> Result<(), String> {
+        if name == "CRON_TZ" && value.split_whitespace().skip(1).any(|word| word.starts_with('@') || is_field(word)) {
+            return Err("in a crontab, CRON_TZ needs a line of its own; move the job to the next line".to_owned());
+        }
         self.variables.insert(name.to_owned(), value.to_owned());
         match name {
+            "OnCalendar" => Err(InvalidSchedule::Foreign(Foreign::Systemd).to_string()),
             "TZ" => Err("TZ only affects the commands; use CRON_TZ to set the time zone of the fire times".to_owned()),
             "RANDOM_DELAY" => Err("RANDOM_DELAY is not supported, so the schedules fire without a delay".to_owned()),
             _ if name != "CRON_TZ" && name.eq_ignore_ascii_case("CRON_TZ") => {
@@ -99,6 +84,10 @@ impl Reader<'_> {
         }
     }
 
+    fn cron_tz(&self) -> Option<&str> {
+        self.variables.get("CRON_TZ").map(String::as_str).filter(|zone| !zone.is_empty())
+    }
+
     fn job(&mut self, words: &[&str]) -> Result<(), String> {
         let fields = match words {
             [first, _, ..] if first.eq_ignore_ascii_case("@every") => 2,
@@ -106,23 +95,31 @@ impl Reader<'_> {
             // A space after a comma, as in `1, 2`, splits one field into two. Pass the extra word to the cron parser
             // too, so that it can report this mistake.
             [_, _, _, _, _, _, ..] if words[..5].iter().any(|word| word.ends_with(',')) => 6,
+            [_, _, _, _, _, _, ..] if Foreign::of(&words[..6].join(" ")) == Some(Foreign::Aws) => {
+                return Err(InvalidSchedule::Foreign(Foreign::Aws).to_string());
+            }
             [_, _, _, _, _, sixth, ..] if is_field(sixth) => {
                 return Err(
-                    "this line has six time fields, but a crontab has five; add the schedule by hand".to_owned()
+                    "this line has six time fields, but a crontab has five; add the schedule by hand, with the dialect \
+                     of its scheduler"
+                        .to_owned()
                 );
             }
             _ => words.len().min(5),
         };
         let (cron, command) = (words[..fields].join(" "), &words[fields..]);
 
-        let zone = self.variables.get("CRON_TZ").filter(|zone| !zone.is_empty()).map_or(self.time_zone, String::as_str);
-        let zone = timetable::zone(zone).map_err(|error| format!("CRON_TZ above this line: {error}"))?.name();
-        Timetable::new(&cron, zone).map_err(|error| error.to_string())?;
+        let zone = match self.cron_tz() {
+            Some(name) => Zone::of_cron_tz(name).map_err(|error| format!("CRON_TZ above this line: {error}"))?,
+            None => Zone::parse(self.time_zone).map_err(|error| error.to_string())?,
+        };
+        let zone = zone.to_string();
+        Timetable::in_dialect(&cron, &zone, Dialect::Cron).map_err(|error| error.to_string())?;
         let command = command.split(|word| word.starts_with('#')).next().unwrap_or_default();
         if command.iter().all(|word| USERS.contains(word)) {
             return Err("this line has no command to name the schedule after; add one, such as backup.sh".to_owned());
         }
-        let name = self.job_name(command);
+        let name = job_name::of(command, &self.variables);
         let is_same_job = |old: &&Schedule| {
             let has_name = old
                 .name
@@ -130,39 +127,19 @@ impl Reader<'_> {
                 .is_some_and(|suffix| matches!(suffix.trim_end_matches(char::is_numeric), "-") || suffix.is_empty());
             has_name && old.cron == cron && old.time_zone == zone
         };
-        if let Some(old) = self.existing.iter().find(is_same_job) {
-            return Err(format!("this job already exists as the schedule {}", old.name));
+        if let Some(at) = self.unmatched.iter().position(is_same_job) {
+            return Err(format!(
+                "this job already exists as the schedule {}, judging by its program and times; if it is another job, \
+                 add it by hand",
+                self.unmatched.remove(at).name
+            ));
         }
         if self.existing.len() + self.schedules.len() >= MAX_SCHEDULES {
             return Err(CatalogError::TooMany.to_string());
         }
         let name = self.unused_name(&name);
-        self.schedules.push(Schedule { time_zone: zone.to_owned(), ..Schedule::new(&name, &cron) });
+        self.schedules.push(Schedule { time_zone: zone, ..Schedule::new(&name, &cron) });
         Ok(())
-    }
-
-    /// Derives a name from the first program that does real work: `cd /srv && python3 send_mail.py` gives `send-mail`.
-    fn job_name(&self, command: &[&str]) -> String {
-        let command = command.join(" ");
-        let programs = command.split(['&', '|', ';']).filter_map(|part| {
-            let files = part.split_whitespace().filter(|word| !word.contains('=')).map(|word| self.file_name(word));
-            let mut files = files.filter(|file| file.starts_with(|c: char| c.is_ascii_alphabetic() || c == '['));
-            files.find(|file| !USERS.contains(file) && !WRAPPERS.contains(file) && !file.ends_with(".lock"))
-        });
-        let program = { programs }.find(|program| !["cd", "test", "[", "sleep", "source"].contains(program));
-        let stem = program.and_then(|program| program.split('.').next()).unwrap_or_default().to_ascii_lowercase();
-        let words: Vec<&str> =
-            stem.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty()).collect();
-        // Leave room for a suffix such as `-12`, which makes a duplicate name unique.
-        if words.is_empty() { "job".to_owned() } else { words.join("-").chars().take(MAX_NAME - 3).collect() }
-    }
-
-    /// The last part of a path, after expanding a variable such as `$BACKUP`.
-    fn file_name<'a>(&'a self, word: &'a str) -> &'a str {
-        let word = unquoted(word);
-        let value = word.strip_prefix('$').and_then(|name| self.variables.get(name.trim_matches(['{', '}'])));
-        let path = value.and_then(|value| value.split_whitespace().next()).unwrap_or(word);
-        path.rsplit('/').next().unwrap_or(path)
     }
 
     fn unused_name(&self, name: &str) -> String {
@@ -170,8 +147,4 @@ impl Reader<'_> {
         let numbered = (2..=MAX_SCHEDULES).map(|number| format!("{name}-{number}"));
         std::iter::once(name.to_owned()).chain(numbered).find(|name| !is_used(name)).unwrap_or_default()
     }
-}
-
-fn unquoted(text: &str) -> &str {
-    text.trim_matches(['"', '\'', '“', '”', '‘', '’'])
 }

@@ -4,18 +4,10 @@
 use chrono::NaiveDateTime;
 use croner::Cron;
 use croner::parser::CronParser;
+use locks::catalog::Dialect;
 
-use super::timetable::InvalidSchedule;
-
-const NICKNAMES: [(&str, &str); 7] = [
-    ("@hourly", "0 * * * *"),
-    ("@daily", "0 0 * * *"),
-    ("@midnight", "0 0 * * *"),
-    ("@weekly", "0 0 * * 0"),
-    ("@monthly", "0 0 1 * *"),
-    ("@yearly", "0 0 1 1 *"),
-    ("@annually", "0 0 1 1 *"),
-];
+use super::InvalidSchedule;
+use super::words::{MONTHS, WEEKDAYS, is_field, nickname};
 
 /// The name and the allowed values of each cron field.
 const FIELDS: [(&str, &str); 6] = [
@@ -50,45 +42,35 @@ impl Expression {
     pub(super) fn after(&self, time: NaiveDateTime) -> Option<NaiveDateTime> {
         Some(self.cron.find_next_occurrence(&time.and_utc(), false).ok()?.naive_utc())
     }
-
-    pub(super) fn at_or_before(&self, time: NaiveDateTime) -> Option<NaiveDateTime> {
-        Some(self.cron.find_previous_occurrence(&time.and_utc(), true).ok()?.naive_utc())
-    }
 }
 
 /// Splits an expression into six fields. Expands nicknames such as `@daily`, and adds a missing seconds field.
 fn six_fields(text: &str) -> Result<[&str; 6], InvalidSchedule> {
     let words: Vec<&str> = text.split_whitespace().collect();
     let has_command = |fields: usize| InvalidSchedule::HasCommand(words[..fields].join(" "));
-    let time_fields = || words.iter().take(if text.trim_start().starts_with('@') { 1 } else { 5 });
-    if let Some(character) = time_fields().flat_map(|word| word.chars()).find(|c| "–—−“”‘’\"'".contains(*c))
-    {
-        return Err(InvalidSchedule::Character(character));
-    }
-    if let Some(word) = time_fields().find(|word| words.len() > 5 && word.ends_with(',')) {
-        return Err(InvalidSchedule::SpaceInList((*word).to_owned()));
-    }
     match words[..] {
         [name, ..] if name.eq_ignore_ascii_case("@reboot") => Err(InvalidSchedule::Reboot),
-        [name, ..] if name.starts_with('@') => {
-            match NICKNAMES.iter().find(|(known, _)| known.eq_ignore_ascii_case(name)) {
-                None => Err(InvalidSchedule::Nickname(name.to_owned())),
-                Some(_) if words.len() > 1 => Err(has_command(1)),
-                Some((_, expression)) => six_fields(expression),
-            }
-        }
+        [name, ..] if name.starts_with('@') => match nickname(name) {
+            None => Err(InvalidSchedule::Nickname(name.to_owned())),
+            Some(_) if words.len() > 1 => Err(has_command(1)),
+            Some(fields) => six_fields(fields),
+        },
         [minute, hour, day, month, weekday] => Ok(["0", minute, hour, day, month, weekday]),
-        [first, _, _, _, _, sixth, ..] if is_field(first) && !is_field(sixth) => Err(has_command(5)),
+        [first, _, _, _, _, sixth, ref rest @ ..] if is_field(first) && is_command(sixth, rest) => Err(has_command(5)),
         [second, minute, hour, day, month, weekday] => Ok([second, minute, hour, day, month, weekday]),
         [first, _, _, _, _, _, seventh, ..] if is_field(first) && !is_field(seventh) => Err(has_command(6)),
-        _ => Err(InvalidSchedule::FieldCount(words.len())),
+        _ => Err(InvalidSchedule::FieldCount { dialect: Dialect::Cron, found: words.len() }),
     }
 }
 
-/// Whether a word looks like a cron field, as opposed to the start of a command.
-pub(super) fn is_field(word: &str) -> bool {
-    let is_numeric = word.chars().all(|c| c.is_ascii_digit() || "*?,-/".contains(c));
-    is_numeric || compile(&["0", "0", "0", "*", "*", word]).is_some()
+/// Whether the sixth word begins a command. A plain word without arguments may as well be a mistyped weekday.
+fn is_command(word: &str, arguments: &[&str]) -> bool {
+    !is_field(word) && (!arguments.is_empty() || word.contains(['/', '.']))
+}
+
+/// Shortens full names such as `monday` to three letters.
+fn abbreviated(field: &str, names: &[&str]) -> String {
+    names.iter().fold(field.to_ascii_lowercase(), |field, name| field.replace(name, &name[..3]))
 }
 
 fn compile(fields: &[&str; 6]) -> Option<Cron> {
@@ -98,7 +80,8 @@ fn compile(fields: &[&str; 6]) -> Option<Cron> {
     // `sloppy_ranges` accepts `1/5` (every fifth value, starting at 1), as Quartz and many other schedulers do.
     let parser = CronParser::builder().sloppy_ranges(true).dom_and_dow(needs_both_days).build();
     let has_empty_item = fields.iter().any(|field| field.split(',').any(str::is_empty));
-    parser.parse(&fields.join(" ")).ok().filter(|_| !has_empty_item)
+    let text = [fields[..4].join(" "), abbreviated(fields[4], &MONTHS), abbreviated(fields[5], &WEEKDAYS)].join(" ");
+    parser.parse(&text).ok().filter(|_| !has_empty_item)
 }
 
 /// Finds the invalid field by parsing each one alone.

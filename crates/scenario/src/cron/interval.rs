@@ -46,10 +46,6 @@ impl FromStr for Interval {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Interval, String> {
-        let seconds = |word: &str| {
-            let in_unit = |(unit, seconds)| word.strip_suffix(unit)?.parse::<u32>().ok()?.checked_mul(seconds);
-            [('s', 1), ('m', 60), ('h', 3600)].into_iter().find_map(in_unit)
-        };
         let read = || {
             let rest = text.strip_prefix("@every ")?;
             let (every, offset) = rest.split_once(" +").unwrap_or((rest, "0s"));
@@ -57,9 +53,32 @@ impl FromStr for Interval {
         };
         match read() {
             Some((every_s, offset_s)) => Ok(Interval::new(every_s, offset_s)),
-            None => Err("write an interval as `@every 45s`, with the unit s, m or h; to fire 15 s later, add an \
-                         offset: `@every 45s +15s`"
-                .to_owned()),
+            None => {
+                Err("write an interval as `@every 45s` or `@every 1h30m`, in whole seconds and with the unit s, m or \
+                         h; to fire 15 s later, add an offset: `@every 45s +15s`"
+                    .to_owned())
+            }
+        }
+    }
+}
+
+/// Reads a duration as Go writes it, such as `90s`, `1h30m` or `1.5h`. `None` unless it is a whole number of seconds.
+fn seconds(text: &str) -> Option<u32> {
+    const NS_PER_S: u128 = 1_000_000_000;
+    let is_numeric = |c: char| c.is_ascii_digit() || c == '.';
+    let mut rest = text.strip_prefix('+').unwrap_or(text);
+    let mut total_ns = 0;
+    loop {
+        let (number, tail) = rest.split_at(rest.find(|c| !is_numeric(c))?);
+        let (unit, tail) = tail.split_at(tail.find(is_numeric).unwrap_or(tail.len()));
+        let (_, unit_ms) =
+            [("ms", 1), ("s", 1000), ("m", 60_000), ("h", 3_600_000)].into_iter().find(|(name, _)| *name == unit)?;
+        let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+        let digits: u64 = format!("{whole}{fraction}").parse().ok()?;
+        total_ns += u128::from(digits) * unit_ms * 1_000_000 / 10_u128.checked_pow(fraction.len().try_into().ok()?)?;
+        rest = tail;
+        if rest.is_empty() {
+            return u32::try_from(total_ns / NS_PER_S).ok().filter(|_| total_ns.is_multiple_of(NS_PER_S));
         }
     }
 }
@@ -75,6 +94,16 @@ mod tests {
         }
         for text in ["@every 0s", "@every 45", "@every 45s +45s", "@every -5s", "@daily", "@every 45s + 5s"] {
             assert!(text.parse::<Interval>().is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn durations_may_have_several_units_and_fractions() {
+        for text in ["1h30m", "1.5h", "1h29m60s", ".5h3600000ms", "1h30m0s"] {
+            assert_eq!(seconds(text), Some(5400), "{text}");
+        }
+        for text in ["1.5s", "500ms", "1h30", "h", "1..5h", "1d", "", "99999999999h"] {
+            assert_eq!(seconds(text), None, "{text}");
         }
     }
 

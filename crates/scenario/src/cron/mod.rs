@@ -2,11 +2,21 @@
 //! the manual.
 
 pub mod crontab;
+mod error;
 mod expression;
+mod foreign;
 pub mod interval;
+mod java;
+mod job_name;
 #[cfg(test)]
 mod tests;
 pub mod timetable;
+mod warning;
+mod words;
+pub mod zone;
 
 pub use crate::read::schedule::parse;
 pub use crate::write::catalog as to_toml;
+pub use error::{InvalidCatalog, InvalidSchedule};
+pub use timetable::check;
+pub use warning::{Warning, warnings};

@@ -3,131 +3,162 @@
 
 use std::iter::successors;
 
-use chrono::{DateTime, Datelike, LocalResult, NaiveDateTime, Offset, TimeDelta, TimeZone};
-use chrono_tz::{GapInfo, TZ_VARIANTS, Tz};
+use chrono::{DateTime, Datelike, NaiveDateTime, TimeDelta};
+use locks::catalog::{Dialect, Schedule};
 
+use super::error::MAX_BYTES;
 use super::expression::Expression;
+use super::foreign::Foreign;
 use super::interval::Interval;
-use crate::read::hints::hint;
+use super::java::{Pattern, quartz, spring};
+use super::words::check_typing;
+use super::zone::{self, Occurrence, Zone};
+use super::{InvalidCatalog, InvalidSchedule};
 
-const MAX_BYTES: usize = 250;
-/// No change of daylight saving time moves the clock further than this.
-const LONGEST_SHIFT: TimeDelta = TimeDelta::hours(3);
 /// The maximum number of local times to try when searching for a fire time. Without a limit, the search would never end
 /// for an expression that only matches times skipped by daylight saving time.
 const MAX_CANDIDATES: usize = 20_000;
-
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum InvalidSchedule {
-    #[error(
-        "a cron expression must have five fields (minute, hour, day, month, weekday), or six with seconds as the first \
-         field, but this one has {0}"
-    )]
-    FieldCount(usize),
-    #[error(
-        "`{text}` is not a valid {field}; use {values}, a list (1,5), an ascending range (1-5), `*` or a step (*/5)"
-    )]
-    Field { text: String, field: &'static str, values: &'static str },
-    #[error("a list must not contain spaces; remove the space after `{0}`")]
-    SpaceInList(String),
-    #[error("the character {0} is not allowed; type ranges with a plain hyphen (-), and leave out quotes")]
-    Character(char),
-    #[error("this looks like a crontab line with its command; leave the command out and write only `{0}`")]
-    HasCommand(String),
-    #[error(
-        "this expression never fires, because month `{month}` has no day `{day}`; use `L` for the last day of a month"
-    )]
-    Never { day: String, month: String },
-    #[error("`@reboot` runs when a machine starts and has no fire times; use a cron expression")]
-    Reboot,
-    #[error("`{0}` is unknown; use @hourly, @daily, @weekly, @monthly, @yearly or an interval such as `@every 45s`")]
-    Nickname(String),
-    #[error("{0}")]
-    Interval(String),
-    #[error("unknown time zone {name:?}{hint}")]
-    Zone { name: String, hint: String },
-    #[error(
-        "{0:?} is not a valid time; write it with its offset, such as 2027-03-28T02:30:00+01:00 (years 1970 to 2099)"
-    )]
-    Time(String),
-    #[error("the expression or time zone is too long; use at most {MAX_BYTES} characters")]
-    TooLong,
-}
+/// How far to search for an earlier fire time: about 70 years.
+const LONGEST_GAP_MS: i64 = 1 << 41;
 
 pub struct Timetable {
     rule: Rule,
-    zone: Tz,
+    clock_change: ClockChange,
+    pub(super) zone: Zone,
 }
 
 enum Rule {
     Cron(Box<Expression>),
+    Java(Pattern),
     Interval(Interval),
 }
 
+/// What happens to a local time that daylight saving time skips or repeats.
+#[derive(Clone, Copy)]
+enum ClockChange {
+    /// A skipped time fires right after the gap, and a repeated time fires the first time.
+    FiresOnce,
+    /// A skipped time does not fire, and a repeated time fires twice.
+    FollowsClock,
+    /// A skipped time does not fire, and a repeated time fires the second time.
+    FiresSecondTime,
+}
+
+impl Rule {
+    fn parse(text: &str, dialect: Dialect) -> Result<Rule, InvalidSchedule> {
+        let words: Vec<&str> = text.split_whitespace().collect();
+        check_typing(&words)?;
+        let lower_case = words.join(" ").to_lowercase();
+        match dialect {
+            _ if lower_case.starts_with("@every") => {
+                lower_case.parse().map(Rule::Interval).map_err(InvalidSchedule::Interval)
+            }
+            Dialect::Default | Dialect::Cron => Ok(Rule::Cron(Box::new(Expression::parse(text)?))),
+            Dialect::Spring => spring::parse(&lower_case).map(Rule::Java),
+            Dialect::Quartz => quartz::parse(&lower_case).map(Rule::Java),
+        }
+    }
+
+    /// Adds to an error which scheduler the expression may come from.
+    fn explain(error: InvalidSchedule, text: &str, dialect: Dialect) -> InvalidSchedule {
+        if let Some(foreign) = Foreign::of(text) {
+            return InvalidSchedule::Foreign(foreign);
+        }
+        // Whoever has chosen a dialect knows the scheduler. Another dialect would accept a mistake with another meaning.
+        let mut others = Dialect::JAVA.into_iter().filter(|_| dialect == Dialect::Default);
+        let accepts =
+            |other: &Dialect| matches!(Rule::parse(text, *other), Ok(Rule::Java(read)) if read.ignored.is_none());
+        match others.find(accepts) {
+            Some(dialect) => InvalidSchedule::OtherDialect { error: Box::new(error), dialect },
+            None => error,
+        }
+    }
+}
+
 impl Timetable {
+    /// Reads an expression without a dialect.
     pub fn new(cron: &str, time_zone: &str) -> Result<Timetable, InvalidSchedule> {
+        Timetable::in_dialect(cron, time_zone, Dialect::Default)
+    }
+
+    pub fn of(schedule: &Schedule) -> Result<Timetable, InvalidSchedule> {
+        Timetable::in_dialect(&schedule.cron, &schedule.time_zone, schedule.dialect)
+    }
+
+    pub fn in_dialect(cron: &str, time_zone: &str, dialect: Dialect) -> Result<Timetable, InvalidSchedule> {
         if cron.len() > MAX_BYTES {
             return Err(InvalidSchedule::TooLong);
         }
-        let lower_case = cron.trim().to_lowercase();
-        let rule = match lower_case.starts_with("@every") {
-            true => Rule::Interval(lower_case.parse().map_err(InvalidSchedule::Interval)?),
-            false => Rule::Cron(Box::new(Expression::parse(cron)?)),
+        let (prefix, text) = zone::split_prefix(cron)?;
+        let rule = Rule::parse(text, dialect).map_err(|error| Rule::explain(error, text, dialect))?;
+        let clock_change = match &rule {
+            Rule::Cron(expression) if expression.has_fixed_time => ClockChange::FiresOnce,
+            _ if dialect == Dialect::Quartz => ClockChange::FiresSecondTime,
+            _ => ClockChange::FollowsClock,
         };
-        Ok(Timetable { rule, zone: zone(time_zone)? })
+        Ok(Timetable { rule, clock_change, zone: Zone::parse(time_zone)?.with_prefix(prefix)? })
     }
 
     /// Enables the deliberate bug `binder/local-time`: the schedule fires whenever the local time matches. It can then
     /// fire twice in the night when daylight saving time ends.
     #[must_use]
-    pub fn ignoring_clock_changes(mut self) -> Timetable {
-        if let Rule::Cron(expression) = &mut self.rule {
-            expression.has_fixed_time = false;
-        }
-        self
+    pub fn ignoring_clock_changes(self) -> Timetable {
+        Timetable { clock_change: ClockChange::FollowsClock, ..self }
+    }
+
+    /// The part of the expression that its scheduler accepts, but does not read.
+    pub(super) fn ignored(&self) -> Option<&str> {
+        if let Rule::Java(pattern) = &self.rule { pattern.ignored.as_deref() } else { None }
     }
 
     /// The first fire time after `ms`. `None` if the schedule never fires again.
     pub fn after(&self, ms: i64) -> Option<i64> {
-        let expression = match &self.rule {
-            Rule::Interval(interval) => return Some(interval.after(ms)),
-            Rule::Cron(expression) => expression,
+        match &self.rule {
+            Rule::Interval(interval) => Some(interval.after(ms)),
+            Rule::Cron(expression) => self.first_match(ms, |local| expression.after(local)),
+            Rule::Java(pattern) => self.first_match(ms, |local| pattern.after(local)),
+        }
+    }
+
+    /// The first instant after `ms` at which one of the local times that `next` finds makes the job fire.
+    fn first_match(&self, ms: i64, next: impl Fn(NaiveDateTime) -> Option<NaiveDateTime>) -> Option<i64> {
+        let first_after = |start: NaiveDateTime| {
+            let matches = successors(next(start), |local| next(*local)).take(MAX_CANDIDATES);
+            matches.flat_map(|local| self.instants(local)).flatten().find(|fire_ms| *fire_ms > ms)
         };
-        let utc = DateTime::from_timestamp(ms.div_euclid(1000), 0)?.naive_utc();
-        // When the clocks go back, the next fire time can have an earlier local time than now. So search with both UTC
-        // offsets: the one before and the one after the clock change.
-        let mut offsets = vec![self.offset_at(utc - LONGEST_SHIFT), self.offset_at(utc + LONGEST_SHIFT)];
-        offsets.dedup();
-        let first_with = |offset: TimeDelta| {
-            let matches = successors(expression.after(utc + offset), |local| expression.after(*local));
-            let instants =
-                matches.take(MAX_CANDIDATES).flat_map(|local| self.instants(local, expression.has_fixed_time));
-            instants.flatten().map(|at| at.timestamp_millis()).find(|fire_ms| *fire_ms > ms)
-        };
-        offsets.into_iter().filter_map(first_with).min()
+        // When the clocks go back, the next fire time can have an earlier local time than now.
+        let repeated = self.zone.start_of_repetition(ms).map(|local| local - TimeDelta::seconds(1));
+        [self.zone.local(ms), repeated].into_iter().flatten().filter_map(first_after).min()
     }
 
     /// Converts a local time that matches the expression into the zero, one or two instants at which the job fires.
-    fn instants(&self, local: NaiveDateTime, exactly_once: bool) -> [Option<DateTime<Tz>>; 2] {
-        match self.zone.from_local_datetime(&local) {
-            LocalResult::Single(at) => [Some(at), None],
-            LocalResult::Ambiguous(first, second) => [Some(first), (!exactly_once).then_some(second)],
-            LocalResult::None if exactly_once => [GapInfo::new(&local, &self.zone).and_then(|gap| gap.end), None],
-            LocalResult::None => [None, None],
+    fn instants(&self, local: NaiveDateTime) -> [Option<i64>; 2] {
+        match (self.zone.occurrence(local), self.clock_change) {
+            (Occurrence::Once(at), _)
+            | (Occurrence::Twice(at, _), ClockChange::FiresOnce)
+            | (Occurrence::Twice(_, at), ClockChange::FiresSecondTime) => [Some(at), None],
+            (Occurrence::Twice(first, second), ClockChange::FollowsClock) => [Some(first), Some(second)],
+            (Occurrence::Skipped { gap_end_ms }, ClockChange::FiresOnce) => [gap_end_ms, None],
+            (Occurrence::Skipped { .. }, _) => [None, None],
         }
     }
 
-    /// The last fire time at or before `ms`. Assumes that the zone's UTC offset did not change between that fire time
-    /// and `ms`.
+    /// The last fire time at or before `ms`.
     pub fn at_or_before(&self, ms: i64) -> Option<i64> {
-        match &self.rule {
-            Rule::Interval(interval) => Some(interval.at_or_before(ms)),
-            Rule::Cron(expression) => {
-                let utc = DateTime::from_timestamp(ms.div_euclid(1000), 0)?.naive_utc();
-                let offset = self.offset_at(utc);
-                Some((expression.at_or_before(utc + offset)? - offset).and_utc().timestamp_millis())
-            }
+        if let Rule::Interval(interval) = &self.rule {
+            return Some(interval.at_or_before(ms));
         }
+        let fires_since = |since_ms: &i64| self.after(*since_ms).is_some_and(|fire_ms| fire_ms <= ms);
+        let spans =
+            successors(Some(1024), |span_ms| Some(span_ms * 2)).take_while(|span_ms| *span_ms <= LONGEST_GAP_MS);
+        let mut early_ms = spans.map(|span_ms| ms - span_ms).find(fires_since)?;
+        let mut late_ms = ms;
+        // Two fire times are at least a second apart.
+        while late_ms - early_ms > 1000 {
+            let middle_ms = early_ms.midpoint(late_ms);
+            if fires_since(&middle_ms) { early_ms = middle_ms } else { late_ms = middle_ms }
+        }
+        self.after(early_ms)
     }
 
     pub fn times_after(&self, ms: i64) -> impl Iterator<Item = i64> {
@@ -136,38 +167,24 @@ impl Timetable {
 
     /// Formats the next `count` fire times in the schedule's zone, and points out where the clocks change.
     pub fn preview(&self, after_ms: i64, count: usize) -> Vec<String> {
-        let mut offset = self.offset_at(DateTime::from_timestamp_millis(after_ms).unwrap_or_default().naive_utc());
-        let times = self.times_after(after_ms).take(count).filter_map(DateTime::from_timestamp_millis);
-        let line = |at: DateTime<_>| {
-            let before = std::mem::replace(&mut offset, self.offset_at(at.naive_utc()));
-            let note = match (offset - before).num_minutes() {
+        let mut offset_s = self.zone.offset_s(after_ms);
+        let line = |ms: i64| {
+            let before_s = std::mem::replace(&mut offset_s, self.zone.offset_s(ms));
+            let note = match (offset_s - before_s) / 60 {
                 0 => String::new(),
                 minutes @ 1.. => format!(" (clocks went forward {minutes} min)"),
                 minutes => format!(" (clocks went back {} min)", -minutes),
             };
-            format!("{}{note}", at.with_timezone(&self.zone).format("%a %Y-%m-%d %H:%M:%S %:z"))
+            format!("{}{note}", self.zone.format(ms))
         };
-        times.map(line).collect()
-    }
-
-    fn offset_at(&self, utc: NaiveDateTime) -> TimeDelta {
-        TimeDelta::seconds(self.zone.offset_from_utc_datetime(&utc).fix().local_minus_utc().into())
+        self.times_after(after_ms).take(count).map(line).collect()
     }
 }
 
-/// Looks up a time zone by its IANA name, ignoring case.
-pub fn zone(name: &str) -> Result<Tz, InvalidSchedule> {
-    if name.len() > MAX_BYTES {
-        return Err(InvalidSchedule::TooLong);
-    }
-    let wanted = name.trim().replace(' ', "_");
-    TZ_VARIANTS.iter().copied().find(|zone| zone.name().eq_ignore_ascii_case(&wanted)).ok_or_else(|| {
-        let names = || TZ_VARIANTS.iter().map(|zone| zone.name());
-        let of_city =
-            names().find(|known| known.rsplit('/').next().is_some_and(|city| city.eq_ignore_ascii_case(&wanted)));
-        let hint = Some(hint(of_city.unwrap_or(&wanted), names())).filter(|hint| !hint.is_empty());
-        let hint = hint.unwrap_or_else(|| "; use a name such as Europe/Berlin or UTC".to_owned());
-        InvalidSchedule::Zone { name: name.to_owned(), hint }
+/// Checks a catalog after an edit, which may have changed an expression without its dialect, or the other way round.
+pub fn check(catalog: &[Schedule]) -> Result<(), InvalidCatalog> {
+    catalog.iter().filter(|schedule| !schedule.follows_every_s()).try_for_each(|schedule| {
+        Timetable::of(schedule).map(drop).map_err(|error| InvalidCatalog { name: schedule.name.clone(), error })
     })
 }
 

@@ -3,13 +3,19 @@
 
 use std::collections::BTreeMap;
 
-use locks::catalog::{self, Change, Edit, MAX_NAME, MAX_SCHEDULES, Misfire, Schedule};
+use locks::catalog::{self, Change, Dialect, Edit, MAX_NAME, MAX_SCHEDULES, Misfire, Schedule};
 
 use super::node::{Node, Table, Value};
 use super::problems::Problems;
-use super::values::{text, word};
-use crate::cron::timetable::{self, InvalidSchedule, Timetable};
+use super::values::{number, text, word};
+use crate::cron::InvalidSchedule;
+use crate::cron::timetable::{self, Timetable};
+use crate::cron::zone::{Zone, split_prefix};
 use crate::{Problem, Scenario};
+
+/// A timer is always a little late, so a shorter grace time could skip every slot.
+const MIN_GRACE_MS: u64 = 1000;
+const MAX_GRACE_MS: u64 = 366 * 86_400_000;
 
 /// Parses the schedules from a scenario file, or from a file that has only `[[schedule]]` tables.
 pub fn parse(text: &str) -> Result<Vec<Schedule>, Vec<Problem>> {
@@ -34,7 +40,7 @@ pub(super) fn schedules(node: &Node, problems: &mut Problems) -> Vec<Schedule> {
     for item in items.iter().take(MAX_SCHEDULES + 1) {
         let Some(mut table) = Table::of(item, "`schedule`", problems) else { continue };
         let name = table.need("name", problems).and_then(|node| schedule_name(node, "name", problems));
-        let settings = schedule_settings(&mut table, problems);
+        let settings = schedule_settings(&mut table, Some(Dialect::Default), problems);
         table.done(problems);
         let Some(name) = name else { continue };
         match catalog::apply(schedules.clone(), &[Change::Add(name, settings)]) {
@@ -58,32 +64,57 @@ pub(crate) fn schedule_name(node: &Node, key: &str, problems: &mut Problems) -> 
     is_valid.then_some(name)
 }
 
-pub(crate) fn schedule_settings(table: &mut Table<'_>, problems: &mut Problems) -> Edit {
+/// `implied` is the dialect that applies if the table names none. It is `None` in an edit, which keeps the old one.
+pub(crate) fn schedule_settings(table: &mut Table<'_>, implied: Option<Dialect>, problems: &mut Problems) -> Edit {
     let rules = Misfire::RULES.map(|rule| (rule.name(), rule));
-    let cron = table.get("cron").and_then(|node| cron(node, problems));
-    let time_zone = table.get("time_zone").and_then(|node| zone(node, problems));
-    let resets_work = matches!(table.get("work_ms"), Some(Node { value: Value::Text(text), .. }) if text == "default");
+    let dialects = Dialect::ALL.map(|dialect| (dialect.name(), dialect));
+    let cron_node = table.get("cron");
+    let dialect = table.get("dialect").map(|node| word(node, "dialect", &dialects, problems));
+    let mut time_zone = table.get("time_zone").and_then(|node| zone(node, problems));
+    let cron = cron_node.and_then(|node| cron(node, dialect.unwrap_or(implied), &mut time_zone, problems));
+    let resets_work = table.get("work_ms").is_some_and(is_default);
+    let work_ms = if resets_work { None } else { table.ms("work_ms", 0, problems) };
+    let misfire = table.get("misfire").and_then(|node| word(node, "misfire", &rules, problems));
+    let grace = table.get("misfire_grace_ms");
+    let grace_ms = |node| number(node, "misfire_grace_ms", MIN_GRACE_MS..=MAX_GRACE_MS, problems);
     Edit {
         cron,
-        time_zone,
-        work_ms: if resets_work { None } else { table.ms("work_ms", 0, problems) },
+        dialect: dialect.flatten(),
+        time_zone: time_zone.map(|zone| zone.to_string()),
+        work_ms,
         resets_work,
-        misfire: table.get("misfire").and_then(|node| word(node, "misfire", &rules, problems)),
+        misfire,
+        misfire_grace_ms: grace.filter(|node| !is_default(node)).and_then(grace_ms),
+        resets_grace: grace.is_some_and(is_default),
         paused: table.flag("paused", problems),
     }
 }
 
-/// Reads a cron expression. An invalid expression is reported but still returned, so that the caller does not also
-/// report it as missing.
-fn cron(node: &Node, problems: &mut Problems) -> Option<String> {
-    let cron = text(node, "cron", problems)?.split_whitespace().collect::<Vec<_>>().join(" ");
-    reported(Timetable::new(&cron, "UTC"), node, problems);
-    Some(cron)
+fn is_default(node: &Node) -> bool {
+    matches!(&node.value, Value::Text(text) if text == "default")
 }
 
-fn zone(node: &Node, problems: &mut Problems) -> Option<String> {
+/// Reads a cron expression, and moves the zone of a `CRON_TZ=` prefix to `time_zone`. If the dialect is not known, any
+/// will do. An invalid expression is reported but still returned, so that the caller does not also report it as missing.
+fn cron(
+    node: &Node,
+    dialect: Option<Dialect>,
+    time_zone: &mut Option<Zone>,
+    problems: &mut Problems,
+) -> Option<String> {
+    let written = text(node, "cron", problems)?.split_whitespace().collect::<Vec<_>>().join(" ");
+    let setting = time_zone.map_or("UTC".to_owned(), |zone| zone.to_string());
+    let read = |dialect: Dialect| Timetable::in_dialect(&written, &setting, dialect);
+    let dialect = dialect.or_else(|| Dialect::ALL.into_iter().find(|dialect| read(*dialect).is_ok()));
+    reported(read(dialect.unwrap_or_default()), node, problems);
+    let (prefix, cron) = split_prefix(&written).unwrap_or((None, &written));
+    *time_zone = prefix.or(*time_zone);
+    Some(cron.to_owned())
+}
+
+fn zone(node: &Node, problems: &mut Problems) -> Option<Zone> {
     let name = text(node, "time_zone", problems)?;
-    reported(timetable::zone(&name), node, problems).map(|zone| zone.name().to_owned())
+    reported(Zone::parse(&name), node, problems)
 }
 
 pub(super) fn zone_rules(node: &Node, problems: &mut Problems) -> BTreeMap<String, String> {
@@ -95,8 +126,8 @@ pub(super) fn zone_rules(node: &Node, problems: &mut Problems) -> BTreeMap<Strin
         if !problems.has_room_at(&entry.span) {
             return None;
         }
-        let name = reported(timetable::zone(&entry.key), node, problems)?.name().to_owned();
-        Some((name, zone(&entry.node, problems)?))
+        let name = reported(Zone::parse(&entry.key), node, problems)?.to_string();
+        Some((name, zone(&entry.node, problems)?.to_string()))
     });
     rules.collect()
 }

@@ -5,12 +5,14 @@ pub(crate) mod file;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args as ClapArgs, Subcommand};
 use engine::output;
 use locks::action::Action;
-use locks::catalog::Change;
-use scenario::cron::crontab;
+use locks::catalog::{Change, Dialect, Schedule};
 use scenario::cron::timetable::{self, Timetable};
+use scenario::cron::zone::Zone;
+use scenario::cron::{self, crontab};
 use serde_json::{Value, json};
 
 use self::file::CatalogFile;
@@ -22,8 +24,11 @@ pub enum Command {
     Next {
         /// The cron expression, in quotes: '30 2 * * mon-fri'.
         cron: String,
-        /// The time zone's IANA name, such as Europe/Berlin.
-        #[arg(long, value_name = "ZONE", default_value = "UTC")]
+        /// The scheduler that the expression is written for. `default` is `cron`, with warnings where the others differ.
+        #[arg(long, value_parser = dialect(), ignore_case = true, default_value = "default")]
+        dialect: Dialect,
+        /// The time zone's IANA name, such as Europe/Berlin, or an offset, such as UTC+8.
+        #[arg(long, value_name = "ZONE", allow_hyphen_values = true, default_value = "UTC")]
         time_zone: String,
         /// Start at this date or time, such as 2027-03-27 (default: now).
         #[arg(long, value_name = "TIME", value_parser = timetable::parse_time)]
@@ -54,7 +59,7 @@ pub enum Command {
         /// The crontab; `-` reads standard input.
         crontab: PathBuf,
         /// The time zone of lines without CRON_TZ.
-        #[arg(long, value_name = "ZONE", default_value = "UTC")]
+        #[arg(long, value_name = "ZONE", allow_hyphen_values = true, default_value = "UTC")]
         time_zone: String,
     },
 }
@@ -74,20 +79,33 @@ pub struct Settings {
     /// The cron expression, in quotes.
     #[arg(long, value_name = "EXPRESSION")]
     cron: Option<String>,
-    /// The time zone's IANA name, such as Europe/Berlin.
-    #[arg(long, value_name = "ZONE")]
+    /// The scheduler that the expression is written for. `default` is `cron`, with warnings where the others differ.
+    #[arg(long, value_parser = dialect(), ignore_case = true)]
+    dialect: Option<Dialect>,
+    /// The time zone's IANA name, such as Europe/Berlin, or an offset, such as UTC+8.
+    #[arg(long, value_name = "ZONE", allow_hyphen_values = true)]
     time_zone: Option<String>,
     /// How long the job works, in milliseconds. `default` uses the run's setting.
     #[arg(long, value_name = "MS")]
     work_ms: Option<String>,
-    /// Which missed firings to catch up on: `first`, `all`, or `skip` (none).
+    /// Which missed firings to catch up on: `first`, `latest`, `all`, or `skip` (none).
     #[arg(long, value_name = "RULE")]
     misfire: Option<String>,
+    /// A firing that is this many milliseconds late is never caught up on. `default` removes the limit.
+    #[arg(long, value_name = "MS")]
+    misfire_grace_ms: Option<String>,
+}
+
+fn dialect() -> impl TypedValueParser<Value = Dialect> {
+    let named = |name: String| Dialect::ALL.into_iter().find(|dialect| dialect.name().eq_ignore_ascii_case(&name));
+    PossibleValuesParser::new(Dialect::ALL.map(Dialect::name)).map(move |name| named(name).unwrap_or_default())
 }
 
 pub fn main(command: Command) -> ExitCode {
     let status = match command {
-        Command::Next { cron, time_zone, from, count } => next(&cron, &time_zone, from, count),
+        Command::Next { cron, dialect, time_zone, from, count } => {
+            next(&Schedule { dialect, time_zone, ..Schedule::new("", &cron) }, from, count)
+        }
         Command::List { file } => CatalogFile::open(&file).map(|file| list(&file)),
         Command::Add(settings) => change("add", &settings.target, settings.json()),
         Command::Edit(settings) => change("edit", &settings.target, settings.json()),
@@ -102,38 +120,63 @@ pub fn main(command: Command) -> ExitCode {
 impl Settings {
     /// Converts the command-line options to the JSON fields of a `schedule` action.
     fn json(&self) -> Value {
-        let work_ms = self.work_ms.as_ref().map(|text| text.parse::<i64>().map_or_else(|_| json!(text), Value::from));
+        let number = |text: &String| text.parse::<i64>().map_or_else(|_| json!(text), Value::from);
         let all = [
             ("cron", json!(self.cron)),
+            ("dialect", json!(self.dialect)),
             ("time_zone", json!(self.time_zone)),
-            ("work_ms", json!(work_ms)),
+            ("work_ms", json!(self.work_ms.as_ref().map(number))),
             ("misfire", json!(self.misfire)),
+            ("misfire_grace_ms", json!(self.misfire_grace_ms.as_ref().map(number))),
         ];
         all.into_iter().filter(|(_, value)| !value.is_null()).collect()
     }
 }
 
-fn next(cron: &str, time_zone: &str, from_ms: Option<i64>, count: u16) -> Result<u8, String> {
-    let timetable = Timetable::new(cron, time_zone).map_err(|error| error.to_string())?;
+fn next(schedule: &Schedule, from_ms: Option<i64>, count: u16) -> Result<u8, String> {
+    let timetable = Timetable::of(schedule).map_err(|error| error.to_string())?;
     let from_ms = from_ms.unwrap_or_else(|| chrono::Utc::now().timestamp_millis());
     timetable.preview(from_ms, count.into()).iter().for_each(output::line);
+    for warning in cron::warnings(schedule, from_ms) {
+        output::error(format_args!("warning: {warning}"));
+    }
     Ok(EXIT_OK)
 }
 
 fn list(file: &CatalogFile) -> u8 {
+    let now_ms = chrono::Utc::now().timestamp_millis();
     let mut rows = vec![["name", "cron", "time zone", "work", "missed slots", "next"].map(str::to_owned).to_vec()];
     for schedule in &file.schedules {
-        let next = match Timetable::new(&schedule.cron, &schedule.time_zone) {
+        let next = match Timetable::of(schedule) {
             _ if schedule.paused => "paused".to_owned(),
-            Ok(timetable) => timetable.preview(chrono::Utc::now().timestamp_millis(), 1).concat(),
+            Ok(timetable) => timetable.preview(now_ms, 1).pop().unwrap_or_else(|| "never".to_owned()),
             Err(_) => "follows every_s".to_owned(),
         };
         let work = schedule.work_ms.map_or("default".to_owned(), |ms| format!("{ms} ms"));
-        let misfire = schedule.misfire.description().to_owned();
-        rows.push(vec![schedule.name.clone(), schedule.cron.clone(), schedule.time_zone.clone(), work, misfire, next]);
+        let misfire = schedule.misfire_in_words();
+        rows.push(vec![
+            schedule.name.clone(),
+            schedule.cron_in_words(),
+            schedule.time_zone.clone(),
+            work,
+            misfire,
+            next,
+        ]);
     }
     output::line(output::table(&rows).trim_end());
+    warn(&file.schedules, None);
     EXIT_OK
+}
+
+/// Prints the warnings about the fire times of `schedules` after `start_time`, or else after now.
+pub(crate) fn warn(schedules: &[Schedule], start_time: Option<&str>) {
+    let start_ms = start_time.and_then(|time| timetable::parse_time(time).ok());
+    let from_ms = start_ms.unwrap_or_else(|| chrono::Utc::now().timestamp_millis());
+    for schedule in schedules {
+        for warning in cron::warnings(schedule, from_ms) {
+            output::error(format_args!("warning: schedule {}: {warning}", schedule.name));
+        }
+    }
 }
 
 /// Parses the change as a `schedule` action, so that the command line accepts the same values as files and pages.
@@ -150,7 +193,7 @@ fn change(verb: &str, target: &Target, mut settings: Value) -> Result<u8, String
 }
 
 fn import(path: &Path, source: &Path, time_zone: &str) -> Result<u8, String> {
-    timetable::zone(time_zone).map_err(|error| error.to_string())?;
+    Zone::parse(time_zone).map_err(|error| error.to_string())?;
     let text = read_text(source, crontab::MAX_BYTES)?;
     let mut file = CatalogFile::open_or_empty(path).map_err(|error| {
         format!("{error}\nCheck the order of the arguments: first the catalog file, then the crontab.")
@@ -158,6 +201,9 @@ fn import(path: &Path, source: &Path, time_zone: &str) -> Result<u8, String> {
     let imported = crontab::read(&text, time_zone, &file.schedules);
     for (line, reason) in &imported.skipped {
         output::error(format_args!("{}:{line}: not imported: {reason}", source.display()));
+    }
+    for (line, note) in &imported.notes {
+        output::error(format_args!("{}:{line}: warning: {note}", source.display()));
     }
     if imported.schedules.is_empty() {
         return Err(format!("{} has no new job to import; a job looks like `0 6 * * * backup.sh`", source.display()));

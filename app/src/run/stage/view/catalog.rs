@@ -39,7 +39,7 @@ pub fn bindings(stage: &Stage, name: &str) -> Vec<Binding> {
             Some(None) => ("not loaded yet".to_owned(), true),
             Some(Some(old)) if current.is_some_and(|new| new.has_same_timer(old)) => ("old settings".to_owned(), true),
             Some(Some(old)) if old.paused => ("still paused".to_owned(), true),
-            Some(Some(old)) => (format!("still {} {}", old.cron, old.time_zone), true),
+            Some(Some(old)) => (format!("still {} {}", old.cron_in_words(), old.time_zone), true),
         };
         Binding { replica: replica.clone(), text, is_outdated }
     });

@@ -18,6 +18,7 @@ const BIND_LIMIT: Duration = Duration::from_secs(10);
 pub(super) async fn run(env: &Environment, update: &CatalogUpdate) -> Result<(), ActError> {
     let mut setup = env.state().setup.clone();
     setup.change_catalog(&update.changes).map_err(|error| ActError::BadValue(error.to_string()))?;
+    scenario::cron::check(&setup.schedules).map_err(|error| ActError::BadValue(error.to_string()))?;
     update.to.iter().flatten().try_for_each(|name| env.check_not_gone(name))?;
     env.stores.check_runs(Endpoint::Postgres)?;
     connections::reserve(&env.reservation, &setup).await?;

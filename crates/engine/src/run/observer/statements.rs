@@ -26,8 +26,8 @@ impl Observer {
 
     /// Replaces all cron schedules in one transaction, so that replicas never read half of a change.
     pub async fn write_catalog(&self, catalog: &[Schedule]) -> Result<(), ActError> {
-        const INSERT: &str = "insert into schedules (name, cron, time_zone, handler, work_ms, misfire, paused, position) \
-                              values ($1, $2, $3, $4, $5, $6, $7, $8)";
+        const INSERT: &str = "insert into schedules (name, cron, time_zone, handler, work_ms, misfire, paused, position, \
+                              dialect, misfire_grace_ms) values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)";
         let write = async {
             let mut transaction = self.pool.begin().await?;
             sqlx::query("delete from schedules").execute(&mut *transaction).await?;
@@ -41,6 +41,8 @@ impl Observer {
                     .bind(row.misfire.name())
                     .bind(row.paused)
                     .bind(position)
+                    .bind(row.dialect.name())
+                    .bind(row.misfire_grace_ms.map(u64::cast_signed))
                     .execute(&mut *transaction)
                     .await?;
             }

@@ -56,11 +56,12 @@ pub(super) fn CrontabImport() -> impl IntoView {
     .into_any()
 }
 
-fn summary(Imported { schedules, skipped }: Imported) -> AnyView {
+fn summary(Imported { schedules, skipped, notes }: Imported) -> AnyView {
     let counts = match (schedules.len(), skipped.len()) {
         (0, 0) => "This file has no job. A job looks like “0 6 * * * backup.sh”.".to_owned(),
         (added, skipped) => format!("Schedules added: {added}. Lines not imported: {skipped}."),
     };
-    let lines = skipped.into_iter().map(|(line, reason)| view! { <li>{format!("Line {line}: {reason}")}</li> });
+    let lines =
+        skipped.into_iter().chain(notes).map(|(line, reason)| view! { <li>{format!("Line {line}: {reason}")}</li> });
     view! { <p class="b">{counts}</p><ul>{lines.collect_view()}</ul> }.into_any()
 }

@@ -63,11 +63,11 @@ fn Row(name: String, editing: RwSignal<Option<Schedule>>, error: RwSignal<Option
     view! {
         <tr data-schedule=name.get_value()>
             <td class="b">{name.get_value()}{status}</td>
-            <td class="mono">{field(|schedule| schedule.cron)}</td>
+            <td class="mono">{field(|schedule| schedule.cron_in_words())}</td>
             {state.owner.then(|| view! { <td><Buttons name schedule editing error /></td> })}
             <td>{field(|schedule| schedule.time_zone)}</td>
             <td>{field(|schedule| schedule.work_ms.map_or("default".to_owned(), |ms| format!("{ms} ms")))}</td>
-            <td>{field(|schedule| schedule.misfire.description().to_owned())}</td>
+            <td>{field(|schedule| schedule.misfire_in_words())}</td>
             <td><span class="row">{move || bindings.get().into_iter().map(binding).collect_view()}</span></td>
         </tr>
     }

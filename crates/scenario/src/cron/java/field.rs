@@ -1,0 +1,65 @@
+//! What the parsers of Spring and Quartz know about a field.
+
+use locks::catalog::Dialect;
+
+use crate::cron::InvalidSchedule;
+
+pub(super) struct Field {
+    pub(super) name: &'static str,
+    pub(super) min: u32,
+    pub(super) max: u32,
+    /// What the field may contain, for error messages.
+    pub(super) values: &'static str,
+}
+
+const SIXTY: &str = "0 to 59, a list (1,5), a range (1-5), `*` or a step (0/5)";
+pub(super) const SECOND: Field = Field { name: "second", min: 0, max: 59, values: SIXTY };
+pub(super) const MINUTE: Field = Field { name: "minute", min: 0, max: 59, values: SIXTY };
+pub(super) const HOUR: Field =
+    Field { name: "hour", min: 0, max: 23, values: "0 to 23, a list (1,5), a range (1-5), `*` or a step (0/5)" };
+pub(super) const DAY: Field = Field {
+    name: "day of the month",
+    min: 1,
+    max: 31,
+    values: "1 to 31, a list (1,5), a range (1-5), `*`, `?`, a step (1/5), `L`, `L-3`, `LW` or `15W`",
+};
+pub(super) const MONTH: Field = Field {
+    name: "month",
+    min: 1,
+    max: 12,
+    values: "1 to 12 or JAN to DEC, a list (1,5), a range (1-5), `*` or a step (1/3)",
+};
+pub(super) const YEAR: Field = Field {
+    name: "year",
+    min: 1970,
+    max: 2199,
+    values: "1970 to 2199, a list (2027,2029), an ascending range (2027-2029), `*` or a step (2027/2)",
+};
+
+impl Field {
+    /// Reads a number that is in the field's range.
+    pub(super) fn value(&self, text: &str) -> Option<u32> {
+        number(text).filter(|value| (self.min..=self.max).contains(value))
+    }
+
+    pub(super) fn invalid(&self, text: &str, dialect: Dialect) -> InvalidSchedule {
+        InvalidSchedule::DialectField {
+            dialect,
+            text: text.to_ascii_uppercase(),
+            field: self.name,
+            values: self.values,
+        }
+    }
+}
+
+pub(super) fn number(text: &str) -> Option<u32> {
+    text.parse().ok().filter(|_| !text.starts_with('+'))
+}
+
+/// Splits `1-5/2` into the range and the step. `None` if the step is not a number.
+pub(super) fn split_step(item: &str) -> Option<(&str, Option<u32>)> {
+    match item.split_once('/') {
+        Some((range, step)) => Some((range, Some(number(step)?))),
+        None => Some((item, None)),
+    }
+}

@@ -1,0 +1,97 @@
+//! Parses the expressions of Spring's `@Scheduled`. Day and weekday must both match, and a week begins with Monday.
+
+use locks::catalog::Dialect;
+
+use super::day::Day;
+use super::field::{DAY, Field, HOUR, MINUTE, MONTH, SECOND, YEAR, number, split_step};
+use super::{Pattern, Values};
+use crate::cron::InvalidSchedule;
+use crate::cron::words::{MONTHS, WEEKDAYS, nickname};
+
+const WEEKDAY: Field = Field {
+    name: "day of the week",
+    min: 0,
+    max: 7,
+    values: "0 to 7 or MON to SUN, a list (MON,FRI), an ascending range (MON-FRI), `*`, `?`, `FRI#3` or `FRIL`",
+};
+
+/// `text` must be in lower case.
+pub(in crate::cron) fn parse(text: &str) -> Result<Pattern, InvalidSchedule> {
+    let words: Vec<&str> = nickname(text).unwrap_or(text).split_whitespace().collect();
+    let [second, minute, hour, day, month, weekday] = words[..] else {
+        return Err(InvalidSchedule::FieldCount { dialect: Dialect::Spring, found: words.len() });
+    };
+    let invalid = |field: &Field, text: &str| field.invalid(text, Dialect::Spring);
+    let plain = |field: &Field, text: &str| values(field, text).ok_or_else(|| invalid(field, text));
+    let monday_first = WEEKDAYS.into_iter().cycle().skip(1).take(7);
+    let pattern = Pattern {
+        seconds: plain(&SECOND, second)?,
+        minutes: plain(&MINUTE, minute)?,
+        hours: plain(&HOUR, hour)?,
+        days: days(day, day_of_month).ok_or_else(|| invalid(&DAY, day))?,
+        months: values(&MONTH, &numbered(month, MONTHS)).ok_or_else(|| invalid(&MONTH, month))?,
+        weekdays: days(&numbered(weekday, monday_first), day_of_week).ok_or_else(|| invalid(&WEEKDAY, weekday))?,
+        years: (YEAR.min..=YEAR.max).collect(),
+        ignored: None,
+    };
+    pattern.checked(&words)
+}
+
+/// Replaces names of three letters with their numbers, counted from 1.
+fn numbered(text: &str, names: impl IntoIterator<Item = &'static str>) -> String {
+    (1..).zip(names).fold(text.to_owned(), |text, (number, name)| text.replace(&name[..3], &number.to_string()))
+}
+
+fn values(field: &Field, text: &str) -> Option<Values> {
+    let items: Option<Vec<Values>> = text.split(',').map(|item| item_values(field, item)).collect();
+    Some(items?.into_iter().flatten().collect())
+}
+
+fn item_values(field: &Field, item: &str) -> Option<Values> {
+    let (range, step) = split_step(item)?;
+    let (first, last) = match range.split_once('-') {
+        Some((first, last)) => (field.value(first)?, field.value(last)?),
+        None if range == "*" => (field.min, field.max),
+        None if step.is_some() => (field.value(range)?, field.max),
+        None => (field.value(range)?, field.value(range)?),
+    };
+    let step = step.unwrap_or(1);
+    (first <= last && step > 0).then(|| (first..=last).step_by(step as usize).collect())
+}
+
+fn days(text: &str, item: fn(&str) -> Option<Vec<Day>>) -> Option<Vec<Day>> {
+    if text == "?" {
+        return Some(vec![Day::Any]);
+    }
+    Some(text.split(',').map(item).collect::<Option<Vec<_>>>()?.concat())
+}
+
+fn day_of_month(item: &str) -> Option<Vec<Day>> {
+    let day = if item == "l" {
+        Day::BeforeLast(0)
+    } else if item == "lw" {
+        Day::WorkdayNearLast(0)
+    } else if let Some(days) = item.strip_prefix("l-") {
+        Day::BeforeLast(number(days).filter(|days| *days > 0)?)
+    } else if let Some(day) = item.strip_suffix('w') {
+        Day::WorkdayNearUnlessLastSunday(DAY.value(day)?)
+    } else {
+        return Some(item_values(&DAY, item)?.into_iter().map(Day::OfMonth).collect());
+    };
+    Some(vec![day])
+}
+
+fn day_of_week(item: &str) -> Option<Vec<Day>> {
+    if let Some(weekday) = item.strip_suffix('l') {
+        return Some(vec![Day::LastOfWeekday(WEEKDAY.value(weekday)? % 7)]);
+    }
+    if let Some((weekday, nth)) = item.split_once('#') {
+        return Some(vec![Day::Nth { weekday: WEEKDAY.value(weekday)? % 7, nth: number(nth).filter(|nth| *nth > 0)? }]);
+    }
+    // `*` begins with Monday. Sunday counts as 0 where it begins a range of several days.
+    let item = match item.strip_prefix("7-") {
+        Some(rest) if !rest.starts_with('7') => format!("0-{rest}"),
+        _ => item.replacen('*', "1-7", usize::from(item == "*" || item.starts_with("*/"))),
+    };
+    Some(item_values(&WEEKDAY, &item)?.into_iter().map(|weekday| Day::OfWeek(weekday % 7)).collect())
+}

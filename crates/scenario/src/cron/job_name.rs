@@ -1,0 +1,104 @@
+//! Names an imported job after the first program in its command that does real work: `cd /srv && python3 send_mail.py`
+//! gives `send-mail`.
+
+use std::collections::BTreeMap;
+
+use locks::catalog::MAX_NAME;
+
+/// Common names in the user column of a system crontab.
+pub(super) const USERS: [&str; 4] = ["root", "www-data", "postgres", "nobody"];
+
+/// Commands that only test or prepare something. Their arguments do not name the job either.
+const PREPARATIONS: &str = ". [ [[ cd chdir command-v done echo elif exit export fi for hash if mkdir mountpoint pgrep \
+    pidof set sleep source test true type ulimit umask until which while";
+/// Shells, interpreters and other programs that run the command that follows them.
+const WRAPPERS: &str = "bash bundle chronic command dash env flock ionice java nice node nohup npm npx perl php pipenv \
+    pnpm poetry python ruby runuser setsid sh su sudo timeout uv yarn zsh";
+/// Further words that stand before a job's name: keywords of the shell, and the commands of task runners.
+const FILLERS: &str = "artisan console do else exec manage.py rails rake run runner then time";
+/// Options whose value does not name the job, each with the wrapper that it belongs to.
+const OPTIONS: [(&str, &str); 8] = [
+    ("sudo", "-u -g --user"),
+    ("runuser", "-u -g"),
+    ("su", "-s"),
+    ("timeout", "-s --signal"),
+    ("java", "-cp -classpath"),
+    ("php", "-c"),
+    ("rails", "-e --environment"),
+    ("runner", "-e --environment"),
+];
+/// Wrappers whose first argument is a lock file or a user.
+const WITH_OPERAND: &str = "flock su";
+
+pub(super) fn of(command: &[&str], variables: &BTreeMap<String, String>) -> String {
+    let command = without_user(command).join(" ").replace("command -v", "command-v");
+    let program = command.split(['&', '|', ';']).find_map(|part| program(part, variables));
+    let stem = program.and_then(|program| program.split('.').next()).unwrap_or_default().to_ascii_lowercase();
+    let words: Vec<&str> = stem.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty()).collect();
+    // Leave room for a suffix such as `-12`, which makes a duplicate name unique.
+    if words.is_empty() { "job".to_owned() } else { words.join("-").chars().take(MAX_NAME - 3).collect() }
+}
+
+/// Removes the user column. An unknown word is a user if a command begins right after it.
+fn without_user<'a>(command: &'a [&'a str]) -> &'a [&'a str] {
+    let [first, rest @ ..] = command else { return command };
+    let is_plain = first.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
+    let is_known = is_wrapper(first) || has(PREPARATIONS, first) || has(FILLERS, first);
+    let begins_command = match rest {
+        [".", file, ..] => file.contains('/') || file.starts_with('.'),
+        ["." | "export" | "set" | "test" | "type"] | ["export" | "set" | "type", ..] | [] => false,
+        ["test", option, ..] => option.len() == 2 && option.starts_with('-'),
+        [word, ..] => {
+            let is_script = [".sh", ".py", ".php", ".pl", ".rb"].iter().any(|ending| word.ends_with(ending));
+            is_wrapper(word) || has(PREPARATIONS, word) || word.contains("bin/") || (is_script && word.contains('/'))
+        }
+    };
+    if USERS.contains(first) || (is_plain && !is_known && begins_command) { rest } else { command }
+}
+
+/// The file name of the program that one simple command runs. `None` if the command only tests or prepares.
+fn program<'a>(command: &'a str, variables: &'a BTreeMap<String, String>) -> Option<&'a str> {
+    let mut words = command.split_whitespace().take_while(|word| !word.trim_start_matches(['1', '2']).starts_with('>'));
+    let mut wrapper = "";
+    let mut expects_operand = false;
+    while let Some(word) = words.next() {
+        let file = file_name(word, variables);
+        if OPTIONS.iter().any(|(owner, options)| *owner == wrapper && has(options, word)) {
+            words.next();
+        } else if has(PREPARATIONS, unquoted(word).trim_start_matches('(')) || (file == "test" && word.contains("bin/"))
+        {
+            return None;
+        } else if word.starts_with('-') || word.contains('=') || word.parse::<f64>().is_ok() {
+            continue;
+        } else if expects_operand {
+            expects_operand = false;
+        } else if is_wrapper(file) || has(FILLERS, file) {
+            wrapper = file;
+            expects_operand = has(WITH_OPERAND, file);
+        } else if file.starts_with(|c: char| c.is_ascii_alphabetic()) && !file.ends_with(".lock") {
+            return Some(file);
+        }
+    }
+    None
+}
+
+/// Ignores a version, as in `python3.12`.
+fn is_wrapper(file: &str) -> bool {
+    has(WRAPPERS, file.trim_end_matches(|c: char| c.is_ascii_digit() || c == '.'))
+}
+
+fn has(list: &str, word: &str) -> bool {
+    list.split(' ').any(|item| item == word)
+}
+
+/// The last part of a path, after expanding a variable such as `$BACKUP`.
+fn file_name<'a>(word: &'a str, variables: &'a BTreeMap<String, String>) -> &'a str {
+    let word = unquoted(word.trim_matches(['(', ')', '\\', '\'']));
+    let value = word.strip_prefix('$').and_then(|name| variables.get(name.trim_matches(['{', '}'])));
+    let path = value.and_then(|value| value.split_whitespace().next()).unwrap_or(word);
+    path.rsplit('/').next().unwrap_or(path)
+}
+
+pub(super) fn unquoted(text: &str) -> &str {
+    text.trim_matches(['"', '\'', '“', '”', '‘', '’'])
+}

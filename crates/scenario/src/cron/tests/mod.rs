@@ -1,0 +1,237 @@
+mod dialects;
+
+use locks::catalog::*;
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+
+use super::timetable::{Timetable, parse_time};
+use super::zone::Zone;
+use crate::Scenario;
+use crate::cron::{crontab, to_toml};
+use crate::read::schedule::parse;
+
+fn in_berlin(cron: &str, from: &str, count: usize) -> Vec<String> {
+    Timetable::new(cron, "europe/berlin").unwrap().preview(parse_time(from).unwrap(), count)
+}
+
+#[test]
+fn fixed_time_fires_once_when_the_clocks_change() {
+    assert_eq!(
+        in_berlin("30 2,14 * * *", "2027-03-28", 2),
+        ["Sun 2027-03-28 03:00:00 +02:00 (clocks went forward 60 min)", "Sun 2027-03-28 14:30:00 +02:00"]
+    );
+    assert_eq!(
+        in_berlin("30 2,14 * * *", "2027-10-31", 2),
+        ["Sun 2027-10-31 02:30:00 +02:00", "Sun 2027-10-31 14:30:00 +01:00 (clocks went back 60 min)"]
+    );
+}
+
+#[test]
+fn errors_name_the_mistake() {
+    for (cron, zone, message) in [
+        ("0 0 31 2 *", "UTC", "never fires, because month `2` has no day `31`"),
+        ("0 6 * * * /bin/backup", "UTC", "leave the command out and write only `0 6 * * *`"),
+        ("0 6 * * mon root monitor --all", "UTC", "write only `0 6 * * mon`"),
+        ("@daily backup", "UTC", "write only `@daily`"),
+        ("0 24 * * *", "UTC", "`24` is not a valid hour"),
+        (", * * * *", "UTC", "`,` is not a valid minute"),
+        ("*/0 * * * *", "UTC", "`*/0` is not a valid minute"),
+        ("0 9 * * 1, 3", "UTC", "remove the space after `1,`"),
+        ("0 9 * * 1–5", "UTC", "the character – is not allowed"),
+        ("“0 9 * * *”", "UTC", "the character “ is not allowed"),
+        ("@every 1d", "UTC", "the unit s, m or h"),
+        ("* * * *", "UTC", "this one has 4"),
+        ("@reboot", "UTC", "no fire times"),
+        ("@DAILY", "Tokyo", "did you mean `Asia/Tokyo`"),
+    ] {
+        let error = Timetable::new(cron, zone).err().unwrap().to_string();
+        assert!(error.contains(message), "{cron}: {error}");
+    }
+}
+
+#[test]
+fn crontab_from_windows_is_imported_and_skipped_lines_are_listed() {
+    let text = "\u{feff}# jobs\r\nB=/opt/backup.sh\r\n0 1 * * * $B --password=x\r\nCRON_TZ = “Asia/Tokyo”\r\n\
+        @daily\troot cd /srv && python3 send_mail.py\r\n@reboot start\r\nCRON_TZ=Mars/Base\r\n0 2 * * * lost\r\n";
+    let Imported { schedules, skipped, notes } = crontab::read(text, "UTC", &[Schedule::new("backup", "@daily")]);
+    let mail = Schedule { time_zone: "Asia/Tokyo".to_owned(), ..Schedule::new("send-mail", "@daily") };
+    assert_eq!(schedules, [Schedule::new("backup-2", "0 1 * * *"), mail]);
+    assert_eq!(skipped.iter().map(|(line, _)| *line).collect::<Vec<_>>(), [6, 8]);
+    assert!(matches!(&notes[..], [(4, note)] if note.contains("Debian")), "{notes:?}");
+    assert_eq!(crontab::read(text, "UTC", &schedules).schedules, [], "a second import must add nothing");
+}
+
+#[test]
+fn skipped_crontab_lines_name_the_mistake() {
+    for (line, message) in [
+        ("0 9 1, 15 * * job.sh", "remove the space"),
+        ("[[schedule]]", "is a catalog"),
+        ("0 9 * * *", "no command"),
+        ("@daily root", "no command"),
+        ("0 0 9 * * FRI-MON /opt/weekend.sh", "six time fields"),
+        ("0 0 9 * * monday /opt/weekly.sh", "six time fields"),
+        ("0 0 9 * * mon-fry /opt/daily.sh", "six time fields"),
+        ("0 12 * * ? * job", "AWS"),
+        ("H 4 * * * job", "Jenkins"),
+        ("OnCalendar=daily", "systemd"),
+        ("CRON_TZ=Asia/Tokyo 30 4 * * * job", "a line of its own"),
+        ("CRON_TZ=GMT+8\n0 9 * * * job", "east or west"),
+        ("0 9 * * * # backup", "no command"),
+    ] {
+        let skipped = crontab::read(line, "UTC", &[]).skipped;
+        assert!(skipped[0].1.contains(message), "{skipped:?}");
+    }
+}
+
+#[test]
+fn job_of_a_task_runner_is_named_after_its_task() {
+    let text = "@daily python manage.py send_invoices\n@daily php artisan queue:prune\n\
+        @daily bundle exec rake db:cleanup\n@daily npm run report\n@daily ./run.sh";
+    let names: Vec<String> = crontab::read(text, "UTC", &[]).schedules.into_iter().map(|job| job.name).collect();
+    assert_eq!(names, ["send-invoices", "queue-prune", "db-cleanup", "report", "run"]);
+}
+
+#[test]
+fn job_is_named_after_the_program_that_does_the_work() {
+    for (command, name) in [
+        ("root if [ -x /opt/rotate ]; then /opt/rotate; fi", "rotate"),
+        ("root command -v sample > /dev/null && sample 1", "sample"),
+        (r"/bin/bash -l -c 'cd /srv/app && bin/rails runner -e production '\''Purge.run'\'''", "purge"),
+        ("deploy . /home/deploy/.profile && mailer send", "mailer"),
+        ("deploy /usr/local/bin/sync-stock", "sync-stock"),
+        ("root test -x /usr/sbin/anacron || ( cd / && run-parts /etc/cron.daily )", "run-parts"),
+        ("sudo -u shop python3.12 -u report.py 2>&1", "report"),
+        ("su - shop -c 'export A=1; nohup prune'", "prune"),
+        ("flock -w 10 /run/lock/pay /srv/payout", "payout"),
+        ("find . -name '*.tmp' -delete", "find"),
+        ("logrotate /etc/logrotate.conf", "logrotate"),
+        ("sat-solver", "sat-solver"),
+        ("/opt/mon", "mon"),
+    ] {
+        let imported = crontab::read(&format!("0 1 * * * {command}"), "UTC", &[]);
+        assert_eq!(imported.schedules, [Schedule::new(name, "0 1 * * *")], "{command}");
+    }
+}
+
+#[test]
+fn other_job_at_the_same_times_is_no_duplicate() {
+    let guarded = |job: &str| format!("*/5 * * * * root if [ -x /opt/{job} ]; then /opt/{job}; fi\n");
+    let first = crontab::read(&guarded("a"), "UTC", &[]).schedules;
+    assert_eq!(crontab::read(&guarded("b"), "UTC", &first).schedules, [Schedule::new("b", "*/5 * * * *")]);
+    let longer = guarded("a") + "*/5 * * * * /opt/a --other-tenant";
+    assert_eq!(crontab::read(&longer, "UTC", &first).schedules, [Schedule::new("a-2", "*/5 * * * *")]);
+}
+
+#[test]
+fn mistyped_weekday_is_not_taken_for_a_command() {
+    for weekday in ["FRI-MON", "MON-FRY", "mon-fry", "fry", "Mo-Fr", "thurs", "wensday", "MON,WEN", "weekdays"] {
+        let error = Timetable::new(&format!("0 0 9 * * {weekday}"), "UTC").err().unwrap().to_string();
+        assert!(error.contains("not a valid day of the week"), "{weekday}: {error}");
+    }
+}
+
+#[test]
+fn full_names_and_a_zone_prefix_are_read() {
+    let first =
+        |cron: &str| Timetable::new(cron, "UTC").unwrap().preview(parse_time("2027-01-01").unwrap(), 1).concat();
+    assert_eq!(first("0 9 * * monday"), "Mon 2027-01-04 09:00:00 +00:00");
+    assert_eq!(first("0 0 9 * February Tuesday-THURSDAY"), "Tue 2027-02-02 09:00:00 +00:00");
+    assert_eq!(first("CRON_TZ=Asia/Tokyo 30 04 * * *"), "Sat 2027-01-02 04:30:00 +09:00");
+
+    let catalog = |zone: &str| parse(&format!("[[schedule]]\nname = 'a'\ncron = 'TZ=Asia/Tokyo @daily'\n{zone}"));
+    let in_tokyo = Schedule { time_zone: "Asia/Tokyo".to_owned(), ..Schedule::new("a", "@daily") };
+    assert_eq!(catalog("").unwrap(), [in_tokyo]);
+    assert!(catalog("time_zone = 'Europe/Berlin'").is_err());
+}
+
+#[test]
+fn offsets_are_read_as_in_java() {
+    for (written, name) in [
+        ("GMT+8", "UTC+08:00"),
+        ("utc +5:30", "UTC+05:30"),
+        ("-0330", "UTC-03:30"),
+        ("UTC−03:00", "UTC-03:00"),
+        ("Etc/GMT+8", "Etc/GMT+8"),
+    ] {
+        assert_eq!(Zone::parse(written).unwrap().to_string(), name);
+        assert_eq!(Zone::parse(name), Zone::parse(written));
+    }
+}
+
+#[test]
+fn zone_is_suggested_only_beyond_doubt() {
+    for (written, meant) in
+        [("Europe/Berln", "Europe/Berlin"), ("new york", "America/New_York"), ("Aisa/Tokyo", "Asia/Tokyo")]
+    {
+        assert!(Zone::parse(written).unwrap_err().to_string().contains(&format!("did you mean `{meant}`")));
+    }
+    for written in
+        ["IST", "PST", "Asia/Mumbai", "Asia/Delhi", "America/Dallas", "GMT+25", "GMT+5:3", "Etc/GMT+15", "GMT8"]
+    {
+        let error = Zone::parse(written).unwrap_err().to_string();
+        assert!(!error.contains("did you mean"), "{error}");
+    }
+}
+
+#[test]
+fn scenario_keeps_its_catalog_when_it_is_written_and_read() {
+    let text = r#"name = "x"
+        title = "x"
+        setup = { start_time = 2027-01-01T00:00:00Z, replica.B.zone_rules = { UTC = "Asia/Tokyo" } }
+        schedule = [{ name = "send-digests" }, { name = "Mail", cron = "@daily", dialect = "spring", misfire_grace_ms = 5000, work_ms = 7, misfire = "all", paused = true }]
+        step = [{ schedule = { edit = "mail", work_ms = "default", misfire_grace_ms = "default", dialect = "default", to = "A" } }, { time = "2027-01-02" }]"#;
+    let scenario = Scenario::parse(text).unwrap();
+    let again = Scenario::parse(&scenario.to_toml()).unwrap();
+    assert_eq!((&again.setup, &again.steps[0].action), (&scenario.setup, &scenario.steps[0].action));
+    assert_eq!(again.setup.schedules[1].misfire, Misfire::All);
+}
+
+#[test]
+fn impossible_changes_are_refused() {
+    let one = || vec![Schedule::new("a", "@daily")];
+    assert_eq!(apply(one(), &[Change::Delete("a".into())]), Err(CatalogError::Empty));
+    assert_eq!(apply(one(), &[Change::adding(&one()[0])]), Err(CatalogError::Exists("a".into())));
+    assert_eq!(apply(one(), &[Change::Add("b".into(), Edit::default())]), Err(CatalogError::NoExpression("b".into())));
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+    #[test]
+    fn any_crontab_gives_a_valid_catalog(text in r"((([*1-5] ){4}[*1-7]|([*0-9,/LW#é-]{1,4} ){5}|@daily) \PC{0,40}\n){0,30}") {
+        let imported = crontab::read(&text, "UTC", &defaults());
+        prop_assert_eq!(imported.schedules.len() + imported.skipped.len(), text.lines().filter(|line| !line.starts_with('#')).count());
+        let catalog = apply(defaults(), &imported.schedules.iter().map(Change::adding).collect::<Vec<_>>()).unwrap();
+        prop_assert_eq!(parse(&to_toml(&catalog)).unwrap(), catalog);
+    }
+
+    #[test]
+    fn any_text_is_read_or_refused(cron in r"(([*?0-9,/LW#é-]{1,4}|MON|JAN) ){5,7}|@every [0-9.hmsé+ ]{0,30}", zone in r"UTC|(GMT)?[+é-][0-9:é]{0,6}") {
+        for dialect in Dialect::ALL {
+            let next = Timetable::in_dialect(&cron, &zone, dialect).ok().and_then(|timetable| timetable.after(0));
+            prop_assert!(next.is_none_or(|ms| ms > 0));
+        }
+    }
+
+    #[test]
+    fn searching_back_finds_the_times_of_searching_ahead(
+        cron in r"(0|\*/20) (30|\*/20) (2|\*) (\*|L) \* \?",
+        day in "2027-03-28|2027-10-31",
+        ms in -20_000_000..20_000_000_i64,
+    ) {
+        let now_ms = parse_time(&day).unwrap() + ms;
+        for dialect in Dialect::ALL {
+            let timetable = Timetable::in_dialect(&cron, "Europe/Berlin", dialect).unwrap();
+            let last_ms = timetable.at_or_before(now_ms).unwrap();
+            prop_assert!(last_ms <= now_ms && timetable.after(last_ms - 1) == Some(last_ms));
+            prop_assert_eq!(timetable.after(last_ms), timetable.after(now_ms));
+        }
+    }
+
+    #[test]
+    fn wildcard_keeps_even_gaps_through_clock_changes(day in "2027-03-28|2027-10-31", ms in -20_000_000..20_000_000_i64) {
+        let now_ms = parse_time(&day).unwrap() + ms;
+        let next = Timetable::new("*/20 * * * *", "Europe/Berlin").unwrap().after(now_ms);
+        prop_assert_eq!(next, Some((now_ms / 1_200_000 + 1) * 1_200_000));
+    }
+}

@@ -1,0 +1,109 @@
+//! Finds reasons why a valid schedule may not fire when its author expects it to.
+
+use std::fmt;
+
+use locks::catalog::{Dialect, Schedule};
+
+use super::timetable::Timetable;
+use super::zone::LONGEST_SHIFT_MS;
+
+const HOUR_MS: i64 = 3_600_000;
+/// Dialects are compared for 400 days at least, and for longer if the schedule fires rarely.
+const MAX_COMPARISONS: usize = 1100;
+const MAX_COMPARED_MS: i64 = 8 * 366 * 24 * HOUR_MS;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Warning {
+    /// No dialect is set, and `dialect` fires at `time`, but the schedule does not.
+    OtherFires {
+        dialect: Dialect,
+        time: String,
+    },
+    /// No dialect is set, and the schedule fires at `time`, but `dialect` does not.
+    OtherSkips {
+        dialect: Dialect,
+        time: String,
+    },
+    /// Quartz does not read this part of the expression.
+    Ignored(String),
+    /// A zone such as `Etc/GMT+8`, whose sign is the opposite of its offset's.
+    ReversedSign {
+        zone: String,
+        hours: i32,
+    },
+    Over,
+}
+
+impl fmt::Display for Warning {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut differs = |dialect: &Dialect, how: String| {
+            write!(
+                f,
+                "{} reads this expression differently: {how}. If it comes from there, set the dialect to `{}`; to keep \
+                 these times, set it to `cron`.",
+                dialect.scheduler(),
+                dialect.name()
+            )
+        };
+        match self {
+            Warning::OtherFires { dialect, time } => differs(dialect, format!("it also fires on {time}")),
+            Warning::OtherSkips { dialect, time } => differs(dialect, format!("it does not fire on {time}")),
+            Warning::Ignored(text) => write!(
+                f,
+                "Quartz ignores `{text}`, and so do these times. Write names with three letters, and use numbers before \
+                 a step."
+            ),
+            Warning::ReversedSign { zone, hours } => write!(
+                f,
+                "{zone} is UTC{hours:+03}:00, because the sign in these names is reversed. If you mean the other side of \
+                 Greenwich, write UTC{:+03}:00.",
+                -hours
+            ),
+            Warning::Over => f.write_str("This schedule has no further fire times. Check its year."),
+        }
+    }
+}
+
+/// The warnings about the fire times after `from_ms`. An invalid schedule has none.
+pub fn warnings(schedule: &Schedule, from_ms: i64) -> Vec<Warning> {
+    let Ok(timetable) = Timetable::of(schedule) else { return Vec::new() };
+    let mut warnings = Vec::new();
+    if schedule.dialect == Dialect::Default {
+        warnings.extend(Dialect::JAVA.into_iter().filter_map(|dialect| {
+            let other = Timetable::in_dialect(&schedule.cron, &schedule.time_zone, dialect).ok()?;
+            first_difference(&timetable, &other, dialect, from_ms)
+        }));
+    }
+    warnings.extend(timetable.ignored().map(|text| Warning::Ignored(text.to_ascii_uppercase())));
+    let zone = timetable.zone.to_string();
+    let hours = timetable.zone.offset_s(from_ms) / 3600;
+    if zone.starts_with("Etc/GMT") && hours != 0 {
+        warnings.push(Warning::ReversedSign { zone, hours });
+    }
+    warnings.extend(timetable.after(from_ms).is_none().then_some(Warning::Over));
+    warnings
+}
+
+/// Dialects agree on the times of day, and differ in the days and at clock changes. So it is enough to compare twice a
+/// day, and more often around a clock change.
+fn first_difference(own: &Timetable, other: &Timetable, dialect: Dialect, from_ms: i64) -> Option<Warning> {
+    const STEP_MS: i64 = 12 * HOUR_MS;
+    const FINE_STEP_MS: i64 = HOUR_MS / 6;
+    let mut ms = from_ms;
+    for _ in 0..MAX_COMPARISONS {
+        let own_ms = own.after(ms);
+        let other_ms = other.after(ms);
+        let fire_ms = own_ms.into_iter().chain(other_ms).min().filter(|ms| *ms < from_ms + MAX_COMPARED_MS)?;
+        if own_ms != other_ms {
+            let time = own.zone.format(fire_ms);
+            return Some(match own_ms == Some(fire_ms) {
+                true => Warning::OtherSkips { dialect, time },
+                false => Warning::OtherFires { dialect, time },
+            });
+        }
+        let is_near_change =
+            own.zone.offset_s(ms - LONGEST_SHIFT_MS) != own.zone.offset_s(ms + STEP_MS + LONGEST_SHIFT_MS);
+        ms = fire_ms.max(ms + if is_near_change { FINE_STEP_MS } else { STEP_MS });
+    }
+    None
+}

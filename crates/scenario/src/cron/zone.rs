@@ -1,0 +1,183 @@
+//! Time zones: IANA names and fixed offsets. Instants are in milliseconds since the Unix epoch.
+
+use std::fmt;
+
+use chrono::{DateTime, FixedOffset, LocalResult, NaiveDateTime, Offset, TimeZone};
+use chrono_tz::{GapInfo, TZ_VARIANTS, Tz};
+
+use super::InvalidSchedule;
+use super::error::MAX_BYTES;
+
+/// No change of daylight saving time moves the clock further than this.
+pub(super) const LONGEST_SHIFT_MS: i64 = 3 * 3_600_000;
+
+/// Prints as its IANA name, or as `UTC+08:00`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Zone {
+    Named(Tz),
+    Fixed(FixedOffset),
+}
+
+/// When the clocks of a zone show a local time.
+pub(super) enum Occurrence {
+    Once(i64),
+    Twice(i64, i64),
+    Skipped { gap_end_ms: Option<i64> },
+}
+
+impl Zone {
+    /// Reads an IANA name, ignoring case, or an offset. As in Java and ISO 8601, `GMT+8` is east of Greenwich.
+    pub fn parse(name: &str) -> Result<Zone, InvalidSchedule> {
+        if name.len() > MAX_BYTES {
+            return Err(InvalidSchedule::TooLong);
+        }
+        let wanted = name.trim().replace(' ', "_").to_ascii_lowercase();
+        let named = TZ_VARIANTS.iter().copied().find(|zone| zone.name().eq_ignore_ascii_case(&wanted));
+        named.map(Zone::Named).or_else(|| offset(&wanted).map(Zone::Fixed)).ok_or_else(|| {
+            let hint = match suggestion(&wanted) {
+                Some(known) => format!(", did you mean `{known}`?"),
+                None => "; use a name such as Europe/Berlin or UTC, or an offset such as +08:00".to_owned(),
+            };
+            InvalidSchedule::Zone { name: name.to_owned(), hint }
+        })
+    }
+
+    /// Reads the value of `CRON_TZ`. It must be a name, because the C library reads `GMT+8` as west of Greenwich.
+    pub(super) fn of_cron_tz(name: &str) -> Result<Zone, InvalidSchedule> {
+        match Zone::parse(name)? {
+            Zone::Fixed(_) => Err(InvalidSchedule::OffsetInCronTz(name.to_owned())),
+            named => Ok(named),
+        }
+    }
+
+    /// The zone of a schedule that has this setting, and whose expression may begin with `CRON_TZ=`.
+    pub(super) fn with_prefix(self, prefix: Option<Zone>) -> Result<Zone, InvalidSchedule> {
+        match prefix {
+            Some(prefix) if prefix != self && self != Zone::Named(Tz::UTC) => {
+                Err(InvalidSchedule::TwoZones { prefix: prefix.to_string(), setting: self.to_string() })
+            }
+            _ => Ok(prefix.unwrap_or(self)),
+        }
+    }
+
+    fn at(self, ms: i64) -> Option<DateTime<FixedOffset>> {
+        let utc = DateTime::from_timestamp(ms.div_euclid(1000), 0)?;
+        Some(match self {
+            Zone::Named(zone) => utc.with_timezone(&zone).fixed_offset(),
+            Zone::Fixed(offset) => utc.with_timezone(&offset),
+        })
+    }
+
+    /// The local time at an instant, in whole seconds.
+    pub(super) fn local(self, ms: i64) -> Option<NaiveDateTime> {
+        self.at(ms).map(|at| at.naive_local())
+    }
+
+    pub(super) fn offset_s(self, ms: i64) -> i32 {
+        self.at(ms).map_or(0, |at| at.offset().fix().local_minus_utc())
+    }
+
+    pub(super) fn format(self, ms: i64) -> String {
+        self.at(ms).map(|at| at.format("%a %Y-%m-%d %H:%M:%S %:z").to_string()).unwrap_or_default()
+    }
+
+    pub(super) fn occurrence(self, local: NaiveDateTime) -> Occurrence {
+        match self {
+            Zone::Fixed(offset) => Occurrence::Once((local - offset).and_utc().timestamp_millis()),
+            Zone::Named(zone) => match zone.from_local_datetime(&local) {
+                LocalResult::Single(at) => Occurrence::Once(at.timestamp_millis()),
+                LocalResult::Ambiguous(first, second) => {
+                    Occurrence::Twice(first.timestamp_millis(), second.timestamp_millis())
+                }
+                LocalResult::None => {
+                    let gap_end = GapInfo::new(&local, &zone).and_then(|gap| gap.end);
+                    Occurrence::Skipped { gap_end_ms: gap_end.map(|end| end.timestamp_millis()) }
+                }
+            },
+        }
+    }
+
+    /// If the clocks go back soon after `ms`: the local time that they go back to.
+    pub(super) fn start_of_repetition(self, ms: i64) -> Option<NaiveDateTime> {
+        let offset_s = self.offset_s(ms);
+        let mut before_ms = ms;
+        let mut after_ms = ms.saturating_add(LONGEST_SHIFT_MS);
+        if self.offset_s(after_ms) >= offset_s {
+            return None;
+        }
+        while after_ms - before_ms > 1 {
+            let middle_ms = before_ms.midpoint(after_ms);
+            if self.offset_s(middle_ms) == offset_s { before_ms = middle_ms } else { after_ms = middle_ms }
+        }
+        self.local(after_ms)
+    }
+}
+
+impl fmt::Display for Zone {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Zone::Named(zone) => f.write_str(zone.name()),
+            Zone::Fixed(offset) => write!(f, "UTC{offset}"),
+        }
+    }
+}
+
+/// Splits `CRON_TZ=Asia/Tokyo 30 4 * * *` into the zone and the expression. `TZ=` means the same.
+pub(crate) fn split_prefix(cron: &str) -> Result<(Option<Zone>, &str), InvalidSchedule> {
+    let text = cron.trim();
+    let (first, rest) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
+    match first.split_once('=') {
+        Some((key, name)) if key.eq_ignore_ascii_case("CRON_TZ") || key.eq_ignore_ascii_case("TZ") => {
+            Ok((Some(Zone::of_cron_tz(name)?), rest.trim_start()))
+        }
+        _ => Ok((None, text)),
+    }
+}
+
+/// Reads `+8`, `+0530` or `-03:30`, alone or after `gmt` or `utc`.
+fn offset(name: &str) -> Option<FixedOffset> {
+    const MAX_MINUTES: u16 = 18 * 60;
+    let name = name.replace('_', "").replace(['−', '–'], "-");
+    let signed = ["gmt", "utc"].iter().find_map(|prefix| name.strip_prefix(prefix)).unwrap_or(&name);
+    let (sign, digits) = signed.split_at_checked(1)?;
+    let (hours, minutes) = match digits.split_once(':') {
+        Some(parts) => parts,
+        None if digits.len() > 2 => digits.split_at_checked(digits.len() - 2)?,
+        None => (digits, "00"),
+    };
+    let is_valid = minutes.len() == 2 && digits.chars().all(|c| c.is_ascii_digit() || c == ':');
+    let minutes = minutes.parse::<u8>().ok().filter(|minutes| is_valid && *minutes < 60)?;
+    let total = u16::from(hours.parse::<u8>().ok()?) * 60 + u16::from(minutes);
+    let seconds = (total <= MAX_MINUTES).then_some(i32::from(total) * 60)?;
+    match sign {
+        "+" => FixedOffset::east_opt(seconds),
+        "-" => FixedOffset::west_opt(seconds),
+        _ => None,
+    }
+}
+
+/// The zone that `wanted` stands for beyond doubt: a city without its region, or a full name with one slip. A name that
+/// is merely similar is often hours away, like `EST` from `IST`, or `Asia/Dubai` from `Asia/Mumbai`.
+fn suggestion(wanted: &str) -> Option<&'static str> {
+    let places =
+        TZ_VARIANTS.iter().map(|zone| zone.name()).filter(|name| name.contains('/') && !name.starts_with("Etc/"));
+    let matches: Vec<&str> = places
+        .filter(|name| {
+            let name = name.to_ascii_lowercase();
+            name.rsplit('/').next() == Some(wanted) || is_one_slip_apart(name.as_bytes(), wanted.as_bytes())
+        })
+        .collect();
+    // Some cities have several names, such as Asia/Istanbul and Europe/Istanbul.
+    let offset_s = |name: &&str| name.parse().ok().map(|zone| Zone::Named(zone).offset_s(i64::from(i32::MAX) * 1000));
+    let first = matches.first()?;
+    matches.iter().all(|other| offset_s(other) == offset_s(first)).then_some(*first)
+}
+
+/// Whether one letter was added, left out or changed, or two neighbours were swapped.
+fn is_one_slip_apart(a: &[u8], b: &[u8]) -> bool {
+    let same = a.iter().zip(b).take_while(|(a, b)| a == b).count();
+    match (&a[same..], &b[same..]) {
+        ([a1, a2, a @ ..], [b1, b2, b @ ..]) if (a1, a2, a) == (b2, b1, b) => true,
+        (a, b) => a.get(1..) == Some(b) || b.get(1..) == Some(a) || a.get(1..) == b.get(1..),
+    }
+}
