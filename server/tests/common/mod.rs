@@ -140,11 +140,27 @@ pub async fn until(what: &str, mut holds: impl FnMut() -> bool) {
 
 /// Like [`until`], for an asynchronous condition.
 pub async fn until_async(what: &str, mut holds: impl AsyncFnMut() -> bool) {
-    let end = Instant::now() + LIMIT;
+    let began = Instant::now();
     while !holds().await {
-        assert!(Instant::now() < end, "timed out after {LIMIT:?}, waiting for: {what}");
+        assert_in_time(what, began);
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
+}
+
+/// Like [`until`], but blocks the thread and returns what `read` has found. Asks about as often as a page does.
+pub fn until_some<T>(what: &str, mut read: impl FnMut() -> Option<T>) -> T {
+    let began = Instant::now();
+    loop {
+        if let Some(found) = read() {
+            return found;
+        }
+        assert_in_time(what, began);
+        std::thread::sleep(Duration::from_millis(250));
+    }
+}
+
+fn assert_in_time(what: &str, began: Instant) {
+    assert!(began.elapsed() < LIMIT, "timed out after {LIMIT:?}, waiting for: {what}");
 }
 
 /// Finds a lab's processes by looking for its data folder in their working directory or arguments.

@@ -7,10 +7,9 @@ use std::time::{Duration, Instant};
 use app::lesson::scenes::data::{LearnerState, OpenRun};
 use app::theatre::screening::RunStatus;
 
-use super::scenes::poll;
-use crate::common::data_dir;
 use crate::common::learner::Learner;
 use crate::common::served::{Served, serve};
+use crate::common::{data_dir, until_some};
 
 const CLASS: usize = 30;
 
@@ -33,14 +32,14 @@ fn runs_wait_in_a_line_and_a_new_run_ends_the_previous_one() {
         open(learner, 3, "look-alone");
     }
     let is_waiting = |learner| matches!(run(learner, 3).status, RunStatus::Waiting { .. }).then_some(());
-    poll("the first run", || is_waiting(&first));
+    until_some("the first run", || is_waiting(&first));
     assert_eq!([&second, &third].map(|learner| run(learner, 3).status), [1, 2].map(RunStatus::InLine));
     assert!(third.page("/lesson/3").contains("number 2 in line"));
 
     open(&first, 1, "alone");
-    poll("the second run", || is_waiting(&second));
+    until_some("the second run", || is_waiting(&second));
     assert_eq!(run(&third, 3).status, RunStatus::InLine(1));
-    poll("a scripted run beside it", || (run(&first, 1).status == RunStatus::Ended).then_some(()));
+    until_some("a scripted run beside it", || (run(&first, 1).status == RunStatus::Ended).then_some(()));
 }
 
 #[test]
@@ -65,7 +64,7 @@ fn thirty_learners_start_a_scene_at_once() {
             let began = Instant::now();
             open(learner, step, stage);
             let mut waited = None;
-            let run = poll("the run", || {
+            let run = until_some("the run", || {
                 let LearnerState { show, run, .. } = learner.json(&format!("/api/lesson/steps/{step}"));
                 waited = waited.or((show.cuts.len() > 1).then(|| began.elapsed()));
                 // A page in the line asks once a second.

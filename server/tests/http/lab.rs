@@ -5,9 +5,10 @@ use app::theatre::screening::RunStatus;
 use course::lab::{FAULTS, STRATEGIES};
 use film::Frame;
 
-use super::scenes::{frames, poll};
+use super::scenes::frames;
 use crate::common::learner::{Learner, form};
 use crate::common::served::{Answer, Served};
+use crate::common::until_some;
 
 fn in_browser(learner: &Learner, path: &str, cookie: &str) -> Answer {
     let (host, cookie) = (format!("localhost:{}", learner.lab.port), format!("{}; {cookie}", learner.cookie));
@@ -18,7 +19,7 @@ fn in_browser(learner: &Learner, path: &str, cookie: &str) -> Answer {
 fn tick(learner: &Learner, strategy: &str, fault: &str) -> (String, Frame) {
     let answer = learner.press("/lab/tick", &form(&[("strategy", strategy), ("fault", fault)]));
     assert_eq!(answer.status, 303, "{}", answer.body);
-    let lab = poll("the tick", || {
+    let lab = until_some("the tick", || {
         Some(learner.json::<SimpleLab>("/api/lab/tick")).filter(|lab| lab.screening.status != RunStatus::Playing)
     });
     assert_eq!((&*lab.strategy, &*lab.fault, &lab.screening.status), (strategy, fault, &RunStatus::Ended));

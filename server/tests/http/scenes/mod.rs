@@ -2,8 +2,6 @@
 
 pub mod frames;
 
-use std::time::{Duration, Instant};
-
 use app::lesson::job::JobPage;
 use app::lesson::pages::Lesson;
 use app::lesson::scenes::data::{LearnerState, SceneData};
@@ -13,29 +11,16 @@ use film::{Picture, Show};
 
 use crate::common::learner::{Learner, form};
 use crate::common::served::Served;
+use crate::common::until_some;
 
 /// A run on a busy machine may not count. The learner then presses "Run again".
 const TRIES: usize = 3;
-const RUN_LIMIT: Duration = Duration::from_secs(120);
-const POLL: Duration = Duration::from_millis(250);
 
 const WORDS_PER_MINUTE: f64 = 200.0;
 /// The time to think about a question, after reading it.
 const THINKING_MS: f64 = 6000.0;
 /// The time to choose a move or a radio button.
 const MOVE_MS: f64 = 2000.0;
-
-/// Asks until `read` has an answer.
-pub fn poll<T>(what: &str, mut read: impl FnMut() -> Option<T>) -> T {
-    let began = Instant::now();
-    loop {
-        if let Some(answer) = read() {
-            return answer;
-        }
-        assert!(began.elapsed() < RUN_LIMIT, "{what} takes too long");
-        std::thread::sleep(POLL);
-    }
-}
 
 fn press(learner: &Learner, step: u8, fields: &[(&str, &str)]) {
     let answer = learner.press(&format!("/lesson/{step}"), &form(fields));
@@ -61,7 +46,7 @@ fn play(learner: &Learner, step: u8, scene: &SceneData) -> LearnerState {
     while failures.len() < TRIES {
         press(learner, step, &[("open", &scene.runs[0].stage)]);
         let (mut moves, mut has_stopped) = (moves(scene).chars(), false);
-        let ended = poll(&scene.id, || {
+        let ended = until_some(&scene.id, || {
             let run = learned(learner, step).run.unwrap();
             match run.status {
                 RunStatus::Stopped => {
@@ -88,7 +73,7 @@ fn play(learner: &Learner, step: u8, scene: &SceneData) -> LearnerState {
 }
 
 fn build_test(learner: &Learner, [bug, strike, gap, promise]: [&str; 4]) {
-    press(learner, 7, &[("test", "show"), ("bug", bug), ("strike", strike), ("gap", gap), ("promise", promise)]);
+    press(learner, 7, &[("bug", bug), ("strike", strike), ("gap", gap), ("promise", promise)]);
 }
 
 /// How long a learner needs to read, answer and watch a scene.
@@ -196,7 +181,7 @@ fn each_line_of_each_recommendation_is_what_its_run_shows() {
         let fields: Vec<_> = fields.chain([("see", case.stage.as_str())]).collect();
         let mut tries = (0..TRIES).map(|_| {
             assert_eq!(learner.press("/lesson/guide", &form(&fields)).status, 303);
-            poll(&case.stage, || {
+            until_some(&case.stage, || {
                 let (_, screening) = learner.json::<JobPage>("/api/lesson/guide").watched.unwrap();
                 matches!(screening.status, RunStatus::Ended | RunStatus::Failed(_)).then_some(screening)
             })
