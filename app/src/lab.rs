@@ -41,8 +41,9 @@ fn poll(lab: &SimpleLab) -> Option<Poll> {
 
 fn page(lab: SimpleLab) -> AnyView {
     let (strategies, faults) = (lab.strategies.clone(), lab.faults.clone());
-    let remote = Remote::new(lab, (TICK_PATH, "/api/lab/tick"), poll);
-    let lab = remote.data;
+    let lab = RwSignal::new(lab);
+    let remote = Remote::new(TICK_PATH, "/api/lab/tick");
+    remote.connect(move |new, _| lab.set(new), move || poll(&lab.read()));
     let strategy = move || lab.read().strategy.clone();
     let has_lock = Signal::derive(move || lab.read().screening.show.reels.iter().any(|reel| reel.scenery.has_lock()));
     let strategies = strategies.into_iter().map(|(name, title)| {
@@ -53,7 +54,7 @@ fn page(lab: SimpleLab) -> AnyView {
         move || if has_lock.get() { "Each button fires a tick" } else { "These need a lock, so pick one above" };
     let is_playing = move || lab.read().screening.status.poll_ms().is_some();
     view! {
-        <main id="main" class="playhouse" on:submit=move |event| remote.submit(event)>
+        <main id="main" class="playhouse" on:submit=move |event| remote.submit(&event)>
             <div class="story">
                 <div class="story-text">
                     <h1>"The lab"</h1>

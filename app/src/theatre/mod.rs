@@ -9,7 +9,7 @@
 //! | `marks` | badges and labels that several parts use |
 //! | `player` | which frame is shown, and when the next one follows |
 //! | `controls` | the caption and the scrubber |
-//! | `remote` | the data of a page that shows a screening |
+//! | `remote` | the requests of a page with a stage: its forms, and its polls during a run |
 //! | [`screening`] | one run that the server plays for a page outside the lesson's steps |
 //!
 //! The style sheets place everything, wires and messages included. Nothing is measured in the browser, so the picture

@@ -5,14 +5,12 @@
 //! |---|---|
 //! | [`data`] | the data that the server sends to a step's page |
 //! | `state` | the state of the page, and the current phase of the scene |
-//! | `upkeep` | asks the server for new frames, and reports a run as seen; browser only |
 //! | `view` | the components of a step |
 
 pub mod data;
 mod state;
 #[cfg(test)]
 mod tests;
-mod upkeep;
 pub(crate) mod view;
 
 use crate::ui::root::Root;

@@ -6,8 +6,12 @@ use leptos::prelude::*;
 
 use super::data::{LearnerState, SceneData, ScenePage};
 use crate::theatre::player::{Pace, Player};
+use crate::theatre::remote::{Poll, Remote};
 use crate::theatre::screening::RunStatus;
-use crate::ui::client::http::{self, Body, Fields, Notice};
+use crate::ui::client::http::Fields;
+
+/// The polling interval while the replicas wait for the learner. Polling keeps the server from closing the run as idle.
+const IDLE_POLL_MS: f64 = 2000.0;
 
 /// The current phase of a scene, which determines what the learner does next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -33,38 +37,17 @@ pub(crate) struct SceneState {
     page: StoredValue<ScenePage>,
     pub learned: RwSignal<LearnerState>,
     pub player: Player,
-    /// Whether a form submission is in flight.
-    pub is_busy: RwSignal<bool>,
-    /// Whether the request in flight is an automatic save, as opposed to a form that the learner submitted.
-    is_saving: StoredValue<bool>,
-    /// A form that the learner submitted while a result was being saved.
-    queued: StoredValue<Option<Fields>>,
-    /// The error from the latest form submission.
-    pub error: RwSignal<Option<String>>,
-    /// Whether the latest refresh failed.
-    pub is_offline: RwSignal<bool>,
-    /// Counts form submissions. A refresh that began before the latest submission is stale, so its response is ignored.
-    request: StoredValue<u64>,
-    is_refreshing: StoredValue<bool>,
-    /// Whether another refresh must follow the current request.
-    is_stale: StoredValue<bool>,
+    pub remote: Remote<LearnerState>,
 }
 
 impl SceneState {
     pub(crate) fn new(mut page: ScenePage) -> SceneState {
         let mut learned = std::mem::take(&mut page.learned);
         SceneState {
+            remote: Remote::new(&format!("/lesson/{}", page.step), &format!("/api/lesson/steps/{}", page.step)),
             page: StoredValue::new(page),
             player: Player::new(std::mem::take(&mut learned.show), Pace::Reading),
             learned: RwSignal::new(learned),
-            is_busy: RwSignal::new(false),
-            is_saving: StoredValue::new(false),
-            queued: StoredValue::new(None),
-            error: RwSignal::new(None),
-            is_offline: RwSignal::new(false),
-            request: StoredValue::new(0),
-            is_refreshing: StoredValue::new(false),
-            is_stale: StoredValue::new(false),
         }
     }
 
@@ -74,7 +57,7 @@ impl SceneState {
 
     /// The address to which the page's forms are sent.
     pub(crate) fn address(self) -> String {
-        format!("/lesson/{}", self.page(|page| page.step))
+        self.remote.form_path()
     }
 
     /// Calls `read` with the selected scene.
@@ -129,75 +112,28 @@ impl SceneState {
         untrack(|| if self.is_by_hand() && !self.is_kept() { Pace::Quick } else { Pace::Reading })
     }
 
-    /// Asks the server to save the result of a run that the learner has watched to its end.
-    pub(crate) fn save_result(self, run: String) {
-        if !self.is_busy.get_untracked() {
-            self.send(vec![("seen".to_owned(), run)]);
-            self.is_saving.set_value(true);
+    /// What to ask the server next, or `None` if nothing can change until the learner acts. A run that the learner has
+    /// watched to its end is reported, so that the server saves its result.
+    pub(super) fn poll(self) -> Option<Poll> {
+        let fetch = |after_ms| Poll { after_ms, form: None };
+        let is_unsaved = self.player.has_reached_end() && !self.is_kept() && self.remote.error.read().is_none();
+        match self.status()? {
+            RunStatus::Ended if is_unsaved => {
+                Some(Poll { after_ms: 0.0, form: Some(vec![("seen".to_owned(), self.run_id()?)]) })
+            }
+            RunStatus::Waiting { .. } | RunStatus::Stopped if self.is_by_hand() => Some(fetch(IDLE_POLL_MS)),
+            status => status.poll_ms().map(fetch),
         }
     }
 
-    /// Posts a form and displays the returned state. If a result is being saved, this form is queued until the save
-    /// completes. If any other form is in flight, this call is ignored as a double click.
-    pub(crate) fn send(self, fields: Fields) {
-        if self.is_busy.get_untracked() {
-            if self.is_saving.get_value() {
-                self.queued.set_value(Some(fields));
-            }
-            return;
-        }
-        self.is_busy.set(true);
-        self.request.update_value(|number| *number += 1);
-        leptos::task::spawn_local(async move {
-            let answer = http::json("POST", &self.address(), Body::Form(&fields)).await;
-            let has = |field: &str| fields.iter().any(|(name, _)| name == field);
-            let error = answer.map(|learned| self.show(learned)).err();
-            if error.is_some() {
-                // The learner may have changed this lesson step's state in another tab, so fetch it again.
-                self.is_stale.set_value(true);
-            } else if has("watch") {
-                self.player.rewind(Pace::Reading);
-            } else if has("go_on") || has("skip") || has("step") || has("back") {
-                self.player.pace.set(self.pace());
-            }
-            self.error.set(error.map(|Notice { title, detail }| if detail.is_empty() { title } else { detail }));
-            self.is_busy.set(false);
-            self.is_saving.set_value(false);
-            if let Some(fields) = self.queued.try_update_value(Option::take).flatten() {
-                self.send(fields);
-            }
-            self.refresh_if_stale();
-        });
-    }
-
-    /// Fetches the current state from the server. If a request is in flight, the fetch is deferred until that request
-    /// completes.
-    pub(crate) fn refresh(self) {
-        let must_wait = self.is_busy.get_untracked() || self.is_refreshing.get_value();
-        self.is_stale.set_value(must_wait);
-        if must_wait {
-            return;
-        }
-        self.is_refreshing.set_value(true);
-        let request = self.request.get_value();
-        leptos::task::spawn_local(async move {
-            let path = format!("/api/lesson/steps/{}", self.page(|page| page.step));
-            let answer = http::json("GET", &path, Body::Empty).await;
-            if answer.is_ok() && self.is_offline.get_untracked() {
-                self.error.set(None);
-            }
-            self.is_offline.set(answer.is_err());
-            if let (Ok(learned), true) = (answer, request == self.request.get_value()) {
-                self.show(learned);
-            }
-            self.is_refreshing.set_value(false);
-            self.refresh_if_stale();
-        });
-    }
-
-    fn refresh_if_stale(self) {
-        if self.is_stale.get_value() {
-            self.refresh();
+    /// Shows the server's answer to a form, and plays on if the form asks for that.
+    pub(super) fn show_answer(self, learned: LearnerState, form: &Fields) {
+        self.show(learned);
+        let has = |field: &str| form.iter().any(|(name, _)| name == field);
+        if has("watch") {
+            self.player.rewind(Pace::Reading);
+        } else if has("go_on") || has("skip") || has("step") || has("back") {
+            self.player.pace.set(self.pace());
         }
     }
 

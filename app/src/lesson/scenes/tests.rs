@@ -43,10 +43,13 @@ fn question_and_result_wait_until_the_picture_has_reached_them() {
 
         state.show(learned(6, RunStatus::Ended));
         assert_eq!(place(state), (1, Phase::Watch));
+        assert!(state.poll().is_none(), "a run is not reported before its end has been shown");
         state.player.seek(5);
         assert_eq!(state.phase(), Phase::Watch, "the server has not stored the result yet");
+        assert_eq!(state.poll().unwrap().form, Some(vec![("seen".to_owned(), "r".to_owned())]));
         state.show(kept(6));
         assert_eq!(state.phase(), Phase::Keep);
+        assert!(state.poll().is_none());
     });
 }
 

@@ -21,7 +21,6 @@ use leptos::prelude::*;
 
 use super::data::ScenePage;
 use super::state::{Phase, SceneState};
-use super::upkeep;
 use crate::ui::client::{self, http};
 use dock::Dock;
 use explanation::Explanation;
@@ -31,12 +30,10 @@ pub(crate) fn scene_page(page: ScenePage) -> AnyView {
     let step = page.step;
     let state = SceneState::new(page);
     provide_context(state);
-    Effect::new(move |_| {
-        untrack(|| state.player.start());
-        upkeep::start(state);
-    });
+    Effect::new(move |_| untrack(|| state.player.start()));
+    state.remote.connect(move |learned, form| state.show_answer(learned, form), move || state.poll());
     let has_activity = Memo::new(move |_| state.scene(|scene| scene.activity.is_some()));
-    client::on_change("/api/lesson/events", has_activity, move || state.refresh());
+    client::on_change("/api/lesson/events", has_activity, move || state.remote.refresh());
     name_scene_in_address(state);
     let steps = Memo::new(move |_| state.learned.read().steps.clone());
     let submit = move |event: web_sys::SubmitEvent| {
@@ -44,13 +41,13 @@ pub(crate) fn scene_page(page: ScenePage) -> AnyView {
         // Do not intercept the "Save as file" button, because its response is a file download.
         if fields.iter().all(|(name, _)| name != "save") {
             event.prevent_default();
-            state.send(fields);
+            state.remote.send(fields);
         }
     };
     let moment = Memo::new(move |_| format!("{:?}", state.phase()).to_lowercase());
     view! {
         {move || step_bar::step_bar(&steps.read(), Some(step))}
-        <div class="playhouse" on:submit=submit data-moment=moment data-busy=move || state.is_busy.get()>
+        <div class="playhouse" on:submit=submit data-moment=moment data-busy=move || state.remote.is_busy()>
             <div class="story">{story(state)} <Tabs /></div>
             {picture::picture(state)}
             <Dock />

@@ -35,7 +35,7 @@ pub(super) fn editor(state: SceneState, example: String, strategies: Vec<String>
                 <h2><label for="own-t">"Your scenario"</label></h2>
                 <span class="grow"></span>
                 {submit(QUIET, "save", "own", "Save as file")}
-                {import_button("Import a run", "/api/runs/import", state.error, Callback::new(move |()| state.refresh()))}
+                {import_button("Import a run", "/api/runs/import", state.remote.error, Callback::new(move |()| state.remote.refresh()))}
             </header>
             <textarea
                 id="own-t"
