@@ -44,12 +44,13 @@ pub struct CaseLine {
 }
 
 fn page(page: JobPage) -> AnyView {
-    let poll = |page: &JobPage| Some(Poll { after_ms: page.watched.as_ref()?.1.status.poll_ms()?, form: None });
-    let remote = Remote::new(page, (PATH, "/api/lesson/guide"), poll);
-    let page = remote.data;
+    let page = RwSignal::new(page);
+    let poll = move || Some(Poll { after_ms: page.read().watched.as_ref()?.1.status.poll_ms()?, form: None });
+    let remote = Remote::new(PATH, "/api/lesson/guide");
+    remote.connect(move |new, _| page.set(new), poll);
     let case = move || page.read().watched.as_ref().map(|(case, _)| case.clone());
     view! {
-        <div on:submit=move |event| remote.submit(event)>
+        <div on:submit=move |event| remote.submit(&event)>
             {rebuilt(case, move |case| case.map_or_else(|| questions(page), |case| watching(page, case)))}
             {remote.alert()}
         </div>
@@ -65,24 +66,40 @@ fn questions(page: RwSignal<JobPage>) -> AnyView {
         <form class="own-job" method="post" action=PATH on:change=submit_on_change>
             <div>
                 <h1>"Now for your own job"</h1>
-                <p class="lede">"Think of a scheduled job that you look after. Four answers are enough to choose its lock."</p>
+                <p class="lede">"Think of a scheduled job that you look after. We’ve filled in a typical one, so change these four answers until they fit yours. The recommendation follows as you do."</p>
                 {questions.collect_view()}
-                <p class="acts no-print">
-                    <button class="btn btn-main without-scripts">"Show the recommendation"</button>
-                    <a class="btn" href="/lab"><Icon name="flask" />"Try it in the lab"</a>
-                    <button type="button" class="btn btn-quiet with-scripts" on:click=|_| _ = window().print()>"Print this page"</button>
-                    <a class="btn btn-quiet" href="/homework">"Homework"</a>
-                </p>
+                <p class="acts without-scripts no-print"><button class="btn btn-main">"Show the recommendation"</button></p>
             </div>
-            <section class="panel advice" aria-live="polite">{move || recommendation(advice.get())}</section>
+            <div>
+                <section class="panel advice" aria-live="polite">{move || recommendation(advice.get())}</section>
+                {what_next()}
+            </div>
         </form>
+    }
+    .into_any()
+}
+
+fn what_next() -> AnyView {
+    view! {
+        <section class="panel what-next no-print">
+            <h2>"That’s the end of the lesson."</h2>
+            <p class="lede">
+                "Before you go, press “See the run” beside something that stays open, and decide whether your job can live \
+                 with it. After that, the homework lets you write a lock yourself."
+            </p>
+            <p class="acts">
+                <a class="btn btn-main" href="/homework">"Go on to the homework"</a>
+                <a class="btn" href="/lab"><Icon name="flask" />"Break things in the lab"</a>
+                <button type="button" class="btn with-scripts" on:click=|_| _ = window().print()>"Print this page"</button>
+            </p>
+        </section>
     }
     .into_any()
 }
 
 fn recommendation(Recommendation { title, why, timing, covers, open }: Recommendation) -> AnyView {
     view! {
-        <p class="dock-k">"Our recommendation"</p>
+        <p class="dock-k">"Our recommendation for these answers"</p>
         <h2>{title}</h2>
         <p class="lede">{format!("{why} {timing}")}</p>
         <div class="advice-lists">{cases("What this covers", "check", covers)}{cases("What stays open", "open", open)}</div>

@@ -229,7 +229,7 @@ async fn saved_file(app: &App, learner: &str, fields: &[(String, String)]) -> Re
     Ok((headers, text).into_response())
 }
 
-/// Performs the action that a lesson form requests. One form may both submit a prediction and open a run.
+/// Performs the action that a lesson form requests. It first stores the prediction or the test that comes with it.
 async fn run_form(app: &App, learner: &str, step: &str, fields: &[(String, String)]) -> Result<(), TutorError> {
     let (tutor, step) = (&app.tutor, find_step(step)?);
     let field = |name: &str| field(fields, name);
@@ -237,6 +237,11 @@ async fn run_form(app: &App, learner: &str, step: &str, fields: &[(String, Strin
         let choices: Vec<&str> =
             fields.iter().filter(|(name, _)| name == "choice").map(|(_, value)| &**value).collect();
         tutor.answer(learner, step, question, &choices).await?;
+    }
+    let picks = trial::FIELDS.map(field);
+    let has_picks = picks.iter().any(Option::is_some);
+    if has_picks {
+        tutor.build_test(learner, step, picks.map(Option::unwrap_or_default)).await?;
     }
     for (name, value) in fields {
         return match (name.as_str(), field("script").zip(field("strategy"))) {
@@ -246,12 +251,8 @@ async fn run_form(app: &App, learner: &str, step: &str, fields: &[(String, Strin
             ("back", _) => tutor.step_back(learner, step).await,
             ("go_on", _) => tutor.resume(learner, step, value).await,
             ("skip", _) => tutor.skip_question(learner, step, value).await,
-            ("test", _) => {
-                tutor.build_test(learner, step, trial::FIELDS.map(field)).await?;
-                // The button follows the form's hidden field of the same name.
-                let is_run = fields.iter().any(|(name, value)| name == "test" && value == "run");
-                if is_run { tutor.run_test(learner, step).await } else { Ok(()) }
-            }
+            ("test", _) if value == "run" => tutor.run_test(learner, step).await,
+            ("test", _) => tutor.show_test_form(learner, step).await,
             ("seen", _) => tutor.finish_watching(learner, step, value).await,
             ("watch", _) => tutor.watch_again(learner, step, value).await,
             ("finish", _) => tutor.finish(learner, step, value).await,
@@ -269,7 +270,7 @@ async fn run_form(app: &App, learner: &str, step: &str, fields: &[(String, Strin
             _ => continue,
         };
     }
-    field("predict").map(drop).ok_or_else(|| {
+    (has_picks || field("predict").is_some()).then_some(()).ok_or_else(|| {
         TutorError::Bad("The server does not know this button. The page may be outdated, so reload it.".to_owned())
     })
 }

@@ -1,6 +1,6 @@
 //! The test that the learner builds in a step: stores the choices, and fills the form with them.
 
-use app::lesson::scenes::data::{Choice, Picks, TestForm};
+use app::lesson::scenes::data::{Choice, Picks, SceneData, TestForm};
 use course::lesson::trial::{BUGS, GAPS, PROMISES, Pick, STRIKES, Trial};
 use course::lesson::{LessonStep, stages};
 use engine::error::LabError;
@@ -19,23 +19,28 @@ impl Tutor {
         Ok(Trial::of_stage(&self.stored::<String>(learner, KEY).await?).unwrap_or_default())
     }
 
-    /// Stores the form's choices, if it has sent any, and shows the form.
-    pub async fn build_test(&self, learner: &str, step: &LessonStep, ids: [Option<&str>; 4]) -> Result<(), TutorError> {
-        let scene = text(step)?.page.scenes.iter().find(|scene| scene.picture == Picture::Test);
-        let scene = scene.ok_or_else(|| bad("This step has no test to build. Step 7 has one."))?;
-        if ids.iter().any(Option::is_some) {
-            let trial = Trial::of(ids.map(Option::unwrap_or_default));
-            let trial = trial.ok_or_else(|| bad("Choose one answer in each of the four groups."))?;
-            self.store(learner, KEY, &trial.stages()[0]).await?;
-        }
+    /// Stores the form's choices, and shows the form.
+    pub async fn build_test(&self, learner: &str, step: &LessonStep, ids: [&str; 4]) -> Result<(), TutorError> {
+        let scene = test_scene(step)?;
+        let trial = Trial::of(ids).ok_or_else(|| bad("Choose one answer in each of the four groups."))?;
+        self.store(learner, KEY, &trial.stages()[0]).await?;
         self.clear(learner, step, &scene.id).await
+    }
+
+    /// Shows the form in the place of the test's runs.
+    pub async fn show_test_form(&self, learner: &str, step: &LessonStep) -> Result<(), TutorError> {
+        self.clear(learner, step, &test_scene(step)?.id).await
     }
 
     /// Runs the stored test under the broken lock and under the sound one.
     pub async fn run_test(&self, learner: &str, step: &'static LessonStep) -> Result<(), TutorError> {
-        let scene = text(step)?.page.scenes.iter().find(|scene| scene.picture == Picture::Test);
-        self.open(learner, step, &scene.and_then(|scene| scene.runs.first()).ok_or(TutorError::NoRun)?.stage).await
+        self.open(learner, step, &test_scene(step)?.runs.first().ok_or(TutorError::NoRun)?.stage).await
     }
+}
+
+fn test_scene(step: &LessonStep) -> Result<&'static SceneData, TutorError> {
+    let scene = text(step)?.page.scenes.iter().find(|scene| scene.picture == Picture::Test);
+    scene.ok_or_else(|| bad("This step has no test to build. Step 7 has one."))
 }
 
 pub(super) fn form(trial: &Trial) -> TestForm {

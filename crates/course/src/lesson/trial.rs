@@ -47,7 +47,7 @@ pub static BUGS: [Pick<&str>; 2] = [
 ];
 
 pub static STRIKES: [Pick<Strike>; 2] = [
-    Pick { id: "pause", text: "A pauses until its lease is over", value: Strike::Pause },
+    Pick { id: "pause", text: "A pauses for longer than a lease", value: Strike::Pause },
     Pick { id: "crash", text: "A crashes", value: Strike::Crash },
 ];
 

@@ -59,6 +59,7 @@ async fn own_test(learner: &Learner, name: &impl Fn(&str) -> String) {
     learner.submit("test", "show").await;
     learner.pick("gap", "work").await;
     learner.reads(".test-file pre", "until = \"enter\"").await;
+    learner.reads(".dock .reply", "before it starts the job").await;
     learner.submit("test", "run").await;
 }
 

@@ -14,8 +14,6 @@ use crate::theatre::screening::RunStatus;
 use crate::ui::client::is_narrow;
 use crate::ui::rebuilt;
 
-const OFFLINE: &str = "The lab does not answer. Is it still running? This page continues when the lab is back.";
-
 #[component]
 pub(super) fn Dock() -> impl IntoView {
     let state = scene_state();
@@ -31,11 +29,10 @@ pub(super) fn Dock() -> impl IntoView {
         let keys = window_event_listener(leptos::ev::keydown, |event| press_option(&event));
         on_cleanup(move || keys.remove());
     });
-    let error = Memo::new(move |_| if state.is_offline.get() { Some(OFFLINE.to_owned()) } else { state.error.get() });
     view! {
         <section class="panel dock" node_ref=dock tabindex="-1" aria-label="What to do now" aria-describedby="lede dock-h">
             {rebuilt(move || shown.get(), move |(phase, ..)| content(state, phase))}
-            {move || error.get().map(|error| view! { <p class="bad" role="alert">{error}</p> })}
+            {state.remote.alert()}
         </section>
     }
     .into_any()
@@ -64,10 +61,7 @@ fn draw_attention(dock: web_sys::HtmlElement, phase: Phase, is_page_new: bool) {
 
 fn content(state: SceneState, phase: Phase) -> AnyView {
     match phase {
-        Phase::Predict if state.scene(|scene| scene.picture == Picture::Test) => {
-            (heading("Your turn", "Build a test that only the broken lock fails."), body(test_form::buttons()))
-                .into_any()
-        }
+        Phase::Predict if state.scene(|scene| scene.picture == Picture::Test) => test_form::dock(state),
         Phase::Predict => questions::predict(state),
         Phase::Watch => watch(state),
         Phase::Step => stepping::step(state, manual_progress(state)),
@@ -125,6 +119,6 @@ fn manual_progress(state: SceneState) -> AnyView {
         }
         _ => Vec::new(),
     };
-    let class = move || if state.error.read().is_some() { "after-error" } else { "without-scripts" };
+    let class = move || if state.remote.error.read().is_some() { "after-error" } else { "without-scripts" };
     view! { <div class=class>{move || actions(state, buttons())}</div> }.into_any()
 }

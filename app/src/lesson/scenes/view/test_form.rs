@@ -2,14 +2,14 @@
 
 use leptos::prelude::*;
 
-use super::controls::{MAIN, QUIET, radios, submit, submit_on_change};
+use super::controls::{MAIN, QUIET, body, heading, radios, submit, submit_on_change};
 use crate::lesson::scenes::data::{Choice, Picks, TestForm};
 use crate::lesson::scenes::state::SceneState;
 use crate::theatre::marks::{badge, header};
 use crate::ui::highlight;
 use crate::ui::icons::Icon;
 
-pub(super) const ID: &str = "test";
+const ID: &str = "test";
 
 pub(super) fn form(state: SceneState) -> AnyView {
     let test = Memo::new(move |_| state.learned.read().test.clone());
@@ -22,21 +22,20 @@ pub(super) fn form(state: SceneState) -> AnyView {
     let file = move || test.get().map(|test| highlight::html("toml", &test.file));
     view! {
         <form id=ID class="panel theatre test-form" method="post" action=state.address() on:change=submit_on_change>
-            <input type="hidden" name="test" value="show" />
             <div class="test-picks">
-                {radios("1. Pick the bug that the lock has", &first.bug)}
-                {radios("2. What happens to A?", &first.strike)}
+                {radios("1. Give the lock a bug", &first.bug)}
+                {radios("2. Pick a fault for A", &first.strike)}
             </div>
             <fieldset class="test-place">
-                <legend>"3. Between which lines?"</legend>
+                <legend>"3. Put the fault between two lines"</legend>
                 <div class="st-card c-a">
                     <header>{badge("A")}<b>"Replica A"</b></header>
                     <div class="st-listing">{listing}</div>
                 </div>
             </fieldset>
-            <div class="test-picks">{radios("4. What must hold?", &first.promise)}</div>
+            <div class="test-picks">{radios("4. Say what must hold", &first.promise)}</div>
             <div class="st-card test-file">
-                {header("file", "my-test.toml", submit(QUIET, "save", "test", "Save as file"))}
+                {header("file", "Your test as a file", submit(QUIET, "save", "test", "Save as file"))}
                 <pre tabindex="0" role="group" aria-label="Your test as a scenario file" inner_html=file></pre>
             </div>
         </form>
@@ -44,15 +43,32 @@ pub(super) fn form(state: SceneState) -> AnyView {
     .into_any()
 }
 
-/// The buttons for the dock.
-pub(super) fn buttons() -> AnyView {
-    view! {
-        <p class="acts">
-            <button class=MAIN form=ID name="test" value="run"><Icon name="play" />"Run my test against both locks"</button>
-            <button class="btn without-scripts" form=ID>"Update the file"</button>
-        </p>
-    }
-    .into_any()
+/// The dock: the goal, the test as it stands, and the button that runs it.
+pub(super) fn dock(state: SceneState) -> AnyView {
+    let summary = Memo::new(move |_| state.learned.read().test.as_ref().map(summary).unwrap_or_default());
+    let content = view! {
+        <p class="reply" role="status" inner_html=summary></p>
+        <div class="dock-foot">
+            <p class="dock-text">"Would the bug show in that test? If you run it and it doesn’t, you’ll get a hint."</p>
+            <p class="acts">
+                <button class=MAIN form=ID name="test" value="run"><Icon name="play" />"Run my test against both locks"</button>
+                <button class="btn without-scripts" form=ID>"Update the file"</button>
+            </p>
+        </div>
+    };
+    (heading("Your turn", "Change the four choices above, so that only the broken lock fails."), body(content))
+        .into_any()
+}
+
+/// The test in two sentences, as HTML.
+fn summary(test: &TestForm) -> String {
+    let [strike, gap, promise] = [&test.strike, &test.gap, &test.promise].map(|picks| {
+        let chosen = picks.choices.iter().find(|choice| choice.value == picks.chosen);
+        chosen.map_or("", |choice| &choice.html)
+    });
+    format!(
+        "Your test so far: <b>{strike}</b>, <b>{gap}</b>. Then B gets the same tick. What must hold: <b>{promise}</b>."
+    )
 }
 
 fn listing(test: &TestForm) -> AnyView {

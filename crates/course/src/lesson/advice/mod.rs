@@ -82,7 +82,7 @@ pub const QUESTIONS: [JobQuestion; 4] = [
     },
     JobQuestion {
         field: "key",
-        text: "Does the receiver recognise a repeat?",
+        text: "Does its “bank”, the receiver, spot a repeat?",
         choices: &[
             ("yes", "Yes, by an idempotency key", "A payment API, or your own table with a unique index"),
             ("no", "No, it takes everything", "A mail server, a plain webhook, a shared folder"),
@@ -132,7 +132,9 @@ impl Job {
                   is about to send, and after that nobody retries without a person having looked.",
             timing: match self.length {
                 Length::Seconds => "Treat a claim as abandoned after a minute of silence.",
-                Length::Minutes | Length::Hour => "Keep the claim alive with a heartbeat while the job runs.",
+                Length::Minutes | Length::Hour => {
+                    "Have the job update its row while it runs, to show that it is alive."
+                }
             },
             covers: vec![
                 case("meet", Ending::Once, TOGETHER, ONE_SKIPS),
@@ -140,7 +142,12 @@ impl Job {
                 case("race-after", Ending::Once, CRASH_AFTER, "The row says “sending”, so nobody sends again."),
             ],
             open: vec![
-                case("race-before", Ending::Missed, CRASH_BEFORE, "The tick is missed, so alert on doubtful rows."),
+                case(
+                    "race-before",
+                    Ending::Missed,
+                    CRASH_BEFORE,
+                    "The tick is missed, so alert on rows stuck at “sending”.",
+                ),
                 case(
                     "m3",
                     Ending::Together,
