@@ -5,7 +5,7 @@
 //! | `root` | renders an interactive part of a page with its data, and hydrates it |
 //! | `client` | requests, timers and other services of the browser |
 //! | `frame`, `missing`, `problem` | the top bar and the error pages; server only |
-//! | `icons`, `badge`, `agreement`, `import` | small components |
+//! | `icons`, `badge`, `agreement`, `import`, `lab_words` | small components |
 //! | [`html`] | writes markup as a string, for pictures that are redrawn at frame rate |
 //! | `markup`, `highlight` | Markdown and source code as HTML |
 //! | [`words`] | times, names and changes as text |
@@ -19,6 +19,7 @@ pub(crate) mod highlight;
 pub mod html;
 pub(crate) mod icons;
 pub(crate) mod import;
+pub(crate) mod lab_words;
 #[cfg(feature = "ssr")]
 pub mod markup;
 #[cfg(feature = "ssr")]

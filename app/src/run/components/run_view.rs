@@ -19,6 +19,7 @@ use super::tools::ToolBar;
 use super::view_state::ViewState;
 use crate::run::data::RunPage;
 use crate::ui::client;
+use crate::ui::lab_words::lab_words;
 
 /// The id of the element that the browser hydrates.
 const ROOT: &str = "stage";
@@ -70,6 +71,7 @@ fn run_view(page: RunPage) -> AnyView {
         <div class="stage">
             <Notices />
             <RunHeading heading />
+            {lab_words(|_| true)}
             <CaptionBar />
             {steps.then(|| view! { <Steps /> })}
             <div class="col">

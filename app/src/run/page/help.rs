@@ -104,7 +104,7 @@ fn MarksAndTerms() -> impl IntoView {
                  job’s effects. A circle with =, ≠ or ? shows whether the two sides agree."
             </p>
             <ul class="swatches">{marks}</ul>
-            <p><a href="/lesson/glossary">"The glossary has the lesson’s words for slot, effect, sink and epoch."</a></p>
+            <p><a href="/lesson/glossary">"The glossary explains all other words."</a></p>
             <dl class="terms">{terms.collect_view()}</dl>
         </div>
     }

@@ -11,6 +11,15 @@ use crate::ui::words;
 const OVERLAPS: &str = "Pairs of replicas that were in the critical section at the same time. A replica counts as \
      inside until its exit is logged";
 
+/// Tooltip of the "effects per slot" counter.
+const EFFECTS: &str = "The most payments that the bank has accepted for one tick. It should be 1";
+
+/// Tooltip of the "stale effects" counter.
+const STALE: &str = "Payments that were accepted from a former holder, after another replica had got the lock";
+
+/// Tooltip of the "foreign releases" counter.
+const FOREIGN: &str = "Commands that released or extended a lock which another replica held";
+
 /// Tooltip of the "takeover" time.
 pub const TAKEOVER: &str = "Time from the latest fault that hit a lock holder until another replica got the lock";
 
@@ -64,9 +73,12 @@ fn figures_of(stage: &Stage, verdict: &Verdict, first_seq: u64) -> Vec<Figure> {
     let duplicate = worst_duplicate(stage, verdict);
     vec![
         Figure { title: OVERLAPS, ..found("overlap", "overlaps", &verdict.overlaps) },
-        figure(u64::from(verdict.most_effects()), "effect per slot", "effects per slot", 1, duplicate),
-        found("stale effect", "stale effects", &verdict.stale_effects),
-        found("foreign release", "foreign releases", &verdict.foreign_releases),
+        Figure {
+            title: EFFECTS,
+            ..figure(u64::from(verdict.most_effects()), "effect per slot", "effects per slot", 1, duplicate)
+        },
+        Figure { title: STALE, ..found("stale effect", "stale effects", &verdict.stale_effects) },
+        Figure { title: FOREIGN, ..found("foreign release", "foreign releases", &verdict.foreign_releases) },
         Figure {
             value: takeover.map_or_else(|| "–".to_owned(), |ms| words::short(ms * 1000)),
             name: "takeover",
