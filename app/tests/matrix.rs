@@ -90,7 +90,7 @@ fn each_cell_offers_its_next_action() {
     let html = render(matrix(cells()));
     let cells = row(&html);
     assert!(cells[0].contains("n/a") && !cells[0].contains("<button"));
-    assert!(cells[1].contains("predict first") && cells[1].contains("value=\"pg-lease/pause-past-lease/not-covered\""));
+    assert!(cells[1].contains("Covered?") && cells[1].contains("value=\"pg-lease/pause-past-lease/not-covered\""));
     assert!(cells[2].contains("run to reveal") && cells[2].contains("name=\"run\""));
     assert!(cells[3].contains("disagrees with") && cells[3].contains("class=\"mx-b open\""));
     assert!(cells[4].contains("agrees with") && !cells[4].contains("disagrees"));
@@ -98,6 +98,29 @@ fn each_cell_offers_its_next_action() {
     assert!(cells[6].contains("runs …") && !cells[6].contains("<button"));
     assert!(cells.iter().all(|cell| !cell.contains("harm")), "a wrong prediction is not shown as harm");
     assert!(html.contains("data-busy=\"true\"") && html.contains("1 running, 0 waiting"));
+}
+
+#[test]
+fn page_says_what_to_do_next() {
+    let only = |index: usize| {
+        let mut page = matrix(cells());
+        page.rows[0].cells = vec![cells().swap_remove(index)];
+        render(page)
+    };
+    for (index, action) in [(1, "Press Yes or No"), (2, "Now press “run to"), (6, "takes a few"), (3, "Press a result")]
+    {
+        assert!(only(index).contains(action), "{action}");
+    }
+}
+
+#[test]
+fn page_speaks_the_words_of_the_lesson() {
+    let html = render(matrix(cells()));
+    let text: String = html.split('<').filter_map(|tag| tag.split_once('>')).map(|(_, text)| text).collect();
+    for word in ["slot", "sink", "epoch", "effect", "guard", "inside", "stale"] {
+        assert!(!text.to_lowercase().contains(word), "{word} is in {text}");
+    }
+    assert!(["Database lease", "Idempotency key", "payments per tick"].iter().all(|word| text.contains(word)));
 }
 
 #[test]
@@ -203,7 +226,7 @@ fn race_pictures(run: Arc<FinishedRun>) -> (String, String) {
 #[test]
 fn line_of_a_race_shows_its_events() {
     let expected: [&[&str]; 3] = [
-        &["no lock", "× for this slot", "url(#vi)"],
+        &["no lock", "× for this tick", "url(#vi)"],
         &["class=\"hollow s-a\"", "class=\"frost\""],
         &["rejected by current-epoch"],
     ];

@@ -73,7 +73,7 @@ fn lock_location(strategy: &str) -> String {
         LockAt::Nowhere => "no coordination".to_owned(),
         LockAt::Hidden => "your own lock".to_owned(),
         LockAt::LocksRow => "a row with a lease".to_owned(),
-        LockAt::SlotRow => "the slot’s row".to_owned(),
+        LockAt::SlotRow => "the tick’s row".to_owned(),
         LockAt::RowLock => "a row lock".to_owned(),
         LockAt::Advisory => "a session’s lock".to_owned(),
         LockAt::JobRow => "a queue in a table".to_owned(),
@@ -99,13 +99,15 @@ impl RaceVerdict {
         let limited = measured.limit().map(|limit| format!("Covered {limit}"));
         let (title, note) = match (measured.coverage, overlap) {
             (Coverage::NotCovered, Some(overlap)) if figures.overlaps > 0 => {
-                (format!("Overlap {overlap}"), effects_text(&figures))
+                (format!("Both ran for {overlap}"), effects_text(&figures))
             }
             (Coverage::NotCovered, _) => ("Not covered".to_owned(), effects_text(&figures)),
             (Coverage::Covered, Some(overlap)) => {
-                (limited.unwrap_or_else(|| "Covered".to_owned()), format!("overlap {overlap}, harmless"))
+                (limited.unwrap_or_else(|| "Covered".to_owned()), format!("both ran for {overlap}, harmless"))
             }
-            (Coverage::Covered, None) => (limited.unwrap_or_else(|| "No overlap".to_owned()), effects_text(&figures)),
+            (Coverage::Covered, None) => {
+                (limited.unwrap_or_else(|| "One at a time".to_owned()), effects_text(&figures))
+            }
             (Coverage::Inconclusive, _) => ("Inconclusive".to_owned(), "run it again".to_owned()),
             (Coverage::NotApplicable, _) if measured.run.is_none() => {
                 ("Not run".to_owned(), "not possible here".to_owned())
@@ -116,11 +118,11 @@ impl RaceVerdict {
     }
 }
 
-/// Summarizes the accepted effects, such as "2 effects, 1 stale".
+/// Summarizes the accepted effects, such as "2 payments, 1 late".
 fn effects_text(figures: &Figures) -> String {
     let effects = figures.effects_per_slot;
-    let mut text = format!("{effects} {}", if effects == 1 { "effect" } else { "effects" });
-    for (n, what) in [(figures.stale_effects, "stale"), (figures.missed_slots, "missed")] {
+    let mut text = format!("{effects} {}", if effects == 1 { "payment" } else { "payments" });
+    for (n, what) in [(figures.stale_effects, "late"), (figures.missed_slots, "missed")] {
         if n > 0 {
             _ = write!(text, ", {n} {what}");
         }
@@ -144,13 +146,16 @@ mod tests {
         let verdict = RaceVerdict::of(&measured(Coverage::NotCovered, harmed), None);
         assert_eq!(
             (verdict.is_harm, verdict.title.as_str(), verdict.note.as_str()),
-            (true, "Not covered", "2 effects, 1 stale")
+            (true, "Not covered", "2 payments, 1 late")
         );
         let harmless = Figures { effects_per_slot: 1, ..Figures::default() };
         let verdict = RaceVerdict::of(&measured(Coverage::Covered, harmless), None);
-        assert_eq!((verdict.is_harm, verdict.title.as_str(), verdict.note.as_str()), (false, "No overlap", "1 effect"));
+        assert_eq!(
+            (verdict.is_harm, verdict.title.as_str(), verdict.note.as_str()),
+            (false, "One at a time", "1 payment")
+        );
         let limited = Figures { effects_per_slot: 1, limit: Some(Limit::UpToLeases(3)), ..Figures::default() };
         let verdict = RaceVerdict::of(&measured(Coverage::Covered, limited), None);
-        assert_eq!((verdict.title.as_str(), verdict.note.as_str()), ("Covered up to 3 leases", "1 effect"));
+        assert_eq!((verdict.title.as_str(), verdict.note.as_str()), ("Covered up to 3 leases", "1 payment"));
     }
 }

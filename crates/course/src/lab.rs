@@ -1,18 +1,10 @@
 //! What the lab's first view offers: five strategies and four faults. Each button plays one of the lesson's scenarios.
 
+pub use film::LESSON_STRATEGIES as STRATEGIES;
 use locks::action::Action;
 use scenario::Scenario;
 
 use crate::lesson::stages;
-
-/// The strategies, each with its name on the page.
-pub const STRATEGIES: [(&str, &str); 5] = [
-    ("none", "No lock"),
-    ("pg-lease", "Database lease"),
-    ("pg-claim", "Optimistic claim"),
-    ("redis-set-nx", "Redis SET NX"),
-    ("redlock", "Redlock"),
-];
 
 pub struct LabFault {
     /// The name of the fault's scenario.

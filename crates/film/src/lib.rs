@@ -9,6 +9,7 @@
 //! | `director` | decides which events begin a frame, and which only complete one |
 //! | `replicas`, `store`, `wires` | update one part of the picture from events |
 //! | `pills`, `caption` | commands, replies and changes in words |
+//! | `names` | the lesson's titles of strategies and guards |
 //! | `show` | one run, or several that advance together |
 //! | [`turns`] | what each replica can do next in a run that the learner steps by hand |
 //!
@@ -17,6 +18,7 @@
 mod caption;
 mod director;
 mod frame;
+mod names;
 mod order;
 mod pills;
 mod replicas;
@@ -33,6 +35,7 @@ pub use frame::{
 };
 use locks::event::{Event, Kind};
 use locks::setup::Setup;
+pub use names::{LESSON_STRATEGIES, guard_title, strategy_title};
 pub use pills::{AMOUNT, euros, seconds, time_of_day};
 pub use scenery::{Line, Scenery, StoreKind};
 pub use show::{Beat, Cut, Moment, Part, Picture, Reel, Show};

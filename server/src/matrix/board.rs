@@ -296,10 +296,10 @@ impl Board {
         let setup = scenario.map_or_else(String::new, |scenario| {
             let setup = scenario.setup;
             format!(
-                "lease {lease} ms, work {work} ms, guard {guard}; all runs share one time axis",
+                "lease {lease} ms, work {work} ms, at the bank: {guard}; all runs share one time axis",
                 lease = words::grouped(setup.lease_ms),
                 work = words::grouped(setup.work_ms),
-                guard = guard_name(place.guard)
+                guard = film::guard_title(place.guard).to_lowercase()
             )
         });
         Ok(Race::new(name.to_owned(), title, setup, &lines))

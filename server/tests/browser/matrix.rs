@@ -59,9 +59,9 @@ async fn predict_reveal_and_race() {
     chrome.until("the cell is closed", "return document.getElementById('cell') === null").await;
 
     // The matrix keeps separate results for each guard (a sink's check against bad writes), and exports them.
-    chrome.press("max-seen").await;
-    chrome.until("no result for this guard", &shows("none", "two-at-once", "predict first")).await;
-    chrome.press("none").await;
+    chrome.press("Highest token").await;
+    chrome.until("no result for this guard", &shows("none", "two-at-once", "Covered?")).await;
+    chrome.press("No check").await;
     chrome.until("the result without a guard", &shows("none", "two-at-once", "not covered")).await;
     chrome
         .script("fetch('/api/matrix/export?form=markdown').then(a => a.text()).then(t => { window.table = t; })")
@@ -74,7 +74,7 @@ async fn predict_reveal_and_race() {
     chrome.until("the verdicts of the measured cells", two).await;
     chrome.button("race", "two-at-once").await;
     let all = "const verdicts = [...document.querySelectorAll('.race-v b')].map(b => b.textContent);
-        return verdicts.length === 5 && ['Overlap', 'No overlap'].every(word => verdicts.some(text => text.includes(word)))";
+        return verdicts.length === 5 && ['Both ran', 'One at a time'].every(word => verdicts.some(text => text.includes(word)))";
     chrome.until_within(RUN_LIMIT, "all verdicts", all).await;
     let is_over = "return document.getElementById('main').dataset.busy === 'false'";
     chrome.until_within(RUN_LIMIT, "the race ends", is_over).await;

@@ -91,7 +91,7 @@ async fn cell_has_the_same_result_as_aegis_matrix_and_survives_a_restart() {
         "disagrees with",
         "Run again",
         "Open run at #",
-        "2× for this slot",
+        "2× for this tick",
     ] {
         assert!(page.contains(text), "{text} is not on the page");
     }

@@ -85,7 +85,6 @@ fn content(state: MatrixState, cell: &ShownCell, name: &CellName, label: &str) -
         CellState::NotApplicable => view! { <span title=NOT_APPLICABLE>"n/a"</span> }.into_any(),
         CellState::Unpredicted => view! {
             <PredictButtons name=name.clone() label=label.to_owned() id=name.id() />
-            <span class="w">"predict first"</span>
         }
         .into_any(),
         CellState::Predicted(prediction) => change_or_run(name, label, prediction.covered),
@@ -105,16 +104,13 @@ fn content(state: MatrixState, cell: &ShownCell, name: &CellName, label: &str) -
 #[component]
 pub(super) fn PredictButtons(name: CellName, label: String, #[prop(optional)] id: Option<String>) -> impl IntoView {
     let button = |covered, id: Option<String>| {
-        let (value, text) = (prediction_value(&name, covered), prediction_text(covered));
-        let label = format!("{label}: predict {text}");
-        view! {
-            <button class="pg" id=id name="predict" value=value aria-label=label title=text>
-                <Icon name=prediction_icon(covered) />
-            </button>
-        }
-        .into_any()
+        let answer = if covered { "Yes" } else { "No" };
+        let label = format!("{label}: {answer}, {}", prediction_text(covered));
+        view! { <button id=id name="predict" value=prediction_value(&name, covered) aria-label=label>{answer}</button> }
+            .into_any()
     };
-    view! { <span class="say">{button(true, id)}{button(false, None)}</span> }.into_any()
+    view! { <span class="say"><span class="w">"Covered?"</span>{button(true, id)}{button(false, None)}</span> }
+        .into_any()
 }
 
 fn change_or_run(name: &CellName, label: &str, covered: bool) -> AnyView {

@@ -15,7 +15,7 @@ mod opened;
 mod race;
 mod table;
 
-use header::{MAIN_BUTTON_ID, PageHeader, StrategyLinks};
+use header::{MAIN_BUTTON_ID, PageHeader};
 use opened::CellDetails;
 use race::RacePanel;
 use table::MatrixTable;
@@ -41,7 +41,6 @@ pub(super) fn matrix_page(page: MatrixPage) -> AnyView {
             <form method="post" action=action data-focus-fallback=MAIN_BUTTON_ID on:submit=submit>
                 <PageHeader state />
                 <p class="mx-notice" role="status">{notice}</p>
-                <StrategyLinks state />
                 <TableAndDetails state />
                 <RacePanel state />
             </form>
@@ -101,6 +100,12 @@ fn follow_link(state: MatrixState, event: &MouseEvent) {
     event.prevent_default();
     // Drop the URL fragment. It is needed only without JavaScript, to scroll after a full page load.
     state.navigate(href.split('#').next().unwrap_or_default());
+}
+
+/// A strategy's title in the lesson, if it has one, and its name in commands.
+fn strategy_names(name: &str) -> AnyView {
+    let title = film::strategy_title(name).map(|title| view! { <b>{title}</b> " " });
+    view! { <span class="mx-name">{title}<code>{name.to_owned()}</code></span> }.into_any()
 }
 
 /// Renders one option of a selector (guard, strategy or scenario) as a link. `target` returns the option's URL and

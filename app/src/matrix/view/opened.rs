@@ -33,10 +33,11 @@ pub(super) fn CellDetails(state: MatrixState, opened: OpenedCell) -> impl IntoVi
 }
 
 fn heading(state: MatrixState, opened: &OpenedCell) -> AnyView {
+    let strategy = film::strategy_title(&opened.name.strategy).unwrap_or(&opened.name.strategy);
     let closed = move || state.place.read().with_cell(None).href();
     view! {
         <header class="panel-h">
-            <h2><code>{opened.name.strategy.clone()}</code>{format!(" · {}", opened.title)}</h2>
+            <h2>{format!("{strategy} · {}", opened.title)}</h2>
             <span class="grow"></span>
             <a class="btn btn-quiet btn-s btn-ic" href=closed aria-label="Close"><Icon name="x" /></a>
         </header>
@@ -161,12 +162,12 @@ fn longer_run_link(figures: &Figures) -> Option<AnyView> {
 fn figure_list(figures: &Figures, foreign_releases: Option<usize>) -> AnyView {
     let violations = |name, count: Option<usize>| figure(name, count.map(|n| n.to_string()), count > Some(0));
     let items = vec![
-        violations("overlaps", Some(figures.overlaps)),
-        figure("effects per slot", Some(figures.effects_per_slot.to_string()), figures.effects_per_slot > 1),
-        violations("stale effects", Some(figures.stale_effects)),
-        violations("foreign releases", foreign_releases),
+        violations("both running", Some(figures.overlaps)),
+        figure("payments per tick", Some(figures.effects_per_slot.to_string()), figures.effects_per_slot > 1),
+        violations("late payments", Some(figures.stale_effects)),
+        violations("others’ locks freed", foreign_releases),
         figure("takeover", figures.takeover_ms.map(|ms| words::short(ms * 1000)), false),
-        violations("missed slots", Some(figures.missed_slots)),
+        violations("missed ticks", Some(figures.missed_slots)),
     ];
     view! { <dl class="verdict">{items}</dl> }.into_any()
 }

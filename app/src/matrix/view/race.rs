@@ -4,8 +4,8 @@
 use leptos::prelude::*;
 
 use super::cell::coverage_icon;
-use super::choice_link;
 use super::menu::LinkMenu;
+use super::{choice_link, strategy_names};
 use crate::matrix::state::MatrixState;
 use crate::matrix::{Measured, RaceLine, RacePictures, RaceVerdict, ShownCell};
 use crate::run::picture::Picture;
@@ -38,7 +38,7 @@ fn RaceHeader(state: MatrixState) -> impl IntoView {
     view! {
         <header class="tl-h">
             <h2>"Race"</h2>
-            <div class="field"><span>"Script"</span><ScriptMenu state script /></div>
+            <div class="field"><span>"All strategies under one fault:"</span><ScriptMenu state script /></div>
             <span class="muted hide-s terms">{state.select(|page| page.race.setup.clone())}</span>
             <span class="grow"></span>
             <RaceButton state script />
@@ -116,7 +116,7 @@ fn StrategyLine(line: RaceLine) -> impl IntoView {
     };
     view! {
         <li class=if cell.applies { "race-r" } else { "race-r race-na" }>
-            <div class="race-l"><code>{cell.strategy}</code>{notes}</div>
+            <div class="race-l">{strategy_names(&cell.strategy)}{notes}</div>
             {middle}
             {verdict.zip(cell.measured).map(|(verdict, result)| verdict_link(verdict, result))}
         </li>

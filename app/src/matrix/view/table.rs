@@ -1,9 +1,10 @@
 //! The table of faults and strategies. Its rows and columns are fixed; only the content of the cells changes.
 
+use film::guard_title;
 use leptos::prelude::*;
-use locks::guard::guard_name;
 
 use super::cell::TableCell;
+use super::strategy_names;
 use crate::matrix::Row;
 use crate::matrix::cell::ColumnTotals;
 use crate::matrix::state::MatrixState;
@@ -22,7 +23,7 @@ pub(super) fn MatrixTable(state: MatrixState) -> impl IntoView {
     }
     let headings =
         strategies.into_iter().enumerate().map(|(column, strategy)| view! { <ColumnHeading state column strategy /> });
-    let caption = move || format!("Faults by strategies, guard {}", guard_name(state.place.read().guard));
+    let caption = move || format!("Faults by strategies. At the bank: {}", guard_title(state.place.read().guard));
     view! {
         <table class="matrix">
             <caption class="sr">{caption}</caption>
@@ -53,10 +54,10 @@ fn ColumnHeading(state: MatrixState, column: usize, strategy: String) -> impl In
         page.rows.iter().filter_map(|row| row.cells.get(column)).filter(|cell| cell.needs_run()).count()
     });
     let totals = state.select(move |page| ColumnTotals::of(&page.rows, column).text());
-    let (name, value, scope) = (strategy.clone(), strategy.clone(), format!("under {strategy}"));
+    let (name, value, scope) = (strategy_names(&strategy), strategy.clone(), format!("under {strategy}"));
     view! {
         <th class=move || if state.selected_strategy.get() == strategy { "selected" } else { "" } scope="col">
-            <span class="mx-c"><code>{name}</code><RevealButton name="run-column" value remaining scope /></span>
+            <span class="mx-c">{name}<RevealButton name="run-column" value remaining scope /></span>
             <span class="num">{totals}</span>
         </th>
     }

@@ -136,7 +136,7 @@ impl Painter<'_> {
             let Some((top, height)) = self.bar(&stop.replica) else { continue };
             let (from, to) = self.x_range(stop.span);
             let area = [from, top + height + self.lane_height / 12.0, to - from, (self.lane_height / 5.0).min(5.0)];
-            let title = format!("{} {}", stop.replica, if stop.dead { "dead" } else { "stopped" });
+            let title = format!("{} {}", stop.replica, if stop.dead { "crashed" } else { "paused" });
             self.shapes.push(Shape::Group { title, shapes: vec![Shape::hatched(area, 0, "frost", "fr")] });
         }
     }
@@ -228,8 +228,8 @@ impl Painter<'_> {
             EffectAnswer::Rejected(guard) | EffectAnswer::GuardUnreachable(guard) => {
                 Some(format!("rejected by {guard}"))
             }
-            _ if is_accepted && effect.nth > 1 => Some(format!("{}× for this slot", effect.nth)),
-            _ => is_stale.then(|| "stale".to_owned()),
+            _ if is_accepted && effect.nth > 1 => Some(format!("{}× for this tick", effect.nth)),
+            _ => is_stale.then(|| "late".to_owned()),
         };
         if let Some(text) = text.filter(|_| self.has_text) {
             let class = if is_harm { "t t-s t-bad t-halo" } else { "t t-s t-halo" };
@@ -239,7 +239,7 @@ impl Painter<'_> {
         }
         let answer = if is_accepted { "accepted" } else { "rejected" };
         let slot = words::clock(effect.slot.fire_ms);
-        Shape::Group { title: format!("{answer} effect of {}, slot {slot}", effect.attempt.replica), shapes }
+        Shape::Group { title: format!("{answer} payment of {}, tick {slot}", effect.attempt.replica), shapes }
     }
 }
 

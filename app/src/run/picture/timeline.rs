@@ -5,7 +5,7 @@ use locks::event::Event;
 use super::quorum::Quorum;
 use super::{Picture, Shape, Timeline};
 use crate::run::stage::Stage;
-use crate::run::stage::view::timeline::{self, Lanes, Scale, ShownSchedules};
+use crate::run::stage::view::timeline::{self, Lanes, Scale, ShownSchedules, Vocabulary};
 
 /// The height of one Redis node's line, in pixels.
 const NODE_HEIGHT: f64 = 5.0;
@@ -31,12 +31,12 @@ impl FinishedRun {
         (from.saturating_sub((to - from) / 24), to + (to - from) / 3)
     }
 
-    /// Draws the whole run on a linear scale that fits into `width`.
+    /// Draws the whole run on a linear scale that fits into `width`, in the lesson's words.
     pub fn timeline(&self, width: f64, label: String) -> Timeline {
         let stage = &self.stage;
         let (begin, end) = self.shown_period();
         let scale = Scale::linear(begin, end, width);
-        let mut lanes = Lanes::new(stage, &shown_schedules(stage));
+        let mut lanes = Lanes { words: Vocabulary::LESSON, ..Lanes::new(stage, &shown_schedules(stage)) };
         // Insert a timeline row for the Redis nodes above the row of effects.
         let (has_nodes, nodes_y) = (self.quorum.nodes > 0, lanes.sink);
         if has_nodes {

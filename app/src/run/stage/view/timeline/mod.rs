@@ -16,6 +16,7 @@ mod mini;
 mod overlap;
 mod scale;
 mod table;
+mod vocabulary;
 
 pub use background::{background, scheduled};
 pub use marks::{Mark, marks};
@@ -23,6 +24,7 @@ pub use mini::mini;
 pub use overlap::{Overlap, overlap_periods};
 pub use scale::{Scale, Segment};
 pub use table::{TableRow, table};
+pub use vocabulary::Vocabulary;
 
 /// Height of the axis, in pixels.
 pub const AXIS_HEIGHT: f64 = 18.0;
@@ -86,6 +88,8 @@ pub struct Lanes {
     pub judge: f64,
     /// Height of the whole picture.
     pub height: f64,
+    /// The words with which the lanes' marks are labelled.
+    pub words: &'static Vocabulary,
 }
 
 impl Lanes {
@@ -101,7 +105,16 @@ impl Lanes {
         let store = y;
         let sink = store + store_height;
         let judge = sink + STORE_HEIGHT;
-        Lanes { replicas, replica_height, store, store_height, sink, judge, height: judge + JUDGE }
+        Lanes {
+            replicas,
+            replica_height,
+            store,
+            store_height,
+            sink,
+            judge,
+            height: judge + JUDGE,
+            words: Vocabulary::LAB,
+        }
     }
 
     fn of(&self, replica: &str) -> Option<f64> {

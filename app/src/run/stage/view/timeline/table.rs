@@ -50,7 +50,7 @@ pub fn table(stage: &Stage, shown: &ShownSchedules, now_us: u64, max: usize) -> 
             &section.attempt.replica,
             Some(&section.attempt.replica),
             section.span,
-            shown.prefix(&section.schedule) + &marks::section_words(section),
+            shown.prefix(&section.schedule) + &marks::section_words(section, super::Vocabulary::LAB),
             false,
         );
         for denied in &section.denied {

@@ -20,7 +20,7 @@ impl MarkWriter<'_> {
         for (i, (x, cause)) in seen.iter().enumerate() {
             let next = seen.get(i + 1).map_or(f64::INFINITY, |(next, _)| *next);
             let (text, icon) = match cause.kind {
-                CauseKind::Slot => (format!("slot {}", cause.text), "clock"),
+                CauseKind::Slot => (format!("{} {}", self.lanes.words.slot, cause.text), "clock"),
                 CauseKind::Set => (cause.text.clone(), "sliders"),
                 CauseKind::Pause => (cause.text.clone(), "pause"),
                 CauseKind::Go => (cause.text.clone(), "play"),

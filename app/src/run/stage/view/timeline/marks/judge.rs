@@ -75,7 +75,11 @@ impl MarkWriter<'_> {
         let (from, to, open, w) = (*from, *to, *open, to - from);
         // Put the label of an ongoing overlap at the overlap's start. Omit the duration, because updating it would
         // force a redraw on every frame.
-        let text = if open { format!("{} inside", overlap.replicas.len()) } else { self.duration_text(overlap) };
+        let text = if open {
+            format!("{} {}", overlap.replicas.len(), self.lanes.words.inside)
+        } else {
+            self.duration_text(overlap)
+        };
         let chip = text_width(&text) + 28.0;
         let left = from - chip - 4.0;
         let places: Vec<f64> = if open || w > 700.0 {

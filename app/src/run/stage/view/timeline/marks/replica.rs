@@ -6,6 +6,7 @@ use std::fmt::Write;
 use super::super::{schedule_of, sections};
 use super::{MarkWriter, repeated_positions, text_width};
 use crate::run::stage::track::{Section, Wait};
+use crate::run::stage::view::timeline::Vocabulary;
 use crate::ui::html::escaped;
 use crate::ui::{hue, words};
 
@@ -34,13 +35,21 @@ impl MarkWriter<'_> {
             if h > 10.0 {
                 for (from, to, denied) in labels {
                     let to = to.min(self.scale.x(self.now_us));
-                    label(&mut svg, section, hue, (from, to), y, denied, self.window);
+                    label(
+                        &mut svg,
+                        labels_of(section, denied, self.lanes.words),
+                        hue,
+                        (from, to),
+                        y,
+                        denied,
+                        self.window,
+                    );
                 }
             }
             _ = write!(
                 svg,
                 "<title>{}</title>",
-                escaped(&(self.shown.prefix(&section.schedule) + &section_words(section)))
+                escaped(&(self.shown.prefix(&section.schedule) + &section_words(section, self.lanes.words)))
             );
             self.add(2, format!("s{}", section.seq), svg);
         }
@@ -169,25 +178,27 @@ fn hollow(svg: &mut String, hue: char, from: f64, to: f64, y: f64, h: f64) {
     );
 }
 
+/// The texts that can label a part of a critical section, from the longest to the shortest.
+fn labels_of(section: &Section, is_denied: bool, words: &Vocabulary) -> Vec<String> {
+    let Vocabulary { inside, denied, .. } = words;
+    let store = if section.elsewhere || section.is_hidden { "store not asked" } else { "store agrees" };
+    match (is_denied, section.epoch.map(|epoch| format!("{} {epoch}", words.epoch))) {
+        (true, _) => vec![format!("{inside} · {denied}"), (*denied).to_owned(), "denied".to_owned()],
+        (false, Some(epoch)) => vec![format!("{inside} · {epoch} · {store}"), format!("{inside} · {epoch}"), epoch],
+        (false, None) => vec![(*inside).to_owned()],
+    }
+}
+
 /// Label a bar with the longest text that fits, with 7 pixels of space on each side. Long bars repeat the label.
 fn label(
     svg: &mut String,
-    section: &Section,
+    candidates: Vec<String>,
     hue: char,
     (from, to): (f64, f64),
     y: f64,
     denied: bool,
     window: (f64, f64),
 ) {
-    let epoch = section.epoch.map(|epoch| format!("epoch {epoch}"));
-    let candidates: Vec<String> = match (denied, epoch) {
-        (true, _) => vec!["inside · store denies".to_owned(), "store denies".to_owned(), "denied".to_owned()],
-        (false, Some(epoch)) if section.elsewhere || section.is_hidden => {
-            vec![format!("inside · {epoch} · store not asked"), format!("inside · {epoch}"), epoch]
-        }
-        (false, Some(epoch)) => vec![format!("inside · {epoch} · store agrees"), format!("inside · {epoch}"), epoch],
-        (false, None) => vec!["inside".to_owned()],
-    };
     let Some(text) = candidates.into_iter().find(|text| text_width(text) + 14.0 <= to - from) else { return };
     let class = if denied { "t t-b t-halo".to_owned() } else { format!("t t-6 i-{hue} h-{hue}") };
     for x in repeated_positions(from + 7.0, to - text_width(&text) - 7.0, window) {
@@ -202,8 +213,8 @@ pub(in super::super) fn wait_words(wait: &Wait) -> String {
     }
 }
 
-pub(in super::super) fn section_words(section: &Section) -> String {
-    let epoch = section.epoch.map(|epoch| format!(", believes epoch {epoch}")).unwrap_or_default();
+pub(in super::super) fn section_words(section: &Section, words: &Vocabulary) -> String {
+    let epoch = section.epoch.map(|epoch| format!(", believes {} {epoch}", words.epoch)).unwrap_or_default();
     let denied = if section.denied.is_empty() {
         ""
     } else {
@@ -211,5 +222,5 @@ pub(in super::super) fn section_words(section: &Section) -> String {
     };
     let elsewhere =
         if section.elsewhere { "; this critical section began under the previous lock strategy" } else { "" };
-    format!("{} inside{epoch}{denied}{elsewhere}", section.attempt.replica)
+    format!("{} {}{epoch}{denied}{elsewhere}", section.attempt.replica, words.inside)
 }

@@ -62,9 +62,9 @@ impl MarkWriter<'_> {
                 (EffectAnswer::Rejected(guard) | EffectAnswer::GuardUnreachable(guard), ..) => {
                     format!("rejected by {guard}")
                 }
-                (_, true, true) => format!("{}×, stale", effect.nth),
+                (_, true, true) => format!("{}×, {}", effect.nth, self.lanes.words.stale),
                 (_, true, false) => format!("{}×", effect.nth),
-                (_, false, true) => "accepted, stale".to_owned(),
+                (_, false, true) => format!("accepted, {}", self.lanes.words.stale),
                 _ => "accepted".to_owned(),
             };
             let room = effects.get(i + 1).map_or(f64::INFINITY, |next| self.scale.x(next.at_us) - x);
@@ -80,11 +80,12 @@ impl MarkWriter<'_> {
             }
             _ = write!(
                 svg,
-                "<title>{}{}: {} from {}, slot {}</title>",
+                "<title>{}{}: {} from {}, {} {}</title>",
                 escaped(&self.shown.prefix(&effect.slot.schedule)),
                 stage.setup.sink,
                 escaped(&label),
                 escaped(&effect.attempt.replica),
+                self.lanes.words.slot,
                 words::clock(effect.slot.fire_ms)
             );
             self.add(5, format!("e{}", effect.seq), svg);

@@ -32,7 +32,7 @@ impl MarkWriter<'_> {
                 y + h - 0.5
             );
             let text = match (name, hold.epoch) {
-                (Some(name), Some(epoch)) => format!("{name} · epoch {epoch}"),
+                (Some(name), Some(epoch)) => format!("{name} · {} {epoch}", self.lanes.words.epoch),
                 (Some(name), None) => name.to_owned(),
                 (None, _) => "unknown".to_owned(),
             };
