@@ -41,19 +41,22 @@ pub(crate) fn Controls(
             </p>
             <p class="st-sketch">"The code is a sketch. " <a href=commands target="_blank">"See the real commands"</a></p>
             <div class="st-scrubber with-scripts">
-                {button("redo", "Play from the start", is_still, move || player.rewind(Pace::Reading))}
-                {button("prev", "One change back", is_at_start, move || step(player, -1))}
+                {button("st-redo", "redo", "Play from the start", is_still, move || player.rewind(Pace::Reading))}
+                {button("st-prev", "right", "One change back", is_at_start, move || step(player, -1))}
                 <button type="button" class="btn btn-quiet btn-ic st-play" aria-disabled=move || is_still.get().to_string() on:click=move |_| toggle()>{play}</button>
-                {button("next", "One change forward", Signal::derive(move || player.is_at_end()), move || step(player, 1))}
-                <input
-                    type="range"
-                    min="0"
-                    max=move || player.last()
-                    aria-label="Position in the run"
-                    aria-valuetext=move || player.caption()
-                    prop:value=move || player.at.get()
-                    on:input=move |event| player.seek(event_target_value(&event).parse().unwrap_or_default())
-                />
+                {button("st-next", "right", "One change forward", Signal::derive(move || player.is_at_end()), move || step(player, 1))}
+                <span class="st-track">
+                    {segments(player)}
+                    <input
+                        type="range"
+                        min="0"
+                        max=move || player.last()
+                        aria-label="Position in the run"
+                        aria-valuetext=move || player.caption()
+                        prop:value=move || player.at.get()
+                        on:input=move |event| player.seek(event_target_value(&event).parse().unwrap_or_default())
+                    />
+                </span>
                 <span class="num">{move || format!("{} / {}", player.at.get() + 1, player.last() + 1)}</span>
             </div>
         </div>
@@ -61,8 +64,24 @@ pub(crate) fn Controls(
     .into_any()
 }
 
+/// The scrubber's track: one segment for each change, filled up to the one that is shown.
+fn segments(player: Player) -> AnyView {
+    let count = move || player.last().max(1);
+    let line = |class: &'static str, filled: Signal<usize>| {
+        view! { <line class=class y1="0.5" y2="0.5" x2=filled /> }
+    };
+    view! {
+        <svg viewBox=move || format!("0 0 {} 1", count()) preserveAspectRatio="none" aria-hidden="true">
+            {line("ahead", Signal::derive(count))}
+            {line("shown", player.at.into())}
+        </svg>
+    }
+    .into_any()
+}
+
 /// A button that keeps the keyboard focus when it has nothing to do.
 fn button(
+    class: &'static str,
     icon: &'static str,
     label: &'static str,
     is_idle: Signal<bool>,
@@ -74,7 +93,7 @@ fn button(
         }
     };
     view! {
-        <button type="button" class=format!("btn btn-quiet btn-ic st-{icon}") aria-label=label title=label aria-disabled=move || is_idle.get().to_string() on:click=press>
+        <button type="button" class=format!("btn btn-quiet btn-ic {class}") aria-label=label title=label aria-disabled=move || is_idle.get().to_string() on:click=press>
             <Icon name=icon />
         </button>
     }
