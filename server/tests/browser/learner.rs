@@ -186,6 +186,10 @@ impl Learner {
         self.device.give_file(self, &by(css), path).await;
     }
 
+    pub async fn page_height(&self) -> Value {
+        self.script("return document.documentElement.scrollHeight").await
+    }
+
     /// Checks that the page fits the window, and optionally runs axe-core. Keyboard tests use the dark theme and mouse
     /// tests the light one, so both themes are covered.
     pub async fn inspect(&self, name: &str, with_axe: bool) {
@@ -194,11 +198,12 @@ impl Learner {
         self.theme(theme).await;
         self.save_screenshot(&format!("lesson-{name}-{theme}")).await;
         assert_eq!(self.overflow(width).await, 0, "{name} is wider than the window");
-        let page_height = self.script("return document.documentElement.scrollHeight").await;
+        let page_height = self.page_height().await;
         assert!(width < height || page_height == height, "{name} is {page_height} px high, and needs scrolling");
         if width > height {
             self.resize(1280, 720).await;
             assert_eq!(self.script(CLIPPED).await, Value::Array(Vec::new()), "{name} is clipped at 1280×720");
+            assert_eq!(self.page_height().await, 720, "{name} needs scrolling at 1280×720");
             self.resize(width, height).await;
         }
         assert_eq!(self.script(CLIPPED).await, Value::Array(Vec::new()), "{name} is clipped");

@@ -45,6 +45,24 @@ async fn terms_and_explanation_open_in_place() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn stage_and_question_fit_a_phone_and_the_text_is_one_press_away() {
+    let lab = Served::start();
+    let one = Learner::open(InputDevice::Mouse, 390, 844).await;
+    one.to_step(&lab, 5).await;
+    one.to_scene("pause").await;
+    let has_text = async || one.script("return document.getElementById('lede').checkVisibility()").await;
+    assert_eq!(has_text().await, true, "the story comes before the prediction");
+    one.press("Just run it").await;
+    one.at_moment("watch").await;
+    one.skip_to("stop").await;
+    assert_eq!((has_text().await, one.page_height().await), (json!(false), json!(844)));
+    one.press_by(".text-switch").await;
+    assert_eq!(has_text().await, true);
+    one.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn click_while_a_result_is_saved_is_not_lost() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Keyboard, 1440, 900).await;

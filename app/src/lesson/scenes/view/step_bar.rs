@@ -17,7 +17,17 @@ pub(crate) fn step_bar(steps: &[StepProgress], current: Option<u8>) -> AnyView {
                 {links.collect_view()}
                 <li><a href="/lesson/guide" aria-current=current.is_none().then_some("step")>"Your own job"</a></li>
             </ol>
+            {current.map(|number| text_switch(number, steps.len()))}
         </nav>
+    }
+    .into_any()
+}
+
+/// On a phone, the stage takes the place of the story and the tabs once a run has begun. This switch brings them back.
+fn text_switch(number: u8, count: usize) -> AnyView {
+    view! {
+        <span class="step-count">{format!("{number} of {count}")}</span>
+        <label class="text-switch"><input type="checkbox" class="sr" />"Text"</label>
     }
     .into_any()
 }
