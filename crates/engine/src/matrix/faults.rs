@@ -179,14 +179,14 @@ pub const ALL: &[Fault] = &[
     fault("crash-while-holding", "Crash while holding", PROCESSES, &[Holder], &[(ANY, script!("crash-while-holding"))]),
     fault(
         "crash-behind-effect",
-        "Crash after the effect",
+        "Crash after paying",
         PROCESSES,
         &[Holder, LeaseEnds],
         &[(ANY, script!("crash-behind-effect"))],
     ),
     fault(
         "crash-behind-effect-ledger",
-        "Crash after the effect, sink ledger",
+        "Crash after paying into a Postgres table",
         PROCESSES,
         &[Holder, LeaseEnds],
         &[(ANY, script!("crash-behind-effect-ledger"))],
@@ -220,18 +220,18 @@ pub const ALL: &[Fault] = &[
     },
     Fault {
         disconnected: Some("A"),
-        ..fault("cut-off", "Cut from the store and the sink", NETWORK, &[Holder], &[(ANY, script!("cut-off"))])
+        ..fault("cut-off", "Cut from the store and the bank", NETWORK, &[Holder], &[(ANY, script!("cut-off"))])
     },
     fault(
         "cut-from-store-only",
-        "Cut from the store, not from the sink",
+        "Cut from the store, not from the bank",
         NETWORK,
         &[Holder, LeaseEnds],
         &[(ANY, script!("cut-from-store-only"))],
     ),
     Fault {
         disconnected: Some("A"),
-        ..fault("late-effect", "An effect arrives late", NETWORK, &[Holder], &[(ANY, script!("late-effect"))])
+        ..fault("late-effect", "A payment arrives late", NETWORK, &[Holder], &[(ANY, script!("late-effect"))])
     },
     fault(
         "lost-reply-to-acquire",

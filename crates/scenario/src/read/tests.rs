@@ -27,8 +27,8 @@ fn steps(steps: &[&str]) -> String {
     script("", &all)
 }
 
-mod large;
 mod drain;
+mod large;
 mod minimum;
 mod typed;
 
