@@ -59,6 +59,7 @@ fn clause(event: &Event) -> String {
         Kind::Ready => format!("{who} was ready"),
         Kind::CatalogBound { .. } => format!("{who} read the schedules and set its timers"),
         Kind::TimeSet { time_ms } => format!("{who} set its scripted clock to {}", time(*time_ms)),
+        Kind::SlotsUnlisted { first } => format!("{who} missed more slots than it logs, from {first} on"),
         Kind::ClockSet { shift_ms, elapsed_ms } => {
             format!("{who} shifted its wall clock by {shift_ms} ms, and its lease clock by {elapsed_ms} ms")
         }
