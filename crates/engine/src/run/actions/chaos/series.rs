@@ -18,6 +18,7 @@ pub(super) struct ChaosState {
 }
 
 #[derive(Clone, Debug, PartialEq)]
+#[allow(clippy::large_enum_variant, reason = "a series has few steps")]
 pub(super) enum ChaosStep {
     /// Resume this replica from the gate at which it waits.
     Pass(String),
