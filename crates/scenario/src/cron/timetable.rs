@@ -54,7 +54,7 @@ impl Rule {
                 lower_case.parse().map(Rule::Interval).map_err(InvalidSchedule::Interval)
             }
             Dialect::Default | Dialect::Cron => Ok(Rule::Cron(Box::new(Expression::parse(text)?))),
-            Dialect::Spring => spring::parse(&lower_case).map(Rule::Java),
+            Dialect::Spring => spring::parse(&words.join(" ")).map(Rule::Java),
             Dialect::Quartz => quartz::parse(&lower_case).map(Rule::Java),
         }
     }

@@ -43,12 +43,7 @@ impl Field {
     }
 
     pub(super) fn invalid(&self, text: &str, dialect: Dialect) -> InvalidSchedule {
-        InvalidSchedule::DialectField {
-            dialect,
-            text: text.to_ascii_uppercase(),
-            field: self.name,
-            values: self.values,
-        }
+        InvalidSchedule::DialectField { dialect, text: text.to_owned(), field: self.name, values: self.values }
     }
 }
 

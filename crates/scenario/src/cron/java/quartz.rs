@@ -24,7 +24,7 @@ pub(in crate::cron) fn parse(text: &str) -> Result<Pattern, InvalidSchedule> {
         return Err(InvalidSchedule::FieldCount { dialect: Dialect::Quartz, found: words.len() });
     };
     let year = words.get(6).copied().unwrap_or("*");
-    let invalid = |field: &Field, text: &str| field.invalid(text, Dialect::Quartz);
+    let invalid = |field: &Field, text: &str| field.invalid(&text.to_ascii_uppercase(), Dialect::Quartz);
     let mut reader = Reader::default();
     let mut plain = |field: &Field, names: &[&str], text: &str| {
         reader.values(field, names, text).ok_or_else(|| invalid(field, text))
@@ -109,9 +109,9 @@ fn numbers(field: &Field, item: &str) -> Option<Values> {
         None => (field.value(range)?, field.value(range)?),
     };
     match step {
+        Some(0) if !is_open => Some(Values::from([first])),
         // Years do not wrap around.
         _ if first > last && field.max == YEAR.max => None,
-        Some(0) if !is_open => Some(Values::from([first])),
         _ => Some(wrapping(field, first, last, step.unwrap_or(1).max(1))),
     }
 }

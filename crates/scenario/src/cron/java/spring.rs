@@ -15,7 +15,6 @@ const WEEKDAY: Field = Field {
     values: "0 to 7 or MON to SUN, a list (MON,FRI), an ascending range (MON-FRI), `*`, `?`, `FRI#3` or `FRIL`",
 };
 
-/// `text` must be in lower case.
 pub(in crate::cron) fn parse(text: &str) -> Result<Pattern, InvalidSchedule> {
     let words: Vec<&str> = nickname(text).unwrap_or(text).split_whitespace().collect();
     let [second, minute, hour, day, month, weekday] = words[..] else {
@@ -37,9 +36,11 @@ pub(in crate::cron) fn parse(text: &str) -> Result<Pattern, InvalidSchedule> {
     pattern.checked(&words)
 }
 
-/// Replaces names of three letters with their numbers, counted from 1.
+/// Replaces names of three letters with their numbers, counted from 1. Returns lower case.
 fn numbered(text: &str, names: impl IntoIterator<Item = &'static str>) -> String {
-    (1..).zip(names).fold(text.to_owned(), |text, (number, name)| text.replace(&name[..3], &number.to_string()))
+    (1..)
+        .zip(names)
+        .fold(text.to_ascii_lowercase(), |text, (number, name)| text.replace(&name[..3], &number.to_string()))
 }
 
 fn values(field: &Field, text: &str) -> Option<Values> {
@@ -66,14 +67,15 @@ fn days(text: &str, item: fn(&str) -> Option<Vec<Day>>) -> Option<Vec<Day>> {
     Some(text.split(',').map(item).collect::<Option<Vec<_>>>()?.concat())
 }
 
+/// In this field, Spring accepts only capital letters.
 fn day_of_month(item: &str) -> Option<Vec<Day>> {
-    let day = if item == "l" {
+    let day = if item == "L" {
         Day::BeforeLast(0)
-    } else if item == "lw" {
+    } else if item == "LW" {
         Day::WorkdayNearLast(0)
-    } else if let Some(days) = item.strip_prefix("l-") {
+    } else if let Some(days) = item.strip_prefix("L-") {
         Day::BeforeLast(number(days).filter(|days| *days > 0)?)
-    } else if let Some(day) = item.strip_suffix('w') {
+    } else if let Some(day) = item.strip_suffix('W') {
         Day::WorkdayNearUnlessLastSunday(DAY.value(day)?)
     } else {
         return Some(item_values(&DAY, item)?.into_iter().map(Day::OfMonth).collect());

@@ -4,7 +4,7 @@
 //   done
 //   java -cp '/tmp/jars/*' Answers.java 1200 > answers.tsv
 // The columns are dialect, expression, zone, start in Unix seconds, and the answer: `refused`, or the seconds from each
-// fire time to the next. Cases in which a library's answer depends on when it is asked are left out.
+// fire time to the next, or `never`.
 
 import java.text.ParseException;
 import java.time.Instant;
@@ -27,14 +27,14 @@ public class Answers {
     static final String[] MONTHS = "JAN FEB MAR APR MAY JUN JUL AUG SEP OCT NOV DEC".split(" ");
     static final String[] WEEKDAYS = "SUN MON TUE WED THU FRI SAT".split(" ");
     static final String[] ZONES = ("UTC GMT+08:00 GMT-03:30 Asia/Kolkata Europe/Berlin Europe/Berlin Europe/London "
-        + "America/New_York America/New_York Australia/Sydney America/Santiago Africa/Cairo Australia/Lord_Howe").split(" ");
+        + "America/New_York America/New_York Australia/Sydney America/Santiago Africa/Cairo").split(" ");
 
     public static void main(String[] args) {
         int count = Integer.parseInt(args[0]);
-        int leftOut = 0;
-        for (int written = 0; written < count; ) {
+        for (int written = 0; written < count; written++) {
             boolean isQuartz = written % 2 == 1;
-            ZoneId zone = ZoneId.of(pick(ZONES));
+            // Spring loses fire times where the clocks go back by half an hour.
+            ZoneId zone = ZoneId.of(isQuartz && RANDOM.nextInt(12) == 0 ? "Australia/Lord_Howe" : pick(ZONES));
             long start = YEAR_2027 + RANDOM.nextInt(3 * 365 * 86_400);
             ZoneOffsetTransition change = zone.getRules().nextTransition(Instant.ofEpochSecond(start));
             boolean isAtChange = change != null && RANDOM.nextBoolean();
@@ -43,17 +43,10 @@ public class Answers {
             }
             String expression = isAtChange ? nightly() : expression(isQuartz);
             String answer = answer(isQuartz, expression, zone, start);
-            if (answer == null) {
-                leftOut++;
-                continue;
-            }
             System.out.println(String.join("\t", isQuartz ? "quartz" : "spring", expression, zone.getId(), "" + start, answer));
-            written++;
         }
-        System.err.println("left out: " + leftOut);
     }
 
-    /** Returns null if the library contradicts itself. */
     static String answer(boolean isQuartz, String expression, ZoneId zone, long start) {
         LongUnaryOperator next;
         try {
@@ -64,9 +57,6 @@ public class Answers {
         List<String> gaps = new ArrayList<>();
         for (long last = start; gaps.size() < TIMES; ) {
             long time = next.applyAsLong(last);
-            if (time <= last || !isSteady(next, zone, last, time)) {
-                return null;
-            }
             if (time > YEAR_2090) {
                 break;
             }
@@ -74,22 +64,6 @@ public class Answers {
             last = time;
         }
         return gaps.isEmpty() ? "never" : String.join(" ", gaps);
-    }
-
-    /** Whether the library also finds `time` from later starts. Quartz never does from the first of two repeated hours. */
-    static boolean isSteady(LongUnaryOperator next, ZoneId zone, long last, long time) {
-        long end = Math.min(time, last + 1500 * 86_400L);
-        long step = Math.max(900, (end - last) / 3000);
-        for (long start = end - 1; start > last; start -= step) {
-            var local = Instant.ofEpochSecond(start + 1).atZone(zone);
-            if (local.equals(local.withLaterOffsetAtOverlap()) && next.applyAsLong(start) != time) {
-                return false;
-            }
-            if (time == NEVER) {
-                break;
-            }
-        }
-        return true;
     }
 
     static LongUnaryOperator spring(String expression, ZoneId zone) {
@@ -131,7 +105,9 @@ public class Answers {
         }
         String month = RANDOM.nextBoolean() ? "*" : field(1, 12, MONTHS);
         String year = RANDOM.nextInt(isQuartz ? 4 : 50) == 0 ? " " + field(2026, 2034, NO_NAMES) : "";
-        String text = String.join(" ", time(59, 8), time(59, 5), time(23, 3), day, month, weekday) + year;
+        // With `W` and several times a day, Quartz loses some of them.
+        String time = isQuartz && day.endsWith("W") ? "0 15 " + RANDOM.nextInt(24) : time(59, 8) + " " + time(59, 5) + " " + time(23, 3);
+        String text = String.join(" ", time, day, month, weekday) + year;
         return RANDOM.nextInt(10) == 0 ? text.toLowerCase() : text;
     }
 
