@@ -4,11 +4,11 @@
 
 MACOS_TARGET=aarch64-apple-darwin
 
-# check_macos [NAME=VALUE...]: runs the check with these variables, or skips it if the target cannot be installed.
+# Runs the check, or skips it if the target cannot be installed.
 check_macos() {
     local label="The server compiles for macOS"
     if add_target "$MACOS_TARGET"; then
-        check "$label" env "$@" cargo check --locked -p server --target "$MACOS_TARGET"
+        check "$label" cargo check --locked -p server --target "$MACOS_TARGET"
     else
         skip "$label" "this needs \"rustup target add $MACOS_TARGET\", which did not work here"
     fi
