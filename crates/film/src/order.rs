@@ -21,6 +21,7 @@ pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(
     let time = |event: &Event| event.until_us.filter(|_| is_reading(event)).unwrap_or(event.at_us);
     let mut timed: Vec<(u64, &Event)> = events.into_iter().map(|event| (time(event), event)).collect();
     timed.sort_by_key(|(at_us, event)| (*at_us, event.seq));
+    let confirmed_grants = confirmed_grants(&timed);
     // Iterate backwards, so that no observation is displayed later than the next one of the same store and event kind.
     // The map holds the display time of that next observation.
     let mut next_reading_us = HashMap::new();
@@ -28,7 +29,8 @@ pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(
         let (at_us, event) = timed[index];
         if let (true, Source::Store(store)) = (is_reading(event), &event.source) {
             let recent = timed[..index].iter().rev().take_while(|(before_us, _)| at_us - before_us <= MAX_LAG_US);
-            let answer = reply_for_reading(event, recent.map(|(_, event)| *event));
+            let grant = confirmed_grants.get(&event.seq).copied();
+            let answer = grant.or_else(|| reply_for_reading(event, recent.map(|(_, event)| *event)));
             let shown_us = next_reading_us.entry((*store, discriminant(&event.kind))).or_insert(at_us);
             *shown_us = answer.map_or(at_us, |answer| answer.at_us.saturating_sub(1)).min(*shown_us);
             timed[index].0 = *shown_us;
@@ -45,6 +47,24 @@ pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(
         }
     }
     timed
+}
+
+/// Finds the grant that the first reading of each holder confirms, by the reading's `seq`. Both name the attempt, so they
+/// belong together however late the observer is on a busy machine.
+fn confirmed_grants<'a>(timed: &[(u64, &'a Event)]) -> HashMap<u64, &'a Event> {
+    // An attempt's grant, or `None` once it has been read as the holder.
+    let mut unconfirmed = HashMap::new();
+    let mut confirmed = HashMap::new();
+    for (_, event) in timed {
+        match &event.kind {
+            Kind::Granted { attempt, .. } => _ = unconfirmed.entry(attempt).or_insert(Some(*event)),
+            Kind::StoreSays { state: LockState::Held, owner: Some(owner), .. } => {
+                confirmed.extend(unconfirmed.insert(owner, None).flatten().map(|grant| (event.seq, grant)));
+            }
+            _ => {}
+        }
+    }
+    confirmed
 }
 
 /// If the last event is the bank's decision on a payment, returns the index of the event that sent the payment.

@@ -79,6 +79,18 @@ fn a_late_reading_is_shown_with_the_reply_that_it_confirms() {
 }
 
 #[test]
+fn a_holder_is_shown_even_if_it_is_read_just_before_its_release() {
+    let mut log = under("pg-lease");
+    let one_row = || Reply::Rows { affected: 1, row: Vec::new() };
+    log.due(10, "A.1.1", 1).command(15, "A.1.1", "acquire", one_row());
+    log.granted(20, "A.1.1", &[Endpoint::Postgres]).paying(30, "A.1.1", 1).command(900, "A.1.1", "release", one_row());
+    log.events.last_mut().unwrap().at_us += 2000;
+    log.store_reports(901, LockState::Held, Some("A.1.1")).store_reports(910, LockState::Free, None);
+    let holds: Vec<bool> = film(&log).frames.iter().map(|frame| frame.store.is_held_by("A")).collect();
+    assert_eq!(holds, [false, false, true, true, true, false], "{:?}", changes(&log));
+}
+
+#[test]
 fn a_late_release_says_whose_lock_it_freed() {
     for (affected, says) in [(1, "has just freed B’s lock"), (0, "leaves it alone")] {
         let mut log = under("pg-lease");
