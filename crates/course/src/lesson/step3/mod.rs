@@ -16,7 +16,7 @@ const STRATEGY: &str = "redis-set-nx";
 
 pub(super) const STEP: LessonStep = LessonStep {
     number: 3,
-    minutes: 5,
+    minutes: 6,
     text: include_str!("text.md"),
     stages: &[
         ("look-alone", include_str!("look-alone.toml")),

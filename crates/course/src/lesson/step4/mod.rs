@@ -9,7 +9,7 @@ use super::{Check, DONE_ONLY, Evaluation, LessonStep, Record, Scene, Task};
 
 pub(super) const STEP: LessonStep = LessonStep {
     number: 4,
-    minutes: 5,
+    minutes: 6,
     text: include_str!("text.md"),
     stages: &[
         ("clean-slot", include_str!("clean-slot.toml")),

@@ -18,7 +18,7 @@ const MAX_TAKEOVER_US: u64 = 4_000_000;
 
 pub(super) const STEP: LessonStep = LessonStep {
     number: 6,
-    minutes: 8,
+    minutes: 7,
     text: include_str!("text.md"),
     stages: &[
         ("meet", include_str!("meet.toml")),

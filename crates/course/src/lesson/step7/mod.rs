@@ -17,7 +17,7 @@ const MAX_TAKEOVER_MS: u64 = 4000;
 
 pub(super) const STEP: LessonStep = LessonStep {
     number: 7,
-    minutes: 5,
+    minutes: 4,
     text: include_str!("text.md"),
     stages: &[("pause-too-late", include_str!("pause-too-late.toml")), ("five-kills", include_str!("five-kills.toml"))],
     tasks: TASKS,
