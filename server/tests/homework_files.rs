@@ -103,5 +103,5 @@ fn the_printed_file_can_be_played() {
     let played = ask(&["run"], &printed);
     let output = String::from_utf8(played.stdout).unwrap();
     assert_eq!(played.status.code(), Some(1), "{output}");
-    assert!(output.starts_with("FAILED") && output.contains("FAIL freed another's"), "{output}");
+    assert!(output.starts_with("FAILED") && output.contains("FAIL freed another replica's lock"), "{output}");
 }
