@@ -391,7 +391,7 @@ mod tests {
 
     #[test]
     fn independent_mistakes_are_all_reported() {
-        let lines: Vec<usize> = problems_of("a = 5s\nb = 1\nc: 2\nd = two\n").iter().map(|one| one.line).collect();
+        let lines: Vec<usize> = problems_of("a = 5s\nb = 1\nc = \"x\nd = two\n").iter().map(|one| one.line).collect();
         assert_eq!(lines, [1, 3, 4]);
     }
 

@@ -5,8 +5,9 @@ use std::time::{Duration, Instant};
 use super::{FIRE, file, script};
 use crate::{MAX_BYTES, Scenario};
 
-/// A parser whose time grows with the square of the size needs minutes for these files, and ours about a second.
-const LIMIT: Duration = Duration::from_secs(20);
+/// A parser whose time grows with the square of the size needs many minutes for these files. The limit leaves room
+/// for a debug build on a busy machine.
+const LIMIT: Duration = Duration::from_secs(60);
 
 fn repeated(count: usize, part: impl Fn(usize) -> String) -> String {
     (0..count).map(part).collect()
