@@ -155,6 +155,29 @@ async fn every_fault_can_be_set_by_menu_and_is_shown() {
     chrome.close().await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn a_lock_can_be_kept_and_a_replica_drained() {
+    let lab = Served::start();
+    let chrome = Chrome::open(1440, 900).await;
+    chrome.client.goto(&format!("{}/lab?view=full", lab.url)).await.unwrap();
+    chrome.until("the replicas", "return hydrated() && card('C') !== undefined").await;
+    chrome.choose("Strategy", "pg-lease").await;
+    chrome.until_set("strategy", &"pg-lease".into()).await;
+    chrome.until("the new strategy", "return document.querySelector('.setup-b code').textContent === 'pg-lease'").await;
+    chrome.by_keys("store postgres", &["Keep locks at least", "750 ms"]).await;
+    chrome.until_set("lock_at_least_ms", &750.into()).await;
+    chrome.save_screenshot("keep").await;
+
+    chrome.to_replica("C", "Drain").await;
+    chrome.until("C has left", "return card('C') === undefined && caused('drain C')").await;
+
+    chrome.enter("Lease", 500).await;
+    let refused = "return document.querySelector('.notice')?.textContent.includes('is above `lease_ms` 500') === true";
+    chrome.until("the refusal", refused).await;
+    chrome.close().await;
+}
+
 impl Chrome {
     /// Waits until the log has a fault of this kind. The page may show a fault before `fault_began` is logged.
     async fn until_logged(&self, what: &str) {

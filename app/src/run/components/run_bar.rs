@@ -84,17 +84,6 @@ fn Settings(setup: Memo<Setup>) -> impl IntoView {
             change=|value| json!({ "guard": value })
         />
         <Number label="Lease" unit="ms" min=100 max=600_000 value=|setup| setup.lease_ms key="lease_ms" setup />
-        <Show when=move || can_keep_lock(&setup.read())>
-            <Number
-                label="Keep"
-                unit="ms"
-                min=0
-                max=600_000
-                value=|setup| setup.lock_at_least_ms
-                key="lock_at_least_ms"
-                setup
-            />
-        </Show>
         <Number label="Work" unit="ms" min=0 max=60_000 value=|setup| setup.work_ms key="work_ms" setup />
         <Number label="Every" unit="s" min=1 max=60 value=|setup| setup.every_s key="every_s" setup />
         <Pick
@@ -179,10 +168,6 @@ fn StepSwitch() -> impl IntoView {
         </form>
     }
     .into_any()
-}
-
-fn can_keep_lock(setup: &Setup) -> bool {
-    strategy::info(&setup.strategy.strategy).is_some_and(strategy::Info::can_keep_lock)
 }
 
 fn change_setup(state: ViewState, change: Value) {

@@ -67,8 +67,12 @@ const MARKS: [(&str, &str); 7] = [
 fn terms() -> impl Iterator<Item = (String, &'static str)> {
     let handlers = Handler::ALL.map(|handler| (format!("handler {}", handler.name()), words::handler_text(handler)));
     let guards = Guard::ALL.map(|guard| (format!("guard {guard}"), words::guard_text(guard)));
-    let figures =
-        [("renew", words::RENEW), ("keep", words::KEEP), ("takeover", figures::TAKEOVER), ("missed", figures::MISSED)];
+    let figures = [
+        ("renew", words::RENEW),
+        ("keep locks at least", words::KEEP),
+        ("takeover", figures::TAKEOVER),
+        ("missed", figures::MISSED),
+    ];
     let figures = figures.map(|(term, text)| (term.to_owned(), text));
     handlers.into_iter().chain(guards).chain(figures)
 }

@@ -90,7 +90,9 @@ pub fn entries(stage: &Stage, target: &Target) -> Vec<Entry> {
     match target {
         Target::Replica(name) => replica_entries(stage, name),
         Target::Link(replica, endpoint) => link_entries(stage, replica, *endpoint),
-        Target::Store(endpoint) => store_entries(stage, *endpoint),
+        Target::Store(endpoint) => {
+            store_entries(stage, *endpoint).into_iter().chain(keep_entry(stage, *endpoint)).collect()
+        }
     }
 }
 
@@ -271,6 +273,20 @@ fn store_entries(stage: &Stage, endpoint: Endpoint) -> Vec<Entry> {
         Endpoint::Etcd | Endpoint::ZooKeeper => coordinator_entries(stage, endpoint, process),
         Endpoint::Bank => cut_from_all(stage, endpoint).into_iter().collect(),
     }
+}
+
+/// Builds the submenu that sets `lock_at_least_ms`. `None` unless `store` has a lock that can be kept.
+fn keep_entry(stage: &Stage, store: Endpoint) -> Option<Entry> {
+    let setup = &stage.setup;
+    setup.info(&setup.strategy).filter(|info| info.can_keep_lock() && info.uses.contains(&store))?;
+    let words = |ms: u64| format!("{} ms", words::grouped(ms));
+    let choices =
+        [(0, "releases at once"), (setup.lease_ms / 2, "half the lease"), (setup.lease_ms, "the whole lease")];
+    let others = choices.into_iter().filter(|(ms, _)| *ms != setup.lock_at_least_ms);
+    let entries = others.map(|(ms, how)| {
+        entry("lock", &words(ms), how, EntryKind::Action(json!({ "set": { "lock_at_least_ms": ms } })))
+    });
+    Some(entry("lock", "Keep locks at least", &words(setup.lock_at_least_ms), EntryKind::Submenu(entries.collect())))
 }
 
 /// Builds the menu entry that partitions a store from all replicas, or heals that partition if it already exists.
