@@ -24,7 +24,7 @@ pub(super) fn scripts(fault: &str, info: &Info) -> Option<&'static [&'static str
         "two-at-once" => &[script!("two-at-once"), script!("two-at-once.own")],
         "pause-while-acquiring" => &[script!("pause-while-acquiring.own"), script!("pause-while-acquiring.own-reply")],
         "late-effect" => &[script!("late-effect.own")],
-        "lost-reply-to-acquire" => &[script!("lost-reply-to-acquire.own"), script!("lost-reply-to-acquire.own-reset")],
+        "lost-reply-to-acquire" => &[script!("lost-reply-to-acquire.own-reset"), script!("lost-reply-to-acquire.own")],
         "lost-reply-to-release" => &[script!("lost-reply-to-release.own")],
         "node-memory-loss" if is_quorum => &[script!("node-memory-loss.own-quorum")],
         "clock-jump" if is_quorum => &[script!("clock-jump.own-quorum")],
