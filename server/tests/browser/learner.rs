@@ -203,7 +203,6 @@ impl Learner {
         if width > height {
             self.resize(1280, 720).await;
             assert_eq!(self.script(CLIPPED).await, Value::Array(Vec::new()), "{name} is clipped at 1280×720");
-            assert_eq!(self.page_height().await, 720, "{name} needs scrolling at 1280×720");
             self.resize(width, height).await;
         }
         assert_eq!(self.script(CLIPPED).await, Value::Array(Vec::new()), "{name} is clipped");

@@ -45,7 +45,7 @@ async fn terms_and_explanation_open_in_place() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
-async fn stage_and_question_fit_a_phone_and_the_text_is_one_press_away() {
+async fn stage_and_question_fit_a_phone_and_a_low_window() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Mouse, 390, 844).await;
     one.to_step(&lab, 5).await;
@@ -58,6 +58,10 @@ async fn stage_and_question_fit_a_phone_and_the_text_is_one_press_away() {
     assert_eq!((has_text().await, one.page_height().await), (json!(false), json!(844)));
     one.press_by(".text-switch").await;
     assert_eq!(has_text().await, true);
+
+    one.resize(1280, 720).await;
+    let zoom = one.script("return getComputedStyle(document.querySelector('.playhouse')).zoom").await;
+    assert_eq!((zoom, one.page_height().await), (json!("0.9"), json!(720)));
     one.close().await;
 }
 
