@@ -40,6 +40,9 @@ const EXPECT: [&str; 8] = [
     "event",
 ];
 
+/// ShedLock's settings, and their keys here.
+const SHEDLOCK: [(&str, &str); 2] = [("lockAtMostFor", "lease_ms"), ("lockAtLeastFor", "lock_at_least_ms")];
+
 /// Describes where a key belongs in a scenario file. `None` if the key is unknown. A name that is both an action and a
 /// setting is treated as the setting.
 pub(super) fn table_of(key: &str) -> Option<&'static str> {
@@ -57,6 +60,12 @@ pub(super) fn table_of(key: &str) -> Option<&'static str> {
 /// Like [`Table::done`], but the error for a misplaced key says where the key belongs.
 pub(super) fn done(table: Table<'_>, problems: &mut Problems) {
     table.done_with(problems, |name, key| {
+        if let Some((theirs, ours)) = SHEDLOCK.iter().find(|(theirs, _)| theirs.eq_ignore_ascii_case(key)) {
+            return Some((
+                format!("`{theirs}` is ShedLock's name"),
+                format!("`{ours}` below `[setup]`, in milliseconds"),
+            ));
+        }
         Some((format!("`{key}` does not belong in {name}"), format!("`{key}` {}", table_of(key)?)))
     });
 }

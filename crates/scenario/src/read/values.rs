@@ -261,7 +261,11 @@ pub(crate) fn strategy_name(node: &Node, problems: &mut Problems) -> Option<Stra
                 }
             };
             let written = name.variant.as_deref().filter(|_| strategy::info(&name.strategy).is_some());
-            let near = hint(written.unwrap_or(&name.strategy), names.iter().copied());
+            let near = match name.strategy.as_str() {
+                // By its letters, this name is close to `redlock`, which is another algorithm.
+                "shedlock" => "; ShedLock is `pg-lease` on a database, and `redis-set-nx` on Redis".to_owned(),
+                strategy => hint(written.unwrap_or(strategy), names.iter().copied()),
+            };
             let allowed = if names.is_empty() { "the strategy without a mutant".to_owned() } else { list(names) };
             problems.add(&node.span, format!("{what}{near}"), allowed);
             None

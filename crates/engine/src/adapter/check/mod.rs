@@ -85,7 +85,9 @@ impl Report {
 
         let second = b.acquire(LONG_MS, 0).await?;
         if second.success != Some(true) {
-            return Err(b.mistake("Client B did not get the lock after client A had released it.", GRANTED));
+            let text = "Client B did not get the lock after client A had released it. If the library keeps a lock for \
+                a minimum time, as ShedLock's lockAtLeastFor does, set that time to 0 in the adapter.";
+            return Err(b.mistake(text, GRANTED));
         }
         self.passed.push("B acquires the released lock".to_owned());
         if let Some(fence) = first.fence {

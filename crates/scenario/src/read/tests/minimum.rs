@@ -21,3 +21,11 @@ fn a_set_step_is_refused_once_if_it_breaks_the_minimum() {
     let refused = script(setup, &["set = { strategy = \"zookeeper\" }"]);
     assert!(refused.contains("does not work with `zookeeper`"), "{refused}");
 }
+
+#[test]
+fn shedlocks_names_lead_to_the_right_strategy_and_keys() {
+    let refused = script("strategy = \"ShedLock\"\nlockAtLeastFor = 1000\nlockAtMostFor = 2000", &[FIRE]);
+    for part in ["ShedLock is `pg-lease`", "`lock_at_least_ms` below", "`lease_ms` below"] {
+        assert!(refused.contains(part) && !refused.contains("did you mean"), "{refused}");
+    }
+}
