@@ -46,7 +46,9 @@ impl fmt::Display for Warning {
             )
         };
         match self {
-            Warning::OtherFires { dialect, time } => differs(dialect, format!("it also fires on {time}")),
+            Warning::OtherFires { dialect, time } => {
+                differs(dialect, format!("it fires on {time}, which these times lack"))
+            }
             Warning::OtherSkips { dialect, time } => differs(dialect, format!("it does not fire on {time}")),
             Warning::Ignored(text) => write!(
                 f,
