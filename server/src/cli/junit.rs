@@ -8,6 +8,13 @@ use locks::matrix::Coverage;
 
 use crate::matrix::report::{Matrix, describe};
 
+/// The report of a matrix that did not begin, because an adapter could not be loaded.
+pub(super) const NOT_MEASURED: &str = r#"<?xml version="1.0" encoding="UTF-8"?>
+<testsuite name="aegis" tests="1" failures="0" errors="1" skipped="0">
+  <testcase classname="own" name="protocol check"><error message="Nothing was measured. The output of aegis says why."/></testcase>
+</testsuite>
+"#;
+
 pub(super) fn report(matrix: &Matrix) -> String {
     let count = |name| matrix.cells.iter().filter(|measured| element(matrix, measured) == name).count();
     let (tests, failures, errors, skipped) = (matrix.cells.len(), count("failure"), count("error"), count("skipped"));

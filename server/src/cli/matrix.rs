@@ -174,6 +174,11 @@ impl Selection {
 
 async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: CancellationToken) -> u8 {
     if let Err(status) = super::lock::load_or_close(&lab, &selection.programs, &cancel).await {
+        if let Some(file) = &args.junit
+            && let Err(error) = std::fs::write(file, super::junit::NOT_MEASURED)
+        {
+            output::error(format_args!("{}: {error}", file.display()));
+        }
         return status;
     }
     let cores = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);

@@ -80,6 +80,13 @@ fn check_explains_common_mistakes_of_a_first_adapter() {
     }
 }
 
+#[test]
+fn adapter_that_cannot_be_measured_still_leaves_a_junit_report() {
+    let folder = Folder::new();
+    folder.run(2, "matrix --lock x='python3 lock.py exits' --strategies x --junit report.xml");
+    assert!(fs::read_to_string(folder.0.path().join("report.xml")).unwrap().contains("errors=\"1\""));
+}
+
 const DEFECTS: [(&str, &str); 5] = [
     ("hangs", "hangs"),
     ("exits", "exited by itself"),
