@@ -6,7 +6,8 @@ use std::fmt::{self, Display, Write};
 use std::sync::Arc;
 
 use engine::run::runner::{Finished, Outcome};
-use locks::event::Event;
+use locks::action::Action;
+use locks::event::{Event, Fault, Kind, ProcessName};
 use locks::judge::{Finding, Verdict};
 use locks::machine::Outcome as LockOutcome;
 use locks::setup::Gated;
@@ -34,6 +35,9 @@ fn write_text(out: &mut String, file: &str, run: &Finished) -> fmt::Result {
     for failure in engine::run::adapters::failures(&run.events) {
         writeln!(out, "    {failure}")?;
     }
+    for name in killed_by_drain(&run.events) {
+        writeln!(out, "    {name} was killed, because it had not finished when the grace time of `drain` ended.")?;
+    }
     for check in &run.checks {
         let mark = if check.holds { "ok  " } else { "FAIL" };
         writeln!(out, "    {mark} {}: wanted {}, observed {}", check.what, check.expected, check.observed)?;
@@ -42,6 +46,22 @@ fn write_text(out: &mut String, file: &str, run: &Finished) -> fmt::Result {
         }
     }
     Ok(())
+}
+
+/// The replicas that were killed during a `drain` step.
+fn killed_by_drain(events: &[Arc<Event>]) -> Vec<&str> {
+    let mut killed = Vec::new();
+    let mut is_draining = false;
+    for event in events {
+        match &event.kind {
+            Kind::StepBegan { action, .. } => is_draining = matches!(action, Action::Drain(_)),
+            Kind::FaultBegan { what: Fault::Kill { process: ProcessName::Replica(name) }, .. } if is_draining => {
+                killed.push(name.as_str());
+            }
+            _ => {}
+        }
+    }
+    killed
 }
 
 /// Formats the strategy and guards for a report's heading, such as ` under pg-lease, guard none`. Returns an empty
