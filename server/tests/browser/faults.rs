@@ -173,7 +173,7 @@ async fn a_lock_can_be_kept_and_a_replica_drained() {
     chrome.until("C has left", "return card('C') === undefined && caused('drain C')").await;
 
     chrome.enter("Lease", 500).await;
-    let refused = "return document.querySelector('.notice')?.textContent.includes('is above `lease_ms` 500') === true";
+    let refused = "return document.querySelector('.notices').textContent.includes('750 is above')";
     chrome.until("the refusal", refused).await;
     chrome.close().await;
 }
