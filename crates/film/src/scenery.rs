@@ -70,7 +70,7 @@ impl Scenery {
         let (schedule, cron) = setup.catalog().into_iter().next().map(|job| (job.name, job.cron)).unwrap_or_default();
         Scenery {
             strategy: setup.strategy.to_string(),
-            lines: lines(&cron, setup.every_s, body, checks),
+            lines: lines(&cron, setup.every_s, body, checks, &setup.guard),
             schedule,
             cron,
             replicas: setup.replicas.clone(),
@@ -106,7 +106,7 @@ impl Scenery {
 }
 
 /// Puts the annotation and the signature before `body`. Without `checks`, the payment is unconditional.
-fn lines(cron: &str, every_s: u64, body: listing::Listing, checks: bool) -> Vec<Line> {
+fn lines(cron: &str, every_s: u64, body: listing::Listing, checks: bool, guards: &[Guard]) -> Vec<Line> {
     let annotation = match cron {
         "" => format!("@Scheduled(fixedRate = {})", every_s.saturating_mul(1000)),
         cron => format!("@Scheduled(cron = \"{cron}\")"),
@@ -117,9 +117,16 @@ fn lines(cron: &str, every_s: u64, body: listing::Listing, checks: bool) -> Vec<
     ];
     let body = body.iter().filter(|(anchor, _)| checks || *anchor != Anchor::Check).map(|(anchor, text)| {
         let text = if checks { text } else { text.trim_start() };
-        Line { anchor: Some(*anchor), text: format!("  {text}") }
+        Line { anchor: Some(*anchor), text: format!("  {}", text.replace("pay(total)", &payment(guards))) }
     });
     head.into_iter().chain(body).collect()
+}
+
+/// The call that pays, with what the bank's checks need.
+fn payment(guards: &[Guard]) -> String {
+    let fence = if guards.iter().any(|guard| guard.needs_epoch()) { ", fence" } else { "" };
+    let key = if guards.contains(&Guard::UniqueSlot) { ", key" } else { "" };
+    format!("pay(total{fence}{key})")
 }
 
 fn product(store: Endpoint) -> &'static str {
@@ -129,5 +136,21 @@ fn product(store: Endpoint) -> &'static str {
         Endpoint::Etcd => "etcd",
         Endpoint::ZooKeeper => "ZooKeeper",
         Endpoint::Bank => "the bank",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_listing_sends_what_the_bank_checks() {
+        for info in locks::strategy::ALL {
+            for (guard, call) in [(Guard::UniqueSlot, "pay(total, key)"), (Guard::MaxSeen, "pay(total, fence)")] {
+                let scenery =
+                    Scenery::of(&Setup { strategy: info.name.into(), guard: vec![guard], ..Setup::default() });
+                assert!(scenery.lines[scenery.line_of(Anchor::Pay)].text.contains(call), "{}", info.name);
+            }
+        }
     }
 }
