@@ -1,6 +1,7 @@
 //! The lab's first view: one job on two replicas, five strategies and four faults, on the stage. Everything else is in
 //! the full lab, which shows the same run.
 
+use film::Bank;
 use leptos::prelude::*;
 use serde::{Deserialize, Serialize};
 
@@ -53,6 +54,7 @@ fn page(lab: SimpleLab) -> AnyView {
     let label =
         move || if has_lock.get() { "Each button fires a tick" } else { "These need a lock, so pick one above" };
     let is_playing = move || lab.read().screening.status.poll_ms().is_some();
+    let (stage, books) = screening(Memo::new(move |_| lab.read().screening.clone()));
     view! {
         <main id="main" class="playhouse" on:submit=move |event| remote.submit(&event)>
             <div class="story">
@@ -68,9 +70,9 @@ fn page(lab: SimpleLab) -> AnyView {
                     <a class="btn" href="/lab?view=full">"More"<span class="sr">": the full lab"</span><Icon name="arrow" /></a>
                 </div>
             </div>
-            {screening(Memo::new(move |_| lab.read().screening.clone()))}
+            {stage}
             <form class="panel dock" method="post" action=TICK_PATH>
-                <div class="dock-head"><p class="dock-k">{label}</p><h2>"Now break something."</h2></div>
+                <div class="dock-head"><p class="dock-k">{label}</p><h2>{move || invitation(books.read().as_ref())}</h2></div>
                 <div class="dock-body">
                     <input type="hidden" name="strategy" value=strategy />
                     <div class="opts">{faults.into_iter().map(|fault| button(fault, lab, has_lock)).collect_view()}</div>
@@ -81,6 +83,16 @@ fn page(lab: SimpleLab) -> AnyView {
         </main>
     }
     .into_any()
+}
+
+/// Says how the tick on the stage has ended, if it has, and what to do next.
+fn invitation(books: Option<&Bank>) -> &'static str {
+    match books.map(|bank| (bank.is_owed, bank.most_per_tick())) {
+        Some((_, 2..)) => "That tick was paid twice. Now break something else, or try another lock.",
+        Some((true, _)) => "That tick was missed. Now break something else, or try another lock.",
+        Some((false, 1)) => "That tick was paid once. Now break something.",
+        _ => "Now break something.",
+    }
 }
 
 fn button(

@@ -140,7 +140,7 @@ fn watching(page: RwSignal<JobPage>, CaseLine { what, then, .. }: CaseLine) -> A
                     <button class="btn btn-main" name="see" value="">"Back to the recommendation"</button>
                 </form>
             </div>
-            {screening(current)}
+            {screening(current).0}
         </div>
     }
     .into_any()
