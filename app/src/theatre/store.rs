@@ -41,7 +41,7 @@ fn catalog(schedule: String, cron: String) -> AnyView {
             <thead><tr><th>"name"</th><th>"cron"</th></tr></thead>
             <tbody><tr><td>{schedule}</td><td>{cron}</td></tr></tbody>
         </table>
-        <p class="st-remark">"Every replica has read this row and set its own timer. It says when the job runs, and that is all."</p>
+        <p class="st-remark">"Whether the schedule is in a row or in the annotation, every replica sets its own timer from it. It says when the job runs, and that is all."</p>
     }
     .into_any()
 }

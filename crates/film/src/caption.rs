@@ -157,7 +157,7 @@ impl Context<'_> {
                 None => format!("{name} has read the lock."),
             },
             (Verb::Rescue, _, Some(claim)) if claim.state() == ClaimState::Doubtful => {
-                "The row said “sending”, so the money may have left, and the tick becomes doubtful.".into()
+                format!("The row said “sending”, so the money may have left, and {name} marks the tick “doubtful”.")
             }
             (Verb::Acquire | Verb::Rescue, Answer::No, Some(_)) => {
                 format!("The version has moved on, so {name}’s update matches no row.")

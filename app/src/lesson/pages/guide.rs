@@ -34,7 +34,7 @@ pub fn job_page(job: Job, watched: Option<(&Case, Screening)>) -> JobPage {
     let advice = Recommendation {
         title: advice.title.to_owned(),
         why: advice.why.to_owned(),
-        timing: advice.timing.to_owned(),
+        timing: [Some(advice.timing), advice.naming].into_iter().flatten().collect::<Vec<_>>().join(" "),
         covers: advice.covers.iter().map(line).collect(),
         open: advice.open.iter().map(line).collect(),
     };

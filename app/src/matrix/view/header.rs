@@ -22,7 +22,7 @@ pub(super) fn PageHeader(state: MatrixState) -> impl IntoView {
                 <h1>"Which failure does your lock cover?"</h1>
                 <p class="ink2">
                     "Each row is a fault, and each column a lock. A lock " <i>"covers"</i> " a fault if the tick is still \
-                     paid exactly once, and not by a former holder. Every result comes from a real run on this machine."
+                     paid exactly once, and not by a former holder. After a crash, the other replica retries the tick. Every result comes from a real run on this machine."
                 </p>
             </div>
             <a class="btn btn-quiet" href="/systems">"Real systems"</a>

@@ -39,7 +39,7 @@ fn Legend() -> impl IntoView {
     view! {
         <th class="c0" scope="col">
             <span class="legend">
-                <span><Icon name="check" small=true />"you said"</span>
+                <span><Icon name="check" small=true />"you said yes"</span>
                 <AgreementSign agreement=Agreement::Agrees />
                 <span>"measured"</span>
             </span>

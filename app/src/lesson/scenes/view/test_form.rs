@@ -56,7 +56,7 @@ pub(super) fn dock(state: SceneState) -> AnyView {
             </p>
         </div>
     };
-    (heading("Your turn", "Change the four choices above, so that only the broken lock fails."), body(content))
+    (heading("Your turn", "Change any of the choices above, so that only the broken lock fails."), body(content))
         .into_any()
 }
 

@@ -99,6 +99,8 @@ pub const QUESTIONS: [JobQuestion; 4] = [
 pub struct Advice {
     pub title: &'static str,
     pub why: &'static str,
+    /// How to name a tick, if the recommendation needs its name.
+    pub naming: Option<&'static str>,
     /// How to set the lease for a job of this length.
     pub timing: &'static str,
     pub covers: Vec<Case>,
@@ -130,10 +132,11 @@ impl Job {
             title: "Claim each tick in Postgres",
             why: "A repeat is what hurts you most, and the receiver will not catch it. So the job writes down that it \
                   is about to send, and after that nobody retries without a person having looked.",
+            naming: Some(PLANNED_TIME),
             timing: match self.length {
                 Length::Seconds => "Treat a claim as abandoned after a minute of silence.",
                 Length::Minutes | Length::Hour => {
-                    "Have the job update its row while it runs, to show that it is alive."
+                    "A long job would look abandoned, so have it write the time into its row every minute while it runs."
                 }
             },
             covers: vec![
@@ -146,7 +149,7 @@ impl Job {
                     "race-before",
                     Ending::Missed,
                     CRASH_BEFORE,
-                    "The tick is missed, so alert on rows stuck at “sending”.",
+                    "The tick is missed, so alert on rows that stay “sending” or turn “doubtful”.",
                 ),
                 case(
                     "m3",
@@ -177,6 +180,7 @@ impl Job {
                      only there to save you the double work."
                 }
             },
+            naming: Some(PLANNED_TIME),
             timing: self.lease_time(),
             covers: vec![
                 case("meet", Ending::Once, TOGETHER, ONE_SKIPS),
@@ -184,7 +188,12 @@ impl Job {
                 case("race-after", Ending::Once, CRASH_AFTER, "A retry is refused, so it does no harm."),
             ],
             open: vec![
-                case("stale-first", Ending::Together, PAUSE, "Both run, and the late one’s data may be what is kept."),
+                case(
+                    "stale-first",
+                    Ending::Together,
+                    PAUSE,
+                    "It is sent only once, but both run, and the late one’s data may be what is kept.",
+                ),
                 case("nobody-retries", Ending::Missed, CRASH_BEFORE, "The others have skipped, so you must retry it."),
                 self.store_fails(&setup),
             ],
@@ -209,6 +218,7 @@ impl Job {
                      so make sure that whoever is on call knows."
                 }
             },
+            naming: None,
             timing: self.lease_time(),
             covers: vec![
                 case("meet", Ending::Once, TOGETHER, ONE_SKIPS),
@@ -232,9 +242,11 @@ impl Job {
 
     fn lease_time(self) -> &'static str {
         match self.length {
-            Length::Seconds => "Start with a lease of one minute. In ShedLock, that setting is lockAtMostFor.",
+            Length::Seconds => {
+                "Start with a lease of one minute. On Spring, the library ShedLock gives you such a lease, and calls its length lockAtMostFor."
+            }
             Length::Minutes => {
-                "Start with a lease of three times your slowest run. In ShedLock, that is lockAtMostFor."
+                "Start with a lease of three times your slowest run. On Spring, the library ShedLock gives you such a lease, and calls its length lockAtMostFor."
             }
             Length::Hour => {
                 "Take a short lease and keep extending it while the job runs, or a crash blocks you for hours."
@@ -244,15 +256,19 @@ impl Job {
 
     fn store_fails(self, setup: &str) -> Case {
         let (stage, what, then) = match self.store {
-            Store::Postgres => {
-                ("postgres-failover", "Postgres fails over", "If the standby missed the lock, a second run gets in.")
-            }
+            Store::Postgres => (
+                "postgres-failover",
+                "Postgres fails over",
+                "If the standby copy takes over without the latest writes, a second run gets in.",
+            ),
             Store::Redis => ("redis-restart", "Redis restarts", "The key is gone, so a second run gets in."),
         };
         Case { what, then, stage: format!("{stage}@{setup}"), ending: Ending::Together }
     }
 }
 
+const PLANNED_TIME: &str = "Name each tick by the job and its planned time, never by now(). A @Scheduled method isn’t \
+    told that time, so for a nightly job take the date.";
 const TOGETHER: &str = "Two replicas start at once";
 const ONE_SKIPS: &str = "One of them runs, and the other skips.";
 const AGAIN: &str = "The same tick fires again later";
