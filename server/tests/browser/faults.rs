@@ -175,6 +175,9 @@ async fn a_lock_can_be_kept_and_a_replica_drained() {
     chrome.enter("Lease", 500).await;
     let refused = "return document.querySelector('.notices').textContent.includes('750 is above')";
     chrome.until("the refusal", refused).await;
+    // The browser logs the refused request as an error.
+    let console = chrome.console().await;
+    assert!(console.iter().all(|line| line.contains("status of 422")), "{console:#?}");
     chrome.close().await;
 }
 
