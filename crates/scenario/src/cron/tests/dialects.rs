@@ -46,9 +46,9 @@ fn expression_without_a_dialect_warns_where_another_would_fire_at_other_times() 
         ("0 0 0 13 * FRI", "UTC", "Spring", "does not fire on Fri 2027-01-08 00:00:00"),
         ("0 0 0 * * */2", "UTC", "Spring", "does not fire on Sat 2027-01-02"),
         ("0 15 10 ? * 2-6", "UTC", "Quartz", "does not fire on Sat 2027-01-02"),
-        ("0 15 10 ? * 6#3", "UTC", "Quartz", "it fires on Fri 2027-01-15"),
+        ("0 15 10 ? * 6#3", "UTC", "Quartz", "fires on Fri 2027-01-15"),
         ("0 30 2 * * *", "Europe/Berlin", "Spring", "does not fire on Sun 2027-03-28 03:00:00 +02:00"),
-        ("0 0 0-23 * * *", "Europe/Berlin", "Spring", "it fires on Sun 2027-10-31 02:00:00 +01:00"),
+        ("0 0 0-23 * * *", "Europe/Berlin", "Spring", "fires on Sun 2027-10-31 02:00:00 +01:00"),
         ("* * * * * ?", "Europe/Berlin", "Quartz", "does not fire on Sun 2027-10-31 02:"),
     ] {
         let text = warned(cron, zone, Dialect::Default);
