@@ -111,7 +111,7 @@ async fn every_fault_can_be_set_by_menu_and_is_shown() {
         }
         chrome.set(case).await;
         chrome.until(&format!("{} of {} is shown", case.path.join(" "), case.target), case.shown).await;
-        chrome.until("no refusal", "return document.querySelector('.notice') === null").await;
+        chrome.until("no refusal", "return document.querySelector('.notices [role=alert]') === null").await;
         chrome
             .save_screenshot(&format!(
                 "fault-{}-{}",
