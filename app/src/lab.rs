@@ -110,3 +110,22 @@ fn button(
     }
     .into_any()
 }
+
+#[cfg(test)]
+mod tests {
+    use film::Payment;
+
+    use super::*;
+
+    #[test]
+    fn invitation_says_how_the_tick_has_ended() {
+        let books = |paid: u32, is_owed| {
+            let payment = |nth| Payment { replica: "A".to_owned(), tick: 0, fencing_token: None, nth: Ok(nth) };
+            Bank { payments: (1..=paid).map(payment).collect(), is_owed }
+        };
+        assert_eq!(invitation(None), "Now break something.");
+        for (paid, is_owed, ending) in [(0, true, "missed"), (1, false, "paid once"), (2, false, "paid twice")] {
+            assert!(invitation(Some(&books(paid, is_owed))).contains(ending), "{ending}");
+        }
+    }
+}
