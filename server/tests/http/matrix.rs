@@ -160,7 +160,7 @@ async fn stream_notifies_of_changes_and_a_race_runs_every_strategy() {
     until("the race ends", || !learner.page(&address).contains("data-busy=\"true\"")).await;
     let page = learner.page(&address);
     assert_eq!(page.matches("class=\"race-v").count(), all, "each line ends with a verdict");
-    assert!(page.contains("none: Overlap") && page.contains("pg-lease: No overlap"), "{page}");
+    assert!(page.contains("none: Both ran for") && page.contains("pg-lease: One at a time"), "{page}");
 }
 
 #[test]

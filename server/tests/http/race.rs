@@ -145,8 +145,8 @@ async fn strategy_that_keeps_a_replica_out_has_a_result() {
     let steps: Vec<&str> = script.split("[[step]]\n").skip(1).map(|step| step.split(" = ").next().unwrap()).collect();
     assert_eq!(steps, ["fire", "advance", "advance", "advance", "advance"], "{script}");
     let (page, _) = session.race().await;
-    assert!(page.contains("none: Overlap"), "{page}");
+    assert!(page.contains("none: Both ran for"), "{page}");
     let others = locks::strategy::ALL.len() - 1;
     assert_eq!(page.matches("B was kept out").count(), others, "{page}");
-    assert_eq!(page.matches("<b>No overlap</b>").count(), others, "{page}");
+    assert_eq!(page.matches("<b>One at a time</b>").count(), others, "{page}");
 }
