@@ -161,6 +161,30 @@ fn summary(graded: &Graded) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "scripts/test --all"]
+async fn a_wrong_answer_does_not_pass_by_running_late() {
+    let folder = data_dir();
+    let lab = lab(folder.path()).await;
+    // Rounds fire times to seconds, but first stalls until a slot that is almost due has become due.
+    let late = "with stall as (
+          select from (select generate_series(1, 2000000000)) as turns
+          where clock_timestamp() > (select coalesce(max(fire_at), '-infinity') from slot
+                                     where fire_at < statement_timestamp() + interval '1 s')
+          limit 1
+        ), picked as (
+          select id from slot
+          where exists (select from stall) and state = 'due' and date_trunc('second', fire_at) <= clock_timestamp()
+          order by fire_at limit 1 for update skip locked
+        )
+        update slot set state = 'claimed', claimed_by = $1, token = $2
+        from picked where slot.id = picked.id returning slot.id";
+    let exercise = course::homework::exercise("claim").unwrap();
+    let found = summary(&server::grader::grade(&lab, exercise, late.as_bytes()).await);
+    lab.close().await;
+    assert!(found.starts_with("the lab failed") || found == "not due in 14", "{found}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "scripts/test --all"]
 async fn a_failed_random_series_is_reduced_to_the_steps_that_matter() {
     let folder = data_dir();
     let lab = lab(folder.path()).await;

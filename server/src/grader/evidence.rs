@@ -2,7 +2,6 @@
 //! a run. The log contains only what the grader itself sent, received and read.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use course::homework::Exercise;
 use course::homework::schedule::{ExerciseSettings, Schedule};
@@ -38,8 +37,6 @@ pub struct Evidence {
     sessions: BTreeSet<(String, String)>,
     scenario: Scenario,
     watch: Stopwatch,
-    /// The duration of the learner's slowest statement, excluding statements that may block on another session.
-    pub slowest: Duration,
 }
 
 impl Evidence {
@@ -81,7 +78,6 @@ impl Evidence {
             sessions: BTreeSet::new(),
             scenario,
             watch: watch.clone(),
-            slowest: Duration::ZERO,
         };
         let scenario = &evidence.scenario;
         let began = Kind::Began {

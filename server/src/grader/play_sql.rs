@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use course::homework::Mistake;
+use course::homework::aim::Aim;
 use course::homework::reason::truncated;
 use course::homework::schedule::{Arg, CaseStep, Session, grader, learner};
 use course::homework::sql::{Change, Observation, QueryResult, RowMap, SqlJudge, Tables, plain_text};
@@ -67,7 +68,7 @@ struct Play<'a> {
     waited: Duration,
 }
 
-/// Runs a test schedule, stopping at the first step that fails.
+/// Runs a test schedule, stopping at the first step that fails. The result tells whether its aim was missed.
 pub async fn play(
     sandbox: &mut Sandbox,
     tables: &Tables,
@@ -75,24 +76,29 @@ pub async fn play(
     steps: &[CaseStep],
     judge: &mut dyn SqlJudge,
     evidence: &mut Evidence,
-) -> Result<(), Stop> {
+) -> Result<Aim, Stop> {
     let (sessions, logged) = (BTreeMap::new(), BTreeMap::new());
     let mut play = Play { sandbox, tables, submission, evidence, sessions, logged, waited: Duration::ZERO };
     play.admin(tables.clear).await?;
     let state = play.state().await?;
     judge.check(&CaseStep::Wait(0), &Observation { state: Some(state), ..Observation::default() })?;
-    for step in steps {
-        play.evidence.step_began(step.action());
-        let began = Instant::now();
-        let seen = play.step(step).await;
-        if matches!(step, CaseStep::Submit(..)) {
-            play.evidence.slowest = play.evidence.slowest.max(began.elapsed());
+    let mut aim = Aim::of(steps);
+    // Connecting takes too long to do it between the aimed steps.
+    for step in &steps[aim.steps.clone()] {
+        if let CaseStep::Submit(by, _) = step {
+            play.open(learner(by)).await?;
         }
+    }
+    for (index, step) in steps.iter().enumerate() {
+        play.evidence.step_began(step.action());
+        let seen = play.step(step).await;
         play.evidence.step_ended();
-        judge.check(step, &Observation { ended_us: now_us(), ..seen? })?;
+        let seen = Observation { ended_us: now_us(), ..seen? };
+        aim.note(index, seen.ended_us, seen.answer.as_ref());
+        judge.check(step, &seen)?;
         play.check_sessions()?;
     }
-    Ok(())
+    Ok(aim)
 }
 
 impl Play<'_> {

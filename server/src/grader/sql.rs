@@ -1,7 +1,6 @@
 //! Grades the learner's SQL statement. Runs the exercise's test schedules in order until one fails.
 
-use std::time::Duration;
-
+use course::homework::aim::Aim;
 use course::homework::schedule::Schedule;
 use course::homework::sql::SqlExercise;
 use course::homework::{Graded, Mistake};
@@ -15,14 +14,10 @@ use super::graded::{Stopwatch, result_of, within_limit};
 use super::play_sql::play;
 use super::sandbox::postgres::{Sandbox, SandboxFactory};
 use super::series::{Played, Player, play_all};
+use super::stop::Stop;
 
-/// If a statement takes longer than this, a short test case is retried. Short test cases aim at an exact moment, such
-/// as just before a lease expires. A busy machine may miss that moment and let a wrong submission pass.
-const MAX_STATEMENT_TIME: Duration = Duration::from_millis(40);
-const MAX_TRIES: u32 = 5;
-/// A fixed test schedule with at most this many steps counts as short, and may be retried (see [`MAX_STATEMENT_TIME`]).
-/// Longer schedules and random schedules do not depend on exact timing.
-const MAX_SHORT_STEPS: usize = 12;
+/// How often a test case is run to meet the moment that it aims at. Each try takes about a second.
+const MAX_TRIES: u32 = 20;
 
 /// Runs the learner's statement through all test schedules of the exercise.
 pub async fn grade(
@@ -76,12 +71,12 @@ impl Player for SqlPlayer<'_> {
     }
 
     async fn play_model_answer(&mut self, schedule: &Schedule) -> Played {
-        play_once(self.sandbox, self.task, self.task.exercise.model, schedule, &Stopwatch::default()).await
+        play_promptly(self.sandbox, self.task, self.task.exercise.model, schedule, &Stopwatch::default()).await
     }
 }
 
-/// Runs a test schedule, and retries if a statement took longer than [`MAX_STATEMENT_TIME`] and so may have missed the
-/// moment under test.
+/// Runs a test schedule. Repeats it if the statement passed, but not at the moment that the schedule aims at. If that
+/// moment is never met, there is no verdict.
 async fn play_promptly(
     sandbox: &mut Sandbox,
     task: &SqlExercise,
@@ -91,27 +86,22 @@ async fn play_promptly(
 ) -> Played {
     let mut tries = 1;
     loop {
-        let (played, evidence) = play_once(sandbox, task, text, schedule, watch).await;
-        let may_have_missed =
-            !schedule.is_random() && schedule.steps.len() <= MAX_SHORT_STEPS && evidence.slowest > MAX_STATEMENT_TIME;
-        if played.is_err() || !may_have_missed || tries == MAX_TRIES {
-            return (played, evidence);
+        let mut evidence = Evidence::new(task.exercise, schedule, &task.environment, text, watch);
+        let mut model = (task.judge)();
+        let played = play(sandbox, &task.tables, text, &schedule.steps, &mut *model, &mut evidence).await;
+        if !played.as_ref().is_ok_and(Aim::is_missed) {
+            return (played.map(drop), evidence);
+        }
+        if tries == MAX_TRIES {
+            let why = format!(
+                "the machine is too busy, or your statement too slow: test case {} must run within 0.3 s, and was late \
+                 {MAX_TRIES} times",
+                schedule.name
+            );
+            return (Err(Stop::Lab(why)), evidence);
         }
         tries += 1;
     }
-}
-
-async fn play_once(
-    sandbox: &mut Sandbox,
-    task: &SqlExercise,
-    text: &str,
-    schedule: &Schedule,
-    watch: &Stopwatch,
-) -> Played {
-    let mut evidence = Evidence::new(task.exercise, schedule, &task.environment, text, watch);
-    let mut model = (task.judge)();
-    let played = play(sandbox, &task.tables, text, &schedule.steps, &mut *model, &mut evidence).await;
-    (played, evidence)
 }
 
 /// Decides whether the learner's statement crashed Postgres or closed its sessions. The statement is blamed if the

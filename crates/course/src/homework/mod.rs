@@ -12,6 +12,7 @@
 //!
 //! To add an exercise, create its folder, declare its module here, and list it in [`EXERCISES`].
 
+pub mod aim;
 pub mod break_it;
 pub mod choose;
 pub mod claim;

@@ -60,15 +60,6 @@ pub fn install_look_gate(table: &str) -> CaseStep {
     CaseStep::Sql(format!("alter table {table} enable row level security"))
 }
 
-/// Waits until the clock is just past a multiple of 100 ms, in the first half of a second. Statements that round
-/// timestamps to seconds or tenths of a second then behave the same in every run.
-pub fn align_to_tenth() -> CaseStep {
-    const SQL: &str = "select pg_sleep((case when at < 0.1 then 0.102 when at < 0.2 then 0.202 when at < 0.3 then \
-                       0.302 else 1.102 end - at)::float8) from (select mod(extract(second from \
-                       clock_timestamp())::numeric, 1) as at) as clock";
-    CaseStep::Sql(SQL.to_owned())
-}
-
 /// A row as JSON.
 pub type RowMap = Map<String, Value>;
 

@@ -1,7 +1,8 @@
 use std::collections::BTreeMap;
 
+use crate::homework::aim::align_to_tenth;
 use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, grader, learner};
-use crate::homework::sql::{LOOK, align_to_tenth, install_look_gate};
+use crate::homework::sql::{LOOK, install_look_gate};
 
 /// The number of randomly generated test cases.
 const SEEDS: u64 = 30;

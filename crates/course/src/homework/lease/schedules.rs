@@ -1,5 +1,6 @@
+use crate::homework::aim::align_to_tenth;
 use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, learner};
-use crate::homework::sql::{LOOK, LOOK_ALIKE_NAMES, align_to_tenth, install_look_gate};
+use crate::homework::sql::{LOOK, LOOK_ALIKE_NAMES, install_look_gate};
 
 /// The number of randomly generated test cases.
 const SEEDS: u64 = 40;

@@ -1,0 +1,101 @@
+//! Test cases that aim at a moment within a second, to catch statements that round times.
+//!
+//! Postgres' clock cannot be held, so a busy machine can miss that moment. A judge reports only definite violations, so
+//! a miss never fails a right statement. But it can let a wrong one pass, so such a pass does not count.
+
+use std::ops::Range;
+
+use super::schedule::CaseStep;
+use super::sql::QueryResult;
+
+const TENTH_US: i64 = 100_000;
+/// The part of a second in which the aimed steps must run. A time in it is rounded down to seconds, and the time 600 ms
+/// later is still in the same second.
+const WINDOW_US: Range<i64> = TENTH_US..4 * TENTH_US;
+/// The number of steps that the window has room for.
+const MAX_STEPS: usize = 4;
+
+/// Waits until the clock is just past a multiple of 100 ms, in the first half of a second. Statements that round
+/// timestamps to seconds or tenths of a second then behave the same in every run.
+pub fn align_to_tenth() -> CaseStep {
+    const SQL: &str = "select pg_sleep((case when at < 0.1 then 0.102 when at < 0.2 then 0.202 when at < 0.3 then \
+                       0.302 else 1.102 end - at)::float8) from (select mod(extract(second from \
+                       clock_timestamp())::numeric, 1) as at) as clock";
+    CaseStep::Sql(SQL.to_owned())
+}
+
+/// The aim of one test case, and the times at which its steps ran.
+pub struct Aim {
+    /// The index of the step [`align_to_tenth`], and of the steps that must follow it promptly.
+    pub steps: Range<usize>,
+    aligned_us: i64,
+    /// When each aimed statement was sent and answered.
+    statements_us: Vec<(i64, i64)>,
+}
+
+impl Aim {
+    pub fn of(steps: &[CaseStep]) -> Aim {
+        let align = align_to_tenth();
+        let aimed = steps.iter().rposition(|step| *step == align).map_or(0..0, |first| {
+            let is_prompt = |step: &&CaseStep| matches!(step, CaseStep::Sql(_) | CaseStep::Submit(..));
+            first..first + steps[first..].iter().take(1 + MAX_STEPS).take_while(is_prompt).count()
+        });
+        Aim { steps: aimed, aligned_us: 0, statements_us: Vec::new() }
+    }
+
+    /// Records the step with this index.
+    pub fn note(&mut self, index: usize, ended_us: i64, answer: Option<&QueryResult>) {
+        if index == self.steps.start {
+            self.aligned_us = ended_us;
+        }
+        let answer = answer.filter(|_| self.steps.contains(&index));
+        self.statements_us.extend(answer.map(|answer| (answer.sent_us, answer.answered_us)));
+    }
+
+    /// Whether a statement that rounds times may have gone unnoticed.
+    pub fn is_missed(&self) -> bool {
+        let Some((_, ended_us)) = self.statements_us.last() else { return false };
+        let second_us = self.aligned_us - self.aligned_us % (10 * TENTH_US);
+        let is_inside = [self.aligned_us, *ended_us].iter().all(|us| WINDOW_US.contains(&(us - second_us)));
+        // A time that was rounded to a tenth of a second looks right if the statement was running at that time. Judges
+        // allow another millisecond on either side.
+        let is_between_tenths =
+            |(from_us, to_us): &(i64, i64)| (from_us - 1001) / TENTH_US == (to_us + 1000) / TENTH_US;
+        !is_inside || !self.statements_us.iter().any(is_between_tenths)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn submit() -> CaseStep {
+        CaseStep::Submit("A", Vec::new())
+    }
+
+    #[test]
+    fn aim_is_missed_if_rounding_could_go_unnoticed() {
+        for (aligned_ms, statements_ms, is_missed) in [
+            (103, [(105, 110), (112, 120)], false),
+            (103, [(150, 250), (310, 390)], false),
+            (103, [(150, 250), (260, 350)], true),
+            (303, [(305, 310), (390, 410)], true),
+            (103, [(1105, 1110), (1112, 1120)], true),
+            (50, [(105, 110), (112, 120)], true),
+        ] {
+            let mut aim = Aim::of(&[align_to_tenth(), submit(), submit()]);
+            aim.note(0, aligned_ms * 1000, None);
+            for (index, (sent_ms, answered_ms)) in (1..).zip(statements_ms) {
+                let answer = QueryResult { rows: Vec::new(), sent_us: sent_ms * 1000, answered_us: answered_ms * 1000 };
+                aim.note(index, answer.answered_us, Some(&answer));
+            }
+            assert_eq!(aim.is_missed(), is_missed, "{aligned_ms}, {statements_ms:?}");
+        }
+    }
+
+    #[test]
+    fn aim_ends_at_a_step_that_waits() {
+        assert_eq!(Aim::of(&[submit(), align_to_tenth(), submit(), CaseStep::Wait(900), submit()]).steps, 1..3);
+        assert!(Aim::of(&[submit()]).steps.is_empty());
+    }
+}
