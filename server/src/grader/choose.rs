@@ -18,6 +18,7 @@ use tokio::sync::Semaphore;
 use super::Progress;
 
 const MISSED: &str = "missed";
+const TAKEOVER: &str = "takeover";
 
 /// The number of scenarios of one submission that run at the same time.
 const CONCURRENT_RUNS: usize = 3;
@@ -78,9 +79,9 @@ async fn play_story(
         let _permit = permits.acquire().await;
         let play = || Box::pin(run(lab, &scenario, Some(format!("homework/choose/{number}"))));
         let mut finished = play().await;
-        // A stalled machine can make a good lock look stuck, so confirm the result with a second run.
-        let is_missed = broken_limit(story, &finished).is_some_and(|violation| violation.reason == MISSED);
-        if is_missed || matches!(finished.outcome, Outcome::Inconclusive(_)) {
+        // A stalled machine can make a good lock look stuck or slow, so confirm the result with a second run.
+        let is_late = broken_limit(story, &finished).is_some_and(|found| matches!(found.reason, MISSED | TAKEOVER));
+        if is_late || matches!(finished.outcome, Outcome::Inconclusive(_)) {
             finished = play().await;
         }
         match &finished.outcome {
@@ -198,7 +199,7 @@ fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
                 Some(ms) => format!("The takeover took {ms} ms."),
                 None => "Replica B waited for the lock, but never got it.".to_owned(),
             };
-            return violation("takeover", "The takeover took too long.", &limit, observed, end);
+            return violation(TAKEOVER, "The takeover took too long.", &limit, observed, end);
         }
     }
     if let Some(max) = story.max_redis_commands {
