@@ -37,6 +37,24 @@ fn imported_crontab_fires_like_cronsim_for_a_year() {
 }
 
 #[test]
+fn second_import_skips_the_same_job_and_adds_one_with_other_arguments() {
+    let folder = tempfile::tempdir().unwrap();
+    let import = |database: &str| {
+        fs::write(folder.path().join("crontab"), format!("0 1 * * * backup.sh --db {database}\n")).unwrap();
+        schedule(folder.path(), &["import", "jobs.toml", "crontab"])
+    };
+    assert_eq!(import("shop").0, 0);
+    let (status, output) = import("crm");
+    assert!(status == 0 && output.contains("imported as backup-2"), "{output}");
+    assert_eq!(schedule(folder.path(), &["pause", "jobs.toml", "backup"]).0, 0);
+    for (database, name) in [("shop", "backup"), ("crm", "backup-2")] {
+        let (status, output) = import(database);
+        assert!(status == 2 && output.contains(&format!("already exists as the schedule {name}\n")), "{output}");
+    }
+    assert!(!fs::read_to_string(folder.path().join("jobs.toml")).unwrap().contains("shop"));
+}
+
+#[test]
 fn dialect_changes_the_fire_times_and_ends_the_warning() {
     let folder = tempfile::tempdir().unwrap();
     let run = |args: &str| schedule(folder.path(), &args.split('|').collect::<Vec<_>>());
@@ -53,6 +71,19 @@ fn dialect_changes_the_fire_times_and_ends_the_warning() {
     assert!(run("list|x.toml").1.contains("run the latest, within 60000 ms"));
     let (status, output) = run("edit|x.toml|a|--dialect|spring");
     assert!(status == 2 && output.contains("must have six fields"), "{output}");
+}
+
+#[test]
+fn run_warns_about_an_expression_unless_it_has_a_dialect() {
+    let folder = tempfile::tempdir().unwrap();
+    let text = "name = 'x'\ntitle = 'x'\nstep = [{ fire = { schedule = 'noon' } }]\nschedule = [\n\
+        { name = 'noon', cron = '0 0 12 ? * 7' }, { name = 'java', cron = '0 0 12 ? * 7', dialect = 'quartz' }]\n";
+    fs::write(folder.path().join("x.toml"), text).unwrap();
+    // The missing file ends the command before it starts any store.
+    let mut command = Command::new(common::aegis());
+    let output = common::output_with_status(command.args(["run", "x.toml", "missing.toml"]).current_dir(&folder), 2);
+    assert!(output.contains("warning: schedule noon: Quartz reads this expression differently"), "{output}");
+    assert!(!output.contains("schedule java"), "{output}");
 }
 
 #[test]

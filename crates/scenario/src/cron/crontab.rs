@@ -1,5 +1,5 @@
-//! Converts a crontab file into schedules. A line's command is used only to name the schedule. Commands are never run,
-//! and never stored, because they often contain secrets.
+//! Converts a crontab file into schedules. A line's command is used only to name the schedule and to recognise it in a
+//! later import. Commands are never run, and never stored, because they often contain secrets.
 
 use std::collections::BTreeMap;
 
@@ -20,13 +20,32 @@ const DEBIAN_NOTE: &str = "the cron of Debian and Ubuntu has no CRON_TZ, and run
     The import follows CRON_TZ, as cronie does; if this file is from Debian or Ubuntu, remove the CRON_TZ lines and \
     import it with the machine's zone";
 
+/// The key of a `[[schedule]]` table that holds the hash of the imported command.
+pub const HASH_KEY: &str = "command_hash";
+
+/// The hash of each imported schedule's command, by the schedule's name.
+pub type Hashes = BTreeMap<String, String>;
+
 /// Parses a crontab. Its lines use `time_zone` until `CRON_TZ` sets another zone. `existing` lists the schedules that
 /// are already in the catalog.
 pub fn read(text: &str, time_zone: &str, existing: &[Schedule]) -> Imported {
-    let unmatched = existing.iter().collect();
-    let mut reader = Reader { time_zone, existing, unmatched, variables: BTreeMap::new(), schedules: Vec::new() };
+    read_new(text, time_zone, existing, &mut Hashes::new())
+}
+
+/// Like [`read`], but skips the jobs that `hashes` shows to be in the catalog, and adds the hashes of the others.
+pub fn read_new(text: &str, time_zone: &str, existing: &[Schedule], hashes: &mut Hashes) -> Imported {
+    let mut reader = Reader {
+        time_zone,
+        existing,
+        hashes,
+        unmatched: existing.iter().collect(),
+        variables: BTreeMap::new(),
+        schedules: Vec::new(),
+        note: None,
+    };
     let mut skipped = Vec::new();
     let mut notes = Vec::new();
+    let mut debian_note = Some(DEBIAN_NOTE.to_owned());
     let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
     for (number, line) in (1..).zip(text.split(['\n', '\r'])) {
         if skipped.len() == MAX_SKIPPED {
@@ -39,9 +58,8 @@ pub fn read(text: &str, time_zone: &str, existing: &[Schedule]) -> Imported {
             break;
         }
         skipped.extend(reader.line(line.trim()).err().map(|reason| (number, reason)));
-        if notes.is_empty() && reader.cron_tz().is_some() {
-            notes.push((number, DEBIAN_NOTE.to_owned()));
-        }
+        let note = reader.note.take().or_else(|| debian_note.take_if(|_| reader.cron_tz().is_some()));
+        notes.extend(note.map(|note| (number, note)));
     }
     Imported { schedules: reader.schedules, skipped, notes }
 }
@@ -49,10 +67,13 @@ pub fn read(text: &str, time_zone: &str, existing: &[Schedule]) -> Imported {
 struct Reader<'a> {
     time_zone: &'a str,
     existing: &'a [Schedule],
+    hashes: &'a mut Hashes,
     /// The existing schedules that no line has been recognised as.
     unmatched: Vec<&'a Schedule>,
     variables: BTreeMap<String, String>,
     schedules: Vec<Schedule>,
+    /// A warning about the line that was just imported.
+    note: Option<String>,
 }
 
 impl Reader<'_> {
@@ -120,26 +141,43 @@ impl Reader<'_> {
             return Err("this line has no command to name the schedule after; add one, such as backup.sh".to_owned());
         }
         let name = job_name::of(command, &self.variables);
-        let is_same_job = |old: &&Schedule| {
+        let hash = self.hash(command);
+        let looks_alike = |old: &Schedule| {
             let has_name = old
                 .name
                 .strip_prefix(&name)
                 .is_some_and(|suffix| matches!(suffix.trim_end_matches(char::is_numeric), "-") || suffix.is_empty());
             has_name && old.cron == cron && old.time_zone == zone
         };
+        let is_same_job = |old: &&Schedule| looks_alike(old) && self.hashes.get(&old.name) == Some(&hash);
         if let Some(at) = self.unmatched.iter().position(is_same_job) {
-            return Err(format!(
-                "this job already exists as the schedule {}, judging by its program and times; if it is another job, \
-                 add it by hand",
-                self.unmatched.remove(at).name
-            ));
+            return Err(format!("this job already exists as the schedule {}", self.unmatched.remove(at).name));
         }
         if self.existing.len() + self.schedules.len() >= MAX_SCHEDULES {
             return Err(CatalogError::TooMany.to_string());
         }
-        let name = self.unused_name(&name);
-        self.schedules.push(Schedule { time_zone: zone, ..Schedule::new(&name, &cron) });
+        let new_name = self.unused_name(&name);
+        self.note = self.unmatched.iter().find(|old| looks_alike(old)).map(|old| {
+            format!(
+                "imported as {new_name}, with the same program and times as the schedule {}; if both are the same \
+                 job, delete one",
+                old.name
+            )
+        });
+        self.schedules.push(Schedule { time_zone: zone, ..Schedule::new(&new_name, &cron) });
+        self.hashes.insert(new_name, hash);
         Ok(())
+    }
+
+    /// Hashes a command and the variables that it uses, with FNV-1a. Only 16 bits are kept, which is too few to
+    /// recover a secret from.
+    fn hash(&self, command: &[&str]) -> String {
+        let command = command.join(" ");
+        let is_used = |name: &str| command.contains(&format!("${name}")) || command.contains(&format!("${{{name}"));
+        let values = self.variables.iter().filter(|(name, _)| is_used(name)).map(|(_, value)| value);
+        let bytes = std::iter::once(&command).chain(values).flat_map(|text| text.bytes().chain([0]));
+        let hash = bytes.fold(0x811c_9dc5_u32, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193));
+        format!("{:04x}", (hash >> 16) ^ (hash & 0xffff))
     }
 
     fn unused_name(&self, name: &str) -> String {

@@ -9,6 +9,7 @@ use super::node::{Node, Table, Value};
 use super::problems::Problems;
 use super::values::{number, text, word};
 use crate::cron::InvalidSchedule;
+use crate::cron::crontab::HASH_KEY;
 use crate::cron::timetable::{self, Timetable};
 use crate::cron::zone::{Zone, split_prefix};
 use crate::{Problem, Scenario};
@@ -41,6 +42,10 @@ pub(super) fn schedules(node: &Node, problems: &mut Problems) -> Vec<Schedule> {
         let Some(mut table) = Table::of(item, "`schedule`", problems) else { continue };
         let name = table.need("name", problems).and_then(|node| schedule_name(node, "name", problems));
         let settings = schedule_settings(&mut table, Some(Dialect::Default), problems);
+        // Only the import of a crontab uses this key.
+        if let Some(node) = table.get(HASH_KEY) {
+            text(node, HASH_KEY, problems);
+        }
         table.done(problems);
         let Some(name) = name else { continue };
         match catalog::apply(schedules.clone(), &[Change::Add(name, settings)]) {

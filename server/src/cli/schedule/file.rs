@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use locks::catalog::{self, Change, Schedule};
+use scenario::cron::crontab::{HASH_KEY, Hashes};
 use scenario::{MAX_BYTES, Problem, cron};
 use toml_edit::{ArrayOfTables, DocumentMut, Item, Table};
 
@@ -13,18 +14,24 @@ pub(crate) struct CatalogFile {
     path: PathBuf,
     text: String,
     pub(crate) schedules: Vec<Schedule>,
+    pub(super) hashes: Hashes,
 }
 
 impl CatalogFile {
     pub(crate) fn open(path: &Path) -> Result<CatalogFile, String> {
         let text = read_text(path, MAX_BYTES)?;
-        Ok(CatalogFile { path: path.to_owned(), schedules: parse(&text, path)?, text })
+        Ok(CatalogFile { path: path.to_owned(), schedules: parse(&text, path)?, hashes: hashes(&text), text })
     }
 
     pub(super) fn open_or_empty(path: &Path) -> Result<CatalogFile, String> {
         match path.exists() {
             true => CatalogFile::open(path),
-            false => Ok(CatalogFile { path: path.to_owned(), text: String::new(), schedules: Vec::new() }),
+            false => Ok(CatalogFile {
+                path: path.to_owned(),
+                text: String::new(),
+                schedules: Vec::new(),
+                hashes: Hashes::new(),
+            }),
         }
     }
 
@@ -32,8 +39,8 @@ impl CatalogFile {
     pub(super) fn save(&mut self, changes: &[Change]) -> Result<(), String> {
         let name = self.path.display();
         let schedules = catalog::apply(self.schedules.clone(), changes).map_err(|error| format!("{name}: {error}"))?;
-        let mut text =
-            with_schedules(&self.text, &schedules).map_err(|why| format!("{name} cannot be edited, because {why}"))?;
+        let mut text = with_schedules(&self.text, &schedules, &self.hashes)
+            .map_err(|why| format!("{name} cannot be edited, because {why}"))?;
         if self.text.contains("\r\n") {
             text = text.replace("\r\n", "\n").replace('\n', "\r\n");
         }
@@ -47,7 +54,14 @@ fn parse(text: &str, path: &Path) -> Result<Vec<Schedule>, String> {
     cron::parse(text).map_err(|problems| Problem::render_all(&problems, &path.display().to_string()))
 }
 
-fn with_schedules(text: &str, schedules: &[Schedule]) -> Result<String, String> {
+/// Empty if the text is not strictly TOML. Such a file cannot be edited either.
+fn hashes(text: &str) -> Hashes {
+    let tables = text.parse::<DocumentMut>().ok().and_then(|mut document| take_schedules(&mut document).ok());
+    let hash = |table: Table| Some((text_in(&table, "name")?, text_in(&table, HASH_KEY)?));
+    tables.into_iter().flatten().filter_map(hash).collect()
+}
+
+fn with_schedules(text: &str, schedules: &[Schedule], hashes: &Hashes) -> Result<String, String> {
     let parse = |text: &str| {
         text.parse::<DocumentMut>().map_err(|error| {
             format!("it is not valid TOML. Remove curly quotes, no-break spaces and Markdown fences. {error}")
@@ -55,9 +69,12 @@ fn with_schedules(text: &str, schedules: &[Schedule]) -> Result<String, String> 
     };
     let mut document = parse(text)?;
     let old = take_schedules(&mut document)?;
-    let name = |table: &Table| Some(table.get(&key_in(table, "name")?)?.as_str()?.to_ascii_lowercase());
+    let name = |table: &Table| text_in(table, "name");
     let mut tables = ArrayOfTables::new();
-    for new in take_schedules(&mut parse(&cron::to_toml(schedules))?)? {
+    for mut new in take_schedules(&mut parse(&cron::to_toml(schedules))?)? {
+        if let Some(hash) = name(&new).and_then(|name| hashes.get(&name)) {
+            new[HASH_KEY] = toml_edit::value(hash.as_str());
+        }
         let table = old.iter().find(|old| name(old) == name(&new)).cloned().unwrap_or_default();
         tables.push(with_values(table, new));
     }
@@ -86,6 +103,11 @@ fn with_values(mut table: Table, new: Table) -> Table {
 /// Looks up `key` in `table`, ignoring case, and returns the table's spelling of it.
 fn key_in(table: &Table, key: &str) -> Option<String> {
     table.iter().map(|(other, _)| other).find(|other| other.eq_ignore_ascii_case(key)).map(str::to_owned)
+}
+
+/// The text that `key` has in `table`, in lower case.
+fn text_in(table: &Table, key: &str) -> Option<String> {
+    Some(table.get(&key_in(table, key)?)?.as_str()?.to_ascii_lowercase())
 }
 
 fn take_schedules(document: &mut DocumentMut) -> Result<ArrayOfTables, String> {

@@ -198,7 +198,7 @@ fn import(path: &Path, source: &Path, time_zone: &str) -> Result<u8, String> {
     let mut file = CatalogFile::open_or_empty(path).map_err(|error| {
         format!("{error}\nCheck the order of the arguments: first the catalog file, then the crontab.")
     })?;
-    let imported = crontab::read(&text, time_zone, &file.schedules);
+    let imported = crontab::read_new(&text, time_zone, &file.schedules, &mut file.hashes);
     for (line, reason) in &imported.skipped {
         output::error(format_args!("{}:{line}: not imported: {reason}", source.display()));
     }

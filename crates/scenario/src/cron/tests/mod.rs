@@ -58,7 +58,6 @@ fn crontab_from_windows_is_imported_and_skipped_lines_are_listed() {
     assert_eq!(schedules, [Schedule::new("backup-2", "0 1 * * *"), mail]);
     assert_eq!(skipped.iter().map(|(line, _)| *line).collect::<Vec<_>>(), [6, 8]);
     assert!(matches!(&notes[..], [(4, note)] if note.contains("Debian")), "{notes:?}");
-    assert_eq!(crontab::read(text, "UTC", &schedules).schedules, [], "a second import must add nothing");
 }
 
 #[test]
@@ -118,8 +117,33 @@ fn other_job_at_the_same_times_is_no_duplicate() {
     let guarded = |job: &str| format!("*/5 * * * * root if [ -x /opt/{job} ]; then /opt/{job}; fi\n");
     let first = crontab::read(&guarded("a"), "UTC", &[]).schedules;
     assert_eq!(crontab::read(&guarded("b"), "UTC", &first).schedules, [Schedule::new("b", "*/5 * * * *")]);
-    let longer = guarded("a") + "*/5 * * * * /opt/a --other-tenant";
-    assert_eq!(crontab::read(&longer, "UTC", &first).schedules, [Schedule::new("a-2", "*/5 * * * *")]);
+}
+
+#[test]
+fn only_the_same_command_at_the_same_times_is_a_duplicate() {
+    let mut catalog = Vec::new();
+    let mut hashes = crontab::Hashes::new();
+    for (text, added) in [
+        ("@daily /opt/backup --db shop", 1),
+        ("MAILTO=ops\n@daily  /opt/backup\t--db shop # again", 0),
+        ("@daily /opt/backup --db crm", 1),
+        ("@daily /srv/backup --db shop", 1),
+        ("@hourly /opt/backup --db shop", 1),
+        ("DB=a\n@daily /opt/backup $DB", 1),
+        ("DB=b\n@daily /opt/backup $DB", 1),
+        ("@daily /opt/backup --db crm\n@daily /opt/backup --db shop", 0),
+    ] {
+        let imported = crontab::read_new(text, "UTC", &catalog, &mut hashes);
+        assert_eq!(imported.schedules.len(), added, "{text}");
+        catalog.extend(imported.schedules);
+    }
+}
+
+#[test]
+fn job_that_looks_like_a_schedule_without_a_hash_is_imported_with_a_warning() {
+    let imported = crontab::read("@daily backup --db crm", "UTC", &[Schedule::new("backup", "@daily")]);
+    assert_eq!(imported.schedules, [Schedule::new("backup-2", "@daily")]);
+    assert!(matches!(&imported.notes[..], [(1, note)] if note.contains("as the schedule backup;")), "{imported:?}");
 }
 
 #[test]
