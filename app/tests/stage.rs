@@ -458,6 +458,17 @@ fn strategy_text_marks_broken_variants() {
 }
 
 #[test]
+fn cut_count_of_missed_slots_says_at_least() {
+    let mut log = Log::new(Setup::live());
+    let a = log.due(1000.0, "A", SETTLE);
+    log.finish(1100.0, &a, TaskState::Due, Outcome::Skipped, "cancelled");
+    log.process(2000.0, "B", locks::event::ProcessState::Stopped);
+    let (mut stage, _) = at_end(&log);
+    stage.verdict.has_unlisted_slots = true;
+    assert_eq!(figures(&stage).pop().unwrap().value, "at least 1");
+}
+
+#[test]
 fn missed_slot_counts_as_harm_and_figures_have_explanations() {
     let mut log = Log::new(Setup::live());
     let a = log.due(1000.0, "A", SETTLE);

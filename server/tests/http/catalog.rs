@@ -19,3 +19,16 @@ fn lab_starts_with_the_catalog_and_keeps_its_changes_in_step_by_step_mode() {
     let exists = ["backup", "mail", "settle-invoices"].map(|name| is_accepted(json!({ "fire": { "schedule": name } })));
     assert_eq!(exists, [true, true, false]);
 }
+
+#[test]
+fn lab_warns_about_an_expression_that_another_dialect_reads_differently() {
+    let data = common::data_dir();
+    let file = data.path().join("jobs.toml");
+    let errors = data.path().join("stderr");
+    std::fs::write(&file, "[[schedule]]\nname = 'noon'\ncron = '0 0 12 ? * 7'\n").unwrap();
+    let mut command = serve(data.path(), 0);
+    command.arg("--catalog").arg(file).stderr(std::fs::File::create(&errors).unwrap());
+    let _lab = Served::spawn(&mut command, data);
+    let errors = std::fs::read_to_string(errors).unwrap();
+    assert!(errors.contains("warning: schedule noon: Quartz reads this expression differently"), "{errors}");
+}
