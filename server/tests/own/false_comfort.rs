@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::Folder;
+use super::{Folder, results};
 
 /// Measures one fault with the adapter `lock.py`, and checks the result.
 fn cell(flags: &str, fault: &str, result: &str) -> Value {
@@ -16,6 +16,50 @@ fn cell(flags: &str, fault: &str, result: &str) -> Value {
 fn check_finds_a_wrong_unit_that_a_renewal_would_repair() {
     let text = Folder::new().run(1, "lock check -- python3 lock.py seconds");
     assert!(text.contains("Check that acquire sets the expiry") && !text.contains("null"), "{text}");
+}
+
+#[test]
+fn check_finds_a_wrong_expiry_although_the_library_renews() {
+    let text = Folder::new().run(1, "lock check -- python3 lock.py watchdog seconds renews-in-seconds");
+    assert!(text.contains("Check that acquire sets the expiry"), "{text}");
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn check_tests_the_expiry_that_the_librarys_renewal_sets() {
+    let folder = Folder::new();
+    let text = folder.run(1, "lock check -- python3 lock.py watchdog-on-request renews-in-seconds");
+    assert!(text.contains("did not expire"), "{text}");
+    assert!(folder.run(0, "lock check -- python3 lock.py watchdog").contains("has renewed expires too"));
+}
+
+#[test]
+fn race_in_the_first_use_of_a_lock_is_found() {
+    assert_eq!(cell("first-unchecked", "two-at-once", "not-covered")["figures"]["effects_per_slot"], 2);
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn first_use_that_leaves_a_key_without_its_expiry_is_found() {
+    assert_eq!(cell("first-expires-later", "lost-reply-to-acquire", "not-covered")["figures"]["missed_slots"], 1);
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn key_that_never_expires_covers_nothing_by_keeping_the_rival_out() {
+    let faults = "--faults crash-while-holding,crash-behind-effect,pause-past-lease";
+    let cells = Folder::new().cells(crate::common::INCONCLUSIVE, "no-lease", faults);
+    assert_eq!(results(&cells), ["not-covered", "inconclusive", "inconclusive"]);
+    assert!(cells[2]["inconclusive_because"].as_str().unwrap().contains("holder is killed"), "{}", cells[2]);
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn lock_that_ends_with_its_session_covers_a_pause() {
+    let folder = Folder::new();
+    std::fs::write(folder.0.path().join("lock.py"), include_str!("advisory.py")).unwrap();
+    let cells = folder.cells(0, "", "--faults crash-behind-effect,pause-past-lease");
+    assert_eq!(results(&cells), ["not-covered", "covered"]);
 }
 
 #[test]

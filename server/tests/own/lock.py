@@ -5,6 +5,7 @@ import signal
 import socket
 import subprocess
 import sys
+import threading
 import time
 import uuid
 from urllib.parse import urlparse
@@ -62,6 +63,11 @@ def take(lease_ms):
         return redis("EXISTS", key) == ":0" and redis(*command) == "+OK"
     if "rare-check" in flags:
         return redis("STRLEN", key) == ":0" and redis(*command) == "+OK"
+    if flags & {"first-unchecked", "first-expires-later"} and redis("EXISTS", "used") == ":0":
+        if "first-unchecked" in flags:
+            return redis("SET", "used", 1) == redis(*command) == "+OK"
+        is_taken = redis("SETNX", key, token) == ":1" and redis("PEXPIRE", key, lease_ms) == ":1"
+        return is_taken and redis("SET", "used", 1) == "+OK"
     if "expire-later" in flags:
         return redis("SETNX", key, token) == ":1" and redis("PEXPIRE", key, lease_ms) == ":1"
     # Waits for every node, as Redlock libraries do by default.
@@ -78,6 +84,9 @@ def acquire(ask):
         if take(ask["lease_ms"]):
             if "no-lease" in flags:
                 return {"granted": True, "lease_ms": None}
+            if "watchdog" in flags or ("watchdog-on-request" in flags and ask["renew"]):
+                threading.Thread(target=watchdog, args=(token, ask["lease_ms"]), daemon=True).start()
+                return {"granted": True, "renews": True}
             fence = int(redis("INCR", "fence")[1:]) if "fence" in flags else None
             if "typo" in flags:
                 return {"granted": True, "validUntilMs": until}
@@ -85,6 +94,14 @@ def acquire(ask):
         if time.time() >= give_up:
             return {"granted": False}
         time.sleep(0.2)
+
+
+def watchdog(token, lease_ms):
+    command = "expire" if "renews-in-seconds" in flags else "pexpire"
+    while True:
+        time.sleep(lease_ms / 3000)
+        if redis("EVAL", IF_OURS % f"'{command}', KEYS[1], ARGV[2]", 1, key, token, lease_ms) != ":1":
+            return
 
 
 def deadline(ask):

@@ -179,6 +179,13 @@ impl Adapter {
         pids.into_iter().filter_map(|pid| Some((pid, processes::started(pid)?))).collect()
     }
 
+    /// Kills the adapter and its descendants, as a crash would. They get no chance to release a lock.
+    pub async fn kill(&mut self) {
+        let descendants = self.descendants().into_iter().map(|(pid, _)| pid);
+        kill_all(self.child.id().into_iter().chain(descendants));
+        _ = self.child.wait().await;
+    }
+
     /// Closes the adapter's standard input and waits for it to exit, sending SIGTERM and then SIGKILL if needed.
     /// Returns the last signal sent.
     pub async fn close(mut self) -> Option<Signal> {

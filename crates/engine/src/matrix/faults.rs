@@ -4,6 +4,7 @@
 //! kind of store. If it has no script for a strategy's store, the fault does not apply to that strategy.
 
 use locks::ids::Endpoint;
+use locks::setup::{Setup, StrategyName};
 use locks::strategy::{Info, LockAt, redlock};
 use scenario::{Problem, Scenario};
 
@@ -89,6 +90,8 @@ pub struct Fault {
     /// A variant of the script in which the fault lasts several times the configured lease duration. Used to measure
     /// the timeout of locks that have no lease.
     longer: Option<&'static str>,
+    /// The script that replaces the usual one if the strategy keeps a crashed node offline for a while.
+    with_delayed_restart: Option<&'static str>,
 }
 
 /// Whether the strategy's lock has no lease and relies on another timeout, such as that of an idle transaction.
@@ -112,10 +115,8 @@ impl Fault {
     pub fn scripts(&self, info: &Info, variant: Option<&str>) -> Vec<Result<Scenario, Vec<Problem>>> {
         let place = LockLocation::of(info);
         let Some(usual) = self.usual_script(place) else { return Vec::new() };
-        let texts = match (self.name, variant) {
-            ("node-memory-loss", Some(redlock::DELAYED_RESTART)) => &[script!("node-memory-loss.delayed")],
-            _ => super::own::scripts(self.name, info).unwrap_or(std::slice::from_ref(usual)),
-        };
+        let usual = self.with_delayed_restart.as_ref().filter(|_| delays_restarts(info, variant)).unwrap_or(usual);
+        let texts = super::own::scripts(self.name, info).unwrap_or(std::slice::from_ref(usual));
         texts.iter().map(|text| read(text, place)).collect()
     }
 
@@ -124,6 +125,11 @@ impl Fault {
     pub fn longer_script(&self, info: &Info) -> Option<Result<Scenario, Vec<Problem>>> {
         self.longer.filter(|_| has_own_limit(info)).map(|text| read(text, LockLocation::of(info)))
     }
+}
+
+fn delays_restarts(info: &Info, variant: Option<&str>) -> bool {
+    let strategy = StrategyName { strategy: info.name.to_owned(), variant: variant.map(str::to_owned) };
+    redlock::restart_delay_ms(&Setup { strategy, ..Setup::default() }) > 0
 }
 
 fn read(text: &str, place: LockLocation) -> Result<Scenario, Vec<Problem>> {
@@ -161,7 +167,18 @@ const fn fault(
     premises: &'static [Premise],
     scripts: &'static [(&'static [LockLocation], &'static str)],
 ) -> Fault {
-    Fault { name, title, group, without_lock: false, heavy: false, disconnected: None, premises, scripts, longer: None }
+    Fault {
+        name,
+        title,
+        group,
+        without_lock: false,
+        heavy: false,
+        disconnected: None,
+        premises,
+        scripts,
+        longer: None,
+        with_delayed_restart: None,
+    }
 }
 
 /// All faults, in the order of the matrix.
@@ -247,16 +264,19 @@ pub const ALL: &[Fault] = &[
         &[LeaseLasts],
         &[(ANY_BUT_LEADER, script!("lost-reply-to-release"))],
     ),
-    fault(
-        "node-memory-loss",
-        "A Redis node loses its memory",
-        STORES,
-        WITHIN_LEASE,
-        &[
-            (&[LockLocation::OneNode], script!("node-memory-loss.one")),
-            (&[LockLocation::Quorum], script!("node-memory-loss.quorum")),
-        ],
-    ),
+    Fault {
+        with_delayed_restart: Some(script!("node-memory-loss.delayed")),
+        ..fault(
+            "node-memory-loss",
+            "A Redis node loses its memory",
+            STORES,
+            WITHIN_LEASE,
+            &[
+                (&[LockLocation::OneNode], script!("node-memory-loss.one")),
+                (&[LockLocation::Quorum], script!("node-memory-loss.quorum")),
+            ],
+        )
+    },
     fault("failover", "Redis fails over", STORES, FAILOVER, &[(&[LockLocation::OneNode], script!("failover.one"))]),
     fault(
         "clock-jump",

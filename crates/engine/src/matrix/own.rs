@@ -21,10 +21,14 @@ pub(super) fn scripts(fault: &str, info: &Info) -> Option<&'static [&'static str
     let is_quorum = LockLocation::of(info) == LockLocation::Quorum;
     Some(match fault {
         _ if info.name != INFO.name => return None,
-        "two-at-once" => &[script!("two-at-once"), script!("two-at-once.own")],
+        "two-at-once" => &[script!("two-at-once"), script!("two-at-once.own"), script!("two-at-once.own-first")],
         "pause-while-acquiring" => &[script!("pause-while-acquiring.own"), script!("pause-while-acquiring.own-reply")],
         "late-effect" => &[script!("late-effect.own")],
-        "lost-reply-to-acquire" => &[script!("lost-reply-to-acquire.own-reset"), script!("lost-reply-to-acquire.own")],
+        "lost-reply-to-acquire" => &[
+            script!("lost-reply-to-acquire.own-reset"),
+            script!("lost-reply-to-acquire.own-first"),
+            script!("lost-reply-to-acquire.own"),
+        ],
         "lost-reply-to-release" => &[script!("lost-reply-to-release.own")],
         "node-memory-loss" if is_quorum => &[script!("node-memory-loss.own-quorum")],
         "clock-jump" if is_quorum => &[script!("clock-jump.own-quorum")],

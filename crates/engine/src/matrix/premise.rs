@@ -32,19 +32,28 @@ impl Premise {
     }
 }
 
+/// When the store frees a lock that its holder does not release.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Expiry {
+    /// At the end of a lease.
+    AfterMs(u64),
+    /// When the holder's session or transaction ends. Such a lock rightly keeps B out while A lives.
+    WithSession,
+    Never,
+}
+
 /// What the premises need to know about a run.
 pub(super) struct Facts {
     attempts: BTreeMap<AttemptId, Attempt>,
     /// Whether B's latest attempt ended with an error, or never ended.
     rival_failed: bool,
     renews_by_itself: bool,
-    /// `None` if the lock has no lease.
-    lease_ms: Option<u64>,
+    expiry: Expiry,
 }
 
 impl Facts {
-    pub(super) fn of(events: &[Arc<Event>], lease_ms: Option<u64>) -> Facts {
-        let mut facts = Facts { attempts: BTreeMap::new(), rival_failed: false, renews_by_itself: false, lease_ms };
+    pub(super) fn of(events: &[Arc<Event>], expiry: Expiry) -> Facts {
+        let mut facts = Facts { attempts: BTreeMap::new(), rival_failed: false, renews_by_itself: false, expiry };
         for event in events {
             match &event.kind {
                 Kind::SlotDue { attempt, .. } if attempt.replica == "B" => facts.rival_failed = true,
@@ -77,13 +86,27 @@ impl Facts {
             Premise::LeaseLasts if self.was_taken_after_expiry() => Some(
                 "a lease ran out while its holder waited for the script, so the run shows a pause instead".to_owned(),
             ),
-            Premise::UnrenewedLeaseEnds if self.renews_by_itself => None,
-            Premise::LeaseEnds | Premise::UnrenewedLeaseEnds if is_kept_out && self.got_the_lock("A") => Some(format!(
-                "B never got the lock, although A's lease of {} ms should have ended. Check the expiry that \
-                     acquire sets, and its unit. If the library has a longer lease, give that with --lease-ms",
-                self.lease_ms?
-            )),
+            Premise::LeaseEnds | Premise::UnrenewedLeaseEnds if is_kept_out && self.got_the_lock("A") => {
+                self.why_no_takeover(premise)
+            }
             _ => None,
+        }
+    }
+
+    /// Explains what is wrong if A kept the lock through the fault. `None` if the lock may do that.
+    fn why_no_takeover(&self, premise: Premise) -> Option<String> {
+        match self.expiry {
+            Expiry::WithSession => None,
+            Expiry::AfterMs(_) if premise == Premise::UnrenewedLeaseEnds && self.renews_by_itself => None,
+            Expiry::AfterMs(lease_ms) => Some(format!(
+                "B never got the lock, although A's lease of {lease_ms} ms should have ended. Check the expiry that \
+                 acquire sets, and its unit. If the library has a longer lease, give that with --lease-ms"
+            )),
+            Expiry::Never => Some(
+                "B never got the lock, but this lock is not freed even when its holder is killed, so one crash blocks \
+                 the job for good. Give the lock an expiry, or tie it to a session"
+                    .to_owned(),
+            ),
         }
     }
 
@@ -97,7 +120,10 @@ impl Facts {
     fn was_taken_after_expiry(&self) -> bool {
         let grants: Vec<u64> = self.attempts.values().filter_map(Attempt::granted_us).collect();
         self.attempts.values().filter(|attempt| attempt.entered.is_some()).any(|holder| {
-            let by_lease = || Some(holder.granted_us()? + self.lease_ms? * 1000);
+            let by_lease = || match self.expiry {
+                Expiry::AfterMs(lease_ms) => Some(holder.granted_us()? + lease_ms * 1000),
+                Expiry::WithSession | Expiry::Never => None,
+            };
             let Some(end_us) = holder.trusted_until_us().or_else(by_lease) else { return false };
             let overstay = end_us..holder.left_us().unwrap_or(u64::MAX);
             grants.iter().any(|at_us| overstay.contains(at_us))
@@ -139,7 +165,7 @@ mod tests {
     }
 
     fn is_met(premise: Premise, parts: &[Vec<Arc<Event>>]) -> bool {
-        Facts::of(&parts.concat(), Some(3000)).against(premise, true).is_none()
+        Facts::of(&parts.concat(), Expiry::AfterMs(3000)).against(premise, true).is_none()
     }
 
     #[test]
@@ -163,12 +189,28 @@ mod tests {
     }
 
     #[test]
+    fn lock_that_outlives_its_holder_gets_no_credit_for_keeping_the_rival_out() {
+        let kept = Facts::of(&[holds(0, "A"), skips("B", Why::Busy)].concat(), Expiry::Never);
+        assert!(kept.against(Premise::LeaseEnds, true).is_some());
+        assert!(kept.against(Premise::UnrenewedLeaseEnds, true).is_some());
+        assert_eq!(kept.against(Premise::LeaseEnds, false), None, "a missed slot is a result");
+    }
+
+    #[test]
     fn lease_that_never_ends_gives_a_pause_no_chance() {
         assert!(is_met(Premise::LeaseEnds, &[holds(0, "A"), holds(3100, "B")]));
         let kept = [holds(0, "A"), skips("B", Why::Busy)].concat();
         assert!(!is_met(Premise::UnrenewedLeaseEnds, std::slice::from_ref(&kept)));
-        assert_eq!(Facts::of(&kept, None).against(Premise::LeaseEnds, true), None, "the lock has no lease");
-        assert_eq!(Facts::of(&kept, Some(3000)).against(Premise::LeaseEnds, false), None, "a missed slot is a result");
+        assert_eq!(
+            Facts::of(&kept, Expiry::WithSession).against(Premise::LeaseEnds, true),
+            None,
+            "the lock has no lease"
+        );
+        assert_eq!(
+            Facts::of(&kept, Expiry::AfterMs(3000)).against(Premise::LeaseEnds, false),
+            None,
+            "a missed slot is a result"
+        );
         let renews = Kind::Answered {
             attempt: Some(id("A")),
             lock: String::new(),

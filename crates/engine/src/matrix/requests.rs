@@ -52,6 +52,14 @@ pub(super) fn count(events: &[Arc<Event>]) -> u64 {
     requests.into_values().max().unwrap_or(0)
 }
 
+/// Whether A's call ended before the request at which the fault was to strike. A library that connects in the
+/// background may send its handshake inside the first call in one run, and before it in the next.
+pub(super) fn call_was_shorter(events: &[Arc<Event>]) -> bool {
+    let mut in_fault = events.iter().skip_while(|event| !matches!(event.kind, Kind::FaultBegan { .. }));
+    in_fault.any(|event| matches!(event.kind, Kind::Answered { reply: Reply::Adapter { .. }, .. }))
+        && !events.iter().any(|event| matches!(event.kind, Kind::AdapterTraffic { is_held: true, .. }))
+}
+
 /// The script with its fault at request `number`, counted from 1.
 pub(super) fn striking_at(scenario: &Scenario, number: u64) -> Scenario {
     let mut scenario = scenario.clone();
@@ -61,4 +69,35 @@ pub(super) fn striking_at(scenario: &Scenario, number: u64) -> Scenario {
         }
     }
     scenario
+}
+
+#[cfg(test)]
+mod tests {
+    use locks::event::Fault;
+    use locks::ids::{CommandId, Endpoint};
+
+    use super::*;
+
+    fn event(kind: Kind) -> Arc<Event> {
+        Arc::new(Event { seq: 1, at_us: 1, until_us: None, source: Source::Runner, kind })
+    }
+
+    #[test]
+    fn call_is_shorter_only_if_it_ends_during_the_hold_and_nothing_was_held() {
+        let direction = Direction::Request;
+        let what = Fault::Hold { replica: "A".to_owned(), endpoint: Endpoint::Postgres, direction };
+        let hold = event(Kind::FaultBegan { fault: 1, what });
+        let held = event(Kind::AdapterTraffic { connection: 1, nth: 1, direction, text: String::new(), is_held: true });
+        let answer = event(Kind::Answered {
+            attempt: None,
+            lock: String::new(),
+            command: CommandId(1),
+            name: "acquire".to_owned(),
+            reply: Reply::Adapter { line: String::new(), valid_until: None },
+            took_us: 1,
+        });
+        assert!(call_was_shorter(&[hold.clone(), answer.clone()]));
+        assert!(!call_was_shorter(&[answer.clone(), hold.clone()]), "that answer ended an earlier call");
+        assert!(!call_was_shorter(&[hold, held, answer]));
+    }
 }

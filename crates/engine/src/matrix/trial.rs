@@ -9,7 +9,7 @@ use locks::setup::StrategyName;
 use scenario::Scenario;
 use tokio_util::sync::CancellationToken;
 
-use super::premise::{Facts, Premise};
+use super::premise::{Expiry, Facts, Premise};
 use super::{advice, faults, limit, machine, own, requests};
 use crate::lab::Lab;
 use crate::own::OwnLock;
@@ -194,7 +194,11 @@ impl Trial {
             self.premises.iter().copied().filter(|premise| *premise == Premise::LeaseLasts).collect();
         for number in 1..=count.min(requests::MOST) {
             let struck = requests::striking_at(scenario, number);
-            result = result.or_worse(self.run_with_retry(&struck, &premises, lab, cancel).await?);
+            let struck = self.run_with_retry(&struck, &premises, lab, cancel).await?;
+            if number > 1 && struck.coverage == Coverage::Inconclusive && requests::call_was_shorter(&struck.events) {
+                break;
+            }
+            result = result.or_worse(struck);
             if result.coverage == Coverage::NotCovered {
                 break;
             }
@@ -260,7 +264,12 @@ impl Trial {
     fn judged(&self, finished: &Finished, figures: &Figures, premises: &[Premise]) -> (Coverage, Option<String>) {
         let setup = &finished.scenario.setup;
         let coverage = figures.coverage(!setup.guard.is_empty());
-        let facts = Facts::of(&finished.events, (!self.has_own_limit).then_some(setup.lease_ms));
+        let expiry = match &self.own {
+            Some(lock) if lock.outlives_holder => Expiry::Never,
+            _ if self.has_own_limit => Expiry::WithSession,
+            _ => Expiry::AfterMs(setup.lease_ms),
+        };
+        let facts = Facts::of(&finished.events, expiry);
         let unmet = || premises.iter().find_map(|premise| facts.against(*premise, coverage == Coverage::Covered));
         match machine::too_busy(&finished.events, figures, self.disconnected).or_else(unmet) {
             Some(why) => (Coverage::Inconclusive, Some(why)),

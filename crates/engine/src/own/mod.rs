@@ -20,6 +20,8 @@ pub struct OwnLock {
     pub name: String,
     pub program: Program,
     pub profile: Profile,
+    /// Whether the lock has no lease, and stays held even when its holder is killed.
+    pub outlives_holder: bool,
     /// The mistakes that the protocol check found.
     pub problems: Vec<String>,
     /// The program's [`version`] at the time of the check.
@@ -55,6 +57,7 @@ pub async fn load(lab: &Lab, name: &str, program: &Program) -> Result<Arc<OwnLoc
         name,
         program: program.clone(),
         profile: report.profile,
+        outlives_holder: report.outlives_holder,
         problems: report.problems,
         checked_version,
     });

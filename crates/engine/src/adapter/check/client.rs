@@ -35,7 +35,16 @@ impl Client {
     }
 
     pub(super) async fn acquire(&mut self, lease_ms: u64, wait_ms: u64) -> Result<AdapterReply, String> {
-        let params = [lock(), int(lease_ms), int(wait_ms), Param::Bool(false)];
+        self.ask_for_lock(lease_ms, wait_ms, Param::Bool(false)).await
+    }
+
+    /// Tries once to acquire the lock, for a job that wants its lease renewed.
+    pub(super) async fn acquire_with_renewal(&mut self, lease_ms: u64) -> Result<AdapterReply, String> {
+        self.ask_for_lock(lease_ms, 0, Param::Bool(true)).await
+    }
+
+    async fn ask_for_lock(&mut self, lease_ms: u64, wait_ms: u64, renew: Param) -> Result<AdapterReply, String> {
+        let params = [lock(), int(lease_ms), int(wait_ms), renew];
         self.ask("acquire", protocol::request(protocol::ACQUIRE, &params), wait_ms).await
     }
 

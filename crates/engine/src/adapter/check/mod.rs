@@ -1,6 +1,6 @@
 //! Checks that a lock adapter follows the protocol. Starts it twice, as clients A and B, and sends every kind of
-//! request, without faults. The check runs as the hidden command `aegis adapter-check` under the warden,
-//! which kills leftover processes.
+//! request. Its only fault is to kill a holder whose lock would not end otherwise. The check runs as the hidden command
+//! `aegis adapter-check` under the warden, which kills leftover processes.
 
 mod client;
 
@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use locks::ids::Endpoint;
 use locks::strategy::own::Profile;
-use locks::strategy::own::protocol::{AdapterReply, expected};
+use locks::strategy::own::protocol::expected;
 use nix::sys::signal::Signal;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -23,12 +23,17 @@ use crate::warden::processes;
 /// A lease that is long enough not to expire during the check.
 const LONG_MS: u64 = 30_000;
 const SHORT_MS: u64 = 1000;
+/// How long ZooKeeper may take to end a killed holder's session. The matrix waits as long after a crash.
+const SESSION_MS: u64 = 12_000;
+const NOT_FREE: &str = "Client A could not acquire the lock again, although it was free.";
 const GRANTED: &str = r#"{"granted":true}"#;
 const REFUSED: &str = r#"{"granted":false}"#;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Report {
     pub profile: Profile,
+    /// Whether the lock has no lease, and stays held even when its holder is killed.
+    pub outlives_holder: bool,
     pub passed: Vec<String>,
     /// Non-fatal protocol errors. The lab can still test the lock despite them.
     pub problems: Vec<String>,
@@ -102,7 +107,15 @@ impl Report {
             self.profile.key = None;
         }
         b.release().await?;
-        self.check_expiry(&mut a, &mut b, &second).await?;
+        let restart = async || Client::start("A", program, addresses).await;
+        if second.never_expires {
+            self.check_session(&mut a, &mut b, restart).await?;
+        } else {
+            if !second.renews {
+                self.check_expiry(&mut a, &mut b).await?;
+            }
+            self.check_self_renewed_expiry(&mut a, &mut b, restart).await?;
+        }
         self.check_exit(a, b).await;
         Ok(())
     }
@@ -155,13 +168,66 @@ impl Report {
         Ok(())
     }
 
-    async fn check_expiry(&mut self, a: &mut Client, b: &mut Client, earlier: &AdapterReply) -> Result<(), String> {
-        if earlier.never_expires || earlier.renews {
+    /// Finds out whether a lock without a lease ends with its holder's session. If not, the adapter still follows the
+    /// protocol, and the matrix shows the cost.
+    async fn check_session(
+        &mut self,
+        a: &mut Client,
+        b: &mut Client,
+        restart: impl AsyncFn() -> Result<Client, String>,
+    ) -> Result<(), String> {
+        if a.acquire(SHORT_MS, 0).await?.success != Some(true) {
+            self.problems.push(a.mistake(NOT_FREE, GRANTED));
             return Ok(());
         }
+        a.adapter.kill().await;
+        let wait_ms = if self.needs_zookeeper() { SESSION_MS } else { 4 * SHORT_MS };
+        self.outlives_holder = b.acquire(LONG_MS, wait_ms).await?.success != Some(true);
+        if !self.outlives_holder {
+            self.passed.push("the lock ends with its holder's session".to_owned());
+            b.release().await?;
+        }
+        *a = restart().await?;
+        Ok(())
+    }
+
+    /// Checks the expiry of a lease that the library renews by itself, always or on request. Such a lease ends only if
+    /// its holder dies, so this kills A: once before the first renewal, and once after it.
+    async fn check_self_renewed_expiry(
+        &mut self,
+        a: &mut Client,
+        b: &mut Client,
+        restart: impl AsyncFn() -> Result<Client, String>,
+    ) -> Result<(), String> {
+        for (held_for_leases, op, passed) in [
+            (0, "acquire", "a killed holder's lease expires"),
+            (1, "the library's renewal", "a lease that the library has renewed expires too"),
+        ] {
+            let grant = a.acquire_with_renewal(SHORT_MS).await?;
+            if grant.success != Some(true) {
+                // The library may refuse renewal, or so short a lease with it. The matrix tests the expiry too.
+                return Ok(());
+            }
+            let lease_ms = grant.lease_ms.unwrap_or(SHORT_MS);
+            if !grant.renews || lease_ms > 2 * SHORT_MS {
+                return a.release().await.map(drop);
+            }
+            tokio::time::sleep(Duration::from_millis(held_for_leases * lease_ms)).await;
+            a.adapter.kill().await;
+            let has_expired = self.takes_over(b, op, passed).await?;
+            *a = restart().await?;
+            if !has_expired {
+                break;
+            }
+            b.release().await?;
+        }
+        Ok(())
+    }
+
+    async fn check_expiry(&mut self, a: &mut Client, b: &mut Client) -> Result<(), String> {
         let short = a.acquire(SHORT_MS, 0).await?;
         if short.success != Some(true) {
-            return Err(a.mistake("Client A could not acquire the lock again, although it was free.", GRANTED));
+            return Err(a.mistake(NOT_FREE, GRANTED));
         }
         if short.lease_ms > Some(2 * SHORT_MS) {
             // Skip the expiry test: the library's shortest lease is too long to wait for.
@@ -186,7 +252,7 @@ impl Report {
         b.release().await?;
 
         if a.acquire(SHORT_MS, 0).await?.success != Some(true) {
-            return Err(a.mistake("Client A could not acquire the lock again, although it was free.", GRANTED));
+            return Err(a.mistake(NOT_FREE, GRANTED));
         }
         self.check_renewal(a, b, Duration::from_millis(short.lease_ms.unwrap_or(SHORT_MS))).await?;
         if self.takes_over(b, "renew", "a renewed lease expires too").await? {
@@ -205,7 +271,7 @@ impl Report {
         };
         let text = format!(
             "Client A's lease of one second did not expire. Check that {op} sets the expiry, and in the unit that the \
-             store expects.{exception}"
+             store expects. If the library chooses a longer lease, report that as \"lease_ms\".{exception}"
         );
         self.expect(has_expired, passed, b.mistake(&text, GRANTED));
         Ok(has_expired)
