@@ -90,7 +90,11 @@ impl Playback {
     pub(super) fn visible(&self, must_stop: bool) -> (Show, RunStatus) {
         let mut show = self.show();
         let status = self.status();
-        match self.stop_in(&show).filter(|_| must_stop && !matches!(status, RunStatus::Failed(_))) {
+        let stop = self.stop_in(&show);
+        if let Some((cut, caption)) = stop.zip(self.text.stop_captions.get(self.scene.id)) {
+            show.cuts[cut].caption.clone_from(caption);
+        }
+        match stop.filter(|_| must_stop && !matches!(status, RunStatus::Failed(_))) {
             Some(cut) => {
                 show.end_at(cut);
                 (show, RunStatus::Stopped)

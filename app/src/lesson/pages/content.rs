@@ -39,6 +39,8 @@ pub struct Text {
     pub tasks: Vec<TaskText>,
     /// The beats of each scene with several runs, by the scene's id.
     pub beats: BTreeMap<String, Vec<Beat>>,
+    /// The caption at which a scene with one run stops for its key question, by the scene's id.
+    pub stop_captions: BTreeMap<String, String>,
     /// How each run must end, by its scenario name.
     pub endings: BTreeMap<String, Ending>,
     /// The text's claims about which strategy covers which fault.

@@ -258,9 +258,14 @@ impl<'a> Reader<'a> {
     }
 
     /// Parses a question that is asked before a run (`prediction`) or during playback (`key`). The header is
-    /// `id in scene`.
-    fn scene_question(&mut self, kind: &str, words: &str, body: &[&str]) {
+    /// `id in scene`. In a scene with one run, a key question begins with `@ caption`, which sums up the moment of the
+    /// stop. With several runs, the beats do that.
+    fn scene_question(&mut self, kind: &str, words: &str, mut body: &[&str]) {
         let (id, scene) = words.split_once(" in ").unwrap_or((words, ""));
+        if let Some(caption) = body.first().and_then(|line| line.strip_prefix("@ ")).filter(|_| kind == "key") {
+            self.text.stop_captions.insert(scene.to_owned(), plain(caption));
+            body = &body[1..];
+        }
         let question = Some(self.question(id.to_owned(), body));
         match self.text.page.scenes.iter_mut().find(|other| other.id == scene) {
             Some(scene) if kind == "key" => scene.key = question,

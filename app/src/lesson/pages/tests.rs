@@ -149,6 +149,8 @@ fn scenes_and_their_questions_match() {
             let name = format!("step {number}, scene {}", rules.id);
             let scene = text.scene(rules.id).unwrap_or_else(|| panic!("{name} has no text"));
             assert_eq!(rules.stop.is_some(), scene.key.is_some(), "{name}: a stop needs a key question");
+            let needs_caption = rules.stop.is_some() && scene.runs.len() == 1;
+            assert_eq!(text.stop_captions.contains_key(rules.id), needs_caption, "{name}: the caption of its stop");
             assert!(scene.key.iter().all(|key| !key.hint.is_empty()), "{name}: a key question needs a hint");
             let is_explained = scene.runs.len() == 1
                 || scene.picture == Picture::Test

@@ -47,10 +47,14 @@ fn play(learner: &Learner, step: u8, scene: &SceneData) -> LearnerState {
         press(learner, step, &[("open", &scene.runs[0].stage)]);
         let (mut moves, mut has_stopped) = (moves(scene).chars(), false);
         let ended = until_some(&scene.id, || {
-            let run = learned(learner, step).run.unwrap();
+            let LearnerState { run, show, .. } = learned(learner, step);
+            let run = run.unwrap();
             match run.status {
                 RunStatus::Stopped => {
                     has_stopped = true;
+                    if let Some(summary) = Lesson::step(step).unwrap().stop_captions.get(&scene.id) {
+                        assert_eq!(&show.cuts.last().unwrap().caption, summary);
+                    }
                     press(learner, step, &[("skip", &run.id)]);
                 }
                 RunStatus::Waiting { .. } => press(learner, step, &[("step", &moves.next().unwrap().to_string())]),
