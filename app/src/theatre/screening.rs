@@ -53,9 +53,9 @@ impl RunStatus {
     /// Says why there is nothing to see yet, or nothing more.
     pub(crate) fn notice(&self) -> Option<String> {
         Some(match self {
-            RunStatus::InLine(1) => "Other people’s runs are using the machine, and yours is next.".to_owned(),
+            RunStatus::InLine(1) => "The lab is busy with other runs, and yours is next.".to_owned(),
             RunStatus::InLine(place) => {
-                format!("Other people’s runs are using the machine. You’re number {place} in line.")
+                format!("The lab is busy with other runs. You’re number {place} in line.")
             }
             RunStatus::Starting => "We’re starting fresh stores and replicas for your run.".to_owned(),
             RunStatus::Failed(why) => why.clone(),

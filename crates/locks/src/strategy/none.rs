@@ -35,7 +35,7 @@ pub const INFO: Info = Info {
         &[
             (Anchor::Work, "var total = sumInvoices();"),
             (Anchor::Pay, "bank.pay(total);"),
-            (Anchor::Audit, "audit.record(EXECUTED);"),
+            (Anchor::Audit, "audit.record(outcome);"),
         ],
     )],
 };
