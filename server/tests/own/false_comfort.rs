@@ -76,7 +76,8 @@ fn lock_without_a_deadline_does_not_cover_a_late_effect() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn key_without_its_expiry_does_not_cover_a_lost_reply() {
-    let figures = &cell("expire-later", "lost-reply-to-acquire", "not-covered")["figures"];
+    // With a deadline, A would skip the job after any late reply, and the slot would be missed for that reason.
+    let figures = &cell("expire-later no-deadline", "lost-reply-to-acquire", "not-covered")["figures"];
     assert_eq!(figures["missed_slots"], 1);
     assert!(figures["advice"]["remedy"].as_str().unwrap().contains("in one command"), "{figures}");
 }

@@ -84,6 +84,8 @@ def acquire(ask):
         if take(ask["lease_ms"]):
             if "no-lease" in flags:
                 return {"granted": True, "lease_ms": None}
+            if "no-deadline" in flags:
+                return {"granted": True}
             if "watchdog" in flags or ("watchdog-on-request" in flags and ask["renew"]):
                 threading.Thread(target=watchdog, args=(token, ask["lease_ms"]), daemon=True).start()
                 return {"granted": True, "renews": True}
