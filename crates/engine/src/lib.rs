@@ -7,7 +7,7 @@
 //! | processes and stores | [`warden`], [`bank`], [`stores`], [`error`] |
 //! | replicas and their surroundings | [`adapter`], [`replica`], [`link`], [`address`], [`arena`] |
 //! | the lab of one process | [`data_dir`], [`lab`], [`own`] |
-//! | runs, and what is built on them | [`run`], [`matrix`] |
+//! | runs, and what is built on them | [`run`], [`matrix`], [`lock_test`] |
 //!
 //! The warden and the replicas are processes of the program `aegis`, which calls their `main` functions.
 
@@ -20,6 +20,7 @@ pub mod data_dir;
 pub mod error;
 pub mod lab;
 pub mod link;
+pub mod lock_test;
 pub mod matrix;
 pub mod migrations;
 pub mod output;

@@ -19,6 +19,7 @@
 //! | [`judge`] | the verdict on a run, computed from its event log |
 //! | [`role`] | which replica holds a lock and which ones wait for it, computed from the event log |
 //! | [`matrix`] | whether a lock covers a failure, computed from a verdict |
+//! | [`promise`] | what every lock promises, whatever its kind |
 //! | [`harm`] | what the search "How can this break?" looks for |
 
 pub mod action;
@@ -33,6 +34,7 @@ pub mod machine;
 pub mod matrix;
 pub mod packed;
 mod pattern;
+pub mod promise;
 pub mod role;
 pub mod setup;
 pub mod strategy;

@@ -92,6 +92,33 @@ pub struct Figures {
 pub struct Advice {
     pub cost: String,
     pub remedy: String,
+    /// `None` if there is no built-in strategy to compare with.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub gap: Option<Gap>,
+}
+
+/// Whether an own lock shares a gap with the built-in strategy of its kind.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Gap {
+    EveryLockOfThisKind,
+    OnlyThisLock,
+}
+
+impl Gap {
+    pub fn name(self) -> &'static str {
+        match self {
+            Gap::EveryLockOfThisKind => "every lock of this kind",
+            Gap::OnlyThisLock => "only this lock",
+        }
+    }
+
+    pub fn sentence(self) -> &'static str {
+        match self {
+            Gap::EveryLockOfThisKind => "Every lock of this kind has this gap, so it is no bug of yours.",
+            Gap::OnlyThisLock => "Only this lock has this gap: the built-in strategy of its kind covers the fault.",
+        }
+    }
 }
 
 impl Figures {

@@ -15,6 +15,7 @@ use std::ops::Range;
 
 use locks::action::{Action, EventPattern};
 use locks::machine::Outcome;
+use locks::promise::Promise;
 use locks::setup::{Setup, StrategyName};
 use serde::{Deserialize, Serialize};
 
@@ -118,6 +119,9 @@ pub struct Expect {
     /// The expected outcomes of each replica's attempts, ordered by slot.
     pub outcomes: BTreeMap<String, Vec<Outcome>>,
     pub event: Vec<ExpectEvent>,
+    /// The promises that an own lock must keep in the script's `call` steps. The engine checks them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub promises: Vec<Promise>,
 }
 
 /// A range of numbers that includes both limits.

@@ -262,6 +262,29 @@ fn action() -> impl Strategy<Value = Action> {
         (links(), of(direction())).prop_map(|(links, what)| Action::LetGo { links, what }),
         (names(), -9000_i64..9000).prop_map(|(replica, shift_ms)| Action::Clock { replica, shift_ms }),
         on_stores(),
+        call(),
+    ]
+}
+
+fn call() -> impl Strategy<Value = Action> {
+    use locks::action::{Call, Request};
+    let name = || select(NAMES.to_vec()).prop_map(str::to_owned);
+    let request = prop_oneof![
+        (ms(), 0..9000_u64, any::<bool>()).prop_map(|(lease_ms, wait_ms, renew)| Request::Acquire {
+            lease_ms,
+            wait_ms,
+            renew
+        }),
+        ms().prop_map(|lease_ms| Request::Renew { lease_ms }),
+        select(vec![Request::Release, Request::Cancel]),
+    ];
+    prop_oneof![
+        (name(), request, any::<bool>()).prop_map(|(replica, request, background)| Action::Call(Call {
+            replica,
+            request,
+            background
+        })),
+        name().prop_map(|replica| Action::Wait(Wait::Answer { replica })),
     ]
 }
 
@@ -279,6 +302,7 @@ prop_compose! {
         bounds in [bound(), bound(), bound(), bound(), bound(), bound()],
         outcomes in btree_map(select(NAMES.to_vec()), vec(select(Outcome::ALL.to_vec()), 0..3), 0..3),
         event in vec((pattern(), bound(), of(ms()), at_once()), 0..3),
+        promises in subsequence(locks::promise::Promise::ALL.to_vec(), 0..3),
     ) -> Expect {
         let [overlaps, effects_per_slot, stale_effects, foreign_releases, missed_slots, takeover_ms] = bounds;
         let event = event
@@ -288,7 +312,9 @@ prop_compose! {
             })
             .collect();
         let outcomes = outcomes.into_iter().map(|(name, of)| (name.to_owned(), of)).collect();
-        Expect { overlaps, effects_per_slot, stale_effects, foreign_releases, missed_slots, takeover_ms, outcomes, event }
+        Expect {
+            overlaps, effects_per_slot, stale_effects, foreign_releases, missed_slots, takeover_ms, outcomes, event, promises,
+        }
     }
 }
 

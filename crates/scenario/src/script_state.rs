@@ -97,6 +97,8 @@ impl ScriptState {
             Action::Wait(Wait::Ms(_)) => {}
             Action::Wait(Wait::Lock { .. }) => self.check_fired(),
             Action::Wait(Wait::Blocked { replica, .. } | Wait::Lease { replica, .. }) => self.check_known(replica),
+            Action::Wait(Wait::Answer { replica }) => self.check_known(replica),
+            Action::Call(call) => self.check_alive(std::slice::from_ref(&call.replica)),
             Action::Wait(Wait::Event { event, .. }) => {
                 if let Some(name) = &event.replica {
                     self.check_known(name);

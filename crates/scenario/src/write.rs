@@ -162,6 +162,8 @@ fn expect(expect: &Expect) -> TomlTable {
     table.add_some("foreign_releases", expect.foreign_releases.map(bound));
     table.add_some("missed_slots", expect.missed_slots.map(bound));
     table.add_some("takeover_ms", expect.takeover_ms.map(bound));
+    let promises: Vec<&str> = expect.promises.iter().map(|promise| promise.name()).collect();
+    table.add_some("promises", (!promises.is_empty()).then(|| list(&promises)));
     if !expect.outcomes.is_empty() {
         let mut outcomes = TomlTable::default();
         for (name, of) in &expect.outcomes {

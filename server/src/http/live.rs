@@ -121,6 +121,7 @@ pub(super) fn only_in_files(action: &Action) -> Option<&'static str> {
         Action::Role(_) => {
             Some("`role` is only allowed in scenario files. In a live session, select a replica by its name instead.")
         }
+        Action::Call(_) => Some("`call` is only allowed in scenario files. In a live session, fire a slot instead."),
         Action::Wait(_) => {
             Some("`wait` is only allowed in scenario files. A live session records the time between actions by itself.")
         }

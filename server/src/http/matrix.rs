@@ -4,7 +4,7 @@
 //! | route | purpose |
 //! |---|---|
 //! | `GET /matrix?guard=&cell=&race=&strategy=` | the page |
-//! | `GET /matrix/recorded/{name}` | redirects to a run that `aegis matrix` has recorded |
+//! | `GET /matrix/recorded/{name}` | redirects to a run that `aegis matrix` or `aegis lock test` has recorded |
 //! | `GET /systems` | real systems, each with links to its cells |
 //! | `POST /matrix?…` | a button of the page |
 //! | `GET /api/matrix/page?…`, `POST /api/matrix/page?…` | the hydrated page's data; one of its buttons |
@@ -139,9 +139,21 @@ async fn page(State(app): State<App>, Query(params): Query<Params>, learner: Lea
     }
 }
 
-async fn recorded(State(app): State<App>, Path(name): Path<String>, learner: Learner) -> Response {
+/// The event at which a recorded run opens.
+#[derive(Deserialize)]
+struct Opening {
+    at: Option<u64>,
+}
+
+async fn recorded(
+    State(app): State<App>,
+    Path(name): Path<String>,
+    Query(opening): Query<Opening>,
+    learner: Learner,
+) -> Response {
+    let at = opening.at.map(|seq| format!("?at={seq}")).unwrap_or_default();
     match app.board.store_recorded(&learner.0, &name).await {
-        Ok(id) => Redirect::to(&format!("/runs/{id}")).into_response(),
+        Ok(id) => Redirect::to(&format!("/runs/{id}{at}")).into_response(),
         Err(error) => problem(error.into()),
     }
 }

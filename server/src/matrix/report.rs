@@ -56,6 +56,7 @@ impl Matrix {
         let Some(figures) = &measured.figures else { return Vec::new() };
         let mut lines = figures.adapter_failures.clone();
         if let Some(advice) = &figures.advice {
+            lines.extend(advice.gap.map(|gap| gap.sentence().to_owned()));
             lines.extend([format!("Cost: {}", advice.cost), format!("What helps: {}", advice.remedy)]);
         }
         if !lines.is_empty() && measured.coverage == Coverage::Covered {
@@ -204,7 +205,8 @@ fn short(measured: &Measured) -> String {
         (false, true) => "≠ ",
         (false, false) => "",
     };
-    format!("{mark}{}", describe(measured))
+    let gap = measured.figures.as_ref().and_then(|figures| figures.advice.as_ref()?.gap);
+    format!("{mark}{}{}", describe(measured), gap.map(|gap| format!(" ({})", gap.name())).unwrap_or_default())
 }
 
 /// Formats a cell's result, followed by the damage done or the takeover time.

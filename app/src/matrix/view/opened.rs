@@ -128,6 +128,7 @@ fn explanation(opened: &OpenedCell, result: &Measured) -> AnyView {
         }),
         result.figures.as_ref().map(|figures| figures.adapter_failures.join(" ")).filter(|text| !text.is_empty()),
         advice.map(|advice| advice.cost.clone()),
+        advice.and_then(|advice| advice.gap).map(|gap| gap.sentence().to_owned()),
         advice.map(|advice| format!("What helps: {}", advice.remedy)),
         opened.expected.as_ref().map(|expected| expected.why.clone()),
     ];

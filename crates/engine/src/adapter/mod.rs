@@ -8,7 +8,7 @@ mod shebang;
 use std::process::Stdio;
 use std::time::Duration;
 
-use locks::strategy::own::protocol::AdapterReply;
+use locks::strategy::own::protocol::{AdapterReply, CANCEL};
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -124,6 +124,11 @@ impl Adapter {
         (self.stdout.bytes_read, self.stderr.bytes_read) = (0, 0);
         // Ignore write errors. If the adapter has exited, `receive` reports its exit status.
         _ = self.stdin.write_all(format!("{line}\n").as_bytes()).await;
+    }
+
+    /// Asks the adapter to end the open request. Only that request is answered.
+    pub async fn cancel(&mut self) {
+        _ = self.stdin.write_all(format!("{CANCEL}\n").as_bytes()).await;
     }
 
     /// Waits for the adapter's next line, without a time limit. Cancel-safe.

@@ -2,8 +2,10 @@
 
 use std::sync::Arc;
 
-use locks::event::{Event, Kind, Reply};
-use locks::matrix::{Advice, Figures};
+use locks::event::{Event, Kind, LoggedWhy, Reply, Why};
+use locks::guard::Guard;
+use locks::ids::Endpoint;
+use locks::matrix::{Advice, Coverage, Figures, Gap};
 use locks::strategy::own::Profile;
 use locks::strategy::own::protocol::AdapterReply;
 
@@ -32,12 +34,49 @@ const RENEW: &str = "Renew the lease during the work (measure that with --renew)
 const CANNOT_RENEW: &str = "Your adapter answered renew with {\"unsupported\":true}, so the lease was not renewed. \
     Implement renew, or use a lease that is longer than the job's longest run time (--lease-ms, --work-ms).";
 
-pub fn explain(fault: &str, figures: &Figures, profile: &Profile, events: &[Arc<Event>]) -> Advice {
+const COUNT_FROM_TRY: &str = "Count the lease from the try that got the lock, not from the first try. Otherwise a \
+    grant has expired by the time a waiter gets it.";
+const FIND_THE_BUG: &str =
+    "Look for a bug in the lock itself: `aegis lock test` strikes at each of its store requests.";
+
+/// The built-in strategy that keeps its lock in the same way.
+fn counterpart(profile: &Profile) -> &'static str {
+    match profile.info().uses {
+        [Endpoint::Redis(_)] => "redis-set-nx",
+        [Endpoint::Redis(_), ..] => "redlock",
+        [Endpoint::Etcd] => "etcd-lease",
+        [Endpoint::ZooKeeper] => "zookeeper",
+        _ if profile.has_lease => "pg-lease",
+        _ => "pg-advisory",
+    }
+}
+
+fn gap(fault: &str, guard: Option<Guard>, profile: &Profile) -> Option<Gap> {
+    match super::expected::of(fault, counterpart(profile))?.with_guard(guard) {
+        Coverage::Covered => Some(Gap::OnlyThisLock),
+        Coverage::NotCovered => Some(Gap::EveryLockOfThisKind),
+        Coverage::NotApplicable | Coverage::Inconclusive => None,
+    }
+}
+
+pub fn explain(
+    fault: &str,
+    guard: Option<Guard>,
+    figures: &Figures,
+    profile: &Profile,
+    events: &[Arc<Event>],
+) -> Advice {
+    let gap = gap(fault, guard, profile).filter(|_| !super::own::failed_without_fault(events));
+    let expired = LoggedWhy::from(Why::ExpiredBeforeEntering);
+    let waited_in_vain = events.iter().any(
+        |event| matches!(&event.kind, Kind::Finished { attempt, why, .. } if attempt.replica != "A" && *why == expired),
+    );
     let hangs = events.iter().any(|event| matches!(event.kind, Kind::AdapterFailed { hangs: true, .. }));
     let is_only_missed = figures.missed_slots > 0 && figures.overlaps == 0;
     let add_fence = if profile.has_fence { "" } else { "make your adapter report a fencing token (`fence`), and " };
     let remedy = match fault {
         _ if super::own::failed_without_fault(events) => REPAIR.to_owned(),
+        _ if is_only_missed && waited_in_vain => COUNT_FROM_TRY.to_owned(),
         _ if is_only_missed && !profile.has_lease => EXPIRY.to_owned(),
         "lost-reply-to-acquire" if is_only_missed && !hangs => EXPIRY_AT_ONCE.to_owned(),
         _ if is_only_missed => if hangs { TIMEOUT } else { KEEP_TRYING }.to_owned(),
@@ -48,6 +87,8 @@ pub fn explain(fault: &str, figures: &Figures, profile: &Profile, events: &[Arc<
         "cut-off" | "cut-from-store-only" if !profile.has_lease => WATCH_SESSION.to_owned(),
         "cut-off" | "cut-from-store-only" | "pause-while-acquiring" | "lost-reply-to-acquire" => DEADLINE.to_owned(),
         "lost-reply-to-release" => OWN_TOKEN.to_owned(),
+        // The remedies below are for gaps that no lock of this kind can close.
+        _ if gap == Some(Gap::OnlyThisLock) && guard.is_none() && fault != "late-effect" => FIND_THE_BUG.to_owned(),
         "pause-past-lease" | "late-effect" => format!(
             "No check in the lock holder can prevent a late write. Instead, {add_fence}let the receiver reject \
              writes with an outdated fencing token. The usual check (--guards max-seen) does so once the new holder \
@@ -57,7 +98,7 @@ pub fn explain(fault: &str, figures: &Figures, profile: &Profile, events: &[Arc<
         _ => "The store lost the lock while its holder was working. Keep the lock in durable, synchronously replicated data, \
               or let the receiver prevent duplicates with a unique key per scheduled time.".to_owned(),
     };
-    Advice { cost: cost(figures), remedy }
+    Advice { cost: cost(figures), remedy, gap }
 }
 
 fn declines_renewal(event: &Kind) -> bool {

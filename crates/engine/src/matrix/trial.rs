@@ -248,7 +248,8 @@ impl Trial {
             Outcome::LabFailed(why) => return Err(CellError::Lab { script, strategy, why }),
         };
         if let (Some(lock), Some(fault), Coverage::NotCovered) = (&self.own, faults::find(&script), coverage) {
-            figures.advice = Some(advice::explain(fault.name, &figures, &lock.profile, &finished.events));
+            let guard = scenario.setup.guard.first().copied();
+            figures.advice = Some(advice::explain(fault.name, guard, &figures, &lock.profile, &finished.events));
         }
         Ok(TrialResult {
             coverage,

@@ -24,12 +24,10 @@ pub async fn check(lab: &Lab, program: &Program) -> Result<Report, OwnError> {
     let failed = |error| LabError::Lab(format!("cannot check the adapter: {error}"));
     let report = async {
         let report = check_in(&arena, program).await.map_err(failed)?;
-        if !report.needs_zookeeper() {
-            return Ok(report);
-        }
-        // ZooKeeper is optional and slow to start. Start it only if a first check without it shows that the adapter
-        // needs it.
-        arena.start_coordinator(Endpoint::ZooKeeper).await?;
+        let Some(store) = report.coordinator() else { return Ok(report) };
+        // etcd and ZooKeeper are optional and slow to start. Start one only if a first check without it shows that the
+        // adapter needs it.
+        arena.start_coordinator(store).await?;
         check_in(&arena, program).await.map_err(failed)
     }
     .await;
@@ -43,8 +41,10 @@ async fn check_in(arena: &Arena, program: &Program) -> Result<Report, Box<dyn st
     // Adapters never connect to the bank, so the bank's address is only a placeholder.
     let links =
         Links::start(|endpoint| arena.upstream(endpoint).unwrap_or(Upstream::Unix(Default::default())), sender)?;
-    if let Some(upstream) = arena.upstream(Endpoint::ZooKeeper) {
-        links.set_upstream(Endpoint::ZooKeeper, upstream);
+    for store in Endpoint::COORDINATORS {
+        if let Some(upstream) = arena.upstream(store) {
+            links.set_upstream(store, upstream);
+        }
     }
     let mut own_ports = links.add(NAME)?;
     own_ports.retain(|store, _| arena.store(*store).is_some());

@@ -48,6 +48,7 @@ impl Addresses {
             "replica": replica,
             "postgres": postgres,
             "redis": redis,
+            "etcd": self.of(Endpoint::Etcd),
             "zookeeper": self.of(Endpoint::ZooKeeper),
         })
         .to_string()

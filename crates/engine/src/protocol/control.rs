@@ -3,7 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use locks::ids::{AttemptId, Endpoint, Gate, LockName, Slot};
+use locks::action::Request;
+use locks::ids::{AttemptId, CommandId, Endpoint, Gate, LockName, Slot};
 use locks::setup::Setup;
 use serde::{Deserialize, Serialize};
 
@@ -48,6 +49,8 @@ pub enum Control {
     Time { time_ms: i64 },
     /// Applies the misfire rules of `schedules` to the slots missed since the replica was killed at `since_ms`.
     CatchUp { schedules: Vec<String>, since_ms: i64 },
+    /// Sends a request to the adapter of the first schedule, and logs it under the number `command`.
+    Call { request: Request, command: CommandId },
     /// Cancels all attempts under way.
     Cancel,
     /// Makes running handlers finish immediately, as if their work were done. Used to replay a learner's recorded

@@ -150,6 +150,12 @@ impl Process {
             Control::Pass { attempt, gate } => self.send_to_all(|| Message::Pass(attempt.clone(), gate.clone())),
             Control::Set { setup } => self.set(*setup)?,
             Control::Rebind => self.read_catalog(),
+            Control::Call { request, command } => {
+                match self.catalog.first().and_then(|schedule| self.drivers.get(&schedule.name)) {
+                    Some(driver) => driver.send(Message::Call(request, command)),
+                    None => self.report_problem("`call` needs a schedule, whose name is that of the lock".to_owned()),
+                }
+            }
             Control::Cancel => self.send_to_all(|| Message::Cancel),
             Control::EndWork => self.send_to_all(|| Message::EndWork),
             Control::Clock { shift_ms } => {

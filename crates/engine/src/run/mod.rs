@@ -10,6 +10,7 @@
 //! | [`catalog`] | the schedules |
 //! | [`actions`] | executes the steps of a scenario and the clicks in the lab, one file per action |
 //! | [`runner`] | runs scenario files, for `aegis run` and other callers |
+//! | `promises` | checks the promises that a scenario expects of an own lock |
 //! | [`decisions`], [`undo`] | record the learner's actions, and undo the last one |
 //! | [`log`] | the event log in memory |
 //! | [`state`] | the current state of a run, computed from its log |
@@ -49,6 +50,7 @@ pub mod observer;
 pub mod outsider;
 mod pooler;
 mod postgres_pair;
+mod promises;
 mod redis_nodes;
 pub mod redis_pair;
 pub mod replicas;

@@ -17,6 +17,7 @@ use locks::judge::Verdict;
 use locks::strategy::MinimumError;
 use scenario::{Checked, Scenario};
 use sha2::{Digest, Sha256};
+use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
 use super::environment::{Environment, Plan};
@@ -78,6 +79,21 @@ pub async fn run_cancellable(
     tag: Option<String>,
     cancel: &CancellationToken,
 ) -> Finished {
+    run_paced(lab, scenario, tag, cancel, None).await
+}
+
+/// Like [`run_cancellable`], but holds a permit of `starts` while the run's processes start.
+pub async fn run_paced(
+    lab: &Lab,
+    scenario: &Scenario,
+    tag: Option<String>,
+    cancel: &CancellationToken,
+    starts: Option<&Semaphore>,
+) -> Finished {
+    let starting = match starts {
+        Some(starts) => starts.acquire().await.ok(),
+        None => None,
+    };
     if cancel.is_cancelled() {
         return not_started(scenario, Outcome::Interrupted);
     }
@@ -119,6 +135,7 @@ pub async fn run_cancellable(
         Err(error @ ActError::NoOwnLock(_)) => return not_started(scenario, Outcome::BadScenario(error.to_string())),
         Err(error) => return not_started(scenario, Outcome::LabFailed(error.to_string())),
     };
+    drop(starting);
     let played = cancel.run_until_cancelled(play(&env, scenario)).await;
     let interrupted = played.is_none();
     let (stopped, failed_asserts) = played.unwrap_or_default();
@@ -131,6 +148,7 @@ pub async fn run_cancellable(
     let plain: Vec<Event> = events.iter().map(|event| (**event).clone()).collect();
     let mut checks = failed_asserts;
     checks.extend(scenario.expect.check(&verdict, &plain));
+    checks.extend(super::promises::check(&scenario.expect.promises, &plain));
     let outcome = match interrupted {
         true => Outcome::Interrupted,
         false => outcome(stopped, &events, &checks),

@@ -121,6 +121,8 @@ pub enum Wait {
     Event { event: EventPattern, count: u64, limit_ms: u64 },
     /// Wait until every lease of the replica has been released or has expired.
     Lease { replica: String, limit_ms: u64 },
+    /// Wait until the adapter has answered the replica's `call`, or hangs.
+    Answer { replica: String },
 }
 
 /// What a replica is doing with a lock.

@@ -156,6 +156,9 @@ impl Action {
             Action::Sql(_) => Description::new("sql"),
             Action::Redis { .. } => Description::new("redis"),
             Action::Session(_) => Description::new("session"),
+            Action::Call(call) => {
+                Description::new("call").mark(MarkKind::Other, format!("{} {}", call.replica, call.request.name()))
+            }
             Action::Role(_) => Description::new("role"),
             Action::Schedule(update) => schedule(update),
             Action::Time(time) => Description::new("time").mark(MarkKind::Other, format!("time is {time}")),

@@ -13,11 +13,13 @@ use crate::ids::Endpoint;
 use crate::setup::SetupChange;
 
 mod arguments;
+mod call;
 mod description;
 mod links;
 mod pattern;
 
 pub use arguments::{Advance, Assert, CatalogUpdate, Drain, Fire, NodeAction, PostgresAction, Role, RoleStep, Wait};
+pub use call::{ANSWER_LIMIT_MS, Call, Request};
 pub use description::{Description, MarkKind, MenuEntry, Timeouts};
 pub use links::{Direction, Links};
 pub use pattern::EventPattern;
@@ -102,6 +104,7 @@ pub enum Action {
     Schedule(CatalogUpdate),
     Time(String),
     Drain(Drain),
+    Call(Call),
 }
 
 impl Action {
@@ -151,8 +154,10 @@ impl Action {
             Action::Wait(
                 Wait::Blocked { replica, .. }
                 | Wait::Lease { replica, .. }
+                | Wait::Answer { replica }
                 | Wait::Event { event: EventPattern { replica: Some(replica), .. }, .. },
             )
+            | Action::Call(Call { replica, .. })
             | Action::Assert(Assert::Holder(replica)) => std::slice::from_mut(replica),
             Action::Fire(_)
             | Action::Wait(_)

@@ -3,6 +3,7 @@
 
 mod advance;
 mod assert;
+mod call;
 mod chaos;
 mod clock;
 mod drain;
@@ -37,6 +38,7 @@ pub fn to_toml_inline(action: &Action) -> String {
         Action::Wait(wait) => wait::write(wait),
         Action::Assert(assert) => assert::write(assert),
         Action::Drain(drain) => drain::write(drain),
+        Action::Call(call) => call::write(call),
         Action::Set(change) => set::write(change),
         Action::Cut(links) => links::write_cut(links),
         Action::Heal { links, drop } => links::write_heal(links, *drop),
@@ -89,6 +91,7 @@ pub(crate) const READERS: &[(&str, Reader)] = &[
     ("role", role::read),
     ("schedule", schedule::read),
     ("time", |node, problems| time(node, "time", problems).map(Action::Time)),
+    ("call", call::read),
 ];
 
 type Reader = fn(&Node, &mut Problems) -> Option<Action>;

@@ -1,5 +1,5 @@
 //! `wait = { ms }`: sleep for a fixed time. With `lock`, `blocked`, `lease` or `event` instead of `ms`, the step waits
-//! up to `limit_ms` for that condition.
+//! up to `limit_ms` for that condition. With `answer`, it waits for the answer to a `call`.
 
 use super::prelude::*;
 use locks::machine::LockState;
@@ -23,6 +23,7 @@ pub(super) fn write(wait: &Wait) -> String {
             table.add("lease", quoted(replica));
             table.add_limit(*limit_ms);
         }
+        Wait::Answer { replica } => table.add("answer", quoted(replica)),
         Wait::Event { event, count, limit_ms } => {
             table.add("event", event_pattern(event).inline());
             table.add_some("count", (*count != 1).then(|| count.to_string()));
@@ -42,13 +43,13 @@ const MAX_EVENTS: u64 = 1_000_000;
 pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
     let mut table = Table::of(node, "`wait`", problems)?;
     let conditions: Vec<&str> =
-        ["ms", "lock", "blocked", "lease", "event"].into_iter().filter(|key| table.has(key)).collect();
+        ["ms", "lock", "blocked", "lease", "event", "answer"].into_iter().filter(|key| table.has(key)).collect();
     if conditions.len() != 1 {
         let what = match conditions.is_empty() {
             true => "`wait` needs a condition".to_owned(),
             false => format!("`wait` takes one condition, not {}", conditions.join(" and ")),
         };
-        problems.add(&node.span, what, "one of `ms`, `lock`, `blocked`, `lease`, `event`");
+        problems.add(&node.span, what, "one of `ms`, `lock`, `blocked`, `lease`, `event`, `answer`");
     }
     let ms = table.get("ms").map(|node| number(node, "ms", 1..=DAY_MS, problems));
     let lock = table.get("lock").map(|node| {
@@ -64,9 +65,11 @@ pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
         Some(_) => table.get("count").map(|node| number(node, "count", 1..=MAX_EVENTS, problems)),
         None => None,
     };
-    let limit_ms = if ms.is_some() { 0 } else { table.limit_ms(problems) };
+    let answer = table.get("answer").map(|node| replica(node, "answer", problems));
+    let limit_ms = if ms.is_some() || answer.is_some() { 0 } else { table.limit_ms(problems) };
     table.done(problems);
     Some(Action::Wait(match (ms, lock, blocked, lease, event) {
+        (None, None, None, None, None) => Wait::Answer { replica: answer?? },
         (Some(ms), None, None, None, None) => Wait::Ms(ms?),
         (None, Some(states), None, None, None) => Wait::Lock { states: states?, limit_ms },
         (None, None, Some(replica), None, None) => Wait::Blocked { replica: replica?, limit_ms },

@@ -2,13 +2,14 @@
 
 use locks::action::EventPattern;
 use locks::machine::Outcome;
+use locks::promise::Promise;
 
 use super::hints::{hint, list};
 use super::kinds::{KINDS, fields_of};
 use super::node::{Node, Table, Value};
 use super::places;
 use super::problems::Problems;
-use super::values::{DAY_MS, number, replica, text, unquoted, word};
+use super::values::{DAY_MS, number, one_or_list, replica, text, unquoted, word};
 use crate::{AtOnce, Bound, Expect, ExpectEvent};
 
 pub(super) fn expect(node: &Node, problems: &mut Problems) -> Expect {
@@ -40,6 +41,11 @@ pub(super) fn expect(node: &Node, problems: &mut Problems) -> Expect {
             Value::Table(_) => expect.event = event(node, problems).into_iter().collect(),
             _ => problems.add(&node.span, "`expect.event` must be a list of tables", "`[[expect.event]]`"),
         }
+    }
+    if let Some(node) = table.get("promises") {
+        let words = Promise::ALL.map(|promise| (promise.name(), promise));
+        let one = |node: &Node, problems: &mut Problems| Some(vec![word(node, "promises", &words, problems)?]);
+        expect.promises = one_or_list(node, "promises", problems, one).unwrap_or_default();
     }
     places::done(table, problems);
     expect

@@ -29,7 +29,7 @@ const SETUP: [&str; 23] = [
     "replica",
     "node",
 ];
-const EXPECT: [&str; 8] = [
+const EXPECT: [&str; 9] = [
     "overlaps",
     "effects_per_slot",
     "stale_effects",
@@ -38,6 +38,7 @@ const EXPECT: [&str; 8] = [
     "takeover_ms",
     "outcomes",
     "event",
+    "promises",
 ];
 
 /// ShedLock's settings, and their keys here.

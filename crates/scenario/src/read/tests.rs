@@ -257,7 +257,7 @@ fn malformed_steps_are_refused() {
     "#);
     assert_snapshot!(steps(&["wait = { ms = 3, lock = \"free\" }"]), @r#"
     bad.toml:8:8: `wait` takes one condition, not ms and lock
-        allowed: one of `ms`, `lock`, `blocked`, `lease`, `event`
+        allowed: one of `ms`, `lock`, `blocked`, `lease`, `event`, `answer`
     "#);
     assert_snapshot!(steps(&["wait = { lock = \"gone\" }"]), @r#"
     bad.toml:8:17: `lock` is "gone"
@@ -386,7 +386,7 @@ fn wrong_expectations_name_what_is_allowed() {
     let expect = |text: &str| file(&format!("name = \"bad\"\ntitle = \"Bad\"\n[[step]]\n{FIRE}\n[expect]\n{text}\n"));
     assert_snapshot!(expect("overlap = 1"), @r#"
     bad.toml:6:1: `expect` has no key `overlap`, did you mean `overlaps`?
-        allowed: `overlaps`, `effects_per_slot`, `stale_effects`, `foreign_releases`, `missed_slots`, `takeover_ms`, `outcomes`, `event`
+        allowed: `overlaps`, `effects_per_slot`, `stale_effects`, `foreign_releases`, `missed_slots`, `takeover_ms`, `outcomes`, `event`, `promises`
     "#);
     assert_snapshot!(expect("overlaps = { min = 2, max = 1 }\nstale_effects = {}\nmissed_slots = true"), @r#"
     bad.toml:6:12: `overlaps`: `min` 2 is above `max` 1

@@ -22,12 +22,15 @@ pub(super) struct Client {
     pub(super) received: String,
     /// The adapter's non-protocol output since the latest request.
     output: Vec<String>,
+    /// Whether a request has gone without an answer.
+    pub(super) hangs: bool,
 }
 
 impl Client {
     pub(super) async fn start(name: &str, program: &Program, addresses: &Addresses) -> Result<Client, String> {
         let adapter = Adapter::start(program).map_err(|failure| format!("The adapter {failure}."))?;
-        let mut client = Client { adapter, sent: String::new(), received: String::new(), output: Vec::new() };
+        let mut client =
+            Client { adapter, sent: String::new(), received: String::new(), output: Vec::new(), hangs: false };
         match client.ask("hello", addresses.hello(name, name), START_MS).await?.success {
             Some(true) => Ok(client),
             _ => Err(client.mistake("The adapter did not accept hello.", expected("hello").1)),
@@ -60,7 +63,9 @@ impl Client {
         self.adapter.send(op, &request).await;
         (self.sent, self.received, self.output) = (request, "no answer".to_owned(), Vec::new());
         let limit = ANSWER_LIMIT + Duration::from_millis(wait_ms);
-        let text = match timeout(limit, self.answer()).await {
+        let answer = timeout(limit, self.answer()).await;
+        self.hangs = answer.is_err();
+        let text = match answer {
             Ok(Ok(answer)) => return Ok(answer),
             Ok(Err(Failure::WrongAnswer { line, expected, .. })) => {
                 self.received = line;

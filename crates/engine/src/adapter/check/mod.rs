@@ -57,14 +57,16 @@ pub fn main() -> ExitCode {
 }
 
 impl Report {
-    pub fn needs_zookeeper(&self) -> bool {
-        self.profile.info().uses.contains(&Endpoint::ZooKeeper)
+    /// The lock's store, if that is etcd or ZooKeeper.
+    pub fn coordinator(&self) -> Option<Endpoint> {
+        self.profile.info().uses.iter().copied().find(|store| store.is_coordinator())
     }
+
     async fn check(&mut self, program: &Program, addresses: &Addresses, for_reading: &Addresses) -> Result<(), String> {
         let mut a = Client::start("A", program, addresses).await?;
         self.profile = profile(&a)?;
-        if self.needs_zookeeper() && !for_reading.ports.contains_key(&Endpoint::ZooKeeper) {
-            return Err("ZooKeeper is not running.".to_owned());
+        if let Some(store) = self.coordinator().filter(|store| !for_reading.ports.contains_key(store)) {
+            return Err(format!("{store} is not running."));
         }
         let mut b = Client::start("B", program, addresses).await?;
         self.passed.push(format!("hello: {}", self.profile.title));
@@ -79,7 +81,7 @@ impl Report {
         self.profile.has_deadline = first.valid_until_ms.is_some();
         self.profile.has_fence = first.fence.is_some();
         let first_token = self.stored_token(for_reading).await;
-        self.check_busy(&mut b).await?;
+        self.check_busy(&mut b, async || Client::start("B", program, addresses).await).await?;
 
         let renewed = a.renew(LONG_MS).await?;
         let mistake = a.mistake("Client A could not renew its own lock.", r#"{"held":true} or {"unsupported":true}"#);
@@ -145,7 +147,11 @@ impl Report {
         token
     }
 
-    async fn check_busy(&mut self, b: &mut Client) -> Result<(), String> {
+    async fn check_busy(
+        &mut self,
+        b: &mut Client,
+        restart: impl AsyncFn() -> Result<Client, String>,
+    ) -> Result<(), String> {
         let granted = b.acquire(LONG_MS, 0).await?.success;
         let mistake = b.mistake("Client B's acquire was not refused, although client A held the lock.", REFUSED);
         self.expect(granted == Some(false), "B is refused while A holds the lock", mistake);
@@ -153,7 +159,16 @@ impl Report {
             return b.release().await.map(drop);
         }
         let began = Instant::now();
-        if b.acquire(LONG_MS, SHORT_MS).await?.success == Some(true) {
+        let waited = b.acquire(LONG_MS, SHORT_MS).await;
+        if b.hangs {
+            let text = "Client B went on waiting for the busy lock long after wait_ms had passed. Pass wait_ms to the \
+                library, in its unit. If the adapter does that, the library ignores its time limit.";
+            self.problems.push(b.mistake(text, &format!("{REFUSED} after about {SHORT_MS} ms")));
+            b.adapter.kill().await;
+            *b = restart().await?;
+            return Ok(());
+        }
+        if waited?.success == Some(true) {
             self.problems
                 .push(b.mistake("Client B got the lock by waiting, although client A still held it.", REFUSED));
             return b.release().await.map(drop);
@@ -181,7 +196,7 @@ impl Report {
             return Ok(());
         }
         a.adapter.kill().await;
-        let wait_ms = if self.needs_zookeeper() { SESSION_MS } else { 4 * SHORT_MS };
+        let wait_ms = if self.coordinator().is_some() { SESSION_MS } else { 4 * SHORT_MS };
         self.outlives_holder = b.acquire(LONG_MS, wait_ms).await?.success != Some(true);
         if !self.outlives_holder {
             self.passed.push("the lock ends with its holder's session".to_owned());
@@ -336,14 +351,14 @@ fn profile(client: &Client) -> Result<Profile, String> {
     let nodes: Vec<u8> = (1..=Endpoint::REDIS_NODES).filter(|node| uses.contains(&Endpoint::Redis(*node))).collect();
     let is_supported = match uses.first() {
         Some(Endpoint::Redis(_)) => nodes == [1] || nodes.len() == usize::from(Endpoint::REDIS_NODES),
-        store => matches!(store, Some(Endpoint::Postgres | Endpoint::ZooKeeper)),
+        store => matches!(store, Some(Endpoint::Postgres | Endpoint::Etcd | Endpoint::ZooKeeper)),
     };
     if !is_supported {
-        let text = "\"uses\" must list the lock's store: \"postgres\", \"zookeeper\", \"redis-1\" alone, or all five \
-            of \"redis-1\" to \"redis-5\".";
+        let text = "\"uses\" must list the lock's store: \"postgres\", \"etcd\", \"zookeeper\", \"redis-1\" alone, or \
+            all five of \"redis-1\" to \"redis-5\".";
         return Err(client.mistake(text, expected("hello").1));
     }
     let title = shortened(hello["lock"].as_str().unwrap_or("unnamed lock"), 80);
     let key = hello["keys"][0].as_str().filter(|_| !nodes.is_empty()).map(|key| shortened(key, 200));
-    Ok(Profile { title, uses, key, ..Profile::default() })
+    Ok(Profile { title, uses, key, can_cancel: hello["cancel"] == true, ..Profile::default() })
 }

@@ -5,6 +5,7 @@
 //! lock command. So on an adapter's connections, the fault catches only some requests, and blocks those or their
 //! replies: all from a given number on, or else those that look as if they may write.
 
+mod etcd;
 mod postgres;
 mod redis;
 #[cfg(test)]
@@ -78,6 +79,7 @@ impl Decoder {
     pub(super) fn new(endpoint: Endpoint, on_link: RequestCounter) -> Decoder {
         let protocol: Box<dyn Protocol> = match endpoint {
             Endpoint::Postgres => Box::<postgres::Postgres>::default(),
+            Endpoint::Etcd => Box::<etcd::Etcd>::default(),
             Endpoint::ZooKeeper => Box::<zookeeper::ZooKeeper>::default(),
             _ => Box::new(redis::Redis),
         };

@@ -72,12 +72,43 @@ fn zookeeper_pings_are_omitted_and_do_not_end_a_hold() {
     }
 }
 
+#[test]
+fn each_grpc_message_of_a_stream_is_one_request() {
+    let frame = |kind: u8, flags: u8, stream: u8, body: &[u8]| {
+        [&[0, 0, body.len() as u8, kind, flags, 0, 0, 0, stream], body].concat()
+    };
+    let grpc = |message: &[u8]| [&[0, 0, 0, 0, message.len() as u8], message].concat();
+    let header = |name: &str, value: &str| {
+        [&[0, name.len() as u8], name.as_bytes(), &[value.len() as u8], value.as_bytes()].concat()
+    };
+    let requests = [
+        b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec(),
+        frame(4, 0, 0, b""),
+        frame(1, 4, 1, &header(":path", "/etcdserverpb.KV/Range")),
+        frame(0, 1, 1, &grpc(b"\x0a\x05/lock")),
+        frame(1, 4, 3, &header(":path", "/etcdserverpb.Lease/LeaseKeepAlive")),
+        frame(0, 0, 3, &[grpc(b"\x08\x07"), grpc(b"\x08\x07")].concat()),
+    ];
+    let replies = [frame(0, 0, 1, &grpc(b"\x0a\x00\x20\x01")), frame(0, 0, 3, &grpc(b"\x10\x07\x18\x02"))];
+    for chunk in 1..50 {
+        let decoder = &mut Decoder::new(Endpoint::Etcd, RequestCounter::default());
+        assert_eq!(
+            feed(decoder, Request, &requests.concat(), chunk),
+            ["Range /lock", "LeaseKeepAlive (held)", "LeaseKeepAlive"]
+        );
+        assert_eq!(feed(decoder, Reply, &replies.concat(), chunk), ["count 1", "TTL 2"]);
+        assert!(decoder.is_caught());
+        assert_eq!(feed(decoder, Reply, &frame(1, 5, 3, &header("grpc-status", "14")), chunk), ["error 14"]);
+        assert!(!decoder.is_caught());
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
     #[test]
     fn any_bytes_give_printable_text(bytes in "(\0\0\0\x08\0\x03\0\0)?([QPBSDEZ]\0\0\0[\0-\x0c]|[*$%:][-0-9]{1,2}\r\n|[\0-\x03é]){0,40}") {
-        for endpoint in [Endpoint::Postgres, Endpoint::Redis(1), Endpoint::ZooKeeper] {
+        for endpoint in [Endpoint::Postgres, Endpoint::Redis(1), Endpoint::ZooKeeper, Endpoint::Etcd] {
             let decoder = &mut Decoder::new(endpoint, RequestCounter::default());
             for direction in [Request, Reply] {
                 prop_assert!(!feed(decoder, direction, bytes.as_bytes(), 7).concat().contains(char::is_control));

@@ -3,6 +3,7 @@
 //! decides what a reply, a deadline or a lost session means.
 
 mod attempt;
+mod call;
 mod outputs;
 mod start;
 
@@ -10,6 +11,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 use std::time::Duration;
 
+use locks::action::Request;
 use locks::event::{EffectAnswer, Kind, Reply, WorkEnd};
 use locks::ids::{At, AttemptId, CommandId, Gate, LockName, Slot};
 use locks::setup::Setup;
@@ -52,6 +54,8 @@ pub(super) enum Message {
     },
     /// Resumes an attempt at the given gate or, if `None`, at the one where it has waited longest.
     Pass(AttemptId, Option<Gate>),
+    /// The request of a `call` step.
+    Call(Request, CommandId),
     /// Cancels the current attempt.
     Cancel,
     /// Makes the running handler finish now, as if its work were done.
@@ -168,6 +172,7 @@ impl<S: Strategy> Driver<S> {
                     self.pass_gate(waiting);
                 }
             }
+            Message::Call(request, command) => self.call_adapter(request, command),
             Message::Cancel => {
                 if let Some(attempt) = self.attempt.as_ref().map(|attempt| attempt.id.clone()) {
                     self.inputs.push_back(Input::Cancel { attempt: attempt.clone() });

@@ -5,7 +5,8 @@ use std::rc::Rc;
 
 use locks::event::{Kind, Reply};
 use locks::ids::At;
-use tokio::sync::{mpsc, oneshot};
+use locks::strategy::own::protocol::LOST;
+use tokio::sync::{Notify, mpsc, oneshot};
 
 use super::Spec;
 use crate::adapter::{Adapter, Message, kill_all};
@@ -20,7 +21,10 @@ struct Request {
 }
 
 /// A session with an adapter process. Dropping the session ends that process.
-pub(in crate::replica) struct AdapterSession(mpsc::UnboundedSender<Request>);
+pub(in crate::replica) struct AdapterSession {
+    requests: mpsc::UnboundedSender<Request>,
+    cancels: Rc<Notify>,
+}
 
 impl AdapterSession {
     /// Starts the adapter of the lock `own/{lock}`. The returned receiver completes when the adapter has answered
@@ -31,7 +35,8 @@ impl AdapterSession {
         spec: Spec,
     ) -> (AdapterSession, oneshot::Receiver<()>) {
         let ((requests, inbox), (opened, first)) = (mpsc::unbounded_channel(), oneshot::channel());
-        let session = AdapterSession(requests);
+        let cancels = Rc::new(Notify::new());
+        let session = AdapterSession { requests, cancels: cancels.clone() };
         let hello = context.adapters.addresses.hello(&context.name, &context.session_name(&spec.name));
         session.call("hello", hello, move |_| _ = opened.send(()));
         tokio::task::spawn_local(async move {
@@ -39,7 +44,7 @@ impl AdapterSession {
                 crash(&context, "was not named with --lock")
             };
             let mut adapter = Adapter::start(program).unwrap_or_else(|failure| crash(&context, failure));
-            serve(&context, &mut adapter, inbox, &spec).await;
+            serve(&context, &mut adapter, inbox, &cancels, &spec).await;
             let children = adapter.descendants();
             adapter.close().await;
             kill_all(
@@ -51,11 +56,22 @@ impl AdapterSession {
 
     pub(in crate::replica) fn call(&self, op: &'static str, line: String, answer: impl FnOnce(Reply) + 'static) {
         // Ignore the result: the session's task keeps its receiver open until this handle is dropped.
-        _ = self.0.send(Request { op, line, answer: Box::new(answer) });
+        _ = self.requests.send(Request { op, line, answer: Box::new(answer) });
+    }
+
+    /// Asks the adapter to end the call that is under way, if there still is one.
+    pub(in crate::replica) fn cancel(&self) {
+        self.cancels.notify_one();
     }
 }
 
-async fn serve(context: &Context, adapter: &mut Adapter, mut inbox: mpsc::UnboundedReceiver<Request>, spec: &Spec) {
+async fn serve(
+    context: &Context,
+    adapter: &mut Adapter,
+    mut inbox: mpsc::UnboundedReceiver<Request>,
+    cancels: &Notify,
+    spec: &Spec,
+) {
     let (mut open, mut is_lost) = (None::<Request>, false);
     loop {
         let message = tokio::select! {
@@ -67,13 +83,19 @@ async fn serve(context: &Context, adapter: &mut Adapter, mut inbox: mpsc::Unboun
                 open = Some(request);
                 continue;
             }
+            () = cancels.notified() => {
+                if open.is_some() {
+                    adapter.cancel().await;
+                }
+                continue;
+            }
         };
         match message {
             Message::Output(text) => _ = context.emit(Kind::AdapterOutput { text }),
             Message::Lost if is_lost => {}
             Message::Lost => {
                 is_lost = true;
-                context.emit(Kind::AdapterOutput { text: r#"{"lost":true}"#.to_owned() });
+                context.emit(Kind::AdapterOutput { text: LOST.to_owned() });
                 (spec.on_lost)();
             }
             Message::Answer { line, answer } => {

@@ -15,6 +15,7 @@ use super::{postgres_pair, redis_pair};
 mod add;
 mod advance;
 mod assert;
+mod call;
 mod cancel;
 mod chaos;
 mod clock;
@@ -109,6 +110,7 @@ async fn perform(env: &Environment, action: &Action) -> Result<(), ActError> {
         Action::Role(casting) => role::run(env, casting).await,
         Action::Schedule(update) => schedule::run(env, update).await,
         Action::Time(to) => time::run(env, to).await,
+        Action::Call(call) => call::run(env, call).await,
         Action::Session(_) => Err(ActError::NotSupported { action: action.name() }),
     }
 }

@@ -1,5 +1,5 @@
-//! `wait`: waits for a duration, a lock state in the store, an event in the log, a replica blocking in Postgres, or the
-//! end of a lease.
+//! `wait`: waits for a duration, a lock state in the store, an event in the log, a replica blocking in Postgres, the
+//! end of a lease, or the answer to a `call`.
 
 use std::time::Duration;
 
@@ -21,6 +21,7 @@ pub(super) async fn run(env: &Environment, wait: &Wait) -> Result<(), ActError> 
         Wait::Lock { states, limit_ms } => wait_for_lock(env, states, *limit_ms).await,
         Wait::Blocked { replica, limit_ms } => wait_until_blocked(env, replica, *limit_ms).await,
         Wait::Lease { replica, limit_ms } => role::wait_for_lease_end(env, replica, *limit_ms).await,
+        Wait::Answer { replica } => super::call::wait_for_answer(env, replica).await,
         Wait::Event { event, count, limit_ms } => wait_for_event(env, event, *count, *limit_ms).await,
     }
 }

@@ -1,5 +1,6 @@
 //! Monitors adapters, the processes that wrap user-supplied locks ("own locks"), during a run.
 
+mod callers;
 mod state;
 mod traffic;
 
@@ -9,6 +10,7 @@ use std::time::Duration;
 use locks::event::{Event, Kind};
 use locks::setup::Setup;
 
+pub use self::callers::Caller;
 pub use self::state::AdapterState;
 pub(super) use self::traffic::AdapterTraffic;
 use super::environment::Environment;
@@ -77,7 +79,7 @@ pub fn failures(events: &[Arc<Event>]) -> Vec<String> {
     texts
 }
 
-fn log_hang(env: &Environment, name: &str, op: &str) -> String {
+pub(super) fn log_hang(env: &Environment, name: &str, op: &str) -> String {
     let text = format!("The adapter of {name} hangs: it did not answer the {op} request.");
     env.recorder.note(Kind::AdapterFailed { name: name.to_owned(), hangs: true, text: text.clone() });
     text

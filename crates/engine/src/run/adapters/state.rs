@@ -7,6 +7,7 @@ use locks::event::{Event, Kind, ProcessName, ProcessState, Reply, Source};
 use locks::ids::{AttemptId, LockName};
 use locks::strategy::own::{self, Profile};
 
+use super::callers::Callers;
 use crate::run::state::RunState;
 
 #[derive(Clone, Debug, Default)]
@@ -15,6 +16,7 @@ pub struct AdapterState {
     pub profile: Option<Profile>,
     /// Whether any adapter has exited, hung or broken the protocol.
     pub has_failed: bool,
+    pub callers: Callers,
     open: BTreeMap<AttemptId, OpenRequest>,
     hanging: BTreeSet<String>,
     /// The latest attempt for each replica and lock.
@@ -33,6 +35,7 @@ pub(super) struct OpenRequest {
 
 impl AdapterState {
     pub fn push(&mut self, event: &Event) {
+        self.callers.push(event);
         match (&event.kind, &event.source) {
             (Kind::Began { setup, .. } | Kind::Set { setup, .. }, _) => {
                 self.profile = setup.profile(&setup.strategy).cloned()
@@ -46,7 +49,8 @@ impl AdapterState {
                 self.open.remove(attempt);
                 self.hanging.remove(&attempt.replica);
             }
-            (Kind::Process { process: ProcessName::Replica(name), state: ProcessState::Started, .. }, _) => {
+            (Kind::Answered { attempt: None, reply: Reply::Adapter { .. }, .. }, Source::Replica { name, .. })
+            | (Kind::Process { process: ProcessName::Replica(name), state: ProcessState::Started, .. }, _) => {
                 self.hanging.remove(name);
             }
             (Kind::AdapterFailed { name, hangs, .. }, _) => {

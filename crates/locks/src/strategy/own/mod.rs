@@ -36,6 +36,9 @@ pub struct Profile {
     /// Whether the adapter reports when each grant expires (`valid_until_ms`).
     pub has_deadline: bool,
     pub has_fence: bool,
+    /// Whether the adapter ends a call when it gets `cancel`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub can_cancel: bool,
 }
 
 impl Profile {
@@ -45,6 +48,7 @@ impl Profile {
                 (redlock::INFO.uses, redlock::INFO.lock_at)
             }
             Some(Endpoint::Redis(_)) => (&[Endpoint::Redis(1)], LockAt::Keys { nodes: 1, quorum: 1 }),
+            Some(Endpoint::Etcd) => (&[Endpoint::Etcd], LockAt::Hidden),
             Some(Endpoint::ZooKeeper) => (&[Endpoint::ZooKeeper], LockAt::Hidden),
             _ => (&[Endpoint::Postgres], LockAt::Hidden),
         };

@@ -7,6 +7,10 @@ use crate::event::Param;
 pub const ACQUIRE: &str = r#"{"op":"acquire","lock":$1,"lease_ms":$2,"wait_ms":$3,"renew":$4}"#;
 pub const RENEW: &str = r#"{"op":"renew","lock":$1,"lease_ms":$2}"#;
 pub const RELEASE: &str = r#"{"op":"release","lock":$1}"#;
+/// Ends the call that is under way. It gets no answer of its own.
+pub const CANCEL: &str = r#"{"op":"cancel"}"#;
+/// How the log records that an adapter has reported its lock as lost.
+pub const LOST: &str = r#"{"lost":true}"#;
 
 /// A Unix time in the year 2001, in milliseconds. A smaller `valid_until_ms` is probably a duration, or a time in
 /// seconds.

@@ -1,0 +1,42 @@
+//! Passes the request of a `call` step to the adapter. The strategy takes no part in it.
+
+use locks::action::Request;
+use locks::event::{Kind, StoreCommand};
+use locks::ids::{CommandId, Endpoint};
+use locks::strategy::own;
+use strategies::{Session, Strategy};
+
+use super::{Driver, Store};
+use crate::clock::now_us;
+
+impl<S: Strategy> Driver<S> {
+    pub(super) fn call_adapter(&self, request: Request, command: CommandId) {
+        let Some(Store::Adapter(adapter)) = self.stores.get(&Session(own::SESSION)) else { return };
+        let context = self.context.clone();
+        let lock = self.schedule.clone();
+        let line = request.line(&lock);
+        let name = request.name().to_owned();
+        let store = self.setup.info(&self.setup.strategy).and_then(|info| info.uses.first().copied());
+        let sent_us = context.emit(Kind::Sent {
+            attempt: None,
+            lock: lock.clone(),
+            command: StoreCommand {
+                command,
+                name: name.clone(),
+                to: store.unwrap_or(Endpoint::Postgres),
+                session: format!("{lock}/{}", own::SESSION),
+                text: line.clone(),
+                params: Vec::new(),
+                timeout_ms: request.wait_ms(),
+                binding: None,
+            },
+        });
+        if request == Request::Cancel {
+            return adapter.cancel();
+        }
+        adapter.call(request.name(), line, move |reply| {
+            let took_us = now_us().saturating_sub(sent_us);
+            context.emit(Kind::Answered { attempt: None, lock, command, name, reply, took_us });
+        });
+    }
+}

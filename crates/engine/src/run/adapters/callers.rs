@@ -1,0 +1,85 @@
+//! Follows the `call` steps of each replica, so that a script makes only the calls that a program would make.
+
+use std::collections::BTreeMap;
+
+use locks::action::Request;
+use locks::event::{Event, Kind, ProcessName, ProcessState, Reply};
+use locks::strategy::own;
+use locks::strategy::own::protocol::AdapterReply;
+
+#[derive(Clone, Debug, Default)]
+pub struct Callers(BTreeMap<String, Caller>);
+
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Caller {
+    /// The unanswered call, and when its `wait_ms` is over.
+    pub open: Option<(Request, u64)>,
+    /// How many calls the replica has sent.
+    pub sent: u64,
+    /// How many of its store requests a link has held back.
+    pub held: u64,
+    belief: Belief,
+}
+
+/// What a program would conclude from the answers so far.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Belief {
+    #[default]
+    Outside,
+    Holding,
+    /// A release has failed. The program may repeat it, or start over.
+    Unsure,
+}
+
+impl Caller {
+    pub fn would_send(self, request: Request) -> bool {
+        match request {
+            Request::Cancel => self.open.is_some(),
+            _ if self.open.is_some() => false,
+            Request::Acquire { .. } => self.belief != Belief::Holding,
+            Request::Renew { .. } => self.belief == Belief::Holding,
+            Request::Release => self.belief != Belief::Outside,
+        }
+    }
+
+    fn take_answer(&mut self, answer: &AdapterReply) {
+        self.belief = match self.open.take() {
+            Some((Request::Acquire { .. }, _)) if answer.success == Some(true) => Belief::Holding,
+            Some((Request::Release, _)) if answer.is_error => Belief::Unsure,
+            Some((Request::Acquire { .. } | Request::Release, _)) => Belief::Outside,
+            _ => self.belief,
+        };
+    }
+}
+
+impl Callers {
+    pub fn of(&self, replica: &str) -> Caller {
+        self.0.get(replica).copied().unwrap_or_default()
+    }
+
+    pub(super) fn push(&mut self, event: &Event) {
+        let Some(replica) = event.replica() else { return };
+        match &event.kind {
+            Kind::Sent { attempt: None, command, .. } if own::is_session(&command.session) => {
+                let caller = self.entry(replica);
+                caller.sent += 1;
+                let request = serde_json::from_str(&command.text).ok().filter(|request| *request != Request::Cancel);
+                caller.open = request.map(|request| (request, event.at_us + command.timeout_ms * 1000)).or(caller.open);
+            }
+            Kind::Answered { attempt: None, name, reply: Reply::Adapter { line, .. }, .. } => {
+                self.entry(replica).take_answer(&AdapterReply::parse(name, line).unwrap_or_default());
+            }
+            Kind::AdapterTraffic { is_held: true, .. } => self.entry(replica).held += 1,
+            Kind::Process { process: ProcessName::Replica(_), state: ProcessState::Gone, .. } => {
+                let caller = self.entry(replica);
+                caller.open = None;
+                caller.belief = Belief::Outside;
+            }
+            _ => {}
+        }
+    }
+
+    fn entry(&mut self, replica: &str) -> &mut Caller {
+        self.0.entry(replica.to_owned()).or_default()
+    }
+}
