@@ -15,6 +15,8 @@ group_of() {
     # Each of these tests already runs many labs in parallel. Run it alone, because delays caused by other tests would
     # look like faults.
     *:scenarios::every_* | *:matrix::every_cell_* | *:matrix::sample_* | *:class::thirty_*) echo alone ;;
+    # `aegis lock test` plays twenty runs at once.
+    *:own::lock_test::*_found* | *:own::homework::model_answer_passes) echo alone ;;
     # Fifty replicas take both cores.
     *:install::*_fifty_replicas) echo alone ;;
     # Twenty clients reach the bank at once, and it gives its database only three seconds for each.

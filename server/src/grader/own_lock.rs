@@ -6,6 +6,7 @@ use std::sync::Arc;
 use course::homework::own_lock::FAULTS;
 use course::homework::{Failure, Graded};
 use engine::lab::Lab;
+use engine::lock_test::{self, Finding, TestError, Tested};
 use engine::matrix::cell::Cell;
 use engine::matrix::faults;
 use engine::matrix::trial::TrialResult;
@@ -21,6 +22,9 @@ use super::Progress;
 
 const CONCURRENT_RUNS: usize = 3;
 const RESTART_ROW: u32 = 8;
+/// The test case that plays `aegis lock test`.
+const PROMISES_ROW: &str = "9";
+const PROMISES_TITLE: &str = "The lock’s own promises";
 
 pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded {
     let name = text.trim().to_ascii_lowercase();
@@ -38,7 +42,7 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
 }
 
 pub async fn grade_program(lab: &Lab, name: &str, program: &Program, progress: &Progress) -> Graded {
-    progress.set_total(1 + FAULTS.len());
+    progress.set_total(2 + FAULTS.len());
     let lock = match progress.track("0", "the protocol", own::load(lab, name, program)).await {
         Ok(lock) if lock.problems.is_empty() => lock,
         Ok(lock) => return Graded::Failed(Box::new(failed_check(&lock.problems))),
@@ -54,11 +58,39 @@ pub async fn grade_program(lab: &Lab, name: &str, program: &Program, progress: &
             progress.track(&number.to_string(), fault.title, Box::pin(play(lab, lock, fault, number))).await
         }
     });
-    join_all(plays)
-        .await
-        .into_iter()
-        .sum::<Result<u32, _>>()
-        .map_or_else(|graded| *graded, |survived| Graded::passed(1 + survived))
+    let survived = match join_all(plays).await.into_iter().sum::<Result<u32, _>>() {
+        Ok(survived) => survived,
+        Err(graded) => return *graded,
+    };
+    // This case comes last and alone, because it plays many runs at once.
+    let cancel = CancellationToken::new();
+    let test = Box::pin(lock_test::test(lab, &lock, None, &|_, _| {}, &cancel));
+    match progress.track(PROMISES_ROW, PROMISES_TITLE, test).await {
+        Ok(Tested { findings, inconclusive, .. }) => {
+            match (findings.into_iter().next(), inconclusive.into_iter().next()) {
+                (Some(finding), _) => Graded::Failed(Box::new(broken_promise(finding))),
+                (None, Some(why)) => Graded::LabFailed { why },
+                (None, None) => Graded::passed(2 + survived),
+            }
+        }
+        Err(error @ TestError::LongLease(_)) => Graded::mistake(error.to_string()),
+        Err(error) => Graded::LabFailed { why: error.to_string() },
+    }
+}
+
+fn broken_promise(finding: Finding) -> Failure {
+    Failure {
+        schedule: PROMISES_ROW.to_owned(),
+        title: PROMISES_TITLE.to_owned(),
+        reason: finding.promise.name().to_owned(),
+        why: finding.remedy,
+        expected: format!("In every run, {}.", finding.promise.meaning()),
+        observed: finding.sentence,
+        steps: finding.scenario.to_toml(),
+        evidence: finding.events.iter().map(|event| (**event).clone()).collect(),
+        at: finding.at,
+        run: None,
+    }
 }
 
 fn failed_check(problems: &[String]) -> Failure {

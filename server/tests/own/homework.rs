@@ -12,7 +12,7 @@ use crate::common::served::Served;
 fn model_answer_passes() {
     let folder = Folder::new();
     fs::write(folder.0.path().join("model.py"), EXERCISE.model).unwrap();
-    assert!(folder.run(0, "grade own-lock -- python3 -u model.py").contains("no violation in 8 test cases"));
+    assert!(folder.run(0, "grade own-lock -- python3 -u model.py").contains("no violation in 9 test cases"));
 }
 
 #[test]
