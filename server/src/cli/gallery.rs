@@ -28,6 +28,7 @@ const IOREDIS: &str = "ioredis@6.2.0";
 
 pub const ALL: &[Entry] = &[
     Entry { name: "redis-py", script: &["redis_py.py"], packages: &[REDIS_PY], settings: "defaults" },
+    Entry { name: "redis-py-asyncio", script: &["redis_py_asyncio.py"], packages: &[REDIS_PY], settings: "defaults" },
     Entry {
         name: "redlock-py",
         script: &["redlock_py.py"],

@@ -1,4 +1,4 @@
-//! `aegis lock`: helps to write, check and install adapters.
+//! `aegis lock`: helps to write, check, test and install adapters.
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -30,6 +30,8 @@ pub enum Command {
         #[command(flatten)]
         lab: Box<LabConfig>,
     },
+    /// Find the bugs of a lock, by striking at each of its store requests: aegis lock test -- python3 my_lock.py
+    Test(Box<super::lock_test::Args>),
     /// List the gallery: ready-made adapters for well-known lock libraries.
     List,
     /// Download the libraries that the ready-made adapters need, with pip or npm.
@@ -45,6 +47,7 @@ pub fn main(command: Command) -> ExitCode {
             let program = lock_options::program(&command, Path::new(".")).map_err(|error| vec![error]);
             return command::run(program, LabConfig { no_spare_arena: true, ..*lab }, check);
         }
+        Command::Test(args) => return super::lock_test::main(*args),
         Command::Example { name: None } => Ok(include_str!("../../adapters/my_lock.py").to_owned()),
         Command::Example { name: Some(name) } => gallery::find(&name).map(|entry| entry.source().to_owned()),
         Command::List => Ok(list()),
@@ -89,10 +92,14 @@ async fn check(program: Program, lab: Arc<Lab>, cancel: CancellationToken) -> u8
     let words = [&program.command].into_iter().chain(&program.args).map(String::as_str);
     let command = shlex::try_join(words).unwrap_or_default();
     output::line(format_args!(
-        "\nThe adapter follows the protocol. Now measure the lock under faults:\n    aegis matrix --lock mine={} --strategies own/mine",
-        shlex::try_quote(&command).unwrap_or_default()
+        "\nThe adapter follows the protocol. Now look for bugs in the lock:\n    aegis lock test -- {command}"
     ));
     EXIT_OK
+}
+
+/// The value of `--lock` that gives a command the name `mine`, quoted for a shell.
+pub(super) fn as_option<'a>(words: impl Iterator<Item = &'a str>) -> String {
+    format!("mine={}", shlex::try_quote(&shlex::try_join(words).unwrap_or_default()).unwrap_or_default())
 }
 
 /// Loads the user-supplied locks given on the command line. On failure, prints the error, closes the lab and returns
@@ -108,7 +115,7 @@ pub async fn load_or_close(lab: &Lab, programs: &Programs, cancel: &Cancellation
     Err(status)
 }
 
-fn print_error(error: &OwnError) -> u8 {
+pub(super) fn print_error(error: &OwnError) -> u8 {
     output::error(error);
     if matches!(error, OwnError::Lab(_)) { EXIT_INCONCLUSIVE } else { EXIT_USAGE }
 }

@@ -186,7 +186,7 @@ async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: Cancel
     let cells = selection.cells(&lab);
     let mut results = Results {
         folder: args.record.clone().unwrap_or_else(|| default_folder(&lab)),
-        bar: progress(cells.len()),
+        bar: progress(cells.len(), "cells"),
         status: EXIT_OK,
         measured: Vec::new(),
     };
@@ -316,9 +316,9 @@ fn start(
     running
 }
 
-fn progress(cells: usize) -> ProgressBar {
-    let bar = ProgressBar::new(cells as u64);
-    let style = ProgressStyle::with_template("{bar:30} {pos}/{len} cells, {elapsed} {wide_msg}");
+pub(super) fn progress(count: usize, things: &'static str) -> ProgressBar {
+    let bar = ProgressBar::new(count as u64).with_prefix(things);
+    let style = ProgressStyle::with_template("{bar:30} {pos}/{len} {prefix}, {elapsed} {wide_msg}");
     bar.set_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()));
     bar.enable_steady_tick(Duration::from_millis(500));
     bar

@@ -8,6 +8,8 @@ mod grade;
 mod junit;
 mod lock;
 mod lock_options;
+mod lock_report;
+mod lock_test;
 mod log_levels;
 mod log_repeats;
 mod matrix;
@@ -53,7 +55,7 @@ enum Command {
     Cases(cases::Args),
     /// Measure which strategy survives which fault.
     Matrix(matrix::Args),
-    /// Write, check and install adapters for your own locks.
+    /// Write, check and test adapters for your own locks.
     #[command(subcommand)]
     Lock(lock::Command),
     /// Grade an answer to a homework exercise.

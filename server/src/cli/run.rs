@@ -106,7 +106,7 @@ fn read(args: &Args) -> Result<Vec<PlannedRun>, Vec<String>> {
 }
 
 /// Checks up front that the `--record` folder is writable, so that no finished run is lost.
-fn can_record_in(folder: &Path) -> std::io::Result<()> {
+pub(super) fn can_record_in(folder: &Path) -> std::io::Result<()> {
     std::fs::create_dir_all(folder)?;
     let probe = folder.join(format!(".aegis-{}", std::process::id()));
     std::fs::File::create_new(&probe)?;

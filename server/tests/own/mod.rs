@@ -2,6 +2,7 @@
 
 mod false_comfort;
 mod homework;
+mod lock_test;
 mod pages;
 
 use std::fs;
