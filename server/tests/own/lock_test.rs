@@ -46,7 +46,8 @@ fn a_scenario_with_calls_checks_a_promise() {
         ]
         expect = { promises = "freed", event = { kind = "sent", name = "renew", max = 0 } }"#;
     fs::write(folder.0.path().join("x.toml"), scenario).unwrap();
-    assert!(folder.run(2, "run x.toml --strategy pg-lease").contains("own/NAME"));
+    fs::write(folder.0.path().join("no-hold.toml"), scenario.replace(", nth = 1", "")).unwrap();
+    assert!(folder.run(2, "run no-hold.toml --strategy pg-lease").contains("own/NAME"));
     folder.run(0, "run x.toml --lock x='python3 planted.py redis'");
     // On a busy machine a broken promise is undecided, which is exit code 3.
     let output = folder.command("run x.toml --lock x='python3 planted.py redis expire-later'").output().unwrap();
