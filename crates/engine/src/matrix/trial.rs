@@ -134,7 +134,8 @@ impl Trial {
         }
         let mut result = self.run_script(&self.scenario, lab, cancel).await?;
         for scenario in &self.further {
-            if result.coverage != Coverage::NotCovered {
+            // A shorter script could end before the answer of a slow adapter, and would call that a hang.
+            if result.coverage != Coverage::NotCovered && !own::was_only_slow(&result.events) {
                 result = result.or_worse(self.run_script(scenario, lab, cancel).await?);
             }
         }
