@@ -94,7 +94,7 @@ impl Context<'_> {
         let tick = self.replica.tick.unwrap_or_default();
         let is_repeat = self.before.replicas.iter().any(|other| other.name != self.name && other.tick == Some(tick));
         match tick {
-            _ if is_repeat => format!("Now {all} gets the same tick, and tries too."),
+            _ if is_repeat => format!("Now {all} gets the same tick."),
             0 => format!("It is {}, and the tick fires on {all}.", self.frame.tick_name(0)),
             _ => format!("The next tick fires on {all}."),
         }

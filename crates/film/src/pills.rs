@@ -106,7 +106,7 @@ pub(crate) fn reply(verb: Verb, reply: &Reply) -> Option<(String, Answer)> {
 
 #[cfg(test)]
 mod tests {
-    use locks::strategy::{pg_claim, redis_keys, redis_set_nx};
+    use locks::strategy::{pg_claim, pg_lease, redis_keys, redis_set_nx};
 
     use super::*;
 
@@ -117,6 +117,10 @@ mod tests {
         assert_eq!(command("acquire", redis_keys::SET, &params, short), "SET lock:… c0ff NX\nPX 3000");
         assert_eq!(command("release", redis_keys::DELETE_OWN, &params, short), "EVAL …\n'DEL' …");
         assert_eq!(command("release", redis_keys::DELETE, &params, short), "DEL lock:…");
+
+        let short = pg_lease::INFO.short_commands;
+        assert_eq!(command("release", pg_lease::sql::RELEASE, &params, short), "UPDATE … WHERE\n… token = c0ff");
+        assert!(!command("release", pg_lease::sql::RELEASE_ANY, &params, short).contains("c0ff"));
 
         let params = [Param::Null, Param::Null, Param::Null, Param::Null, Param::Int(7)];
         let short = pg_claim::INFO.short_commands;

@@ -26,7 +26,14 @@ impl Replica {
         match kind {
             Kind::Task { to, .. } => {
                 self.path.push(*to);
+                // A replica that was granted the lock has passed the line that skips. Its lease was over before it could
+                // start the job.
+                let is_too_late = *to == TaskState::Skipped && self.has_grant;
+                if is_too_late && scenery.has_line(Anchor::Check) {
+                    self.set_note(Anchor::Check, false.to_string());
+                }
                 self.marker = match to {
+                    TaskState::Skipped if is_too_late => Some(Anchor::Release),
                     TaskState::Skipped => Some(Anchor::Skip),
                     TaskState::Releasing if scenery.has_lock() => Some(Anchor::Release),
                     TaskState::Releasing => Some(Anchor::Audit),

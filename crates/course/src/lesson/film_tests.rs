@@ -7,6 +7,7 @@ use locks::action::Action;
 use locks::event::Source;
 use locks::ids::Gate;
 use locks::machine::TaskState;
+use locks::strategy::Anchor;
 
 use crate::lesson::scene::{self, Ending};
 use crate::lesson::test_log::*;
@@ -117,6 +118,15 @@ fn a_replica_gives_up_only_if_the_bank_has_not_answered() {
         }
         assert_eq!(changes(&log).contains(&Change::GivesUp), !is_settled);
     }
+}
+
+#[test]
+fn a_holder_that_is_too_late_to_start_ends_at_its_release() {
+    let mut log = under("redis-set-nx");
+    log.due(10, "A.1.1", 1).command(15, "A.1.1", "acquire", Reply::Redis(Param::Text("OK".into())));
+    log.granted(20, "A.1.1", &[Endpoint::Redis(1)]).task(4000, "A.1.1", TaskState::Skipped).ended(4100);
+    let a = film(&log).frames.pop().unwrap().replicas.remove(0);
+    assert_eq!((a.marker, a.note(Anchor::Check)), (Some(Anchor::Release), Some("false")));
 }
 
 #[test]

@@ -120,7 +120,7 @@ pub const INFO: Info = Info {
         (
             None,
             &[
-                (Anchor::Acquire, "var lock = redis.setNx(JOB);"),
+                (Anchor::Acquire, "var lock = setNx(JOB, myToken);"),
                 (Anchor::Skip, "if (lock == null) return;"),
                 (Anchor::Work, "var total = sumInvoices();"),
                 (Anchor::Check, "if (lock.valid())"),
@@ -142,7 +142,7 @@ pub const INFO: Info = Info {
         (
             Some(PLAIN_DEL),
             &[
-                (Anchor::Acquire, "var lock = redis.setNx(JOB);"),
+                (Anchor::Acquire, "var lock = setNx(JOB, myToken);"),
                 (Anchor::Skip, "if (lock == null) return;"),
                 (Anchor::Work, "var total = sumInvoices();"),
                 (Anchor::Check, "if (lock.valid())"),
@@ -153,7 +153,7 @@ pub const INFO: Info = Info {
         (
             Some(LEADS_ON),
             &[
-                (Anchor::Acquire, "var lock = redis.setNx(JOB);"),
+                (Anchor::Acquire, "var lock = setNx(JOB, myToken);"),
                 (Anchor::Skip, "if (lock == null) return;"),
                 (Anchor::Work, "var total = sumInvoices();"),
                 (Anchor::Pay, "bank.pay(total);"),

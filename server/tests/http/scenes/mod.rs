@@ -153,7 +153,7 @@ fn a_test_counts_only_if_it_tells_the_locks_apart() {
     let scene = Lesson::step(7).unwrap().scene("test").unwrap();
     for (choices, hint) in [
         (["no-check", "crash", "end", "once"], Some("nobody held the lock")),
-        (["no-check", "pause", "pay", "once"], Some("failed as well")),
+        (["no-check", "pause", "pay", "once"], Some("after the fixed lock")),
         (["plain-del", "pause", "work", "once"], Some("can’t see this bug")),
         (["plain-del", "pause", "work", "own"], None),
     ] {

@@ -23,8 +23,17 @@ pub(super) fn step(state: SceneState, fallback: AnyView) -> AnyView {
         </div>
         {fallback}
     };
-    let title = "Press the button on a replica’s card to send its next command.";
-    (heading(&questions::with_guess(state, "Your move"), title), body(content)).into_any()
+    let is_all_sent = Memo::new(move |_| {
+        let show = state.player.show.read();
+        let last = show.frame(0, show.last_cut());
+        last.is_some_and(|frame| frame.replicas.iter().all(|replica| replica.state().is_final()))
+    });
+    let label = questions::with_guess(state, "Your move");
+    let head = move || match is_all_sent.get() {
+        true => heading(&label, "That was the last command. Watch it arrive."),
+        false => heading(&label, "Press the button on a replica’s card to send its next command."),
+    };
+    (head, body(content)).into_any()
 }
 
 /// The first word of each command that the stage has shown.

@@ -192,9 +192,14 @@ impl Job {
                     "stale-first",
                     Ending::Together,
                     PAUSE,
-                    "It is sent only once, but both run, and the late one’s data may be what is kept.",
+                    "Both run and send. Only one is accepted, and that may be the late one.",
                 ),
-                case("nobody-retries", Ending::Missed, CRASH_BEFORE, "The others have skipped, so you must retry it."),
+                case(
+                    "nobody-retries",
+                    Ending::Missed,
+                    CRASH_BEFORE,
+                    "The others have skipped, so alert on it, and start it again.",
+                ),
                 self.store_fails(&setup),
             ],
         }
@@ -249,7 +254,7 @@ impl Job {
                 "Start with a lease of three times your slowest run. On Spring, the library ShedLock gives you such a lease, and calls its length lockAtMostFor."
             }
             Length::Hour => {
-                "Take a short lease and keep extending it while the job runs, or a crash blocks you for hours."
+                "Keep extending a short lease while the job runs, or a crash blocks you for hours. On Spring, ShedLock’s KeepAliveLockProvider does that."
             }
         }
     }
@@ -268,7 +273,7 @@ impl Job {
 }
 
 const PLANNED_TIME: &str = "Name each tick by the job and its planned time, never by now(). A @Scheduled method isn’t \
-    told that time, so for a nightly job take the date.";
+    told that time, so for a job at 02:00 use today’s date.";
 const TOGETHER: &str = "Two replicas start at once";
 const ONE_SKIPS: &str = "One of them runs, and the other skips.";
 const AGAIN: &str = "The same tick fires again later";

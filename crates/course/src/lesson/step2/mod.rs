@@ -44,14 +44,11 @@ fn second_run_has_begun(frame: &Frame) -> bool {
     frame.bank.has_paid("A") && frame.replica("B").is_some_and(|b| b.is_running)
 }
 
-/// Like [`scene::payments`], but the headline of a run with an overlap is that overlap.
+/// Sums up a run by whether it had an overlap, which is the scene's question. The payments become the note.
 fn side_by_side(film: &Film, record: &Record) -> RunResult {
-    match scene::payments(film, record) {
-        paid if film.has_overlap() => {
-            RunResult { words: "ran side by side".to_owned(), note: paid.words, is_harm: true }
-        }
-        paid => paid,
-    }
+    let is_harm = film.has_overlap();
+    let words = if is_harm { "ran side by side" } else { "kept apart" };
+    RunResult { words: words.to_owned(), note: scene::payments(film, record).words, is_harm }
 }
 
 const TASKS: &[Task] = &[

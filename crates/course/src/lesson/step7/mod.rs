@@ -50,7 +50,7 @@ const TASKS: &[Task] = &[
     Task {
         id: "f",
         marks: &["failed", "held"],
-        hints: &["no-hit", "both-held", "both-failed"],
+        hints: &["no-hit", "both-held", "after-check", "both-failed"],
         check: Check::Trial(catches_the_bug),
     },
 ];
@@ -74,6 +74,9 @@ fn catches_the_bug(broken: &Record, sound: &Record) -> Evaluation {
         _ if !broken.has_hit() || !sound.has_hit() => Evaluation::hint("no-hit"),
         (false, true) => Evaluation { proved: vec![proof("failed", broken), proof("held", sound)], hint: None },
         (true, _) => Evaluation::hint("both-held"),
+        (false, false) if Trial::of_stage(sound.stage()).is_some_and(|trial| trial.pauses_after_the_check()) => {
+            Evaluation::hint("after-check")
+        }
         (false, false) => Evaluation::hint("both-failed"),
     }
 }

@@ -78,7 +78,7 @@ pub const INFO: Info = Info {
     uses: &[Endpoint::Postgres],
     transitions: super::lease::TRANSITIONS,
     commands: COMMANDS,
-    short_commands: &[("acquire", "INSERT …\nON CONFLICT …"), ("release", "UPDATE locks\nSET token = null")],
+    short_commands: &[("acquire", "INSERT …\nON CONFLICT …"), ("release", "UPDATE … WHERE\n… token = $2")],
     listings: &[
         (
             None,
