@@ -62,6 +62,20 @@ fn without_a_lock_all_replicas_overlap_and_settle() {
 }
 
 #[test]
+fn cards_and_caption_follow_the_calls_of_a_scenario() {
+    let mut log = Log::new(Setup { replicas: ["A", "B", "C"].map(str::to_owned).to_vec(), ..Setup::default() });
+    log.call(10.0, "A", "acquire", Some(r#"{"granted":true}"#));
+    log.call(20.0, "A", "release", None);
+    log.call(30.0, "B", "acquire", Some(r#"{"granted":true}"#));
+    log.call(40.0, "C", "acquire", Some(r#"{"granted":false}"#));
+    let believes = |name| card_of(&log, name).believes;
+    assert_eq!((believes("A").value.as_str(), believes("A").note.as_str()), ("holds", "release is under way"));
+    assert_eq!((believes("C").value.as_str(), believes("C").note.as_str()), ("holds nothing", "acquire: refused"));
+    let (stage, now) = at_end(&log);
+    assert_eq!(caption(&stage, SETTLE, now).what, "A and B each believe that they hold the lock.");
+}
+
+#[test]
 fn audit_marks_slots_that_several_replicas_executed() {
     let (stage, _) = at_end(&collision());
     let audit = rows::sheets(&stage, Some(SETTLE)).into_iter().find(|sheet| sheet.table.starts_with("audit")).unwrap();

@@ -10,7 +10,7 @@ use locks::strategy::LockAt;
 use super::replica::{AttemptView, Process, Replica};
 use super::setup_period::SetupPeriod;
 use super::track::{Cause, CauseKind};
-use super::{Stage, track};
+use super::{Stage, caller, track};
 
 impl Stage {
     /// Apply the next event. Events that were already applied are ignored, so a stream may repeat some of them.
@@ -154,6 +154,9 @@ impl Stage {
             attempt.apply(event);
             machine =
                 matches!(event.kind, Kind::Sent { .. } | Kind::EffectSent { .. }).then(|| attempt.machine.clone());
+        }
+        if let Some(replica) = self.replicas.get_mut(name) {
+            caller::apply(&mut replica.caller, event);
         }
         self.wire.push_replica_event(event, name, incarnation, machine);
         self.topology.push_replica_event(event, name, incarnation);

@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `fold` | applies events: which event changes which part |
 //! | [`replica`] | each replica's process, and what it believes |
+//! | [`caller`] | what a replica knows from a scenario's `call` steps |
 //! | [`setup_period`] | the strategies and guards that the run had |
 //! | [`lock`] | locks as the stores report them |
 //! | [`track`] | the intervals and points of the timeline |
@@ -26,6 +27,7 @@ use locks::judge::{Finding, Judge, Verdict};
 use locks::setup::{Gated, Setup, StrategyName};
 use locks::strategy::{Info, LockAt};
 
+pub mod caller;
 mod fold;
 pub mod history;
 pub mod lock;

@@ -14,6 +14,8 @@ use locks::judge::Job;
 use locks::log_model::{Attempt, Moment};
 use locks::machine::TaskState;
 
+use super::caller::Caller;
+
 /// The state of a process.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Process {
@@ -42,6 +44,8 @@ pub struct Replica {
     pub leaving: bool,
     /// The replica's latest attempt for each cron schedule, by the schedule's name.
     pub attempts: BTreeMap<String, AttemptView>,
+    /// `None` unless a scenario calls the replica's lock directly.
+    pub caller: Option<Caller>,
 }
 
 impl Replica {

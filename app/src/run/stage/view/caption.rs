@@ -24,6 +24,21 @@ pub struct Caption {
     pub why: String,
 }
 
+/// Describes a run whose scenario calls the lock directly. Returns `None` if no replica has been called.
+fn of_calls(stage: &Stage) -> Option<Caption> {
+    let living = stage.replicas.iter().filter(|(_, replica)| replica.process != Process::Dead);
+    let callers: Vec<_> =
+        living.filter_map(|(name, replica)| Some((name.as_str(), replica.caller.as_ref()?))).collect();
+    let holders: Vec<&str> = callers.iter().filter(|(_, caller)| caller.holds).map(|(name, _)| *name).collect();
+    let what = match holders[..] {
+        [] => "Nobody believes that it holds the lock.".to_owned(),
+        [one] => format!("{one} believes that it holds the lock."),
+        _ => format!("{} each believe that they hold the lock.", listed(&holders)),
+    };
+    let news: Vec<String> = callers.iter().map(|(name, caller)| format!("{name}, {}.", caller.news)).collect();
+    (!callers.is_empty()).then(|| plain(what, news.join(" ")))
+}
+
 /// Describes what the replicas are doing with the cron schedule `schedule` at `now_us`.
 pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
     let attempts: Vec<(&str, &AttemptView, Process)> = stage
@@ -49,6 +64,9 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
             "The run is over.",
             format!("It ended after {events} events ({end_reason}). Rewind to see what happened."),
         );
+    }
+    if let Some(caption) = of_calls(stage).filter(|_| attempts.is_empty()) {
+        return caption;
     }
     if names.len() > 1 {
         let all = if names.len() == 2 { "are both inside" } else { "are inside at the same time" };

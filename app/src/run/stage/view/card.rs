@@ -10,6 +10,7 @@ use locks::strategy::{LockAt, pg_row_lock};
 
 use super::epoch_words;
 use crate::run::stage::Stage;
+use crate::run::stage::caller::Caller;
 use crate::run::stage::lock::{HoldEnd, Lock};
 use crate::run::stage::replica::{AttemptView, Process, Replica};
 use crate::run::stage::track::Effect;
@@ -161,7 +162,13 @@ fn belief(stage: &Stage, replica: &Replica, attempt: Option<&AttemptView>, name:
     if replica.process == Process::Dead {
         return witness(None, "nothing", "its process is gone");
     }
-    let Some(attempt) = attempt else { return witness(None, "holds nothing", "waits for a slot") };
+    let Some(attempt) = attempt else {
+        return match &replica.caller {
+            Some(caller) if caller.holds => witness(Some(name), "holds", &caller.news),
+            Some(caller) => witness(None, "holds nothing", &caller.news),
+            None => witness(None, "holds nothing", "waits for a slot"),
+        };
+    };
     if believes_to_hold(replica, attempt) {
         let Some(grant) = &attempt.granted else { return witness(Some(name), "may work", "asked no store") };
         let value = match grant.epoch {
@@ -246,6 +253,9 @@ fn store_agreement(
     inside: usize,
     now_us: u64,
 ) -> RowAgreement {
+    if let Some(caller) = replica.caller.as_ref().filter(|_| attempt.is_none() && replica.process != Process::Dead) {
+        return caller_agreement(caller, lock.filter(|_| stage.shows_the_lock()), name);
+    }
     let believes = attempt.is_some_and(|attempt| believes_to_hold(replica, attempt));
     let is_inside = attempt.is_some_and(|attempt| attempt.is_inside());
     let denied = if is_inside && inside > 1 { RowAgreement::Harm } else { RowAgreement::Differs };
@@ -287,6 +297,13 @@ fn store_agreement(
     } else {
         RowAgreement::Equal
     }
+}
+
+fn caller_agreement(caller: &Caller, lock: Option<&Lock>, name: &str) -> RowAgreement {
+    let Some(lock) = lock else { return if caller.holds { RowAgreement::Open } else { RowAgreement::Equal } };
+    let held_here = lock.state == LockState::Held && lock.owner.as_ref().is_some_and(|owner| owner.replica == name);
+    // While a call is under way, the store may be ahead of the replica.
+    if held_here == caller.holds || caller.is_calling { RowAgreement::Equal } else { RowAgreement::Differs }
 }
 
 /// Summarise the accepted effects of this replica's slot, and flag stale or duplicate ones.

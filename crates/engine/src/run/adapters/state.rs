@@ -45,6 +45,13 @@ impl AdapterState {
                 self.open.insert(attempt.clone(), request);
                 self.latest.insert((attempt.replica.clone(), lock.clone()), attempt.clone());
             }
+            // A `call` step has no attempt. Number 0 stands for it, so that the store's view can name the holder.
+            (Kind::Sent { attempt: None, lock, command }, Source::Replica { name, incarnation })
+                if own::is_session(&command.session) =>
+            {
+                let caller = AttemptId { replica: name.clone(), incarnation: *incarnation, n: 0 };
+                self.latest.insert((name.clone(), lock.clone()), caller);
+            }
             (Kind::Answered { attempt: Some(attempt), reply: Reply::Adapter { .. }, .. }, _) => {
                 self.open.remove(attempt);
                 self.hanging.remove(&attempt.replica);
