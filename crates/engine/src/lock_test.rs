@@ -19,6 +19,7 @@ use tokio_util::sync::CancellationToken;
 use crate::lab::Lab;
 use crate::own::OwnLock;
 use crate::run::runner::{Outcome, run_paced};
+use crate::text::shortened;
 
 /// How many runs are played at once for each core. A run mostly sleeps.
 const RUNS_PER_CORE: usize = 10;
@@ -28,6 +29,8 @@ const TRIES: u32 = 3;
 const REPLAYS: usize = 2;
 /// How many of the runs that show one cause are replayed before the cause is given up.
 const CANDIDATES: usize = 3;
+/// A run with a longer title than this, plus an ellipsis, could not be imported.
+const MAX_TITLE: usize = 199;
 
 #[derive(Debug, thiserror::Error)]
 pub enum TestError {
@@ -72,6 +75,12 @@ pub struct Finding {
 
 /// Gets the numbers of finished and of known runs whenever one of them changes.
 pub type Progress<'a> = &'a (dyn Fn(u64, u64) + Sync);
+
+#[derive(Clone)]
+struct Run<'a> {
+    trial: &'a Trial,
+    scenario: Scenario,
+}
 
 /// A run that counts.
 struct Played {
@@ -127,14 +136,14 @@ pub async fn test(
 impl Tester<'_> {
     async fn test(&self) -> Result<Tested, TestError> {
         let mut trials = plan::rehearsals().to_vec();
-        let mut results = self.play_all(&trials, self.jobs).await?;
+        let mut results = self.play_trials(&trials).await?;
         let transcript = |index: usize| match &results[index] {
             Ok(played) => Ok(&played.transcript),
             Err(void) => Err(TestError::Rehearsal(void.why().to_owned())),
         };
         let rehearsed = [transcript(0)?, transcript(1)?, transcript(2)?, transcript(3)?];
         let strikes = plan::strikes(&self.lock.profile, rehearsed).map_err(TestError::LongLease)?;
-        results.extend(self.play_all(&strikes, self.jobs).await?);
+        results.extend(self.play_trials(&strikes).await?);
         trials.extend(strikes);
 
         let mut tested = Tested { runs: trials.len(), ..Tested::default() };
@@ -164,16 +173,17 @@ impl Tester<'_> {
         candidates.sort_by_cached_key(|(trial, breach)| trial.rank(breach));
         let mut unsure = None;
         for (trial, breach) in candidates.into_iter().take(CANDIDATES) {
+            let replays = vec![Run { trial, scenario: self.regression_test(trial, &breach) }; REPLAYS];
             let mut shown = Vec::new();
             let mut has_void = false;
             for _ in 0..2 {
-                for result in self.play_all(&vec![trial.clone(); REPLAYS], REPLAYS.min(self.jobs)).await? {
+                for result in self.play_all(&replays, REPLAYS.min(self.jobs)).await? {
                     has_void |= matches!(result, Err(Void::Inconclusive(_)));
                     let is_same = |played: &Played| played.breach.as_ref().map(Breach::cause) == Some(breach.cause());
                     shown.extend(result.ok().filter(is_same));
                 }
                 if shown.len() >= REPLAYS
-                    && let Some(finding) = self.finding(trial, shown.swap_remove(0))
+                    && let Some(finding) = finding(&replays[0], shown.swap_remove(0))
                 {
                     return Ok(Confirmed::Finding(Box::new(finding)));
                 }
@@ -185,24 +195,25 @@ impl Tester<'_> {
         Ok(unsure.map_or(Confirmed::Nothing, Confirmed::Unsure))
     }
 
-    fn finding(&self, trial: &Trial, played: Played) -> Option<Finding> {
-        let breach = played.breach?;
+    /// The scenario of a finding. Its title is what the page says about the run.
+    fn regression_test(&self, trial: &Trial, breach: &Breach) -> Scenario {
         let promise = breach.symptom.promise();
-        let name = format!("{}-{}", promise.name(), breach.part.name());
-        Some(Finding {
-            promise,
-            sentence: trial.sentence(&breach),
-            remedy: trial.remedy(&breach),
-            excerpt: breach.excerpt(&played.transcript),
-            scenario: Scenario { name, ..trial.scenario(self.lock.strategy(), &[promise]) },
-            events: played.events,
-            at: breach.seq,
-        })
+        Scenario {
+            name: format!("{}-{}", promise.name(), breach.part.name()),
+            title: shortened(trial.sentence(breach).replace('`', "").trim_end_matches('.'), MAX_TITLE),
+            ..trial.scenario(self.lock.strategy(), &[promise])
+        }
     }
 
-    /// Plays the trials, and repeats those that do not count with fewer runs beside them.
-    async fn play_all(&self, trials: &[Trial], jobs: usize) -> Result<Results, TestError> {
-        let mut results: Results = trials.iter().map(|_| Err(Void::Missed)).collect();
+    async fn play_trials(&self, trials: &[Trial]) -> Result<Results, TestError> {
+        let run = |trial| Run { trial, scenario: trial.scenario(self.lock.strategy(), &[]) };
+        let runs: Vec<Run> = trials.iter().map(run).collect();
+        self.play_all(&runs, self.jobs).await
+    }
+
+    /// Plays the runs, and repeats those that do not count with fewer runs beside them.
+    async fn play_all(&self, runs: &[Run<'_>], jobs: usize) -> Result<Results, TestError> {
+        let mut results: Results = runs.iter().map(|_| Err(Void::Missed)).collect();
         for round in 0..TRIES {
             let running = Semaphore::new((jobs >> (2 * round)).max(1));
             // A request that was missed twice is one that the library sends only now and then.
@@ -211,12 +222,12 @@ impl Tester<'_> {
                 Err(Void::Missed) => round < 2,
                 Err(Void::Inconclusive(_)) => true,
             };
-            let open: Vec<_> = trials.iter().zip(&mut results).filter(|(_, result)| is_open(result)).collect();
+            let open: Vec<_> = runs.iter().zip(&mut results).filter(|(_, result)| is_open(result)).collect();
             self.known.fetch_add(open.len() as u64, Ordering::Relaxed);
             self.report_progress();
             let mut plays = Vec::new();
-            for (trial, result) in open {
-                plays.push(Box::pin(self.play_into(trial, result, &running)));
+            for (run, result) in open {
+                plays.push(Box::pin(self.play_into(run, result, &running)));
             }
             join_all(plays).await.into_iter().collect::<Result<(), _>>()?;
         }
@@ -225,20 +236,19 @@ impl Tester<'_> {
 
     async fn play_into(
         &self,
-        trial: &Trial,
+        run: &Run<'_>,
         result: &mut Result<Played, Void>,
         running: &Semaphore,
     ) -> Result<(), TestError> {
         let _permit = running.acquire().await;
-        *result = self.play(trial).await?;
+        *result = self.play(run).await?;
         self.finished.fetch_add(1, Ordering::Relaxed);
         self.report_progress();
         Ok(())
     }
 
-    async fn play(&self, trial: &Trial) -> Result<Result<Played, Void>, TestError> {
-        let scenario = trial.scenario(self.lock.strategy(), &[]);
-        let finished = run_paced(self.lab, &scenario, None, self.cancel, Some(&self.starts)).await;
+    async fn play(&self, Run { trial, scenario }: &Run<'_>) -> Result<Result<Played, Void>, TestError> {
+        let finished = run_paced(self.lab, scenario, None, self.cancel, Some(&self.starts)).await;
         let transcript = Transcript::of(finished.events.iter().map(Arc::as_ref));
         let breach = judge::first_breach(&transcript);
         let is_missed = trial.aims_at_a_request() && !transcript.has_held_message() && breach.is_none();
@@ -262,6 +272,19 @@ impl Tester<'_> {
     fn report_progress(&self) {
         (self.progress)(self.finished.load(Ordering::Relaxed), self.known.load(Ordering::Relaxed));
     }
+}
+
+fn finding(Run { trial, scenario }: &Run<'_>, played: Played) -> Option<Finding> {
+    let breach = played.breach?;
+    Some(Finding {
+        promise: breach.symptom.promise(),
+        sentence: trial.sentence(&breach),
+        remedy: trial.remedy(&breach),
+        excerpt: breach.excerpt(&played.transcript),
+        scenario: scenario.clone(),
+        events: played.events,
+        at: breach.seq,
+    })
 }
 
 enum Confirmed {

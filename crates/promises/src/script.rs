@@ -32,6 +32,7 @@ impl Trial {
             |name: &&str| steps.iter().any(|step| matches!(step, Action::Call(call) if call.replica == *name));
         let setup = Setup {
             strategy,
+            lease_ms: LEASE_MS,
             replicas: ["A", "B", "C"].into_iter().filter(is_named).map(str::to_owned).collect(),
             // Each schedule would cost an adapter process in every replica.
             schedules: locks::catalog::defaults()[..1].to_vec(),

@@ -44,13 +44,9 @@ impl Trial {
     pub fn rank(&self, breach: &Breach) -> impl Ord + use<> {
         let strike = self.strike();
         let is_elsewhere = strike.is_some_and(|strike| strike.moment.part().is_some_and(|part| part != breach.part));
-        (
-            is_elsewhere,
-            strike.is_some(),
-            strike.is_some_and(Strike::splits_call),
-            self.steps().len(),
-            strike.map(|strike| strike.fault),
-        )
+        // A first acquire has fewer steps, but it would suggest that later ones are free of the bug.
+        let manner = strike.map(|strike| (strike.splits_call(), strike.moment == Moment::FirstAcquire));
+        (is_elsewhere, manner, self.steps().len(), strike.map(|strike| strike.fault))
     }
 
     /// Says how locks usually avoid the bug.
@@ -104,7 +100,8 @@ impl Trial {
                  add to the time that is left."
             }
             (Symptom::DoesNotExpire, _) => {
-                "Give everything that acquire writes an expiry of one lease, in the unit that the store expects."
+                "Give everything that acquire writes an expiry of one lease, in the unit that the store expects, or tie \
+                 it to the session, like an ephemeral node."
             }
             (Symptom::KeptAfterFailure, _) => "Stop the renewals on every way out of a call, also after an error.",
             (Symptom::StillSends, _) => "Stop the renewals before the release, and wait for one that is under way.",

@@ -1,16 +1,85 @@
-//! Tests of `aegis lock test` and of the scenarios that it writes. The homework's model answer shows that a correct lock
-//! has no finding.
+//! Tests of `aegis lock test`, with one planted bug for each store. The homework's model answer shows that a correct
+//! lock has no finding.
 
 use std::fs;
 
 use serde_json::Value;
 
 use super::Folder;
+use crate::common::learner::Learner;
+use crate::common::served::Served;
 
 fn folder() -> Folder {
     let folder = Folder::new();
     fs::write(folder.0.path().join("planted.py"), include_str!("planted.py")).unwrap();
     folder
+}
+
+/// Tests a lock with one bug, and returns the only finding.
+fn finding(folder: &Folder, options: &str, lock: &str) -> Value {
+    let text = folder.run(1, &format!("lock test --json {options} -- python3 -S planted.py {lock}"));
+    let report: Value = serde_json::from_str(&text).unwrap();
+    assert_eq!(report["findings"].as_array().unwrap().len(), 1, "{report:#}");
+    report["findings"][0].clone()
+}
+
+fn assert_says(finding: &Value, parts: &[&str]) {
+    assert!(parts.iter().all(|part| finding.to_string().contains(part)), "{finding:#}");
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn release_in_two_requests_is_found_and_its_run_and_regression_test_work() {
+    let folder = folder();
+    let found = finding(&folder, "--junit report.xml", "redis look-then-del");
+    assert_says(&found, &["hands-off", "Request 2 of A's release (`DEL`)", "freed B's lock", "in one script"]);
+    let report = fs::read_to_string(folder.0.path().join("report.xml")).unwrap();
+    assert!(report.contains(r#"tests="7" failures="1" errors="0""#), "{report}");
+
+    let file = found["scenario"].as_str().unwrap();
+    assert!(
+        folder
+            .run(1, &format!("run {file} --lock mine='python3 planted.py redis look-then-del'"))
+            .contains("FAIL promise")
+    );
+    folder.run(0, &format!("run {file} --lock mine='python3 planted.py redis'"));
+
+    let path = found["run"].as_str().unwrap().strip_prefix("http://localhost:3000").unwrap();
+    let lab = Served::spawn(&mut folder.command("serve --port 0"), folder.0);
+    let answer = lab.get(path);
+    let location = answer.header("location").unwrap();
+    assert!(location.contains("?at=") && Learner::new(&lab).page(location).contains("own/mine"), "{location}");
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn wrong_quorum_count_is_found() {
+    let text = folder().run(1, "lock test -- python3 -S planted.py quorum half-is-enough");
+    assert!(
+        ["BROKEN one-holder", "of the five nodes", "three of five"].iter().all(|part| text.contains(part)),
+        "{text}"
+    );
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn session_lock_that_is_lost_silently_in_a_reconnect_is_found() {
+    assert_says(&finding(&folder(), "", "postgres"), &["truthful", "connection was reset", "After a reconnect"]);
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn node_in_zookeeper_that_outlives_its_holder_is_found() {
+    assert_says(&finding(&folder(), "", "zookeeper"), &["freed", "was killed", "create /lock", "ephemeral node"]);
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn look_and_write_in_etcd_is_found() {
+    assert_says(
+        &finding(&folder(), "", "etcd"),
+        &["one-holder", "of A's acquire", "Put settle-invoices", "one atomic step"],
+    );
 }
 
 #[test]

@@ -76,7 +76,7 @@ class Redis:
 class Postgres:
     """An advisory lock. Its bug: it reconnects without a word, and takes a working connection for a held lock."""
 
-    uses = ["postgres"]
+    uses = ("postgres",)
 
     def __init__(self, ask):
         self.url, self.server = ask["postgres"], None
@@ -117,7 +117,7 @@ class Postgres:
 class ZooKeeper:
     """One node in a session that lasts a lease. Its bug: the node is not ephemeral, so it outlives the session."""
 
-    uses = ["zookeeper"]
+    uses = ("zookeeper",)
 
     def __init__(self, ask):
         self.address, self.server = ask["zookeeper"], None
@@ -163,7 +163,7 @@ def frame(kind, flags, stream, body):
 class Etcd:
     """A key with a lease, over gRPC. Its bug: it looks with one request, and writes with another."""
 
-    uses = ["etcd"]
+    uses = ("etcd",)
 
     def __init__(self, ask):
         self.address, self.server = ask["etcd"], None
