@@ -3,7 +3,7 @@
 import asyncio
 import json
 import sys
-from typing import Any, Optional
+from typing import Any
 
 import redis
 import redis.asyncio
@@ -43,7 +43,7 @@ def answer(call: "asyncio.Task[Json]") -> None:
 
 async def main() -> None:
     adapter = Adapter()
-    call: Optional[asyncio.Task[Json]] = None
+    call: asyncio.Task[Json] | None = None
     # Keep reading while a call is under way, because `cancel` comes then.
     while line := await asyncio.to_thread(sys.stdin.readline):
         ask = json.loads(line)

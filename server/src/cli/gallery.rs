@@ -7,6 +7,7 @@ use std::process::Command;
 use engine::protocol::adapter::Program;
 use include_dir::{Dir, include_dir};
 
+use super::language::Language;
 use super::lock_options;
 
 static FILES: Dir = include_dir!("$CARGO_MANIFEST_DIR/adapters");
@@ -16,50 +17,119 @@ const STAMP: &str = "installed.txt";
 
 pub struct Entry {
     pub name: &'static str,
+    language: Language,
     /// The adapter's file in `server/adapters`, followed by its arguments.
     script: &'static [&'static str],
-    /// The pinned packages, as pip or npm names them.
+    /// The pinned packages, as pip, npm, Maven or Go names them. The first is the lock library.
     pub packages: &'static [&'static str],
     pub settings: &'static str,
 }
 
 const REDIS_PY: &str = "redis==8.2.1";
 const IOREDIS: &str = "ioredis@6.2.0";
+const GSON: &str = "com.google.code.gson:gson:2.15.0";
+const JDBC: &str = "org.postgresql:postgresql:42.7.15";
+const HIKARI: &str = "com.zaxxer:HikariCP:7.1.0";
 
 pub const ALL: &[Entry] = &[
-    Entry { name: "redis-py", script: &["redis_py.py"], packages: &[REDIS_PY], settings: "defaults" },
-    Entry { name: "redis-py-asyncio", script: &["redis_py_asyncio.py"], packages: &[REDIS_PY], settings: "defaults" },
+    Entry {
+        name: "redis-py",
+        language: Language::Python,
+        script: &["redis_py.py"],
+        packages: &[REDIS_PY],
+        settings: "defaults",
+    },
+    Entry {
+        name: "redis-py-asyncio",
+        language: Language::Python,
+        script: &["redis_py_asyncio.py"],
+        packages: &[REDIS_PY],
+        settings: "defaults",
+    },
     Entry {
         name: "redlock-py",
+        language: Language::Python,
         script: &["redlock_py.py"],
         packages: &["redlock-py==1.0.8", REDIS_PY],
         settings: "defaults",
     },
     Entry {
         name: "node-redlock",
+        language: Language::Node,
         script: &["node_redlock.js"],
         packages: &["redlock@4.2.0", IOREDIS],
         settings: "defaults",
     },
     Entry {
         name: "node-redlock-timeout",
+        language: Language::Node,
         script: &["node_redlock.js", "500"],
         packages: &["redlock@4.2.0", IOREDIS],
         settings: "commandTimeout: 500",
     },
     Entry {
         name: "redis-semaphore",
+        language: Language::Node,
         script: &["redis_semaphore.js"],
         packages: &["redis-semaphore@5.8.0", IOREDIS],
         settings: "Mutex with onLockLost",
     },
     Entry {
         name: "postgres-advisory",
+        language: Language::Python,
         script: &["postgres_advisory.py"],
         packages: &["psycopg[binary]==3.3.10"],
         settings: "one session per lock",
     },
-    Entry { name: "kazoo", script: &["kazoo_lock.py"], packages: &["kazoo==2.11.0"], settings: "one session per lock" },
+    Entry {
+        name: "kazoo",
+        language: Language::Python,
+        script: &["kazoo_lock.py"],
+        packages: &["kazoo==2.11.0"],
+        settings: "one session per lock",
+    },
+    Entry {
+        name: "redisson",
+        language: Language::Java,
+        script: &["RedissonAdapter.java"],
+        packages: &["org.redisson:redisson:4.8.0", GSON],
+        settings: "RLock, watchdog of 3 s",
+    },
+    Entry {
+        name: "curator",
+        language: Language::Java,
+        script: &["CuratorAdapter.java"],
+        packages: &["org.apache.curator:curator-recipes:5.9.0", GSON],
+        settings: "InterProcessMutex",
+    },
+    Entry {
+        name: "spring-jdbc",
+        language: Language::Java,
+        script: &["SpringJdbcAdapter.java"],
+        packages: &["org.springframework.integration:spring-integration-jdbc:7.2.0", JDBC, HIKARI, GSON],
+        settings: "JdbcLockRegistry",
+    },
+    Entry {
+        name: "shedlock",
+        language: Language::Java,
+        script: &["ShedLockAdapter.java"],
+        packages: &["net.javacrumbs.shedlock:shedlock-provider-jdbc-template:7.10.1", JDBC, HIKARI, GSON],
+        settings: "JdbcTemplate, usingDbTime",
+    },
+    Entry {
+        name: "redsync",
+        language: Language::Go,
+        script: &["redsync.go"],
+        packages: &["github.com/go-redsync/redsync/v4@v4.18.1", "github.com/redis/go-redis/v9@v9.24.0"],
+        settings: "five nodes",
+    },
+    Entry {
+        name: "etcd-mutex",
+        language: Language::Go,
+        script: &["etcd_mutex.go"],
+        packages: &["go.etcd.io/etcd/client/v3@v3.7.4"],
+        settings: "one session per lock",
+    },
 ];
 
 pub fn find(name: &str) -> Result<&'static Entry, String> {
@@ -77,10 +147,6 @@ impl Entry {
         FILES.get_file(self.script[0]).and_then(|file| file.contents_utf8()).unwrap_or_default()
     }
 
-    fn is_python(&self) -> bool {
-        self.script[0].ends_with(".py")
-    }
-
     fn folder(&self) -> Result<PathBuf, String> {
         let folders =
             directories::BaseDirs::new().ok_or("cannot find your cache folder; set the environment variable HOME")?;
@@ -94,7 +160,12 @@ impl Entry {
         has(STAMP, &self.packages.join("\n")) && has(self.script[0], self.source())
     }
 
-    /// Installs the packages next to the adapter, where both Python and Node look first.
+    /// What the installation needs and this machine lacks.
+    pub fn missing_tools(&self) -> Option<&'static str> {
+        Some(self.language.tools()).filter(|_| !self.language.is_installed())
+    }
+
+    /// Installs the packages next to the adapter, and compiles it if its language needs that.
     pub fn install(&self) -> Result<(), String> {
         if self.is_installed() {
             return Ok(());
@@ -103,30 +174,32 @@ impl Entry {
         let failed = |error: std::io::Error| format!("{}: {error}", folder.display());
         _ = fs::remove_dir_all(&folder);
         fs::create_dir_all(&folder).map_err(failed)?;
-        let (program, args, needs) = match self.is_python() {
-            true => ("python3", "-m pip install --quiet --target .", "Python 3 with pip"),
-            false => {
-                ("npm", "install --no-audit --no-fund --ignore-scripts --save-exact --prefix .", "Node.js with npm")
-            }
-        };
-        let installed = Command::new(program).args(args.split(' ')).args(self.packages).current_dir(&folder).output();
-        let error = match installed {
-            Ok(output) if output.status.success() => {
-                fs::write(folder.join(self.script[0]), self.source()).map_err(failed)?;
-                return fs::write(folder.join(STAMP), self.packages.join("\n")).map_err(failed);
-            }
-            Ok(output) => String::from_utf8_lossy(&output.stderr).into_owned(),
-            Err(error) => error.to_string(),
-        };
-        Err(format!("cannot install {} (this needs {needs} and network access). {program} failed: {error}", self.name))
+        fs::write(folder.join(self.script[0]), self.source()).map_err(failed)?;
+        if let Some((file, text)) = self.language.manifest(self.packages) {
+            fs::write(folder.join(file), text).map_err(failed)?;
+        }
+        for words in self.language.installation(self.script[0], self.packages) {
+            let error = match Command::new(words[0]).args(&words[1..]).current_dir(&folder).output() {
+                Ok(output) if output.status.success() => continue,
+                // Maven reports its errors on standard output.
+                Ok(output) => String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned(),
+                Err(error) => error.to_string(),
+            };
+            let needs = self.language.tools();
+            return Err(format!(
+                "cannot install {} (this needs {needs} and network access). {} failed: {error}",
+                self.name, words[0]
+            ));
+        }
+        fs::write(folder.join(STAMP), self.packages.join("\n")).map_err(failed)
     }
 
     pub fn program(&self) -> Result<Program, String> {
         if !self.is_installed() {
             return Err(format!("{0} is not installed; run `aegis lock install {0}`", self.name));
         }
-        let interpreter = if self.is_python() { "python3" } else { "node" };
-        let words: Vec<String> = [interpreter].iter().chain(self.script).map(|word| (*word).to_owned()).collect();
+        let start = self.language.start(self.script[0]);
+        let words: Vec<String> = start.iter().chain(&self.script[1..]).map(|word| (*word).to_owned()).collect();
         lock_options::program(&words, &self.folder()?)
     }
 }

@@ -34,9 +34,9 @@ pub enum Command {
     Test(Box<super::lock_test::Args>),
     /// List the gallery: ready-made adapters for well-known lock libraries.
     List,
-    /// Download the libraries that the ready-made adapters need, with pip or npm.
+    /// Download the libraries that the ready-made adapters need, with pip, npm, Maven or Go.
     Install {
-        /// The adapters to install (default: all).
+        /// The adapters to install (default: all whose language is installed).
         names: Vec<String>,
     },
 }
@@ -59,10 +59,10 @@ pub fn main(command: Command) -> ExitCode {
 }
 
 fn list() -> String {
-    let mut rows = vec![["--lock", "packages", "settings", "installed"].map(str::to_owned).to_vec()];
+    let mut rows = vec![["--lock", "library", "settings", "installed"].map(str::to_owned).to_vec()];
     for entry in gallery::ALL {
         let installed = if entry.is_installed() { "yes" } else { "no" };
-        rows.push([entry.name, &entry.packages.join(" "), entry.settings, installed].map(str::to_owned).to_vec());
+        rows.push([entry.name, entry.packages[0], entry.settings, installed].map(str::to_owned).to_vec());
     }
     output::table(&rows)
 }
@@ -70,6 +70,12 @@ fn list() -> String {
 fn install(names: &[String]) -> Result<(), String> {
     let named: Vec<_> = names.iter().map(|name| gallery::find(name)).collect::<Result<_, _>>()?;
     for entry in if named.is_empty() { gallery::ALL.iter().collect() } else { named } {
+        if names.is_empty()
+            && let Some(tools) = entry.missing_tools()
+        {
+            output::line(format_args!("Skipping {}, which needs {tools}.", entry.name));
+            continue;
+        }
         output::line(format_args!("Installing {} ...", entry.name));
         entry.install()?;
     }

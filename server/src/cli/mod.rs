@@ -6,6 +6,7 @@ mod doctor;
 pub mod gallery;
 mod grade;
 mod junit;
+mod language;
 mod lock;
 mod lock_options;
 mod lock_report;

@@ -1,0 +1,87 @@
+//! How a program of the gallery is installed and started in each language. All commands run in the program's folder.
+
+use std::process::Command;
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Language {
+    Python,
+    Node,
+    Java,
+    Go,
+}
+
+const COPY_JARS: &str = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
+
+impl Language {
+    pub(super) fn tools(self) -> &'static str {
+        match self {
+            Language::Python => "Python 3 with pip",
+            Language::Node => "Node.js with npm",
+            Language::Java => "a JDK 17 or later with Maven",
+            Language::Go => "Go",
+        }
+    }
+
+    pub(super) fn is_installed(self) -> bool {
+        let (program, option) = match self {
+            Language::Python => ("python3", "--version"),
+            Language::Node => ("npm", "--version"),
+            Language::Java => ("mvn", "--version"),
+            Language::Go => ("go", "version"),
+        };
+        Command::new(program).arg(option).output().is_ok_and(|output| output.status.success())
+    }
+
+    /// The name and the text of a file that the installation needs.
+    pub(super) fn manifest(self, packages: &[&str]) -> Option<(&'static str, String)> {
+        match self {
+            Language::Python | Language::Node => None,
+            Language::Java => Some(("pom.xml", pom(packages))),
+            Language::Go => Some(("go.mod", "module adapter\n".to_owned())),
+        }
+    }
+
+    /// The commands that fetch the packages and compile `file`.
+    pub(super) fn installation<'a>(self, file: &'a str, packages: &[&'a str]) -> Vec<Vec<&'a str>> {
+        let command = |words: &'a str, more: &[&'a str]| words.split(' ').chain(more.iter().copied()).collect();
+        match self {
+            Language::Python => vec![command("python3 -m pip install --quiet --target .", packages)],
+            Language::Node => {
+                vec![command("npm install --no-audit --no-fund --ignore-scripts --save-exact --prefix .", packages)]
+            }
+            Language::Java => vec![
+                command("mvn --batch-mode --quiet -DoutputDirectory=lib -DincludeScope=runtime", &[COPY_JARS]),
+                command("javac -cp lib/*", &[file]),
+            ],
+            Language::Go => vec![command("go get", packages), command("go build -mod=mod -o adapter", &[file])],
+        }
+    }
+
+    /// The command that starts the installed `file`.
+    pub(super) fn start(self, file: &str) -> Vec<&str> {
+        match self {
+            Language::Python => vec!["python3", file],
+            Language::Node => vec!["node", file],
+            // A test starts hundreds of these processes, so they should start quickly and stay small.
+            Language::Java => {
+                let class = file.trim_end_matches(".java");
+                vec!["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-cp", ".:lib/*", class]
+            }
+            Language::Go => vec!["./adapter"],
+        }
+    }
+}
+
+/// A Maven project that depends on `packages`, each written as group:artifact:version.
+fn pom(packages: &[&str]) -> String {
+    let elements = |package: &str| -> String {
+        let parts = ["groupId", "artifactId", "version"].into_iter().zip(package.split(':'));
+        parts.map(|(name, value)| format!("<{name}>{value}</{name}>")).collect()
+    };
+    let dependencies: String =
+        packages.iter().map(|package| format!("<dependency>{}</dependency>\n", elements(package))).collect();
+    format!(
+        "<project><modelVersion>4.0.0</modelVersion>{}<dependencies>\n{dependencies}</dependencies></project>\n",
+        elements("aegis:adapter:1")
+    )
+}
