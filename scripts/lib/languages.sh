@@ -1,8 +1,10 @@
 # shellcheck shell=bash
 # Lints the code in Python, Java and Go, where that language is installed. Needs say.sh, packages.sh, checks.sh and CACHE.
 
-PYTHON_CHECKERS=(ruff==0.17.8 mypy==2.5.0)
-PYTHON_CHECKERS_FOLDER=$CACHE/python-checkers-$(printf %s "${PYTHON_CHECKERS[*]}" | cksum | cut -d ' ' -f 1)
+RUFF_VERSION=0.17.8
+MYPY_VERSION=2.5.0
+PYTHON_CHECKERS=("ruff==$RUFF_VERSION" "mypy==$MYPY_VERSION")
+PYTHON_CHECKERS_FOLDER=$CACHE/ruff-$RUFF_VERSION-mypy-$MYPY_VERSION
 PYTHON_SOURCES=(server/adapters/redis_py_asyncio.py)
 PYTHON_TESTS=(server/tests/own/advisory.py server/tests/own/planted.py)
 
