@@ -5,8 +5,13 @@ use serde_json::Value;
 
 use crate::chrome::Chrome;
 
-/// A script that runs axe-core and returns its serious and critical violations.
-const FINDINGS: &str = "const done = arguments[arguments.length - 1], only = arguments[0];
+/// A script that runs axe-core and returns its serious and critical violations. Meanwhile animations jump to their
+/// end, because axe would measure the contrast of a message that is still fading in.
+const FINDINGS: &str = "const answer = arguments[arguments.length - 1], only = arguments[0];
+    const still = new CSSStyleSheet();
+    still.replaceSync('* { animation-duration: 0s !important; transition-duration: 0s !important }');
+    document.adoptedStyleSheets = [still];
+    const done = found => { document.adoptedStyleSheets = []; answer(found) };
     axe.run(document, { resultTypes: ['violations'], ...(only && { runOnly: [only] }) }).then(({ violations }) => done(violations
       .filter(({ impact }) => impact === 'serious' || impact === 'critical')
       .map(({ id, help, nodes }) => `${id}: ${help}\\n` + nodes.slice(0, 5)

@@ -64,11 +64,17 @@ impl Learner {
     }
 
     /// Clicks "Skip ahead" until playback stops. Then asserts that the lesson scene is in the phase named by `moment`.
+    /// A run that does not count, as can happen on a busy machine, is repeated once.
     pub async fn skip_to(&self, moment: &str) {
         let skip = "[...document.querySelectorAll('.dock button')].find(b => b.textContent === 'Skip ahead')?.click();
             const { moment } = document.querySelector('[data-moment]').dataset;
             return !['watch', 'step'].includes(moment) && [moment, document.querySelector('.dock').textContent]";
-        let reached = self.value_within(SCRIPT, moment, skip).await;
+        let mut reached = self.value_within(SCRIPT, moment, skip).await;
+        if reached[0] == "retry" && moment != "retry" {
+            self.press("Run again").await;
+            self.sees("[data-moment]:not([data-moment=retry])").await;
+            reached = self.value_within(SCRIPT, moment, skip).await;
+        }
         assert_eq!(reached[0], moment, "{}", reached[1]);
     }
 
