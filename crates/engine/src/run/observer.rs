@@ -266,6 +266,7 @@ async fn read_locks(
             queues.forget();
         }
         nodes.own_lock = state_watch.look(|run| run.adapters.profile.clone());
+        nodes.has_epochs = has_epochs;
         let read = read_from(lock_at, &pool, &mut nodes, &mut queues, &known, &stopped, &state_watch);
         match timeout(READ_LIMIT, read).await {
             Ok(Ok(ReadResult { readings, again, whole })) => {

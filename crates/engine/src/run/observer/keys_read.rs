@@ -74,6 +74,8 @@ pub(super) struct ReadResult {
 pub(super) struct Reader {
     /// Set if the current strategy is a user-supplied lock, whose adapter chooses its own key names.
     pub(super) own_lock: Option<locks::strategy::own::Profile>,
+    /// Whether the current strategy has epochs. Asking Postgres for them delays each reading, and most of all the first.
+    pub(super) has_epochs: bool,
     arena: Arc<Arena>,
     pool: PgPool,
     expired: Arc<Expired>,
@@ -89,6 +91,7 @@ impl Reader {
     pub(super) fn new(arena: Arc<Arena>, pool: PgPool, expired: Arc<Expired>) -> Reader {
         Reader {
             own_lock: None,
+            has_epochs: false,
             arena,
             pool,
             expired,
@@ -136,7 +139,7 @@ impl Reader {
                 Err(error) => tracing::error!(%error, "the task that reads locks from a Redis node failed"),
             }
         }
-        if !stopped.contains(&Endpoint::Postgres) {
+        if self.has_epochs && !stopped.contains(&Endpoint::Postgres) {
             self.read_epochs(known).await;
         }
         let after_us = clock::now_us();
