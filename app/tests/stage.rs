@@ -73,6 +73,7 @@ fn cards_and_caption_follow_the_calls_of_a_scenario() {
     assert_eq!((believes("C").value.as_str(), believes("C").note.as_str()), ("holds nothing", "acquire: refused"));
     let (stage, now) = at_end(&log);
     assert_eq!(caption(&stage, SETTLE, now).what, "A and B each believe that they hold the lock.");
+    assert!(stage.has_only_calls() && !at_end(&collision()).0.has_only_calls());
 }
 
 #[test]

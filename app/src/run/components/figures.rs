@@ -4,6 +4,7 @@
 use leptos::prelude::*;
 
 use super::view_state::view_state;
+use crate::run::stage::Stage;
 use crate::run::stage::view::figures::{self, Figure};
 use crate::ui::icons::Icon;
 
@@ -11,6 +12,9 @@ use crate::ui::icons::Icon;
 #[component]
 pub(super) fn Figures() -> impl IntoView {
     let state = view_state();
+    if state.peek(Stage::has_only_calls) {
+        return ().into_any();
+    }
     let [scope, pending, duplicates] =
         [figures::scope, figures::pending, figures::duplicates].map(|text| Memo::new(move |_| state.with(text)));
     let figures = Memo::new(move |_| state.with(figures::figures));

@@ -39,13 +39,15 @@ fn NewLab(previous_run: String) -> impl IntoView {
 fn WholeVerdict() -> impl IntoView {
     let state = view_state();
     let (strategies, figures) = state.peek(|stage| (setup_period::listed(&stage.history), whole_figures(stage)));
+    let tally = state.peek(|stage| !stage.has_only_calls()).then(|| {
+        view! { <span class="muted">"the whole run"</span> <Tally label="Verdict of the whole run" figures /> }
+    });
     view! {
         <h2>{state.title}</h2>
         <code>{strategies}</code>
         <a class="btn btn-s" href=format!("/runs/compare?run={}", state.id.get_value())>"Compare with …"</a>
         <span class="grow"></span>
-        <span class="muted">"the whole run"</span>
-        <Tally label="Verdict of the whole run" figures />
+        {tally}
     }
     .into_any()
 }

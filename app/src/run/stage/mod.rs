@@ -202,6 +202,12 @@ impl Stage {
         self.strategy().is_none_or(|info| !info.uses.is_empty())
     }
 
+    /// Whether the scenario calls the lock directly and runs no job, so that the verdict has nothing to count.
+    pub fn has_only_calls(&self) -> bool {
+        let replicas = || self.replicas.values();
+        replicas().any(|replica| replica.caller.is_some()) && replicas().all(|replica| replica.attempts.is_empty())
+    }
+
     /// Whether this is a step-by-step run, in which attempts stop at gates.
     pub fn is_gated(&self) -> bool {
         self.setup.gated != Gated::No
