@@ -39,7 +39,7 @@ pub(crate) fn Controls(
             <p class="st-caption" aria-live=move || if is_playing() && player.pace.get() != Pace::Quick { "off" } else { "polite" }>
                 {move || player.caption()}
             </p>
-            <p class="st-sketch">"The code is a sketch. " <a href=commands target="_blank">"See the real commands"</a></p>
+            <p class="st-sketch"><span>"The code is a sketch. "</span><a href=commands target="_blank">"See the real commands"</a></p>
             <div class="st-scrubber with-scripts">
                 {button("st-redo", "redo", "Play from the start", is_still, move || player.rewind(Pace::Reading))}
                 {button("st-prev", "right", "One change back", is_at_start, move || step(player, -1))}

@@ -15,19 +15,19 @@ pub(super) fn step(state: SceneState, fallback: AnyView) -> AnyView {
     let back = focusable_submit("btn", "back", String::new(), can_undo, "Take that back".into_any());
     let stage = state.learned.read_untracked().run.as_ref().map(|run| run.stage.clone()).unwrap_or_default();
     let hints = Memo::new(move |_| state.learned.read().hints.clone());
-    let content = view! {
-        <ol class="sent"><li class="label">"Your moves so far:"</li>{move || moves(state)}</ol>
-        <div class="dock-foot">
-            <div role="status">{move || help(hints.get())}</div>
-            {actions(state, vec![back, submit(QUIET, "open", &stage, "Start again")])}
-        </div>
-        {fallback}
-    };
     let is_all_sent = Memo::new(move |_| {
         let show = state.player.show.read();
         let last = show.frame(0, show.last_cut());
         last.is_some_and(|frame| frame.replicas.iter().all(|replica| replica.state().is_final()))
     });
+    let content = view! {
+        <ol class="sent"><li class="label">"Your moves so far:"</li>{move || moves(state)}</ol>
+        <div class="dock-foot">
+            <div role="status">{move || help(hints.get(), is_all_sent.get())}</div>
+            {actions(state, vec![back, submit(QUIET, "open", &stage, "Start again")])}
+        </div>
+        {fallback}
+    };
     let label = questions::with_guess(state, "Your move");
     let head = move || match is_all_sent.get() {
         true => heading(&label, "That was the last command. Watch it arrive."),
@@ -83,8 +83,9 @@ fn focusable_submit(
     view! { <button class=class type=kind name=name value=value aria-disabled=is_disabled>{label}</button> }.into_any()
 }
 
-fn help(hints: Option<Hints>) -> AnyView {
+fn help(hints: Option<Hints>, is_all_sent: bool) -> AnyView {
     match hints {
+        None if is_all_sent => ().into_any(),
         None => view! { <p class="reply">"That’s it. Keep stepping to the end, and watch the bank."</p> }.into_any(),
         Some(hints) if hints.is_too_late => open_hints(&hints),
         Some(Hints { texts: [nudge, pointer, moves], .. }) => {

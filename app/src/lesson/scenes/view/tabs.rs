@@ -95,11 +95,11 @@ fn status(
     let mut on_tab = all.iter().filter(|other| other.tab() == scene.id && other.is_extra == scene.is_extra);
     let is_complete = on_tab.all(|other| learned.is_complete(other));
     let result = scene.runs.first().and_then(|run| learned.results.get(&run.stage)).map(|stored| &stored.result);
-    let text = match (phase, result) {
+    let only_result = result.filter(|_| scene.runs.len() == 1);
+    let icon = if only_result.is_some_and(|result| result.is_harm) { "oct" } else { "check" };
+    let text = match (phase, only_result) {
         _ if !scene.subtitle.is_empty() => scene.subtitle.clone(),
-        (_, Some(result)) if is_complete && scene.runs.len() == 1 => {
-            return (Some(if result.is_harm { "oct" } else { "check" }), capitalized(&result.words));
-        }
+        (_, Some(result)) if is_complete => capitalized(&result.words),
         _ if is_complete && (scene.activity.is_some() || scene.picture == Picture::Test) => "Done".to_owned(),
         _ if is_complete => format!("{} runs compared", scene.runs.len()),
         (Some(Phase::Watch), _) => "Running".to_owned(),
@@ -108,5 +108,5 @@ fn status(
         _ if scene.activity.is_some() || scene.picture == Picture::Test => "Not done yet".to_owned(),
         _ => "Not run yet".to_owned(),
     };
-    (is_complete.then_some("check"), text)
+    (is_complete.then_some(icon), text)
 }
