@@ -2,7 +2,7 @@
 //! its replica surely held the lock, and from when the lock must be free of it. Both answers favour the lock, so that
 //! only a bug contradicts them.
 
-use locks::action::Request;
+use locks::action::{Direction, Request};
 
 use crate::transcript::{Answer, Call, Message, NEVER, Transcript, first_us};
 
@@ -95,6 +95,15 @@ impl<'a> Claim<'a> {
 
     pub fn releases(&self) -> impl Iterator<Item = &'a Call> {
         self.later.iter().copied().filter(|call| call.request == Request::Release)
+    }
+
+    /// The last renewal that can have set the expiry. It need not have answered.
+    pub fn last_renewal(&self) -> Option<&'a Call> {
+        let has_run = |call: &&Call| {
+            let lost_its_reply = self.transcript.messages_of(call).any(|one| one.held == Some(Direction::Reply));
+            call.success() == Some(true) || lost_its_reply || (call.answer.is_none() && self.died_us() != NEVER)
+        };
+        self.renewals().filter(has_run).last()
     }
 
     /// The store requests that the library sent by itself during this claim.

@@ -1,6 +1,7 @@
 //! Finds the first broken promise of a run. Later ones are left out, because they usually follow from the first.
 
 use locks::action::{ANSWER_LIMIT_MS, Request};
+use locks::ids::Endpoint;
 use locks::promise::Promise;
 
 use crate::claim::{self, Claim, End, Tenure};
@@ -29,6 +30,8 @@ pub enum Symptom {
     ExpiredOnArrival,
     SilentLoss,
     FreesOthersLock,
+    /// A failing renewal gave the lock away before it had told its caller.
+    RenewalLetsGo,
     TwoHolders,
     StillSends,
     FalseLoss,
@@ -40,6 +43,8 @@ pub enum Symptom {
     KeptAfterFailure,
     Oversleeps,
     Overwaits,
+    /// A call outlasted its limit, because Postgres made it wait for a replica that was held up.
+    WaitsInStore,
     /// Redis had forgotten its scripts, and the library did not load them again.
     MissesScripts,
     RefusedForGood,
@@ -73,7 +78,7 @@ pub struct Breach {
 impl Symptom {
     pub fn promise(self) -> Promise {
         match self {
-            Symptom::TwoHolders => Promise::OneHolder,
+            Symptom::TwoHolders | Symptom::RenewalLetsGo => Promise::OneHolder,
             Symptom::FreesOthersLock => Promise::HandsOff,
             Symptom::RenewsLostLock
             | Symptom::RenewalDoesNotLast
@@ -82,7 +87,7 @@ impl Symptom {
             | Symptom::SilentLoss => Promise::Truthful,
             Symptom::NotReleased | Symptom::DoesNotExpire | Symptom::KeptAfterFailure => Promise::Freed,
             Symptom::StillSends | Symptom::FalseLoss => Promise::Quiet,
-            Symptom::Oversleeps | Symptom::Overwaits => Promise::WakesUp,
+            Symptom::Oversleeps | Symptom::Overwaits | Symptom::WaitsInStore => Promise::WakesUp,
             Symptom::MissesScripts | Symptom::RefusedForGood | Symptom::Hangs | Symptom::Crashes => Promise::Recovers,
         }
     }
@@ -178,6 +183,9 @@ impl<'a> Judge<'a> {
         if !second.call.is_acquire() {
             return by_second(Symptom::RenewsLostLock);
         }
+        if let Some(renewal) = self.renewal_giving_up(&first.call.replica, second.answer.at_us) {
+            return Breach::new(Symptom::RenewalLetsGo, renewal, second.call);
+        }
         if !first.call.is_acquire() {
             return Breach::new(Symptom::RenewalDoesNotLast, first.call, second.call);
         }
@@ -191,6 +199,18 @@ impl<'a> Judge<'a> {
             from_us: call.map_or(message.at_us, |call| call.sent_us).min(first.call.sent_us),
             ..by_second(Symptom::FreesOthersLock)
         }
+    }
+
+    /// The replica's renewal that is under way at `at_us` and will fail, if it has sent another request to a store after
+    /// one that was held back.
+    fn renewal_giving_up(&self, replica: &str, at_us: u64) -> Option<&'a Call> {
+        let transcript = self.transcript;
+        let is_open = |call: &&Call| call.replica == replica && (call.sent_us..call.end_us()).contains(&at_us);
+        let call = transcript.calls.iter().find(is_open)?;
+        let held = transcript.messages_of(call).find(|message| message.held.is_some())?;
+        let mut later = transcript.messages_of(call).filter(|message| message.seq > held.seq && message.at_us < at_us);
+        let has_failed = Part::of(call) == Part::Renew && call.success() != Some(true);
+        (has_failed && later.any(|message| message.to == held.to)).then_some(call)
     }
 
     /// The last request of another replica that can have reached the store between two grants.
@@ -337,7 +357,29 @@ impl<'a> Judge<'a> {
         }
         let limit_us = call.sent_us + 2 * call.wait_us() + OVERWAIT_US;
         let overwaits = call.wait_us() > 0 && limit_us < ended_us && !self.transcript.is_disturbed(call);
-        overwaits.then(|| at(if awake_us < ended_us { Symptom::Oversleeps } else { Symptom::Overwaits }, limit_us))
+        let symptom = if awake_us < ended_us { Symptom::Oversleeps } else { Symptom::Overwaits };
+        overwaits.then(|| self.wait_in_store(call, limit_us).unwrap_or_else(|| at(symptom, limit_us)))
+    }
+
+    /// Explains a call that is overdue at `due_us`, if Postgres has kept its request waiting for as long as another
+    /// replica was held up.
+    fn wait_in_store(&self, call: &Call, due_us: u64) -> Option<Breach> {
+        let transcript = self.transcript;
+        let is_waiting = |message: &&Message| {
+            let is_unanswered = message.reply.as_ref().is_none_or(|(at_us, _)| *at_us > due_us);
+            message.to == Endpoint::Postgres && message.at_us + SLEEP_US < due_us && is_unanswered
+        };
+        let request = transcript.messages_of(call).find(is_waiting)?;
+        let mut blocks = transcript.blocks.iter().filter(|block| block.replica != call.replica);
+        let block = blocks.find(|block| block.from_us < request.at_us && block.until_us > due_us)?;
+        Some(Breach {
+            part: Part::Acquire,
+            replica: block.replica.clone(),
+            from_us: block.from_us,
+            at_us: due_us,
+            seq: request.seq,
+            ..Breach::new(Symptom::WaitsInStore, call, call)
+        })
     }
 
     /// Finds a call that never answered, although its link had long been healthy.
@@ -350,10 +392,8 @@ impl<'a> Judge<'a> {
             return None;
         }
         let is_waiter = call.wait_us() > 0 && !self.transcript.is_disturbed(call);
-        Some(Breach {
-            at_us: due_us,
-            ..Breach::new(if is_waiter { Symptom::Overwaits } else { Symptom::Hangs }, call, call)
-        })
+        let symptom = if is_waiter { Symptom::Overwaits } else { Symptom::Hangs };
+        self.wait_in_store(call, due_us).or_else(|| Some(Breach { at_us: due_us, ..Breach::new(symptom, call, call) }))
     }
 
     fn crash(&self) -> Option<Breach> {
@@ -374,11 +414,8 @@ fn not_freed(holder: &Claim<'_>, refused: &Call) -> Breach {
     if holder.died_us() == NEVER && holder.own_messages().any(|message| message.at_us > quiet_us) {
         return Breach::new(Symptom::KeptAfterFailure, last_call, refused);
     }
-    // Blame the call that last set the expiry. A renewal without an answer may have done so too.
-    let has_renewed =
-        |call: &&Call| call.success() == Some(true) || (call.answer.is_none() && holder.died_us() != NEVER);
-    let renewal = holder.renewals().filter(has_renewed).last();
-    let breach = Breach::new(Symptom::DoesNotExpire, renewal.unwrap_or(holder.acquire), refused);
+    // Blame the call that last set the expiry.
+    let breach = Breach::new(Symptom::DoesNotExpire, holder.last_renewal().unwrap_or(holder.acquire), refused);
     let has_renewed_itself = holder.renews_by_itself() && holder.own_messages().next().is_some();
     Breach { part: if has_renewed_itself { Part::Renew } else { breach.part }, ..breach }
 }

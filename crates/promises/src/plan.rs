@@ -118,6 +118,8 @@ pub(crate) enum Fault {
     LostReply,
     /// The connection is reset before.
     LostRequest,
+    /// The reply to an acquire is lost, and A tries again half a lease later.
+    LostReplyAndRetry,
     /// Redis forgets its scripts before the request arrives.
     ScriptsForgotten,
     /// The call is cancelled, and its request never arrives.
@@ -133,6 +135,7 @@ const ON_ANY_REQUEST: &[Fault] = &[
     Fault::SlowReply,
     Fault::LostReply,
     Fault::LostRequest,
+    Fault::LostReplyAndRetry,
     Fault::ScriptsForgotten,
     Fault::CancelBefore,
     Fault::CancelAfter,
@@ -311,6 +314,7 @@ impl Plan {
         for place in places(&commands, is_wait) {
             for &fault in faults {
                 let applies = match fault {
+                    Fault::LostReplyAndRetry => moment == Moment::Acquire,
                     Fault::ScriptsForgotten => is_cached_script(&place.command),
                     Fault::CancelBefore | Fault::CancelAfter => can_cancel,
                     _ => true,

@@ -199,8 +199,9 @@ impl Script<'_> {
             Fault::PasserBy => {
                 self.visit("B", self.lease_ms() + BEYOND_MS);
                 self.resume(strike, links);
-                self.renew();
+                // A program whose library renews by itself never asks, so the library must speak first.
                 self.await_own_renewal();
+                self.renew();
                 self.visit("B", 0);
                 self.release("A");
                 self.take("B", PROBE_MS);
@@ -214,6 +215,16 @@ impl Script<'_> {
                 self.await_own_renewal();
                 self.release("B");
                 self.check_recovery();
+            }
+            Fault::LostReplyAndRetry => {
+                self.reset(links);
+                self.resume(strike, links);
+                self.sleep(self.lease_ms() / 2);
+                // The first try may still meet the dead connection.
+                self.acquire(0);
+                self.acquire(0);
+                // B waits beyond the lease of the lost grant, but not beyond that of the new one.
+                self.take("B", self.lease_ms() * 3 / 4);
             }
             Fault::ScriptsForgotten => {
                 self.steps.extend(links.endpoint.iter().map(|node| Action::Node(NodeAction::ScriptFlush(*node))));
@@ -422,9 +433,11 @@ impl Script<'_> {
 
 impl Fault {
     /// What the link holds back at the struck request.
-    fn holds(self) -> Direction {
+    pub(crate) fn holds(self) -> Direction {
         match self {
-            Fault::Kill | Fault::SlowReply | Fault::LostReply | Fault::CancelAfter => Direction::Reply,
+            Fault::Kill | Fault::SlowReply | Fault::LostReply | Fault::LostReplyAndRetry | Fault::CancelAfter => {
+                Direction::Reply
+            }
             Fault::LateRequest
             | Fault::PasserBy
             | Fault::LostRequest

@@ -113,6 +113,15 @@ impl Log {
         self.step(Action::Heal { links, drop }).add(Source::Runner, Kind::FaultEnded { fault: 1, what })
     }
 
+    /// A's renewal reaches the store, and the link holds back the reply.
+    fn renew_without_reply(self) -> Log {
+        let what = Fault::Hold { replica: "A".into(), endpoint: NODE, direction: Direction::Reply };
+        let source = Source::Link { replica: "A".to_owned(), endpoint: NODE };
+        let text = "EVAL extend".to_owned();
+        let extend = Kind::AdapterTraffic { connection: 2, nth: 1, direction: Direction::Request, text, is_held: true };
+        self.add(Source::Runner, Kind::FaultBegan { fault: 1, what }).send("A", RENEW).add(source, extend)
+    }
+
     fn kill(self) -> Log {
         let what = Fault::Kill { process: ProcessName::Replica("A".into()) };
         self.add(Source::Runner, Kind::FaultBegan { fault: 2, what })
@@ -144,6 +153,14 @@ fn a_second_grant_is_a_bug_only_within_the_lease() {
     assert_eq!(holding(GRANTED).sleep(1950).call("B", LONG, GRANTED).verdict(), None);
     let renewed = holding(GRANTED).sleep(1000).call("A", RENEW, HELD).sleep(1500);
     assert_eq!(renewed.call("B", LONG, GRANTED).verdict(), Some((Symptom::RenewalDoesNotLast, Part::Renew)));
+}
+
+#[test]
+fn a_failing_renewal_must_not_give_the_lock_away_before_it_answers() {
+    let renewing = holding(GRANTED).renew_without_reply();
+    let verdict = |log: Log| log.call("B", LONG, GRANTED).answer("A", RENEW, r#"{"held":false}"#).verdict();
+    assert_eq!(verdict(renewing.clone().says("A", "EVAL unlock")), Some((Symptom::RenewalLetsGo, Part::Renew)));
+    assert_eq!(verdict(renewing), Some((Symptom::TwoHolders, Part::Acquire)));
 }
 
 #[test]
@@ -187,6 +204,8 @@ fn the_lock_must_be_free_after_a_release_and_a_lease_after_a_crash() {
         probe(holding(GRANTED).call("A", RENEW, HELD).kill().sleep(2900)),
         Some((Symptom::DoesNotExpire, Part::Renew))
     );
+    let unanswered = holding(GRANTED).renew_without_reply().heal(true).answer("A", RENEW, ERROR);
+    assert_eq!(probe(unanswered.sleep(2900)), Some((Symptom::DoesNotExpire, Part::Renew)));
     assert_eq!(probe(holding(RENEWS).sleep(9000)), None);
     assert_eq!(probe(holding(r#"{"granted":true,"lease_ms":5000}"#).kill().sleep(2900)), None);
 }
@@ -216,6 +235,22 @@ fn a_waiter_must_wake_up_and_keep_its_limit() {
     let stale = woken(1).answer_until("A", WAITS, GRANTED, Some(At(2000)));
     assert_eq!(stale.verdict(), Some((Symptom::ExpiredOnArrival, Part::Acquire)));
     assert_eq!(waiting.sleep(16_000).verdict(), Some((Symptom::Overwaits, Part::Acquire)));
+}
+
+#[test]
+fn a_wait_inside_postgres_is_blamed_on_the_replica_that_is_held_up() {
+    let blame = |log: Log, request| {
+        let source = Source::Link { replica: "B".to_owned(), endpoint: Endpoint::Postgres };
+        let text = "UPDATE locks".to_owned();
+        let update =
+            Kind::AdapterTraffic { connection: 2, nth: 1, direction: Direction::Request, text, is_held: false };
+        let breach = first_breach(&log.send("B", request).add(source, update).sleep(19_000).transcript());
+        breach.map(|breach| (breach.symptom, breach.replica))
+    };
+    for request in [WAITS, LONG] {
+        assert_eq!(blame(holding(RENEWS).cut(), request), Some((Symptom::WaitsInStore, "A".to_owned())));
+    }
+    assert_eq!(blame(holding(RENEWS), WAITS), Some((Symptom::Overwaits, "B".to_owned())));
 }
 
 #[test]
@@ -268,6 +303,15 @@ fn every_planned_run_is_a_valid_scenario_file() {
             assert_eq!(read.expect, scenario.expect);
         }
     }
+}
+
+#[test]
+fn a_library_that_renews_by_itself_must_report_a_loss_before_it_is_asked() {
+    let rehearsed = holding(RENEWS).transcript();
+    let strikes = plan::strikes(&Profile { uses: vec![NODE], ..Profile::default() }, [&rehearsed; 4]).unwrap();
+    let steps = strikes.iter().find(|trial| trial.title().contains("B had come and gone")).unwrap().steps();
+    let asked = steps.iter().position(|step| matches!(step, Action::Call(call) if call.request == RENEW)).unwrap();
+    assert!(matches!(steps[asked - 1], Action::Wait(Wait::Ms(2700..))), "{steps:?}");
 }
 
 #[test]

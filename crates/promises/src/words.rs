@@ -5,21 +5,28 @@ use locks::promise::Promise;
 
 use crate::judge::{Breach, Part, Symptom};
 use crate::plan::{Fault, Moment, Place, Play, Strike, Trial, Workload};
-use crate::transcript::{Message, Transcript};
+use crate::transcript::{Message, NEVER, Transcript};
 
 /// The most lines of an excerpt. A longer one loses its middle.
 const MAX_LINES: usize = 12;
 const MAX_WORD: usize = 28;
 const MAX_WORDS: usize = 8;
 
+/// How far B had come with the lock before a late message arrived.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Rival {
+    Stuck,
+    Asked,
+    Got,
+}
+
 impl Trial {
     /// Says what the run does, without a full stop.
     pub fn title(&self) -> String {
-        self.story("asked for")
+        self.story(Rival::Asked)
     }
 
-    /// `rival` says what B had done with the lock before a late message arrived.
-    fn story(&self, rival: &str) -> String {
+    fn story(&self, rival: Rival) -> String {
         let text = match &self.play {
             Play::Struck(strike) => strike.story(rival),
             Play::Healthy(Workload::Hold) => "Without any fault, A acquired, renewed and released the lock".to_owned(),
@@ -35,7 +42,11 @@ impl Trial {
 
     /// Names the place and the consequence in one sentence.
     pub fn sentence(&self, breach: &Breach) -> String {
-        let rival = if breach.other == "B" && breach.symptom.promise() != Promise::Freed { "got" } else { "asked for" };
+        let rival = match breach.symptom {
+            Symptom::WaitsInStore => Rival::Stuck,
+            symptom if breach.other == "B" && symptom.promise() != Promise::Freed => Rival::Got,
+            _ => Rival::Asked,
+        };
         format!("{}, and {}.", self.story(rival), breach.consequence())
     }
 
@@ -64,6 +75,10 @@ impl Trial {
                 "A lock that lives in a session ends with it. After a reconnect, ask the store who holds the lock, and \
                  report it as lost unless that is still you."
             }
+            (Symptom::TwoHolders, _) if strike.is_some_and(|strike| strike.fault == Fault::LostReplyAndRetry) => {
+                "If an acquire finds the token of its own earlier try, it must set the expiry anew before it answers. \
+                 Or use a fresh token for each try."
+            }
             (Symptom::TwoHolders, _) => {
                 "Check and take the lock in one atomic step, such as SET NX or an UPDATE with a condition, and make \
                  sure that the expiry is as long as the lease."
@@ -76,6 +91,10 @@ impl Trial {
             (Symptom::FreesOthersLock | Symptom::RenewsLostLock, _) => {
                 "When an acquire fails or gives up, remove only what carries its own token. A waiter must check again \
                  who holds the lock whenever it is woken."
+            }
+            (Symptom::RenewalLetsGo, _) => {
+                "When a renewal fails, leave the lock in the store and tell the caller. Its work relies on the old lease \
+                 until then."
             }
             (Symptom::RenewalDoesNotLast, _) => {
                 "Let each renewal set the expiry to a whole lease from now, in the unit that the store expects."
@@ -111,6 +130,10 @@ impl Trial {
                  lease ends."
             }
             (Symptom::Overwaits, _) => "Compare the time with the caller's limit after every try, and give up then.",
+            (Symptom::WaitsInStore, _) => {
+                "An open transaction keeps its row locks, whatever the lease says. Change the lock in one statement \
+                 that commits by itself, or set lock_timeout and idle_in_transaction_session_timeout."
+            }
             (Symptom::MissesScripts, _) => {
                 "When Redis answers NOSCRIPT, send the script again with EVAL or SCRIPT LOAD."
             }
@@ -165,7 +188,7 @@ impl Strike {
     /// Whether the fault falls between two requests of one call.
     fn splits_call(&self) -> bool {
         let is_loop = matches!(self.moment, Moment::Wait | Moment::GiveUp | Moment::OwnRenewal);
-        let comes_after = matches!(self.fault, Fault::Kill | Fault::SlowReply | Fault::LostReply | Fault::CancelAfter);
+        let comes_after = self.fault.holds() == Direction::Reply;
         self.place
             .as_ref()
             .is_some_and(|place| !is_loop && if comes_after { place.nth < place.of } else { place.nth > 1 })
@@ -175,11 +198,15 @@ impl Strike {
         matches!(self.fault, Fault::CancelBefore | Fault::CancelAfter)
     }
 
-    fn story(&self, rival: &str) -> String {
-        let Some(Place { nth, command, .. }) = &self.place else { return self.quiet_story().to_owned() };
+    fn story(&self, rival: Rival) -> String {
+        let Some(Place { nth, command, .. }) = &self.place else { return self.quiet_story(rival).to_owned() };
         let nodes = if self.is_subset { format!(" on {} of the five nodes", self.links.len()) } else { String::new() };
         let request = format!("request {nth} of {} (`{command}`){nodes}", self.moment.words());
+        let is_stuck = rival == Rival::Stuck;
+        let rival = if rival == Rival::Got { "got" } else { "asked for" };
         match (self.fault, self.moment) {
+            (Fault::LateRequest | Fault::PasserBy, _) if is_stuck => format!("{request} was held up"),
+            (Fault::SlowReply, _) if is_stuck => format!("the reply to {request} was held up"),
             (Fault::Kill, _) => format!("A was killed after {request}"),
             (Fault::LateRequest, Moment::Wait | Moment::GiveUp) => format!("{request} arrived after B had released"),
             (Fault::LateRequest, _) => format!("{request} arrived after B had {rival} the lock"),
@@ -187,6 +214,7 @@ impl Strike {
             (Fault::SlowReply, Moment::OwnRenewal) => format!("the reply to {request} came during A's release"),
             (Fault::SlowReply, _) => format!("the reply to {request} came after B had {rival} the lock"),
             (Fault::LostReply, _) => format!("the connection was reset after {request}"),
+            (Fault::LostReplyAndRetry, _) => format!("A tried again after the reply to {request} was lost"),
             (Fault::LostRequest, _) => format!("the connection was reset before {request} arrived"),
             (Fault::ScriptsForgotten, _) => format!("Redis forgot its scripts before {request}"),
             (Fault::CancelBefore, _) => format!("the call was cancelled before {request} arrived"),
@@ -194,8 +222,9 @@ impl Strike {
         }
     }
 
-    fn quiet_story(&self) -> &'static str {
+    fn quiet_story(&self, rival: Rival) -> &'static str {
         match (self.fault, self.moment) {
+            _ if rival == Rival::Stuck => "A was cut off",
             (_, Moment::Waiting) => "A was cut off for a lease while it waited",
             (Fault::Kill, _) => "A was killed after it had held the lock for a while",
             (Fault::LateRequest, _) => "A was cut off until its lease was over",
@@ -213,6 +242,7 @@ impl Breach {
         let part = self.part.name();
         match self.symptom {
             Symptom::TwoHolders => format!("{replica} was granted the lock while {other} held it"),
+            Symptom::RenewalLetsGo => format!("the failing renew let {other} in before it had told {replica}"),
             Symptom::FreesOthersLock => format!("{replica}'s {part} freed {other}'s lock"),
             Symptom::RenewsLostLock => format!("{replica}'s renew answered \"held\" although {other} had got the lock"),
             Symptom::RenewalDoesNotLast => {
@@ -228,6 +258,7 @@ impl Breach {
             Symptom::FalseLoss => format!("{replica} reported the lock as lost after it had released it"),
             Symptom::Oversleeps => format!("{replica} slept on for seconds although the lock was free"),
             Symptom::Overwaits => format!("{replica}'s acquire went on waiting long after wait_ms had passed"),
+            Symptom::WaitsInStore => format!("{other}'s call waited for {replica} inside Postgres, far past its limit"),
             Symptom::MissesScripts => format!("{replica} kept failing with NOSCRIPT, although the lock was free"),
             Symptom::RefusedForGood => format!("{replica} was refused the free lock again and again"),
             Symptom::Hangs => format!("{replica}'s {part} never returned, although its link was healthy again"),
@@ -239,7 +270,9 @@ impl Breach {
     pub fn excerpt(&self, transcript: &Transcript) -> Vec<String> {
         let held = transcript.messages.iter().find(|message| message.held.is_some());
         let from_us = held.map_or(self.from_us, |message| message.at_us.min(self.from_us));
-        let mut lines = lines(transcript);
+        // If the breach is a wait, a reply that came after it would hide what it waited for.
+        let is_wait = matches!(self.symptom, Symptom::WaitsInStore | Symptom::Overwaits | Symptom::Hangs);
+        let mut lines = lines(transcript, if is_wait { self.at_us } else { NEVER });
         lines.retain(|line| (from_us..=self.at_us).contains(&line.at_us));
         lines.sort_by_key(|line| line.at_us);
         // A polling loop, or one request to several nodes, is shown once.
@@ -259,9 +292,9 @@ struct Line {
     text: String,
 }
 
-fn lines(transcript: &Transcript) -> Vec<Line> {
+fn lines(transcript: &Transcript, until_us: u64) -> Vec<Line> {
     let line = |at_us, text: String| Line { at_us, gist: text.clone(), text };
-    let mut lines: Vec<Line> = transcript.messages.iter().map(request_line).collect();
+    let mut lines: Vec<Line> = transcript.messages.iter().map(|message| request_line(message, until_us)).collect();
     for call in &transcript.calls {
         let name = call.request.name();
         lines.extend(
@@ -279,9 +312,10 @@ fn lines(transcript: &Transcript) -> Vec<Line> {
     lines
 }
 
-fn request_line(message: &Message) -> Line {
-    let (replied_us, reply) =
-        message.reply.as_ref().map_or((message.at_us, "no reply"), |(at_us, text)| (*at_us, text));
+/// Shows the reply only if it had come by `until_us`.
+fn request_line(message: &Message, until_us: u64) -> Line {
+    let reply = message.reply.as_ref().filter(|(at_us, _)| *at_us <= until_us);
+    let (replied_us, reply) = reply.map_or((message.at_us, "no reply"), |(at_us, text)| (*at_us, text));
     let (at_us, note) = match message.held {
         Some(Direction::Request) => (replied_us, "  (held back)"),
         Some(Direction::Reply) => (message.at_us, "  (reply held back)"),

@@ -56,9 +56,10 @@ pub fn main(args: Args) -> ExitCode {
 
 impl Args {
     fn program(&self) -> Result<Program, String> {
-        match &self.lock {
-            Some(name) => gallery::find(name)?.program(),
-            None => lock_options::program(&self.command, Path::new(".")),
+        let Some(name) = &self.lock else { return lock_options::program(&self.command, Path::new(".")) };
+        match name.split_once('=') {
+            Some((_, command)) => Err(format!("write the command after two dashes: aegis lock test -- {command}")),
+            None => gallery::find(name)?.program(),
         }
     }
 

@@ -53,6 +53,13 @@ fn release_in_two_requests_is_found_and_its_run_and_regression_test_work() {
 
 #[test]
 #[ignore = "scripts/test --all"]
+fn retry_that_takes_over_an_old_lease_is_found() {
+    let found = finding(&folder(), "", "redis knows-its-token");
+    assert_says(&found, &["one-holder", "A tried again after the reply", "set the expiry anew"]);
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
 fn wrong_quorum_count_is_found() {
     let text = folder().run(1, "lock test -- python3 -S planted.py quorum half-is-enough");
     assert!(
@@ -89,6 +96,7 @@ fn bad_input_is_refused_before_any_run() {
         ("--junit no/report.xml -- python3 lock.py", "choose a writable file"),
         ("--record lock.py -- python3 lock.py", "choose a writable folder"),
         ("--lock redis", "choose from redis-py"),
+        ("--lock mine='python3 lock.py'", "aegis lock test -- python3 lock.py"),
         ("--junit report.xml -- python3 lock.py exits", "exited by itself"),
     ] {
         let text = folder.run(2, &format!("lock test {options}"));

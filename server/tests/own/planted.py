@@ -10,6 +10,7 @@ from urllib.parse import urlparse
 
 store, *bugs = sys.argv[1:]
 IF_OURS = "return redis.call('get', KEYS[1]) == ARGV[1] and redis.call(%s) or 0"
+PROCESS = uuid.uuid4().hex
 
 
 def connect(address):
@@ -37,7 +38,8 @@ def sized(data):
 
 class Redis:
     def __init__(self, ask):
-        self.servers = [connect(url) for url in ask["redis"][: 5 if store == "quorum" else 1]]
+        self.urls = ask["redis"][: 5 if store == "quorum" else 1]
+        self.servers = [connect(url) for url in self.urls]
         self.uses = [f"redis-{node + 1}" for node in range(len(self.servers))]
         self.quorum = len(self.servers) // 2 + ("half-is-enough" not in bugs)
 
@@ -49,6 +51,8 @@ class Redis:
         except OSError:
             answer = ""
         if not answer:
+            if "knows-its-token" in bugs:
+                self.servers = [connect(url) for url in self.urls]
             raise ConnectionError("Redis closed the connection")
         return answer
 
@@ -56,11 +60,13 @@ class Redis:
         return [self.ask(server, *words) for server in self.servers].count(yes) >= self.quorum
 
     def take(self, key, lease_ms):
-        self.token = uuid.uuid4().hex
+        self.token = PROCESS if "knows-its-token" in bugs else uuid.uuid4().hex
         if "expire-later" in bugs:
             return self.agree(":1", "SETNX", key, self.token) and self.agree(":1", "PEXPIRE", key, lease_ms)
         if self.agree("+OK", "SET", key, self.token, "NX", "PX", lease_ms):
             return {}
+        if "knows-its-token" in bugs:
+            return self.agree(":1", "EVAL", IF_OURS % "'exists', KEYS[1]", 1, key, self.token)
         self.agree(":1", "EVAL", IF_OURS % "'del', KEYS[1]", 1, key, self.token)
         return False
 
