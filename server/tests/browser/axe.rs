@@ -9,7 +9,7 @@ use crate::chrome::Chrome;
 /// end, because axe would measure the contrast of a message that is still fading in.
 const FINDINGS: &str = "const answer = arguments[arguments.length - 1], only = arguments[0];
     const still = new CSSStyleSheet();
-    still.replaceSync('* { animation-duration: 0s !important; transition-duration: 0s !important }');
+    still.replaceSync('* { animation-duration: 0s !important; animation-delay: 0s !important; transition: none !important }');
     document.adoptedStyleSheets = [still];
     const done = found => { document.adoptedStyleSheets = []; answer(found) };
     axe.run(document, { resultTypes: ['violations'], ...(only && { runOnly: [only] }) }).then(({ violations }) => done(violations
