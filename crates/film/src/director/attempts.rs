@@ -125,9 +125,12 @@ impl Director {
             }
             return self.join_frame(Change::TimedOut(verb), name, None);
         };
-        // A claim's first look may only insert the row. A quorum lock also releases on nodes that are down.
-        let is_first_look = verb == Verb::Look && answer == Answer::No && self.film.scenery.store == StoreKind::Claim;
-        if is_first_look || (verb == Verb::Release && answer == Answer::Error && !self.now.store.nodes.is_empty()) {
+        // A claim's first look may only insert the row. The look that follows counts as its retry, and so gets no frame.
+        if verb == Verb::Look && answer == Answer::No && self.film.scenery.store == StoreKind::Claim {
+            return self.heard.entry(name.to_owned()).or_default().push((verb, command));
+        }
+        // A quorum lock also releases on nodes that are down.
+        if verb == Verb::Release && answer == Answer::Error && !self.now.store.nodes.is_empty() {
             return;
         }
         let message = Message { reply: Some(text), ..command };
