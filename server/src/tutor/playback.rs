@@ -94,13 +94,23 @@ impl Playback {
         if let Some((cut, caption)) = stop.zip(self.text.stop_captions.get(self.scene.id)) {
             show.cuts[cut].caption.clone_from(caption);
         }
-        match stop.filter(|_| must_stop && !matches!(status, RunStatus::Failed(_))) {
-            Some(cut) => {
+        if !must_stop {
+            return (show, status);
+        }
+        let status = if stop.is_none() && status == RunStatus::Ended { self.missed() } else { status };
+        match (status, stop) {
+            (failed @ RunStatus::Failed(_), _) => {
+                // Playing on would give away the answer. A run that the learner has stepped has been seen already.
+                if self.scene.picture != Picture::ByHand {
+                    show.end_at(0);
+                }
+                (show, failed)
+            }
+            (_, Some(cut)) => {
                 show.end_at(cut);
                 (show, RunStatus::Stopped)
             }
-            None if must_stop && status == RunStatus::Ended => (show, self.missed()),
-            None => (show, status),
+            (status, None) => (show, status),
         }
     }
 
@@ -173,5 +183,27 @@ impl Playback {
     fn missed(&self) -> RunStatus {
         let why = if self.scene.picture == Picture::ByHand { "This order didn’t get you there." } else { UNEXPECTED };
         RunStatus::Failed(why.to_owned())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tutor::service::text;
+
+    #[test]
+    fn a_run_that_does_not_count_keeps_the_answer_to_its_open_question() {
+        let step = course::lesson::step(4).unwrap();
+        let setup = stages::find("lost-reply").unwrap().setup;
+        for status in [RunStatus::Ended, RunStatus::Failed("too slow".to_owned())] {
+            let mut run = Recording::before(&setup, status);
+            run.film.frames.resize(5, run.film.frames[0].clone());
+            let text = text(step).unwrap();
+            let playback = Playback { step, text, scene: step.scene("reply").unwrap(), runs: vec![run] };
+            let (show, status) = playback.visible(true);
+            assert!(matches!(status, RunStatus::Failed(_)));
+            assert_eq!(show.cuts.len(), 1);
+            assert_eq!(playback.visible(false).0.cuts.len(), 5);
+        }
     }
 }
