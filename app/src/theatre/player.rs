@@ -13,7 +13,7 @@ const TICK: Duration = Duration::from_millis(40);
 /// The shortest time for which a cut is shown.
 const CUT_MS: f64 = 1700.0;
 /// A long caption stays for this long per letter.
-const LETTER_MS: f64 = 30.0;
+const LETTER_MS: f64 = 36.0;
 /// The time for which a cut is shown if the learner has asked for it by stepping a replica.
 const QUICK_CUT_MS: f64 = 900.0;
 /// The time in which a message finishes its trip, before the next cut shows what it has caused.

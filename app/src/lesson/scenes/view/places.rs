@@ -1,6 +1,8 @@
 //! The picture of step 2: a tick's way through the scheduler, and how far each replica gets with the lock in each of
 //! three places.
 
+use std::collections::BTreeSet;
+
 use film::{Frame, Replica};
 use leptos::prelude::*;
 use locks::machine::TaskState;
@@ -65,7 +67,7 @@ fn scheduler(state: SceneState, picked: Memo<Option<usize>>) -> AnyView {
         view! {
             <div class=format!("way-replica at-{index} {}", colour(name))>
                 {badge(name)}
-                {part("binder", "Binder", "sets a timer for each row")}
+                {part("binder", "Binder", "gives each schedule a timer")}
                 {part("timer", "Timer", "fires the tick")}
                 {part("handler", "Handler", "settleInvoices()")}
             </div>
@@ -163,8 +165,9 @@ fn memory(frame: &Frame, place: Place) -> String {
             frame.store.holder().map_or("The lock is free".to_owned(), |one| format!("{} holds it", one.replica))
         }
         Place::Bank => {
-            let keys: Vec<String> = frame.bank.accepted().map(|payment| frame.tick_name(payment.tick)).collect();
-            if keys.is_empty() { "No key yet".to_owned() } else { format!("Keys paid: {}", keys.join(", ")) }
+            let ticks: BTreeSet<usize> = frame.bank.accepted().map(|payment| payment.tick).collect();
+            let names: Vec<String> = ticks.into_iter().map(|tick| frame.tick_name(tick)).collect();
+            if names.is_empty() { "No key yet".to_owned() } else { format!("Ticks paid: {}", names.join(" and ")) }
         }
     }
 }
