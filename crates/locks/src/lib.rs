@@ -20,9 +20,11 @@
 //! | [`role`] | which replica holds a lock and which ones wait for it, computed from the event log |
 //! | [`matrix`] | whether a lock covers a failure, computed from a verdict |
 //! | [`promise`] | what every lock promises, whatever its kind |
+//! | [`application`] | what the log says about a user's application |
 //! | [`harm`] | what the search "How can this break?" looks for |
 
 pub mod action;
+pub mod application;
 pub mod catalog;
 pub mod event;
 pub mod guard;

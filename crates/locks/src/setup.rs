@@ -266,6 +266,9 @@ pub struct Setup {
     /// The user-supplied locks that the run may use, by name. Only the server sets this field; a scenario file cannot.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub own_locks: BTreeMap<String, Profile>,
+    /// Set if copies of a user's application run in place of the lab's replicas. A scenario file cannot set it either.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub application: Option<crate::application::Profile>,
 }
 
 fn is_zero(ms: &u64) -> bool {
@@ -301,6 +304,7 @@ impl Default for Setup {
             schedules: Vec::new(),
             start_time: None,
             own_locks: BTreeMap::new(),
+            application: None,
         }
     }
 }
@@ -349,7 +353,8 @@ impl Setup {
 
     /// Describes the strategy `name`, which may be built in or supplied by the user.
     pub fn info(&self, name: &StrategyName) -> Option<Info> {
-        self.profile(name).map(Profile::info).or_else(|| strategy::info(&name.strategy).copied())
+        let of_user = self.application.map(|application| application.info()).or(self.profile(name).map(Profile::info));
+        of_user.or_else(|| strategy::info(&name.strategy).copied())
     }
 
     /// Returns the configured schedules, or the default ones if none are configured.

@@ -97,6 +97,7 @@ fn clause(event: &Event) -> String {
             format!("{who} passed on a {}{of}", message(*direction))
         }
         Kind::AdapterTraffic { direction, text, .. } => format!("{who} saw the {} `{text}`", message(*direction)),
+        Kind::Application { note } => format!("{who} noted: {note}"),
         Kind::AdapterOutput { text } => format!("{who}'s adapter wrote: {text}"),
         Kind::AdapterFailed { name, text, .. } => format!("{name}'s adapter failed: {text}"),
         Kind::StoreSays { lock, state, owner, .. } => {

@@ -10,6 +10,7 @@ use super::{
     EffectAnswer, Fault, LoggedWhy, Param, Problem, ProcessName, ProcessState, Reply, Schedule, StoreCommand, WorkEnd,
 };
 use crate::action::{Action, Direction};
+use crate::application::Note;
 use crate::ids::{AttemptId, CommandId, Endpoint, Gate, LockName, SinkName, Slot, Token};
 use crate::machine::{LockState, Outcome, TaskState};
 use crate::setup::{Setup, SetupChange};
@@ -298,7 +299,7 @@ pub enum Kind {
 
     // Events about the adapter programs of user-supplied locks. Requests to an adapter and its replies are logged as
     // `sent` and `answered`.
-    /// A link saw a message between an adapter and a store.
+    /// A link saw a message between a store and an adapter or a user's application.
     AdapterTraffic {
         connection: u64,
         /// The number of the request within its connection. A reply has the same number as its request.
@@ -390,6 +391,11 @@ pub enum Kind {
         attempt: AttemptId,
         slot: Slot,
         lock: LockName,
+    },
+
+    /// An event that only the run of a user's application has.
+    Application {
+        note: Note,
     },
 }
 

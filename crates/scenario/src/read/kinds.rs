@@ -48,6 +48,7 @@ pub(super) const KINDS: &[(&str, &[&str])] = &[
     ("audited", &["attempt", "slot", "outcome", "epoch"]),
     ("effect_settled", &["attempt", "lock", "slot", "epoch", "answer", "nth"]),
     ("slot_taken", &["attempt", "slot", "lock"]),
+    ("application", &["note"]),
 ];
 
 /// The fields of a kind of event. `None` if the kind does not exist.

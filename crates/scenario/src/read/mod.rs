@@ -19,7 +19,7 @@ mod syntax;
 #[cfg(test)]
 mod tests;
 mod typed;
-pub(crate) mod values;
+pub mod values;
 
 use std::collections::BTreeSet;
 

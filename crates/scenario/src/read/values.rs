@@ -21,7 +21,7 @@ pub(crate) const SHIFTS_MS: RangeInclusive<i64> = -(DAY_MS as i64)..=DAY_MS as i
 /// The maximum length of a list of names. It is several times the number of replicas that a run can have.
 pub(crate) const MAX_NAMES: usize = 200;
 
-pub(crate) fn text(node: &Node, name: &str, problems: &mut Problems) -> Option<String> {
+pub fn text(node: &Node, name: &str, problems: &mut Problems) -> Option<String> {
     match &node.value {
         Value::Text(text) => Some(text.clone()),
         _ => {
@@ -31,7 +31,7 @@ pub(crate) fn text(node: &Node, name: &str, problems: &mut Problems) -> Option<S
     }
 }
 
-pub(crate) fn flag(node: &Node, name: &str, problems: &mut Problems) -> Option<bool> {
+pub fn flag(node: &Node, name: &str, problems: &mut Problems) -> Option<bool> {
     if let Value::Bool(flag) = node.value {
         return Some(flag);
     }
@@ -49,7 +49,7 @@ pub(crate) fn unquoted(node: &Node, allowed: &str) -> String {
     }
 }
 
-pub(crate) fn number<N>(node: &Node, name: &str, limits: RangeInclusive<N>, problems: &mut Problems) -> Option<N>
+pub fn number<N>(node: &Node, name: &str, limits: RangeInclusive<N>, problems: &mut Problems) -> Option<N>
 where
     N: Copy + Into<i128> + TryFrom<i128> + std::fmt::Display,
 {
@@ -69,7 +69,7 @@ where
 }
 
 /// Parses one of the keywords in `words`, ignoring case.
-pub(crate) fn word<T: Copy>(node: &Node, name: &str, words: &[(&str, T)], problems: &mut Problems) -> Option<T> {
+pub fn word<T: Copy>(node: &Node, name: &str, words: &[(&str, T)], problems: &mut Problems) -> Option<T> {
     let names = || words.iter().map(|(word, _)| *word);
     let Value::Text(text) = &node.value else {
         problems.add(&node.span, format!("`{name}` must be text, not {}", node.kind()), list(names()));

@@ -1,0 +1,154 @@
+//! Finds what is wrong with an application's set-up. A set-up with such a flaw would get a verdict that means nothing.
+
+use locks::application::{Mishap, Naming, Store, Trial};
+use locks::event::EndReason;
+
+use crate::history::{History, Job};
+use crate::words::{listed, seconds};
+
+/// Describes the first flaw that the run shows, with its remedy.
+pub fn flaw(history: &History) -> Option<String> {
+    if let Some((_, text)) = history.mishaps.iter().find(|(mishap, _)| mishap.spoils_the_run()) {
+        return Some(text.clone());
+    }
+    if history.bypasses_links() {
+        return Some(bypass(history));
+    }
+    // A run that was disturbed or broken off says nothing about what the application fails to do.
+    if history.trouble.is_some() || matches!(history.ended, None | Some(EndReason::Interrupted)) {
+        return None;
+    }
+    let Some(watching_ms) = history.watching_ms() else { return Some(never_runs(history)) };
+    let of_kind = |kind| history.mishaps.iter().find(|(mishap, _)| *mishap == kind).map(|(_, text)| text.clone());
+    let healthy = || of_kind(Mishap::KeyReused).or_else(|| other_period(history, watching_ms));
+    (history.trial == Trial::Healthy).then(healthy).flatten()
+}
+
+/// Lists what the run has shown to work.
+pub fn passed(history: &History) -> Vec<String> {
+    let jobs = history.jobs();
+    let profile = &history.profile;
+    let Some(job) = jobs.iter().find(|job| job.is_complete) else { return Vec::new() };
+    let mut lines = vec!["The application starts, and its job calls the bank.".to_owned()];
+    if profile.store != Store::None && !history.bypasses_links() {
+        lines.push(format!("It reaches {} through the lab's links.", profile.store.name()));
+    }
+    if history.ended == Some(EndReason::Done) && flaw(history).is_none() {
+        lines.push(format!("The job runs every {}.", seconds(profile.period_ms())));
+    }
+    match job.naming {
+        Naming::Slot { .. } => lines.push("The job names its tick with `slot`.".to_owned()),
+        Naming::Key => lines.push("The job names its tick with `key`.".to_owned()),
+        Naming::Arrival => {}
+    }
+    lines
+}
+
+fn bypass(history: &History) -> String {
+    let store = history.profile.store;
+    let is_used = |other: &Store| other.endpoint().is_some_and(|other| history.stores_used.contains(&other));
+    if let Some(used) = Store::ALL.into_iter().find(is_used).map(Store::name) {
+        return format!("The application talks to {used}, but not to {}. Write store = \"{used}\".", store.name());
+    }
+    let variables = if store == Store::Redis { "REDIS_URL" } else { "DATABASE_URL or JDBC_DATABASE_URL" };
+    format!(
+        "The job ran, but no request reached {} through the lab's links, so no fault would hit it. The application \
+         may be using a store of your own. Let it take its address from {variables}, or write store = \"none\".",
+        store.name()
+    )
+}
+
+/// Explains why judging never began.
+fn never_runs(history: &History) -> String {
+    let jobs = history.jobs();
+    let exit = history.mishaps.iter().rfind(|(mishap, _)| *mishap == Mishap::Exited);
+    let down = history.down();
+    match exit {
+        Some((_, text)) if history.keeps_exiting() || !down.is_empty() => {
+            format!("The application does not start, or does not stay in the foreground. {text}")
+        }
+        _ if jobs.is_empty() && !down.is_empty() => format!(
+            "The application showed no sign of life: {} neither talked to a store nor called $AEGIS_JOB_URL. It may \
+             hang, or use a store of your own. If it only waits for its first tick, let it call $AEGIS_JOB_URL/ready \
+             once it has started.",
+            listed(down)
+        ),
+        _ if jobs.is_empty() => format!(
+            "The application starts, but never calls the job. Let the job request $AEGIS_JOB_URL/run, and check that \
+             its period is {}.",
+            seconds(history.profile.period_ms())
+        ),
+        _ if !jobs.iter().any(Job::has_paid) => {
+            "The job begins, but never gets to its effect. /run answers with redirects, so the HTTP client must follow \
+             them (curl -L) and have no timeout. After /begin, the job must call /effect itself."
+                .to_owned()
+        }
+        _ if !jobs.iter().any(|job| job.is_complete) => {
+            "The job pays, but never ends. After /effect, it must call /end.".to_owned()
+        }
+        _ if !down.is_empty() => format!(
+            "The job runs, but {} showed no sign of life. Let each replica call $AEGIS_JOB_URL/ready once it has \
+             started.",
+            listed(down)
+        ),
+        _ if !jobs.iter().any(|job| history.is_on_time(job)) => {
+            "The job's `slot` is always more than a period in the past. Send the planned time of this tick, in UTC."
+                .to_owned()
+        }
+        _ => runs_too_rarely(history),
+    }
+}
+
+fn runs_too_rarely(history: &History) -> String {
+    let period = seconds(history.profile.period_ms());
+    format!("The job ran, but not again although several periods of {period} passed. Check `period_s`.")
+}
+
+/// The planned time of a job if it sends one, and else the time of its call.
+fn time_of(job: &Job) -> i64 {
+    match job.naming {
+        Naming::Slot { given_ms } => given_ms,
+        Naming::Key | Naming::Arrival => job.began_ms,
+    }
+}
+
+/// The intervals between the jobs. Jobs that follow each other within a moment count as one.
+fn intervals<'a>(jobs: impl Iterator<Item = &'a Job<'a>>, moment_ms: i64) -> Vec<i64> {
+    let mut times: Vec<i64> = jobs.map(time_of).collect();
+    times.sort_unstable();
+    times.dedup_by(|later, earlier| *later - *earlier < moment_ms);
+    times.windows(2).map(|pair| pair[1] - pair[0]).collect()
+}
+
+fn other_period(history: &History, watching_ms: i64) -> Option<String> {
+    let profile = &history.profile;
+    let period_ms = profile.period_ms();
+    let moment_ms = (period_ms / 4).min(900);
+    let all = history.jobs();
+    // The job that completed the start counts too.
+    let first = all.iter().rposition(|job| job.began_ms < watching_ms)?;
+    let jobs = &all[first..];
+    let between = intervals(jobs.iter(), moment_ms);
+    let Some(shortest_ms) = between.iter().copied().min() else { return Some(runs_too_rarely(history)) };
+    let mean_ms = between.iter().sum::<i64>() / between.len() as i64;
+
+    // Replicas that do not coordinate also cause short intervals, but each of them keeps the period.
+    let is_hasty = |job: &Job| {
+        let own = jobs.iter().filter(|other| other.replica == job.replica);
+        intervals(own, moment_ms).iter().any(|ms| *ms < period_ms * 3 / 4)
+    };
+    let are_planned = jobs.iter().all(|job| matches!(job.naming, Naming::Slot { given_ms } if given_ms % 1000 == 0));
+    let is_shorter = mean_ms < period_ms * 3 / 4 && ((are_planned && profile.is_aligned) || jobs.iter().any(is_hasty));
+    if is_shorter || shortest_ms > period_ms * 7 / 5 {
+        let (real, declared) = (seconds(if is_shorter { mean_ms } else { shortest_ms }), profile.period_s);
+        return Some(format!("The job runs about every {real}, but `period_s` is {declared}. Change one of them."));
+    }
+    let drifts = profile.is_aligned && between.len() > 1 && shortest_ms > period_ms + profile.work_ms() * 3 / 4;
+    drifts.then(|| {
+        format!(
+            "The job runs about every {}, so it seems to count from its previous run, not from the clock. Write \
+             aligned = false, or correct `period_s`.",
+            seconds(shortest_ms)
+        )
+    })
+}

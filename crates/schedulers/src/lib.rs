@@ -1,0 +1,25 @@
+//! The rules of `aegis app`, which tests a user's whole application as a black box. The engine starts copies of the
+//! application and injects the faults. This crate says what its files and calls mean, and what the log of a run proves.
+//!
+//! | module | content |
+//! |---|---|
+//! | [`manifest`] | reads `aegis.toml` |
+//! | [`ticks`] | which tick a call of the job belongs to |
+//! | [`history`] | what the log says so far, and whether the run may go on to its next phase |
+//! | [`check`] | what is wrong with the set-up |
+//! | [`verdict`] | once, late, twice, lost and so on, for one run |
+//! | [`advice`] | the sentences that sum up all runs |
+//! | [`gallery`] | the recorded results of well-known schedulers |
+//!
+//! Like `locks`, this crate does no I/O, and reads no clock.
+
+pub mod advice;
+pub mod check;
+pub mod gallery;
+pub mod history;
+pub mod manifest;
+#[cfg(test)]
+mod tests;
+pub mod ticks;
+pub mod verdict;
+mod words;

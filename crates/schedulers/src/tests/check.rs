@@ -1,0 +1,46 @@
+use super::*;
+use crate::check::flaw;
+use crate::verdict::Verdict;
+
+#[track_caller]
+fn assert_flaw(history: &History, words: &str) {
+    let found = flaw(history).unwrap_or_default();
+    assert!(found.contains(words), "{found:?}");
+    assert_eq!(Verdict::of(history).summary(), "inconclusive");
+}
+
+#[test]
+fn an_application_that_never_completes_a_job_is_told_why() {
+    let started = || Log::started(PROFILE, Trial::Healthy);
+    let up = || Log::up(PROFILE, Trial::Healthy);
+    assert_flaw(&started().until(70.0), "A and B neither talked to a store");
+    assert_flaw(&started().mishap(Mishap::Exited, "A exited.").until(9.0), "does not start");
+    assert_flaw(&up().until(40.0), "never calls the job");
+    assert_flaw(&up().on_time(&[10.0]).until(10.5), "must follow");
+    assert_flaw(&up().job("A", 0.0, 20.0..21.0, Fate::Pays).until(40.0), "in the past");
+}
+
+#[test]
+fn a_job_that_ran_without_its_store_bypasses_the_links() {
+    let profile = Profile { store: Store::Postgres, ..PROFILE };
+    assert_flaw(&Log::up(profile, Trial::Cut).on_time(&[10.0]).until(12.0), "JDBC_DATABASE_URL");
+}
+
+#[test]
+fn another_period_is_a_flaw() {
+    let with = |ticks: &[f64]| Log::watched(PROFILE, Trial::Healthy).on_time(ticks).until(45.0);
+    assert_eq!(flaw(&with(&[20.0, 30.0, 40.0])), None);
+    assert_flaw(&with(&[15.0, 20.0, 25.0, 30.0]), "about every 5 s");
+    assert_flaw(&with(&[25.0, 40.0]), "about every 15 s");
+    assert_flaw(&with(&[21.0, 32.0, 43.0]), "aligned = false");
+    assert_flaw(&with(&[]), "not again");
+}
+
+#[test]
+fn replicas_that_each_keep_the_period_repeat_the_job_and_have_no_flaw() {
+    let mut log = Log::watched(PROFILE, Trial::Healthy);
+    for tick_s in [20.0, 30.0, 40.0] {
+        log.on_time(&[tick_s]).job("B", tick_s, tick_s + 4.0..tick_s + 5.0, Fate::Pays);
+    }
+    assert_eq!(Verdict::of(&log.until(46.0)).summary(), "twice");
+}

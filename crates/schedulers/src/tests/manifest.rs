@@ -1,0 +1,51 @@
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+use scenario::Problem;
+
+use crate::manifest::Manifest;
+
+const PLAIN: &str = "store = \"redis\"\nrun = [\"sh 'my app.sh'\"]\nperiod_s = 10\n";
+
+#[test]
+fn a_file_may_be_typed_like_a_scenario() {
+    let plain = Manifest::parse(PLAIN).unwrap();
+    assert_eq!(plain.run, [["sh", "my app.sh"]]);
+    assert_eq!((plain.profile.is_aligned, plain.profile.recover_s), (true, 30));
+    for text in [
+        format!("\u{feff}{}", PLAIN.replace('\n', "\r\n")),
+        PLAIN.replace("\"redis\"", "“Redis”").replace("store", "Store"),
+        PLAIN.replace(['[', ']'], ""),
+    ] {
+        assert_eq!(Manifest::parse(&text).as_ref(), Ok(&plain), "{text}");
+    }
+}
+
+#[test]
+fn a_mistake_gets_its_line_and_its_correction() {
+    let run = "[\"sh 'my app.sh'\"]";
+    for (right, wrong, parts) in [
+        ("redis", "postgresql", ["aegis.toml:1:", "did you mean `postgres`"]),
+        ("period_s = 10", "period = 10", ["aegis.toml:3:", "period_s = 10"]),
+        ("10", "0", ["aegis.toml:3:", "1 to 300"]),
+        ("10", "\"10\"", ["aegis.toml:3:", "without quotes"]),
+        (run, "[\"java\", \"-jar\", \"app.jar\"]", ["aegis.toml:2:", "run = [\"java -jar app.jar\"]"]),
+        (run, "\"make && ./app\"", ["aegis.toml:2:", "sh -c 'make && ./app'"]),
+        (run, "\"PORT=0 ./app\"", ["aegis.toml:2:", "env PORT=0 ./app"]),
+        (run, "[]", ["aegis.toml:2:", "1 to 8"]),
+        (run, "\"sh 'a\"", ["aegis.toml:2:", "unclosed quote"]),
+    ] {
+        let problems = Manifest::parse(&PLAIN.replace(right, wrong)).unwrap_err();
+        let text = Problem::render_all(&problems, "aegis.toml");
+        assert!(parts.iter().all(|part| text.contains(part)), "{text}");
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+    #[test]
+    fn a_damaged_file_is_read_or_has_a_problem(at in 0..PLAIN.len(), cut in 0..8usize, insert in "[a-z0-9\"'=\\[\\] \n]{0,4}") {
+        let text = format!("{}{insert}{}", &PLAIN[..at], PLAIN.get(at + cut..).unwrap_or_default());
+        prop_assert!(Manifest::parse(&text).map_or_else(|problems| !problems.is_empty(), |file| !file.run.is_empty()));
+    }
+}

@@ -1,0 +1,279 @@
+//! Judges one run of an application. A black box never says that it has given up, so a missing run is reported as "not
+//! run within N s", and only after the engine has waited for the application to recover.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use locks::application::{Naming, Profile, Store, Trial};
+use locks::event::EndReason;
+use serde::{Deserialize, Serialize};
+
+use crate::check;
+use crate::history::{History, Job};
+use crate::words::{clock, listed, seconds};
+
+/// A schedule has stopped if the run's last periods, this many, had no effect.
+const SILENT_PERIODS: i64 = 3;
+
+/// One word of a verdict. The worst come first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Word {
+    Stopped,
+    Twice,
+    Lost,
+    Skipped,
+    Gap,
+    Overlap,
+    Late,
+    Once,
+    Inconclusive,
+    NotApplicable,
+}
+
+impl Word {
+    pub fn name(self) -> &'static str {
+        match self {
+            Word::Stopped => "stopped",
+            Word::Twice => "twice",
+            Word::Lost => "lost",
+            Word::Skipped => "skipped",
+            Word::Gap => "gap",
+            Word::Overlap => "overlap",
+            Word::Late => "late",
+            Word::Once => "once",
+            Word::Inconclusive => "inconclusive",
+            Word::NotApplicable => "not applicable",
+        }
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Verdict {
+    pub words: BTreeSet<Word>,
+    /// Says what happened, in one sentence for each word.
+    pub sentences: Vec<String>,
+    /// What else the author should know, such as a process that exited.
+    pub remarks: Vec<String>,
+    /// How many repeats the bank refused because of their idempotency key.
+    pub refused: usize,
+    pub sends_idempotency_key: bool,
+    /// Whether the time of a job's call had to decide its tick.
+    pub is_by_arrival: bool,
+}
+
+impl Verdict {
+    pub fn inconclusive(why: impl Into<String>) -> Verdict {
+        Verdict::default().with(Word::Inconclusive, why.into())
+    }
+
+    /// Returns the verdict of a fault that this set-up cannot have.
+    pub fn not_applicable(trial: Trial, profile: &Profile, replicas: usize) -> Option<Verdict> {
+        let why = match (trial, profile.store) {
+            (
+                Trial::Cut | Trial::StoreRestart | Trial::StoreEmptied | Trial::SlowStart | Trial::Failover,
+                Store::None,
+            ) => "The application has no store.",
+            (Trial::StoreEmptied, Store::Postgres) => "Postgres keeps its data in a restart.",
+            (Trial::SlowStart, _) if replicas < 2 => "This fault needs a second replica.",
+            _ => return None,
+        };
+        Some(Verdict::default().with(Word::NotApplicable, why.to_owned()))
+    }
+
+    pub fn of(history: &History) -> Verdict {
+        let verdict = match (check::flaw(history).or_else(|| history.trouble.clone()), history.watching_ms()) {
+            (Some(why), _) => Verdict::inconclusive(why),
+            (None, Some(watching_ms)) if history.ended == Some(EndReason::Done) => {
+                Run::new(history, watching_ms).judge()
+            }
+            (None, _) => Verdict::inconclusive("The run was broken off."),
+        };
+        let mut kinds = BTreeSet::new();
+        let mishaps = history.mishaps.iter().filter(|(mishap, _)| kinds.insert(*mishap)).map(|(_, text)| text);
+        let remarks = mishaps.filter(|text| !verdict.sentences.iter().any(|said| said.contains(*text)));
+        Verdict { remarks: remarks.cloned().collect(), ..verdict }
+    }
+
+    fn with(mut self, word: Word, sentence: String) -> Verdict {
+        self.words.insert(word);
+        self.sentences.push(sentence);
+        self
+    }
+
+    pub fn has(&self, word: Word) -> bool {
+        self.words.contains(&word)
+    }
+
+    pub fn is_measured(&self) -> bool {
+        !self.has(Word::Inconclusive) && !self.has(Word::NotApplicable)
+    }
+
+    /// Whether each tick had exactly one effect, and nothing else went wrong. This is what `--require` asks for.
+    pub fn is_good(&self) -> bool {
+        self.words.iter().all(|word| matches!(word, Word::Once | Word::Late))
+    }
+
+    /// The words, as in "twice, lost" or "once, a repeat was refused".
+    pub fn summary(&self) -> String {
+        let refused = (self.refused > 0).then_some("a repeat was refused");
+        self.words.iter().map(|word| word.name()).chain(refused).collect::<Vec<_>>().join(", ")
+    }
+}
+
+/// A run that has come to its regular end.
+struct Run<'a> {
+    history: &'a History,
+    watching_ms: i64,
+    judged: locks::judge::Verdict,
+    jobs: Vec<Job<'a>>,
+    /// The jobs of each tick that had one after judging began, with the earlier jobs of that tick.
+    ticks: BTreeMap<i64, Vec<Job<'a>>>,
+}
+
+impl<'a> Run<'a> {
+    fn new(history: &'a History, watching_ms: i64) -> Run<'a> {
+        let jobs = history.jobs();
+        let mut ticks: BTreeMap<i64, Vec<Job>> = BTreeMap::new();
+        jobs.iter().for_each(|job| ticks.entry(job.tick).or_default().push(job.clone()));
+        ticks.retain(|_, jobs| jobs.iter().any(|job| job.began_ms >= watching_ms));
+        Run { history, watching_ms, judged: history.judged(), jobs, ticks }
+    }
+
+    fn judge(&self) -> Verdict {
+        let new_jobs = || self.jobs.iter().filter(|job| job.began_ms >= self.watching_ms);
+        let is_repeat = |job: &&Job| job.is_refused && self.ticks[&job.tick].iter().any(Job::has_paid);
+        let mut verdict = Verdict {
+            refused: new_jobs().filter(is_repeat).count(),
+            sends_idempotency_key: self.jobs.iter().any(|job| job.has_idempotency_key),
+            is_by_arrival: self.jobs.iter().any(|job| job.naming == Naming::Arrival),
+            ..Verdict::default()
+        };
+        let twice = self.twice();
+        // A repeat explains an overlap within its tick.
+        let overlap = self.overlap(twice.is_none() && verdict.refused == 0);
+        let findings = [
+            (Word::Stopped, self.stopped()),
+            (Word::Twice, twice),
+            (Word::Lost, self.lost()),
+            (Word::Skipped, self.skipped()),
+            (Word::Gap, self.gap()),
+            (Word::Overlap, overlap),
+            (Word::Late, self.late()),
+        ];
+        for (word, sentence) in findings.into_iter().filter_map(|(word, sentence)| Some((word, sentence?))) {
+            verdict = verdict.with(word, sentence);
+        }
+        if verdict.words.is_empty() {
+            let count = self.ticks.values().filter(|jobs| jobs.iter().any(Job::has_paid)).count();
+            verdict = verdict.with(Word::Once, format!("Each of {count} ticks was paid once."));
+        }
+        if let Some(job) = new_jobs().find(is_repeat) {
+            let sentence =
+                format!("{} ran the tick of {} again, and the bank refused that.", job.replica, clock(job.tick));
+            verdict.sentences.push(sentence);
+        }
+        verdict
+    }
+
+    fn period_ms(&self) -> i64 {
+        self.history.profile.period_ms()
+    }
+
+    /// When the job last had an effect, if that was so long before the end that the schedule has stopped.
+    fn silent_since(&self) -> Option<i64> {
+        let last_ms = self.jobs.iter().flat_map(|job| job.paid_ms).copied().max()?;
+        (self.history.now_ms - last_ms > SILENT_PERIODS * self.period_ms()).then_some(last_ms)
+    }
+
+    fn stopped(&self) -> Option<String> {
+        let last_ms = self.silent_since()?;
+        let waited = seconds(self.history.now_ms - last_ms);
+        Some(format!("The job last ran at {}, and not again within {waited}.", clock(last_ms)))
+    }
+
+    fn twice(&self) -> Option<String> {
+        let repeated: Vec<_> = self.judged.effects_per_slot.iter().filter(|(_, effects)| **effects > 1).collect();
+        let (slot, effects) = repeated.first()?;
+        let payers = self.jobs.iter().filter(|job| job.tick == slot.fire_ms && job.has_paid());
+        let payers: BTreeSet<&str> = payers.map(|job| job.replica).collect();
+        let times = if **effects == 2 { "twice".to_owned() } else { format!("{effects} times") };
+        let first = format!("The tick of {} was paid {times}, by {}", clock(slot.fire_ms), listed(payers));
+        Some(first + &and_more(repeated.len(), "paid more than once"))
+    }
+
+    /// The ticks without an effect. Leaves out a tick that the end of the run cut short, and those after the schedule
+    /// stopped.
+    fn unpaid(&self) -> impl Iterator<Item = i64> {
+        let until_ms = self.silent_since().unwrap_or(self.history.now_ms - self.period_ms());
+        self.judged.missed_slots.iter().map(|slot| slot.fire_ms).filter(move |tick| *tick < until_ms)
+    }
+
+    fn lost(&self) -> Option<String> {
+        let lost: Vec<&Job> = self.unpaid().filter_map(|tick| self.ticks.get(&tick)?.first()).collect();
+        let job = lost.first()?;
+        let waited = seconds(self.history.now_ms - job.began_ms);
+        let first = format!(
+            "{} began the tick of {} but did not pay, and it was not run within {waited}",
+            job.replica,
+            clock(job.tick)
+        );
+        Some(first + &and_more(lost.len(), "lost"))
+    }
+
+    fn skipped(&self) -> Option<String> {
+        let skipped: Vec<i64> = self.unpaid().filter(|tick| self.jobs.iter().all(|job| job.tick != *tick)).collect();
+        let tick = skipped.first()?;
+        let waited = seconds(self.history.now_ms - tick);
+        let first = format!("The tick of {} was not run within {waited}", clock(*tick));
+        Some(first + &and_more(skipped.len(), "skipped"))
+    }
+
+    /// Without alignment no tick is expected at a certain time, so missing runs show as a long interval.
+    fn gap(&self) -> Option<String> {
+        let profile = &self.history.profile;
+        let is_judged = |pair: &&[Job]| !profile.is_aligned && pair[1].began_ms >= self.watching_ms;
+        let gaps =
+            self.jobs.windows(2).filter(is_judged).map(|pair| (pair[1].began_ms - pair[0].began_ms, pair[0].began_ms));
+        let (gap_ms, from_ms) = gaps.max()?;
+        let is_long = gap_ms > self.period_ms() * 3 / 2 + profile.work_ms();
+        is_long.then(|| format!("After {}, no job began for {}.", clock(from_ms), seconds(gap_ms)))
+    }
+
+    /// Overlaps of different ticks count only under `long-job`. Other faults hold the job for long, and so cause them.
+    fn overlap(&self, within_a_tick: bool) -> Option<String> {
+        let job_at = |seq: Option<&u64>| self.jobs.iter().find(|job| Some(&job.seq) == seq);
+        self.judged.overlaps.iter().filter(|found| found.certain).find_map(|found| {
+            let first = job_at(found.events.first())?;
+            let second = job_at(found.events.last())?;
+            let (one, other) = (first.replica, second.replica);
+            if first.tick == second.tick {
+                return within_a_tick
+                    .then(|| format!("{one} and {other} ran the tick of {} at once.", clock(first.tick)));
+            }
+            (self.history.trial == Trial::LongJob).then(|| {
+                let (next, long) = (clock(second.tick), clock(first.tick));
+                format!("{other} began the tick of {next} while {one} was still running that of {long}.")
+            })
+        })
+    }
+
+    fn late(&self) -> Option<String> {
+        let late = self.ticks.values().filter_map(|jobs| {
+            let payers: Vec<&Job> = jobs.iter().filter(|job| job.has_paid()).collect();
+            let [payer] = payers[..] else { return None };
+            // A replica whose timer is only a moment behind the others has not retried anything.
+            let is_retry = payer.began_ms > jobs[0].began_ms + self.history.profile.work_ms();
+            (payer.began_ms >= self.watching_ms && (is_retry || !self.history.is_on_time(payer))).then_some(payer)
+        });
+        let late: Vec<&Job> = late.collect();
+        let job = late.iter().max_by_key(|job| job.began_ms - job.tick)?;
+        let delay = seconds(job.began_ms - job.tick);
+        let first = format!("{} ran the tick of {} once, but {delay} late", job.replica, clock(job.tick));
+        Some(first + &and_more(late.len(), "late"))
+    }
+}
+
+/// Ends a sentence about one of `count` ticks.
+fn and_more(count: usize, what: &str) -> String {
+    if count > 1 { format!(". In all, {count} ticks were {what}.") } else { ".".to_owned() }
+}

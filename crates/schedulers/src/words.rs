@@ -1,0 +1,27 @@
+//! Times and lists in sentences.
+
+use chrono::DateTime;
+
+/// A duration in whole seconds, or in tenths below ten seconds.
+pub(crate) fn seconds(ms: i64) -> String {
+    let tenths = (ms + 50) / 100;
+    if tenths >= 100 || tenths % 10 == 0 {
+        format!("{} s", (ms + 500) / 1000)
+    } else {
+        format!("{}.{} s", tenths / 10, tenths % 10)
+    }
+}
+
+/// The time of day in UTC.
+pub(crate) fn clock(unix_ms: i64) -> String {
+    DateTime::from_timestamp_millis(unix_ms).unwrap_or_default().format("%H:%M:%S").to_string()
+}
+
+/// Joins items as in "A, B and C".
+pub(crate) fn listed<'a>(items: impl IntoIterator<Item = &'a str>) -> String {
+    let items: Vec<&str> = items.into_iter().collect();
+    match items.split_last() {
+        Some((last, first)) if !first.is_empty() => format!("{} and {last}", first.join(", ")),
+        _ => items.concat(),
+    }
+}
