@@ -4,7 +4,7 @@
 
 use std::any::{Any, TypeId};
 use std::collections::{BTreeMap, HashMap};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{self, Arc, PoisonError};
 use std::time::Duration;
@@ -169,16 +169,18 @@ impl Lab {
         if self.arena_config.warden.is_gone() {
             return Err(LabError::WardenGone);
         }
-        let (arena, setups) = (self.prepared_arena().await?, setups.clone());
-        // A separate task finishes the start even if the caller is cancelled, so that no store is left half started.
-        join(tokio::spawn(async move {
-            if let Err(error) = arena.start(&setups, &nodes).await {
-                arena.close().await;
-                return Err(error);
-            }
-            Ok(arena)
-        }))
-        .await
+        start(self.prepared_arena().await?, setups.clone(), nodes).await
+    }
+
+    /// Starts an arena whose Postgres has the data that [`Arena::keep_postgres`] left in `kept`. Starts no Redis node.
+    pub(crate) async fn arena_from(&self, kept: &Path) -> Result<Arena, LabError> {
+        let mut config = ArenaConfig::clone(&self.arena_config);
+        let StoreConfig::Embedded(stores) = &mut config.stores else {
+            return Err(LabError::NotApplicable("a copy of a shared Postgres"));
+        };
+        stores.template = stores.template.continued_in(kept);
+        let arena = join(tokio::spawn(Arena::prepare(Arc::new(config), self.new_folder()))).await?;
+        start(arena, BTreeMap::new(), Vec::new()).await
     }
 
     /// Returns a run's stores, not yet started. Takes the spare set if there is one, and prepares a new spare in the
@@ -319,6 +321,18 @@ impl Lab {
             tracing::warn!("the shutdown did not finish within {AFTER_KILL_LIMIT:?} after all processes were killed");
         }
     }
+}
+
+async fn start(arena: Arena, setups: BTreeMap<String, NodeSetup>, nodes: Vec<u8>) -> Result<Arena, LabError> {
+    // A separate task finishes the start even if the caller is cancelled, so that no store is left half started.
+    join(tokio::spawn(async move {
+        if let Err(error) = arena.start(&setups, &nodes).await {
+            arena.close().await;
+            return Err(error);
+        }
+        Ok(arena)
+    }))
+    .await
 }
 
 async fn join(task: JoinHandle<Result<Arena, LabError>>) -> Result<Arena, LabError> {

@@ -7,12 +7,13 @@
 //! | processes and stores | [`warden`], [`bank`], [`stores`], [`error`] |
 //! | replicas and their surroundings | [`adapter`], [`replica`], [`link`], [`address`], [`arena`] |
 //! | the lab of one process | [`data_dir`], [`lab`], [`own`] |
-//! | runs, and what is built on them | [`run`], [`matrix`], [`lock_test`] |
+//! | runs, and what is built on them | [`run`], [`matrix`], [`lock_test`], [`application`] |
 //!
 //! The warden and the replicas are processes of the program `aegis`, which calls their `main` functions.
 
 pub mod adapter;
 pub mod address;
+pub mod application;
 pub mod arena;
 pub mod bank;
 pub mod clock;

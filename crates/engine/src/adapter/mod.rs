@@ -3,7 +3,7 @@
 
 pub mod check;
 mod lines;
-mod shebang;
+pub(crate) mod shebang;
 
 use std::process::Stdio;
 use std::time::Duration;

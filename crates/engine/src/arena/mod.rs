@@ -299,6 +299,15 @@ impl Arena {
         self.replicas.spawn(&self.config, &self.folder, command, name).await
     }
 
+    /// Shuts Postgres down, and moves its data into `folder`, from which further arenas can be copied.
+    pub(crate) async fn keep_postgres(&self, folder: &Path) -> Result<(), LabError> {
+        let postgres = self.store(Endpoint::Postgres).ok_or(LabError::NotApplicable("a copy of a shared Postgres"))?;
+        // Without a checkpoint, each copy would replay the log.
+        sqlx::query("checkpoint").execute(&mut self.connect_postgres().await?).await?;
+        postgres.close().await?;
+        Ok(at(folder, fs::rename(self.folder.join(embedded::POSTGRES), folder.join("cluster")))?)
+    }
+
     /// Ends all processes and removes the folder. Only the first call has an effect.
     pub async fn close(&self) {
         if !self.closed.swap(true, Ordering::AcqRel) {

@@ -7,6 +7,9 @@ use locks::ids::Endpoint;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+/// The Postgres role of users' programs.
+pub const ROLE: &str = "aegis_adapter";
+
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Program {
     pub command: String,
@@ -37,7 +40,7 @@ impl Addresses {
     /// connections, so that fault injection can find these connections.
     pub fn hello(&self, replica: &str, session: &str) -> String {
         let postgres = format!(
-            "postgres://aegis_adapter@{}/{}?sslmode=disable&application_name={session}",
+            "postgres://{ROLE}@{}/{}?sslmode=disable&application_name={session}",
             self.of(Endpoint::Postgres),
             self.database
         );

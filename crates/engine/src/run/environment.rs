@@ -36,6 +36,7 @@ use crate::arena::budget::Reservation;
 use crate::bank::Bank;
 use crate::lab::Lab;
 use crate::link::{LinkError, Links};
+use crate::protocol::adapter::Program;
 use crate::protocol::control::Control;
 
 /// How long a replica may take to set its clocks.
@@ -167,6 +168,24 @@ impl Environment {
         let arena = lab.arena_with_nodes(&plan.setup.node, redis_nodes::used_by(&plan.setup));
         let arena = Arc::new(arena.await.map_err(ActError::arena)?);
         check_observable(&arena, &plan.setup)?;
+        let programs = own_locks.iter().map(|lock| (lock.name.clone(), lock.program.clone())).collect();
+        let env = Environment::around(arena, plan, reservation, programs).await?;
+        match env.start_processes(&env.plan.setup).await {
+            Ok(()) => Ok(env),
+            Err(error) => {
+                env.end(EndReason::LabFailed).await;
+                Err(error)
+            }
+        }
+    }
+
+    /// Starts the bank, the observer and the links of a running arena, and logs `began`. Starts no replica.
+    pub(crate) async fn around(
+        arena: Arc<Arena>,
+        plan: Plan,
+        reservation: Reservation,
+        adapters: BTreeMap<String, Program>,
+    ) -> Result<Environment, ActError> {
         let recorder = Recorder::default();
         let state_watch = Arc::new(StateWatch::new(recorder.clone()));
         let traffic = Arc::new(Traffic::new(recorder.clone()));
@@ -201,10 +220,10 @@ impl Environment {
             recorder.clone(),
             state_watch.clone(),
             traffic.clone(),
-            own_locks.iter().map(|lock| (lock.name.clone(), lock.program.clone())).collect(),
+            adapters,
         );
-        let state = Mutex::new(MutableState::new(id, setup.clone(), catalog));
-        let env = Environment(Arc::new(EnvironmentParts {
+        let state = Mutex::new(MutableState::new(id, setup, catalog));
+        Ok(Environment(Arc::new(EnvironmentParts {
             recorder,
             state_watch,
             arena,
@@ -218,14 +237,7 @@ impl Environment {
             plan,
             state,
             log_writers,
-        }));
-        match env.start_processes(&setup).await {
-            Ok(()) => Ok(env),
-            Err(error) => {
-                env.end(EndReason::LabFailed).await;
-                Err(error)
-            }
-        }
+        })))
     }
 
     async fn start_processes(&self, setup: &Setup) -> Result<(), ActError> {

@@ -263,6 +263,11 @@ impl RunState {
         self.stores.get(&endpoint).copied()
     }
 
+    /// Whether a user's application runs in place of the lab's replicas.
+    pub fn has_application(&self) -> bool {
+        self.setup.application.is_some()
+    }
+
     /// Whether a store is alive and not paused. Always true for a shared store, which the lab does not manage.
     pub fn store_runs(&self, endpoint: Endpoint) -> bool {
         !matches!(self.store(endpoint), Some(ProcessState::Stopped | ProcessState::Gone))

@@ -192,6 +192,17 @@ impl Stores {
         Ok((asked_us, gone_us))
     }
 
+    /// Like [`Stores::kill`], but the Redis node first saves its data, which it loads at its next start.
+    pub async fn save_and_stop(&self, node: u8) -> Result<(u64, u64), ActError> {
+        let mut connection = self.arena.connect_redis(node).await.map_err(ActError::lab)?;
+        self.expect_exit(Endpoint::Redis(node));
+        // If the command succeeds, Redis closes the connection without a reply.
+        match redis::cmd("SHUTDOWN").arg("SAVE").query_async::<()>(&mut connection).await {
+            Err(error) if error.is_timeout() || error.code().is_some() => Err(ActError::lab(error)),
+            _ => self.kill(Endpoint::Redis(node)).await,
+        }
+    }
+
     /// Starts a killed store and waits until it accepts connections.
     pub async fn start(&self, endpoint: Endpoint) -> Result<(), ActError> {
         let store = self.private(endpoint)?;
@@ -218,7 +229,8 @@ impl Stores {
     /// Waits until every running replica that can reach the store has reconnected to it after the time `since_us`.
     pub async fn wait_for_sessions(&self, endpoint: Endpoint, since_us: u64) -> Result<(), ActError> {
         // Do not wait for ZooKeeper sessions: a replica reconnects to ZooKeeper only when it has a command to send.
-        if endpoint == Endpoint::ZooKeeper {
+        // A user's application does not report its sessions.
+        if endpoint == Endpoint::ZooKeeper || self.state_watch.look(RunState::has_application) {
             return Ok(());
         }
         let all_back = |run: &RunState| self.without_sessions(run, endpoint, since_us).is_empty().then_some(());

@@ -156,6 +156,11 @@ impl Template {
         Ok(password)
     }
 
+    /// The same template with other data: the folder `cluster` in `folder`, which was once a copy of this template.
+    pub(crate) fn continued_in(&self, folder: &Path) -> Template {
+        Template { folder: folder.to_owned(), ..self.clone() }
+    }
+
     pub fn copy(&self, to: &Path, user: Option<&User>) -> Result<(), StoreError> {
         at(to, copy_tree(&self.folder.join("cluster"), to, user))
     }

@@ -12,6 +12,8 @@ use crate::run::log::Recorder;
 /// After a burst of `BURST` requests, one request per `INTERVAL_US` is logged.
 const BURST: u64 = 2000;
 const INTERVAL_US: u64 = 10_000;
+/// A log with this many events gets no more traffic, so that the run can still be imported.
+const MAX_EVENTS: u64 = 50_500;
 
 #[derive(Default)]
 pub struct AdapterTraffic {
@@ -26,9 +28,10 @@ pub struct AdapterTraffic {
 impl AdapterTraffic {
     pub fn record(&mut self, recorder: &Recorder, passed: Passed, Decoded { nth, text, is_held }: Decoded) {
         let Passed { replica, endpoint, connection, direction, at_us, .. } = passed;
+        let is_over_limit = self.busy_until_us > at_us + BURST * INTERVAL_US || recorder.log().newest() > MAX_EVENTS;
         let is_logged = match direction {
             Direction::Reply => self.unanswered.remove(&(connection, nth)),
-            Direction::Request if !is_held && self.busy_until_us > at_us + BURST * INTERVAL_US => false,
+            Direction::Request if !is_held && is_over_limit => false,
             Direction::Request => {
                 self.busy_until_us = self.busy_until_us.max(at_us) + INTERVAL_US;
                 self.unanswered.insert((connection, nth))
@@ -42,7 +45,7 @@ impl AdapterTraffic {
                 Kind::AdapterTraffic { connection, nth, direction, text, is_held },
             );
         } else if !std::mem::replace(&mut self.has_dropped, true) {
-            let text = "The adapters send more than 100 commands a second. The log omits the excess.".to_owned();
+            let text = "The log omits store commands beyond 100 a second, and all once it is full.".to_owned();
             recorder.note(Kind::AdapterOutput { text });
         }
     }

@@ -1,0 +1,121 @@
+//! Starts one process of an application, and reads its output. The process learns no address but those of its links
+//! and of the bank.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::fs::File;
+use std::os::fd::OwnedFd;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use locks::ids::Endpoint;
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
+use tokio::net::unix::pipe;
+use tokio::time::sleep;
+
+use crate::adapter::shebang;
+use crate::protocol::adapter::{Addresses, Program, ROLE};
+use crate::text::shortened;
+use crate::warden::limits::ResourceLimits;
+use crate::warden::{Io, Process, Spawn, Warden, WardenError};
+
+/// The application's own database. It belongs to the role of adapters, which has no rights on the lab's tables.
+pub(super) const DATABASE: &str = "application";
+
+/// A longer line of output is read as several.
+const MAX_LINE_BYTES: u64 = 4096;
+const MAX_SHOWN_CHARS: usize = 300;
+const LAST_LINES: usize = 8;
+/// After this many lines, the reader pauses. A process that floods its output then waits, instead of using up a core.
+const LINES_PER_PAUSE: usize = 500;
+const PAUSE: Duration = Duration::from_millis(100);
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum LaunchError {
+    #[error("cannot be started: {0}")]
+    Program(String),
+    #[error(transparent)]
+    Warden(#[from] WardenError),
+}
+
+/// The environment variables of the contract. `ports` are those of the replica's links.
+pub(super) fn variables(replica: &str, ports: BTreeMap<Endpoint, u16>, job_url: &str) -> Vec<(String, String)> {
+    let port = ports.get(&Endpoint::Postgres).copied().unwrap_or_default();
+    let addresses = Addresses { ports, database: DATABASE.to_owned() };
+    let variables = [
+        ("DATABASE_URL", format!("postgresql://{ROLE}@127.0.0.1:{port}/{DATABASE}?sslmode=disable")),
+        ("JDBC_DATABASE_URL", format!("jdbc:postgresql://127.0.0.1:{port}/{DATABASE}?user={ROLE}&sslmode=disable")),
+        ("PGHOST", "127.0.0.1".to_owned()),
+        ("PGPORT", port.to_string()),
+        ("PGUSER", ROLE.to_owned()),
+        ("PGDATABASE", DATABASE.to_owned()),
+        ("REDIS_URL", addresses.redis_url(1)),
+        ("AEGIS_REPLICA", replica.to_owned()),
+        ("AEGIS_JOB_URL", job_url.to_owned()),
+        ("TZ", "UTC".to_owned()),
+    ];
+    variables.map(|(name, value)| (name.to_owned(), value)).into()
+}
+
+pub(super) async fn launch(
+    warden: &Warden,
+    program: &Program,
+    variables: &[(String, String)],
+) -> Result<(Process, Output), LaunchError> {
+    let command = &program.command;
+    if let Some(mistake) = shebang::mistake(program) {
+        return Err(LaunchError::Program(format!("{command} {mistake}.")));
+    }
+    let (reader, writer) = std::io::pipe().map_err(WardenError::Io)?;
+    let reader = pipe::Receiver::from_owned_fd(OwnedFd::from(reader)).map_err(WardenError::Io)?;
+    let spawn = Spawn {
+        program: if command.contains('/') { program.folder.join(command) } else { PathBuf::from(command) },
+        args: program.args.clone(),
+        env: [&program.env, variables].concat(),
+        folder: program.folder.clone(),
+        user: None,
+        limits: ResourceLimits::default(),
+        io: Io::Nothing,
+        errors: File::from(OwnedFd::from(writer)),
+    };
+    match warden.spawn(spawn).await {
+        Ok(spawned) => Ok((spawned.process, Output { reader: BufReader::new(reader) })),
+        Err(WardenError::Refused(why)) => Err(LaunchError::Program(format!(
+            "{why}. Name a program on the PATH, or an executable file such as ./app in the folder of aegis.toml."
+        ))),
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// The standard output and standard error of a process.
+pub(super) struct Output {
+    reader: BufReader<pipe::Receiver>,
+}
+
+impl Output {
+    /// Passes each line to `each` until the output ends. Returns the last lines, as the end of a message.
+    pub(super) async fn read(mut self, mut each: impl FnMut(String)) -> String {
+        let mut last = VecDeque::new();
+        let mut bytes = Vec::new();
+        for count in 1.. {
+            bytes.clear();
+            if !matches!((&mut self.reader).take(MAX_LINE_BYTES).read_until(b'\n', &mut bytes).await, Ok(1..)) {
+                break;
+            }
+            let line = shortened(String::from_utf8_lossy(&bytes).trim_end(), MAX_SHOWN_CHARS);
+            // In a stack trace, the frames would push out the cause.
+            if !line.is_empty() && !line.trim_start().starts_with("at ") {
+                last.push_back(format!("\n    {line}"));
+                last.drain(..last.len().saturating_sub(LAST_LINES));
+            }
+            each(line);
+            if count % LINES_PER_PAUSE == 0 {
+                sleep(PAUSE).await;
+            }
+        }
+        if last.is_empty() {
+            "It wrote nothing.".to_owned()
+        } else {
+            format!("Its last lines:{}", String::from_iter(last))
+        }
+    }
+}
