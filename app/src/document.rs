@@ -4,6 +4,7 @@
 
 use leptos::prelude::*;
 
+use crate::application::{self, ApplicationPage};
 use crate::homework::{self, HomeworkPage};
 use crate::lab::SimpleLab;
 use crate::lesson::pages::LessonPage;
@@ -25,6 +26,8 @@ pub enum Page {
     Lesson(LessonPage),
     /// `/matrix`: the failure matrix, which tests each strategy against each fault.
     Matrix(Box<MatrixPage>),
+    /// `/app`: the table of the user's application. `None` if the command line names none.
+    Application(Option<ApplicationPage>),
     /// `/homework` and the pages below it.
     Homework(HomeworkPage),
     /// `/runs`: the list of runs.
@@ -54,6 +57,8 @@ impl Page {
             Page::Lesson(page @ LessonPage::Systems) => ("/systems", page.title(), page.main().to_html()),
             Page::Lesson(lesson) => ("/lesson", lesson.title(), lesson.main().to_html()),
             Page::Matrix(matrix) => ("/matrix", "Matrix", crate::matrix::ROOT.render(*matrix).to_html()),
+            Page::Application(Some(page)) => ("/systems", "Your scheduler", application::ROOT.render(page).to_html()),
+            Page::Application(None) => ("/systems", "Your scheduler", application::without_application().to_html()),
             Page::Homework(HomeworkPage::List(progress)) => {
                 ("/homework", "Homework", homework::list::main(&progress).to_html())
             }
@@ -84,7 +89,7 @@ pub fn document(page: Page) -> String {
         Page::Start | Page::Lab(_) | Page::Run(_) | Page::Matrix(_) | Page::Runs(_) => PROGRAM.to_owned(),
         Page::Lesson(lesson) if lesson.is_interactive() => PROGRAM.to_owned(),
         Page::Queue(queue) if queue.fields.is_empty() => format!("{PROGRAM}{RELOAD_WITHOUT_SCRIPTS}"),
-        Page::Homework(_) | Page::Queue(_) => PROGRAM.to_owned(),
+        Page::Homework(_) | Page::Queue(_) | Page::Application(Some(_)) => PROGRAM.to_owned(),
         _ => String::new(),
     };
     let owner = Owner::new();

@@ -9,6 +9,7 @@
 //! | [`run`] | the full view of a run, and the pages around it |
 //! | `home`, [`lab`] | the home page, and the lab's first view |
 //! | [`matrix`] | the matrix page and the race |
+//! | [`application`] | the page of the user's own application |
 //! | [`homework`] | texts and pages of the homework |
 //! | [`lesson`] | texts, scenes and pages of the lesson |
 //! | `document` | the document around every page; server only |
@@ -27,6 +28,7 @@
 //! - Keep `view!` blocks small, and end each component with `.into_any()`. `cargo install` compiles without
 //!   `--cfg erase_components`, and nested view types then take much time and memory to compile.
 
+pub mod application;
 #[cfg(feature = "ssr")]
 mod document;
 mod home;
@@ -47,6 +49,7 @@ pub fn hydrate() {
     ui::import::PROGRESS.hydrate();
     homework::view::ROOT.hydrate();
     matrix::ROOT.hydrate();
+    application::ROOT.hydrate();
     run::page::queue::ROOT.hydrate();
     run::page::runs::ROOT.hydrate();
     home::ROOT.hydrate();

@@ -1,12 +1,15 @@
 # shellcheck shell=bash
-# Lints the code in Python, Java and Go, where that language is installed. Needs say.sh, packages.sh, checks.sh and CACHE.
+# Lints the code in Python, Java, Go and JavaScript, where that language is installed. Needs say.sh, packages.sh, checks.sh and CACHE.
 
 RUFF_VERSION=0.17.8
 MYPY_VERSION=2.5.0
 PYTHON_CHECKERS=("ruff==$RUFF_VERSION" "mypy==$MYPY_VERSION")
 PYTHON_CHECKERS_FOLDER=$CACHE/ruff-$RUFF_VERSION-mypy-$MYPY_VERSION
-PYTHON_SOURCES=(server/adapters/redis_py_asyncio.py)
+PYTHON_SOURCES=(server/adapters/redis_py_asyncio.py server/applications/{apscheduler/scheduler,celery-redbeat/tasks}.py)
 PYTHON_TESTS=(server/tests/own/advisory.py server/tests/own/planted.py)
+ESLINT_VERSION=10.17.0
+ESLINT_PACKAGES=("eslint@$ESLINT_VERSION" @eslint/js@10.0.1)
+ESLINT_FOLDER=$CACHE/eslint-$ESLINT_VERSION
 
 check_languages() {
     if get_python_checkers; then
@@ -16,6 +19,14 @@ check_languages() {
     fi
     check_adapters "Java" mvn lib lint_java redisson curator spring-jdbc shedlock
     check_adapters "Go" go go.sum lint_go redsync etcd-mutex
+    check_applications "Java applications" mvn fetch_jars lint_java spring-scheduled spring-shedlock quartz db-scheduler
+    check_applications "Go applications" go fetch_modules lint_go river
+    if [ -x "$ESLINT_FOLDER/node_modules/.bin/eslint" ] ||
+        quietly within 300 npm install --no-audit --no-fund --engine-strict --prefix "$ESLINT_FOLDER" "${ESLINT_PACKAGES[@]}"; then
+        check "JavaScript" lint_javascript
+    else
+        skip "JavaScript" "npm could not install ${ESLINT_PACKAGES[*]}"
+    fi
 }
 
 get_python_checkers() {
@@ -46,22 +57,48 @@ check_adapters() {
             return
         fi
     done
-    check "$language" in_each_adapter "$lint" "$@"
+    check "$language" in_each "$CACHE/gallery" "$lint" "$@"
 }
 
-in_each_adapter() {
-    local lint=$1 name
-    shift
+# check_applications TITLE TOOL FETCH LINT NAME...: runs FETCH and then LINT in a copy of each of these applications.
+check_applications() {
+    local title=$1 tool=$2 fetch=$3 lint=$4 copies=$TESTS_FOLDER/applications
+    shift 4
+    [ -d "$copies" ] || cp -r "$ROOT/server/applications" "$copies"
+    if ! have "$tool"; then
+        skip "$title" "$tool is not installed"
+    elif (in_each "$copies" "$fetch" "$@"); then
+        check "$title" in_each "$copies" "$lint" "$@"
+    else
+        skip "$title" "the libraries could not be downloaded"
+    fi
+}
+
+# in_each FOLDER COMMAND NAME...: runs COMMAND in each of these subfolders, until it fails.
+in_each() {
+    local folder=$1 command=$2 name
+    shift 2
     for name in "$@"; do
-        cd "$CACHE/gallery/$name" || return
-        "$lint"
+        cd "$folder/$name" && "$command" || return
     done
 }
+
+fetch_jars() {
+    quietly within 600 mvn --batch-mode --quiet -DoutputDirectory=lib dependency:copy-dependencies &&
+        cp src/main/java/demo/*.java .
+}
+
+fetch_modules() { quietly within 600 go list -mod=mod -deps .; }
 
 # The three lints that are left out concern the libraries' jars.
 lint_java() { javac -Xlint:all,-path,-processing,-classfile -Werror -cp 'lib/*' ./*.java; }
 
 lint_go() {
-    gofmt -d . | awk '{ print } END { exit NR > 0 }'
-    go vet .
+    gofmt -d . | awk '{ print } END { exit NR > 0 }' && go vet .
+}
+
+# ESLint finds its packages from the folder of its configuration.
+lint_javascript() {
+    cp "$ROOT/scripts/lib/eslint.config.mjs" "$ESLINT_FOLDER"
+    "$ESLINT_FOLDER/node_modules/.bin/eslint" --config "$ESLINT_FOLDER/eslint.config.mjs" server/applications/*/*.mjs
 }

@@ -5,11 +5,13 @@
 //! | [`control`] | the control plane: the database of learners' data |
 //! | [`live`] | the runs that learners control in the browser |
 //! | [`matrix`] | the matrix page and the reports of `aegis matrix` |
+//! | `application` | the table of `aegis serve --app` |
 //! | [`grader`] | runs learners' answers to the homework |
 //! | [`tutor`] | leads a learner through the lesson |
 //! | [`site`], `http` | the files of the page, and the routes |
 //! | [`cli`] | the commands |
 
+mod application;
 pub mod cli;
 pub mod control;
 pub mod grader;

@@ -3,6 +3,7 @@
 
 mod common;
 
+mod application;
 mod arena;
 mod bank;
 mod claims_and_store;

@@ -36,11 +36,43 @@ pub enum Heading {
         /// If the run is part of grading a homework exercise, the slug of that exercise.
         exercise: Option<String>,
     },
+    /// The verdict on a run of a user's application.
+    Application(AppResult),
     /// The steps of one homework test case. The run of a test case has no replicas, so most panels are hidden.
     Homework {
         exercise: Option<String>,
         steps: Vec<StepLine>,
     },
+}
+
+/// The verdict on a run of a user's application, ready to show.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+pub struct AppResult {
+    pub summary: String,
+    pub tone: Tone,
+    pub sentences: String,
+    pub remarks: Vec<String>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+pub enum Tone {
+    Good,
+    Bad,
+    /// Inconclusive, or not applicable.
+    Open,
+}
+
+#[cfg(feature = "ssr")]
+impl AppResult {
+    pub fn of(verdict: &schedulers::verdict::Verdict) -> AppResult {
+        let tone = match (verdict.is_measured(), verdict.is_good()) {
+            (false, _) => Tone::Open,
+            (true, true) => Tone::Good,
+            (true, false) => Tone::Bad,
+        };
+        let sentences = verdict.sentences.join(" ");
+        AppResult { summary: verdict.summary(), tone, sentences, remarks: verdict.remarks.clone() }
+    }
 }
 
 #[cfg(feature = "ssr")]
@@ -56,6 +88,10 @@ impl RunPage {
         events.clone().for_each(|event| stage.push(event));
         if live {
             return RunPage { id, stage, live, owner, at: None, heading: Heading::None };
+        }
+        if let Some(history) = schedulers::history::History::of(events.clone()) {
+            let heading = Heading::Application(AppResult::of(&schedulers::verdict::Verdict::of(&history)));
+            return RunPage { id, stage, live, owner, at: None, heading };
         }
         let at = stage.opening(events.clone());
         let exercise = events.clone().next().and_then(super::test_case::exercise_of);

@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::path::PathBuf;
-use std::process::Command;
 
 use engine::protocol::adapter::Program;
 use include_dir::{Dir, include_dir};
@@ -142,15 +141,20 @@ pub fn find(name: &str) -> Result<&'static Entry, String> {
     })
 }
 
+/// The lab's folder in the user's cache.
+pub(super) fn cache() -> Result<PathBuf, String> {
+    let folders =
+        directories::BaseDirs::new().ok_or("cannot find your cache folder; set the environment variable HOME")?;
+    Ok(folders.cache_dir().join("aegis"))
+}
+
 impl Entry {
     pub fn source(&self) -> &'static str {
         FILES.get_file(self.script[0]).and_then(|file| file.contents_utf8()).unwrap_or_default()
     }
 
     fn folder(&self) -> Result<PathBuf, String> {
-        let folders =
-            directories::BaseDirs::new().ok_or("cannot find your cache folder; set the environment variable HOME")?;
-        Ok(folders.cache_dir().join("aegis/gallery").join(self.name))
+        Ok(cache()?.join("gallery").join(self.name))
     }
 
     pub fn is_installed(&self) -> bool {
@@ -179,17 +183,7 @@ impl Entry {
             fs::write(folder.join(file), text).map_err(failed)?;
         }
         for words in self.language.installation(self.script[0], self.packages) {
-            let error = match Command::new(words[0]).args(&words[1..]).current_dir(&folder).output() {
-                Ok(output) if output.status.success() => continue,
-                // Maven reports its errors on standard output.
-                Ok(output) => String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned(),
-                Err(error) => error.to_string(),
-            };
-            let needs = self.language.tools();
-            return Err(format!(
-                "cannot install {} (this needs {needs} and network access). {} failed: {error}",
-                self.name, words[0]
-            ));
+            self.language.install(self.name, &words, &folder)?;
         }
         fs::write(folder.join(STAMP), self.packages.join("\n")).map_err(failed)
     }

@@ -1,5 +1,6 @@
 //! How a program of the gallery is installed and started in each language. All commands run in the program's folder.
 
+use std::path::Path;
 use std::process::Command;
 
 #[derive(Clone, Copy, Debug)]
@@ -13,6 +14,8 @@ pub(super) enum Language {
 const COPY_JARS: &str = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
 
 impl Language {
+    pub(super) const ALL: [Language; 4] = [Language::Python, Language::Node, Language::Java, Language::Go];
+
     pub(super) fn tools(self) -> &'static str {
         match self {
             Language::Python => "Python 3 with pip",
@@ -55,6 +58,31 @@ impl Language {
             ],
             Language::Go => vec![command("go get", packages), command("go build -mod=mod -o adapter", &[file])],
         }
+    }
+
+    /// The file in which a whole application lists its libraries, and the command that fetches them and compiles it.
+    pub(super) fn project(self) -> (&'static str, &'static str) {
+        match self {
+            Language::Python => ("requirements.txt", "python3 -m pip install --quiet --target lib -r requirements.txt"),
+            Language::Node => ("package.json", "npm install --no-audit --no-fund --ignore-scripts --engine-strict"),
+            Language::Java => ("pom.xml", "mvn --batch-mode --quiet package"),
+            Language::Go => ("go.mod", "go build -mod=mod -buildvcs=false -o app"),
+        }
+    }
+
+    /// Runs one command of the installation of `name`.
+    pub(super) fn install(self, name: &str, words: &[&str], folder: &Path) -> Result<(), String> {
+        let error = match Command::new(words[0]).args(&words[1..]).current_dir(folder).output() {
+            Ok(output) if output.status.success() => return Ok(()),
+            // Maven reports its errors on standard output.
+            Ok(output) => String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned(),
+            Err(error) => error.to_string(),
+        };
+        Err(format!(
+            "cannot install {name} (this needs {} and network access). {} failed: {error}",
+            self.tools(),
+            words[0]
+        ))
     }
 
     /// The command that starts the installed `file`.

@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK};
 use super::lock_report::{Report, Saved};
-use super::{gallery, junit, lock_options};
+use super::{gallery, lock_options};
 use crate::matrix::address::recorded_url;
 use crate::matrix::report::default_folder;
 
@@ -49,7 +49,8 @@ pub struct Args {
 }
 
 pub fn main(args: Args) -> ExitCode {
-    let program = args.program().and_then(|program| args.check_outputs().map(|()| program));
+    let outputs = || command::check_outputs(args.record.as_deref(), args.junit.as_deref());
+    let program = args.program().and_then(|program| outputs().map(|()| program));
     let config = LabConfig { no_spare_arena: true, ..args.lab.clone() };
     command::run(program.map_err(|error| vec![error]), config, |program, lab, cancel| test(args, program, lab, cancel))
 }
@@ -61,20 +62,6 @@ impl Args {
             Some((_, command)) => Err(format!("write the command after two dashes: aegis lock test -- {command}")),
             None => gallery::find(name)?.program(),
         }
-    }
-
-    /// Checks up front that the results can be written, so that no finished test is lost. The report says that nothing
-    /// was measured until the test replaces it.
-    fn check_outputs(&self) -> Result<(), String> {
-        if let Some(folder) = &self.record {
-            let refuse = |error| format!("--record {}: {error}; choose a writable folder", folder.display());
-            super::run::can_record_in(folder).map_err(refuse)?;
-        }
-        if let Some(file) = &self.junit {
-            let refuse = |error| format!("--junit {}: {error}; choose a writable file", file.display());
-            std::fs::write(file, junit::NOT_MEASURED).map_err(refuse)?;
-        }
-        Ok(())
     }
 
     /// The value of `--lock` with which other commands get this lock.

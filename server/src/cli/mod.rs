@@ -1,5 +1,6 @@
 //! The command line of `aegis`: parses the arguments and calls the module that implements the command.
 
+mod app;
 mod cases;
 mod command;
 mod doctor;
@@ -59,6 +60,9 @@ enum Command {
     /// Write, check and test adapters for your own locks.
     #[command(subcommand)]
     Lock(lock::Command),
+    /// Test whether your own scheduler runs its job exactly once.
+    #[command(subcommand)]
+    App(app::Command),
     /// Grade an answer to a homework exercise.
     Grade(grade::Args),
     /// Check this machine: what the lab needs, what is missing, and how to install it.
@@ -102,6 +106,7 @@ pub fn main() -> ExitCode {
         Command::Grade(args) => grade::main(args),
         Command::Doctor(args) => doctor::main(args),
         Command::Lock(command) => lock::main(command),
+        Command::App(command) => app::main(command),
         Command::AdapterCheck => adapter::check::main(),
         Command::Warden => warden::child::main(),
         Command::Replica => replica::main(),

@@ -10,13 +10,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args as ClapArgs;
+use engine::application::Application;
 use engine::error::LabError;
 use engine::lab::{Lab, LabConfig};
 use engine::output;
+use futures_util::future::OptionFuture;
 use locks::setup::Setup;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
+use crate::application::Table;
+use crate::cli::app::file as app_file;
 use crate::cli::schedule::file::CatalogFile;
 use crate::control::Control;
 use crate::control::archive::RunArchive;
@@ -53,6 +57,9 @@ pub struct Args {
     /// Start each lab with the schedules in this catalog file (create one with `aegis schedule`).
     #[arg(long, value_name = "FILE")]
     pub catalog: Option<PathBuf>,
+    /// Test this application on the page /app: its aegis.toml, or its folder (see `aegis app`).
+    #[arg(long, value_name = "FILE")]
+    pub app: Option<PathBuf>,
     /// Folder with the built files that the browser loads.
     #[arg(long, env = "AEGIS_SITE", hide = true)]
     pub site_root: Option<PathBuf>,
@@ -109,10 +116,11 @@ pub fn main(args: Args) -> ExitCode {
 async fn serve(args: Args, shutdown: CancellationToken) -> Result<(), ServeError> {
     // Bind first, so that a busy port is reported before any store starts.
     let listener = bind(args.host, args.port).await?;
-    let address = listener.local_addr()?;
     let names = origin::AllowedHosts::new(args.host, &args.allowed_hosts);
 
     let programs = args.locks.programs().map_err(ServeError::Options)?;
+    let application = args.app.as_deref().map(|file| app_file::read(file, app_file::REPLICAS));
+    let application = application.transpose().map_err(ServeError::Options)?;
     let catalog = args.catalog.as_deref().map(CatalogFile::open).transpose().map_err(ServeError::Options)?;
     let setup = Setup { schedules: catalog.map(|file| file.schedules).unwrap_or_default(), ..Setup::live() };
     crate::cli::schedule::warn(&setup.schedules, None);
@@ -129,8 +137,8 @@ async fn serve(args: Args, shutdown: CancellationToken) -> Result<(), ServeError
         return Err(error.into());
     }
     let sessions = |archive| Sessions::starting_with(lab.clone(), archive, limits, setup);
-    let served =
-        serve_lab(&lab, listener, address, &shutdown, Site::find(args.site_root.as_deref()), names, sessions).await;
+    let site = Site::find(args.site_root.as_deref());
+    let served = serve_lab(&lab, listener, &shutdown, site, names, application, sessions).await;
     lab.close().await;
     served
 }
@@ -139,12 +147,13 @@ async fn serve(args: Args, shutdown: CancellationToken) -> Result<(), ServeError
 async fn serve_lab(
     lab: &Arc<Lab>,
     listener: TcpListener,
-    address: SocketAddr,
     shutdown: &CancellationToken,
     site: Site,
     names: origin::AllowedHosts,
+    application: Option<Application>,
     sessions: impl FnOnce(RunArchive) -> Sessions,
 ) -> Result<(), ServeError> {
+    let address = listener.local_addr()?;
     // Start the control plane's database now, so that the first request does not wait for it. This also makes a second
     // `aegis serve` on the same data folder fail immediately.
     output::error(Control::of(lab).await?.place());
@@ -154,6 +163,7 @@ async fn serve_lab(
     let matrix_queue = Arc::new(MatrixQueue::new(lab.clone(), archive.clone()));
     let board = Arc::new(Board::new(lab.clone(), archive.clone(), sessions.clone(), matrix_queue.clone()));
     let tutor = Tutor::new(lab.clone(), archive.clone(), sessions.clone());
+    let application = application.map(|application| Table::new(lab.clone(), archive.clone(), application));
     if let Some(problem) = site.problem() {
         output::error(problem);
     }
@@ -164,6 +174,7 @@ async fn serve_lab(
         archive,
         matrix_queue: matrix_queue.clone(),
         board,
+        application: application.clone(),
         tutor: tutor.clone(),
         homework: Arc::new(homework::Submissions::new(lab.clone())),
         site: site.open(lab.new_folder())?,
@@ -174,6 +185,9 @@ async fn serve_lab(
     // If another server on this data folder has announced itself, links lead to that one, which is just as good.
     let _announced = crate::matrix::address::announce(lab.data_dir().root(), &url(address));
     output::line(format_args!("Aegis is at {}", url(address)));
+    if application.is_some() {
+        output::line(format_args!("Your application is at {}/app", url(address)));
+    }
     if address.ip().is_unspecified() {
         for own in origin::listening_on(address.ip()) {
             output::line(format_args!("Other machines can open http://{}:{}", origin::in_url(own), address.port()));
@@ -191,7 +205,8 @@ async fn serve_lab(
         () = ended => {}
     }
     lab.finish_or_kill(async {
-        tokio::join!(sessions.close_all(), matrix_queue.close(), tutor.close());
+        let application = OptionFuture::from(application.as_deref().map(Table::close));
+        tokio::join!(sessions.close_all(), matrix_queue.close(), tutor.close(), application);
     })
     .await;
     Ok(())

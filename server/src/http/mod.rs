@@ -13,6 +13,7 @@
 //! | `POST /lab` | start a new live session; with `gated=true` the learner steps through it |
 //! | `GET /lab/moves?setup=S&do=M`, `POST /lab/moves` | show a list of moves; play it in a new live session |
 //! | `/matrix`, `/api/matrix...` | the failure matrix, see `matrix` |
+//! | `/app`, `/api/app` | the user's own application, see `application` |
 //! | `GET /api/runs` | the learner's stored runs |
 //! | `GET /api/runs/{id}/events?after=N` | server-sent events; the header `Last-Event-ID` overrides `after` |
 //! | `GET /api/runs/{id}/log?after=N&limit=M` | a part of the event log |
@@ -34,6 +35,7 @@
 //! | `POST /api/lab/line` | wait for a lab; returns the position in the waiting queue, or 0 when a lab is free |
 //! | `GET /healthz`, `/metrics` | monitoring |
 
+mod application;
 mod headers;
 pub(crate) mod homework;
 mod lab;
@@ -100,6 +102,8 @@ pub(crate) struct App {
     pub(crate) archive: RunArchive,
     pub(crate) matrix_queue: Arc<MatrixQueue>,
     pub(crate) board: Arc<Board>,
+    /// `None` unless the command line names an application.
+    pub(crate) application: Option<Arc<crate::application::Table>>,
     pub(crate) tutor: Tutor,
     pub(crate) homework: Arc<homework::Submissions>,
     /// The folder with the files that the browser loads.
@@ -126,6 +130,7 @@ pub(crate) fn router(app: App) -> Router {
         .merge(runs::router())
         .merge(live::router())
         .merge(matrix::router())
+        .merge(application::router())
         .merge(schedules::router())
         .merge(lab::router())
         .merge(lesson::router())

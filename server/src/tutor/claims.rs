@@ -30,10 +30,10 @@ fn statements_in_the_text_match_the_matrix() {
 #[test]
 fn statements_about_real_systems_match_the_matrix() {
     let (html, claims, problems) = app::lesson::pages::systems::text();
-    assert_eq!((problems, claims.len()), (Vec::new(), 24));
+    assert_eq!((problems, claims.len()), (Vec::new(), 18));
     for claim in claims {
         let cell = expected::of(&claim.fault, &claim.strategy).unwrap_or_else(|| panic!("no cell for {claim:?}"));
         assert_eq!((cell.with_guard(None) == Coverage::Covered, cell.limit(None)), (claim.covered, None), "{claim:?}");
     }
-    assert!(html.contains("/matrix?cell=pg-lease/postgres-restart"));
+    assert!(html.contains("/matrix?cell=pg-advisory/postgres-restart"));
 }

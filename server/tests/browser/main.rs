@@ -4,6 +4,7 @@
 #[path = "../common/mod.rs"]
 mod common;
 
+mod application;
 mod axe;
 // The benchmark shares this module, so some of its functions are unused here.
 #[allow(dead_code)]

@@ -74,6 +74,7 @@ pub async fn places(chrome: &Chrome, lab: &Served) -> Vec<TestPage> {
         place("passed", "/homework/redlock".to_owned(), EDITOR),
         place("exercise", "/homework/claim".to_owned(), EDITOR),
         place("systems", "/systems".to_owned(), HEADING),
+        place("no-application", "/app".to_owned(), HEADING),
         place("glossary", "/lesson/glossary".to_owned(), HEADING),
         place("certificate", "/lesson/certificate".to_owned(), HEADING),
         refused("problem", "/matrix?guard=luck"),

@@ -1,15 +1,37 @@
-//! The page `/systems`: the families of locks, the real systems in each, and the strategies' commands side by side.
+//! The page `/systems`: measured schedulers, the families of locks, the real systems in each, and the
+//! strategies' commands side by side.
 
 use leptos::prelude::*;
 use locks::strategy::{self, Info, LockAt};
+use schedulers::gallery::{Gallery, Results};
 
+use crate::ui::html::Html;
 use crate::ui::markup::{Claim, Markup};
+
+const MEASURED: &str = include_str!("../../../../server/applications/measured.json");
 
 /// Returns the page's HTML, its claims about which strategy covers which fault, and any markup errors.
 pub fn text() -> (String, Vec<Claim>, Vec<String>) {
     let (mut claims, mut problems) = (Vec::new(), Vec::new());
     let html = Markup { terms: &[] }.html(include_str!("systems.md"), &mut problems, &mut claims);
+    let gallery: Gallery = serde_json::from_str(MEASURED).unwrap_or_default();
+    let html =
+        gallery.iter().fold(html, |html, (name, results)| html.replace(&format!("{{{name}}}"), &listed(results)));
+    if html.contains('{') {
+        problems.push("a scheduler has no recorded results".to_owned());
+    }
     (html, claims, problems)
+}
+
+/// The results of one scheduler. They replace its name in braces.
+fn listed(results: &Results) -> String {
+    let mut html = Html::new();
+    html.class("dl", "systems-results");
+    for (result, faults) in results.by_result() {
+        html.open("div").element("dt", "", &result).element("dd", "", &faults.join(", ")).close();
+    }
+    html.close().element("span", "ink2", &format!("Measured on {}", results.date));
+    html.finish()
 }
 
 pub(super) fn main() -> AnyView {

@@ -12,7 +12,8 @@ use crate::ui::icons::Icon;
 #[component]
 pub(super) fn Figures() -> impl IntoView {
     let state = view_state();
-    if state.peek(Stage::has_only_calls) {
+    // The verdict on an application leaves out its start, so these counters would contradict it.
+    if state.peek(Stage::has_only_calls) || state.peek(Stage::is_of_application) {
         return ().into_any();
     }
     let [scope, pending, duplicates] =

@@ -3,10 +3,11 @@
 
 use leptos::prelude::*;
 
+use super::app_result::{AppSentences, AppSummary};
 use super::figures::Tally;
 use super::step_table::StepTable;
 use super::view_state::view_state;
-use crate::run::data::Heading;
+use crate::run::data::{AppResult, Heading};
 use crate::run::stage::setup_period;
 use crate::run::stage::view::figures::whole_figures;
 use crate::run::test_case::StepLine;
@@ -17,6 +18,7 @@ pub(super) fn RunHeading(heading: Heading) -> impl IntoView {
         Heading::None => return ().into_any(),
         Heading::NewLab { previous_run } => view! { <NewLab previous_run /> }.into_any(),
         Heading::Verdict { exercise } => view! { {exercise.map(back_link)} <WholeVerdict /> }.into_any(),
+        Heading::Application(result) => view! { <ApplicationVerdict result /> }.into_any(),
         Heading::Homework { exercise, steps } => view! { <HomeworkSteps exercise steps /> }.into_any(),
     };
     view! { <section class="panel run-h wide" aria-label="This run">{content}</section> }.into_any()
@@ -48,6 +50,19 @@ fn WholeVerdict() -> impl IntoView {
         <a class="btn btn-s" href=format!("/runs/compare?run={}", state.id.get_value())>"Compare with …"</a>
         <span class="grow"></span>
         {tally}
+    }
+    .into_any()
+}
+
+#[component]
+fn ApplicationVerdict(result: AppResult) -> impl IntoView {
+    let state = view_state();
+    view! {
+        <h2>{state.title}</h2>
+        <code>{state.peek(|stage| stage.setup.strategy.to_string())}</code>
+        <span class="grow"></span>
+        <AppSummary result=result.clone() />
+        <AppSentences result />
     }
     .into_any()
 }

@@ -2,6 +2,7 @@
 //! [`view_state::ViewState`] when the reader clicks something.
 
 pub(crate) mod announce;
+pub(crate) mod app_result;
 pub(crate) mod caption;
 pub(crate) mod card;
 pub(crate) mod draw_schedule;

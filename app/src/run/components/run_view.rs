@@ -17,7 +17,7 @@ use super::steps::Steps;
 use super::timeline::TimelinePanel;
 use super::tools::ToolBar;
 use super::view_state::ViewState;
-use crate::run::data::RunPage;
+use crate::run::data::{Heading, RunPage};
 use crate::ui::client;
 use crate::ui::lab_words::lab_words;
 
@@ -28,7 +28,11 @@ const ROOT: &str = "stage";
 #[cfg(feature = "ssr")]
 pub(crate) fn render(page: RunPage) -> String {
     let data = crate::run::data::embed(&page);
-    let class = if matches!(page.heading, crate::run::data::Heading::Homework { .. }) { "root told" } else { "root" };
+    let class = match page.heading {
+        Heading::Homework { .. } => "root told",
+        Heading::Application(_) => "root of-app",
+        _ => "root",
+    };
     let stage = run_view(page).to_html();
     format!("<div id=\"{ROOT}\" class=\"{class}\">{stage}</div>{data}")
 }
@@ -48,7 +52,8 @@ pub fn hydrate() {
 
 fn run_view(page: RunPage) -> AnyView {
     let (at, heading) = (page.at, page.heading.clone());
-    let is_sandbox = matches!(heading, crate::run::data::Heading::Homework { .. });
+    let is_sandbox = matches!(heading, Heading::Homework { .. });
+    let has_lock = !page.stage.is_of_application();
     let can_rename = page.owner;
     let steps = page.owner && page.live && page.stage.is_gated();
     let state = ViewState::new(page);
@@ -66,18 +71,18 @@ fn run_view(page: RunPage) -> AnyView {
         }
     });
     view! {
-        <RunBar />
+        {has_lock.then(|| view! { <RunBar /> })}
         {(!is_sandbox).then(|| view! { <ToolBar can_rename /> })}
         <div class="stage">
             <Notices />
             <RunHeading heading />
-            {lab_words(|_| true)}
+            {lab_words(|word| has_lock || ["slot", "inside", "effect", "sink"].contains(&word))}
             <CaptionBar />
             {steps.then(|| view! { <Steps /> })}
             <div class="col">
                 <Cards />
             </div>
-            <LockColumn />
+            {has_lock.then(|| view! { <LockColumn /> })}
             <TimelinePanel />
             <Inspector is_sandbox />
         </div>

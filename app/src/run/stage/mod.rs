@@ -208,6 +208,11 @@ impl Stage {
         replicas().any(|replica| replica.caller.is_some()) && replicas().all(|replica| replica.attempts.is_empty())
     }
 
+    /// Whether copies of a user's application ran in place of the lab's replicas.
+    pub fn is_of_application(&self) -> bool {
+        self.setup.application.is_some()
+    }
+
     /// Whether this is a step-by-step run, in which attempts stop at gates.
     pub fn is_gated(&self) -> bool {
         self.setup.gated != Gated::No

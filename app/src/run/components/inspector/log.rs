@@ -1,6 +1,8 @@
 //! The tab with the events of the log, newest first, and a text filter.
 
 use leptos::prelude::*;
+use locks::application::Note;
+use locks::event::{Event, Kind};
 
 use crate::run::components::event_link::EventLink;
 use crate::run::components::view_state::{Part, view_state_of};
@@ -10,8 +12,13 @@ use crate::ui::badge::Badge;
 /// Maximum number of lines shown.
 const MAX_LINES: usize = 200;
 
+pub(super) fn is_output(event: &Event) -> bool {
+    matches!(event.kind, Kind::Application { note: Note::Output { .. } })
+}
+
+/// Lists the events for which `keeps` is true.
 #[component]
-pub(super) fn Log() -> impl IntoView {
+pub(super) fn Log(keeps: fn(&Event) -> bool) -> impl IntoView {
     let state = view_state_of(Part::Inspector);
     let filter = RwSignal::new(String::new());
     // The log is fetched only when this tab is opened.
@@ -21,7 +28,7 @@ pub(super) fn Log() -> impl IntoView {
         let (seq, origin) = state.with(|stage| (stage.seq, stage.origin_us));
         state.with_log(|events| {
             let past = events.get(..(seq as usize).min(events.len())).unwrap_or_default();
-            let lines = past.iter().rev().map(|event| rows::log_line(event, origin));
+            let lines = past.iter().rev().filter(|event| keeps(event)).map(|event| rows::log_line(event, origin));
             let found = lines.filter(|line| matches(line, &pattern)).take(MAX_LINES);
             found.map(|line| (line.seq == seq, line)).collect::<Vec<_>>()
         })

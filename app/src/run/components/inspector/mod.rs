@@ -1,10 +1,12 @@
-//! The inspector: a panel with the tabs Wire, Machine, Rows & keys, Schedules, Log and Scenario.
+//! The inspector: a panel with the tabs Wire, Machine, Rows & keys, Schedules, Log and Scenario. The run of a user's
+//! application has Wire, Output and Log.
 
 use leptos::ev::KeyboardEvent;
 use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 
 use super::view_state::{Part, view_state_of};
+use crate::run::stage::Stage;
 use crate::ui::words;
 
 mod log;
@@ -22,10 +24,13 @@ enum Tab {
     Schedules,
     Log,
     Scenario,
+    Output,
 }
 
 impl Tab {
     const ALL: [Tab; 6] = [Tab::Wire, Tab::Machine, Tab::Sheets, Tab::Schedules, Tab::Log, Tab::Scenario];
+    /// An application has no strategy, rows or script that the lab knows.
+    const OF_APPLICATION: [Tab; 3] = [Tab::Wire, Tab::Output, Tab::Log];
 
     fn name(self) -> &'static str {
         match self {
@@ -35,6 +40,7 @@ impl Tab {
             Tab::Schedules => "Schedules",
             Tab::Log => "Log",
             Tab::Scenario => "Scenario",
+            Tab::Output => "Output",
         }
     }
 
@@ -46,6 +52,7 @@ impl Tab {
             Tab::Schedules => "tab-schedules",
             Tab::Log => "tab-log",
             Tab::Scenario => "tab-scenario",
+            Tab::Output => "tab-output",
         }
     }
 }
@@ -57,6 +64,7 @@ pub(crate) fn Inspector(
     is_sandbox: bool,
 ) -> impl IntoView {
     let state = view_state_of(Part::Inspector);
+    let tabs: &[Tab] = if state.peek(Stage::is_of_application) { &Tab::OF_APPLICATION } else { &Tab::ALL };
     let tab = RwSignal::new(Tab::Wire);
     let count = move |of: Tab| match of {
         Tab::Wire => Some(state.with(|stage| words::grouped(u64::from(stage.wire.total)))),
@@ -69,18 +77,18 @@ pub(crate) fn Inspector(
         (n > 0).then(|| format!("{n} {commands} unanswered"))
     };
     let on_key = move |event: KeyboardEvent| {
-        let at = Tab::ALL.iter().position(|one| *one == tab.get_untracked()).unwrap_or(0);
+        let at = tabs.iter().position(|one| *one == tab.get_untracked()).unwrap_or(0);
         let to = match event.key().as_str() {
-            "ArrowRight" => (at + 1) % Tab::ALL.len(),
-            "ArrowLeft" => (at + Tab::ALL.len() - 1) % Tab::ALL.len(),
+            "ArrowRight" => (at + 1) % tabs.len(),
+            "ArrowLeft" => (at + tabs.len() - 1) % tabs.len(),
             "Home" => 0,
-            "End" => Tab::ALL.len() - 1,
+            "End" => tabs.len() - 1,
             _ => return,
         };
         event.prevent_default();
         event.stop_propagation();
-        tab.set(Tab::ALL[to]);
-        let button = document().get_element_by_id(Tab::ALL[to].id());
+        tab.set(tabs[to]);
+        let button = document().get_element_by_id(tabs[to].id());
         if let Some(button) = button.and_then(|element| element.dyn_into::<web_sys::HtmlElement>().ok()) {
             _ = button.focus();
         }
@@ -88,8 +96,9 @@ pub(crate) fn Inspector(
     view! {
         <section class="panel wide insp" aria-label="Inspector">
             <div class="tabs" role="tablist" aria-label="Inspector" on:keydown=on_key>
-                {Tab::ALL
-                    .map(|one| {
+                {tabs
+                    .iter()
+                    .map(|&one| {
                         view! {
                             <button
                                 role="tab"
@@ -116,7 +125,8 @@ pub(crate) fn Inspector(
 
                     Tab::Schedules => view! { <schedules::Schedules /> }.into_any(),
                     Tab::Sheets => view! { <sheets::Sheets is_sandbox /> }.into_any(),
-                    Tab::Log => view! { <log::Log /> }.into_any(),
+                    Tab::Log => view! { <log::Log keeps=|_| true /> }.into_any(),
+                    Tab::Output => view! { <log::Log keeps=log::is_output /> }.into_any(),
                     Tab::Scenario => view! { <scenario::Scenario /> }.into_any(),
                 }}
             </div>

@@ -24,6 +24,7 @@ pub(super) fn ToolBar(can_rename: bool) -> impl IntoView {
     let state = view_state();
     let status = RwSignal::new(None);
     let has_shortcuts = state.owner && !state.peek(Stage::is_gated);
+    let has_strategy = !state.peek(Stage::is_of_application);
     let guest_note = move || {
         (!state.owner && state.stream.get() != Stream::None)
             .then(|| format!("You are watching the run “{}” live. Only its owner can change it.", state.title.get()))
@@ -41,9 +42,9 @@ pub(super) fn ToolBar(can_rename: bool) -> impl IntoView {
             {has_shortcuts.then(|| view! { <Shortcuts status /> })}
             <p class="tools-status ink2" role="status">{move || status.get().or_else(guest_note)}</p>
             {can_rename.then(|| view! { <RunName status /> })}
-            <Search />
+            {has_strategy.then(|| view! { <Search /> })}
             <Share />
-            <SaveTest />
+            {has_strategy.then(|| view! { <SaveTest /> })}
             {end}
         </section>
     }

@@ -170,7 +170,8 @@ fn belief(stage: &Stage, replica: &Replica, attempt: Option<&AttemptView>, name:
         };
     };
     if believes_to_hold(replica, attempt) {
-        let Some(grant) = &attempt.granted else { return witness(Some(name), "may work", "asked no store") };
+        let how = if stage.is_of_application() { "its scheduler began the job" } else { "asked no store" };
+        let Some(grant) = &attempt.granted else { return witness(Some(name), "may work", how) };
         let value = match grant.epoch {
             Some(epoch) => format!("holds epoch {epoch}"),
             None => "holds".to_owned(),

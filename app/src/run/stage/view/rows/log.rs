@@ -1,5 +1,6 @@
 //! Formats events for the inspector's log.
 
+use locks::application::Note;
 use locks::event::{Event, Kind, ProcessState, Source};
 
 use super::wire::{answer_words, result};
@@ -92,9 +93,11 @@ fn describe(kind: &Kind) -> (&'static str, String) {
         Kind::GateReached { attempt, gate, .. } => ("gate reached", format!("{attempt}: {gate}")),
         Kind::GatePassed { attempt, gate } => ("gate passed", format!("{attempt}: {gate}")),
         Kind::AdapterTraffic { direction: locks::action::Direction::Request, text, .. } => {
-            ("adapter sent", text.clone())
+            ("sent to store", text.clone())
         }
         Kind::AdapterTraffic { text, .. } => ("store replied", text.clone()),
+        Kind::Application { note: Note::Output { text } } => ("output", text.clone()),
+        Kind::Application { note } => ("application", note.to_string()),
         Kind::AdapterOutput { text } => ("adapter wrote", text.clone()),
         Kind::AdapterFailed { text, .. } => ("adapter failed", text.clone()),
         Kind::Sent { command, .. } if locks::strategy::own::is_session(&command.session) => {

@@ -1,0 +1,142 @@
+//! The page `/app`: what each fault does to the application that `aegis serve --app` names. Its buttons are a plain
+//! form. While runs are under way, the page asks for their results.
+
+use leptos::prelude::*;
+use locks::application::Trial;
+use serde::{Deserialize, Serialize};
+
+use crate::run::components::app_result::{AppSentences, AppSummary};
+use crate::run::data::AppResult;
+use crate::ui::client::http::{self, Body};
+use crate::ui::client::sleep;
+use crate::ui::root::Root;
+
+const POLL_MS: i32 = 1000;
+
+pub(crate) const ROOT: Root<ApplicationPage> = Root { id: "app-page", view: page };
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct ApplicationPage {
+    pub name: String,
+    /// The replicas, the store and the period, in words.
+    pub settings: String,
+    pub rows: Vec<Row>,
+    pub advice: Vec<String>,
+    /// Why the latest runs could not begin.
+    pub problem: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Row {
+    pub trial: Trial,
+    pub applies: bool,
+    pub is_running: bool,
+    /// The latest result.
+    pub shown: Option<AppResult>,
+    pub run: Option<String>,
+}
+
+impl ApplicationPage {
+    fn running(&self) -> usize {
+        self.rows.iter().filter(|row| row.is_running).count()
+    }
+}
+
+fn page(first: ApplicationPage) -> AnyView {
+    let title = format!("Does {} run its job exactly once?", first.name);
+    let intro =
+        format!("Each run starts {}. The lab then causes one fault, and the bank counts the payments.", first.settings);
+    let count = first.rows.len();
+    let page = RwSignal::new(first);
+    let is_silent = RwSignal::new(false);
+    Effect::new(move |_| leptos::task::spawn_local(poll(page, is_silent)));
+    let is_busy = Memo::new(move |_| page.read().running() > 0);
+    let status = move || match page.read().running() {
+        _ if is_silent.get() => "The server does not answer. Trying again …".to_owned(),
+        0 => String::new(),
+        1 => "One run is under way. It follows the real clock, so it takes about ten periods.".to_owned(),
+        count => format!("{count} runs are under way. They follow the real clock, so they take about ten periods."),
+    };
+    let row =
+        move |index: usize| view! { <FaultRow row=Memo::new(move |_| page.read().rows[index].clone()) is_busy /> };
+    let advice = Memo::new(move |_| page.read().advice.clone());
+    view! {
+        <main id="main" class="plain application">
+            <h1>{title}</h1>
+            <p class="ink2">{intro}</p>
+            <form method="post" action="/app">
+                <div class="app-start">
+                    <button class="btn btn-main" disabled=is_busy>"Run all faults"</button>
+                    <span role="status">{status}</span>
+                    <a class="btn without-scripts" href="/app">"Check now"</a>
+                </div>
+                {move || page.read().problem.clone().map(|text| view! { <p class="app-remark" role="alert">{text}</p> })}
+                <ul class="panel app-faults">{(0..count).map(row).collect_view()}</ul>
+            </form>
+            {move || (!advice.read().is_empty()).then(|| view! { <Advice sentences=advice.get() /> })}
+        </main>
+    }
+    .into_any()
+}
+
+async fn poll(page: RwSignal<ApplicationPage>, is_silent: RwSignal<bool>) {
+    while page.read_untracked().running() > 0 {
+        sleep(POLL_MS).await;
+        let newest = http::json("GET", "/api/app", Body::Empty).await;
+        is_silent.set(newest.map(|newest| page.set(newest)).is_err());
+    }
+}
+
+#[component]
+fn FaultRow(row: Memo<Row>, is_busy: Memo<bool>) -> impl IntoView {
+    let Row { trial, applies, .. } = row.get_untracked();
+    let result = move || match row.get() {
+        Row { is_running: true, .. } => view! { <span class="ink2">"running …"</span> }.into_any(),
+        Row { shown: None, .. } => view! { <span class="ink2">"not run yet"</span> }.into_any(),
+        Row { shown: Some(result), run, .. } => {
+            let link = run.map(|run| view! { <a href=format!("/runs/{run}")>"Open the run"</a> });
+            view! { <AppSummary result=result.clone() /><AppSentences result />{link} }.into_any()
+        }
+    };
+    let button = applies.then(|| {
+        let label = format!("Run {}", trial.name());
+        view! { <button class="btn btn-s" name="fault" value=trial.name() aria-label=label disabled=is_busy>"Run"</button> }
+    });
+    view! {
+        <li>
+            <div><h2><code>{trial.name()}</code></h2><p class="ink2">{trial.title()}</p></div>
+            <div class="app-result">{result}</div>
+            <div>{button}</div>
+        </li>
+    }
+    .into_any()
+}
+
+#[component]
+fn Advice(sentences: Vec<String>) -> impl IntoView {
+    let sentences = sentences.into_iter().map(|sentence| view! { <p>{sentence}</p> });
+    view! { <section class="panel app-advice"><h2>"What this means"</h2>{sentences.collect_view()}</section> }
+        .into_any()
+}
+
+/// The page of a server that was started without an application.
+#[cfg(feature = "ssr")]
+pub(crate) fn without_application() -> AnyView {
+    let commands = "aegis app example my-app\naegis app check my-app\naegis serve --app my-app";
+    view! {
+        <main id="main" class="plain application">
+            <h1>"Test your own scheduler"</h1>
+            <p>
+                "The lab can start copies of your own application, and kill, pause and disconnect them. Your job makes \
+                 one HTTP request, and this page shows whether each tick ran exactly once."
+            </p>
+            <p>
+                "A web page must not choose which program runs on your machine, so you name the application when you \
+                 start the lab. These commands try it with a small example:"
+            </p>
+            <pre class="code" tabindex="0" role="group" aria-label="Commands">{commands}</pre>
+            <p><code>"docs/own-scheduler.md"</code>" explains how to connect your own application."</p>
+        </main>
+    }
+    .into_any()
+}

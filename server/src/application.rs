@@ -1,0 +1,145 @@
+//! The table of `aegis serve --app`: the latest result of each fault, and the runs that are under way. All visitors see
+//! the same table. It lasts until the server stops, and its runs are stored like any other.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use app::application::{ApplicationPage, Row};
+use app::run::data::AppResult;
+use engine::application::{Application, Prepared};
+use engine::lab::Lab;
+use futures_util::future::join_all;
+use locks::application::{Store, Trial};
+use schedulers::advice;
+use schedulers::verdict::Verdict;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+
+use crate::control::archive::RunArchive;
+
+pub struct Table {
+    lab: Arc<Lab>,
+    archive: RunArchive,
+    application: Application,
+    state: Mutex<State>,
+    closing: CancellationToken,
+    tasks: TaskTracker,
+}
+
+#[derive(Default)]
+struct State {
+    verdicts: BTreeMap<Trial, Verdict>,
+    runs: BTreeMap<Trial, String>,
+    running: BTreeSet<Trial>,
+    /// Why the latest runs could not begin.
+    problem: Option<String>,
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error("The application is being tested. Wait until those runs have ended.")]
+pub struct Busy;
+
+/// Says how an application is run, as in "2 replicas on redis, a tick every 10 s".
+pub fn describe(application: &Application) -> String {
+    let Application { profile, replicas, .. } = application;
+    let replicas = if *replicas == 1 { "1 replica".to_owned() } else { format!("{replicas} replicas") };
+    let store = match profile.store {
+        Store::None => "without a store".to_owned(),
+        store => format!("on {}", store.name()),
+    };
+    format!("{replicas} {store}, a tick every {} s", profile.period_s)
+}
+
+impl Table {
+    pub fn new(lab: Arc<Lab>, archive: RunArchive, application: Application) -> Arc<Table> {
+        let verdicts = Trial::ALL.into_iter().filter_map(|trial| Some((trial, application.not_applicable(trial)?)));
+        let state = Mutex::new(State { verdicts: verdicts.collect(), ..State::default() });
+        Arc::new(Table {
+            lab,
+            archive,
+            application,
+            state,
+            closing: CancellationToken::new(),
+            tasks: TaskTracker::new(),
+        })
+    }
+
+    /// Starts the runs of these faults, which are then stored for `learner`.
+    pub fn start(self: &Arc<Self>, trials: &[Trial], learner: String) -> Result<(), Busy> {
+        let applicable = trials.iter().copied().filter(|trial| self.application.not_applicable(*trial).is_none());
+        let trials: BTreeSet<Trial> = applicable.collect();
+        let mut state = self.state();
+        if !state.running.is_empty() {
+            return Err(Busy);
+        }
+        if !trials.is_empty() {
+            state.running.clone_from(&trials);
+            state.problem = None;
+            self.tasks.spawn(self.clone().run(trials, learner));
+        }
+        Ok(())
+    }
+
+    /// Runs `setup` anew each time, because the user may have rebuilt the application.
+    async fn run(self: Arc<Self>, trials: BTreeSet<Trial>, learner: String) {
+        match self.closing.run_until_cancelled(self.application.clone().prepare(self.lab.clone())).await {
+            Some(Ok(prepared)) => {
+                _ = join_all(trials.iter().map(|trial| self.measure(&prepared, *trial, &learner))).await
+            }
+            Some(Err(error)) => {
+                let mut state = self.state();
+                state.problem = Some(error.to_string());
+                state.running.clear();
+            }
+            None => {}
+        }
+    }
+
+    async fn measure(&self, prepared: &Prepared, trial: Trial, learner: &str) {
+        let measured = prepared.measure(trial, &self.closing).await;
+        let saved = match measured.events.is_empty() {
+            true => None,
+            false => Some(self.archive.save(Some(learner), &measured.events).await),
+        };
+        let mut state = self.state();
+        state.runs.remove(&trial);
+        match saved {
+            Some(Ok(run)) => _ = state.runs.insert(trial, run),
+            Some(Err(error)) => {
+                state.problem = Some(format!("The run of {} could not be stored: {error}", trial.name()))
+            }
+            None => {}
+        }
+        state.verdicts.insert(trial, measured.verdict);
+        state.running.remove(&trial);
+    }
+
+    pub fn page(&self) -> ApplicationPage {
+        let state = self.state();
+        let row = |trial: Trial| Row {
+            trial,
+            applies: self.application.not_applicable(trial).is_none(),
+            is_running: state.running.contains(&trial),
+            shown: state.verdicts.get(&trial).map(AppResult::of),
+            run: state.runs.get(&trial).cloned(),
+        };
+        ApplicationPage {
+            name: self.application.name.clone(),
+            settings: describe(&self.application),
+            rows: Trial::ALL.map(row).into(),
+            advice: advice::sentences(&state.verdicts),
+            problem: state.problem.clone(),
+        }
+    }
+
+    /// Ends the runs that are under way, and stores them.
+    pub async fn close(&self) {
+        self.closing.cancel();
+        self.tasks.close();
+        self.tasks.wait().await;
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,37 @@
+//! Reads an application's `aegis.toml` from disk.
+
+use std::path::Path;
+
+use engine::application::Application;
+use scenario::Problem;
+use schedulers::manifest::{self, Command, Manifest};
+
+use crate::cli::command::read_text;
+use crate::cli::lock_options;
+
+/// The number of replicas, unless `--replicas` says otherwise.
+pub const REPLICAS: u8 = 2;
+
+/// `path` is the file, or the folder that contains it.
+pub fn read(path: &Path, replicas: u8) -> Result<Application, String> {
+    let file = if path.is_dir() { path.join(manifest::FILE) } else { path.to_owned() };
+    let shown = file.display().to_string();
+    if !file.exists() {
+        return Err(format!("there is no {shown}; name your file, or write one with `aegis app example FOLDER`"));
+    }
+    let text = read_text(&file, manifest::MAX_BYTES)?;
+    let Manifest { profile, setup, run } =
+        Manifest::parse(&text).map_err(|problems| Problem::render_all(&problems, &shown))?;
+    let folder = Path::new(".").join(file.parent().unwrap_or(&file));
+    let program = |words: &Command| lock_options::program(words, &folder).map_err(|error| format!("{shown}: {error}"));
+    let run: Vec<_> = run.iter().map(program).collect::<Result<_, _>>()?;
+    let name = name_of(&run[0].folder);
+    Ok(Application { name, profile, setup: setup.as_ref().map(program).transpose()?, run, replicas: replicas.into() })
+}
+
+/// An application is named after its folder.
+fn name_of(folder: &Path) -> String {
+    let name = folder.file_name().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
+    let words: Vec<&str> = name.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty()).collect();
+    if words.is_empty() { "mine".to_owned() } else { words.join("-").chars().take(30).collect() }
+}

@@ -1,0 +1,125 @@
+//! `aegis app`: tests whether a user's own scheduler runs its job exactly once.
+//!
+//! | module | content |
+//! |---|---|
+//! | [`file`] | reads `aegis.toml` from disk |
+//! | `examples`, `gallery` | the applications that `aegis app example` writes, and the command that tests them all |
+//! | `test`, `report` | `aegis app test`, and its result as text, JSON and JUnit |
+
+mod examples;
+pub(super) mod file;
+mod gallery;
+mod report;
+mod test;
+
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::sync::Arc;
+
+use engine::application::{Application, PrepareError, Prepared};
+use engine::lab::{Lab, LabConfig};
+use engine::output;
+use locks::application::Trial;
+use schedulers::verdict::Word;
+use schedulers::{advice, check};
+use tokio_util::sync::CancellationToken;
+
+use super::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK, EXIT_USAGE};
+
+#[derive(Debug, clap::Subcommand)]
+pub enum Command {
+    /// Write a working application with its aegis.toml into a folder.
+    #[command(allow_missing_positional = true)]
+    Example {
+        /// shell (the default, which needs only sh, curl and redis-cli), spring-scheduled, spring-shedlock, quartz,
+        /// db-scheduler, celery-redbeat, apscheduler, bullmq, pg-boss or river.
+        name: Option<String>,
+        folder: PathBuf,
+    },
+    /// Run the application without faults, and say what is wrong with its set-up.
+    Check {
+        /// The application's aegis.toml, or its folder.
+        #[arg(default_value = schedulers::manifest::FILE)]
+        file: PathBuf,
+        #[command(flatten)]
+        lab: Box<LabConfig>,
+    },
+    /// Run the application under faults, and say whether each tick ran exactly once.
+    Test(Box<test::Args>),
+    /// Install the example applications, and test each of them twice.
+    Gallery(Box<gallery::Args>),
+}
+
+pub fn main(command: Command) -> ExitCode {
+    match command {
+        Command::Example { name, folder } => {
+            let written = write_example(name.as_deref().unwrap_or(examples::DEFAULT), &folder);
+            ExitCode::from(written.map(output::line).map_err(output::error).map_or(EXIT_USAGE, |()| EXIT_OK))
+        }
+        Command::Check { file, lab } => {
+            let application = file::read(&file, file::REPLICAS).map_err(|error| vec![error]);
+            let config = LabConfig { no_spare_arena: true, ..*lab };
+            command::run(application, config, async |application, lab, cancel| {
+                let status = check(application, &file, &lab, &cancel).await;
+                lab.close().await;
+                status
+            })
+        }
+        Command::Test(args) => test::main(*args),
+        Command::Gallery(args) => gallery::main(*args),
+    }
+}
+
+/// Returns what to do next.
+fn write_example(name: &str, folder: &Path) -> Result<String, String> {
+    examples::find(name)?.install(folder)?;
+    let quoted = quoted(folder);
+    Ok(format!("The example is in {quoted}. Try it:\n    aegis app check {quoted}\n    aegis app test {quoted}"))
+}
+
+fn quoted(path: &Path) -> String {
+    shlex::try_quote(&path.to_string_lossy()).unwrap_or_default().into_owned()
+}
+
+/// Runs the application's `setup`. Returns `None` if the user has stopped the command.
+async fn prepare(
+    application: Application,
+    lab: &Arc<Lab>,
+    cancel: &CancellationToken,
+) -> Option<Result<Prepared, PrepareError>> {
+    cancel.run_until_cancelled(application.prepare(lab.clone())).await
+}
+
+async fn check(application: Application, file: &Path, lab: &Arc<Lab>, cancel: &CancellationToken) -> u8 {
+    output::error(format_args!("starting {} replicas, and watching a few ticks ...", application.replicas));
+    let measured = match prepare(application, lab, cancel).await {
+        Some(Ok(prepared)) => prepared.measure(Trial::Healthy, cancel).await,
+        Some(Err(error @ PrepareError::Setup(_))) => {
+            output::line(format_args!("WRONG  {error}"));
+            return EXIT_MISMATCH;
+        }
+        Some(Err(error)) => return test::print_error(&error),
+        None => return EXIT_INCONCLUSIVE,
+    };
+    let verdict = &measured.verdict;
+    for text in measured.history().iter().flat_map(check::passed) {
+        output::line(format_args!("ok     {text}"));
+    }
+    let by_arrival = verdict.is_by_arrival.then_some(advice::BY_ARRIVAL);
+    for text in verdict.remarks.iter().map(String::as_str).chain(by_arrival) {
+        output::line(format_args!("note   {text}"));
+    }
+    if let Some(flaw) = &measured.flaw {
+        output::line(format_args!("WRONG  {flaw}"));
+        return EXIT_MISMATCH;
+    }
+    let happened = verdict.sentences.join(" ");
+    if verdict.has(Word::Inconclusive) {
+        output::line(format_args!("INCONCLUSIVE  {happened}"));
+        return EXIT_INCONCLUSIVE;
+    }
+    let file = quoted(file);
+    output::line(format_args!("\nWithout a fault: {}. {happened}", verdict.summary()));
+    output::line(format_args!("The set-up works. Now try the faults:\n    aegis app test {file}"));
+    EXIT_OK
+}

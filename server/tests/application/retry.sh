@@ -1,0 +1,26 @@
+#!/bin/sh
+# A scheduler that runs each tick at least once: a row per tick in Postgres, a lease that nobody renews, and a retry
+# when the lease has run out. With the argument `key`, the job sends an idempotency key.
+sql() { psql -Atqc "$1"; }
+
+take="insert into ticks (tick) values (floor(extract(epoch from now()) / 4) * 4) on conflict do nothing;
+      update ticks set until = now() + '3 s'
+      where tick = (select min(tick) from ticks where not done and until < now()) and until < now()
+      returning tick"
+
+if [ "$1" = setup ]; then
+    sql "create table ticks (tick bigint primary key, until timestamptz default '-infinity', done bool default false)"
+    exit
+fi
+
+echo "$AEGIS_REPLICA has started <b>"
+while true; do
+    tick=$(sql "$take")
+    if [ -n "$tick" ]; then
+        job=$(curl -fsS -X POST "$AEGIS_JOB_URL/begin?slot=$tick") &&
+            curl -fsS -X POST ${1:+-H "Idempotency-Key: $tick"} "$job/effect" &&
+            curl -fsS -X POST "$job/end" &&
+            sql "update ticks set done = true where tick = $tick"
+    fi
+    sleep 0.7
+done

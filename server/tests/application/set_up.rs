@@ -1,0 +1,59 @@
+//! An application that is set up wrongly, or misbehaves, is told so and does no harm.
+
+use super::{Folder, assert_says};
+
+/// Checks the example after one change to its script.
+fn check(old: &str, new: &str) -> String {
+    Folder::example().edit("app.sh", old, new).run(1, "app check")
+}
+
+#[test]
+fn a_faulty_file_or_option_is_refused_at_once() {
+    let folder = Folder::example();
+    assert_says(&folder.run(2, "app example ."), &["exists already"]);
+    assert_says(&folder.run(2, "app example cron there"), &["choose from", "shell"]);
+    assert_says(&folder.run(2, "app check there"), &["there is no there", "aegis app example"]);
+    assert_says(&folder.run(2, "app test --faults paus"), &["kill-in-job, kill-after-effect, pause"]);
+    folder.edit("aegis.toml", "store = \"redis\"", "store = \"rediss\"");
+    assert_says(&folder.run(2, "app test"), &["aegis.toml:2:9", "did you mean `redis`?"]);
+}
+
+#[test]
+fn an_application_that_does_not_start_gets_its_last_lines() {
+    let folder = Folder::example();
+    folder.edit("app.sh", "PERIOD=4", "echo \"no driver, secret=$AEGIS_TEST_SECRET.\" >&2; exit 7");
+    assert_says(
+        &folder.run(2, "app test"),
+        &["does not start", "status 7", "no driver, secret=.", "Nothing was measured"],
+    );
+    folder.edit("aegis.toml", "sh app.sh", "no-such-program");
+    assert_says(&folder.run(1, "app check"), &["cannot be started: no-such-program"]);
+    folder.edit("aegis.toml", "period_s", "setup = 'sh app.sh'\nperiod_s");
+    assert_says(&folder.run(1, "app check"), &["`setup` failed with status 7", "no driver"]);
+}
+
+#[test]
+fn a_wrong_call_is_named() {
+    assert_says(&check("slot=$1", "slot=tonight"), &["calls the job wrongly", "\"tonight\"", "ISO 8601"]);
+    assert_says(&check("curl -fsSL", "curl -fsS"), &["never gets to its effect", "curl -L"]);
+}
+
+#[test]
+fn a_job_that_never_comes_or_bypasses_the_links_is_named() {
+    assert_says(&check("= OK", "= NEVER"), &["never calls the job"]);
+    assert_says(&check("claim=$(redis-cli", "claim=OK #"), &["no request reached redis", "REDIS_URL"]);
+}
+
+#[test]
+fn another_period_is_named() {
+    assert_says(&check("PERIOD=4", "PERIOD=2"), &["about every 2 s, but `period_s` is 4"]);
+}
+
+#[test]
+fn floods_and_forks_are_named_and_end_with_the_run() {
+    let folder = Folder::example();
+    folder.edit("app.sh", "PERIOD=4", "PERIOD=4; yes & (setsid sleep 600 &)");
+    assert_says(&folder.run(0, "app check"), &["note   The application floods its output", "Without a fault: once"]);
+    folder.edit("app.sh", "yes &", "for _ in $(seq 210); do sleep 600 & done;");
+    assert_says(&folder.run(1, "app check"), &["forked more than 200 processes"]);
+}

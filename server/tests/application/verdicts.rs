@@ -1,0 +1,99 @@
+//! Each fault has the result that the application's design implies.
+
+use serde_json::Value;
+
+use super::{Folder, assert_says};
+use crate::common::learner::Learner;
+use crate::common::served::Served;
+use crate::common::until_some;
+
+/// Compares the verdicts, each written as `fault: verdict`.
+#[track_caller]
+fn assert_verdicts(report: &Value, expected: &[&str]) {
+    let line = |cell: &Value| format!("{}: {}", cell["fault"].as_str().unwrap(), cell["verdict"].as_str().unwrap());
+    let lines: Vec<String> = report["faults"].as_array().unwrap().iter().map(line).collect();
+    assert_eq!(lines, expected, "{report:#}");
+}
+
+#[test]
+fn example_runs_at_most_once() {
+    let folder = Folder::example();
+    let report = folder.test(0, "--junit report.xml");
+    assert_verdicts(
+        &report,
+        &[
+            "healthy: once",
+            "kill-in-job: lost",
+            "kill-after-effect: once",
+            "pause: once",
+            "cut: once",
+            "store-restart: once",
+            "store-emptied: once",
+            "rolling-restart: once",
+            "long-job: overlap",
+            "slow-start: once",
+            "failover: once",
+        ],
+    );
+    assert_says(&report["advice"].to_string(), &["ran at most once", "under kill-in-job", "would not have changed"]);
+    assert_says(&folder.read("report.xml"), &[r#"tests="11" failures="0" errors="0" skipped="2""#]);
+}
+
+/// The example's variant stops for good if Redis lacks a key that `setup` has written, and dies on SIGTERM.
+#[test]
+fn only_an_emptied_redis_loses_what_setup_wrote() {
+    let folder = Folder::example();
+    folder.edit("aegis.toml", "period_s", "setup = \"sh -c 'redis-cli -u $REDIS_URL SET schedule on'\"\nperiod_s");
+    folder.edit(
+        "app.sh",
+        "if [ \"$claim\"",
+        "if redis-cli -u \"$REDIS_URL\" GET schedule | grep -q on && [ \"$claim\"",
+    );
+    folder.edit("app.sh", "trap 'wait; exit 0' TERM", "");
+    let report = folder.test(1, "--require store-restart,store-emptied --faults rolling-restart");
+    assert_verdicts(&report, &["store-restart: once", "store-emptied: stopped", "rolling-restart: lost"]);
+    assert_says(&report["advice"].to_string(), &["the schedule can stop for good"]);
+}
+
+#[test]
+fn retries_on_postgres_run_at_least_once() {
+    let report =
+        Folder::retrying("").test(0, "--require kill-in-job --faults kill-after-effect,store-emptied,failover");
+    let expected =
+        ["kill-in-job: late", "kill-after-effect: twice", "store-emptied: not applicable", "failover: twice"];
+    assert_verdicts(&report, &expected);
+    assert_says(&report["advice"].to_string(), &["ran at least once", "would have let the bank refuse"]);
+}
+
+#[test]
+fn page_runs_a_fault_and_a_key_makes_the_bank_refuse_the_repeat() {
+    let folder = Folder::retrying("key");
+    let lab = Served::spawn(&mut folder.command("serve --port 0 --app aegis.toml"), folder.0);
+    let learner = Learner::new(&lab);
+    assert_says(&learner.page("/app"), &["not run yet", "Postgres keeps its data"]);
+    assert_eq!(learner.press("/app", "fault=kill-after-effect").status, 303);
+    assert_eq!(learner.press("/app", "").status, 409);
+    let row = until_some("the result", || {
+        Some(learner.json::<Value>("/api/app")["rows"][2].clone()).filter(|row| row["is_running"] == false)
+    });
+    assert_eq!(row["shown"]["summary"], "once, a repeat was refused", "{row:#}");
+    let run = row["run"].as_str().unwrap();
+    assert_says(&learner.page(&format!("/runs/{run}")), &["once, a repeat was refused", "tab-output"]);
+    let export = learner.page(&format!("/api/runs/{run}/export"));
+    assert_says(&export, &["A has started <b>", "update ticks set done"]);
+    assert!(!export.contains("retry.sh"), "a log must not contain a command line");
+    assert_eq!(learner.ask("POST", "/api/runs/import", "application/json", &export).status / 100, 2);
+}
+
+#[test]
+fn replicas_without_a_store_pay_twice() {
+    let folder = Folder::example();
+    folder.edit("aegis.toml", "store = \"redis\"", "store = \"none\"");
+    folder.edit("app.sh", "claim=$(redis-cli", "claim=OK #").edit("app.sh", "?slot=$1", "");
+    let text = folder.run(1, "app test --replicas 3 --require healthy --record runs");
+    assert_says(
+        &text,
+        &["twice (REQUIRED)", "paid 3 times, by A, B and C", "even without a fault", "neither `slot` nor"],
+    );
+    assert_says(&text, &["Run: runs/healthy--app."]);
+}

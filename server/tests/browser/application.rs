@@ -1,0 +1,38 @@
+//! The page of the user's own application, and the page of one of its runs.
+
+use std::process::Command;
+
+use fantoccini::Locator;
+
+use crate::chrome::Chrome;
+use crate::common::served::{Served, serve};
+use crate::common::{self, LIMIT};
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page, a browser and axe-core: scripts/test --all runs it"]
+async fn a_fault_is_run_and_its_run_shows_the_output() {
+    let data = common::data_dir();
+    let folder = data.path().join("shell");
+    common::output_with_status(Command::new(common::aegis()).args(["app", "example"]).arg(&folder), 0);
+    let lab = Served::spawn(serve(data.path(), 0).arg("--app").arg(&folder), data);
+    let chrome = Chrome::open(1440, 900).await;
+    chrome.client.goto(&format!("{}/app", lab.url)).await.unwrap();
+    chrome.client.find(Locator::Css("[value=healthy]")).await.unwrap().click().await.unwrap();
+    chrome.until_within(LIMIT, "the result", "return document.querySelector('.app-word')?.textContent == 'once'").await;
+    assert_fits_and_is_accessible(&chrome).await;
+
+    chrome.client.find(Locator::LinkText("Open the run")).await.unwrap().click().await.unwrap();
+    let open_output = "document.getElementById('tab-output')?.click();
+        return document.getElementById('tab-panel')?.textContent.includes('done')";
+    chrome.until("the application's output", open_output).await;
+    assert_fits_and_is_accessible(&chrome).await;
+    chrome.close().await;
+}
+
+async fn assert_fits_and_is_accessible(chrome: &Chrome) {
+    for (width, height) in [(390, 844), (1440, 900)] {
+        chrome.resize(width, height).await;
+        assert_eq!(chrome.overflow(width).await, 0);
+        assert_eq!(chrome.accessibility_problems(None).await, Vec::<String>::new());
+    }
+}
