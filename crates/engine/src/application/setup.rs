@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use locks::ids::Endpoint;
-use sqlx::AssertSqlSafe;
+use sqlx::{AssertSqlSafe, ConnectOptions};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
@@ -94,6 +94,10 @@ fn dump_of(arena: &Arena) -> Result<PathBuf, LabError> {
 async fn create_database(arena: &Arena) -> Result<(), LabError> {
     let create = AssertSqlSafe(format!("create database {DATABASE} owner {ROLE}"));
     sqlx::query(create).execute(&mut arena.connect_postgres().await?).await?;
+    // The role inherits no rights, not even those that Postgres gives to the owner of a database.
+    let hand_over = AssertSqlSafe(format!("alter schema public owner to {ROLE}"));
+    let mut connection = arena.postgres_options().database(DATABASE).connect().await?;
+    sqlx::query(hand_over).execute(&mut connection).await?;
     Ok(())
 }
 
