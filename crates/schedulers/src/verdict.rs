@@ -204,7 +204,8 @@ impl<'a> Run<'a> {
     /// The ticks without an effect. Leaves out a tick that the end of the run cut short, and those after the schedule
     /// stopped.
     fn unpaid(&self) -> impl Iterator<Item = i64> {
-        let until_ms = self.silent_since().unwrap_or(self.history.now_ms - self.period_ms());
+        let last_paid = self.jobs.iter().filter(|job| job.has_paid()).map(|job| job.tick).max();
+        let until_ms = self.silent_since().and(last_paid).unwrap_or(self.history.now_ms - self.period_ms());
         self.judged.missed_slots.iter().map(|slot| slot.fire_ms).filter(move |tick| *tick < until_ms)
     }
 

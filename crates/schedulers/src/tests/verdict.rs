@@ -73,6 +73,8 @@ fn a_tick_that_the_end_cuts_short_is_not_judged() {
 #[test]
 fn a_schedule_that_stops_has_no_skipped_ticks() {
     assert_verdict(&run(Trial::StoreEmptied).on_time(&[20.0]).until(120.0), "stopped", "not again within 69 s");
+    let paid_after_next_tick = run(Trial::StoreEmptied).job("A", 20.0, 20.0..32.0, Fate::Pays).until(120.0);
+    assert_verdict(&paid_after_next_tick, "stopped", "not again within");
 }
 
 #[test]
