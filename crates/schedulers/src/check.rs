@@ -130,8 +130,11 @@ fn other_period(history: &History, watching_ms: i64) -> Option<String> {
     let jobs = &all[first..];
     let between = intervals(jobs.iter(), moment_ms);
     let Some(shortest_ms) = between.iter().copied().min() else { return Some(runs_too_rarely(history)) };
-    let mean_ms = between.iter().sum::<i64>() / between.len() as i64;
 
+    // The first job may make up for a tick that was missed before the start, and the next tick may follow at once.
+    let jobs = if between.len() > 1 { &jobs[1..] } else { jobs };
+    let steady = intervals(jobs.iter(), moment_ms);
+    let mean_ms = steady.iter().sum::<i64>() / steady.len().max(1) as i64;
     // Replicas that do not coordinate also cause short intervals, but each of them keeps the period.
     let is_hasty = |job: &Job| {
         let own = jobs.iter().filter(|other| other.replica == job.replica);

@@ -37,6 +37,13 @@ fn another_period_is_a_flaw() {
 }
 
 #[test]
+fn a_job_that_catches_up_at_the_start_is_no_other_period() {
+    let mut log = Log::up(PROFILE, Trial::Healthy);
+    log.job("A", 10.0, 18.5..19.5, Fate::Pays).note(19.6, Note::Watching).note(19.6, Note::Healed);
+    assert_eq!(flaw(&log.on_time(&[20.0, 30.0, 40.0]).until(45.0)), None);
+}
+
+#[test]
 fn replicas_that_each_keep_the_period_repeat_the_job_and_have_no_flaw() {
     let mut log = Log::watched(PROFILE, Trial::Healthy);
     for tick_s in [20.0, 30.0, 40.0] {
