@@ -3,7 +3,10 @@
 # when the lease has run out. With the argument `key`, the job sends an idempotency key.
 sql() { psql -Atqc "$1"; }
 
-take="insert into ticks (tick) values (floor(extract(epoch from now()) / 4) * 4) on conflict do nothing;
+# It adds every tick since the newest row, so a failover loses no tick, however long it takes.
+take="insert into ticks (tick)
+      select generate_series(coalesce((select max(tick) from ticks), latest), latest, 4)
+      from (select floor(extract(epoch from now()) / 4)::bigint * 4 as latest) clock on conflict do nothing;
       update ticks set until = now() + '3 s'
       where tick = (select min(tick) from ticks where not done and until < now()) and until < now()
       returning tick"
