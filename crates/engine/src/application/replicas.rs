@@ -160,8 +160,8 @@ impl Replicas {
                 return exit;
             }
             let pid = process.pid();
-            let count = tokio::task::spawn_blocking(move || processes::descendants_of(pid).len()).await.unwrap_or(0);
-            if count > MAX_DESCENDANTS {
+            let count = tokio::task::spawn_blocking(move || processes::count_descendants(pid, COUNT_INTERVAL / 2));
+            if count.await.unwrap_or(0) > MAX_DESCENDANTS {
                 let text = format!("{name} forked more than {MAX_DESCENDANTS} processes, so the lab killed it.");
                 self.bank.desk().mishap(Mishap::Forks, text);
                 _ = process.kill().await;

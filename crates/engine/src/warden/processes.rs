@@ -1,6 +1,6 @@
 //! Finds and kills processes. The platform-specific code is in the modules `linux` and `portable`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
@@ -45,7 +45,20 @@ pub(crate) fn children_of(parent: u32) -> Vec<u32> {
 
 /// All descendants of a process, parents before their children.
 pub(crate) fn descendants_of(root: u32) -> Vec<u32> {
-    let all = all_processes();
+    descendants_among(&all_processes(), root)
+}
+
+/// Counts them in a listing that may be `max_age` old. Callers share that listing, because each one reads a file for
+/// every process of the machine.
+pub(crate) fn count_descendants(root: u32, max_age: Duration) -> usize {
+    type Listing = (Instant, BTreeMap<u32, Stat>);
+    static NEWEST: Mutex<Option<Listing>> = Mutex::new(None);
+    let mut newest = NEWEST.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
+    newest.take_if(|(made, _)| made.elapsed() > max_age);
+    descendants_among(&newest.get_or_insert_with(|| (Instant::now(), all_processes())).1, root).len()
+}
+
+fn descendants_among(all: &BTreeMap<u32, Stat>, root: u32) -> Vec<u32> {
     let mut found = vec![root];
     let mut next = 0;
     while let Some(&parent) = found.get(next) {
