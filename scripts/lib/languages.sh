@@ -7,7 +7,8 @@ PYTHON_CHECKERS=("ruff==$RUFF_VERSION" "mypy==$MYPY_VERSION")
 PYTHON_CHECKERS_FOLDER=$CACHE/ruff-$RUFF_VERSION-mypy-$MYPY_VERSION
 PYTHON_SOURCES=(server/adapters/redis_py_asyncio.py server/applications/{apscheduler/scheduler,celery-redbeat/tasks}.py)
 PYTHON_TESTS=(server/tests/own/advisory.py server/tests/own/planted.py)
-ESLINT_VERSION=10.17.0
+# Version 10.17 needs Node 22.
+ESLINT_VERSION=10.8.0
 ESLINT_PACKAGES=("eslint@$ESLINT_VERSION" @eslint/js@10.0.1)
 ESLINT_FOLDER=$CACHE/eslint-$ESLINT_VERSION
 
