@@ -1,5 +1,5 @@
 import js from "@eslint/js";
 
-const globals = { console: "readonly", fetch: "readonly", process: "readonly" };
+const globals = { AbortSignal: "readonly", console: "readonly", fetch: "readonly", process: "readonly" };
 
 export default [js.configs.recommended, { languageOptions: { globals } }];

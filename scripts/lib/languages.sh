@@ -7,6 +7,7 @@ PYTHON_CHECKERS=("ruff==$RUFF_VERSION" "mypy==$MYPY_VERSION")
 PYTHON_CHECKERS_FOLDER=$CACHE/ruff-$RUFF_VERSION-mypy-$MYPY_VERSION
 PYTHON_SOURCES=(server/adapters/redis_py_asyncio.py server/applications/{apscheduler/scheduler,celery-redbeat/tasks}.py)
 PYTHON_TESTS=(server/tests/own/advisory.py server/tests/own/planted.py)
+RECIPES=(database-lease claim-per-tick redis-lease)
 # Version 10.17 needs Node 22.
 ESLINT_VERSION=10.8.0
 ESLINT_PACKAGES=("eslint@$ESLINT_VERSION" @eslint/js@10.0.1)
@@ -20,8 +21,9 @@ check_languages() {
     fi
     check_adapters "Java" mvn lib lint_java redisson curator spring-jdbc shedlock
     check_adapters "Go" go go.sum lint_go redsync etcd-mutex
-    check_applications "Java applications" mvn fetch_jars lint_java spring-scheduled spring-shedlock quartz db-scheduler
-    check_applications "Go applications" go fetch_modules lint_go river
+    check_applications "Java applications" mvn fetch_jars lint_java spring-scheduled spring-shedlock quartz db-scheduler \
+        "${RECIPES[@]/%//java}"
+    check_applications "Go applications" go fetch_modules lint_go river "${RECIPES[@]/%//go}"
     if [ -x "$ESLINT_FOLDER/node_modules/.bin/eslint" ] ||
         quietly within 300 npm install --no-audit --no-fund --engine-strict --prefix "$ESLINT_FOLDER" "${ESLINT_PACKAGES[@]}"; then
         check "JavaScript" lint_javascript
@@ -36,9 +38,17 @@ get_python_checkers() {
 }
 
 lint_python() {
-    "$PYTHON_CHECKERS_FOLDER/bin/ruff" check --no-cache --line-length 120 "${PYTHON_SOURCES[@]}" "${PYTHON_TESTS[@]}"
+    local recipes=(examples/*/python/job.py) recipe
+    "$PYTHON_CHECKERS_FOLDER/bin/ruff" check --no-cache --line-length 120 "${PYTHON_SOURCES[@]}" "${PYTHON_TESTS[@]}" \
+        "${recipes[@]}"
+    check_types "${PYTHON_SOURCES[@]}"
+    # The recipes have the same module name, so mypy takes only one at a time.
+    for recipe in "${recipes[@]}"; do check_types "$recipe"; done
+}
+
+check_types() {
     PYTHONPATH=$PYTHON_CHECKERS_FOLDER python3 -m mypy --cache-dir "$PYTHON_CHECKERS_FOLDER/cache" --strict \
-        --ignore-missing-imports "${PYTHON_SOURCES[@]}"
+        --ignore-missing-imports "$@"
 }
 
 # check_adapters LANGUAGE TOOL FETCHED LINT NAME...: installs these adapters of the gallery, and runs LINT in the folder
@@ -65,7 +75,8 @@ check_adapters() {
 check_applications() {
     local title=$1 tool=$2 fetch=$3 lint=$4 copies=$TESTS_FOLDER/applications
     shift 4
-    [ -d "$copies" ] || cp -r "$ROOT/server/applications" "$copies"
+    mkdir -p "$copies"
+    cp -r "$ROOT"/server/applications/* "$ROOT"/examples/*/ "$copies"
     if ! have "$tool"; then
         skip "$title" "$tool is not installed"
     elif (in_each "$copies" "$fetch" "$@"); then
@@ -86,7 +97,7 @@ in_each() {
 
 fetch_jars() {
     quietly within 600 mvn --batch-mode --quiet -DoutputDirectory=lib dependency:copy-dependencies &&
-        cp src/main/java/demo/*.java .
+        find src -name '*.java' -exec cp {} . ';'
 }
 
 fetch_modules() { quietly within 600 go list -mod=mod -deps .; }
@@ -101,5 +112,6 @@ lint_go() {
 # ESLint finds its packages from the folder of its configuration.
 lint_javascript() {
     cp "$ROOT/scripts/lib/eslint.config.mjs" "$ESLINT_FOLDER"
-    "$ESLINT_FOLDER/node_modules/.bin/eslint" --config "$ESLINT_FOLDER/eslint.config.mjs" server/applications/*/*.mjs
+    "$ESLINT_FOLDER/node_modules/.bin/eslint" --config "$ESLINT_FOLDER/eslint.config.mjs" \
+        server/applications/*/*.mjs examples/*/node/*.mjs
 }
