@@ -1,4 +1,4 @@
-//! Syntax highlighting for the homework's languages, the stage's listings, and for the commands that replicas send.
+//! Syntax highlighting for the homework's languages, the stage's listings, the recipes, and for the commands that replicas send.
 
 use super::html::escaped;
 
@@ -34,10 +34,26 @@ const COMMAND: Syntax = Syntax {
 };
 
 const JAVA: Syntax = Syntax {
-    spans: &[("//", "\n", "com"), ("\"", "\"", "str")],
-    keywords: "void var if return null true false Scheduled",
+    spans: &[("//", "\n", "com"), ("/*", "*/", "com"), ("\"\"\"", "\"\"\"", "str"), ("\"", "\"", "str")],
+    keywords: "void var if return null true false Scheduled package import class record private static final new try \
+               finally throw throws this int long Component EnableScheduling",
     is_sql: false,
 };
+
+const PYTHON: Syntax = Syntax {
+    spans: &[("#", "\n", "com"), ("\"\"\"", "\"\"\"", "str"), ("\"", "\"", "str")],
+    keywords: "import from def if return with as for in while not is or try except finally lambda None True False",
+    is_sql: false,
+};
+
+const GO_OR_JAVASCRIPT: Syntax = Syntax {
+    spans: &[("//", "\n", "com"), ("`", "`", "str"), ("\"", "\"", "str")],
+    keywords: "package import from const let var func function async await defer if else return for of while try \
+               finally throw new nil null true false",
+    is_sql: false,
+};
+
+const PLAIN: Syntax = Syntax { spans: &[("#", "\n", "com")], keywords: "", is_sql: false };
 
 const TOML_OR_EXPRESSION: Syntax = Syntax {
     spans: &[
@@ -55,6 +71,9 @@ const TOML_OR_EXPRESSION: Syntax = Syntax {
 pub(crate) fn html(extension: &str, text: &str) -> String {
     match extension {
         "java" => JAVA.html(text),
+        "py" => PYTHON.html(text),
+        "go" | "mjs" => GO_OR_JAVASCRIPT.html(text),
+        "xml" | "txt" | "mod" | "properties" | "sh" => PLAIN.html(text),
         "lua" => LUA.html(text),
         "sql" => SQL.html(text),
         _ => TOML_OR_EXPRESSION.html(text),

@@ -26,8 +26,8 @@ impl Tutor {
 
     pub async fn job_page(&self, learner: &str) -> Result<JobPage, TutorError> {
         let (job, run): (Job, TakenRun) = (self.stored(learner, JOB_KEY).await?, self.stored(learner, RUN_KEY).await?);
-        let advice = job.advice();
-        let Some(case) = advice.cases().find(|case| case.stage == run.stage) else {
+        let cases = job.advice().recipe.cases();
+        let Some(case) = cases.iter().find(|case| case.stage == run.stage) else {
             return Ok(guide::job_page(job, None));
         };
         let mut recording = self.recording(learner, &run, Picture::Stages, true).await?;
@@ -42,8 +42,8 @@ impl Tutor {
 
     /// Runs one case of the learner's recommendation. An empty `stage` goes back to the recommendation.
     pub async fn see_case(&self, learner: &str, stage: &str) -> Result<(), TutorError> {
-        let advice = self.stored::<Job>(learner, JOB_KEY).await?.advice();
-        let run = match advice.cases().find(|case| case.stage == stage) {
+        let cases = self.stored::<Job>(learner, JOB_KEY).await?.advice().recipe.cases();
+        let run = match cases.iter().find(|case| case.stage == stage) {
             Some(case) => self.start(learner, "end", vec![case.stage.clone()], Driver::Script)?.pop(),
             None if stage.is_empty() => None,
             None => return Err(bad("Your recommendation has no such run. Reload the page.")),

@@ -139,8 +139,11 @@ async fn answers_give_a_recommendation_that_opens_runs_and_prints_on_one_page() 
     one.pick("store", "redis").await;
     one.pick("key", "no").await;
     one.reads(".advice h2", "Use Redis SET NX, and expect a rare double").await;
+    one.pick("language", "go").await;
+    one.reads(".recipe", "redis-lease-go-no-key").await;
     one.reload().await;
-    one.press_by("[name=see][value='m2@redis-set-nx']").await;
+    one.reads(".recipe pre", "lease = 1800 * time.Second").await;
+    one.press_by("[name=see][value='race-after@redis-set-nx']").await;
     let to_end = "const scrubber = document.querySelector('.st-scrubber input');
         scrubber.value = scrubber.max;
         scrubber.dispatchEvent(new Event('input', { bubbles: true }));

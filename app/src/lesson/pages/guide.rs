@@ -1,13 +1,17 @@
 //! The last page of the lesson (`/lesson/guide`), around the recommendation for the learner's own job.
 
-use course::lesson::advice::{Case, Job, QUESTIONS};
+use course::lesson::advice::recipe::{File, KEY_HEADER, Language, Role};
+use course::lesson::advice::results::Case;
+use course::lesson::advice::{Advice, Job, QUESTIONS};
 use leptos::prelude::*;
 
 use super::decision::Decision;
-use crate::lesson::job::{self, CaseLine, JobPage, Recommendation};
+use crate::lesson::job::code::{Code, Listing};
+use crate::lesson::job::{self, CaseLine, Cases, JobPage, Recommendation};
 use crate::lesson::scenes::data::{Choice, Picks, StepProgress};
 use crate::lesson::scenes::view::step_bar::step_bar;
 use crate::theatre::screening::Screening;
+use crate::ui::highlight;
 
 #[derive(Clone, Debug)]
 pub struct Guide {
@@ -31,14 +35,57 @@ pub fn job_page(job: Job, watched: Option<(&Case, Screening)>) -> JobPage {
     });
     let line = |case: &Case| CaseLine { what: case.what.into(), then: case.then.into(), stage: case.stage.clone() };
     let advice = job.advice();
-    let advice = Recommendation {
-        title: advice.title.to_owned(),
-        why: advice.why.to_owned(),
-        timing: [Some(advice.timing), advice.naming].into_iter().flatten().collect::<Vec<_>>().join(" "),
-        covers: advice.covers.iter().map(line).collect(),
-        open: advice.open.iter().map(line).collect(),
+    let cases = |are_covered: bool| Cases {
+        lines: advice
+            .recipe
+            .cases()
+            .iter()
+            .filter(|case| case.measured.is_covered() == are_covered)
+            .map(line)
+            .collect(),
+        others: advice.recipe.other_faults(are_covered),
     };
-    JobPage { questions: questions.collect(), advice, watched: watched.map(|(case, run)| (line(case), run)) }
+    JobPage {
+        questions: questions.collect(),
+        advice: Recommendation {
+            title: advice.title.to_owned(),
+            why: advice.why.to_owned(),
+            timing: advice.timing.unwrap_or_default().to_owned(),
+            covers: cases(true),
+            open: cases(false),
+        },
+        code: code(&advice, job.language),
+        watched: watched.map(|(case, run)| (line(case), run)),
+    }
+}
+
+fn code(advice: &Advice, language: Language) -> Code {
+    let tab = |one: Language| Choice { value: one.name(), html: one.title().into(), note: String::new(), right: false };
+    let languages = Picks { field: "language".into(), choices: Language::ALL.map(tab).into(), chosen: language.name() };
+    let mut others: Vec<Listing> = advice.recipe.to_copy(language, advice.lease_s).into_iter().map(file).collect();
+    let job = others.remove(0);
+    let name = advice.recipe.name(language);
+    let commands = format!("scripts/aegis app example {name} my-job\nscripts/aegis app test my-job\n");
+    others.push(listing("Test it with real faults, from the folder of Aegis".to_owned(), "sh", commands));
+    Code { languages, job, others }
+}
+
+fn file(File { role, path, text }: File) -> Listing {
+    let name = path.rsplit('/').next().unwrap_or(path);
+    let title = match role {
+        Role::Job | Role::Frame => name.to_owned(),
+        Role::Tables => "Run this once in your database".to_owned(),
+        Role::Libraries => format!("The libraries, for your {name}"),
+        Role::Settings => format!("The settings, for your {name}"),
+    };
+    listing(title, name.rsplit('.').next().unwrap_or(name), text)
+}
+
+/// Marks the line that sends the idempotency key.
+fn listing(title: String, extension: &str, text: String) -> Listing {
+    let mark = |line: &str| if line.contains(KEY_HEADER) { format!("<mark>{line}</mark>") } else { line.to_owned() };
+    let lines: Vec<String> = highlight::html(extension, &text).lines().map(mark).collect();
+    Listing { title, html: lines.join("\n"), text }
 }
 
 pub(super) fn main(guide: Guide) -> AnyView {

@@ -1,9 +1,10 @@
-//! The gallery's applications, which `aegis app example` writes. Their files are in `server/applications`, and their
-//! libraries are downloaded on demand.
+//! The applications that `aegis app example` writes: the gallery's, from `server/applications`, and the recipes, from
+//! `examples`. Their libraries are downloaded on demand.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use course::lesson::advice::recipe::{self, Recipe};
 use engine::output;
 use include_dir::{Dir, File, include_dir};
 
@@ -13,16 +14,33 @@ static FILES: Dir = include_dir!("$CARGO_MANIFEST_DIR/applications");
 
 pub(super) const DEFAULT: &str = "shell";
 
-#[derive(Clone, Copy)]
-pub(super) struct Example(&'static Dir<'static>);
-
-pub(super) fn all() -> impl Iterator<Item = Example> {
-    FILES.dirs().map(Example)
+#[derive(Clone)]
+pub(super) struct Example {
+    pub name: String,
+    /// Each path within the application's folder, with its content.
+    files: Vec<(PathBuf, Vec<u8>)>,
 }
 
-pub(super) fn find(name: &str) -> Result<Example, String> {
-    all().find(|example| example.name().eq_ignore_ascii_case(name)).ok_or_else(|| {
-        let names: Vec<_> = all().map(Example::name).collect();
+pub(super) fn gallery() -> Vec<Example> {
+    let example = |folder: &'static Dir<'static>| {
+        let within = |file: &File| file.path().strip_prefix(folder.path()).unwrap_or(file.path()).to_owned();
+        let files = files_in(folder).into_iter().map(|file| (within(file), file.contents().to_vec()));
+        Example { name: folder.path().display().to_string(), files: files.collect() }
+    };
+    FILES.dirs().map(example).collect()
+}
+
+pub(super) fn recipes() -> Vec<Example> {
+    let example = |recipe: Recipe, language| Example {
+        name: recipe.name(language),
+        files: recipe.files(language).into_iter().map(|file| (file.path.into(), file.text.into())).collect(),
+    };
+    Recipe::ALL.into_iter().flat_map(|recipe| recipe::Language::ALL.map(|language| example(recipe, language))).collect()
+}
+
+pub(super) fn find(among: &[Example], name: &str) -> Result<Example, String> {
+    among.iter().find(|example| example.name.eq_ignore_ascii_case(name)).cloned().ok_or_else(|| {
+        let names: Vec<_> = among.iter().map(|example| example.name.as_str()).collect();
         format!("no example is called {name:?}; choose from {}", names.join(", "))
     })
 }
@@ -32,29 +50,24 @@ fn files_in(folder: &'static Dir<'static>) -> Vec<&'static File<'static>> {
 }
 
 impl Example {
-    pub(super) fn name(self) -> &'static str {
-        self.0.path().to_str().unwrap_or_default()
-    }
-
     /// Writes the files, downloads the libraries and compiles the application. Replaces no file that differs.
-    pub(super) fn install(self, folder: &Path) -> Result<(), String> {
-        let place = |file: &File| folder.join(file.path().strip_prefix(self.0.path()).unwrap_or(file.path()));
-        let files = files_in(self.0);
-        let differs = |file: &&&File| fs::read(place(file)).is_ok_and(|found| found != file.contents());
-        if let Some(file) = files.iter().find(differs) {
-            return Err(format!("{} exists already; choose another folder", place(file).display()));
+    pub(super) fn install(&self, folder: &Path) -> Result<(), String> {
+        let files: Vec<_> = self.files.iter().map(|(path, content)| (folder.join(path), content)).collect();
+        if let Some((place, _)) =
+            files.iter().find(|(place, content)| fs::read(place).is_ok_and(|old| old != **content))
+        {
+            return Err(format!("{} exists already; choose another folder", place.display()));
         }
-        for file in files {
-            let place = place(file);
+        for (place, content) in files {
             let written =
-                fs::create_dir_all(place.parent().unwrap_or(folder)).and_then(|()| fs::write(&place, file.contents()));
+                fs::create_dir_all(place.parent().unwrap_or(folder)).and_then(|()| fs::write(&place, content));
             written.map_err(|error| format!("{}: {error}; choose a writable folder", place.display()))?;
         }
-        let is_used = |language: &Language| self.0.contains(self.0.path().join(language.project().0));
+        let is_used = |language: &Language| self.files.iter().any(|(path, _)| path == Path::new(language.project().0));
         let Some(language) = Language::ALL.into_iter().find(is_used) else { return Ok(()) };
         let (_, command) = language.project();
-        output::error(format_args!("installing {}: {command}", self.name()));
-        language.install(self.name(), &command.split(' ').collect::<Vec<_>>(), folder)
+        output::error(format_args!("installing {}: {command}", self.name));
+        language.install(&self.name, &command.split(' ').collect::<Vec<_>>(), folder)
     }
 }
 
@@ -69,13 +82,13 @@ mod tests {
 
     #[test]
     fn each_example_has_a_recorded_result_for_each_fault_that_applies() {
-        let gallery: Gallery = serde_json::from_slice(FILES.get_file("measured.json").unwrap().contents()).unwrap();
-        assert_eq!(gallery.len(), all().count());
-        for name in all().map(Example::name) {
+        let recorded: Gallery = serde_json::from_slice(FILES.get_file("measured.json").unwrap().contents()).unwrap();
+        assert_eq!(recorded.len(), gallery().len());
+        for Example { name, .. } in gallery() {
             let text = FILES.get_file(format!("{name}/{FILE}")).unwrap().contents_utf8().unwrap();
             let profile = Manifest::parse(text).unwrap().profile;
             let applicable = Trial::ALL.iter().filter(|trial| Verdict::not_applicable(**trial, &profile, 2).is_none());
-            assert!(gallery[name].verdicts.keys().eq(applicable), "{name}");
+            assert!(recorded[&name].verdicts.keys().eq(applicable), "{name}");
         }
     }
 }

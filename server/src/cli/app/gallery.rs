@@ -1,4 +1,4 @@
-//! `aegis app gallery`: installs the gallery's applications into the user's cache, and tests each twice.
+//! `aegis app gallery` and `aegis app recipes`: install a set of examples into the user's cache, and test them all.
 
 use std::fs;
 use std::num::NonZeroUsize;
@@ -23,15 +23,13 @@ use crate::cli::command::{self, EXIT_INCONCLUSIVE, EXIT_OK};
 use crate::cli::{gallery, matrix};
 use crate::matrix::report::default_folder;
 
-/// How often each application is tested, to see which results vary.
-const ROUNDS: usize = 2;
 const MAX_FILE_BYTES: usize = 1 << 20;
 
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// The applications to test (default: all).
     names: Vec<String>,
-    /// Replace their results in this JSON file, such as server/applications/measured.json.
+    /// Replace their results in this JSON file, such as examples/measured.json.
     #[arg(long, value_name = "FILE")]
     update: Option<PathBuf>,
     /// How many applications to test at once. Each may need 8 GB of memory.
@@ -41,19 +39,20 @@ pub struct Args {
     lab: LabConfig,
 }
 
-pub fn main(args: Args) -> ExitCode {
-    let named = args.names.iter().map(|name| examples::find(name)).collect::<Result<Vec<_>, _>>();
+/// Each application is tested `rounds` times, to see which results vary.
+pub(super) fn main(args: Args, all: Vec<Example>, rounds: usize) -> ExitCode {
+    let named = args.names.iter().map(|name| examples::find(&all, name)).collect::<Result<Vec<_>, _>>();
     let input = named.and_then(|named| {
         args.update.as_deref().map(read).transpose()?;
-        let chosen = if named.is_empty() { examples::all().collect() } else { named };
+        let chosen = if named.is_empty() { all } else { named };
         Ok(chosen.into_iter().map(install).collect::<Vec<_>>())
     });
     let config = LabConfig { no_spare_arena: true, ..args.lab.clone() };
     command::run(input.map_err(|error| vec![error]), config, async |applications, lab, cancel| {
-        let bar = matrix::progress(applications.len() * ROUNDS * Trial::ALL.len(), "runs");
+        let bar = matrix::progress(applications.len() * rounds * Trial::ALL.len(), "runs");
         let tests = applications.into_iter().map(|application| async {
             let application = application?;
-            let results = measure(&application, &lab, &bar, &cancel).await;
+            let results = measure(&application, rounds, &lab, &bar, &cancel).await;
             let results = results.map_err(|error| format!("{}: {error}", application.name))?;
             bar.suspend(|| report(&application.name, results, args.update.as_deref()))
         });
@@ -73,7 +72,7 @@ fn read(file: &Path) -> Result<Gallery, String> {
 }
 
 fn install(example: Example) -> Result<Application, String> {
-    let folder = gallery::cache()?.join("applications").join(example.name());
+    let folder = gallery::cache()?.join("applications").join(&example.name);
     _ = fs::remove_dir_all(&folder);
     example.install(&folder)?;
     file::read(&folder, file::REPLICAS)
@@ -82,12 +81,13 @@ fn install(example: Example) -> Result<Application, String> {
 /// Fails if a run is inconclusive.
 async fn measure(
     application: &Application,
+    round_count: usize,
     lab: &Arc<Lab>,
     bar: &ProgressBar,
     cancel: &CancellationToken,
 ) -> Result<Results, String> {
     let mut rounds = Vec::new();
-    for _ in 0..ROUNDS {
+    for _ in 0..round_count {
         let prepared = super::prepare(application.clone(), lab, cancel).await.ok_or("the test was stopped")?;
         rounds.push(prepared.map_err(|error| error.to_string())?);
     }

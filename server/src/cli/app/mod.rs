@@ -3,7 +3,7 @@
 //! | module | content |
 //! |---|---|
 //! | [`file`] | reads `aegis.toml` from disk |
-//! | `examples`, `gallery` | the applications that `aegis app example` writes, and the command that tests them all |
+//! | `examples`, `gallery` | the applications that `aegis app example` writes, and the commands that test them all |
 //! | `test`, `report` | `aegis app test`, and its result as text, JSON and JUnit |
 
 mod examples;
@@ -32,7 +32,7 @@ pub enum Command {
     #[command(allow_missing_positional = true)]
     Example {
         /// shell (the default, which needs only sh, curl and redis-cli), spring-scheduled, spring-shedlock, quartz,
-        /// db-scheduler, celery-redbeat, apscheduler, bullmq, pg-boss or river.
+        /// db-scheduler, celery-redbeat, apscheduler, bullmq, pg-boss, river, or a recipe such as database-lease-java.
         name: Option<String>,
         folder: PathBuf,
     },
@@ -46,8 +46,10 @@ pub enum Command {
     },
     /// Run the application under faults, and say whether each tick ran exactly once.
     Test(Box<test::Args>),
-    /// Install the example applications, and test each of them twice.
+    /// Install the gallery's applications, and test each of them twice.
     Gallery(Box<gallery::Args>),
+    /// Install the recipes in all four languages, with and without their key, and test each of them.
+    Recipes(Box<gallery::Args>),
 }
 
 pub fn main(command: Command) -> ExitCode {
@@ -66,13 +68,14 @@ pub fn main(command: Command) -> ExitCode {
             })
         }
         Command::Test(args) => test::main(*args),
-        Command::Gallery(args) => gallery::main(*args),
+        Command::Gallery(args) => gallery::main(*args, examples::gallery(), 2),
+        Command::Recipes(args) => gallery::main(*args, examples::recipes(), 1),
     }
 }
 
 /// Returns what to do next.
 fn write_example(name: &str, folder: &Path) -> Result<String, String> {
-    examples::find(name)?.install(folder)?;
+    examples::find(&[examples::gallery(), examples::recipes()].concat(), name)?.install(folder)?;
     let quoted = quoted(folder);
     Ok(format!("The example is in {quoted}. Try it:\n    aegis app check {quoted}\n    aegis app test {quoted}"))
 }

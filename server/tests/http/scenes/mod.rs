@@ -6,7 +6,8 @@ use app::lesson::job::JobPage;
 use app::lesson::pages::Lesson;
 use app::lesson::scenes::data::{LearnerState, SceneData};
 use app::theatre::screening::{RunStatus, cut_ms};
-use course::lesson::advice::{Job, Key, Store, Worse, all_cases};
+use course::lesson::advice::recipe::Key;
+use course::lesson::advice::{Job, Store, Worse, all_cases};
 use film::{Picture, Show};
 
 use crate::common::learner::{Learner, form};
@@ -179,7 +180,7 @@ fn each_line_of_each_recommendation_is_what_its_run_shows() {
     });
     let jobs: Vec<Job> = jobs.collect();
     for case in all_cases() {
-        let job = jobs.iter().find(|job| job.advice().cases().any(|other| *other == case)).unwrap();
+        let job = jobs.iter().find(|job| job.advice().recipe.cases().contains(&case)).unwrap();
         let answers = serde_json::json!(job);
         let fields = answers.as_object().unwrap().iter().map(|(name, value)| (name.as_str(), value.as_str().unwrap()));
         let fields: Vec<_> = fields.chain([("see", case.stage.as_str())]).collect();

@@ -1,10 +1,13 @@
-//! The lesson's last page. Four answers about the learner's own job give a recommendation, and each thing that it
-//! covers or leaves open can be watched in a real run.
+//! The lesson's last page. Four answers about the learner's own job give a recommendation with its code. What it covers
+//! or leaves open can be watched in a real run.
+
+pub mod code;
 
 use leptos::html;
 use leptos::prelude::*;
 use serde::{Deserialize, Serialize};
 
+use self::code::Code;
 use super::scenes::data::Picks;
 use super::scenes::view::controls::{radios, submit_on_change};
 use crate::theatre::remote::{Poll, Remote};
@@ -22,6 +25,7 @@ pub struct JobPage {
     /// Each question with its choices.
     pub questions: Vec<(String, Picks)>,
     pub advice: Recommendation,
+    pub code: Code,
     /// The case that the learner is watching.
     pub watched: Option<(CaseLine, Screening)>,
 }
@@ -31,8 +35,15 @@ pub struct Recommendation {
     pub title: String,
     pub why: String,
     pub timing: String,
-    pub covers: Vec<CaseLine>,
-    pub open: Vec<CaseLine>,
+    pub covers: Cases,
+    pub open: Cases,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Cases {
+    pub lines: Vec<CaseLine>,
+    /// A sentence about the measured faults that the stage does not play.
+    pub others: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -72,6 +83,7 @@ fn questions(page: RwSignal<JobPage>) -> AnyView {
             </div>
             <div>
                 <section class="panel advice" aria-live="polite">{move || recommendation(advice.get())}</section>
+                {code::panel(Memo::new(move |_| page.read().code.clone()))}
                 {what_next()}
             </div>
         </form>
@@ -103,12 +115,16 @@ fn recommendation(Recommendation { title, why, timing, covers, open }: Recommend
         <h2>{title}</h2>
         <p class="lede">{format!("{why} {timing}")}</p>
         <div class="advice-lists">{cases("What this covers", "check", covers)}{cases("What stays open", "open", open)}</div>
+        <p class="advice-source no-print">
+            "We measured this with the code below, in all four languages. “See the run” plays the same fault with the lab’s \
+             own lock of this kind."
+        </p>
     }
     .into_any()
 }
 
-fn cases(title: &'static str, icon: &'static str, cases: Vec<CaseLine>) -> AnyView {
-    let lines = cases.into_iter().map(|CaseLine { what, then, stage }| {
+fn cases(title: &'static str, icon: &'static str, Cases { lines, others }: Cases) -> AnyView {
+    let lines = lines.into_iter().map(|CaseLine { what, then, stage }| {
         view! {
             <li>
                 <Icon name=icon />
@@ -120,7 +136,8 @@ fn cases(title: &'static str, icon: &'static str, cases: Vec<CaseLine>) -> AnyVi
         }
         .into_any()
     });
-    view! { <div><h3>{title}</h3><ul>{lines.collect_view()}</ul></div> }.into_any()
+    let others = others.map(|text| view! { <p class="advice-others">{text}</p> });
+    view! { <div><h3>{title}</h3><ul>{lines.collect_view()}</ul>{others}</div> }.into_any()
 }
 
 fn watching(page: RwSignal<JobPage>, CaseLine { what, then, .. }: CaseLine) -> AnyView {
