@@ -31,7 +31,7 @@ const NAVIGATION: &str = "
       const stops = [...document.querySelectorAll('a[href], button, input, select, textarea, summary, [tabindex]')]
         .filter(element => element.tabIndex >= 0 && !element.disabled && element.checkVisibility())
         .filter(element => element.type !== 'radio' || element === here || element ===
-          element.closest('fieldset').querySelector('input:checked'));
+          element.closest('fieldset, [role=radiogroup]').querySelector('input:checked'));
       const from = stops.indexOf(here);
       return from < 0 ? 1 : stops.indexOf(to) - from || 1;
     };

@@ -158,7 +158,7 @@ impl Learner {
 
     /// Selects a radio button of the group `name`.
     pub async fn pick(&self, name: &str, value: &str) {
-        self.device.tick(self, &format!("fieldset:has([name={name}])"), value).await;
+        self.device.tick(self, &format!(":is(fieldset, [role=radiogroup]):has([name={name}])"), value).await;
     }
 
     /// Answers a multiple-choice question, correctly if `right` is set. In keyboard mode, presses the choice's number.
