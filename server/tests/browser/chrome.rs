@@ -201,7 +201,9 @@ impl Chrome {
         let value = self.client.execute_async(&script, Vec::new()).await.expect(what);
         if value.is_null() {
             self.save_screenshot("failed").await;
-            panic!("timed out after {limit:?}, waiting for: {what}\n{}", self.console().await.join("\n"));
+            let dock = self.script("return document.querySelector('.dock')?.textContent ?? ''").await;
+            let console = self.console().await.join("\n");
+            panic!("timed out after {limit:?}, waiting for: {what}\nthe dock says: {dock}\n{console}");
         }
         value
     }

@@ -125,10 +125,10 @@ impl Record {
         last.owner.as_ref().map(|owner| owner.replica.as_str())
     }
 
-    /// Finds the first time at or after `since_us` at which the store reported a lock in `state`.
+    /// Finds the first reading that shows a lock in `state`, and has not ended before `since_us`.
     pub fn first_reported(&self, state: LockState, since_us: u64) -> Option<Moment> {
         let readings = self.lock_readings.iter().filter(|reading| reading.state == state);
-        readings.map(|reading| reading.at).filter(|at| at.at_us >= since_us).min_by_key(|at| at.at_us)
+        readings.map(|reading| reading.at).filter(|at| at.until_us >= since_us).min_by_key(|at| at.at_us)
     }
 }
 

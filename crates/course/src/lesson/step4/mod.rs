@@ -1,5 +1,8 @@
 //! Step 4 shows the rows and keys that a replica writes for one slot, and what a replica can conclude from a timeout.
 
+#[cfg(test)]
+mod tests;
+
 use film::{Change, Frame, Part, Verb};
 use locks::event::EffectAnswer;
 use locks::guard::Guard;
@@ -99,7 +102,8 @@ fn lost_reply(record: &Record) -> Evaluation {
     let timed_out_us = command.answered.as_ref().map_or(0, |(_, at)| at.at_us);
     let passed = command.passed.filter(|at| at.at_us < timed_out_us);
     let held = passed.and_then(|passed| {
-        let later_readings = record.lock_readings.iter().filter(|reading| reading.at.at_us >= passed.at_us);
+        // A reading takes time. It may begin before the request passes the link, and still see its result.
+        let later_readings = record.lock_readings.iter().filter(|reading| !reading.at.is_before(&passed));
         later_readings
             .filter(|reading| reading.owner.as_ref().is_some_and(|owner| owner.replica == "A"))
             .map(|reading| reading.at)

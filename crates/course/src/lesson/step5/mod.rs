@@ -87,7 +87,7 @@ fn pause_past_lease(record: &Record) -> Evaluation {
 fn proof_of_pause(record: &Record, pause: &Span) -> Result<Proof, &'static str> {
     let until = pause.ended.map_or(u64::MAX, |ended| ended.at_us);
     let within = |at_us: u64| at_us > pause.began.at_us && at_us < until;
-    let expired = record.first_reported(LockState::Expired, pause.began.at_us).filter(|at| within(at.at_us));
+    let expired = record.first_reported(LockState::Expired, pause.began.at_us).filter(|at| within(at.until_us));
     let newer = |attempt: &&AttemptRecord| {
         attempt.replica != "A" && attempt.granted.as_ref().is_some_and(|grant| within(grant.at.at_us))
     };
