@@ -39,6 +39,10 @@ pub(super) fn panel(code: Memo<Code>) -> AnyView {
                 <span>{move || code.read().job.title.clone()}</span>
                 {move || copy_button("btn btn-main", "Copy the code", code.read().job.clone())}
             </div>
+            <p class="recipe-note">
+                "Put your own work into "<code>"pay"</code>", and set the period. It’s 10 seconds here, so that you can watch \
+                 the job run."
+            </p>
             {move || text(code.get().job)}
             {others}
         </section>

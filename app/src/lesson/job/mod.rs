@@ -37,6 +37,8 @@ pub struct Recommendation {
     pub timing: String,
     pub covers: Cases,
     pub open: Cases,
+    /// Says how the two lists were measured.
+    pub method: String,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -81,11 +83,11 @@ fn questions(page: RwSignal<JobPage>) -> AnyView {
                 {questions.collect_view()}
                 <p class="acts without-scripts no-print"><button class="btn btn-main">"Show the recommendation"</button></p>
             </div>
-            <div>
+            <div class="own-answer">
                 <section class="panel advice" aria-live="polite">{move || recommendation(advice.get())}</section>
                 {code::panel(Memo::new(move |_| page.read().code.clone()))}
-                {what_next()}
             </div>
+            {what_next()}
         </form>
     }
     .into_any()
@@ -109,16 +111,13 @@ fn what_next() -> AnyView {
     .into_any()
 }
 
-fn recommendation(Recommendation { title, why, timing, covers, open }: Recommendation) -> AnyView {
+fn recommendation(Recommendation { title, why, timing, covers, open, method }: Recommendation) -> AnyView {
     view! {
         <p class="dock-k">"Our recommendation for these answers"</p>
         <h2>{title}</h2>
         <p class="lede">{format!("{why} {timing}")}</p>
         <div class="advice-lists">{cases("What this covers", "check", covers)}{cases("What stays open", "open", open)}</div>
-        <p class="advice-source no-print">
-            "We measured this with the code below, in all four languages. “See the run” plays the same fault with the lab’s \
-             own lock of this kind."
-        </p>
+        <p class="advice-source no-print">{method}</p>
     }
     .into_any()
 }

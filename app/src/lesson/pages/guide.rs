@@ -1,6 +1,8 @@
 //! The last page of the lesson (`/lesson/guide`), around the recommendation for the learner's own job.
 
-use course::lesson::advice::recipe::{File, KEY_HEADER, Language, Role};
+use std::ops::Range;
+
+use course::lesson::advice::recipe::{File, KEY_HEADER, Language, Role, TESTED_LEASE};
 use course::lesson::advice::results::Case;
 use course::lesson::advice::{Advice, Job, QUESTIONS};
 use leptos::prelude::*;
@@ -53,10 +55,19 @@ pub fn job_page(job: Job, watched: Option<(&Case, Screening)>) -> JobPage {
             timing: advice.timing.unwrap_or_default().to_owned(),
             covers: cases(true),
             open: cases(false),
+            method: method(&advice),
         },
         code: code(&advice, job.language),
         watched: watched.map(|(case, run)| (line(case), run)),
     }
+}
+
+fn method(advice: &Advice) -> String {
+    let lease = advice.timing.map_or_else(String::new, |_| format!(", with the lease cut to {TESTED_LEASE} seconds"));
+    format!(
+        "We measured the code below in all four languages{lease}. “See the run” plays the same fault with the lab’s own \
+         lock of this kind."
+    )
 }
 
 fn code(advice: &Advice, language: Language) -> Code {
@@ -81,11 +92,33 @@ fn file(File { role, path, text }: File) -> Listing {
     listing(title, name.rsplit('.').next().unwrap_or(name), text)
 }
 
-/// Marks the line that sends the idempotency key.
+/// Folds the imports, and marks the line that sends the idempotency key.
 fn listing(title: String, extension: &str, text: String) -> Listing {
     let mark = |line: &str| if line.contains(KEY_HEADER) { format!("<mark>{line}</mark>") } else { line.to_owned() };
     let lines: Vec<String> = highlight::html(extension, &text).lines().map(mark).collect();
-    Listing { title, html: lines.join("\n"), text }
+    let html = match imports(&text) {
+        None => lines.join("\n"),
+        Some(range) => format!(
+            "{}<details><summary>{} lines of imports</summary>{}</details>{}",
+            lines[..range.start].join("\n"),
+            range.len(),
+            lines[range.clone()].join("\n"),
+            lines[range.end..].join("\n")
+        ),
+    };
+    Listing { title, html, text }
+}
+
+/// The lines from the first import to the end of the last, if there are enough to be worth folding.
+fn imports(text: &str) -> Option<Range<usize>> {
+    let lines: Vec<&str> = text.lines().collect();
+    let is_import = |line: &&str| line.starts_with("import ") || line.starts_with("from ");
+    let first = lines.iter().position(is_import)?;
+    let mut last = lines.iter().rposition(is_import)?;
+    if lines[last].ends_with('(') {
+        last += lines[last..].iter().position(|line| *line == ")")?;
+    }
+    Some(first..last + 1).filter(|range| range.len() > 3)
 }
 
 pub(super) fn main(guide: Guide) -> AnyView {
@@ -97,4 +130,25 @@ pub(super) fn main(guide: Guide) -> AnyView {
         </main>
     }
     .into_any()
+}
+
+#[cfg(test)]
+mod tests {
+    use course::lesson::advice::recipe::Recipe;
+
+    use super::*;
+
+    #[test]
+    fn only_imports_are_folded() {
+        for recipe in Recipe::ALL {
+            for language in [Language::Java, Language::Python, Language::Go] {
+                let Listing { html, .. } = file(recipe.to_copy(language, 60).remove(0));
+                let (before, rest) = html.split_once("<details>").unwrap();
+                let (folded, after) = rest.split_once("</details>").unwrap();
+                assert!(!before.contains(">import<") && !after.contains(">import<"), "{html}");
+                assert!(!folded.contains(" = "), "{folded}");
+                assert!(after.starts_with('\n') && after.contains("settle-invoices"), "{after}");
+            }
+        }
+    }
 }

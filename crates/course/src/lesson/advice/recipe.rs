@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 /// A recipe without its key lacks the line that contains this.
 pub const KEY_HEADER: &str = "Idempotency-Key";
 /// The lease in the files, in seconds. It is short, so that a test takes minutes.
-const TESTED_LEASE: &str = "12";
+pub const TESTED_LEASE: &str = "12";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Recipe {
