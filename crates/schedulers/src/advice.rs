@@ -10,8 +10,8 @@ use crate::words::listed;
 
 const MISSING: [Word; 4] = [Word::Stopped, Word::Lost, Word::Skipped, Word::Gap];
 
-pub const BY_ARRIVAL: &str = "The job sends neither `slot` nor `key`, so the time of each call decided its tick. A \
-     correct retry in a later period then looks like one lost tick and one that was paid twice.";
+pub const BY_ARRIVAL: &str = "The job sends neither `slot` nor `key` in its URL, so the time of each call decided its \
+     tick. A correct retry in a later period then looks like one lost tick and one that was paid twice.";
 
 /// Returns no sentence if nothing was measured.
 pub fn sentences(verdicts: &BTreeMap<Trial, Verdict>) -> Vec<String> {
@@ -82,12 +82,15 @@ impl Measured<'_> {
             "each deployment can lose a tick. On SIGTERM, stop taking new ticks, and let the running job finish."
         } else if self.under(&[Word::Twice]).is_some() && self.sends_key() {
             "make the idempotency key from the planned time of the tick, so that a repeat has the same one."
+        } else if self.0.values().any(|verdict| verdict.repeats_finished_tick) {
+            "a replica that gets to a tick late runs it again, although another has finished it. Keep the lock for \
+             longer after the job, as ShedLock's lockAtLeastFor does, or record each finished tick in the store."
         } else if self.under(&[Word::Twice]).is_some() {
             "send an idempotency key that is made from the planned time of the tick. No lock can rule out every \
-             repeat, but the receiver can refuse it."
+             repeat, but the receiver can refuse it. The recipes in examples/ show how."
         } else if self.under(&MISSING).is_some() {
             "decide whether you can do without a tick. If so, raise an alarm when one is missing. If not, record each \
-             finished tick, run the missing ones again, and send an idempotency key."
+             finished tick, run the missing ones again, and send an idempotency key. The recipes in examples/ show how."
         } else if self.under(&[Word::Overlap]).is_some() {
             "if two ticks must not run at once, hold one lock for the whole job, and renew it while the job runs."
         } else {

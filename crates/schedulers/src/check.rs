@@ -6,6 +6,9 @@ use locks::event::EndReason;
 use crate::history::{History, Job};
 use crate::words::{listed, seconds};
 
+/// A `slot` this long before the run is no backlog. Time zones differ by half an hour or more.
+const OTHER_ZONE_MS: i64 = 25 * 60_000;
+
 /// Describes the first flaw that the run shows, with its remedy.
 pub fn flaw(history: &History) -> Option<String> {
     if let Some((_, text)) = history.mishaps.iter().find(|(mishap, _)| mishap.spoils_the_run()) {
@@ -19,8 +22,12 @@ pub fn flaw(history: &History) -> Option<String> {
         return None;
     }
     let Some(watching_ms) = history.watching_ms() else { return Some(never_runs(history)) };
+    if let Some(flaw) = other_zone(history) {
+        return Some(flaw);
+    }
     let of_kind = |kind| history.mishaps.iter().find(|(mishap, _)| *mishap == kind).map(|(_, text)| text.clone());
-    let healthy = || of_kind(Mishap::KeyReused).or_else(|| other_period(history, watching_ms));
+    let healthy =
+        || of_kind(Mishap::KeyReused).or_else(|| constant_key(history)).or_else(|| other_period(history, watching_ms));
     (history.trial == Trial::Healthy).then(healthy).flatten()
 }
 
@@ -99,6 +106,29 @@ fn never_runs(history: &History) -> String {
     }
 }
 
+/// A replica with another time zone names other ticks, which would hide that it repeats them.
+fn other_zone(history: &History) -> Option<String> {
+    let jobs = history.jobs();
+    let job = jobs.iter().find(|job| time_of(job) < history.wall_ms(0) - OTHER_ZONE_MS)?;
+    Some(format!(
+        "{} sent a `slot` that lay {} in the past, long before this run began. Send the planned time in UTC, or with \
+         its time zone.",
+        job.replica,
+        seconds(job.began_ms - time_of(job))
+    ))
+}
+
+fn constant_key(history: &History) -> Option<String> {
+    let jobs = history.jobs();
+    let (first, last) = (jobs.first()?, jobs.last()?);
+    let is_constant = jobs.iter().all(|job| job.naming == Naming::Key && job.tick == first.tick);
+    (is_constant && last.began_ms - first.began_ms > history.profile.period_ms() * 3 / 2).then(|| {
+        "Every job sends the same `key`, so they all count as one tick. Send an id that only the retries of a tick \
+         share."
+            .to_owned()
+    })
+}
+
 fn runs_too_rarely(history: &History) -> String {
     let period = seconds(history.profile.period_ms());
     format!("The job ran, but not again although several periods of {period} passed. Check `period_s`.")
@@ -142,6 +172,9 @@ fn other_period(history: &History, watching_ms: i64) -> Option<String> {
     };
     let are_planned = jobs.iter().all(|job| matches!(job.naming, Naming::Slot { given_ms } if given_ms % 1000 == 0));
     let is_shorter = mean_ms < period_ms * 3 / 4 && ((are_planned && profile.is_aligned) || jobs.iter().any(is_hasty));
+    // Planned times are exact, so even a small difference is real if it repeats.
+    let is_exact = are_planned && profile.is_aligned && steady.len() > 1 && steady.iter().all(|ms| *ms == mean_ms);
+    let is_shorter = is_shorter || (is_exact && mean_ms < period_ms);
     if is_shorter || shortest_ms > period_ms * 7 / 5 {
         let (real, declared) = (seconds(if is_shorter { mean_ms } else { shortest_ms }), profile.period_s);
         return Some(format!("The job runs about every {real}, but `period_s` is {declared}. Change one of them."));

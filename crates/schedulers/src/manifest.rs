@@ -18,7 +18,9 @@ const MAX_RECOVER_S: u16 = 600;
 const DEFAULT_RECOVER_S: u16 = 30;
 
 /// Words that mean something only to a shell.
-const OPERATORS: [&str; 10] = ["cd", "source", "&&", "||", "|", ";", "&", ">", "<", "2>&1"];
+const OPERATORS: [&str; 6] = ["&&", "||", "|", ";", "&", "<"];
+/// Commands that only a shell has.
+const BUILT_IN: [&str; 2] = ["cd", "source"];
 
 /// A program and its arguments.
 pub type Command = Vec<String>;
@@ -107,7 +109,10 @@ fn command(node: &Node, key: &str, problems: &mut Problems) -> Option<Command> {
         );
         return None;
     }
-    if let Some(operator) = words.iter().find(|word| OPERATORS.contains(&word.as_str())) {
+    let is_operator =
+        |word: &&String| OPERATORS.contains(&word.as_str()) || word.starts_with('>') || word.starts_with("2>");
+    let built_in = words.first().filter(|word| BUILT_IN.contains(&word.as_str()));
+    if let Some(operator) = built_in.or_else(|| words.iter().find(is_operator)) {
         let quoted = shlex::try_quote(&text).unwrap_or_default();
         let what = format!("no shell runs the command, so `{operator}` does not work");
         problems.add(&node.span, what, format!("a script, or sh -c {quoted}"));

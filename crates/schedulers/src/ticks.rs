@@ -72,7 +72,10 @@ impl Ticks {
         if given_ms - now_ms > self.profile.period_ms() / 2 {
             return Err(SlotError::InFuture(given_ms - now_ms));
         }
-        let tick = if self.profile.is_aligned { self.of_time(given_ms) } else { self.of_id(slot, now_ms) };
+        let tick = match self.profile.is_aligned {
+            true => self.of_time(given_ms),
+            false => self.of_id(&given_ms.to_string(), now_ms),
+        };
         Ok((tick, Naming::Slot { given_ms }))
     }
 

@@ -14,6 +14,9 @@ use crate::words::{clock, listed, seconds};
 /// A schedule has stopped if the run's last periods, this many, had no effect.
 const SILENT_PERIODS: i64 = 3;
 
+const CURRENT_TIME: &str = "Each `slot` was the time of its call. If your job sends the current time, a correct retry \
+     looks just like this, so send the planned time.";
+
 /// One word of a verdict. The worst come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -59,6 +62,8 @@ pub struct Verdict {
     pub sends_idempotency_key: bool,
     /// Whether the time of a job's call had to decide its tick.
     pub is_by_arrival: bool,
+    /// Whether a replica paid a tick that another had just finished.
+    pub repeats_finished_tick: bool,
 }
 
 impl Verdict {
@@ -167,6 +172,13 @@ impl<'a> Run<'a> {
             let count = self.ticks.values().filter(|jobs| jobs.iter().any(Job::has_paid)).count();
             verdict = verdict.with(Word::Once, format!("Each of {count} ticks was paid once."));
         }
+        if let Some(sentence) = self.after_finish().filter(|_| verdict.has(Word::Twice)) {
+            verdict.repeats_finished_tick = true;
+            verdict.sentences.push(sentence);
+        }
+        if verdict.has(Word::Twice) && verdict.has(Word::Lost) && self.sends_current_time() {
+            verdict.sentences.push(CURRENT_TIME.to_owned());
+        }
         if let Some(job) = new_jobs().find(is_repeat) {
             let sentence =
                 format!("{} ran the tick of {} again, and the bank refused that.", job.replica, clock(job.tick));
@@ -192,13 +204,46 @@ impl<'a> Run<'a> {
     }
 
     fn twice(&self) -> Option<String> {
-        let repeated: Vec<_> = self.judged.effects_per_slot.iter().filter(|(_, effects)| **effects > 1).collect();
-        let (slot, effects) = repeated.first()?;
-        let payers = self.jobs.iter().filter(|job| job.tick == slot.fire_ms && job.has_paid());
+        let repeated: Vec<_> = self.effects_per_tick().into_iter().filter(|(_, effects)| *effects > 1).collect();
+        let &(tick, effects) = repeated.first()?;
+        let payers = self.jobs.iter().filter(|job| job.tick == tick && job.has_paid());
         let payers: BTreeSet<&str> = payers.map(|job| job.replica).collect();
-        let times = if **effects == 2 { "twice".to_owned() } else { format!("{effects} times") };
-        let first = format!("The tick of {} was paid {times}, by {}", clock(slot.fire_ms), listed(payers));
+        let times = if effects == 2 { "twice".to_owned() } else { format!("{effects} times") };
+        let first = format!("The tick of {} was paid {times}, by {}", clock(tick), listed(payers));
         Some(first + &and_more(repeated.len(), "paid more than once"))
+    }
+
+    /// A repeat while the replicas start is not caused by a fault, so only the run without one counts it.
+    fn effects_per_tick(&self) -> BTreeMap<i64, usize> {
+        if self.history.trial != Trial::Healthy {
+            let judged = self.judged.effects_per_slot.iter();
+            return judged.map(|(slot, effects)| (slot.fire_ms, *effects as usize)).collect();
+        }
+        let mut effects = BTreeMap::new();
+        self.jobs.iter().for_each(|job| *effects.entry(job.tick).or_default() += job.paid_ms.len());
+        effects
+    }
+
+    /// Finds a repeat that is no retry: one replica finished the tick, and another began it within the same period.
+    fn after_finish(&self) -> Option<String> {
+        self.ticks.values().find_map(|jobs| {
+            let first = jobs.iter().find(|job| job.is_complete)?;
+            let rest_of_period = first.ended_ms?..first.began_ms + self.period_ms();
+            let is_repeat = |job: &&Job| job.has_paid() && job.replica != first.replica;
+            let second = jobs.iter().filter(is_repeat).find(|job| rest_of_period.contains(&job.began_ms))?;
+            let delay = seconds(second.began_ms - rest_of_period.start);
+            let tick = clock(first.tick);
+            Some(format!(
+                "{} began the tick of {tick} {delay} after {} had finished it.",
+                second.replica, first.replica
+            ))
+        })
+    }
+
+    /// Whether each job's `slot` is the time of its call. A planned time would be older in a retry.
+    fn sends_current_time(&self) -> bool {
+        let is_now = |job: &Job| matches!(job.naming, Naming::Slot { given_ms } if job.began_ms - given_ms < 1500);
+        self.jobs.iter().all(is_now)
     }
 
     /// The ticks without an effect. Leaves out a tick that the end of the run cut short, and those after the schedule

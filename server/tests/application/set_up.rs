@@ -39,6 +39,12 @@ fn a_wrong_call_is_named() {
 }
 
 #[test]
+fn an_effect_after_the_end_is_a_wrong_call() {
+    let calls = r#"job=$(curl -fsS "$AEGIS_JOB_URL/begin"); curl -sS "$job/effect" "$job/end" "$job/effect" #"#;
+    assert_says(&check("curl -fsSL", calls), &["calls the job wrongly", "/effect after /end"]);
+}
+
+#[test]
 fn a_job_that_never_comes_or_bypasses_the_links_is_named() {
     assert_says(&check("= OK", "= NEVER"), &["never calls the job"]);
     assert_says(&check("claim=$(redis-cli", "claim=OK #"), &["no request reached redis", "REDIS_URL"]);

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use locks::application::{Mishap, Note, Profile, SCHEDULE};
+use locks::application::{Mishap, Naming, Note, Profile, SCHEDULE};
 use locks::event::{EffectAnswer, Kind, Source, Why};
 use locks::guard::Guard;
 use locks::ids::{AttemptId, Gate, SinkName, Slot};
@@ -62,9 +62,19 @@ pub(super) enum Refusal {
 struct Job {
     attempt: AttemptId,
     slot: Slot,
+    naming: Naming,
     idempotency_key: Option<String>,
     answer: Option<EffectAnswer>,
-    is_over: bool,
+    state: JobState,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum JobState {
+    Running,
+    /// It has called `/end`.
+    Ended,
+    /// Its replica is gone, or its client has hung up.
+    Dropped,
 }
 
 pub(super) struct Desk {
@@ -106,7 +116,7 @@ impl Desk {
     pub(super) fn forget(&mut self, replica: &str) {
         self.alive.remove(replica);
         self.ready.remove(replica);
-        self.jobs.iter_mut().filter(|job| job.attempt.replica == replica).for_each(|job| job.is_over = true);
+        self.jobs.iter_mut().filter(|job| job.attempt.replica == replica).for_each(|job| job.state = JobState::Dropped);
     }
 
     /// Logs that a replica is up, unless that is known.
@@ -133,7 +143,14 @@ impl Desk {
         let attempt = AttemptId { replica: replica.to_owned(), incarnation, n: self.jobs.len() as u32 + 1 };
         let slot = Slot { schedule: SCHEDULE.to_owned(), fire_ms };
         let has_idempotency_key = call.idempotency_key.is_some();
-        let job = Job { attempt, slot, idempotency_key: call.idempotency_key, answer: None, is_over: false };
+        let job = Job {
+            attempt,
+            slot,
+            naming,
+            idempotency_key: call.idempotency_key,
+            answer: None,
+            state: JobState::Running,
+        };
         let id = || job.attempt.clone();
         self.log(
             &job,
@@ -147,8 +164,15 @@ impl Desk {
 
     /// Accepts a job's effect, unless its idempotency key has been paid before.
     pub(super) fn effect(&mut self, number: usize, idempotency_key: Option<String>) -> Result<EffectAnswer, Refusal> {
+        if self.jobs.get(number).is_some_and(|job| job.state == JobState::Ended) {
+            return Err(Refusal::Request("it called /effect after /end. Begin a new job for each run".to_owned()));
+        }
         let job = self.running(number)?;
         let (attempt, slot) = (job.attempt.clone(), job.slot.clone());
+        if idempotency_key.is_some() && job.idempotency_key.is_none() {
+            let note = Note::Called { attempt: attempt.clone(), naming: job.naming, has_idempotency_key: true };
+            self.log(job, Kind::Application { note });
+        }
         let key = idempotency_key.or_else(|| job.idempotency_key.clone());
         self.count_call()?;
         let paid_for = key.as_ref().and_then(|key| self.keys.get(key));
@@ -195,6 +219,7 @@ impl Desk {
             None => (Outcome::Failed, Why::HandlerFailed),
         };
         self.finish(number, outcome, why);
+        self.jobs[number].state = JobState::Ended;
         Ok(())
     }
 
@@ -202,15 +227,15 @@ impl Desk {
     pub(super) fn hang_up(&mut self, number: usize) -> Option<String> {
         let replica = self.running(number).ok()?.attempt.replica.clone();
         self.finish(number, Outcome::Failed, Why::Cancelled);
+        self.jobs[number].state = JobState::Dropped;
         Some(replica)
     }
 
-    fn finish(&mut self, number: usize, outcome: Outcome, why: Why) {
+    fn finish(&self, number: usize, outcome: Outcome, why: Why) {
         let slot = self.jobs[number].slot.clone();
         self.report(number, |attempt| Kind::Left { attempt, lock: SCHEDULE.to_owned(), why: why.into() });
         self.report(number, |attempt| Kind::Task { attempt, from: TaskState::Running, to: TaskState::Releasing });
         self.report(number, |attempt| Kind::Finished { attempt, slot, outcome, why: why.into() });
-        self.jobs[number].is_over = true;
     }
 
     pub(super) fn is_running(&self, number: usize) -> bool {
@@ -219,7 +244,7 @@ impl Desk {
 
     fn running(&self, number: usize) -> Result<&Job, Refusal> {
         let job = self.jobs.get(number).ok_or_else(|| Refusal::Request("no such job has begun".to_owned()))?;
-        if job.is_over { Err(Refusal::Over) } else { Ok(job) }
+        if job.state == JobState::Running { Ok(job) } else { Err(Refusal::Over) }
     }
 
     /// Holds the next job of a tick after `after_tick`.

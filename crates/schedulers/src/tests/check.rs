@@ -51,3 +51,29 @@ fn replicas_that_each_keep_the_period_repeat_the_job_and_have_no_flaw() {
     }
     assert_eq!(Verdict::of(&log.until(46.0)).summary(), "twice");
 }
+
+#[test]
+fn planned_times_show_a_period_that_is_only_a_little_shorter() {
+    let with = |ticks: &[f64]| {
+        let mut log = Log::up(PROFILE, Trial::Healthy).named(planned);
+        log.on_time(ticks).note(11.5, Note::Watching).note(11.5, Note::Healed).until(45.0)
+    };
+    assert_flaw(&with(&[10.0, 18.0, 26.0, 34.0]), "about every 8 s");
+    assert_eq!(flaw(&with(&[10.0, 20.0, 30.0, 40.0])), None);
+}
+
+#[test]
+fn a_replica_in_another_time_zone_is_a_flaw() {
+    let mut log = Log::watched(PROFILE, Trial::Pause).named(planned);
+    log.on_time(&[20.0, 30.0]).job("B", 20.0 - 3600.0, 20.0..21.0, Fate::Pays);
+    assert_flaw(&log.until(35.0), "B sent a `slot` that lay 3600 s in the past");
+}
+
+#[test]
+fn a_constant_key_is_a_flaw() {
+    let mut log = Log::up(PROFILE, Trial::Healthy).named(|_| Naming::Key);
+    for at_s in [10.0, 20.0, 30.0] {
+        log.job("A", 10.0, at_s..at_s + 1.0, Fate::Pays);
+    }
+    assert_flaw(&log.note(11.5, Note::Watching).until(35.0), "the same `key`");
+}

@@ -21,6 +21,11 @@ fn a_file_may_be_typed_like_a_scenario() {
 }
 
 #[test]
+fn an_argument_may_have_the_name_of_a_shell_command() {
+    assert!(Manifest::parse(&PLAIN.replace("'my app.sh'", "app.sh --mode source")).is_ok());
+}
+
+#[test]
 fn a_mistake_gets_its_line_and_its_correction() {
     let run = "[\"sh 'my app.sh'\"]";
     for (right, wrong, parts) in [
@@ -31,6 +36,8 @@ fn a_mistake_gets_its_line_and_its_correction() {
         (run, "[\"java\", \"-jar\", \"app.jar\"]", ["aegis.toml:2:", "run = [\"java -jar app.jar\"]"]),
         (run, "\"make && ./app\"", ["aegis.toml:2:", "sh -c 'make && ./app'"]),
         (run, "\"PORT=0 ./app\"", ["aegis.toml:2:", "env PORT=0 ./app"]),
+        (run, "\"./app >log\"", ["aegis.toml:2:", "`>log` does not work"]),
+        (run, "\"cd app\"", ["aegis.toml:2:", "`cd` does not work"]),
         (run, "[]", ["aegis.toml:2:", "1 to 8"]),
         (run, "\"sh 'a\"", ["aegis.toml:2:", "unclosed quote"]),
     ] {

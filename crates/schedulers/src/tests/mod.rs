@@ -35,6 +35,8 @@ struct Log {
     profile: Profile,
     events: Vec<(f64, Source, Kind)>,
     jobs: u32,
+    /// How the next jobs name their tick, given its time.
+    naming: fn(i64) -> Naming,
 }
 
 fn ms(at_s: f64) -> i64 {
@@ -45,6 +47,10 @@ fn slot(tick_s: f64) -> Slot {
     Slot { schedule: SCHEDULE.to_owned(), fire_ms: ms(tick_s) }
 }
 
+fn planned(given_ms: i64) -> Naming {
+    Naming::Slot { given_ms }
+}
+
 fn replica(name: &str) -> Source {
     Source::Replica { name: name.to_owned(), incarnation: 1 }
 }
@@ -52,7 +58,7 @@ fn replica(name: &str) -> Source {
 impl Log {
     /// A and B have been started.
     fn started(profile: Profile, trial: Trial) -> Log {
-        let mut log = Log { profile, events: Vec::new(), jobs: 0 };
+        let mut log = Log { profile, events: Vec::new(), jobs: 0, naming: |_| Naming::Arrival };
         log.note(0.0, Note::Trial { trial });
         for name in ["A", "B"] {
             let process = ProcessName::Replica(name.to_owned());
@@ -60,6 +66,11 @@ impl Log {
             log.events.push((0.0, Source::Runner, started));
         }
         log
+    }
+
+    fn named(mut self, naming: fn(i64) -> Naming) -> Log {
+        self.naming = naming;
+        self
     }
 
     fn up(profile: Profile, trial: Trial) -> Log {
@@ -94,7 +105,7 @@ impl Log {
         let attempt = AttemptId { replica: name.to_owned(), incarnation: 1, n: self.jobs };
         let lock = || SCHEDULE.to_owned();
         let has_idempotency_key = fate == Fate::Refused;
-        let called = Note::Called { attempt: attempt.clone(), naming: Naming::Arrival, has_idempotency_key };
+        let called = Note::Called { attempt: attempt.clone(), naming: (self.naming)(ms(tick_s)), has_idempotency_key };
         let begin = [
             Kind::SlotDue { attempt: attempt.clone(), slot: slot(tick_s), lock: lock(), by_timer: true },
             Kind::Application { note: called },

@@ -37,6 +37,13 @@ fn a_retry_keeps_its_tick_if_it_has_a_slot_or_a_key() {
     assert_eq!(tick(Some("1798761660"), None, 50.0), Err(SlotError::InFuture(10_000)));
 }
 
+#[test]
+fn without_alignment_two_spellings_of_a_slot_are_one_tick() {
+    let mut ticks = Ticks::new(Profile { is_aligned: false, ..PROFILE });
+    let first = ticks.assign(Some("1798761600"), None, ms(0.0));
+    assert_eq!(ticks.assign(Some("2027-01-01T00:00:00Z"), None, ms(30.0)), first);
+}
+
 /// Counts the ticks of calls at these times, for a job that counts from its previous run.
 fn unaligned_ticks(mut times_s: Vec<f64>) -> usize {
     let mut ticks = Ticks::new(Profile { is_aligned: false, ..PROFILE });

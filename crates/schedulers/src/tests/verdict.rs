@@ -58,6 +58,35 @@ fn a_repeat_of_a_tick_from_before_the_judging_counts() {
 }
 
 #[test]
+fn a_repeat_while_the_replicas_start_counts_in_the_run_without_a_fault() {
+    let raced = |trial| run(trial).on_time(&[20.0]).job("B", 10.0, 10.0..11.0, Fate::Pays).until(52.0);
+    assert_verdict(&raced(Trial::Healthy), "twice", "00:00:10 was paid twice, by A and B");
+    assert_verdict(&raced(Trial::Pause), "once", "");
+}
+
+#[test]
+fn a_retry_that_sends_the_current_time_is_pointed_out() {
+    let retried = |began_s: f64| {
+        let mut log = Log::up(PROFILE, Trial::KillInJob).named(planned);
+        log.on_time(&[10.0, 30.0, 40.0, 50.0]).note(11.5, Note::Watching).job("A", 20.0, 20.0..20.1, Fate::Cancelled);
+        Verdict::of(&log.job("B", 30.0, began_s..began_s + 1.0, Fate::Pays).until(52.0)).sentences.join(" ")
+    };
+    assert!(retried(30.5).contains("current time"));
+    assert!(!retried(36.0).contains("current time"));
+}
+
+#[test]
+fn a_repeat_just_after_the_job_has_finished_is_told_from_a_retry() {
+    let advise = |began_s: f64| {
+        let mut log = run(Trial::KillAfterEffect);
+        let verdict = Verdict::of(&log.on_time(&[20.0]).job("B", 20.0, began_s..began_s + 1.0, Fate::Pays).until(52.0));
+        verdict.sentences.join(" ") + &advice::sentences(&[(Trial::KillAfterEffect, verdict)].into()).join(" ")
+    };
+    assert!(advise(22.0).contains("1 s after A had finished it") && advise(22.0).contains("lockAtLeastFor"));
+    assert!(!advise(20.5).contains("lockAtLeastFor") && !advise(36.0).contains("lockAtLeastFor"));
+}
+
+#[test]
 fn a_held_job_overlaps_later_ticks_but_only_a_long_job_is_blamed() {
     let held = |trial| run(trial).job("B", 20.0, 20.0..45.0, Fate::Pays).until(52.0);
     assert_verdict(&held(Trial::Pause), "once", "");

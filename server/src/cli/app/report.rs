@@ -57,11 +57,11 @@ impl Report<'_> {
         lines.join("\n")
     }
 
-    /// Explains each fault that has run. A remark that several runs share is made once.
+    /// Explains each result. A remark that several runs share is made once.
     fn details(&self) -> Vec<String> {
         let mut said = BTreeSet::new();
         let mut lines = Vec::new();
-        for (trial, verdict) in self.verdicts.iter().filter(|(_, verdict)| !verdict.has(Word::NotApplicable)) {
+        for (trial, verdict) in &self.verdicts {
             lines.push(format!("{}: {}", trial.name(), verdict.sentences.join(" ")));
             let remarks = verdict.remarks.iter().filter(|remark| said.insert(*remark)).cloned();
             lines.extend(remarks.chain(self.run_line(*trial)).map(|line| format!("    {line}")));
