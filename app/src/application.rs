@@ -34,6 +34,16 @@ pub struct Row {
     /// The latest result.
     pub shown: Option<AppResult>,
     pub run: Option<String>,
+    /// Set while the result is one that `aegis app test` has left in the data folder.
+    pub recorded: Option<Recorded>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Recorded {
+    /// The file's name without its extension.
+    pub stem: String,
+    /// When the run began, ready to show.
+    pub time: String,
 }
 
 impl ApplicationPage {
@@ -93,8 +103,14 @@ fn FaultRow(row: Memo<Row>, is_busy: Memo<bool>) -> impl IntoView {
     let result = move || match row.get() {
         Row { is_running: true, .. } => view! { <span class="ink2">"running …"</span> }.into_any(),
         Row { shown: None, .. } => view! { <span class="ink2">"not run yet"</span> }.into_any(),
-        Row { shown: Some(result), run, .. } => {
-            let link = run.map(|run| view! { <a href=format!("/runs/{run}")>"Open the run"</a> });
+        Row { shown: Some(result), run, recorded, .. } => {
+            let link = match recorded {
+                Some(Recorded { stem, time }) => {
+                    Some((format!("/matrix/recorded/{stem}"), format!("Open the run of {time}")))
+                }
+                None => run.map(|run| (format!("/runs/{run}"), "Open the run".to_owned())),
+            };
+            let link = link.map(|(href, text)| view! { <a href=href>{text}</a> });
             view! { <AppSummary result=result.clone() /><AppSentences result />{link} }.into_any()
         }
     };

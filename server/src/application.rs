@@ -1,21 +1,25 @@
 //! The table of `aegis serve --app`: the latest result of each fault, and the runs that are under way. All visitors see
-//! the same table. It lasts until the server stops, and its runs are stored like any other.
+//! the same table. It begins with the results of the last `aegis app test`, and its runs are stored like any other.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use app::application::{ApplicationPage, Row};
+use app::application::{ApplicationPage, Recorded, Row};
 use app::run::data::AppResult;
 use engine::application::{Application, Prepared};
 use engine::lab::Lab;
+use engine::run::export::Export;
 use futures_util::future::join_all;
 use locks::application::{Store, Trial};
+use locks::event::Kind;
 use schedulers::advice;
+use schedulers::history::History;
 use schedulers::verdict::Verdict;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::control::archive::RunArchive;
+use crate::matrix::report::default_folder;
 
 pub struct Table {
     lab: Arc<Lab>,
@@ -30,6 +34,7 @@ pub struct Table {
 struct State {
     verdicts: BTreeMap<Trial, Verdict>,
     runs: BTreeMap<Trial, String>,
+    recorded: BTreeMap<Trial, Recorded>,
     running: BTreeSet<Trial>,
     /// Why the latest runs could not begin.
     problem: Option<String>,
@@ -50,15 +55,39 @@ pub fn describe(application: &Application) -> String {
     format!("{replicas} {store}, a tick every {} s", profile.period_s)
 }
 
+/// The name under which `aegis app test` records a run, without its extension.
+pub fn stem(application: &Application, trial: Trial) -> String {
+    format!("{}--app.{}", trial.name(), application.name)
+}
+
+/// Reads the recorded run of a fault, unless the application had other settings then.
+fn read_recorded(lab: &Lab, application: &Application, trial: Trial) -> Option<(Verdict, Recorded)> {
+    let stem = stem(application, trial);
+    let json = std::fs::read(default_folder(lab).join(format!("{stem}.json"))).ok()?;
+    let events = Export::read(&json).ok()?.events;
+    let history = History::of(events.iter().map(|event| &**event))?;
+    let Kind::Began { setup, wall_ms, .. } = &events.first()?.kind else { return None };
+    let time = chrono::DateTime::from_timestamp_millis(*wall_ms)?.format("%F %R UTC").to_string();
+    let is_same = history.profile == application.profile && setup.replicas.len() == application.replicas;
+    (is_same && history.trial == trial).then(|| (Verdict::of(&history), Recorded { stem, time }))
+}
+
 impl Table {
     pub fn new(lab: Arc<Lab>, archive: RunArchive, application: Application) -> Arc<Table> {
-        let verdicts = Trial::ALL.into_iter().filter_map(|trial| Some((trial, application.not_applicable(trial)?)));
-        let state = Mutex::new(State { verdicts: verdicts.collect(), ..State::default() });
+        let mut state = State::default();
+        for trial in Trial::ALL {
+            if let Some(verdict) = application.not_applicable(trial) {
+                state.verdicts.insert(trial, verdict);
+            } else if let Some((verdict, recorded)) = read_recorded(&lab, &application, trial) {
+                state.verdicts.insert(trial, verdict);
+                state.recorded.insert(trial, recorded);
+            }
+        }
         Arc::new(Table {
             lab,
             archive,
             application,
-            state,
+            state: Mutex::new(state),
             closing: CancellationToken::new(),
             tasks: TaskTracker::new(),
         })
@@ -103,6 +132,7 @@ impl Table {
         };
         let mut state = self.state();
         state.runs.remove(&trial);
+        state.recorded.remove(&trial);
         match saved {
             Some(Ok(run)) => _ = state.runs.insert(trial, run),
             Some(Err(error)) => {
@@ -122,6 +152,7 @@ impl Table {
             is_running: state.running.contains(&trial),
             shown: state.verdicts.get(&trial).map(AppResult::of),
             run: state.runs.get(&trial).cloned(),
+            recorded: state.recorded.get(&trial).cloned(),
         };
         ApplicationPage {
             name: self.application.name.clone(),

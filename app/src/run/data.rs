@@ -91,7 +91,7 @@ impl RunPage {
         }
         if let Some(history) = schedulers::history::History::of(events.clone()) {
             let heading = Heading::Application(AppResult::of(&schedulers::verdict::Verdict::of(&history)));
-            return RunPage { id, stage, live, owner, at: None, heading };
+            return RunPage { id, stage, live, owner, at: opening_of_application(events), heading };
         }
         let at = stage.opening(events.clone());
         let exercise = events.clone().next().and_then(super::test_case::exercise_of);
@@ -101,6 +101,15 @@ impl RunPage {
         };
         RunPage { id, stage, live, owner, at, heading }
     }
+}
+
+/// The event at which the run of an application opens: the first repeat, or else the fault.
+#[cfg(feature = "ssr")]
+fn opening_of_application<'a>(mut events: impl Iterator<Item = &'a locks::event::Event> + Clone) -> Option<u64> {
+    use locks::event::{EffectAnswer, Kind};
+    let is_repeat = |kind: &Kind| matches!(kind, Kind::EffectSettled { answer: EffectAnswer::Accepted, nth: 2.., .. });
+    let repeat = events.clone().find(|event| is_repeat(&event.kind));
+    repeat.or_else(|| events.find(|event| matches!(event.kind, Kind::FaultBegan { .. }))).map(|event| event.seq)
 }
 
 /// One side of a comparison: a run's id and final state.

@@ -1,11 +1,14 @@
 //! Each fault has the result that the application's design implies.
 
+use app::run::data::RunPage;
+use engine::run::export::Export;
+use locks::event::Kind;
 use serde_json::Value;
 
 use super::{Folder, assert_says};
 use crate::common::learner::Learner;
 use crate::common::served::Served;
-use crate::common::until_some;
+use crate::common::{self, until_some};
 
 /// Compares the verdicts, each written as `fault: verdict`.
 #[track_caller]
@@ -83,6 +86,39 @@ fn page_runs_a_fault_and_a_key_makes_the_bank_refuse_the_repeat() {
     assert_says(&export, &["A has started <b>", "update ticks set done"]);
     assert!(!export.contains("retry.sh"), "a log must not contain a command line");
     assert_eq!(learner.ask("POST", "/api/runs/import", "application/json", &export).status / 100, 2);
+}
+
+#[test]
+fn page_begins_with_the_last_test_and_a_run_opens_at_its_fault() {
+    let folder = Folder::example();
+    folder.test(0, "--faults kill-in-job");
+    let row = |lab: &Served| Learner::new(lab).json::<Value>("/api/app")["rows"][1].clone();
+    let lab = Served::spawn(&mut folder.command("serve --port 0 --app aegis.toml"), common::data_dir());
+    assert_eq!(row(&lab)["shown"]["summary"], "lost");
+    assert_says(&Learner::new(&lab).page("/app"), &["/matrix/recorded/kill-in-job--app.", "Open the run of 20"]);
+    let stem = row(&lab)["recorded"]["stem"].as_str().unwrap().to_owned();
+    drop(lab);
+
+    let events = Export::read(folder.read(&format!("matrix/{stem}.json")).as_bytes()).unwrap().events;
+    let page = RunPage::new(String::new(), events.iter().map(|event| &**event), false, false);
+    let opening = events.iter().find(|event| Some(event.seq) == page.at).unwrap();
+    assert!(matches!(opening.kind, Kind::FaultBegan { .. }), "{opening:?}");
+
+    folder.edit("aegis.toml", "period_s = 4", "period_s = 5");
+    let lab = Served::spawn(&mut folder.command("serve --port 0 --app aegis.toml"), folder.0);
+    assert_eq!(row(&lab)["shown"], Value::Null);
+}
+
+/// Each replica runs every tick, with a key of its own that it sends only with the effect.
+#[test]
+fn a_bad_run_without_a_fault_is_shown_unasked() {
+    let folder = Folder::example();
+    let calls = r#"job=$(curl -fsS "$AEGIS_JOB_URL/begin?slot=$1")
+        curl -fsS -H "Idempotency-Key: $AEGIS_REPLICA$1" "$job/effect" "$job/end" #"#;
+    folder.edit("app.sh", " NX ", " ").edit("app.sh", "curl -fsSL", calls);
+    let report = folder.test(0, "--faults kill-after-effect");
+    assert_verdicts(&report, &["healthy: twice", "kill-after-effect: twice"]);
+    assert_says(&report["advice"].to_string(), &["even without a fault", "the repeat had another key"]);
 }
 
 #[test]

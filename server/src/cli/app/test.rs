@@ -99,9 +99,16 @@ async fn measure(
         bar.inc(1);
         (trial, measured)
     };
-    let measured = join_all(trials.into_iter().map(&one)).await;
+    let mut measured: BTreeMap<_, _> = join_all(trials.into_iter().map(&one)).await.into_iter().collect();
     bar.finish_and_clear();
-    Ok(measured.into_iter().collect())
+    // The run without a fault has gone on beside the others. If it went wrong, that matters more than they do.
+    if measured.values().any(|one| one.verdict.is_measured()) {
+        let healthy = prepared.measure(Trial::Healthy, cancel).await;
+        if healthy.verdict.is_measured() && !healthy.verdict.is_good() {
+            measured.insert(Trial::Healthy, healthy);
+        }
+    }
+    Ok(measured)
 }
 
 fn report(
@@ -114,7 +121,7 @@ fn report(
     let url = args.record.is_none().then(|| recorded_url(lab.data_dir().root()));
     let mut runs = BTreeMap::new();
     for (trial, one) in &measured {
-        let stem = format!("{}--app.{}", trial.name(), application.name);
+        let stem = crate::application::stem(application, *trial);
         let Some(file) = save(one, &folder, &stem)? else { continue };
         runs.insert(*trial, url.as_ref().map_or_else(|| file.display().to_string(), |url| format!("{url}{stem}")));
     }
