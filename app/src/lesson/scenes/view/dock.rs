@@ -96,7 +96,7 @@ fn watch(state: SceneState) -> AnyView {
     let content = view! {
         {result::profile(state)}
         <p class="dock-text" role="status">
-            {move || notice.get().unwrap_or_else(|| "The sentence below the picture says what has just changed.".to_owned())}
+            {move || notice.get().unwrap_or_else(|| "The picture’s caption says what has just changed.".to_owned())}
         </p>
         <div class="acts with-scripts">
             <button class="btn pause" on:click=move |_| player.toggle(Pace::Reading, false)>
