@@ -5,7 +5,7 @@ create table jobs (
     next_tick timestamptz not null
 );
 
-create table shedlock (
+create table if not exists shedlock (
     name varchar(64) primary key,
     lock_until timestamp not null,
     locked_at timestamp not null,

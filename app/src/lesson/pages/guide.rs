@@ -77,7 +77,7 @@ fn code(advice: &Advice, language: Language) -> Code {
     let job = others.remove(0);
     let name = advice.recipe.name(language);
     let commands = format!("scripts/aegis app example {name} my-job\nscripts/aegis app test my-job\n");
-    others.push(listing("Test it with real faults, from the folder of Aegis".to_owned(), "sh", commands));
+    others.push(listing("Test this recipe with real faults, from the folder of Aegis".to_owned(), "sh", commands));
     Code { languages, job, others }
 }
 
