@@ -69,7 +69,7 @@ func pay(tick time.Time) error {
 	if err != nil {
 		return err
 	}
-	request.Header.Set("Idempotency-Key", fmt.Sprintf("%s-%d", job, tick.Unix())) // the same on every retry
+	request.Header.Set("Idempotency-Key", fmt.Sprintf("%s-%d", job, tick.Unix())) // "paid before" must count as success
 	response, err := (&http.Client{Timeout: 30 * time.Second}).Do(request)
 	if err != nil {
 		return err

@@ -39,7 +39,7 @@ async function runDueTick() {
 // Your job's work goes here. Under `aegis app test`, this request pays at the lab's bank.
 async function pay(tick) {
   const response = await fetch(`${process.env.AEGIS_JOB_URL}/run?slot=${tick}`, {
-    headers: { "Idempotency-Key": `${JOB}-${tick}` }, // the same on every retry
+    headers: { "Idempotency-Key": `${JOB}-${tick}` }, // "paid before" must count as success
     signal: AbortSignal.timeout(30_000),
   });
   if (!response.ok) throw new Error(`the bank answered ${response.status}`);

@@ -49,7 +49,7 @@ def run_due_tick(redis: Redis) -> None:
 def pay(tick: int) -> None:
     """Your job's work goes here. Under `aegis app test`, this request pays at the lab's bank."""
     request = urllib.request.Request(f"{os.environ['AEGIS_JOB_URL']}/run?slot={tick}")
-    request.add_header("Idempotency-Key", f"{JOB}-{tick}")  # the same on every retry
+    request.add_header("Idempotency-Key", f"{JOB}-{tick}")  # "paid before" must count as success
     urllib.request.urlopen(request, timeout=30).close()
 
 

@@ -40,9 +40,9 @@ pub(super) fn panel(code: Memo<Code>) -> AnyView {
                 {move || copy_button("btn btn-main", "Copy the code", code.read().job.clone())}
             </div>
             <p class="recipe-note">
-                "This takes the place of your job’s schedule and lock. Put your own work into "<code>"pay"</code>", and set the \
-                 period, which is 10 seconds here so that you can watch it run. "<code>"examples/README.md"</code>" says what \
-                 happens after an outage, and how to test your own copy."
+                "This replaces your job’s cron line and lock. It asks the store which tick is due, because a timer doesn’t \
+                 notice a tick that it missed. Put your own work into "<code>"pay"</code>", and set the period, which is 10 \
+                 seconds here. "<code>"examples/README.md"</code>" has the rest, and says how to test your own copy."
             </p>
             {move || text(code.get().job)}
             {others}

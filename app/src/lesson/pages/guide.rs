@@ -65,8 +65,8 @@ pub fn job_page(job: Job, watched: Option<(&Case, Screening)>) -> JobPage {
 fn method(advice: &Advice) -> String {
     let lease = advice.timing.map_or_else(String::new, |_| format!(", with the lease cut to {TESTED_LEASE} seconds"));
     format!(
-        "We measured the code below in all four languages{lease}. “See the run” plays the same fault with the lab’s own \
-         lock of this kind."
+        "Covered means paid once, and on time. We measured the code below in all four languages{lease}. “See the run” \
+         plays the same fault with the lab’s own lock of this kind."
     )
 }
 

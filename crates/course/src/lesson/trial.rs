@@ -54,7 +54,7 @@ pub static STRIKES: [Pick<Strike>; 2] = [
 pub static GAPS: [Pick<Gap>; 5] = [
     gap("lock", "before it asks for the lock", Some(Anchor::Acquire), "send:acquire", false),
     gap("work", "before it starts the job", Some(Anchor::Work), "enter", true),
-    gap("pay", "before it pays, after any check", Some(Anchor::Pay), "effect", true),
+    gap("pay", "before it pays, after the fixed lock's check", Some(Anchor::Pay), "effect", true),
     gap("release", "before it releases", Some(Anchor::Release), "send:release", true),
     gap("end", "after it has released", None, "done", false),
 ];

@@ -113,9 +113,11 @@ impl Recipe {
                 ("race-after", Ending::Once, "The tick runs again, and the receiver refuses it.")
             }
             (Trial::KillAfterEffect, Measured::Twice) => ("race-after", Ending::Twice, "The retry sends again."),
-            (Trial::Pause, Measured::LateByKey) => {
-                ("pause-at-effect", Ending::Once, "Both run and send. Only one is accepted, and it’s late.")
-            }
+            (Trial::Pause, Measured::LateByKey) => (
+                "pause-at-effect",
+                Ending::Once,
+                "Both run. The key stops the double, but the tick waits a whole lease.",
+            ),
             (Trial::Pause, Measured::Twice) => ("pause-at-effect", Ending::Twice, "Both run, and both send."),
             (Trial::LongJob, Measured::Overlap) => ("m3", Ending::Together, "Each tick has its own row, so both run."),
             (Trial::SlowStart, Measured::Once) if is_claim => {
@@ -153,7 +155,7 @@ impl Recipe {
     }
 }
 
-const SECOND_RUN_REFUSED: &str = "A second run gets in, and only the key stops it from paying too.";
+const SECOND_RUN_REFUSED: &str = "The key stops the double, but the tick is paid late.";
 const SECOND_RUN_SENDS: &str = "A second run gets in, and both send.";
 
 fn noun(trial: Trial) -> &'static str {

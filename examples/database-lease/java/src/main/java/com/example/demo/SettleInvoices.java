@@ -91,7 +91,7 @@ class SettleInvoices {
     /** Your job's work goes here. Under `aegis app test`, this request pays at the lab's bank. */
     private void pay(Instant tick) throws IOException, InterruptedException {
         var request = HttpRequest.newBuilder(URI.create(System.getenv("AEGIS_JOB_URL") + "/run?slot=" + tick))
-                .header("Idempotency-Key", JOB + "-" + tick) // the same on every retry
+                .header("Idempotency-Key", JOB + "-" + tick) // "paid before" must count as success
                 .timeout(Duration.ofSeconds(30))
                 .build();
         // Each call has its own client, so the timeout of an earlier call cannot close this connection.
