@@ -180,7 +180,7 @@ fn answers_about_the_own_job_give_a_recommendation_and_move_with_the_progress() 
     let first = other.json::<app::lesson::job::JobPage>("/api/lesson/guide");
     assert!(first.advice.title.contains("Use a database lease"));
     assert!(first.code.job.text.contains("LEASE = Duration.ofSeconds(1800)") && first.code.job.html.contains("<mark>"));
-    assert!(first.code.others[0].text.contains("create table shedlock"));
+    assert!(first.code.others[0].text.contains("create table if not exists shedlock"));
     let file = learner.page("/api/lesson/progress");
     assert_eq!(other.ask("POST", "/api/lesson/progress", "application/json", &file).status, 204);
     let page = other.page("/lesson/guide");
