@@ -121,6 +121,18 @@ fn a_bad_run_without_a_fault_is_shown_unasked() {
     assert_says(&report["advice"].to_string(), &["even without a fault", "the repeat had another key"]);
 }
 
+/// The claim expires after a second, and B comes up only when A has begun another tick.
+#[test]
+fn slow_start_waits_for_a_tick_that_the_new_replica_has_seen() {
+    let folder = Folder::example();
+    let gate = r#"ticked=ticked.$(echo "$AEGIS_JOB_URL" | cut -d/ -f3)
+        if [ "$AEGIS_REPLICA" = B ]; then rm -f "$ticked"; until [ -e "$ticked" ]; do sleep 0.05; done; fi
+        trap "#;
+    folder.edit("app.sh", "EX 3600)", "EX 1); touch \"$ticked\"").edit("app.sh", "trap ", gate);
+    let report = folder.test(0, "--faults slow-start");
+    assert_eq!(report["faults"].as_array().unwrap().last().unwrap()["verdict"], "twice", "{report:#}");
+}
+
 #[test]
 fn replicas_without_a_store_pay_twice() {
     let folder = Folder::example();

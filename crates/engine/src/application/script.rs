@@ -267,13 +267,23 @@ impl Script {
         self.cut_off(name)?;
         self.replicas.start(name).await?;
         // Without its store, the replica may never say that it is up.
-        self.all_up(first.start_took).await;
+        let was_up = self.all_up(first.start_took).await;
+        self.let_a_tick_pass(&first).await?;
+        // If its start took longer than that of the others, it may have come up too late for this tick.
+        if !was_up && self.watch.look(|history| history.down().is_empty()) {
+            self.let_a_tick_pass(&first).await?;
+        }
+        self.heal(name)?;
+        self.all_up(START_LIMIT + self.period()).await;
+        Ok(())
+    }
+
+    /// Waits until a new job has run, and then until halfway to the next tick.
+    async fn let_a_tick_pass(&self, first: &FirstJob) -> Result<(), ActError> {
         let since_ms = now_ms();
         let has_run = self.watch.until(self.patience(), |history| history.completed_since(since_ms)).await;
         has_run.ok_or_else(|| missed_moment("no tick ran while the new replica was starting"))?;
         sleep_until(self.halfway(first.began, first.began.elapsed())).await;
-        self.heal(name)?;
-        self.all_up(START_LIMIT + self.period()).await;
         Ok(())
     }
 
