@@ -14,6 +14,8 @@ use crate::words::{clock, listed, seconds};
 /// A schedule has stopped if the run's last periods, this many, had no effect.
 const SILENT_PERIODS: i64 = 3;
 
+const REPEAT_AT_START: &str =
+    "While the replicas started, a tick was paid more than once. That was before the fault, so it does not count here.";
 const CURRENT_TIME: &str = "Each `slot` was the time of its call. If your job sends the current time, a correct retry \
      looks just like this, so send the planned time.";
 
@@ -128,6 +130,7 @@ impl Verdict {
 /// A run that has come to its regular end.
 struct Run<'a> {
     history: &'a History,
+    /// When judging began. Under a fault, that is at the first job of a new tick, because no fault strikes earlier.
     watching_ms: i64,
     judged: locks::judge::Verdict,
     jobs: Vec<Job<'a>>,
@@ -140,6 +143,8 @@ impl<'a> Run<'a> {
         let jobs = history.jobs();
         let mut ticks: BTreeMap<i64, Vec<Job>> = BTreeMap::new();
         jobs.iter().for_each(|job| ticks.entry(job.tick).or_default().push(job.clone()));
+        let new_ticks = ticks.values().map(|jobs| jobs[0].began_ms).filter(|began_ms| *began_ms >= watching_ms);
+        let watching_ms = new_ticks.min().filter(|_| history.trial != Trial::Healthy).unwrap_or(watching_ms);
         ticks.retain(|_, jobs| jobs.iter().any(|job| job.began_ms >= watching_ms));
         Run { history, watching_ms, judged: history.judged(), jobs, ticks }
     }
@@ -175,6 +180,9 @@ impl<'a> Run<'a> {
         if let Some(sentence) = self.after_finish().filter(|_| verdict.has(Word::Twice)) {
             verdict.repeats_finished_tick = true;
             verdict.sentences.push(sentence);
+        }
+        if !verdict.has(Word::Twice) && self.all_effects().values().any(|effects| *effects > 1) {
+            verdict.sentences.push(REPEAT_AT_START.to_owned());
         }
         if verdict.has(Word::Twice) && verdict.has(Word::Lost) && self.sends_current_time() {
             verdict.sentences.push(CURRENT_TIME.to_owned());
@@ -215,10 +223,15 @@ impl<'a> Run<'a> {
 
     /// A repeat while the replicas start is not caused by a fault, so only the run without one counts it.
     fn effects_per_tick(&self) -> BTreeMap<i64, usize> {
-        if self.history.trial != Trial::Healthy {
-            let judged = self.judged.effects_per_slot.iter();
-            return judged.map(|(slot, effects)| (slot.fire_ms, *effects as usize)).collect();
+        if self.history.trial == Trial::Healthy {
+            return self.all_effects();
         }
+        let judged = self.judged.effects_per_slot.iter().map(|(slot, effects)| (slot.fire_ms, *effects as usize));
+        judged.filter(|(tick, _)| self.ticks.contains_key(tick)).collect()
+    }
+
+    /// The effects of each tick since the replicas were started.
+    fn all_effects(&self) -> BTreeMap<i64, usize> {
         let mut effects = BTreeMap::new();
         self.jobs.iter().for_each(|job| *effects.entry(job.tick).or_default() += job.paid_ms.len());
         effects
@@ -233,10 +246,8 @@ impl<'a> Run<'a> {
             let second = jobs.iter().filter(is_repeat).find(|job| rest_of_period.contains(&job.began_ms))?;
             let delay = seconds(second.began_ms - rest_of_period.start);
             let tick = clock(first.tick);
-            Some(format!(
-                "{} began the tick of {tick} {delay} after {} had finished it.",
-                second.replica, first.replica
-            ))
+            let (one, other) = (first.replica, second.replica);
+            Some(format!("{one} finished the tick of {tick}, and {other} began it again {delay} later."))
         })
     }
 
@@ -293,7 +304,7 @@ impl<'a> Run<'a> {
             let second = job_at(found.events.last())?;
             let (one, other) = (first.replica, second.replica);
             if first.tick == second.tick {
-                return within_a_tick
+                return (within_a_tick && self.ticks.contains_key(&first.tick))
                     .then(|| format!("{one} and {other} ran the tick of {} at once.", clock(first.tick)));
             }
             (self.history.trial == Trial::LongJob).then(|| {

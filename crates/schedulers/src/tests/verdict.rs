@@ -76,13 +76,21 @@ fn a_retry_that_sends_the_current_time_is_pointed_out() {
 }
 
 #[test]
+fn a_repeat_of_the_first_tick_is_blamed_on_the_fault_only_if_that_came_before_it() {
+    let repeated = |trial, at_s| run(trial).on_time(&[20.0]).job("B", 10.0, at_s..at_s + 1.0, Fate::Pays).until(52.0);
+    assert_verdict(&repeated(Trial::LongJob, 12.0), "once", "That was before the fault");
+    assert_verdict(&repeated(Trial::Healthy, 12.0), "twice", "00:00:10 was paid twice");
+    assert_verdict(&repeated(Trial::Failover, 25.0), "twice", "00:00:10 was paid twice");
+}
+
+#[test]
 fn a_repeat_just_after_the_job_has_finished_is_told_from_a_retry() {
     let advise = |began_s: f64| {
         let mut log = run(Trial::KillAfterEffect);
         let verdict = Verdict::of(&log.on_time(&[20.0]).job("B", 20.0, began_s..began_s + 1.0, Fate::Pays).until(52.0));
         verdict.sentences.join(" ") + &advice::sentences(&[(Trial::KillAfterEffect, verdict)].into()).join(" ")
     };
-    assert!(advise(22.0).contains("1 s after A had finished it") && advise(22.0).contains("lockAtLeastFor"));
+    assert!(advise(22.0).contains("B began it again 1 s later") && advise(22.0).contains("lockAtLeastFor"));
     assert!(!advise(20.5).contains("lockAtLeastFor") && !advise(36.0).contains("lockAtLeastFor"));
 }
 
