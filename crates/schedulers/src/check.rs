@@ -174,7 +174,10 @@ fn other_period(history: &History, watching_ms: i64) -> Option<String> {
     let is_shorter = mean_ms < period_ms * 3 / 4 && ((are_planned && profile.is_aligned) || jobs.iter().any(is_hasty));
     // Planned times are exact, so even a small difference is real if it repeats.
     let is_exact = are_planned && profile.is_aligned && steady.len() > 1 && steady.iter().all(|ms| *ms == mean_ms);
-    let is_shorter = is_shorter || (is_exact && mean_ms < period_ms);
+    // The times of calls vary, so they must be even. Replicas that take turns would cause half the period, or less.
+    let is_even = steady.len() > 1 && steady.iter().all(|ms| (ms - mean_ms).abs() <= period_ms / 50);
+    let is_a_little_shorter = is_even && (period_ms * 3 / 5..=period_ms * 9 / 10).contains(&mean_ms);
+    let is_shorter = is_shorter || is_a_little_shorter || (is_exact && mean_ms < period_ms);
     if is_shorter || shortest_ms > period_ms * 7 / 5 {
         let (real, declared) = (seconds(if is_shorter { mean_ms } else { shortest_ms }), profile.period_s);
         return Some(format!("The job runs about every {real}, but `period_s` is {declared}. Change one of them."));
