@@ -21,6 +21,8 @@ const DEFAULT_RECOVER_S: u16 = 30;
 const OPERATORS: [&str; 6] = ["&&", "||", "|", ";", "&", "<"];
 /// Commands that only a shell has.
 const BUILT_IN: [&str; 2] = ["cd", "source"];
+/// Programs that run no application unless they get an argument.
+const LAUNCHERS: [&str; 10] = ["bash", "go", "java", "node", "npm", "pnpm", "python", "python3", "sh", "yarn"];
 
 /// A program and its arguments.
 pub type Command = Vec<String>;
@@ -77,7 +79,7 @@ fn need<'n>(file: &mut Table<'n>, key: &'static str, example: &str, problems: &m
 fn commands(node: &Node, problems: &mut Problems) -> Option<Vec<Command>> {
     let Value::List(items) = &node.value else { return Some(vec![command(node, "run", problems)?]) };
     let texts: Vec<String> = items.iter().map(|item| values::text(item, "run", problems)).collect::<Option<_>>()?;
-    if texts.iter().skip(1).any(|text| is_an_argument(text)) {
+    if texts.windows(2).any(|pair| LAUNCHERS.contains(&pair[0].as_str()) || is_an_argument(&pair[1])) {
         let joined = shlex::try_join(texts.iter().map(String::as_str)).unwrap_or_default();
         problems.add(&node.span, "each item of `run` is a whole command, not one word", format!("run = [{joined:?}]"));
         return None;
@@ -92,6 +94,10 @@ fn commands(node: &Node, problems: &mut Problems) -> Option<Vec<Command>> {
 /// Whether a text looks like an option or a file name, rather than a command.
 fn is_an_argument(text: &str) -> bool {
     text.starts_with('-') || (text.contains('.') && !text.contains([' ', '/']))
+}
+
+fn is_operator(word: &str) -> bool {
+    OPERATORS.contains(&word) || word.starts_with('>') || word.starts_with("2>")
 }
 
 /// Splits a command into words as a shell would, but expands nothing.
@@ -109,10 +115,10 @@ fn command(node: &Node, key: &str, problems: &mut Problems) -> Option<Command> {
         );
         return None;
     }
-    let is_operator =
-        |word: &&String| OPERATORS.contains(&word.as_str()) || word.starts_with('>') || word.starts_with("2>");
+    let has_bare_operator = text.split_whitespace().any(is_operator);
+    let operator = words.iter().find(|word| has_bare_operator && is_operator(word));
     let built_in = words.first().filter(|word| BUILT_IN.contains(&word.as_str()));
-    if let Some(operator) = built_in.or_else(|| words.iter().find(is_operator)) {
+    if let Some(operator) = built_in.or(operator) {
         let quoted = shlex::try_quote(&text).unwrap_or_default();
         let what = format!("no shell runs the command, so `{operator}` does not work");
         problems.add(&node.span, what, format!("a script, or sh -c {quoted}"));

@@ -80,7 +80,8 @@ pub(super) async fn launch(
     match warden.spawn(spawn).await {
         Ok(spawned) => Ok((spawned.process, Output { reader: BufReader::new(reader) })),
         Err(WardenError::Refused(why)) => Err(LaunchError::Program(format!(
-            "{why}. Name a program on the PATH, or an executable file such as ./app in the folder of aegis.toml."
+            "{why}. Name a program on the PATH, or a file such as ./app in the folder of aegis.toml, made executable with \
+             `chmod +x`."
         ))),
         Err(error) => Err(error.into()),
     }

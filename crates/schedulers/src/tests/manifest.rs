@@ -26,6 +26,12 @@ fn an_argument_may_have_the_name_of_a_shell_command() {
 }
 
 #[test]
+fn a_quoted_operator_is_an_argument() {
+    let file = Manifest::parse(&PLAIN.replace("'my app.sh'", "app.sh --separator ';' '>5'")).unwrap();
+    assert_eq!(file.run, [["sh", "app.sh", "--separator", ";", ">5"]]);
+}
+
+#[test]
 fn a_mistake_gets_its_line_and_its_correction() {
     let run = "[\"sh 'my app.sh'\"]";
     for (right, wrong, parts) in [
@@ -34,6 +40,7 @@ fn a_mistake_gets_its_line_and_its_correction() {
         ("10", "0", ["aegis.toml:3:", "1 to 300"]),
         ("10", "\"10\"", ["aegis.toml:3:", "without quotes"]),
         (run, "[\"java\", \"-jar\", \"app.jar\"]", ["aegis.toml:2:", "run = [\"java -jar app.jar\"]"]),
+        (run, "[\"npm\", \"start\"]", ["aegis.toml:2:", "run = [\"npm start\"]"]),
         (run, "\"make && ./app\"", ["aegis.toml:2:", "sh -c 'make && ./app'"]),
         (run, "\"PORT=0 ./app\"", ["aegis.toml:2:", "env PORT=0 ./app"]),
         (run, "\"./app >log\"", ["aegis.toml:2:", "`>log` does not work"]),
