@@ -23,7 +23,13 @@ pub(super) struct Report<'a> {
     pub has_links: bool,
 }
 
-impl Report<'_> {
+impl<'a> Report<'a> {
+    /// The report of a test that ended before its first run.
+    pub fn of_flaw(application: &'a Application, flaw: String) -> Report<'a> {
+        let verdicts = BTreeMap::new();
+        Report { application, verdicts, flaw: Some(flaw), required: &[], runs: BTreeMap::new(), has_links: false }
+    }
+
     /// A required fault that does not apply was not tested, so it fails too.
     pub fn misses_requirement(&self, trial: Trial) -> bool {
         let is_bad = |verdict: &Verdict| !verdict.is_good() && !verdict.has(Word::Inconclusive);
@@ -96,10 +102,15 @@ impl Report<'_> {
     /// A bad result that is not required is reported as skipped, so that it neither fails the build nor looks like a
     /// pass.
     pub fn cases(&self) -> Vec<Case> {
+        let class = format!("app/{}", self.application.name);
+        if let Some(flaw) = &self.flaw {
+            let lines = flaw.lines().map(str::to_owned).collect();
+            return vec![Case { class, name: "set-up".to_owned(), verdict: junit::Verdict::Error, lines }];
+        }
         let case = |(trial, verdict): (&Trial, &Verdict)| {
             let first = format!("{}: {}", verdict.summary(), verdict.sentences.join(" "));
             Case {
-                class: format!("app/{}", self.application.name),
+                class: class.clone(),
                 name: trial.name().to_owned(),
                 verdict: match verdict {
                     _ if self.misses_requirement(*trial) => junit::Verdict::Failure,

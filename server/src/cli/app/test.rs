@@ -4,9 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::sync::Arc;
 
-use engine::application::{Application, Measured, PrepareError};
+use engine::application::{Application, Measured, PrepareError, Prepared};
 use engine::lab::{Lab, LabConfig};
 use engine::output;
 use engine::run::export::Export;
@@ -62,14 +61,16 @@ pub fn main(args: Args) -> ExitCode {
     let application = file::read(&args.file, args.replicas).and_then(|application| outputs().map(|()| application));
     let config = LabConfig { no_spare_arena: true, ..args.lab.clone() };
     command::run(application.map_err(|error| vec![error]), config, async |application, lab, cancel| {
-        let measured = measure(&args, &application, &lab, &cancel).await;
-        lab.close().await;
-        match measured {
-            Ok(measured) => {
-                report(&args, &application, &lab, measured).map_err(output::error).unwrap_or(EXIT_INCONCLUSIVE)
+        let status = match super::prepare(application.clone(), &lab, &cancel).await {
+            Some(Ok(prepared)) => report(&args, &application, &lab, measure(&args, &prepared, &cancel).await),
+            Some(Err(error @ PrepareError::Setup(_))) => {
+                write(&args, &Report::of_flaw(&application, error.to_string()))
             }
-            Err(status) => status,
-        }
+            Some(Err(error)) => Ok(print_error(&error)),
+            None => Ok(EXIT_INCONCLUSIVE),
+        };
+        lab.close().await;
+        status.map_err(output::error).unwrap_or(EXIT_INCONCLUSIVE)
     })
 }
 
@@ -78,19 +79,11 @@ pub(super) fn print_error(error: &PrepareError) -> u8 {
     if matches!(error, PrepareError::Lab(_)) { EXIT_INCONCLUSIVE } else { EXIT_USAGE }
 }
 
-/// On failure, prints the error and returns the exit code.
-async fn measure(
-    args: &Args,
-    application: &Application,
-    lab: &Arc<Lab>,
-    cancel: &CancellationToken,
-) -> Result<BTreeMap<Trial, Measured>, u8> {
+async fn measure(args: &Args, prepared: &Prepared, cancel: &CancellationToken) -> BTreeMap<Trial, Measured> {
     let mut trials: BTreeSet<Trial> = args.faults.iter().chain(&args.require).copied().collect();
     if trials.is_empty() {
         trials.extend(Trial::ALL);
     }
-    let prepared = super::prepare(application.clone(), lab, cancel).await.ok_or(EXIT_INCONCLUSIVE)?;
-    let prepared = prepared.map_err(|error| print_error(&error))?;
     let bar = matrix::progress(trials.len(), "faults");
     bar.set_message("all faults run at once");
     let one = async |trial: Trial| {
@@ -108,7 +101,7 @@ async fn measure(
             measured.insert(Trial::Healthy, healthy);
         }
     }
-    Ok(measured)
+    measured
 }
 
 fn report(
@@ -128,7 +121,11 @@ fn report(
     let flaws = || measured.values().filter(|one| !one.verdict.has(Word::NotApplicable)).map(|one| &one.flaw);
     let flaw = flaws().all(Option::is_some).then(|| flaws().next().cloned()).flatten().flatten();
     let verdicts = measured.into_iter().map(|(trial, one)| (trial, one.verdict)).collect();
-    let report = Report { application, verdicts, flaw, required: &args.require, runs, has_links: url.is_some() };
+    write(args, &Report { application, verdicts, flaw, required: &args.require, runs, has_links: url.is_some() })
+}
+
+/// Prints the report, writes it for JUnit, and returns the exit code.
+fn write(args: &Args, report: &Report) -> Result<u8, String> {
     output::line(if args.json { report.json().to_string() } else { report.text() });
     if let Some(file) = &args.junit {
         std::fs::write(file, junit::suite(&report.cases())).map_err(|error| format!("{}: {error}", file.display()))?;
