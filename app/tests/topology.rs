@@ -1,5 +1,7 @@
 //! Tests of the topology map: the state of links, stores and messages, the layout, and the menus.
 
+use std::num::NonZeroU16;
+
 use app::run::stage::Stage;
 use app::run::stage::history::History;
 use app::run::stage::menu::{Entry, EntryKind, Target, entries};
@@ -9,6 +11,7 @@ use app::run::stage::view::topology::geometry::Geometry;
 use app::run::stage::view::topology::packets::{self, place};
 use app::run::stage::view::topology::{MapView, boxes, links, targets};
 use locks::action::{Action, Direction, Links};
+use locks::application::{Profile, Store};
 use locks::event::{EffectAnswer, Fault, Kind, ProcessName, ProcessState, Reply, Source};
 use locks::ids::{CommandId, Endpoint};
 use locks::setup::Setup;
@@ -89,6 +92,18 @@ fn reset_link_drops_its_messages_and_is_marked_until_the_next_one_passes() {
     assert_eq!(stage.topology.packets, Vec::new());
     passed(&mut log, 400.0, &go, Direction::Request);
     assert_eq!(Stage::of(&log.events).topology.link("A", POSTGRES), None);
+}
+
+#[test]
+fn effect_of_a_killed_application_leaves_the_map() {
+    let profile = Profile { store: Store::None, period_s: NonZeroU16::MIN, is_aligned: true, recover_s: 30 };
+    let mut log = Log::new(Setup { replicas: vec!["A".to_owned()], application: Some(profile), ..Setup::default() });
+    let go = log.due(100.0, "A", SETTLE);
+    log.effect_sent(101.0, &go, None);
+    log.settled(101.1, &go, None, EffectAnswer::Accepted, 1);
+    assert_eq!(Stage::of(&log.events).topology.packets.len(), 1);
+    log.kill(200.0, "A");
+    assert_eq!(Stage::of(&log.events).topology.packets, Vec::new());
 }
 
 #[test]

@@ -252,6 +252,9 @@ impl Stage {
 
     fn push_of_sink(&mut self, event: &Event) {
         if let Kind::EffectSettled { attempt, lock, slot, epoch, answer, nth } = &event.kind {
+            if self.is_of_application() {
+                self.topology.deliver_effect(attempt, event.at_us);
+            }
             self.track.settle_effect(track::Effect {
                 seq: event.seq,
                 attempt: attempt.clone(),

@@ -310,9 +310,7 @@ impl Topology {
                 }
             }
             Kind::EffectAnswered { attempt, answer, .. } => {
-                let is_its =
-                    |packet: &&mut Packet| packet.command.is_none() && packet.attempt.as_ref() == Some(attempt);
-                if let Some(packet) = self.packets.iter_mut().rev().find(is_its) {
+                if let Some(packet) = self.effect_mut(attempt) {
                     packet.answered_us = Some(at);
                     packet.answer = Some(WireReply::Sink(answer.clone()));
                 }
@@ -322,6 +320,20 @@ impl Topology {
             }
             _ => {}
         }
+    }
+
+    /// Records that the bank has an application's effect. No link lies between the two that could log this.
+    pub(super) fn deliver_effect(&mut self, attempt: &AttemptId, at: u64) {
+        if let Some(packet) = self.effect_mut(attempt) {
+            packet.passed_us = Some(at.max(packet.sent_us));
+        }
+    }
+
+    fn effect_mut(&mut self, attempt: &AttemptId) -> Option<&mut Packet> {
+        self.packets
+            .iter_mut()
+            .rev()
+            .find(|packet| packet.command.is_none() && packet.attempt.as_ref() == Some(attempt))
     }
 
     fn packet(&self, event: &Event, name: &str, incarnation: u32, to: Endpoint) -> Packet {
