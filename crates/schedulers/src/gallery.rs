@@ -12,7 +12,7 @@ pub type Gallery = BTreeMap<String, Results>;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Results {
-    /// The day of the measurement.
+    /// The day of the last measurement.
     pub date: String,
     /// The verdicts that each fault has had. There are several if the result varies.
     pub verdicts: BTreeMap<Trial, BTreeSet<String>>,
@@ -22,6 +22,13 @@ impl Results {
     pub fn add(&mut self, trial: Trial, verdict: &Verdict) {
         if !verdict.has(Word::NotApplicable) {
             self.verdicts.entry(trial).or_default().insert(verdict.summary());
+        }
+    }
+
+    /// Adds the verdicts of earlier tests. Two tests in a row often miss that a result varies.
+    pub fn keep(&mut self, earlier: Results) {
+        for (trial, verdicts) in earlier.verdicts {
+            self.verdicts.entry(trial).or_default().extend(verdicts);
         }
     }
 
@@ -55,5 +62,17 @@ mod tests {
         let expected =
             [("once".to_owned(), vec!["healthy", "cut"]), ("varies (once / twice)".to_owned(), vec!["pause"])];
         assert_eq!(results.by_result(), expected);
+    }
+
+    #[test]
+    fn a_result_of_an_earlier_test_is_kept() {
+        let of = |date: &str, verdict: &str| Results {
+            date: date.to_owned(),
+            verdicts: [(Trial::Cut, [verdict.to_owned()].into())].into(),
+        };
+        let mut results = of("2027-01-02", "once");
+        results.keep(of("2027-01-01", "twice"));
+        assert_eq!(results.by_result(), [("varies (once / twice)".to_owned(), vec!["cut"])]);
+        assert_eq!(results.date, "2027-01-02");
     }
 }

@@ -30,7 +30,7 @@ fn listed(results: &Results) -> String {
     for (result, faults) in results.by_result() {
         html.open("div").element("dt", "", &result).element("dd", "", &faults.join(", ")).close();
     }
-    html.close().element("span", "ink2", &format!("Measured on {}", results.date));
+    html.close().element("span", "ink2", &format!("Last measured on {}", results.date));
     html.finish()
 }
 

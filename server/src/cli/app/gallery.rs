@@ -29,7 +29,7 @@ const MAX_FILE_BYTES: usize = 1 << 20;
 pub struct Args {
     /// The applications to test (default: all).
     names: Vec<String>,
-    /// Replace their results in this JSON file, such as examples/measured.json.
+    /// Record their results in this JSON file, such as examples/measured.json. The gallery adds to the results in it.
     #[arg(long, value_name = "FILE")]
     update: Option<PathBuf>,
     /// How many applications to test at once. Each may need 8 GB of memory.
@@ -39,8 +39,19 @@ pub struct Args {
     lab: LabConfig,
 }
 
-/// Each application is tested `rounds` times, to see which results vary.
-pub(super) fn main(args: Args, all: Vec<Example>, rounds: usize) -> ExitCode {
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Set {
+    /// Results may vary, so each application is tested twice, and the recorded results are kept.
+    Gallery,
+    /// A recipe has one result for each fault, which replaces the recorded one.
+    Recipes,
+}
+
+pub(super) fn main(args: Args, set: Set) -> ExitCode {
+    let (all, rounds) = match set {
+        Set::Gallery => (examples::gallery(), 2),
+        Set::Recipes => (examples::recipes(), 1),
+    };
     let named = args.names.iter().map(|name| examples::find(&all, name)).collect::<Result<Vec<_>, _>>();
     let input = named.and_then(|named| {
         args.update.as_deref().map(read).transpose()?;
@@ -54,7 +65,7 @@ pub(super) fn main(args: Args, all: Vec<Example>, rounds: usize) -> ExitCode {
             let application = application?;
             let results = measure(&application, rounds, &lab, &bar, &cancel).await;
             let results = results.map_err(|error| format!("{}: {error}", application.name))?;
-            bar.suspend(|| report(&application.name, results, args.update.as_deref()))
+            bar.suspend(|| report(&application.name, results, args.update.as_deref(), set))
         });
         let tested = stream::iter(tests).buffer_unordered(args.jobs.get());
         let errors: Vec<String> = tested.filter_map(async |tested| tested.err()).collect().await;
@@ -109,13 +120,16 @@ async fn measure(
     Ok(results)
 }
 
-fn report(name: &str, results: Results, update: Option<&Path>) -> Result<(), String> {
+fn report(name: &str, mut results: Results, update: Option<&Path>, set: Set) -> Result<(), String> {
     output::line(name);
     for (result, faults) in results.by_result() {
         output::line(format_args!("    {result}: {}", faults.join(", ")));
     }
     let Some(file) = update else { return Ok(()) };
     let mut gallery = read(file)?;
+    if let Some(earlier) = gallery.remove(name).filter(|_| set == Set::Gallery) {
+        results.keep(earlier);
+    }
     gallery.insert(name.to_owned(), results);
     let json = serde_json::to_string_pretty(&gallery).map_err(|error| error.to_string())?;
     fs::write(file, json + "\n").map_err(|error| format!("{}: {error}", file.display()))

@@ -68,8 +68,8 @@ pub fn main(command: Command) -> ExitCode {
             })
         }
         Command::Test(args) => test::main(*args),
-        Command::Gallery(args) => gallery::main(*args, examples::gallery(), 2),
-        Command::Recipes(args) => gallery::main(*args, examples::recipes(), 1),
+        Command::Gallery(args) => gallery::main(*args, gallery::Set::Gallery),
+        Command::Recipes(args) => gallery::main(*args, gallery::Set::Recipes),
     }
 }
 
