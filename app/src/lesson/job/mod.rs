@@ -99,7 +99,7 @@ fn what_next() -> AnyView {
             <h2>"That’s the end of the lesson."</h2>
             <p class="lede">
                 "Before you go, press “See the run” beside something that stays open, and decide whether your job can live \
-                 with it. After that, the homework lets you write a lock yourself."
+                 with it. Then you can write a lock yourself."
             </p>
             <p class="acts">
                 <a class="btn btn-main" href="/homework">"Go on to the homework"</a>

@@ -101,7 +101,7 @@ impl Recipe {
         let (file, ending, then) = match (trial, measured) {
             (Trial::Healthy, Measured::Once) => ("meet", Ending::Once, "One of them runs, and the other skips."),
             (Trial::KillInJob, Measured::Late) => {
-                ("race-before", Ending::Once, "Another one takes over, but only when the lease has run out.")
+                ("race-before", Ending::Once, "This tick and the next ones wait until the lease has run out.")
             }
             (Trial::KillInJob, Measured::Lost) => {
                 ("race-before", Ending::Missed, "The tick is missed, so raise an alarm on unfinished rows.")
