@@ -6,6 +6,7 @@
 //! | `client` | requests, timers and other services of the browser |
 //! | `frame`, `missing`, `problem` | the top bar and the error pages; server only |
 //! | `icons`, `badge`, `agreement`, `import`, `lab_words` | small components |
+//! | [`outcome`] | the chip that shows how a tick was paid |
 //! | [`html`] | writes markup as a string, for pictures that are redrawn at frame rate |
 //! | `markup`, `highlight` | Markdown and source code as HTML |
 //! | [`words`] | times, names and changes as text |
@@ -24,6 +25,7 @@ pub(crate) mod lab_words;
 pub mod markup;
 #[cfg(feature = "ssr")]
 pub(crate) mod missing;
+pub mod outcome;
 #[cfg(feature = "ssr")]
 pub mod problem;
 pub(crate) mod root;

@@ -17,6 +17,8 @@
 //! | [`packed`] | a compact encoding of the event log, which the server sends to the browser |
 //! | [`log_model`] | what a log tells about attempts, processes and faults |
 //! | [`judge`] | the verdict on a run, computed from its event log |
+//! | [`outcome`] | how a tick was paid: once, late, twice or never |
+//! | [`incident`] | the everyday faults that lesson, lab and matrix share |
 //! | [`role`] | which replica holds a lock and which ones wait for it, computed from the event log |
 //! | [`matrix`] | whether a lock covers a failure, computed from a verdict |
 //! | [`promise`] | what every lock promises, whatever its kind |
@@ -30,10 +32,12 @@ pub mod event;
 pub mod guard;
 pub mod harm;
 pub mod ids;
+pub mod incident;
 pub mod judge;
 pub mod log_model;
 pub mod machine;
 pub mod matrix;
+pub mod outcome;
 pub mod packed;
 mod pattern;
 pub mod promise;

@@ -230,6 +230,9 @@ pub struct Setup {
     /// How long the lock stays taken even if the job ends sooner, counted from the request that got it.
     #[serde(skip_serializing_if = "is_zero")]
     pub lock_at_least_ms: u64,
+    /// Whether a replica that skipped a slot asks again, until the slot is marked as done or the replica has run it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub retry: bool,
     /// The checks that the sink runs before it accepts a side effect, such as a fencing token check.
     pub guard: Vec<Guard>,
     pub sink: SinkName,
@@ -287,6 +290,7 @@ impl Default for Setup {
             renew: false,
             acquire_timeout_ms: 0,
             lock_at_least_ms: 0,
+            retry: false,
             guard: Vec::new(),
             sink: SinkName::Bank,
             clock: Clock::Store,
@@ -400,6 +404,7 @@ impl Setup {
         self.renew = change.renew.unwrap_or(self.renew);
         self.acquire_timeout_ms = change.acquire_timeout_ms.unwrap_or(self.acquire_timeout_ms);
         self.lock_at_least_ms = change.lock_at_least_ms.unwrap_or(self.lock_at_least_ms);
+        self.retry = change.retry.unwrap_or(self.retry);
         if let Some(guard) = &change.guard {
             self.guard = guard.clone();
         }
@@ -425,6 +430,7 @@ impl Setup {
             renew: of(&self.renew, &to.renew),
             acquire_timeout_ms: of(&self.acquire_timeout_ms, &to.acquire_timeout_ms),
             lock_at_least_ms: of(&self.lock_at_least_ms, &to.lock_at_least_ms),
+            retry: of(&self.retry, &to.retry),
             guard: of(&self.guard, &to.guard),
             sink: of(&self.sink, &to.sink),
             clock: of(&self.clock, &to.clock),
@@ -456,6 +462,8 @@ pub struct SetupChange {
     pub acquire_timeout_ms: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lock_at_least_ms: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub retry: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub guard: Option<Vec<Guard>>,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -98,6 +98,9 @@ fn clause(event: &Event) -> String {
         }
         Kind::AdapterTraffic { direction, text, .. } => format!("{who} saw the {} `{text}`", message(*direction)),
         Kind::Application { note } => format!("{who} noted: {note}"),
+        Kind::RetryPlanned { slot, .. } => format!("{who} planned to retry the tick {slot}"),
+        Kind::RetryDropped { slot, .. } => format!("{who} stopped retrying the tick {slot}"),
+        Kind::MarkedDone { slot, .. } => format!("{who} marked the tick {slot} as done"),
         Kind::AdapterOutput { text } => format!("{who}'s adapter wrote: {text}"),
         Kind::AdapterFailed { name, text, .. } => format!("{name}'s adapter failed: {text}"),
         Kind::StoreSays { lock, state, owner, .. } => {

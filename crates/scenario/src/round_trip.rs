@@ -76,12 +76,12 @@ prop_compose! {
         handler in of(handler()), renew in of(any::<bool>()), acquire_timeout_ms in of(0..=ms_max()),
         guard in of(guards()), sink in of(select(vec![SinkName::Bank, SinkName::Ledger])),
         clock in of(select(vec![Clock::Store, Clock::Replica])), every_s in of(1_u64..=3600),
-        timeouts in of((ms(), ms())), lock_at_least_ms in of(0_u64..=60),
+        timeouts in of((ms(), ms())), lock_at_least_ms in of(0_u64..=60), retry in of(any::<bool>()),
     ) -> SetupChange {
         SetupChange {
             strategy, lease_ms, work_ms, handler, renew, acquire_timeout_ms, guard, sink, clock, cron: None, every_s,
             store_timeout_ms: timeouts.map(|both| both.0), node_timeout_ms: timeouts.map(|both| both.1),
-            margin_ms: lease_ms.map(|lease_ms| lease_ms - 10), lock_at_least_ms,
+            margin_ms: lease_ms.map(|lease_ms| lease_ms - 10), lock_at_least_ms, retry,
         }
     }
 }

@@ -95,6 +95,7 @@ fn setup(setup: &Setup) -> TomlTable {
     table.add_some("renew", flag(setup.renew, default.renew));
     table.add_some("acquire_timeout_ms", number(setup.acquire_timeout_ms, default.acquire_timeout_ms));
     table.add_some("lock_at_least_ms", number(setup.lock_at_least_ms, default.lock_at_least_ms));
+    table.add_some("retry", flag(setup.retry, default.retry));
     table.add_some("guard", (setup.guard != default.guard).then(|| guard(&setup.guard)));
     table.add_some("sink", (setup.sink != default.sink).then(|| quoted(&setup.sink.to_string())));
     table.add_some("clock", (setup.clock != default.clock).then(|| clock(setup.clock)));
@@ -143,6 +144,7 @@ pub(crate) fn setup_change(change: &SetupChange) -> TomlTable {
     table.add_some("renew", change.renew.map(|renew| renew.to_string()));
     table.add_some("acquire_timeout_ms", change.acquire_timeout_ms.map(|ms| ms.to_string()));
     table.add_some("lock_at_least_ms", change.lock_at_least_ms.map(|ms| ms.to_string()));
+    table.add_some("retry", change.retry.map(|retry| retry.to_string()));
     table.add_some("guard", change.guard.as_deref().map(guard));
     table.add_some("sink", change.sink.map(|sink| quoted(&sink.to_string())));
     table.add_some("clock", change.clock.map(clock));

@@ -24,3 +24,10 @@ pub enum EffectAnswer {
     /// Timeout or lost connection. The sink may or may not have accepted the effect.
     Unknown,
 }
+
+impl EffectAnswer {
+    /// Whether the sink already had the slot's effect. For the job, that is a success.
+    pub fn is_ignored_repeat(&self) -> bool {
+        *self == EffectAnswer::Rejected(Guard::UniqueSlot)
+    }
+}

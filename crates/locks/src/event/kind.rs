@@ -397,6 +397,27 @@ pub enum Kind {
     Application {
         note: Note,
     },
+
+    // Events of replicas whose set-up has `retry`.
+    /// The attempt did not run its slot, and the replica will ask again. Logged before the attempt's `finished`. The
+    /// plan lasts until the replica's next `slot_due` or `retry_dropped` for that slot, or until its process ends.
+    RetryPlanned {
+        attempt: AttemptId,
+        slot: Slot,
+    },
+    /// The replica will not retry the slot after all.
+    RetryDropped {
+        /// The attempt after which the retry was planned.
+        attempt: AttemptId,
+        slot: Slot,
+        /// Whether the reason is that the slot is marked as done.
+        is_done: bool,
+    },
+    /// The replica has heard from the sink that the slot has its effect, and marks the slot as done.
+    MarkedDone {
+        attempt: AttemptId,
+        slot: Slot,
+    },
 }
 
 impl Kind {

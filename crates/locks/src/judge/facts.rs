@@ -12,8 +12,9 @@ use std::ops::Deref;
 use borsh::{BorshDeserialize, BorshSerialize};
 
 use super::catalog::Catalogs;
+use super::timing::{Normal, Timing};
 use crate::action::{Action, Direction};
-use crate::event::{Binding, EffectAnswer, Event, Fault, Kind, Param, ProcessName, Reply};
+use crate::event::{Binding, EffectAnswer, EndReason, Event, Fault, Kind, Param, ProcessName, Reply};
 use crate::ids::{AttemptId, CommandId, Endpoint, Slot};
 use crate::log_model::{Attempt, FaultSpan, Faults, Moment, Processes, SettledEffect, token_in};
 
@@ -110,6 +111,11 @@ pub(super) struct AttemptFacts {
     pub is_slot_removed: bool,
     /// Whether the sink has reported that it rejected the attempt's effect.
     is_effect_rejected: bool,
+    is_effect_accepted: bool,
+    /// Whether the sink ignored the attempt's effect, because it had seen its key before.
+    pub is_ignored_repeat: bool,
+    /// `None` if the attempt began in an earlier segment of the log.
+    pub normal: Option<Normal>,
     /// The attempt's lock commands. Boxed to save memory: a map reserves room for unused entries, and the browser keeps
     /// many copies of these facts.
     pub commands: BTreeMap<CommandId, Box<Command>>,
@@ -148,6 +154,11 @@ impl AttemptFacts {
         self.effect_sent_us.is_some() && !is_answered && !self.is_effect_rejected
     }
 
+    /// Whether the attempt sent an effect that the sink has not seen.
+    pub fn is_effect_on_its_way(&self) -> bool {
+        self.has_unsettled_effect() && !self.is_effect_accepted
+    }
+
     /// Whether the replica's own deadline for the grant had passed before `at_us`.
     pub fn has_expired(&self, at_us: u64) -> bool {
         self.trusted_until_us().is_some_and(|until_us| until_us < at_us)
@@ -161,6 +172,8 @@ impl AttemptFacts {
 
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
 pub(super) struct FiredSlot {
+    /// When the slot first became due, in microseconds.
+    pub first_us: u64,
     /// When the `fire` action last triggered the slot, in microseconds.
     pub at_us: u64,
     /// The number of replicas that were told to run the slot. Each makes one attempt.
@@ -174,6 +187,7 @@ pub(super) struct Facts {
     pub now_us: u64,
     /// When the run ended.
     pub ended: Option<Moment>,
+    pub end_reason: Option<EndReason>,
     /// The start of the run as `(monotonic microseconds, wall-clock milliseconds)`.
     began: Option<(u64, i64)>,
     /// The facts about each attempt. They are boxed, so that the map's unused capacity takes little memory.
@@ -189,9 +203,28 @@ pub(super) struct Facts {
     /// When a replica last missed more slots than it logged, in microseconds.
     pub unlisted_us: Option<u64>,
     catalogs: Catalogs,
+    pub timing: Timing,
+    /// The planned retries by replica and slot, each with the attempt that planned it.
+    retries: BTreeMap<(String, Slot), AttemptId>,
 }
 
 impl Facts {
+    /// When the process of an attempt ended.
+    pub fn gone(&self, id: &AttemptId) -> Option<Moment> {
+        self.processes.of_attempt(id)?.gone
+    }
+
+    /// The slots that a living replica will ask for again.
+    pub fn slots_to_retry(&self) -> impl Iterator<Item = &Slot> {
+        self.retries.iter().filter(|(_, id)| self.gone(id).is_none()).map(|((_, slot), _)| slot)
+    }
+
+    /// Converts a time of the machine's wall clock to the log's clock.
+    pub fn log_time_us(&self, wall_ms: i64) -> Option<u64> {
+        let (began_us, began_ms) = self.began?;
+        Some(began_us.saturating_add_signed(wall_ms.saturating_sub(began_ms).saturating_mul(1000)))
+    }
+
     /// Whether a network fault or a paused process may still be delaying a message. Delayed messages are assumed to
     /// arrive within `within_us` after the fault ends.
     pub fn can_still_arrive(&self, within_us: u64) -> bool {
@@ -210,6 +243,7 @@ impl Facts {
         self.now_us = self.now_us.max(event.at_us);
         self.processes.apply(event);
         self.faults.apply(event);
+        self.timing.apply(event);
         let at = Moment::of(event);
         self.catalogs.apply(event, self.wall_ms().unwrap_or_default());
         if let Kind::SlotDue { attempt, slot, by_timer: true, .. } = &event.kind {
@@ -217,26 +251,52 @@ impl Facts {
         }
         match &event.kind {
             Kind::Began { wall_ms, .. } => self.began = Some((event.at_us, *wall_ms)),
-            Kind::Ended { .. } => self.ended = Some(at),
+            Kind::Ended { why } => {
+                self.ended = Some(at);
+                self.end_reason = Some(*why);
+            }
+            Kind::SlotDue { attempt, slot, by_timer, .. } => {
+                self.retries.remove(&(attempt.replica.clone(), slot.clone()));
+                self.attempt_mut(attempt, at).normal = Some(self.timing.normal(&attempt.replica, slot, *by_timer));
+                self.apply_to_attempt(event, at);
+            }
+            Kind::RetryPlanned { attempt, slot } => {
+                self.retries.insert((attempt.replica.clone(), slot.clone()), attempt.clone());
+            }
+            Kind::RetryDropped { attempt, slot, .. } => {
+                _ = self.retries.remove(&(attempt.replica.clone(), slot.clone()))
+            }
             Kind::SlotTaken { attempt, .. } => {
                 // The attempt switches to another slot. Record its original slot as fired, so that the judge still
                 // expects an effect for that slot.
                 if let Some(due) = self.attempt_mut(attempt, at).slot.clone() {
-                    self.fired.entry(due).or_insert(FiredSlot { at_us: event.at_us, replicas: u32::MAX });
+                    self.fired.entry(due).or_insert(FiredSlot {
+                        first_us: event.at_us,
+                        at_us: event.at_us,
+                        replicas: u32::MAX,
+                    });
                 }
                 self.apply_to_attempt(event, at);
             }
             Kind::StepBegan { action: Action::Reset, .. } => self.resets_us.push(event.at_us),
             Kind::SlotsUnlisted { .. } => self.unlisted_us = self.unlisted_us.max(Some(event.at_us)),
             Kind::SlotFired { slot, to, .. } => {
-                let fired = self.fired.entry(slot.clone()).or_default();
+                let fired = self
+                    .fired
+                    .entry(slot.clone())
+                    .or_insert(FiredSlot { first_us: event.at_us, ..FiredSlot::default() });
                 fired.at_us = event.at_us;
                 fired.replicas = fired.replicas.saturating_add(u32::try_from(to.len()).unwrap_or(u32::MAX));
             }
-            Kind::EffectSettled { answer: EffectAnswer::Accepted, .. } => {
+            Kind::EffectSettled { attempt, answer: EffectAnswer::Accepted, .. } => {
+                self.attempt_mut(attempt, at).is_effect_accepted = true;
                 self.accepted.extend(SettledEffect::of(event));
             }
-            Kind::EffectSettled { attempt, .. } => self.attempt_mut(attempt, at).is_effect_rejected = true,
+            Kind::EffectSettled { attempt, answer, .. } => {
+                let attempt = self.attempt_mut(attempt, at);
+                attempt.is_effect_rejected = true;
+                attempt.is_ignored_repeat |= answer.is_ignored_repeat();
+            }
             _ => self.apply_to_attempt(event, at),
         }
     }

@@ -27,6 +27,8 @@ mod stale;
 mod takeover;
 #[cfg(test)]
 mod tests;
+mod ticks;
+mod timing;
 
 use std::collections::BTreeMap;
 
@@ -37,13 +39,14 @@ use crate::event::Event;
 use crate::ids::{AttemptId, Slot};
 use crate::log_model::{Grant, SettledEffect};
 use crate::machine::Outcome;
+use crate::outcome::{Summary, TickResult};
 use facts::{AttemptFacts, Facts};
 pub use job::Job;
 use overlap::OpenSections;
 
 /// Version of the judge's rules. Raise it with every change that can change a log's verdict, so that the stored
 /// verdicts of earlier versions are computed again.
-pub const VERSION: i32 = 3;
+pub const VERSION: i32 = 4;
 
 /// Computes a verdict from a run's events, which are pushed one by one. Clone it to keep a checkpoint.
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
@@ -75,7 +78,7 @@ impl Judge {
 
     fn verdict_of(&self, view: View, open: OpenSections) -> Verdict {
         let (missed_slots, open_slots) = outcomes::slots_without_effect(&view);
-        Verdict {
+        let verdict = Verdict {
             provisional: self.facts.ended.is_none(),
             overlaps: overlap::find(&view, open),
             effects_per_slot: effects::count(&view),
@@ -86,7 +89,9 @@ impl Judge {
             has_unlisted_slots: self.facts.unlisted_us >= Some(view.began_us.max(view.done_us)),
             open_slots,
             outcomes: outcomes::by_replica(&view),
-        }
+            ticks: Vec::new(),
+        };
+        Verdict { ticks: ticks::judge(&self.facts, &verdict), ..verdict }
     }
 
     /// The number of attempts in the log so far.
@@ -210,9 +215,17 @@ pub struct Verdict {
     pub open_slots: Vec<Slot>,
     /// The outcomes of each replica's attempts, ordered by slot.
     pub outcomes: BTreeMap<String, Vec<Outcome>>,
+    /// How each slot was paid, in the order of their fire times.
+    #[serde(default)]
+    pub ticks: Vec<TickResult>,
 }
 
 impl Verdict {
+    /// The worst outcome of the run's ticks. `None` if no tick has an outcome.
+    pub fn summary(&self) -> Option<Summary> {
+        Summary::of(&self.ticks)
+    }
+
     /// The largest number of accepted effects of any one slot.
     pub fn most_effects(&self) -> u32 {
         self.effects_per_slot.values().copied().max().unwrap_or(0)

@@ -59,7 +59,7 @@ pub(super) fn slots_without_effect(view: &View) -> (Vec<Slot>, Vec<Slot>) {
         let attempts = slots.entry(slot).or_default();
         attempts.began(attempt.began_us);
         attempts.total += 1;
-        let gone = facts.processes.of_attempt(id).and_then(|process| process.gone);
+        let gone = facts.gone(id);
         // An effect that was sent can arrive even if its sender is gone.
         let is_unsettled = attempt.has_unsettled_effect();
         attempts.has_unsettled_effect |= is_unsettled;
@@ -68,6 +68,9 @@ pub(super) fn slots_without_effect(view: &View) -> (Vec<Slot>, Vec<Slot>) {
             Some(ended) => attempts.ended_us = attempts.ended_us.max(ended.at_us),
             None => attempts.open += 1,
         }
+    }
+    for slot in facts.slots_to_retry() {
+        slots.entry(slot).and_modify(|attempts| attempts.open += 1);
     }
     let accepted: BTreeSet<&Slot> = facts.accepted.iter().map(|effect| &effect.slot).collect();
     // A replica whose clock is ahead starts a slot early. Do not count the slot as missed before it is really due,

@@ -49,6 +49,9 @@ pub(super) const KINDS: &[(&str, &[&str])] = &[
     ("effect_settled", &["attempt", "lock", "slot", "epoch", "answer", "nth"]),
     ("slot_taken", &["attempt", "slot", "lock"]),
     ("application", &["note"]),
+    ("retry_planned", &["attempt", "slot"]),
+    ("retry_dropped", &["attempt", "slot", "is_done"]),
+    ("marked_done", &["attempt", "slot"]),
 ];
 
 /// The fields of a kind of event. `None` if the kind does not exist.

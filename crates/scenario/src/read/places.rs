@@ -12,6 +12,7 @@ const SETUP: [&str; 23] = [
     "renew",
     "acquire_timeout_ms",
     "lock_at_least_ms",
+    "retry",
     "guard",
     "sink",
     "clock",

@@ -109,6 +109,7 @@ fn change(table: &mut Table<'_>, problems: &mut Problems) -> SetupChange {
         renew: table.flag("renew", problems),
         acquire_timeout_ms: table.ms("acquire_timeout_ms", 0, problems),
         lock_at_least_ms: table.ms("lock_at_least_ms", 0, problems),
+        retry: table.flag("retry", problems),
         guard: table.get("guard").and_then(|node| guards(node, problems)),
         sink: table.get("sink").and_then(|node| word(node, "sink", SINKS, problems)),
         clock: table.get("clock").and_then(|node| word(node, "clock", CLOCKS, problems)),

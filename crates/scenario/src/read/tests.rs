@@ -121,7 +121,7 @@ fn wrong_keys_and_values_name_what_is_allowed() {
     "#);
     assert_snapshot!(script("strateg = \"none\"", &[FIRE]), @r#"
     bad.toml:4:1: `setup` has no key `strateg`, did you mean `strategy`?
-        allowed: `strategy`, `lease_ms`, `work_ms`, `handler`, `renew`, `acquire_timeout_ms`, `lock_at_least_ms`, `guard`, `sink`, `clock`, `cron`, `every_s`, `store_timeout_ms`, `node_timeout_ms`, `margin_ms`, `replicas`, `gated`, `seed`, `end_limit_ms`, `mutant`, `start_time`, `replica`, `node`
+        allowed: `strategy`, `lease_ms`, `work_ms`, `handler`, `renew`, `acquire_timeout_ms`, `lock_at_least_ms`, `retry`, `guard`, `sink`, `clock`, `cron`, `every_s`, `store_timeout_ms`, `node_timeout_ms`, `margin_ms`, `replicas`, `gated`, `seed`, `end_limit_ms`, `mutant`, `start_time`, `replica`, `node`
     "#);
     assert_snapshot!(script("handler = \"stuborn\"\nsink = 3\nrenew = \"yes\"", &[FIRE]), @r#"
     bad.toml:4:11: `handler` is "stuborn", did you mean `stubborn`?
@@ -265,7 +265,7 @@ fn malformed_steps_are_refused() {
     "#);
     assert_snapshot!(steps(&["wait = { event = { kind = \"entred\" } }"]), @r#"
     bad.toml:8:27: unknown event kind "entred", did you mean `entered`?
-        allowed: `began`, `set`, `catalog_changed`, `step_began`, `step_ended`, `slot_fired`, `process`, `fault_began`, `fault_ended`, `outsider`, `trouble`, `ended`, `ready`, `catalog_bound`, `time_set`, `slots_unlisted`, `clock_set`, `session_opened`, `session_closed`, `slot_due`, `task`, `strategy`, `gate_reached`, `gate_passed`, `sent`, `answered`, `granted`, `extended`, `entered`, `stop_asked`, `work_ended`, `effect_sent`, `effect_answered`, `left`, `finished`, `link_passed`, `adapter_traffic`, `adapter_output`, `adapter_failed`, `store_says`, `row`, `key`, `audited`, `effect_settled`, `slot_taken`, `application`
+        allowed: `began`, `set`, `catalog_changed`, `step_began`, `step_ended`, `slot_fired`, `process`, `fault_began`, `fault_ended`, `outsider`, `trouble`, `ended`, `ready`, `catalog_bound`, `time_set`, `slots_unlisted`, `clock_set`, `session_opened`, `session_closed`, `slot_due`, `task`, `strategy`, `gate_reached`, `gate_passed`, `sent`, `answered`, `granted`, `extended`, `entered`, `stop_asked`, `work_ended`, `effect_sent`, `effect_answered`, `left`, `finished`, `link_passed`, `adapter_traffic`, `adapter_output`, `adapter_failed`, `store_says`, `row`, `key`, `audited`, `effect_settled`, `slot_taken`, `application`, `retry_planned`, `retry_dropped`, `marked_done`
     "#);
     assert_snapshot!(steps(&["wait = { event = { kind = \"entered\", epok = 1 } }"]), @r#"
     bad.toml:8:38: events of kind `entered` have no field `epok`

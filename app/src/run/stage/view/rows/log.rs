@@ -96,6 +96,9 @@ fn describe(kind: &Kind) -> (&'static str, String) {
             ("sent to store", text.clone())
         }
         Kind::AdapterTraffic { text, .. } => ("store replied", text.clone()),
+        Kind::RetryPlanned { slot, .. } => ("retry_planned", format!("will retry {slot}")),
+        Kind::RetryDropped { slot, .. } => ("retry_dropped", format!("no longer retries {slot}")),
+        Kind::MarkedDone { slot, .. } => ("marked_done", format!("{slot} is done")),
         Kind::Application { note: Note::Output { text } } => ("output", text.clone()),
         Kind::Application { note } => ("application", note.to_string()),
         Kind::AdapterOutput { text } => ("adapter wrote", text.clone()),

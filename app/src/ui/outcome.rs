@@ -1,0 +1,46 @@
+//! The chip that shows an outcome. It always has an icon and a text, and green means exactly one payment.
+
+use leptos::prelude::*;
+use locks::outcome::{Summary, TickOutcome};
+
+use super::icons::Icon;
+
+/// What a chip can say.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Chip {
+    Tick(TickOutcome),
+    Inconclusive,
+    PromiseBroken,
+    NoFinding,
+}
+
+impl Chip {
+    pub fn icon(self) -> &'static str {
+        match self {
+            Chip::Tick(TickOutcome::Once) | Chip::NoFinding => "check",
+            Chip::Tick(TickOutcome::Late) => "clock",
+            Chip::Tick(TickOutcome::Twice) | Chip::PromiseBroken => "oct",
+            Chip::Tick(TickOutcome::Never) => "never",
+            Chip::Tick(TickOutcome::Stopped) => "stop",
+            Chip::Inconclusive => "help",
+        }
+    }
+
+    /// The chip is drawn large inside an element with the class `oc-big`.
+    pub fn view(self) -> AnyView {
+        let (class, title) = match self {
+            Chip::Tick(outcome) => (outcome.name(), outcome.title()),
+            Chip::Inconclusive => ("unsure", "Inconclusive"),
+            Chip::PromiseBroken => ("broken", "Promise broken"),
+            Chip::NoFinding => ("kept", "No finding"),
+        };
+        view! { <span class=format!("oc oc-{class}")><Icon name=self.icon() />{title}</span> }.into_any()
+    }
+}
+
+/// The chip of a summary, followed by its count and notes.
+pub fn summary(summary: &Summary) -> AnyView {
+    let details = summary.details();
+    let notes = (!details.is_empty()).then(|| view! { " " <span class="oc-notes">{details.join(" · ")}</span> });
+    view! { <span class="oc-line">{Chip::Tick(summary.outcome).view()} {notes}</span> }.into_any()
+}

@@ -1,0 +1,73 @@
+//! The everyday faults that lesson, lab and matrix share. Each has one title on every page.
+
+use borsh::{BorshDeserialize, BorshSerialize};
+use serde::{Deserialize, Serialize};
+
+/// A short story of one tick on the replicas A and B.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Incident {
+    WakeTogether,
+    LateTimer,
+    LongJob,
+    CrashBeforePaying,
+    CrashAfterPaying,
+    LongPause,
+    LostReply,
+    StoreFailsOver,
+}
+
+impl Incident {
+    /// In the order of the matrix.
+    pub const ALL: [Incident; 8] = [
+        Incident::WakeTogether,
+        Incident::LateTimer,
+        Incident::LongJob,
+        Incident::CrashBeforePaying,
+        Incident::CrashAfterPaying,
+        Incident::LongPause,
+        Incident::LostReply,
+        Incident::StoreFailsOver,
+    ];
+
+    pub fn named(name: &str) -> Option<Incident> {
+        Incident::ALL.into_iter().find(|incident| incident.name() == name)
+    }
+
+    /// The identifier in addresses, flags and JSON.
+    pub const fn name(self) -> &'static str {
+        self.words().0
+    }
+
+    pub const fn title(self) -> &'static str {
+        self.words().1
+    }
+
+    /// One line that says what happens.
+    pub const fn detail(self) -> &'static str {
+        self.words().2
+    }
+
+    /// Whether the incident strikes the lock's store, and so cannot happen without a lock.
+    pub const fn needs_store(self) -> bool {
+        matches!(self, Incident::LostReply | Incident::StoreFailsOver)
+    }
+
+    const fn words(self) -> (&'static str, &'static str, &'static str) {
+        match self {
+            Incident::WakeTogether => ("wake-together", "Both wake together", "A and B get the tick at once"),
+            Incident::LateTimer => ("late-timer", "B’s timer is late", "B wakes just after A has finished"),
+            Incident::LongJob => ("long-job", "Long job", "It outlasts its lease, and pays"),
+            Incident::CrashBeforePaying => {
+                ("crash-before-paying", "Crash before paying", "A dies with the total in hand")
+            }
+            Incident::CrashAfterPaying => ("crash-after-paying", "Crash after paying", "A dies before it can finish"),
+            Incident::LongPause => ("long-pause", "Long pause", "A freezes until its lease is over"),
+            Incident::LostReply => ("lost-reply", "Lost reply", "A never hears that it got the lock"),
+            Incident::StoreFailsOver => {
+                ("store-fails-over", "The store fails over", "Its standby has not seen A’s lock")
+            }
+        }
+    }
+}

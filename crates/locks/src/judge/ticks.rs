@@ -1,0 +1,129 @@
+//! Gives each tick its outcome and notes, from its payments and from the judge's other findings.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Verdict;
+use super::facts::{AttemptFacts, Facts};
+use crate::event::EndReason;
+use crate::ids::{AttemptId, Slot};
+use crate::log_model::SettledEffect;
+use crate::outcome::{Payment, TickNote, TickOutcome, TickResult};
+
+/// What the log has about one tick.
+#[derive(Default)]
+struct Tick<'a> {
+    accepted: Vec<&'a SettledEffect>,
+    notes: BTreeSet<TickNote>,
+    /// When each replica began its first attempt.
+    first_us: BTreeMap<&'a str, u64>,
+    /// When the first attempt that had held the lock finished or died.
+    abandoned_us: Option<u64>,
+    is_in_progress: bool,
+    is_missed: bool,
+}
+
+/// The results of the ticks that `verdict` covers, in the order of their fire times.
+pub(super) fn judge(facts: &Facts, verdict: &Verdict) -> Vec<TickResult> {
+    let others = verdict.effects_per_slot.keys().chain(&verdict.open_slots).map(|slot| (slot, Tick::default()));
+    let missed = verdict.missed_slots.iter().map(|slot| (slot, Tick { is_missed: true, ..Tick::default() }));
+    let mut ticks: BTreeMap<&Slot, Tick> = others.chain(missed).collect();
+    for (id, attempt) in &facts.attempts {
+        if let Some(tick) = attempt.slot.as_ref().and_then(|slot| ticks.get_mut(slot)) {
+            tick.add(facts, id, attempt);
+        }
+    }
+    for effect in &facts.accepted {
+        ticks.entry(&effect.slot).and_modify(|tick| tick.accepted.push(effect));
+    }
+    for slot in facts.slots_to_retry() {
+        ticks.entry(slot).and_modify(|tick| tick.is_in_progress = true);
+    }
+    for (slot, note) in notes(facts, verdict) {
+        ticks.entry(slot).and_modify(|tick| _ = tick.notes.insert(note));
+    }
+    let mut results: Vec<TickResult> = ticks.into_iter().map(|(slot, tick)| tick.result(facts, slot)).collect();
+    results.sort_by_key(|result| result.slot.fire_ms);
+    results
+}
+
+/// The notes that certain overlaps and stale effects give to their ticks.
+fn notes<'a>(facts: &'a Facts, verdict: &Verdict) -> Vec<(&'a Slot, TickNote)> {
+    let entries = facts.attempts.values().filter_map(|attempt| Some((attempt.entered?.seq, attempt.slot.as_ref()?)));
+    let effects = facts.accepted.iter().map(|effect| (effect.at.seq, &effect.slot));
+    let slots: BTreeMap<u64, &Slot> = entries.chain(effects).collect();
+    let slot_of = |seq: Option<&u64>| slots.get(seq?).copied();
+    let overlaps = verdict.overlaps.iter().filter(|found| found.certain).filter_map(|found| {
+        let second = slot_of(found.events.last())?;
+        let is_same = slot_of(found.events.first())? == second;
+        Some((second, if is_same { TickNote::BothRan } else { TickNote::TicksOverlap }))
+    });
+    let stale = verdict.stale_effects.iter().filter(|found| found.certain);
+    overlaps.chain(stale.filter_map(|found| Some((slot_of(found.events.last())?, TickNote::ByFormerHolder)))).collect()
+}
+
+impl<'a> Tick<'a> {
+    fn add(&mut self, facts: &Facts, id: &'a AttemptId, attempt: &AttemptFacts) {
+        let first_us = self.first_us.entry(&id.replica).or_insert(attempt.began_us);
+        *first_us = attempt.began_us.min(*first_us);
+        let ended_us = attempt.finished_us().or(facts.gone(id).map(|gone| gone.at_us));
+        if attempt.held_us().is_some() {
+            self.abandoned_us = self.abandoned_us.into_iter().chain(ended_us).min();
+        }
+        self.is_in_progress |= ended_us.is_none() || (attempt.is_effect_on_its_way() && facts.can_still_arrive(0));
+        if attempt.is_ignored_repeat {
+            self.notes.insert(TickNote::RepeatIgnored);
+        }
+    }
+
+    fn result(mut self, facts: &Facts, slot: &Slot) -> TickResult {
+        let payments: Vec<Payment> = self.accepted.iter().map(|effect| self.payment(facts, effect)).collect();
+        let normal = self.accepted.first().and_then(|effect| facts.attempts.get(&effect.attempt)?.normal);
+        let outcome = TickOutcome::of(&payments, normal.map_or(u64::MAX, |normal| normal.late_ms));
+        if payments.is_empty() {
+            // The key was that of another tick, so nothing was repeated.
+            self.notes.remove(&TickNote::RepeatIgnored);
+        }
+        let is_broken_off = self.is_in_progress && facts.end_reason != Some(EndReason::Done);
+        let is_known = !payments.is_empty() || (self.is_missed && !is_broken_off);
+        let is_over = facts.ended.is_some() || (is_known && !self.is_in_progress);
+        TickResult { slot: slot.clone(), outcome: is_known.then_some(outcome), notes: self.notes, payments, is_over }
+    }
+
+    fn payment(&self, facts: &Facts, effect: &SettledEffect) -> Payment {
+        let payer = facts.attempts.get(&effect.attempt);
+        Payment {
+            attempt: effect.attempt.clone(),
+            event: effect.at.seq,
+            delay_ms: payer.and_then(|payer| self.delay_ms(facts, payer, effect)).unwrap_or(0),
+            is_retry: payer.is_some_and(|payer| self.is_retry(facts, &effect.attempt, payer)),
+        }
+    }
+
+    /// `None` if the log does not have the start of the attempt, as in a later segment of a run.
+    fn delay_ms(&self, facts: &Facts, payer: &AttemptFacts, effect: &SettledEffect) -> Option<u64> {
+        let normal = payer.normal?;
+        let due_us = match normal.follows_wall_clock {
+            true => facts.log_time_us(effect.slot.fire_ms)?,
+            false => {
+                facts.fired.get(&effect.slot).map(|fired| fired.first_us).into_iter().chain(self.began_us()).min()?
+            }
+        };
+        Some(match normal.work_ms {
+            Some(work_ms) => facts.timing.ms_between(due_us, effect.at.until_us).saturating_sub(work_ms),
+            None => facts.timing.ms_between(due_us, payer.began_us),
+        })
+    }
+
+    fn is_retry(&self, facts: &Facts, id: &AttemptId, payer: &AttemptFacts) -> bool {
+        let is_second_try = self.first_us.get(id.replica.as_str()).is_some_and(|first_us| *first_us < payer.began_us);
+        let is_takeover = self.abandoned_us.zip(payer.held_us()).is_some_and(|(ended_us, held_us)| ended_us < held_us);
+        match facts.timing.retry_after_ms().zip(self.began_us()) {
+            Some((after_ms, began_us)) => facts.timing.ms_between(began_us, payer.began_us) > after_ms,
+            None => is_second_try || is_takeover,
+        }
+    }
+
+    fn began_us(&self) -> Option<u64> {
+        self.first_us.values().copied().min()
+    }
+}

@@ -1,0 +1,86 @@
+//! When a job would normally pay, and how much time the run has skipped. A payment's delay is measured against these.
+
+use borsh::{BorshDeserialize, BorshSerialize};
+
+use crate::action::Action;
+use crate::application::{Note, Trial};
+use crate::event::{Event, Kind};
+use crate::ids::Slot;
+use crate::setup::Setup;
+
+/// The times of an undisturbed attempt, from the settings with which it began.
+#[derive(Clone, Copy, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
+pub(super) struct Normal {
+    /// How long the job works before it pays. `None` if it may take as long as it does.
+    pub work_ms: Option<u64>,
+    /// The delay from which a payment is late.
+    pub late_ms: u64,
+    /// Whether the slot's fire time is a time of the machine's wall clock, and not one that a script chose.
+    pub follows_wall_clock: bool,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
+pub(super) struct Timing {
+    setup: Box<Setup>,
+    trial: Option<Trial>,
+    skips: Vec<Skip>,
+}
+
+/// An `elapse` step.
+#[derive(Clone, Copy, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
+struct Skip {
+    step: u32,
+    at_us: u64,
+    /// The time that this step and all earlier ones have skipped.
+    total_ms: u64,
+}
+
+impl Timing {
+    pub fn apply(&mut self, event: &Event) {
+        match &event.kind {
+            Kind::Began { setup, .. } | Kind::Set { setup, .. } => self.setup.clone_from(setup),
+            Kind::CatalogChanged { catalog } => self.setup.schedules.clone_from(catalog),
+            Kind::Application { note: Note::Trial { trial } } => self.trial = Some(*trial),
+            Kind::StepBegan { step, action: Action::Elapse { ms } } => {
+                let total_ms = self.skips.last().map_or(0, |skip| skip.total_ms).saturating_add(*ms);
+                self.skips.push(Skip { step: *step, at_us: event.at_us, total_ms });
+            }
+            Kind::StepEnded { step, problem: Some(_) } => _ = self.skips.pop_if(|skip| skip.step == *step),
+            _ => {}
+        }
+    }
+
+    pub fn normal(&self, replica: &str, slot: &Slot, by_timer: bool) -> Normal {
+        let setup = &self.setup;
+        if let Some(profile) = setup.application {
+            return Normal {
+                work_ms: (self.trial != Some(Trial::LongJob)).then_some(profile.work_ms().unsigned_abs()),
+                late_ms: profile.period_ms().unsigned_abs(),
+                follows_wall_clock: true,
+            };
+        }
+        let schedule = setup.schedules.iter().find(|schedule| schedule.name == slot.schedule);
+        Normal {
+            work_ms: Some(setup.work_ms_of(replica, schedule)),
+            late_ms: setup.replica.get(replica).and_then(|own| own.lease_ms).unwrap_or(setup.lease_ms),
+            follows_wall_clock: by_timer && setup.start_time.is_none(),
+        }
+    }
+
+    /// An application's replicas do not report that they skipped a tick. One that begins the tick this long after
+    /// another is retrying it, whereas a timer is only a moment behind.
+    pub fn retry_after_ms(&self) -> Option<u64> {
+        self.setup.application.map(|profile| profile.work_ms().unsigned_abs())
+    }
+
+    /// The time between two moments of the log, with the time that was skipped in between.
+    pub fn ms_between(&self, from_us: u64, until_us: u64) -> u64 {
+        let skipped_ms = self.skipped_ms(until_us).saturating_sub(self.skipped_ms(from_us));
+        (until_us.saturating_sub(from_us) / 1000).saturating_add(skipped_ms)
+    }
+
+    fn skipped_ms(&self, until_us: u64) -> u64 {
+        let count = self.skips.partition_point(|skip| skip.at_us < until_us);
+        self.skips[..count].last().map_or(0, |skip| skip.total_ms)
+    }
+}

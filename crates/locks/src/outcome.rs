@@ -1,0 +1,176 @@
+//! What happened to a tick, in the words that every page and command uses.
+//!
+//! [`TickOutcome::of`] is the one rule. The judge applies it to each tick of a log, and lists the results in
+//! [`Verdict::ticks`](crate::judge::Verdict::ticks). A [`Summary`] stands for several ticks.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use borsh::{BorshDeserialize, BorshSerialize};
+use serde::{Deserialize, Serialize};
+
+use crate::ids::{AttemptId, Slot};
+
+/// How a tick was paid. Ordered from best to worst.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum TickOutcome {
+    Once,
+    Late,
+    Never,
+    Twice,
+    /// An application's schedule never came back. Only a whole run has this outcome.
+    Stopped,
+}
+
+/// A payment that the bank accepted.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+pub struct Payment {
+    pub attempt: AttemptId,
+    /// The sequence number of the event in which the bank accepted it.
+    pub event: u64,
+    /// How long after the job would normally have paid. Includes time that the run skipped.
+    pub delay_ms: u64,
+    /// Whether the replica had tried the tick before, or took it over from one that had died or given up.
+    pub is_retry: bool,
+}
+
+impl TickOutcome {
+    /// The outcomes of a single tick, in the order in which a learner is offered them.
+    pub const OF_A_TICK: [TickOutcome; 4] =
+        [TickOutcome::Once, TickOutcome::Late, TickOutcome::Twice, TickOutcome::Never];
+
+    /// Judges a tick that nobody will try again. `late_ms` is the lease, or an application's period.
+    pub fn of(payments: &[Payment], late_ms: u64) -> TickOutcome {
+        match payments {
+            [] => TickOutcome::Never,
+            [only] if only.is_retry || only.delay_ms >= late_ms => TickOutcome::Late,
+            [_] => TickOutcome::Once,
+            [_, _, ..] => TickOutcome::Twice,
+        }
+    }
+
+    /// The name in JSON, forms and style sheets.
+    pub fn name(self) -> &'static str {
+        match self {
+            TickOutcome::Once => "once",
+            TickOutcome::Late => "late",
+            TickOutcome::Never => "never",
+            TickOutcome::Twice => "twice",
+            TickOutcome::Stopped => "stopped",
+        }
+    }
+
+    pub fn title(self) -> &'static str {
+        match self {
+            TickOutcome::Once => "Paid once",
+            TickOutcome::Late => "Paid late",
+            TickOutcome::Never => "Never paid",
+            TickOutcome::Twice => "Paid twice",
+            TickOutcome::Stopped => "Stopped",
+        }
+    }
+
+    /// Whether there was exactly one payment.
+    pub fn is_good(self) -> bool {
+        matches!(self, TickOutcome::Once | TickOutcome::Late)
+    }
+}
+
+/// The title as it stands within a sentence.
+impl fmt::Display for TickOutcome {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.title().to_ascii_lowercase())
+    }
+}
+
+/// What else happened. A note never changes the outcome.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum TickNote {
+    /// Two replicas ran the tick at the same time.
+    BothRan,
+    /// The bank recognised a payment by its idempotency key.
+    RepeatIgnored,
+    /// The bank accepted a payment after another replica had got the lock.
+    ByFormerHolder,
+    /// The tick began while another tick of the same job was running.
+    TicksOverlap,
+    /// An application left out ticks. Only a whole run has this note.
+    TicksSkipped,
+}
+
+impl TickNote {
+    pub fn title(self) -> &'static str {
+        match self {
+            TickNote::BothRan => "both ran",
+            TickNote::RepeatIgnored => "repeat ignored",
+            TickNote::ByFormerHolder => "by a former holder",
+            TickNote::TicksOverlap => "ticks overlap",
+            TickNote::TicksSkipped => "ticks skipped",
+        }
+    }
+}
+
+/// The judge's result for one tick.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+pub struct TickResult {
+    pub slot: Slot,
+    /// `None` if the tick is unpaid, and a replica may still pay it or the run was broken off.
+    pub outcome: Option<TickOutcome>,
+    pub notes: BTreeSet<TickNote>,
+    /// In order of arrival.
+    pub payments: Vec<Payment>,
+    /// Whether no replica works on the tick or plans to retry it. Until then the outcome can get worse.
+    pub is_over: bool,
+}
+
+/// The worst outcome of some ticks, with the notes of all of them.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+pub struct Summary {
+    pub outcome: TickOutcome,
+    pub notes: BTreeSet<TickNote>,
+    /// How many ticks had that outcome.
+    pub count: u32,
+    /// How many ticks had any outcome.
+    pub ticks: u32,
+}
+
+impl Summary {
+    /// Returns `None` if no tick has an outcome.
+    pub fn of<'a>(ticks: impl IntoIterator<Item = &'a TickResult>) -> Option<Summary> {
+        let single =
+            |tick: &TickResult| Some(Summary { outcome: tick.outcome?, notes: tick.notes.clone(), count: 1, ticks: 1 });
+        ticks.into_iter().filter_map(single).reduce(Summary::and)
+    }
+
+    /// The summary of the ticks of both.
+    pub fn and(self, other: Summary) -> Summary {
+        let outcome = self.outcome.max(other.outcome);
+        let count = [&self, &other].iter().filter(|part| part.outcome == outcome).map(|part| part.count).sum();
+        Summary { outcome, notes: &self.notes | &other.notes, count, ticks: self.ticks + other.ticks }
+    }
+
+    /// What stands beside the outcome: its count if there were several ticks, and the notes.
+    pub fn details(&self) -> Vec<String> {
+        let count = match (self.count, self.ticks) {
+            (_, ..=1) => None,
+            (2, 2) => Some("both ticks".to_owned()),
+            (count, ticks) if count == ticks => Some(format!("all {ticks} ticks")),
+            (count, ticks) => Some(format!("{count} of {ticks} ticks")),
+        };
+        count.into_iter().chain(self.notes.iter().map(|note| note.title().to_owned())).collect()
+    }
+}
+
+/// As in "paid twice (1 of 3 ticks, both ran)".
+impl fmt::Display for Summary {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.details().as_slice() {
+            [] => write!(f, "{}", self.outcome),
+            details => write!(f, "{} ({})", self.outcome, details.join(", ")),
+        }
+    }
+}
