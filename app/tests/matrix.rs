@@ -11,6 +11,7 @@ use app::matrix::{
 use app::run::picture::strip::{RaceScale, strip};
 use app::run::picture::timeline::{FinishedRun, active_period};
 use app::{Page, document};
+use locks::event::CommandName;
 use locks::matrix::{Coverage, Figures, Limit};
 
 use crate::sample::{self, collision, dead_holder, paused_holder, rejected_effect};
@@ -248,7 +249,7 @@ fn quorum_is_shown_per_node() {
         let go = log.due(1000.0, name, sample::SETTLE);
         let command = StoreCommand {
             command: CommandId(1),
-            name: "acquire".to_owned(),
+            name: CommandName::Acquire.into(),
             to: Endpoint::Redis(1),
             session: "lock".to_owned(),
             text: "SET $1 $2 NX PX $3".to_owned(),

@@ -11,7 +11,7 @@ use app::run::stage::view::figures::{duplicates, figures};
 use app::run::stage::view::lock_card::{Transition, lock_card};
 use app::run::stage::view::rows;
 use app::{Page, document};
-use locks::event::{EffectAnswer, Kind, Param, Reply, Source};
+use locks::event::{CommandName, EffectAnswer, Kind, Param, Reply, Source};
 use locks::guard::Guard;
 use locks::ids::{Endpoint, Token};
 use locks::machine::{LockState, Outcome, TaskState};
@@ -504,7 +504,7 @@ fn missed_slot_counts_as_harm_and_figures_have_explanations() {
 fn try_of_five(log: &mut Log, at_ms: f64, go: &sample::SampleAttempt, answers: [bool; 5]) {
     let ask = |n: u8| locks::event::StoreCommand {
         command: locks::ids::CommandId(u32::from(n) + at_ms as u32),
-        name: "acquire".to_owned(),
+        name: CommandName::Acquire.into(),
         to: Endpoint::Redis(n),
         session: format!("{SETTLE}/lock"),
         text: "SET $1 $2 NX PX $3".to_owned(),
@@ -523,7 +523,7 @@ fn try_of_five(log: &mut Log, at_ms: f64, go: &sample::SampleAttempt, answers: [
             attempt: attempt.clone(),
             lock: lock.clone(),
             command: ask(n).command,
-            name: "acquire".to_owned(),
+            name: CommandName::Acquire.into(),
             reply,
             took_us: 900,
         };
@@ -546,7 +546,7 @@ fn waiter_in_etcd_or_zookeeper_is_busy_while_another_is_in_front() {
                 attempt: Some(a.id.clone()),
                 lock: SETTLE.to_owned(),
                 command: locks::ids::CommandId(1),
-                name: name.to_owned(),
+                name: name.to_owned().into(),
                 reply: Reply::Rows { affected: 1, row },
                 took_us: 1,
             };

@@ -2,7 +2,7 @@
 
 use app::run::stage::Stage;
 use app::run::steps::{MoveHistory, html};
-use locks::event::{Kind, Param};
+use locks::event::{CommandName, Kind, Param};
 use locks::ids::Gate;
 use locks::setup::{Gated, Setup};
 use sample::{Log, SETTLE};
@@ -13,7 +13,7 @@ use crate::sample;
 fn panel_shows_the_next_step_of_each_replica() {
     let mut log = Log::new(Setup { gated: Gated::Yes(Vec::new()), cron: false, ..Setup::live() });
     let a = log.due(1000.0, "A", SETTLE);
-    let gate = Gate::Send(Some("acquire".to_owned()));
+    let gate = Gate::Send(Some(CommandName::Acquire));
     let reached = Kind::GateReached {
         attempt: a.id.clone(),
         gate: gate.clone(),

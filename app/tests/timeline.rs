@@ -2,6 +2,7 @@
 
 use app::run::stage::Stage;
 use app::run::stage::view::timeline::{Lanes, ShownSchedules, background, marks, overlap_periods, scale, table};
+use locks::event::CommandName;
 use locks::machine::{Outcome, TaskState};
 use locks::setup::Setup;
 use sample::{Log, SETTLE, collision, paused_holder, rejected_effect};
@@ -236,7 +237,7 @@ fn delayed_message_is_always_drawn_and_a_quick_one_only_if_selected() {
     let passed = |kept_us| Kind::LinkPassed {
         session: None,
         command,
-        name: Some("acquire".to_owned()),
+        name: Some(CommandName::Acquire.into()),
         attempt: Some(go.id.clone()),
         direction: Direction::Request,
         kept_us,

@@ -41,7 +41,7 @@ fn store(log: &mut Log, at_ms: f64, endpoint: Endpoint, state: ProcessState) {
 
 fn passed(log: &mut Log, at_ms: f64, go: &SampleAttempt, direction: Direction) {
     let source = Source::Link { replica: go.id.replica.clone(), endpoint: POSTGRES };
-    let (command, name) = (Some(CommandId(1)), Some("acquire".to_owned()));
+    let (command, name) = (Some(CommandId(1)), Some(locks::event::CommandName::Acquire.into()));
     let attempt = Some(go.id.clone());
     log.record(at_ms, source, Kind::LinkPassed { session: None, command, name, attempt, direction, kept_us: 100 });
 }

@@ -8,6 +8,7 @@ use engine::link::{Links, Upstream};
 use engine::stores::coordinators::etcd::{Etcd, entries};
 use engine::stores::coordinators::zookeeper::ZooKeeper;
 use engine::stores::programs::{Postgres, find_redis};
+use locks::event::CommandName;
 use locks::ids::{At, AttemptId, Endpoint, Slot, Token};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -130,7 +131,7 @@ async fn models_answer_like_the_real_stores() {
         5 => LeaseObjectAction::Look,
         revision => {
             let spec = LeaseSpec { holder_identity: format!("token{client}"), ..LeaseSpec::default() };
-            LeaseObjectAction::Write { name: "acquire", revision: revision as u64, spec }
+            LeaseObjectAction::Write { name: CommandName::Acquire, revision: revision as u64, spec }
         }
     };
     compare(lease, async |_, mut wire| {

@@ -7,7 +7,7 @@
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 
-use locks::event::{Param, Reply};
+use locks::event::{CommandName, Param, Reply};
 use locks::ids::{At, Endpoint, Token};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -114,7 +114,7 @@ impl Stores {
                 other => panic!("{other:?} is not a parameter of these commands"),
             };
         }
-        if wire.name == "mint" {
+        if wire.name == CommandName::Mint {
             let row = query.fetch_one(&mut self.postgres).await.unwrap();
             let int = |at| row.get::<Option<i64>, _>(at).map_or(Param::Null, Param::Int);
             return Reply::Rows { affected: 1, row: (0..row.len()).map(int).collect() };

@@ -9,7 +9,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use locks::event::{Param, Reply};
+use locks::event::{CommandName, Param, Reply};
 use locks::ids::{At, AttemptId, Token};
 use locks::strategy::info;
 use proptest::collection::vec;
@@ -27,7 +27,7 @@ const HOUR_MS: u64 = 3_600_000;
 /// Generates a random SQL statement of the strategy `pg-lease` or of one of its variants.
 fn statements() -> impl Strategy<Value = LeaseStatement> {
     let variants = vec![None, Some("replica-clock"), Some("no-owner-check"), Some("host-token")];
-    let verbs = vec!["acquire", "acquire", "renew", "release"];
+    let verbs = vec![CommandName::Acquire, CommandName::Acquire, CommandName::Renew, CommandName::Release];
     let clocks = vec![-2_i64, 0, 2];
     let lease = select(vec![0, HOUR_MS]);
     (select(variants), select(verbs), select(vec!["one", "two"]), select(vec!["x", "y", "z"]), lease, select(clocks))
@@ -36,11 +36,13 @@ fn statements() -> impl Strategy<Value = LeaseStatement> {
             let text = pg_lease.command(variant.and_then(|variant| pg_lease.variant(variant)), name).unwrap();
             let owner = AttemptId { replica: token.to_uppercase(), incarnation: 1, n: 1 };
             let action = match name {
-                "acquire" => LeaseAction::Acquire { owner, lease_ms, re_entrant: variant == Some("host-token") },
-                "renew" => LeaseAction::Renew { lease_ms },
+                CommandName::Acquire => {
+                    LeaseAction::Acquire { owner, lease_ms, re_entrant: variant == Some("host-token") }
+                }
+                CommandName::Renew => LeaseAction::Renew { lease_ms },
                 _ => LeaseAction::Release,
             };
-            let checks_owner = name == "acquire" || variant != Some("no-owner-check");
+            let checks_owner = name == CommandName::Acquire || variant != Some("no-owner-check");
             let token = checks_owner.then(|| Token(token.to_owned()));
             let replica_clock = (variant == Some("replica-clock")).then_some(hours * HOUR_MS as i64);
             LeaseStatement { action, text, lock: lock.to_owned(), token, replica_clock }
@@ -150,7 +152,8 @@ async fn lease_is_complete_after_a_wait_for_the_row() {
     let mut observer = arena.connect_postgres().await.unwrap();
     let pg_lease = info("pg-lease").unwrap();
     for variant in [None, Some("host-token")] {
-        let acquire = pg_lease.command(variant.and_then(|variant| pg_lease.variant(variant)), "acquire").unwrap();
+        let acquire =
+            pg_lease.command(variant.and_then(|variant| pg_lease.variant(variant)), CommandName::Acquire).unwrap();
         for (rival_statement, rival_end) in [
             ("select from locks for update", "commit"),
             ("update locks set owner = 'rival'", "commit"),

@@ -3,7 +3,7 @@
 
 use borsh::{BorshDeserialize, BorshSerialize};
 #[cfg(feature = "ssr")]
-use locks::event::{Event, Kind};
+use locks::event::{Event, Kind, RunKind};
 use locks::event::{Param, Reply};
 use locks::ids::Endpoint;
 use serde::{Deserialize, Serialize};
@@ -56,7 +56,7 @@ pub fn steps<'a>(events: impl Iterator<Item = &'a Event> + Clone) -> Option<Vec<
 #[cfg(feature = "ssr")]
 pub(crate) fn exercise_of(first: &Event) -> Option<String> {
     let Kind::Began { tag: Some(tag), .. } = &first.kind else { return None };
-    tag.strip_prefix("homework/")?.split('/').next().map(str::to_owned)
+    RunKind::Homework.subject(Some(tag))?.split('/').next().map(str::to_owned)
 }
 
 /// The latest `max` commands, newest first. Parameters have the names that the exercise uses.

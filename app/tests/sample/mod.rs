@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use locks::action::{Action, Fire};
-use locks::event::*;
+use locks::event::{CommandName, *};
 use locks::guard::Guard;
 use locks::ids::*;
 use locks::machine::{LockState, Outcome, TaskState};
@@ -150,7 +150,7 @@ impl Log {
                 lock: lock.clone(),
                 command: StoreCommand {
                     command,
-                    name: "acquire".to_owned(),
+                    name: CommandName::Acquire.into(),
                     to: Endpoint::Postgres,
                     session: format!("{lock}/lock"),
                     text:
@@ -169,7 +169,14 @@ impl Log {
         self.replica(
             at_ms + 1.7,
             &name,
-            Kind::Answered { attempt, lock: lock.clone(), command, name: "acquire".to_owned(), reply, took_us: 1600 },
+            Kind::Answered {
+                attempt,
+                lock: lock.clone(),
+                command,
+                name: CommandName::Acquire.into(),
+                reply,
+                took_us: 1600,
+            },
         );
         if let Some(epoch) = granted {
             let trusted_until_us = Some(ORIGIN_US + ((at_ms + 1450.0) * 1000.0) as u64);
@@ -194,7 +201,7 @@ impl Log {
         let id = CommandId(self.commands);
         let command = StoreCommand {
             command: id,
-            name: op.to_owned(),
+            name: op.to_owned().into(),
             to: Endpoint::Redis(1),
             session: format!("{SETTLE}/adapter"),
             text: format!(r#"{{"op":"{op}"}}"#),
@@ -209,7 +216,7 @@ impl Log {
             attempt: None,
             lock: SETTLE.to_owned(),
             command: id,
-            name: op.to_owned(),
+            name: op.to_owned().into(),
             reply,
             took_us: 0,
         };

@@ -1,6 +1,7 @@
 //! What the stage shows at one moment of a run. Times are milliseconds since the Unix epoch on the run's clock, which
 //! reads the tick's planned time when the tick fires.
 
+use locks::event::CommandName;
 use locks::ids::Endpoint;
 use locks::machine::{LockState, Outcome, TaskState};
 use locks::strategy::Anchor;
@@ -245,14 +246,14 @@ impl Frame {
 
 impl Verb {
     /// The verb of a strategy's command, or `None` if the stage leaves that command out.
-    pub fn of(command: &str) -> Option<Verb> {
+    pub fn of(command: CommandName) -> Option<Verb> {
         Some(match command {
-            "look" => Verb::Look,
-            "acquire" => Verb::Acquire,
-            "rescue" => Verb::Rescue,
-            "key" => Verb::MarkSending,
-            "complete" => Verb::Complete,
-            "release" => Verb::Release,
+            CommandName::Look => Verb::Look,
+            CommandName::Acquire => Verb::Acquire,
+            CommandName::Rescue => Verb::Rescue,
+            CommandName::Key => Verb::MarkSending,
+            CommandName::Complete => Verb::Complete,
+            CommandName::Release => Verb::Release,
             _ => return None,
         })
     }

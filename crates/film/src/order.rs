@@ -7,7 +7,7 @@
 use std::collections::HashMap;
 use std::mem::discriminant;
 
-use locks::event::{Event, Kind, Source};
+use locks::event::{CommandName, Event, Kind, Source};
 use locks::machine::LockState;
 
 use crate::ClaimState;
@@ -114,22 +114,22 @@ fn reply_for_reading<'a>(reading: &Event, mut recent: impl Iterator<Item = &'a E
         (Kind::Key { value: Some(value), .. }, Source::Store(node)) => recent.find(|event| {
             matches!(&event.kind, Kind::Granted { token, nodes, .. } if token.to_string() == *value && nodes.contains(node))
         }),
-        (Kind::StoreSays { state: LockState::Free, .. }, _) => latest_reply(recent, &["release", "complete", "rescue"]),
-        (Kind::Key { value: None, .. }, _) => latest_reply(recent, &["release"]),
+        (Kind::StoreSays { state: LockState::Free, .. }, _) => latest_reply(recent, &[CommandName::Release, CommandName::Complete, CommandName::Rescue]),
+        (Kind::Key { value: None, .. }, _) => latest_reply(recent, &[CommandName::Release]),
         (row, _) => match claim_state(row)? {
-            ClaimState::Due => latest_reply(recent, &["look", "release"]),
-            ClaimState::Claimed | ClaimState::Doubtful => latest_reply(recent, &["acquire", "rescue"]),
-            ClaimState::Sending => latest_reply(recent, &["key"]),
-            ClaimState::Done | ClaimState::Failed => latest_reply(recent, &["complete"]),
+            ClaimState::Due => latest_reply(recent, &[CommandName::Look, CommandName::Release]),
+            ClaimState::Claimed | ClaimState::Doubtful => latest_reply(recent, &[CommandName::Acquire, CommandName::Rescue]),
+            ClaimState::Sending => latest_reply(recent, &[CommandName::Key]),
+            ClaimState::Done | ClaimState::Failed => latest_reply(recent, &[CommandName::Complete]),
         },
     }
 }
 
 /// Finds the reply to the latest command with one of these names. `None` if that command is still unanswered.
-fn latest_reply<'a>(mut recent: impl Iterator<Item = &'a Event>, names: &[&str]) -> Option<&'a Event> {
+fn latest_reply<'a>(mut recent: impl Iterator<Item = &'a Event>, names: &[CommandName]) -> Option<&'a Event> {
     let latest = recent.find(|event| match &event.kind {
-        Kind::Sent { command, .. } => names.contains(&command.name.as_str()),
-        Kind::Answered { name, .. } => names.contains(&name.as_str()),
+        Kind::Sent { command, .. } => names.iter().any(|one| command.name == *one),
+        Kind::Answered { name, .. } => names.iter().any(|one| name == one),
         _ => false,
     });
     latest.filter(|event| matches!(event.kind, Kind::Answered { .. }))

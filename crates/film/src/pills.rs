@@ -1,6 +1,6 @@
 //! Commands, replies, amounts and times in the short form that fits on the stage.
 
-use locks::event::{Param, Reply};
+use locks::event::{CommandName, Param, Reply};
 use locks::strategy::{Commands, listing};
 
 use crate::{Answer, Verb};
@@ -36,8 +36,8 @@ pub(crate) fn token(text: &str) -> String {
 }
 
 /// Shortens the command `text`. Uses the strategy's short form if it fits this text: a variant may send another one.
-pub(crate) fn command(name: &str, text: &str, params: &[Param], short_commands: Commands) -> String {
-    let short = short_commands.iter().find(|(of, short)| *of == name && listing::abbreviates(short, text));
+pub(crate) fn command(name: Option<CommandName>, text: &str, params: &[Param], short_commands: Commands) -> String {
+    let short = short_commands.iter().find(|(of, short)| Some(*of) == name && listing::abbreviates(short, text));
     let short = short.map(|(_, short)| filled(short, params));
     if text.contains("redis.call(") {
         return format!("EVAL {}", short.as_deref().unwrap_or("…"));
@@ -114,18 +114,24 @@ mod tests {
     fn commands_keep_their_real_values() {
         let params = [Param::Key("job".into()), Param::Text("c0ffee99c0ffee".into()), Param::Int(3000)];
         let short = redis_set_nx::INFO.short_commands;
-        assert_eq!(command("acquire", redis_keys::SET, &params, short), "SET lock:… c0ff NX\nPX 3000");
-        assert_eq!(command("release", redis_keys::DELETE_OWN, &params, short), "EVAL …\n'DEL' …");
-        assert_eq!(command("release", redis_keys::DELETE, &params, short), "DEL lock:…");
+        assert_eq!(command(Some(CommandName::Acquire), redis_keys::SET, &params, short), "SET lock:… c0ff NX\nPX 3000");
+        assert_eq!(command(Some(CommandName::Release), redis_keys::DELETE_OWN, &params, short), "EVAL …\n'DEL' …");
+        assert_eq!(command(Some(CommandName::Release), redis_keys::DELETE, &params, short), "DEL lock:…");
 
         let short = pg_lease::INFO.short_commands;
-        assert_eq!(command("release", pg_lease::sql::RELEASE, &params, short), "UPDATE … WHERE\n… token = c0ff");
-        assert!(!command("release", pg_lease::sql::RELEASE_ANY, &params, short).contains("c0ff"));
+        assert_eq!(
+            command(Some(CommandName::Release), pg_lease::sql::RELEASE, &params, short),
+            "UPDATE … WHERE\n… token = c0ff"
+        );
+        assert!(!command(Some(CommandName::Release), pg_lease::sql::RELEASE_ANY, &params, short).contains("c0ff"));
 
         let params = [Param::Null, Param::Null, Param::Null, Param::Null, Param::Int(7)];
         let short = pg_claim::INFO.short_commands;
-        assert_eq!(command("acquire", pg_claim::sql::CLAIM, &params, short), "UPDATE … WHERE\n… version = 7");
-        let unchecked = command("acquire", pg_claim::sql::CLAIM_BY_ID, &params, short);
+        assert_eq!(
+            command(Some(CommandName::Acquire), pg_claim::sql::CLAIM, &params, short),
+            "UPDATE … WHERE\n… version = 7"
+        );
+        let unchecked = command(Some(CommandName::Acquire), pg_claim::sql::CLAIM_BY_ID, &params, short);
         assert!(!unchecked.contains("version") && unchecked.ends_with('…'), "{unchecked}");
     }
 

@@ -42,9 +42,9 @@ impl Replica {
             }
             Kind::GateReached { gate, text, params, .. } => match gate {
                 Gate::Send(Some(name)) => {
-                    if let Some(verb) = Verb::of(name) {
+                    if let Some(verb) = Verb::of(*name) {
                         self.marker = Some(verb.anchor());
-                        self.next = Some(pills::command(name, text, params, short_commands));
+                        self.next = Some(pills::command(Some(*name), text, params, short_commands));
                     }
                 }
                 Gate::Enter => self.marker = Some(Anchor::Work),
@@ -56,13 +56,13 @@ impl Replica {
             },
             Kind::GatePassed { .. } => self.next = None,
             Kind::Sent { command, .. } => {
-                if let Some(verb) = Verb::of(&command.name) {
+                if let Some(verb) = command.name.known().and_then(Verb::of) {
                     self.marker = Some(verb.anchor());
                     self.port = self.marker;
                 }
             }
             Kind::Answered { name, reply, .. } => {
-                if let Some(verb) = Verb::of(name) {
+                if let Some(verb) = name.known().and_then(Verb::of) {
                     self.note_reply(verb, pills::reply(verb, reply), scenery.store);
                 }
             }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use locks::action::{Action, Advance};
-use locks::event::{Event, Kind};
+use locks::event::{CommandName, Event, Kind};
 use locks::ids::Gate;
 use serde::{Deserialize, Serialize};
 
@@ -36,15 +36,15 @@ pub fn turns<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<Turn> {
     let mut turns: BTreeMap<&str, Turn> = BTreeMap::new();
     for event in events {
         let Kind::GateReached { attempt, gate, .. } = &event.kind else { continue };
-        let send = |name: &str| Some(Gate::Send(Some(name.to_owned())));
+        let send = |name: CommandName| Some(Gate::Send(Some(name)));
         let until = match gate {
-            Gate::Send(Some(name)) => match Verb::of(name) {
-                Some(Verb::Look) => send("acquire"),
+            Gate::Send(Some(name)) => match Verb::of(*name) {
+                Some(Verb::Look) => send(CommandName::Acquire),
                 Some(Verb::Acquire) => Some(Gate::Effect),
                 Some(Verb::Release) => Some(Gate::Done),
                 _ => continue,
             },
-            Gate::Effect => send("release"),
+            Gate::Effect => send(CommandName::Release),
             Gate::Done => None,
             _ => continue,
         };

@@ -7,6 +7,8 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
+use crate::event::CommandName;
+
 /// The error returned when an identifier fails to parse.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{text:?} is not {wanted}")]
@@ -253,7 +255,7 @@ impl At {
 #[serde(try_from = "String", into = "String")]
 pub enum Gate {
     /// The replica waits before it sends the command with this name. `None` matches any command.
-    Send(Option<String>),
+    Send(Option<CommandName>),
     /// The replica waits before it enters the critical section.
     Enter,
     /// The replica waits before it sends the effect, after its last check that it still holds the lock.
@@ -266,14 +268,19 @@ pub enum Gate {
 
 impl Gate {
     /// The store commands that can have a gate before they are sent.
-    pub const COMMANDS: [&'static str; 16] = [
-        "acquire", "renew", "release", "mint", "publish", "complete", "rescue", "look", "key", "ensure", "begin",
-        "rollback", "expire", "confirm", "reap", "wait",
-    ];
+    pub const COMMANDS: &[CommandName] = CommandName::ALL.split_at(16).0;
     /// Auxiliary commands that have no gate by default. This way, the first gate of every strategy is right
     /// before its lock request.
-    pub const OPEN_BY_DEFAULT: [&'static str; 8] =
-        ["renew", "mint", "look", "ensure", "begin", "rollback", "reap", "wait"];
+    pub const OPEN_BY_DEFAULT: [CommandName; 8] = [
+        CommandName::Renew,
+        CommandName::Mint,
+        CommandName::Look,
+        CommandName::Ensure,
+        CommandName::Begin,
+        CommandName::Rollback,
+        CommandName::Reap,
+        CommandName::Wait,
+    ];
 
     /// Whether this gate from a scenario matches the one that a replica reached. A plain `send` matches any
     /// command.
@@ -304,8 +311,8 @@ impl FromStr for Gate {
             "effect" => Gate::Effect,
             "leave" => Gate::Leave,
             "done" => Gate::Done,
-            _ => match text.strip_prefix("send:") {
-                Some(command) if Gate::COMMANDS.contains(&command) => Gate::Send(Some(command.to_owned())),
+            _ => match text.strip_prefix("send:").and_then(CommandName::named) {
+                Some(command) if Gate::COMMANDS.contains(&command) => Gate::Send(Some(command)),
                 _ => {
                     return Err(InvalidName {
                         text: text.to_owned(),

@@ -8,6 +8,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::catalog::{self, CatalogError, Change, Schedule};
+use crate::event::CommandName;
 use crate::guard::Guard;
 use crate::ids::{Gate, SinkName};
 use crate::strategy::own::{self, Profile};
@@ -161,7 +162,7 @@ pub enum Gated {
     No,
     /// Attempts stop at the default gates, and also before the listed commands. If a listed command is not in
     /// [`Gate::OPEN_BY_DEFAULT`], it has a gate already, and listing it adds one before each retry.
-    Yes(Vec<String>),
+    Yes(Vec<CommandName>),
 }
 
 impl Gated {
@@ -169,9 +170,7 @@ impl Gated {
     pub fn closed_at(&self, gate: &Gate, retry: bool) -> bool {
         let Gated::Yes(further) = self else { return false };
         match gate {
-            Gate::Send(Some(command)) if retry || Gate::OPEN_BY_DEFAULT.contains(&command.as_str()) => {
-                further.iter().any(|name| name == command)
-            }
+            Gate::Send(Some(command)) if retry || Gate::OPEN_BY_DEFAULT.contains(command) => further.contains(command),
             _ => true,
         }
     }

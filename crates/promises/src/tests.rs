@@ -52,7 +52,7 @@ impl Log {
     fn send(self, name: &str, request: Request) -> Log {
         let command = StoreCommand {
             command: CommandId(1),
-            name: request.name().to_owned(),
+            name: request.name().into(),
             to: NODE,
             session: "job/adapter".to_owned(),
             text: request.line("job"),
@@ -69,7 +69,14 @@ impl Log {
         let op = request.name().to_owned();
         self.by(
             name,
-            Kind::Answered { attempt: None, lock: "job".into(), command: CommandId(1), name: op, reply, took_us: 0 },
+            Kind::Answered {
+                attempt: None,
+                lock: "job".into(),
+                command: CommandId(1),
+                name: op.into(),
+                reply,
+                took_us: 0,
+            },
         )
     }
 

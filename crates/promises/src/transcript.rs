@@ -214,7 +214,7 @@ impl Reader {
                     seq: event.seq,
                     at_us,
                     line: line.clone(),
-                    reply: AdapterReply::parse(name, line).unwrap_or_default(),
+                    reply: AdapterReply::parse(name.as_str(), line).unwrap_or_default(),
                     valid_until_us: valid_until.map(|at| at.0.saturating_mul(1000)),
                 });
             }

@@ -7,6 +7,7 @@ use locks::action::{
     Wait,
 };
 use locks::catalog::{Change, Edit, Misfire};
+use locks::event::CommandName;
 use locks::guard::Guard;
 use locks::ids::{Endpoint, Gate, SinkName};
 use locks::machine::{LockState, Outcome};
@@ -104,7 +105,7 @@ prop_compose! {
 
 prop_compose! {
     fn setup()(
-        change in change(), gated in subsequence(vec!["renew", "release", "mint"], 0..=3), is_gated in any::<bool>(),
+        change in change(), gated in subsequence(vec![CommandName::Renew, CommandName::Release, CommandName::Mint], 0..=3), is_gated in any::<bool>(),
         cron in any::<bool>(), seed in 0..=i64::MAX as u64, end_limit_ms in ms(),
         replica in btree_map(select(NAMES.to_vec()), of_replica(), 0..3),
         maxmemory in of(select(vec!["4mb", "512KB", "1048576"])),
@@ -114,7 +115,7 @@ prop_compose! {
         let mut setup = Setup { seed, end_limit_ms, ..Setup::default() };
         setup.apply(&change);
         setup.replicas = NAMES.map(str::to_owned).to_vec();
-        setup.gated = if is_gated { Gated::Yes(gated.into_iter().map(str::to_owned).collect()) } else { Gated::No };
+        setup.gated = if is_gated { Gated::Yes(gated) } else { Gated::No };
         setup.cron = cron && !is_gated;
         setup.replica = replica.into_iter().map(|(name, own)| (name.to_owned(), own)).collect();
         if maxmemory.is_some() {
@@ -202,7 +203,7 @@ fn catalog_update() -> impl Strategy<Value = Action> {
 fn action() -> impl Strategy<Value = Action> {
     let direction = || select(vec![Direction::Request, Direction::Reply]);
     let state = || select(vec![LockState::Free, LockState::Held, LockState::Expired]);
-    let gates = vec![Gate::Send(None), Gate::Send(Some("acquire".to_owned())), Gate::Enter, Gate::Effect, Gate::Done];
+    let gates = vec![Gate::Send(None), Gate::Send(Some(CommandName::Acquire)), Gate::Enter, Gate::Effect, Gate::Done];
     let wait = prop_oneof![
         ms().prop_map(Wait::Ms),
         (subsequence(vec![LockState::Free, LockState::Held, LockState::Expired], 1..=3), ms())

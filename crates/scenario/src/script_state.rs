@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use locks::action::{
     Action, Advance, Assert, CatalogUpdate, Direction, Fire, Links, NodeAction, PostgresAction, Role, RoleStep, Wait,
 };
+use locks::event::CommandName;
 use locks::ids::{Endpoint, Gate};
 use locks::setup::{Gated, Setup, SetupChange};
 
@@ -270,7 +271,7 @@ impl ScriptState {
             return;
         }
         if let Some(gate @ Gate::Send(Some(command))) = &advance.until
-            && command != "release"
+            && *command != CommandName::Release
             && !self.setup.gated.closed_at(gate, false)
         {
             let what = format!("gate `{gate}` is disabled in this set-up, so no replica stops there");

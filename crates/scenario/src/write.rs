@@ -105,7 +105,7 @@ fn setup(setup: &Setup) -> TomlTable {
         "gated",
         (setup.gated != default.gated).then(|| match &setup.gated {
             Gated::No => "false".to_owned(),
-            Gated::Yes(further) => list(further),
+            Gated::Yes(further) => list(&further.iter().map(|name| name.as_str()).collect::<Vec<_>>()),
         }),
     );
     table.add_some("seed", number(setup.seed, default.seed));

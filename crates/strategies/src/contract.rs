@@ -4,6 +4,7 @@
 use std::fmt::Debug;
 use std::hash::Hash;
 
+use locks::event::CommandName;
 pub use locks::event::{EffectAnswer, Param, Reply, Why, WorkEnd};
 use locks::ids::{At, AttemptId, CommandId, Endpoint, LockName, Slot, Token};
 use locks::machine::Outcome;
@@ -96,7 +97,7 @@ pub enum Language {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Wire {
     /// The command's name, such as `acquire` or `release`. The gate before it is called `send:<name>`.
-    pub name: &'static str,
+    pub name: CommandName,
     pub language: Language,
     pub text: &'static str,
     pub params: Vec<Param>,

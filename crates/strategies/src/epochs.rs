@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use locks::event::CommandName;
 use locks::ids::LockName;
 use locks::strategy::epochs::{MINT, MINT_AND_READ, PUBLISH, PUBLISH_IF_UNCHANGED};
 
@@ -46,12 +47,16 @@ impl EpochStatement {
     pub fn wire(&self) -> Wire {
         let name_of = |lock: &LockName| Param::Text(lock.clone());
         let (name, text, params) = match self {
-            EpochStatement::Mint => ("mint", MINT, Vec::new()),
-            EpochStatement::MintAndRead { lock } => ("mint", MINT_AND_READ, vec![name_of(lock)]),
-            EpochStatement::Publish { lock, epoch } => ("publish", PUBLISH, vec![name_of(lock), int(*epoch)]),
-            EpochStatement::PublishIfUnchanged { lock, epoch, seen } => {
-                ("publish", PUBLISH_IF_UNCHANGED, vec![name_of(lock), int(*epoch), seen.map_or(Param::Null, int)])
+            EpochStatement::Mint => (CommandName::Mint, MINT, Vec::new()),
+            EpochStatement::MintAndRead { lock } => (CommandName::Mint, MINT_AND_READ, vec![name_of(lock)]),
+            EpochStatement::Publish { lock, epoch } => {
+                (CommandName::Publish, PUBLISH, vec![name_of(lock), int(*epoch)])
             }
+            EpochStatement::PublishIfUnchanged { lock, epoch, seen } => (
+                CommandName::Publish,
+                PUBLISH_IF_UNCHANGED,
+                vec![name_of(lock), int(*epoch), seen.map_or(Param::Null, int)],
+            ),
         };
         Wire { name, language: Language::Sql, text, params }
     }

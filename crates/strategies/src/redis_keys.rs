@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use locks::event::CommandName;
 use locks::ids::{At, Endpoint, LockName, Token};
 use locks::strategy::redis_keys::*;
 
@@ -116,23 +117,31 @@ impl KeyCommand {
         let lua = if self.by_hash { Language::LuaByHash } else { Language::Lua };
         let plain = Language::Redis;
         let (name, language, text, params) = match self.action {
-            KeyAction::Set { lease_ms } => ("acquire", plain, SET, vec![key, token, int(lease_ms)]),
-            KeyAction::SetSeconds { lease_s } => ("acquire", plain, SET_SECONDS, vec![key, token, int(lease_s)]),
-            KeyAction::SetOrSame { lease_ms } => ("acquire", lua, SET_OR_SAME, vec![key, token, int(lease_ms)]),
-            KeyAction::Look => ("look", plain, LOOK, vec![key]),
-            KeyAction::Overwrite { lease_ms } => ("acquire", plain, OVERWRITE, vec![key, token, int(lease_ms)]),
-            KeyAction::SetWithoutExpiry => ("acquire", plain, SET_WITHOUT_EXPIRY, vec![key, token]),
-            KeyAction::Expire { lease_ms } => ("expire", plain, EXPIRE, vec![key, int(lease_ms)]),
-            KeyAction::ExtendOwn { lease_ms } => ("renew", lua, EXTEND_OWN, vec![key, token, int(lease_ms)]),
-            KeyAction::DeleteOwn => ("release", lua, DELETE_OWN, vec![key, token]),
+            KeyAction::Set { lease_ms } => (CommandName::Acquire, plain, SET, vec![key, token, int(lease_ms)]),
+            KeyAction::SetSeconds { lease_s } => {
+                (CommandName::Acquire, plain, SET_SECONDS, vec![key, token, int(lease_s)])
+            }
+            KeyAction::SetOrSame { lease_ms } => {
+                (CommandName::Acquire, lua, SET_OR_SAME, vec![key, token, int(lease_ms)])
+            }
+            KeyAction::Look => (CommandName::Look, plain, LOOK, vec![key]),
+            KeyAction::Overwrite { lease_ms } => {
+                (CommandName::Acquire, plain, OVERWRITE, vec![key, token, int(lease_ms)])
+            }
+            KeyAction::SetWithoutExpiry => (CommandName::Acquire, plain, SET_WITHOUT_EXPIRY, vec![key, token]),
+            KeyAction::Expire { lease_ms } => (CommandName::Expire, plain, EXPIRE, vec![key, int(lease_ms)]),
+            KeyAction::ExtendOwn { lease_ms } => (CommandName::Renew, lua, EXTEND_OWN, vec![key, token, int(lease_ms)]),
+            KeyAction::DeleteOwn => (CommandName::Release, lua, DELETE_OWN, vec![key, token]),
             KeyAction::DeleteOwnAndSignal => {
                 let signal = Param::Key(format!("{}:signal", self.lock));
-                ("release", lua, DELETE_OWN_AND_SIGNAL, vec![key, signal, token])
+                (CommandName::Release, lua, DELETE_OWN_AND_SIGNAL, vec![key, signal, token])
             }
-            KeyAction::Delete => ("release", plain, DELETE, vec![key]),
-            KeyAction::ShortenOwn { rest_ms } => ("release", lua, EXTEND_OWN, vec![key, token, int(rest_ms)]),
-            KeyAction::Shorten { rest_ms } => ("release", plain, EXPIRE, vec![key, int(rest_ms)]),
-            KeyAction::Wait { timeout_ms } => ("confirm", plain, WAIT, vec![int(timeout_ms)]),
+            KeyAction::Delete => (CommandName::Release, plain, DELETE, vec![key]),
+            KeyAction::ShortenOwn { rest_ms } => {
+                (CommandName::Release, lua, EXTEND_OWN, vec![key, token, int(rest_ms)])
+            }
+            KeyAction::Shorten { rest_ms } => (CommandName::Release, plain, EXPIRE, vec![key, int(rest_ms)]),
+            KeyAction::Wait { timeout_ms } => (CommandName::Confirm, plain, WAIT, vec![int(timeout_ms)]),
         };
         Wire { name, language, text, params }
     }

@@ -2,6 +2,7 @@
 //!
 //! The main test runs each strategy and its variants against a fake driver that gives random, but possible, replies.
 
+use locks::event::CommandName;
 use locks::ids::SinkName;
 use locks::setup::Handler;
 
@@ -102,7 +103,7 @@ fn run_attempt<S: Strategy>(driver: &mut FakeDriver<S>, rng: &mut Rng) {
 fn slot_rows<O: Op>(sent: &[(CommandId, At, O)]) -> Vec<[Reply; 4]> {
     let token = sent.iter().rev().find_map(|(_, _, op)| {
         let wire = op.wire();
-        (wire.name == "acquire").then(|| wire.params[1].clone())
+        (wire.name == CommandName::Acquire).then(|| wire.params[1].clone())
     });
     let row = |state: &str, picked_by: Option<Param>, is_dead: bool| {
         let row =
@@ -145,7 +146,8 @@ fn answer<S: Strategy>(
     match output {
         Unanswered::Command { command, sent, language, .. } => {
             let refused = Reply::Refused { code: "57014".to_owned(), message: String::new() };
-            let name = driver.sent.iter().find(|(sent, ..)| *sent == command).map_or("", |(_, _, op)| op.wire().name);
+            let name =
+                driver.sent.iter().find(|(sent, ..)| *sent == command).map_or("", |(_, _, op)| op.wire().name.as_str());
             let from_store = match language {
                 _ if RECIPE_STRATEGIES.contains(&S::info().name) => {
                     let usual = reply_without_rivals(&driver.sent);

@@ -16,7 +16,7 @@ use engine::lab::Lab;
 use engine::run::export::judged;
 use engine::run::log::{Log, RunId};
 use engine::run::{journal, script};
-use locks::event::{EndReason, Event, Kind};
+use locks::event::{EndReason, Event, Kind, RunKind};
 use locks::judge::{self, Judge, Verdict};
 use locks::setup::Setup;
 use tokio::time::timeout;
@@ -256,7 +256,7 @@ fn to_run_line(run: StoredRun) -> Result<RunLine, RunArchiveError> {
     let judged = !is_outdated(&run);
     let broken = |error: serde_json::Error| RunArchiveError::Broken(error.to_string());
     let verdict: Verdict = serde_json::from_value(run.verdict).map_err(broken)?;
-    let of_homework = run.tag.as_ref().is_some_and(|tag| tag.starts_with("homework/"));
+    let of_homework = RunKind::of(run.tag.as_deref()) == Some(RunKind::Homework);
     // Omit the counts for a homework run in which no lock attempt finished. It has no critical sections to count.
     let counted = (judged && (!of_homework || !verdict.outcomes.is_empty())).then(|| RunMetrics {
         overlaps: verdict.overlaps.iter().filter(|finding| finding.certain).count() as u32,

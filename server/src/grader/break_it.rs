@@ -7,7 +7,7 @@ use course::homework::break_it::moves::{BreakAnswer, PARTS, Part};
 use course::homework::{Failure, Graded, Mistake};
 use engine::lab::Lab;
 use engine::run::runner::{Finished, Outcome, run};
-use locks::event::{EffectAnswer, Event, Kind};
+use locks::event::{EffectAnswer, Event, Kind, RunKind};
 use locks::guard::Guard;
 use locks::judge::Verdict;
 use scenario::Scenario;
@@ -77,7 +77,7 @@ async fn play_both(lab: &Lab, answer: &BreakAnswer, progress: &Progress) -> [Fin
 }
 
 async fn play(lab: &Lab, scenario: &Scenario, part: &str, progress: &Progress) -> Finished {
-    let played = Box::pin(run(lab, scenario, Some(format!("homework/break/{part}"))));
+    let played = Box::pin(run(lab, scenario, Some(RunKind::Homework.tag(format!("break/{part}")))));
     progress.track(part.trim_start_matches("part"), &scenario.title, played).await
 }
 

@@ -9,7 +9,7 @@ use course::homework::choose::stories::{STORIES, Story};
 use course::homework::{Failure, Graded, Mistake};
 use engine::lab::Lab;
 use engine::run::runner::{Finished, Outcome, run};
-use locks::event::{Event, Kind};
+use locks::event::{CommandName, Event, Kind, RunKind};
 use locks::ids::Endpoint;
 use locks::strategy;
 use scenario::{Problem, Scenario};
@@ -77,7 +77,7 @@ async fn play_story(
         let scenario = with_choice(file, choice).map_err(|why| Box::new(Graded::LabFailed { why }))?;
         // Acquiring cannot fail, because the semaphore is never closed.
         let _permit = permits.acquire().await;
-        let play = || Box::pin(run(lab, &scenario, Some(format!("homework/choose/{number}"))));
+        let play = || Box::pin(run(lab, &scenario, Some(RunKind::Homework.tag(format!("choose/{number}")))));
         let mut finished = play().await;
         // A stalled machine can make a good lock look stuck or slow, so confirm the result with a second run.
         let is_late = broken_limit(story, &finished).is_some_and(|found| matches!(found.reason, MISSED | TAKEOVER));
@@ -224,8 +224,8 @@ fn redis_commands(events: &[Arc<Event>]) -> usize {
         }
         _ => None,
     };
-    let sent: Vec<String> = events.iter().filter_map(sent).collect();
-    if sent.iter().any(|name| name == "release") { sent.len() } else { 0 }
+    let sent: Vec<_> = events.iter().filter_map(sent).collect();
+    if sent.iter().any(|name| *name == CommandName::Release) { sent.len() } else { 0 }
 }
 
 fn last_event(events: &[Arc<Event>]) -> u64 {

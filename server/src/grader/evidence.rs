@@ -10,8 +10,8 @@ use engine::run::log::{RunId, new_run_id};
 use engine::run::runner::script_hash;
 use locks::action::Action;
 use locks::event::{
-    Blame, EndReason, Event, Kind, Param, Problem, ProcessName, ProcessState, Reply, Schedule as OfCatalog, Source,
-    StoreCommand,
+    Blame, EndReason, Event, Kind, Param, Problem, ProcessName, ProcessState, Reply, RunKind, Schedule as OfCatalog,
+    Source, StoreCommand,
 };
 use locks::ids::{CommandId, Endpoint};
 use locks::setup::{Gated, Setup};
@@ -84,7 +84,7 @@ impl Evidence {
             run: evidence.id.clone(),
             name: scenario.name.clone(),
             title: scenario.title.clone(),
-            tag: Some(format!("homework/{}/{}", exercise.slug, schedule.name)),
+            tag: Some(RunKind::Homework.tag(format!("{}/{}", exercise.slug, schedule.name))),
             // Leave the scenario's hash empty. Only stored logs need it, so `finish` computes it.
             script: String::new(),
             wall_ms: chrono::Utc::now().timestamp_millis(),
@@ -168,7 +168,7 @@ impl Evidence {
         self.pending.insert(replica.to_owned(), (command, clock::now_us()));
         let command = StoreCommand {
             command,
-            name: name.to_owned(),
+            name: name.to_owned().into(),
             to: self.endpoint,
             session: name.to_owned(),
             text: text.to_owned(),
@@ -188,7 +188,10 @@ impl Evidence {
             self.watch.add(took_us);
         }
         let lock = self.lock.clone();
-        self.replica(replica, Kind::Answered { attempt: None, lock, command, name: name.to_owned(), reply, took_us })
+        self.replica(
+            replica,
+            Kind::Answered { attempt: None, lock, command, name: name.to_owned().into(), reply, took_us },
+        )
     }
 
     /// Records a command that the grader sent directly, rather than on behalf of a replica.

@@ -9,7 +9,8 @@ use course::homework::keep::table::Table;
 use course::homework::{Graded, keep};
 use engine::run::log::new_run_id;
 use locks::event::{
-    Blame, EndReason, Event, Kind, Param, Problem, ProcessName, ProcessState, Reply, Schedule, Source, StoreCommand,
+    Blame, CommandName, EndReason, Event, Kind, Param, Problem, ProcessName, ProcessState, Reply, RunKind, Schedule,
+    Source, StoreCommand,
 };
 use locks::ids::{AttemptId, CommandId, Endpoint, Slot, Token};
 use locks::machine::{LockState, Outcome, TaskState};
@@ -42,12 +43,17 @@ struct Log {
     at_us: u64,
     commands: u64,
     /// The last command: its id, its name, and when it was sent.
-    last_command: (CommandId, &'static str, u64),
+    last_command: (CommandId, CommandName, u64),
 }
 
 impl Log {
     fn of(table: &Table, trace: &Trace, title: String, schedule: &str, why: &str) -> Vec<Event> {
-        let mut log = Log { events: Vec::new(), at_us: TICK_US, commands: 0, last_command: (CommandId(0), "", 0) };
+        let mut log = Log {
+            events: Vec::new(),
+            at_us: TICK_US,
+            commands: 0,
+            last_command: (CommandId(0), CommandName::Acquire, 0),
+        };
         log.begin(table, title, schedule);
         let (mut before, mut within) = (State::start(), 0);
         for (by, state) in trace {
@@ -90,7 +96,7 @@ impl Log {
             run: new_run_id(),
             name: "keep-searched".to_owned(),
             title,
-            tag: Some(format!("homework/keep/{schedule}")),
+            tag: Some(RunKind::Homework.tag(format!("keep/{schedule}"))),
             script: String::new(),
             wall_ms: chrono::Utc::now().timestamp_millis(),
             setup: Box::new(setup),
@@ -104,7 +110,7 @@ impl Log {
             self.by(name, Kind::Ready);
         }
         self.begin_attempt("A");
-        self.send("A", "acquire");
+        self.send("A", CommandName::Acquire);
     }
 
     fn note_move(&mut self, by: Move, before: &State, state: &State) {
@@ -126,7 +132,7 @@ impl Log {
             }
             Move::TakesOver => {
                 self.begin_attempt("B");
-                self.send("B", "acquire");
+                self.send("B", CommandName::Acquire);
                 self.grant("B", 2, state);
                 self.answer("B", granted(2));
                 let until_us = self.at_us + u64::from(LEASE) * TICK_US;
@@ -158,7 +164,7 @@ impl Log {
         }
         let goes_on = (before.a, before.call, before.sent) == (state.a, state.call, state.sent);
         if state.a == Phase::Renewing && state.call == Call::Asked && !goes_on {
-            self.send("A", "renew");
+            self.send("A", CommandName::Renew);
         }
         if before.is_a_inside() && state.a == Phase::Stopped {
             let why = match by {
@@ -180,12 +186,12 @@ impl Log {
         self.task(name, TaskState::Due, TaskState::Acquiring);
     }
 
-    fn send(&mut self, name: &str, what: &'static str) {
+    fn send(&mut self, name: &str, what: CommandName) {
         self.commands += 1;
         self.last_command = (CommandId(self.commands as _), what, self.at_us);
         let command = StoreCommand {
             command: self.last_command.0,
-            name: what.to_owned(),
+            name: what.into(),
             to: Endpoint::Postgres,
             session: format!("{SCHEDULE}/lock"),
             text: format!("{what}, for {LEASE} ticks"),
@@ -199,7 +205,7 @@ impl Log {
     fn answer(&mut self, name: &str, reply: Reply) {
         let (command, what, sent_us) = self.last_command;
         let took_us = self.at_us.saturating_sub(sent_us);
-        let (attempt, lock, name_of) = (Some(attempt(name)), SCHEDULE.to_owned(), what.to_owned());
+        let (attempt, lock, name_of) = (Some(attempt(name)), SCHEDULE.to_owned(), what.into());
         self.by(name, Kind::Answered { attempt, lock, command, name: name_of, reply, took_us });
     }
 
@@ -313,7 +319,7 @@ mod tests {
 
     fn events_named(events: &[Arc<Event>]) -> Vec<String> {
         let name = |event: &Arc<Event>| match &event.kind {
-            Kind::Sent { command, .. } => Some(command.name.clone()),
+            Kind::Sent { command, .. } => Some(command.name.to_string()),
             _ => None,
         };
         events.iter().filter_map(name).collect()

@@ -14,6 +14,7 @@ use engine::own::{self, OwnError, OwnLock};
 use engine::protocol::adapter::Program;
 use engine::run::export::judged;
 use futures_util::future::join_all;
+use locks::event::RunKind;
 use locks::matrix::Coverage;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
@@ -114,7 +115,7 @@ async fn play(lab: &Lab, lock: &Arc<OwnLock>, fault: &'static faults::Fault, num
     let lab_failed = |why: String| Box::new(Graded::LabFailed { why });
     let cell = Cell { own: Some(lock.clone()), ..Cell::new(fault, lock.strategy(), None) };
     let Some(mut trial) = cell.trial().map_err(|error| lab_failed(error.to_string()))? else { return Ok(0) };
-    trial.tag = format!("homework/own-lock/{number}");
+    trial.tag = RunKind::Homework.tag(format!("own-lock/{number}"));
     let result = trial.run(lab, &CancellationToken::new()).await.map_err(|error| lab_failed(error.to_string()))?;
     match result.coverage {
         Coverage::Covered => Ok(1),

@@ -10,7 +10,7 @@ use course::homework::redlock::{self, Formulas, NODE_DEAD, NODES_SLOW, PAUSED_AS
 use course::homework::{Failure, Graded};
 use engine::lab::Lab;
 use engine::run::runner::{Finished, Outcome, run};
-use locks::event::{Event, Kind, Param, Reply};
+use locks::event::{CommandName, Event, Kind, Param, Reply, RunKind};
 use locks::judge::Verdict;
 use scenario::{Problem, Scenario};
 
@@ -94,7 +94,7 @@ async fn play(
         scenario.setup.node_timeout_ms = timeout_ms;
     }
     for _ in 0..MAX_TRIES {
-        let finished = run(lab, &scenario, Some("homework/redlock".to_owned())).await;
+        let finished = run(lab, &scenario, Some(RunKind::Homework.tag("redlock"))).await;
         match &finished.outcome {
             Outcome::Held | Outcome::Failed if is_shown(&finished.verdict) => return Some((scenario, finished)),
             Outcome::Held | Outcome::Failed | Outcome::Inconclusive(_) => {}
@@ -137,12 +137,12 @@ async fn check_against_pause(lab: &Lab, answer: &Formulas) -> Result<String, Box
 fn first_try(events: &[Arc<Event>]) -> Option<(i64, i64)> {
     let by_a = || events.iter().filter(|event| event.replica() == Some("A"));
     let is_acquire =
-        |event: &&Arc<Event>| matches!(&event.kind, Kind::Sent { command, .. } if command.name == "acquire");
+        |event: &&Arc<Event>| matches!(&event.kind, Kind::Sent { command, .. } if command.name == CommandName::Acquire);
     let began_us = by_a().find(is_acquire)?.at_us;
     let (mut granted, mut answered_us) = (0, began_us);
     for event in by_a() {
         match &event.kind {
-            Kind::Answered { name, reply, .. } if name == "acquire" => {
+            Kind::Answered { name, reply, .. } if *name == CommandName::Acquire => {
                 granted += i64::from(matches!(reply, Reply::Redis(param) if *param != Param::Null));
                 answered_us = event.at_us;
             }

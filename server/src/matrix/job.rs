@@ -7,6 +7,7 @@ use engine::matrix::faults::Fault;
 use engine::matrix::trial::{CellError, Trial};
 use engine::run::log::RunId;
 use locks::action::{Action, Assert, Wait};
+use locks::event::RunKind;
 use locks::guard::Guard;
 use locks::setup::{SetupChange, StrategyName};
 use scenario::{Expect, Scenario};
@@ -56,7 +57,7 @@ impl Job {
         match &self.script {
             Script::Fault(fault) => Cell { own, ..Cell::new(fault, self.strategy.clone(), self.guard) }.trial(),
             Script::Run { id, scenario } => {
-                let tag = format!("race/{id}/{}", self.strategy);
+                let tag = RunKind::Race.tag(format!("{id}/{}", self.strategy));
                 let scenario = with_strategy(scenario, &self.strategy, self.guard);
                 Ok(Some(Trial::of_scenario(id.clone(), scenario, tag, own)))
             }

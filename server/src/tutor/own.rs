@@ -10,7 +10,7 @@ use engine::error::LabError;
 use engine::run::export::judged;
 use engine::run::runner::{Outcome, script_hash};
 use locks::action::Action;
-use locks::event::Event;
+use locks::event::{Event, RunKind};
 use locks::matrix::Figures;
 use locks::setup::StrategyName;
 use scenario::{Problem, Scenario};
@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use super::service::{LESSON, Tutor, TutorError};
+use super::service::{Tutor, TutorError};
 use crate::control::Control;
 use crate::grader::run_scenario;
 use crate::matrix::job;
@@ -105,7 +105,7 @@ impl Tutor {
         // Acquiring cannot fail, because the semaphore is never closed. If the run is stopped while it waits for a
         // permit, `run_scenario` below returns immediately.
         let _permit = stop.run_until_cancelled(self.0.permits.acquire()).await;
-        let tag = format!("{LESSON}/7/own");
+        let tag = RunKind::Lesson.tag("7/own");
         let began = Instant::now();
         let in_time = run_scenario(&self.0.lab, &scenario, Some(tag), &stop);
         let late = async {

@@ -9,6 +9,7 @@ use course::lesson::{LessonStep, stages};
 use engine::error::LabError;
 use engine::run::log::new_run_id;
 use film::Picture;
+use locks::event::RunKind;
 use locks::ids::Gate;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
@@ -124,7 +125,8 @@ impl Tutor {
         let runs: Vec<TakenRun> = stages.into_iter().map(|stage| TakenRun { id: new_run_id(), stage }).collect();
         let orders = runs.iter().map(|TakenRun { id, stage }| {
             let scenario = stages::find(stage)?;
-            let (tag, title) = (format!("{LESSON}/{place}/{stage}"), format!("Lesson {place}: {}", scenario.title));
+            let tag = RunKind::Lesson.tag(format!("{place}/{stage}"));
+            let title = format!("Lesson {place}: {}", scenario.title);
             Some(Order { label: SessionLabel { id: id.clone(), tag, title }, scenario })
         });
         let orders = orders.collect::<Option<_>>().ok_or(TutorError::NoRun)?;

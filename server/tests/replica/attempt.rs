@@ -1,7 +1,7 @@
 //! Tests of a complete attempt, from the slot firing to the audit row. Also tests how a replica exits.
 
 use engine::protocol::control::Control;
-use locks::event::{EffectAnswer, Kind};
+use locks::event::{CommandName, EffectAnswer, Kind};
 use locks::ids::SinkName;
 use locks::machine::Outcome;
 use locks::setup::{Gated, Setup};
@@ -18,7 +18,7 @@ async fn an_attempt_without_a_lock_runs_from_slot_to_audit_row() {
     let mut a = harness.replica("A", &ungated("none")).await;
     a.fire(1_000).await;
     assert_eq!(a.outcome(1).await.0, Outcome::Executed);
-    a.wait_for(|kind| matches!(kind, Kind::Answered { name, .. } if name == "audit")).await;
+    a.wait_for(|kind| matches!(kind, Kind::Answered { name, .. } if *name == CommandName::Audit)).await;
     let life =
         "slot_due task entered task work_ended effect_sent effect_answered left task task finished sent answered";
     assert_eq!(events_of_attempts(a.kinds()), life, "{:#?}", a.events);

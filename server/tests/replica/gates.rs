@@ -13,7 +13,7 @@ fn gated() -> Setup {
 }
 
 fn send(command: &str) -> Gate {
-    Gate::Send(Some(command.to_owned()))
+    format!("send:{command}").parse().unwrap()
 }
 
 #[tokio::test]

@@ -206,7 +206,7 @@ impl Replica {
         self.events
             .iter()
             .filter_map(|line| match &line.kind {
-                Kind::Answered { name, reply, .. } if name == command => Some(reply.clone()),
+                Kind::Answered { name, reply, .. } if name.as_str() == command => Some(reply.clone()),
                 _ => None,
             })
             .collect()

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use locks::action::Direction;
-use locks::event::{Kind, Reply};
+use locks::event::{CommandName, Kind, Reply};
 use locks::ids::{Endpoint, Gate};
 use locks::machine::Outcome;
 use locks::setup::{Gated, Setup};
@@ -28,7 +28,7 @@ fn gated() -> Setup {
 }
 
 fn acquire() -> Gate {
-    Gate::Send(Some("acquire".to_owned()))
+    Gate::Send(Some(CommandName::Acquire))
 }
 
 async fn wait_until_reopened(a: &mut Replica, session: &str) {
@@ -143,7 +143,10 @@ async fn slots_are_skipped_during_a_cut_and_run_after_it() {
     let mut a = harness.replica("A", &Setup { gated: Gated::No, lease_ms: 3_000, ..gated() }).await;
     harness.links.cut("A", POSTGRES).unwrap();
     a.fire(1_000).await;
-    a.wait_for(|kind| matches!(kind, Kind::Answered { name, reply: Reply::Unknown, .. } if name == "acquire")).await;
+    a.wait_for(
+        |kind| matches!(kind, Kind::Answered { name, reply: Reply::Unknown, .. } if *name == CommandName::Acquire),
+    )
+    .await;
     harness.links.heal("A", POSTGRES, false).unwrap();
     assert_eq!(a.outcome(1).await.0, Outcome::Skipped);
     // After the partition heals, the delayed `acquire` may reach Postgres after `release`. In that case, wait for the

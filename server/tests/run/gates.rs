@@ -75,8 +75,7 @@ outcomes = { A = ["executed"], B = ["skipped"] }
     .await;
     assert_held(&finished);
     let labelled = |wanted: &str| {
-        let is =
-            |kind: &Kind| matches!(kind, Kind::LinkPassed { name: Some(name), attempt: Some(_), .. } if name == wanted);
+        let is = |kind: &Kind| matches!(kind, Kind::LinkPassed { name: Some(name), attempt: Some(_), .. } if name.as_str() == wanted);
         count(&finished.events, is)
     };
     assert_eq!(labelled("acquire"), 4, "two requests and two replies, each with its command");

@@ -3,7 +3,7 @@
 use engine::run::actions::step as execute;
 use engine::run::environment::{Environment, Plan};
 use locks::action::{Action, Direction, EventPattern, Wait};
-use locks::event::{EndReason, Kind};
+use locks::event::{CommandName, EndReason, Kind};
 use locks::machine::LockState;
 use locks::setup::Setup;
 use serde_json::json;
@@ -54,7 +54,7 @@ max = 1
     let says_held = first(&|kind| matches!(kind, Kind::StoreSays { state: LockState::Held, .. }));
     let let_go = first(&|kind| matches!(kind, Kind::StepBegan { action: Action::LetGo { .. }, .. }));
     let passed = first(
-        &|kind| matches!(kind, Kind::LinkPassed { name: Some(name), direction: Direction::Reply, .. } if name == "acquire"),
+        &|kind| matches!(kind, Kind::LinkPassed { name: Some(name), direction: Direction::Reply, .. } if *name == CommandName::Acquire),
     );
     let granted = first(&|kind| matches!(kind, Kind::Granted { .. }));
     assert!(says_held < let_go && let_go < passed && passed < granted, "the link held the answer until `let_go`");
@@ -150,12 +150,12 @@ outcomes = { A = ["executed"] }
     .await;
     assert_held(&finished);
     let took = finished.events.iter().find_map(|event| match &event.kind {
-        Kind::Answered { name, took_us, .. } if name == "acquire" => Some(*took_us),
+        Kind::Answered { name, took_us, .. } if *name == CommandName::Acquire => Some(*took_us),
         _ => None,
     });
     assert!(took.unwrap() >= 200_000, "{took:?}");
     let kept = finished.events.iter().filter_map(|event| match &event.kind {
-        Kind::LinkPassed { name: Some(name), kept_us, .. } if name == "acquire" => Some(*kept_us),
+        Kind::LinkPassed { name: Some(name), kept_us, .. } if *name == CommandName::Acquire => Some(*kept_us),
         _ => None,
     });
     let kept: Vec<u64> = kept.collect();

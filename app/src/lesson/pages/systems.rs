@@ -2,6 +2,7 @@
 //! strategies' commands side by side.
 
 use leptos::prelude::*;
+use locks::event::CommandName;
 use locks::strategy::{self, Info, LockAt};
 use schedulers::gallery::{Gallery, Results};
 
@@ -53,14 +54,14 @@ pub(super) fn main() -> AnyView {
 }
 
 fn commands(info: &'static Info) -> AnyView {
-    let acquire: &[&str] = match info.lock_at {
-        LockAt::ZooKeeperQueue => &["begin", "acquire", "look", "wait"],
-        _ => &["begin", "acquire"],
+    let acquire: &[CommandName] = match info.lock_at {
+        LockAt::ZooKeeperQueue => &[CommandName::Begin, CommandName::Acquire, CommandName::Look, CommandName::Wait],
+        _ => &[CommandName::Begin, CommandName::Acquire],
     };
     let hold = info
-        .command(None, "renew")
+        .command(None, CommandName::Renew)
         .unwrap_or("-- Keep the connection open.\n-- The lab sets an idle timeout of three leases.");
-    let release = info.command(None, "complete").unwrap_or(info.text_of(None, "release"));
+    let release = info.command(None, CommandName::Complete).unwrap_or(info.text_of(None, CommandName::Release));
     let texts = [info.texts(None, acquire).join("\n\n"), hold.to_owned(), release.to_owned()];
     let cells = texts.map(|text| view! { <td><pre>{text}</pre></td> }).collect_view();
     view! { <tr><th scope="row"><code>{info.name}</code></th>{cells}</tr> }.into_any()

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use locks::event::{Event, Kind, Param, Source};
+use locks::event::{CommandName, Event, Kind, Param, Source};
 use locks::ids::Endpoint;
 use locks::strategy::LockAt;
 
@@ -43,7 +43,7 @@ impl Quorum {
         let mut senders: BTreeMap<String, String> = BTreeMap::new();
         for event in events {
             match (&event.source, &event.kind) {
-                (Source::Replica { name, .. }, Kind::Sent { command, .. }) if command.name == "acquire" => {
+                (Source::Replica { name, .. }, Kind::Sent { command, .. }) if command.name == CommandName::Acquire => {
                     for param in &command.params {
                         if let Param::Text(text) = param {
                             senders.insert(text.clone(), name.clone());

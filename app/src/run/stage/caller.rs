@@ -27,7 +27,7 @@ pub(super) fn apply(caller: &mut Option<Caller>, event: &Event) {
             }
         }
         (Kind::Answered { attempt: None, name, reply: Reply::Adapter { line, .. }, .. }, Some(caller)) => {
-            let answer = AdapterReply::parse(name, line).unwrap_or_default();
+            let answer = AdapterReply::parse(name.as_str(), line).unwrap_or_default();
             let (holds, word) = match (name.as_str(), answer.success) {
                 ("acquire", Some(true)) => (true, "granted"),
                 ("acquire", Some(false)) => (false, "refused"),

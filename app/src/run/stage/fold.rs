@@ -1,7 +1,7 @@
 //! Applies events to the run's state, `Stage`, by dispatching each event to the modules that it affects.
 
 use locks::action::{Action, Drain};
-use locks::event::{Blame, Event, Kind, ProcessName, ProcessState, Source};
+use locks::event::{Blame, CommandName, Event, Kind, ProcessName, ProcessState, Source};
 use locks::ids::{AttemptId, Endpoint, Slot};
 use locks::log_model::{LockReading, Moment};
 use locks::setup::{Setup, StrategyName};
@@ -185,19 +185,21 @@ impl Stage {
                     replica.attempts.insert(slot.schedule.clone(), new);
                 }
             }
-            Kind::Sent { attempt: Some(id), command, .. } if command.name == "acquire" => {
+            Kind::Sent { attempt: Some(id), command, .. } if command.name == CommandName::Acquire => {
                 let Some(attempt) = self.attempt_mut(id) else { return };
                 if attempt.record_request() {
                     let schedule = attempt.slot.schedule.clone();
                     self.track.begin_wait(id, schedule, at);
                 }
             }
-            Kind::Answered { attempt: Some(id), name, reply, .. } if name == "acquire" || name == "look" => {
+            Kind::Answered { attempt: Some(id), name, reply, .. }
+                if *name == CommandName::Acquire || *name == CommandName::Look =>
+            {
                 let lock_at = self.strategy().map(|info| info.lock_at);
                 let has_queue = matches!(lock_at, Some(LockAt::EtcdQueue | LockAt::ZooKeeperQueue));
                 let Some(attempt) = self.attempt_mut(id) else { return };
-                if (name == "acquire" && attempt.record_reply(reply))
-                    || (has_queue && attempt.record_place(name, reply))
+                if (*name == CommandName::Acquire && attempt.record_reply(reply))
+                    || (has_queue && attempt.record_place(name.as_str(), reply))
                 {
                     self.track.add_busy(id, at);
                 }

@@ -281,7 +281,7 @@ impl Topology {
             Kind::Sent { attempt, lock, command } if !locks::strategy::own::is_session(&command.session) => {
                 let StoreCommand { command, name: called, to, text, .. } = command;
                 let packet = self.packet(event, name, incarnation, *to);
-                let (command, verb) = (Some(*command), verb(text, called));
+                let (command, verb) = (Some(*command), verb(text, called.as_str()));
                 self.push(Packet { attempt: attempt.clone(), lock: lock.clone(), command, verb, ..packet });
             }
             Kind::EffectSent { attempt, sink, epoch, text, .. } => {

@@ -125,7 +125,7 @@ impl Wire {
         match &event.kind {
             Kind::Sent { attempt, lock, command } => self.push(WireRow {
                 command: Some(command.command),
-                name: command.name.clone(),
+                name: command.name.to_string(),
                 to: command.to,
                 route: if own::is_session(&command.session) { Route::ReplicaToAdapter } else { Route::ReplicaToStore },
                 text: command.text.clone(),

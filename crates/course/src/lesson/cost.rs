@@ -3,14 +3,18 @@
 
 use film::Cost;
 
+use locks::event::CommandName;
+
 use super::record::{AttemptRecord, Record};
 
 /// Commands that only serve the lab's own bookkeeping. They do not count towards a strategy's cost.
-const BOOKKEEPING_COMMANDS: [&str; 1] = ["audit"];
+const BOOKKEEPING_COMMANDS: [CommandName; 1] = [CommandName::Audit];
 
 pub fn cost_of(record: &Record) -> Cost {
     let sent = record.attempts.values().flat_map(|attempt| attempt.commands.values());
-    let sent = sent.filter(|one| one.sent.is_some() && !BOOKKEEPING_COMMANDS.contains(&one.name.as_str())).count();
+    let sent = sent
+        .filter(|one| one.sent.is_some() && !one.name.is_some_and(|name| BOOKKEEPING_COMMANDS.contains(&name)))
+        .count();
     let slots = record.slots().len();
     Cost {
         grant_us: record.attempts.values().filter_map(grant_us).min(),

@@ -139,7 +139,7 @@ impl Log {
         let (lock, command) = (SCHEDULE.to_owned(), CommandId(self.events.len() as u32));
         let sent = StoreCommand {
             command,
-            name: name.to_owned(),
+            name: name.to_owned().into(),
             to: Endpoint::Redis(1),
             session: "s/lock".to_owned(),
             text: String::new(),
@@ -152,7 +152,11 @@ impl Log {
             self.passed(ms, attempt, name, command, direction);
         }
         let (attempt_id, name) = (Some(id(attempt)), name.to_owned());
-        self.add(ms, by(attempt), Kind::Answered { attempt: attempt_id, lock, command, name, reply, took_us: 1 })
+        self.add(
+            ms,
+            by(attempt),
+            Kind::Answered { attempt: attempt_id, lock, command, name: name.into(), reply, took_us: 1 },
+        )
     }
 
     pub(super) fn passed(
@@ -166,7 +170,7 @@ impl Log {
         let kind = Kind::LinkPassed {
             session: None,
             command: Some(command),
-            name: Some(name.to_owned()),
+            name: Some(name.to_owned().into()),
             attempt: Some(id(attempt)),
             direction,
             kept_us: 0,

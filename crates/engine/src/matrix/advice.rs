@@ -103,7 +103,7 @@ pub fn explain(
 
 fn declines_renewal(event: &Kind) -> bool {
     let Kind::Answered { name, reply: Reply::Adapter { line, .. }, .. } = event else { return false };
-    AdapterReply::parse(name, line).is_ok_and(|answer| answer.is_unsupported)
+    AdapterReply::parse(name.as_str(), line).is_ok_and(|answer| answer.is_unsupported)
 }
 
 fn cost(figures: &Figures) -> String {

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use locks::event::RunKind;
 use locks::guard::Guard;
 use locks::matrix::{Coverage, Figures, Limit};
 use locks::setup::StrategyName;
@@ -61,7 +62,7 @@ impl Cell {
     /// The tag that is stored with a run to identify its matrix cell: `matrix/<fault>/<strategy>/<guard>`.
     pub fn tag(&self) -> String {
         let guard = self.guard.map_or("none".to_owned(), |guard| guard.to_string());
-        format!("matrix/{}/{}/{guard}", self.fault.name, self.strategy)
+        RunKind::Matrix.tag(format!("{}/{}/{guard}", self.fault.name, self.strategy))
     }
 
     /// The expected result. `None` for deliberately broken variants, user-supplied locks, non-default timings, and

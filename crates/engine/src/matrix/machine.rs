@@ -64,7 +64,7 @@ fn disturbed_replicas(events: &[Arc<Event>]) -> Option<BTreeSet<&str>> {
 #[cfg(test)]
 mod tests {
     use locks::action::{Action, Links};
-    use locks::event::Source;
+    use locks::event::{CommandName, Source};
     use locks::ids::{AttemptId, Endpoint};
 
     use super::*;
@@ -82,7 +82,7 @@ mod tests {
             attempt: Some(AttemptId { replica: replica.to_owned(), incarnation: 1, n: 1 }),
             lock: "settle-invoices".to_owned(),
             command: locks::ids::CommandId(7),
-            name: "acquire".to_owned(),
+            name: CommandName::Acquire.into(),
             reply: Reply::Unknown,
             took_us: 1_500_000,
         })

@@ -62,7 +62,8 @@ impl Facts {
                         matches!(why, LoggedWhy::Known(Why::NotSent | Why::NoAnswer | Why::AdapterError));
                 }
                 Kind::Answered { name, reply: Reply::Adapter { line, .. }, .. } => {
-                    facts.renews_by_itself |= AdapterReply::parse(name, line).is_ok_and(|answer| answer.renews);
+                    facts.renews_by_itself |=
+                        AdapterReply::parse(name.as_str(), line).is_ok_and(|answer| answer.renews);
                 }
                 _ => {}
             }
@@ -133,7 +134,7 @@ impl Facts {
 
 #[cfg(test)]
 mod tests {
-    use locks::event::Source;
+    use locks::event::{CommandName, Source};
     use locks::ids::{CommandId, Slot, Token};
     use locks::machine::Outcome;
 
@@ -215,7 +216,7 @@ mod tests {
             attempt: Some(id("A")),
             lock: String::new(),
             command: CommandId(1),
-            name: "acquire".to_owned(),
+            name: CommandName::Acquire.into(),
             reply: Reply::Adapter { line: r#"{"granted":true,"renews":true}"#.to_owned(), valid_until: None },
             took_us: 1,
         };

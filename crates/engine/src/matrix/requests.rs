@@ -73,7 +73,7 @@ pub(super) fn striking_at(scenario: &Scenario, number: u64) -> Scenario {
 
 #[cfg(test)]
 mod tests {
-    use locks::event::Fault;
+    use locks::event::{CommandName, Fault};
     use locks::ids::{CommandId, Endpoint};
 
     use super::*;
@@ -92,7 +92,7 @@ mod tests {
             attempt: None,
             lock: String::new(),
             command: CommandId(1),
-            name: "acquire".to_owned(),
+            name: CommandName::Acquire.into(),
             reply: Reply::Adapter { line: String::new(), valid_until: None },
             took_us: 1,
         });

@@ -5,7 +5,7 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use locks::event::{Kind, Param, Reply, Schedule, StoreCommand};
+use locks::event::{CommandName, Kind, Param, Reply, Schedule, StoreCommand};
 use locks::ids::{AttemptId, CommandId, Endpoint, LockName, Slot};
 use locks::machine::Outcome;
 use tokio::sync::oneshot;
@@ -19,8 +19,6 @@ use crate::clock::now_us;
 
 /// The name under which the event log lists this Postgres connection.
 const SESSION: &str = "audit";
-/// The command's name in the event log.
-const NAME: &str = "audit";
 /// The first id for audit commands. It is large, so that these ids do not collide with those of strategy commands.
 const FIRST_COMMAND: u32 = 1_000_000_000;
 
@@ -81,7 +79,7 @@ impl Audit {
             lock: lock.clone(),
             command: StoreCommand {
                 command,
-                name: NAME.to_owned(),
+                name: CommandName::Audit.into(),
                 to: Endpoint::Postgres,
                 session: SESSION.to_owned(),
                 text: INSERT.to_owned(),
@@ -97,7 +95,7 @@ impl Audit {
                 attempt: Some(attempt),
                 lock,
                 command,
-                name: NAME.to_owned(),
+                name: CommandName::Audit.into(),
                 reply,
                 took_us,
             });

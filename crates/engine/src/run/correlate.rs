@@ -9,7 +9,7 @@
 use std::collections::{HashMap, VecDeque};
 
 use locks::action::Direction;
-use locks::event::{Kind, Reply};
+use locks::event::{CommandName, Kind, LoggedName, Reply};
 use locks::ids::{AttemptId, CommandId, Endpoint, SinkName};
 
 /// How long to buffer a network message until the replica reports the command that the message carries. Replicas report
@@ -53,7 +53,7 @@ impl LinkMessage {
 pub struct Label {
     /// The id of the store command, or `None` if the message carries a job's side effect, such as a payment.
     pub command: Option<CommandId>,
-    pub name: String,
+    pub name: LoggedName,
     pub attempt: Option<AttemptId>,
 }
 
@@ -112,7 +112,7 @@ impl Correlator {
                     SinkName::Bank => Endpoint::Bank,
                     SinkName::Ledger => Endpoint::Postgres,
                 };
-                let label = Label { command: None, name: "effect".to_owned(), attempt: Some(attempt.clone()) };
+                let label = Label { command: None, name: CommandName::Effect.into(), attempt: Some(attempt.clone()) };
                 let session = within.clone().unwrap_or_else(|| format!("{}/{sink}", slot.schedule));
                 self.announce(key(endpoint, &session), at_us, label);
             }
@@ -238,7 +238,7 @@ mod tests {
             lock: "settle-invoices".to_owned(),
             command: StoreCommand {
                 command: CommandId(n),
-                name: "acquire".to_owned(),
+                name: CommandName::Acquire.into(),
                 to: Endpoint::Postgres,
                 session: key().session,
                 text: String::new(),

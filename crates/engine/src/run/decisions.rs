@@ -144,6 +144,7 @@ fn url_encode(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use locks::action::Fire;
+    use locks::event::CommandName;
 
     use super::*;
 
@@ -160,7 +161,7 @@ mod tests {
     #[test]
     fn a_url_parses_back_to_the_same_moves() {
         let mut from = Setup { strategy: "redis-set-nx/look-then-take".into(), ..Setup::default() };
-        from.gated = Gated::Yes(vec!["look".parse().unwrap()]);
+        from.gated = Gated::Yes(vec![CommandName::Look]);
         from.replicas = vec!["A".to_owned(), "B".to_owned()];
         from.lease_ms = 600_000;
         let fire = Action::Fire(Fire { schedule: "settle-invoices".to_owned(), to: None, again: false });

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use locks::action::{Action, Drain};
-use locks::event::{Blame, Event, Kind};
+use locks::event::{Blame, Event, Kind, RunKind};
 use locks::setup::Setup;
 use scenario::{Expect, Homework, Scenario, Step};
 
@@ -109,7 +109,7 @@ fn homework_steps(events: &[Arc<Event>]) -> Vec<Action> {
 /// executed can be recovered.
 fn homework(events: &[Arc<Event>]) -> Option<Homework> {
     let Kind::Began { tag: Some(tag), .. } = &events.first()?.kind else { return None };
-    let (name, schedule) = tag.strip_prefix("homework/")?.split_once('/')?;
+    let (name, schedule) = RunKind::Homework.subject(Some(tag))?.split_once('/')?;
     if !Homework::EXERCISES.contains(&name) {
         return None;
     }

@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
-use locks::event::{Event, Kind, ProcessName, ProcessState, Schedule, Source, Why};
+use locks::event::{CommandName, Event, Kind, ProcessName, ProcessState, Schedule, Source, Why};
 use locks::ids::{AttemptId, Endpoint, Gate, LockName, Slot, Token};
 use locks::log_model::{Attempt, token_in};
 use locks::machine::{LockState, Outcome};
@@ -193,7 +193,9 @@ impl RunState {
             _ => {}
         }
         if let Kind::Sent { attempt: Some(attempt), command, .. } = &event.kind {
-            if command.to.is_coordinator() && matches!(command.name.as_str(), "release" | "rollback") {
+            if command.to.is_coordinator()
+                && matches!(command.name.known(), Some(CommandName::Release | CommandName::Rollback))
+            {
                 self.resigned_us.entry(attempt.clone()).or_insert(event.at_us);
             }
             for token in command.params.iter().filter_map(token_in) {

@@ -105,8 +105,8 @@ impl Director {
 
     fn send(&mut self, name: &str, command: &StoreCommand) {
         self.reader.note_tokens(name, &command.params);
-        let Some(verb) = Verb::of(&command.name) else { return };
-        let text = pills::command(&command.name, &command.text, &command.params, self.short_commands);
+        let Some(verb) = command.name.known().and_then(Verb::of) else { return };
+        let text = pills::command(command.name.known(), &command.text, &command.params, self.short_commands);
         let message = Message { replica: name.to_owned(), to: command.to, command: text, reply: None, is_stuck: false };
         // A quorum lock repeats its release on the nodes that have not answered.
         let is_retry =

@@ -3,7 +3,7 @@
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
-use crate::event::Param;
+use crate::event::{CommandName, Param};
 use crate::strategy::own::protocol;
 
 /// How long a script waits for an answer beyond the call's `wait_ms`. It then goes on without one.
@@ -37,12 +37,12 @@ pub enum Request {
 }
 
 impl Request {
-    pub fn name(self) -> &'static str {
+    pub fn name(self) -> CommandName {
         match self {
-            Request::Acquire { .. } => "acquire",
-            Request::Renew { .. } => "renew",
-            Request::Release => "release",
-            Request::Cancel => "cancel",
+            Request::Acquire { .. } => CommandName::Acquire,
+            Request::Renew { .. } => CommandName::Renew,
+            Request::Release => CommandName::Release,
+            Request::Cancel => CommandName::Cancel,
         }
     }
 

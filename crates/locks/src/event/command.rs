@@ -3,6 +3,7 @@
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Deserializer, Serialize};
 
+use super::{CommandName, LoggedName};
 use crate::ids::{At, CommandId, Endpoint, LockName};
 
 /// A command as it was sent.
@@ -10,7 +11,7 @@ use crate::ids::{At, CommandId, Endpoint, LockName};
 pub struct StoreCommand {
     pub command: CommandId,
     /// The command's name, such as `acquire`. A scenario can pause a replica before the command at gate `send:<name>`.
-    pub name: String,
+    pub name: LoggedName,
     pub to: Endpoint,
     /// The name of the connection that carries the command, as in its `session_opened` event.
     pub session: String,
@@ -35,12 +36,11 @@ pub enum Binding {
 /// Reads a command from a log. Older logs have no `binding`, so it is recovered from the commands that they contain.
 pub(super) fn read<'de, D: Deserializer<'de>>(from: D) -> Result<StoreCommand, D::Error> {
     let command = <StoreCommand as Deserialize>::deserialize(from)?;
-    let recovered = match (command.to, command.name.as_str(), command.text.as_str()) {
-        (Endpoint::Postgres, "begin", _) | (_, "release" | "rollback", "commit" | "rollback") => {
-            Some(Binding::Transaction)
-        }
-        (Endpoint::Redis(_) | Endpoint::ZooKeeper, "begin", _) => Some(Binding::Session),
-        (_, "acquire", text) if text.contains("pg_try_advisory_lock") => Some(Binding::Session),
+    let recovered = match (command.to, command.name.known(), command.text.as_str()) {
+        (Endpoint::Postgres, Some(CommandName::Begin), _)
+        | (_, Some(CommandName::Release | CommandName::Rollback), "commit" | "rollback") => Some(Binding::Transaction),
+        (Endpoint::Redis(_) | Endpoint::ZooKeeper, Some(CommandName::Begin), _) => Some(Binding::Session),
+        (_, Some(CommandName::Acquire), text) if text.contains("pg_try_advisory_lock") => Some(Binding::Session),
         _ => None,
     };
     Ok(StoreCommand { binding: command.binding.or(recovered), ..command })

@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{
-    EffectAnswer, Fault, LoggedWhy, Param, Problem, ProcessName, ProcessState, Reply, Schedule, StoreCommand, WorkEnd,
+    EffectAnswer, Fault, LoggedName, LoggedWhy, Param, Problem, ProcessName, ProcessState, Reply, Schedule,
+    StoreCommand, WorkEnd,
 };
 use crate::action::{Action, Direction};
 use crate::application::Note;
@@ -201,7 +202,7 @@ pub enum Kind {
         lock: LockName,
         command: CommandId,
         /// The command's name.
-        name: String,
+        name: LoggedName,
         reply: Reply,
         /// Time since the command was sent.
         took_us: u64,
@@ -289,7 +290,7 @@ pub enum Kind {
         command: Option<CommandId>,
         /// The command's name.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        name: Option<String>,
+        name: Option<LoggedName>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         attempt: Option<AttemptId>,
         direction: Direction,

@@ -6,11 +6,13 @@
 //! accepted, and links report the messages that they forwarded.
 
 mod command;
+mod command_name;
 mod effect;
 mod fault;
 mod kind;
 mod problem;
 mod process;
+mod run_kind;
 mod source;
 mod why;
 
@@ -19,11 +21,13 @@ use serde::{Deserialize, Serialize};
 
 pub use crate::catalog::Schedule;
 pub use command::{Binding, Param, Reply, StoreCommand};
+pub use command_name::{CommandName, LoggedName};
 pub use effect::{EffectAnswer, WorkEnd};
 pub use fault::Fault;
 pub use kind::{EndReason, Kind};
 pub use problem::{Blame, Problem};
 pub use process::{ProcessName, ProcessState};
+pub use run_kind::RunKind;
 pub use source::Source;
 pub use why::{LoggedWhy, Why};
 

@@ -14,47 +14,28 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use super::catalog::Catalogs;
 use super::timing::{Normal, Timing};
 use crate::action::{Action, Direction};
-use crate::event::{Binding, EffectAnswer, EndReason, Event, Fault, Kind, Param, ProcessName, Reply};
+use crate::event::{
+    Binding, CommandName, EffectAnswer, EndReason, Event, Fault, Kind, LoggedName, Param, ProcessName, Reply,
+};
 use crate::ids::{AttemptId, CommandId, Endpoint, Slot};
 use crate::log_model::{Attempt, FaultSpan, Faults, Moment, Processes, SettledEffect, token_in};
 
-/// The commands that take a lock (`Acquire`, `Rescue`), change a grant (`Renew`, `Expire`) or end it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
-pub(super) enum Verb {
-    #[default]
-    Acquire,
-    Rescue,
-    Renew,
-    Expire,
-    Release,
-    Complete,
-    Rollback,
+fn takes_lock(name: CommandName) -> bool {
+    matches!(name, CommandName::Acquire | CommandName::Rescue)
 }
 
-impl Verb {
-    fn of(name: &str) -> Option<Verb> {
-        use Verb::*;
-        [Acquire, Rescue, Renew, Expire, Release, Complete, Rollback].into_iter().find(|verb| verb.name() == name)
-    }
+fn changes_grant(name: CommandName) -> bool {
+    matches!(name, CommandName::Renew | CommandName::Expire)
+}
 
-    /// The command's name in the log.
-    pub fn name(self) -> &'static str {
-        ["acquire", "rescue", "renew", "expire", "release", "complete", "rollback"][self as usize]
-    }
-
-    fn takes_lock(self) -> bool {
-        matches!(self, Verb::Acquire | Verb::Rescue)
-    }
-
-    fn ends_grant(self) -> bool {
-        matches!(self, Verb::Release | Verb::Complete | Verb::Rollback)
-    }
+fn ends_grant(name: CommandName) -> bool {
+    matches!(name, CommandName::Release | CommandName::Complete | CommandName::Rollback)
 }
 
 /// A command that takes a lock, or changes or ends a grant.
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
 pub(super) struct Command {
-    pub verb: Verb,
+    pub verb: CommandName,
     /// The store to which the command was sent.
     pub to: Option<Endpoint>,
     pub sent: Option<Moment>,
@@ -78,12 +59,12 @@ impl Command {
     /// Whether the command may have changed another attempt's grant. A command that carries an owner token cannot do
     /// so, because the store checks the token.
     pub fn can_be_foreign(&self) -> bool {
-        !self.ends_transaction && !self.has_token && !self.verb.takes_lock()
+        !self.ends_transaction && !self.has_token && !takes_lock(self.verb)
     }
 
     /// Whether the command takes the lock if it takes effect. With an etcd lease, it only joins the waiting queue.
     pub fn can_take_lock(&self) -> bool {
-        self.verb.takes_lock() && self.lease.is_none()
+        takes_lock(self.verb) && self.lease.is_none()
     }
 
     /// Estimates when the store executed the command. Uses the time at which the link forwarded it, or else the
@@ -143,7 +124,7 @@ impl AttemptFacts {
     }
 
     fn releases(&self, since_us: u64) -> impl Iterator<Item = (&Command, Moment)> {
-        let effective = self.commands.values().filter(|command| command.took_effect && command.verb.ends_grant());
+        let effective = self.commands.values().filter(|command| command.took_effect && ends_grant(command.verb));
         let executed = effective.filter_map(|command| Some((&**command, command.executed()?)));
         executed.filter(move |(_, at)| at.at_us >= since_us)
     }
@@ -311,7 +292,7 @@ impl Facts {
                     known.sent = Some(at);
                     known.to = Some(command.to);
                     known.has_token = command.params.iter().any(|param| token_in(param).is_some());
-                    known.ends_transaction = command.binding == Some(Binding::Transaction) && known.verb.ends_grant();
+                    known.ends_transaction = command.binding == Some(Binding::Transaction) && ends_grant(known.verb);
                     if let (Endpoint::Etcd, Some(Param::Text(id))) = (command.to, command.params.last()) {
                         known.lease = id.parse().ok();
                     }
@@ -320,10 +301,10 @@ impl Facts {
             Kind::Answered { attempt: Some(attempt), command, name, reply, .. } => {
                 // After an acquire times out, the replica reads the lock with `look`. That reply settles whether the
                 // lock was granted.
-                if name == "look" && matches!(reply, Reply::Rows { .. }) {
+                if *name == CommandName::Look && matches!(reply, Reply::Rows { .. }) {
                     self.attempt_mut(attempt, at).is_grant_unconfirmed = false;
                 }
-                if Verb::of(name).is_some_and(Verb::takes_lock) {
+                if name.known().is_some_and(takes_lock) {
                     self.attempt_mut(attempt, at).is_grant_unconfirmed = *reply == Reply::Unknown;
                 }
                 if let Some(known) = self.command_mut(attempt, *command, name, at) {
@@ -361,8 +342,14 @@ impl Facts {
     }
 
     /// Gets or creates a command's record. `None` if the command cannot acquire, change or end a grant.
-    fn command_mut(&mut self, id: &AttemptId, command: CommandId, name: &str, at: Moment) -> Option<&mut Command> {
-        let verb = Verb::of(name)?;
+    fn command_mut(
+        &mut self,
+        id: &AttemptId,
+        command: CommandId,
+        name: &LoggedName,
+        at: Moment,
+    ) -> Option<&mut Command> {
+        let verb = name.known().filter(|name| takes_lock(*name) || changes_grant(*name) || ends_grant(*name))?;
         let command = self.attempt_mut(id, at).commands.entry(command).or_default();
         command.verb = verb;
         Some(command)

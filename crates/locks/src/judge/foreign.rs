@@ -95,7 +95,7 @@ fn judge(id: &AttemptId, lock: &str, command: &Command, acquisitions: &[Acquisit
     let grant = held.attempt.granted.as_ref().filter(|grant| grant.nodes.contains(&store))?;
     let certain = last.certain && held.at.is_before(&executed) && !has_ended(executed.until_us);
     let (foreign, holder) = names(id, held.id);
-    let text = format!("{foreign}'s {} took effect on {holder}'s grant of {lock}", command.verb.name());
+    let text = format!("{foreign}'s {} took effect on {holder}'s grant of {lock}", command.verb);
     let events = [Some(grant.at), command.passed.or(command.sent), command.answered];
     let events = events.into_iter().flatten().map(|at| at.seq).collect();
     Some(Finding { events, certain, from_us: executed.at_us, until_us: executed.until_us, text })

@@ -54,7 +54,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::event::{Kind, Source, Why};
+    use crate::event::{CommandName, Kind, Source, Why};
 
     fn left(replica: &str) -> Event {
         let kind = Kind::Left {
@@ -108,7 +108,7 @@ mod tests {
             attempt: None,
             lock: "s".to_owned(),
             command: crate::ids::CommandId(1),
-            name: "release".to_owned(),
+            name: CommandName::Release.into(),
             reply: crate::event::Reply::Rows { affected: 0, row: Vec::new() },
             took_us: 1,
         };

@@ -3,6 +3,7 @@
 
 use super::recipe::transitions;
 use super::{Anchor, Epochs, Info, LockAt, LockScope, Variant, epochs};
+use crate::event::CommandName;
 use crate::ids::Endpoint;
 
 pub const OWN_KEY_UNCHECKED: &str = "own-key-unchecked";
@@ -40,7 +41,7 @@ pub const INFO: Info = Info {
             text: "A waiter assumes that it holds the lock once all older keys are gone, even if its own lease has \
                    expired.",
             broken: true,
-            commands: &[("look", LOOK_UNCHECKED)],
+            commands: &[(CommandName::Look, LOOK_UNCHECKED)],
         },
         Variant {
             name: HOST_LEASE,
@@ -54,7 +55,7 @@ pub const INFO: Info = Info {
             text: "A replica releases the lock by deleting all of the lock's keys instead of revoking its lease, so a \
                    late release deletes the next holder's key.",
             broken: true,
-            commands: &[("release", DELETE_ALL)],
+            commands: &[(CommandName::Release, DELETE_ALL)],
         },
     ],
     scope: LockScope::Schedule,
@@ -64,13 +65,13 @@ pub const INFO: Info = Info {
     uses: &[Endpoint::Etcd],
     transitions: transitions!(lease, "its key is the oldest", "an older key exists"),
     commands: &[
-        ("begin", GRANT),
-        ("acquire", ACQUIRE),
-        ("look", LOOK),
-        ("renew", RENEW),
-        ("release", REVOKE),
-        ("rollback", REVOKE),
-        ("publish", epochs::PUBLISH),
+        (CommandName::Begin, GRANT),
+        (CommandName::Acquire, ACQUIRE),
+        (CommandName::Look, LOOK),
+        (CommandName::Renew, RENEW),
+        (CommandName::Release, REVOKE),
+        (CommandName::Rollback, REVOKE),
+        (CommandName::Publish, epochs::PUBLISH),
     ],
     short_commands: &[],
     listings: &[(

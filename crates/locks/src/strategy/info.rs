@@ -1,7 +1,7 @@
 //! Static facts about a strategy, which the web UI, the scenario parser and the lock observer need without running it.
 
 use super::listing::{self, Listing};
-use crate::event::Binding;
+use crate::event::{Binding, CommandName};
 use crate::ids::{Endpoint, LockName, Slot};
 use crate::setup::Setup;
 
@@ -31,7 +31,7 @@ pub struct Info {
 }
 
 /// Names of commands, each with the exact text that is sent.
-pub type Commands = &'static [(&'static str, &'static str)];
+pub type Commands = &'static [(CommandName, &'static str)];
 
 /// A variant of a strategy: the same state machine with one small difference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -159,17 +159,17 @@ impl Info {
     }
 
     /// Like [`Info::command`], but takes the variant by name. Returns an empty text if there is no such command.
-    pub fn text_of(&self, variant: Option<&str>, name: &str) -> &'static str {
+    pub fn text_of(&self, variant: Option<&str>, name: CommandName) -> &'static str {
         self.command(variant.and_then(|variant| self.variant(variant)), name).unwrap_or_default()
     }
 
     /// The texts of the commands in `names`. Commands that the strategy or variant does not have are left out.
-    pub fn texts(&self, variant: Option<&str>, names: &[&str]) -> Vec<&'static str> {
-        names.iter().map(|name| self.text_of(variant, name)).filter(|text| !text.is_empty()).collect()
+    pub fn texts(&self, variant: Option<&str>, names: &[CommandName]) -> Vec<&'static str> {
+        names.iter().map(|name| self.text_of(variant, *name)).filter(|text| !text.is_empty()).collect()
     }
 
     /// The text of a command, as the strategy or its variant sends it.
-    pub fn command(&self, variant: Option<&Variant>, name: &str) -> Option<&'static str> {
+    pub fn command(&self, variant: Option<&Variant>, name: CommandName) -> Option<&'static str> {
         let own = variant.map_or(&[][..], |variant| variant.commands);
         own.iter().chain(self.commands).find(|command| command.0 == name).map(|command| command.1)
     }

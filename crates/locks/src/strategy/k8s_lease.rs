@@ -6,6 +6,7 @@
 
 use super::recipe::transitions;
 use super::{Anchor, Epochs, Info, LockAt, LockScope, Variant, epochs};
+use crate::event::CommandName;
 use crate::ids::Endpoint;
 
 pub const TRUSTS_TIMES: &str = "trusts-times";
@@ -72,7 +73,13 @@ pub const INFO: Info = Info {
         ("leaving", "left while a renewal is pending", "releasing"),
         ("leaving", "left before the sink answered", "settling")
     ),
-    commands: &[("look", LOOK), ("acquire", WRITE), ("renew", WRITE), ("release", WRITE), ("publish", epochs::PUBLISH)],
+    commands: &[
+        (CommandName::Look, LOOK),
+        (CommandName::Acquire, WRITE),
+        (CommandName::Renew, WRITE),
+        (CommandName::Release, WRITE),
+        (CommandName::Publish, epochs::PUBLISH),
+    ],
     short_commands: &[],
     listings: &[(
         None,

@@ -65,7 +65,7 @@ mod tests {
     fn short_commands_quote_the_real_ones() {
         for info in ALL {
             for (name, short) in info.short_commands {
-                assert!(abbreviates(short, info.text_of(None, name)), "{}: {short:?}", info.name);
+                assert!(abbreviates(short, info.text_of(None, *name)), "{}: {short:?}", info.name);
             }
         }
         assert!(!abbreviates("SET … UPDATE", "update locks set token = null"), "the order counts");

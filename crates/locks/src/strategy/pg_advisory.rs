@@ -3,6 +3,7 @@
 
 use super::recipe::transitions;
 use super::{Anchor, Epochs, Info, LockAt, LockScope, Variant, epochs};
+use crate::event::CommandName;
 use crate::ids::Endpoint;
 
 pub const POOLED: &str = "pooled";
@@ -67,14 +68,14 @@ pub const INFO: Info = Info {
             text: "The lock function is called in the WHERE clause of a query with LIMIT 1: it takes a lock for every \
                    row that Postgres scans, not only for the row returned.",
             broken: true,
-            commands: &[("acquire", ACQUIRE_IN_WHERE)],
+            commands: &[(CommandName::Acquire, ACQUIRE_IN_WHERE)],
         },
         Variant {
             name: SHORT_KEY,
             text: "The key is a short hash of the name, so unrelated jobs block each other. This variant uses a 1-bit \
                    hash to force a collision. A 32-bit hash collides at tens of thousands of names.",
             broken: true,
-            commands: &[("acquire", ACQUIRE_SHORT), ("release", RELEASE_SHORT)],
+            commands: &[(CommandName::Acquire, ACQUIRE_SHORT), (CommandName::Release, RELEASE_SHORT)],
         },
     ],
     scope: LockScope::Schedule,
@@ -84,13 +85,16 @@ pub const INFO: Info = Info {
     uses: &[Endpoint::Postgres],
     transitions: transitions!(session, "the session has the lock", "another session has the lock"),
     commands: &[
-        ("acquire", ACQUIRE),
-        ("confirm", CONFIRM),
-        ("release", RELEASE),
-        ("mint", epochs::MINT),
-        ("publish", epochs::PUBLISH),
+        (CommandName::Acquire, ACQUIRE),
+        (CommandName::Confirm, CONFIRM),
+        (CommandName::Release, RELEASE),
+        (CommandName::Mint, epochs::MINT),
+        (CommandName::Publish, epochs::PUBLISH),
     ],
-    short_commands: &[("acquire", "SELECT … pg_try_\nadvisory_lock …"), ("release", "SELECT … pg_\nadvisory_unlock …")],
+    short_commands: &[
+        (CommandName::Acquire, "SELECT … pg_try_\nadvisory_lock …"),
+        (CommandName::Release, "SELECT … pg_\nadvisory_unlock …"),
+    ],
     listings: &[(
         None,
         &[

@@ -4,6 +4,7 @@
 
 use super::recipe::transitions;
 use super::{Anchor, Epochs, Info, LockAt, LockScope, Variant, epochs};
+use crate::event::CommandName;
 use crate::ids::Endpoint;
 
 pub const LIMIT_IN_SUBQUERY: &str = "limit-in-subquery";
@@ -52,14 +53,14 @@ pub const INFO: Info = Info {
                 plan that repeats the LIMIT 1 subquery for each row: all due slots are marked as done, but the job \
                 runs for only one of them.",
             broken: true,
-            commands: &[("acquire", ACQUIRE_IN)],
+            commands: &[(CommandName::Acquire, ACQUIRE_IN)],
         },
         Variant {
             name: READS_BEFORE_LOCK,
             text: "The slot is chosen first and locked afterwards, without checking its state again: a slot that \
                    was finished in between runs again.",
             broken: true,
-            commands: &[("look", LOOK), ("acquire", ACQUIRE_CHOSEN)],
+            commands: &[(CommandName::Look, LOOK), (CommandName::Acquire, ACQUIRE_CHOSEN)],
         },
     ],
     scope: LockScope::Slot,
@@ -69,16 +70,16 @@ pub const INFO: Info = Info {
     uses: &[Endpoint::Postgres],
     transitions: transitions!(session, "a due row is locked", "no due row is free"),
     commands: &[
-        ("ensure", ENSURE),
-        ("begin", BEGIN),
-        ("acquire", ACQUIRE),
-        ("confirm", CONFIRM),
-        ("release", COMMIT),
-        ("rollback", ROLLBACK),
-        ("mint", epochs::MINT),
-        ("publish", epochs::PUBLISH),
+        (CommandName::Ensure, ENSURE),
+        (CommandName::Begin, BEGIN),
+        (CommandName::Acquire, ACQUIRE),
+        (CommandName::Confirm, CONFIRM),
+        (CommandName::Release, COMMIT),
+        (CommandName::Rollback, ROLLBACK),
+        (CommandName::Mint, epochs::MINT),
+        (CommandName::Publish, epochs::PUBLISH),
     ],
-    short_commands: &[("acquire", "UPDATE …\nSKIP LOCKED …")],
+    short_commands: &[(CommandName::Acquire, "UPDATE …\nSKIP LOCKED …")],
     listings: &[(
         None,
         &[

@@ -4,6 +4,7 @@
 
 use super::recipe::transitions;
 use super::{Anchor, Epochs, Info, LockAt, LockScope, Variant, epochs};
+use crate::event::CommandName;
 use crate::ids::Endpoint;
 
 pub const LATEST_ONLY: &str = "latest-only";
@@ -94,34 +95,34 @@ pub const INFO: Info = Info {
             text: "A new slot replaces all slots still waiting in the queue, like a concurrency group in GitHub \
                    Actions.",
             broken: false,
-            commands: &[("ensure", ENSURE_LATEST)],
+            commands: &[(CommandName::Ensure, ENSURE_LATEST)],
         },
         Variant {
             name: BRPOP,
             text: "The worker pops the slot instead of moving it to the worker's own list. If the worker dies, the \
                 slot is lost, and the remaining deduplication key prevents the slot from being queued again.",
             broken: true,
-            commands: &[("acquire", POP)],
+            commands: &[(CommandName::Acquire, POP)],
         },
         Variant {
             name: REAPS_LIVE,
             text: "A worker counts as dead after two seconds, even if it still sends heartbeats: long jobs run twice.",
             broken: true,
-            commands: &[("reap", REAP_BY_AGE)],
+            commands: &[(CommandName::Reap, REAP_BY_AGE)],
         },
         Variant {
             name: UNLOCKS_AT_END,
             text: "The deduplication key is deleted when the slot is done: a replica whose timer fires late queues the \
                    slot again.",
             broken: true,
-            commands: &[("complete", COMPLETE_AND_UNLOCK)],
+            commands: &[(CommandName::Complete, COMPLETE_AND_UNLOCK)],
         },
         Variant {
             name: KEEPS_CONNECTION,
             text: "A worker times out, but leaves its blocking BLMOVE running in Redis: the next slot goes to that \
                    worker, which no longer reads the reply.",
             broken: true,
-            commands: &[("acquire", ACQUIRE_WAITING)],
+            commands: &[(CommandName::Acquire, ACQUIRE_WAITING)],
         },
     ],
     scope: LockScope::Slot,
@@ -136,18 +137,18 @@ pub const INFO: Info = Info {
         ("acquiring", "no answer: let the heartbeat expire", "idle")
     ),
     commands: &[
-        ("ensure", ENSURE),
-        ("begin", BEGIN),
-        ("reap", REAP),
-        ("acquire", ACQUIRE),
-        ("renew", RENEW),
-        ("complete", COMPLETE),
-        ("release", RELEASE),
-        ("rollback", RELEASE),
-        ("mint", epochs::MINT),
-        ("publish", epochs::PUBLISH),
+        (CommandName::Ensure, ENSURE),
+        (CommandName::Begin, BEGIN),
+        (CommandName::Reap, REAP),
+        (CommandName::Acquire, ACQUIRE),
+        (CommandName::Renew, RENEW),
+        (CommandName::Complete, COMPLETE),
+        (CommandName::Release, RELEASE),
+        (CommandName::Rollback, RELEASE),
+        (CommandName::Mint, epochs::MINT),
+        (CommandName::Publish, epochs::PUBLISH),
     ],
-    short_commands: &[("acquire", "LMOVE …"), ("complete", "…\n'DEL' …")],
+    short_commands: &[(CommandName::Acquire, "LMOVE …"), (CommandName::Complete, "…\n'DEL' …")],
     listings: &[(
         None,
         &[

@@ -4,6 +4,7 @@
 //! A failover, a restart or a clock jump of the node can lose the key, and the lock with it.
 
 use super::{Anchor, Commands, Epochs, Info, LockAt, LockScope, Variant, epochs, redis_keys};
+use crate::event::CommandName;
 use crate::ids::Endpoint;
 
 pub const WAIT_1: &str = "wait-1";
@@ -22,11 +23,11 @@ pub const LEAKS_CANCELLED: &str = "leaks-cancelled";
 pub const TWO_KEYS: &str = "two-keys";
 
 pub const COMMANDS: Commands = &[
-    ("acquire", redis_keys::SET),
-    ("renew", redis_keys::EXTEND_OWN),
-    ("release", redis_keys::DELETE_OWN),
-    ("mint", epochs::MINT_AND_READ),
-    ("publish", epochs::PUBLISH_IF_UNCHANGED),
+    (CommandName::Acquire, redis_keys::SET),
+    (CommandName::Renew, redis_keys::EXTEND_OWN),
+    (CommandName::Release, redis_keys::DELETE_OWN),
+    (CommandName::Mint, epochs::MINT_AND_READ),
+    (CommandName::Publish, epochs::PUBLISH_IF_UNCHANGED),
 ];
 
 const fn broken(name: &'static str, text: &'static str, commands: Commands) -> Variant {
@@ -42,29 +43,29 @@ pub const INFO: Info = Info {
             name: WAIT_1,
             text: "A grant counts only after Redis has replicated the key (WAIT 1). Otherwise the lock is released.",
             broken: false,
-            commands: &[("confirm", redis_keys::WAIT)],
+            commands: &[(CommandName::Confirm, redis_keys::WAIT)],
         },
         broken(
             PLAIN_DEL,
             "The release is a plain DEL: a replica whose lease has expired releases another replica's lock.",
-            &[("release", redis_keys::DELETE)],
+            &[(CommandName::Release, redis_keys::DELETE)],
         ),
         broken(
             LOOK_THEN_TAKE,
             "One command checks whether the key exists, and a second one sets it unconditionally: another replica \
              that checks between the two commands also gets the lock.",
-            &[("look", redis_keys::LOOK), ("acquire", redis_keys::OVERWRITE)],
+            &[(CommandName::Look, redis_keys::LOOK), (CommandName::Acquire, redis_keys::OVERWRITE)],
         ),
         broken(
             SETNX_EXPIRE,
             "SETNX creates the key, and a second command sets its expiry: a replica that dies in between leaves a lock \
              that never expires.",
-            &[("acquire", redis_keys::SET_WITHOUT_EXPIRY), ("expire", redis_keys::EXPIRE)],
+            &[(CommandName::Acquire, redis_keys::SET_WITHOUT_EXPIRY), (CommandName::Expire, redis_keys::EXPIRE)],
         ),
         broken(
             WHOLE_SECONDS,
             "The lease is rounded down to whole seconds: half a second becomes zero, which Redis refuses.",
-            &[("acquire", redis_keys::SET_SECONDS)],
+            &[(CommandName::Acquire, redis_keys::SET_SECONDS)],
         ),
         broken(
             NO_EVAL,
@@ -76,7 +77,7 @@ pub const INFO: Info = Info {
             HOST_TOKEN,
             "The token is the host name, and the lock is re-entrant for the same token: two processes on one host \
              both hold the lock.",
-            &[("acquire", redis_keys::SET_OR_SAME)],
+            &[(CommandName::Acquire, redis_keys::SET_OR_SAME)],
         ),
         broken(
             INSISTS,
@@ -105,7 +106,7 @@ pub const INFO: Info = Info {
             TWO_KEYS,
             "The release script also writes a second key to wake waiting replicas: Redis Cluster refuses the script \
              because the keys are in different hash slots, and the lock stays taken until it expires.",
-            &[("release", redis_keys::DELETE_OWN_AND_SIGNAL)],
+            &[(CommandName::Release, redis_keys::DELETE_OWN_AND_SIGNAL)],
         ),
     ],
     scope: LockScope::Schedule,
@@ -115,7 +116,7 @@ pub const INFO: Info = Info {
     uses: &[Endpoint::Redis(1)],
     transitions: super::lease::MINTING_TRANSITIONS,
     commands: COMMANDS,
-    short_commands: &[("release", "…\n'DEL' …")],
+    short_commands: &[(CommandName::Release, "…\n'DEL' …")],
     listings: &[
         (
             None,

@@ -3,6 +3,7 @@
 //! the requests and the possible drift of the nodes' clocks. Otherwise it releases the key on every node.
 
 use super::{Anchor, Commands, Epochs, Info, LockAt, LockScope, Variant, epochs, redis_keys};
+use crate::event::CommandName;
 use crate::ids::Endpoint;
 use crate::setup::{Setup, StrategyName};
 
@@ -17,11 +18,11 @@ pub const NODES: [Endpoint; 5] =
 pub const QUORUM: u8 = 3;
 
 pub const COMMANDS: Commands = &[
-    ("acquire", redis_keys::SET),
-    ("renew", redis_keys::EXTEND_OWN),
-    ("release", redis_keys::DELETE_OWN),
-    ("mint", epochs::MINT_AND_READ),
-    ("publish", epochs::PUBLISH_IF_UNCHANGED),
+    (CommandName::Acquire, redis_keys::SET),
+    (CommandName::Renew, redis_keys::EXTEND_OWN),
+    (CommandName::Release, redis_keys::DELETE_OWN),
+    (CommandName::Mint, epochs::MINT_AND_READ),
+    (CommandName::Publish, epochs::PUBLISH_IF_UNCHANGED),
 ];
 
 pub const INFO: Info = Info {
@@ -60,7 +61,7 @@ pub const INFO: Info = Info {
             name: PLAIN_DEL,
             text: "The release is a plain DEL: a replica whose lease has expired releases another replica's lock.",
             broken: true,
-            commands: &[("release", redis_keys::DELETE)],
+            commands: &[(CommandName::Release, redis_keys::DELETE)],
         },
     ],
     scope: LockScope::Schedule,
@@ -70,7 +71,7 @@ pub const INFO: Info = Info {
     uses: &NODES,
     transitions: super::lease::MINTING_TRANSITIONS,
     commands: COMMANDS,
-    short_commands: &[("acquire", "SET … NX")],
+    short_commands: &[(CommandName::Acquire, "SET … NX")],
     listings: &[(
         None,
         &[

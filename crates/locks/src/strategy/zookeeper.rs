@@ -7,6 +7,7 @@
 
 use super::recipe::transitions;
 use super::{Anchor, Epochs, Info, LockAt, LockScope, Variant, epochs};
+use crate::event::CommandName;
 use crate::ids::Endpoint;
 
 pub const CREATES_AGAIN: &str = "creates-again";
@@ -53,7 +54,7 @@ pub const INFO: Info = Info {
             text: "All waiting replicas watch the lock's parent node: every release wakes all of them, a thundering \
                    herd.",
             broken: true,
-            commands: &[("wait", WAIT_FOR_ANY)],
+            commands: &[(CommandName::Wait, WAIT_FOR_ANY)],
         },
     ],
     scope: LockScope::Schedule,
@@ -63,15 +64,15 @@ pub const INFO: Info = Info {
     uses: &[Endpoint::ZooKeeper],
     transitions: transitions!(lease, "this replica's node has the lowest sequence number", "watch the preceding node"),
     commands: &[
-        ("begin", CONNECT),
-        ("ensure", ENSURE),
-        ("acquire", ACQUIRE),
-        ("look", LOOK),
-        ("wait", WAIT),
-        ("renew", RENEW),
-        ("release", CLOSE),
-        ("rollback", CLOSE),
-        ("publish", epochs::PUBLISH),
+        (CommandName::Begin, CONNECT),
+        (CommandName::Ensure, ENSURE),
+        (CommandName::Acquire, ACQUIRE),
+        (CommandName::Look, LOOK),
+        (CommandName::Wait, WAIT),
+        (CommandName::Renew, RENEW),
+        (CommandName::Release, CLOSE),
+        (CommandName::Rollback, CLOSE),
+        (CommandName::Publish, epochs::PUBLISH),
     ],
     short_commands: &[],
     listings: &[(

@@ -15,7 +15,7 @@ const REQUESTS: &[(&str, Request)] = &[
 pub(super) fn write(call: &Call) -> String {
     let mut table = TomlTable::default();
     table.add("replica", quoted(&call.replica));
-    table.add("op", quoted(call.request.name()));
+    table.add("op", quoted(call.request.name().as_str()));
     if let Request::Acquire { lease_ms, .. } | Request::Renew { lease_ms } = call.request {
         table.add("lease_ms", lease_ms.to_string());
     }

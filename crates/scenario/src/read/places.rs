@@ -4,7 +4,7 @@ use super::node::Table;
 use super::problems::Problems;
 
 const TOP: [&str; 8] = ["schedule", "name", "title", "timed", "setup", "step", "expect", "homework"];
-const SETUP: [&str; 23] = [
+const SETUP: [&str; 24] = [
     "strategy",
     "lease_ms",
     "work_ms",

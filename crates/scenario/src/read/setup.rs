@@ -1,5 +1,6 @@
 //! Reads `[setup]`, `[setup.replica.*]`, `[setup.node.*]`, and the values of `set`.
 
+use locks::event::CommandName;
 use locks::ids::{Endpoint, SinkName};
 use locks::setup::{BROKEN_PARTS, Clock, Gated, Handler, NodeSetup, ReplicaSetup, Setup, SetupChange};
 
@@ -15,7 +16,17 @@ const ISOLATIONS: &[(&str, &str)] =
     &[("read committed", "read committed"), ("repeatable read", "repeatable read"), ("serializable", "serializable")];
 /// The store commands that the `gated` setting may list. Listing a command enables its gate. `release` has a
 /// gate by default, and listing it makes its retries stop there too.
-const OPTIONAL_GATES: [&str; 9] = ["renew", "release", "mint", "look", "ensure", "begin", "rollback", "reap", "wait"];
+const OPTIONAL_GATES: [CommandName; 9] = [
+    CommandName::Renew,
+    CommandName::Release,
+    CommandName::Mint,
+    CommandName::Look,
+    CommandName::Ensure,
+    CommandName::Begin,
+    CommandName::Rollback,
+    CommandName::Reap,
+    CommandName::Wait,
+];
 /// Values of the `mutant` setting (deliberate defects) that are reserved but not implemented yet.
 const RESERVED_PARTS: [&str; 1] = ["session/pooled"];
 /// The values of Redis' `maxmemory-policy`.
@@ -169,13 +180,17 @@ fn gated(node: &Node, problems: &mut Problems) -> Option<Gated> {
         Value::Bool(false) => Some(Gated::No),
         Value::List(items) if items.is_empty() => Some(Gated::Yes(Vec::new())),
         Value::List(_) => one_or_list(node, "gated", problems, |node, problems| {
-            let words = OPTIONAL_GATES.map(|name| (name, name));
+            let words = OPTIONAL_GATES.map(|name| (name.as_str(), name));
             Some(vec![word(node, "gated", &words, problems)?.to_owned()])
         })
         .map(Gated::Yes),
         _ => {
             let what = format!("`gated` must be `true`, `false` or a list of commands to stop at, not {}", node.kind());
-            problems.add(&node.span, what, format!("`true`, `false`, a list of {}", list(OPTIONAL_GATES)));
+            problems.add(
+                &node.span,
+                what,
+                format!("`true`, `false`, a list of {}", list(OPTIONAL_GATES.map(CommandName::as_str))),
+            );
             None
         }
     }

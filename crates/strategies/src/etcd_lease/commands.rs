@@ -1,5 +1,6 @@
 //! The requests of `etcd-lease`, and how each one changes the model of the waiting queue.
 
+use locks::event::CommandName;
 use locks::ids::{At, Token};
 use locks::strategy::etcd_lease::*;
 
@@ -43,14 +44,14 @@ impl Action for EtcdAction {
     fn wire(&self, Request { lock, token, .. }: &Request) -> Wire {
         let id = text(lease_id(token));
         let (name, text, params) = match *self {
-            Self::Grant { seconds } => ("begin", GRANT, vec![id, int(seconds)]),
-            Self::Acquire => ("acquire", ACQUIRE, vec![text(lock), text(token), id]),
-            Self::Look => ("look", LOOK, vec![text(lock), text(token)]),
-            Self::LookUnchecked => ("look", LOOK_UNCHECKED, vec![text(lock)]),
-            Self::Renew => ("renew", RENEW, vec![id]),
-            Self::Release => ("release", REVOKE, vec![id]),
-            Self::Rollback => ("rollback", REVOKE, vec![id]),
-            Self::DeleteAll => ("release", DELETE_ALL, vec![text(lock)]),
+            Self::Grant { seconds } => (CommandName::Begin, GRANT, vec![id, int(seconds)]),
+            Self::Acquire => (CommandName::Acquire, ACQUIRE, vec![text(lock), text(token), id]),
+            Self::Look => (CommandName::Look, LOOK, vec![text(lock), text(token)]),
+            Self::LookUnchecked => (CommandName::Look, LOOK_UNCHECKED, vec![text(lock)]),
+            Self::Renew => (CommandName::Renew, RENEW, vec![id]),
+            Self::Release => (CommandName::Release, REVOKE, vec![id]),
+            Self::Rollback => (CommandName::Rollback, REVOKE, vec![id]),
+            Self::DeleteAll => (CommandName::Release, DELETE_ALL, vec![text(lock)]),
         };
         Wire { name, language: Language::Etcd, text, params }
     }

@@ -1,5 +1,6 @@
 //! The Lease object, the requests of `k8s-lease`, and their effect on a model of etcd.
 
+use locks::event::CommandName;
 use locks::ids::At;
 use locks::strategy::k8s_lease::{LOOK, WRITE};
 use serde::{Deserialize, Serialize};
@@ -67,7 +68,7 @@ pub enum LeaseObjectAction {
     Look,
     /// Writes the Lease if its revision is still `revision`. `name` is `acquire`, `renew` or `release`.
     Write {
-        name: &'static str,
+        name: CommandName,
         revision: u64,
         spec: LeaseSpec,
     },
@@ -86,7 +87,7 @@ impl Action for LeaseObjectAction {
 
     fn wire(&self, request: &Request) -> Wire {
         let (name, text, params) = match self {
-            Self::Look => ("look", LOOK, vec![text(&request.lock)]),
+            Self::Look => (CommandName::Look, LOOK, vec![text(&request.lock)]),
             Self::Write { name, revision, spec } => {
                 (*name, WRITE, vec![text(&request.lock), int(*revision), text(LeaseObject::json(request, spec))])
             }

@@ -1,7 +1,7 @@
 //! `k8s-lease` as a [`Recipe`]. Between slots, the leader renews the Lease and the other replicas poll it. The leader
 //! also writes the Lease at the start of each slot, and uses that write's revision as the epoch.
 
-use locks::event::Why;
+use locks::event::{CommandName, Why};
 use locks::ids::{At, Endpoint, Token};
 use locks::setup::Setup;
 use locks::strategy::Info;
@@ -45,7 +45,7 @@ impl ElectionRecipe {
         has_expired || spec.holder_identity.is_empty() || self.is_leader()
     }
 
-    fn write(&self, name: &'static str, holder: &str) -> LeaseObjectAction {
+    fn write(&self, name: CommandName, holder: &str) -> LeaseObjectAction {
         let (revision, mut spec) = self.seen.clone();
         spec.renew_time = timestamp(self.wall_us);
         if !self.is_leader() {
@@ -116,7 +116,7 @@ impl Recipe for ElectionRecipe {
     fn next(&mut self, action: &LeaseObjectAction, answer: &AcquireResult) -> Next<LeaseObjectAction> {
         match self.observe(action, answer.reply, answer.now) {
             Some(true) => Next::Granted { since: answer.sent, epoch: Some(self.seen.0), slot: None },
-            Some(false) if self.may_write(answer.now) => Next::Send(self.write("acquire", &self.identity)),
+            Some(false) if self.may_write(answer.now) => Next::Send(self.write(CommandName::Acquire, &self.identity)),
             Some(false) => Next::Busy(Why::NotLeader),
             None => Next::after_error(answer.reply),
         }
@@ -127,7 +127,7 @@ impl Recipe for ElectionRecipe {
     }
 
     fn renew(&self) -> LeaseObjectAction {
-        self.write("renew", &self.identity)
+        self.write(CommandName::Renew, &self.identity)
     }
 
     fn read_renewal(&mut self, action: &LeaseObjectAction, reply: &Reply, now: At) -> Renewal {
@@ -149,7 +149,8 @@ impl Recipe for ElectionRecipe {
     }
 
     fn resign(&self, is_working: bool) -> Option<LeaseObjectAction> {
-        (self.is_leader() && (!is_working || self.variant == Some(RELEASES_FIRST))).then(|| self.write("release", ""))
+        (self.is_leader() && (!is_working || self.variant == Some(RELEASES_FIRST)))
+            .then(|| self.write(CommandName::Release, ""))
     }
 
     fn set_wall_clock(&mut self, wall_us: i64) {

@@ -1,5 +1,7 @@
 //! Tests of `lock_at_least_ms`. Attempts start at 1000 ms, with a lease of 3000 ms and a minimum of 2000 ms.
 
+use locks::event::CommandName;
+
 use crate::pg_lease::PgLease;
 use crate::redis_set_nx::RedisSetNx;
 use crate::redlock::Redlock;
@@ -33,7 +35,7 @@ fn after_job<S: Strategy>(variant: Option<&'static str>, end: u64) -> Store<S> {
     driver.effect_sent();
     driver.answered(EffectAnswer::Accepted);
     driver.left();
-    assert_eq!(driver.last_command().name, "release");
+    assert_eq!(driver.last_command().name, CommandName::Release);
     serve(&mut driver, &mut store, answered);
     assert_eq!(driver.strategy.state(), "idle", "the replica does not wait for the minimum");
     store

@@ -1,5 +1,6 @@
 //! Adapts each strategy's commands to the model checker, and injects faults into the modelled stores.
 
+use locks::event::CommandName;
 use locks::ids::{At, Endpoint};
 
 use crate::contract::{Op, Param, Reply, Session};
@@ -43,9 +44,9 @@ pub trait ModelCommand: Op {
             _ => false,
         };
         match self.wire().name {
-            "acquire" | "rescue" if took_effect => LockChange::Granted,
-            "renew" if took_effect => LockChange::Extended,
-            "release" | "complete" if took_effect => LockChange::Released,
+            CommandName::Acquire | CommandName::Rescue if took_effect => LockChange::Granted,
+            CommandName::Renew if took_effect => LockChange::Extended,
+            CommandName::Release | CommandName::Complete if took_effect => LockChange::Released,
             _ => LockChange::None,
         }
     }

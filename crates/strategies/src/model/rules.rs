@@ -11,6 +11,7 @@
 //! replica a vote.
 
 use locks::action::Direction;
+use locks::event::CommandName;
 use locks::guard::{SinkState, rejects};
 use locks::ids::{AttemptId, Endpoint};
 use locks::setup::{Handler, Setup};
@@ -144,7 +145,7 @@ where
         let replica = &mut world.replicas[r];
         match output {
             Output::Send { command, to, op, .. } if !self.reaches(r, to) => {
-                let no = if op.wire().name == "acquire" { Param::Null } else { Param::Int(0) };
+                let no = if op.wire().name == CommandName::Acquire { Param::Null } else { Param::Int(0) };
                 self.feed(world, r, Input::Reply { command, sent: now, reply: Reply::Redis(no) });
             }
             Output::Send { command, to, op, .. } if !self.reaches(1 - r, to) => {

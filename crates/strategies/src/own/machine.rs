@@ -1,7 +1,7 @@
 //! Uses a lock library as an ordinary program would: one call at a time, without timeouts or retries. The lock is
 //! trusted until its deadline, or until the adapter reports it lost.
 
-use locks::event::Why;
+use locks::event::{CommandName, Why};
 use locks::ids::{At, AttemptId, CommandId, Endpoint, LockName, Token};
 use locks::machine::Outcome;
 use locks::setup::Setup;
@@ -31,10 +31,10 @@ impl Op for Request {
         let int = |ms: &u64| Param::Int(ms.cast_signed());
         let (name, text, lock, mut params) = match self {
             Request::Acquire { lock, lease_ms, wait_ms, renew } => {
-                ("acquire", protocol::ACQUIRE, lock, vec![int(lease_ms), int(wait_ms), Param::Bool(*renew)])
+                (CommandName::Acquire, protocol::ACQUIRE, lock, vec![int(lease_ms), int(wait_ms), Param::Bool(*renew)])
             }
-            Request::Renew { lock, lease_ms } => ("renew", protocol::RENEW, lock, vec![int(lease_ms)]),
-            Request::Release { lock } => ("release", protocol::RELEASE, lock, Vec::new()),
+            Request::Renew { lock, lease_ms } => (CommandName::Renew, protocol::RENEW, lock, vec![int(lease_ms)]),
+            Request::Release { lock } => (CommandName::Release, protocol::RELEASE, lock, Vec::new()),
             Request::Publish(statement) => return statement.wire(),
         };
         params.insert(0, Param::Text(lock.clone()));
@@ -70,7 +70,7 @@ struct OwnAttempt {
     phase: Phase,
     grant: Grant,
     /// The name of the request in flight, such as `acquire`.
-    pending: Option<&'static str>,
+    pending: Option<CommandName>,
     /// The duration of the granted lease, which can differ from the requested duration.
     lease_ms: u64,
     renew_at: Option<At>,
@@ -167,9 +167,9 @@ impl OwnLock {
         match (&mut attempt.phase, input) {
             (_, Input::Reply { command, sent, reply }) if *command == self.last_command => match attempt.pending.take()
             {
-                Some("acquire") => self.acquired(attempt, now, reply, out),
-                Some("publish") => self.published(attempt, reply, out),
-                Some("renew") => attempt.renewed(*sent, reply, out),
+                Some(CommandName::Acquire) => self.acquired(attempt, now, reply, out),
+                Some(CommandName::Publish) => self.published(attempt, reply, out),
+                Some(CommandName::Renew) => attempt.renewed(*sent, reply, out),
                 // A release that was never sent is tried again. Any other reply completes the release.
                 Some(_) if *reply != Reply::NotSent => attempt.phase = Phase::Settling,
                 _ => {}

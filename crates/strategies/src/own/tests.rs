@@ -1,3 +1,4 @@
+use locks::event::CommandName;
 use locks::guard::Guard;
 use locks::ids::{At, AttemptId, Token};
 use locks::setup::Setup;
@@ -68,8 +69,8 @@ proptest! {
                     Output::Send { command, op, .. } => {
                         assert!(!pending.iter().any(|input| matches!(input, Input::Reply { .. })));
                         let name = op.wire().name;
-                        held += i32::from(name == "acquire" && choice % 6 > 1) - i32::from(name == "release");
-                        pending.push(Input::Reply { command, sent: now, reply: reply(name, choice, now) });
+                        held += i32::from(name == CommandName::Acquire && choice % 6 > 1) - i32::from(name == CommandName::Release);
+                        pending.push(Input::Reply { command, sent: now, reply: reply(name.as_str(), choice, now) });
                     }
                     Output::Enter { attempt, .. } => { assert_eq!(held, 1); pending.push(Input::Entered { attempt }) }
                     Output::Effect { attempt, .. } => pending.push(Input::EffectSent { attempt }),

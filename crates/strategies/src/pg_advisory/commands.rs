@@ -1,5 +1,6 @@
 //! The statements of `pg-advisory`, and their effect on a model of one advisory lock.
 
+use locks::event::CommandName;
 use locks::ids::At;
 use locks::strategy::pg_advisory::CONFIRM;
 
@@ -75,9 +76,9 @@ impl Action for AdvisoryAction {
 
     fn wire(&self, request: &Request) -> Wire {
         let (name, text, params) = match *self {
-            Self::Acquire { sql, idle_ms } => ("acquire", sql, vec![text(&request.lock), text(idle_ms)]),
-            Self::Confirm { .. } => ("confirm", CONFIRM, Vec::new()),
-            Self::Release { sql, .. } => ("release", sql, vec![text(&request.lock)]),
+            Self::Acquire { sql, idle_ms } => (CommandName::Acquire, sql, vec![text(&request.lock), text(idle_ms)]),
+            Self::Confirm { .. } => (CommandName::Confirm, CONFIRM, Vec::new()),
+            Self::Release { sql, .. } => (CommandName::Release, sql, vec![text(&request.lock)]),
             Self::Pooled(ref action) => return action.wire(request),
         };
         Wire { name, language: Language::Sql, text, params }

@@ -1,6 +1,6 @@
 //! `pg-advisory` as a [`Recipe`]. A waiting replica polls for the lock, and never blocks in Postgres.
 
-use locks::event::Why;
+use locks::event::{CommandName, Why};
 use locks::ids::{At, Endpoint};
 use locks::setup::Setup;
 use locks::strategy::Info;
@@ -37,13 +37,19 @@ impl Recipe for AdvisoryRecipe {
     }
 
     fn sessions(&self) -> Vec<SessionSpec> {
-        let own = lock_session(Endpoint::Postgres, INFO.texts(self.variant, &["acquire", "confirm", "release"]));
+        let own = lock_session(
+            Endpoint::Postgres,
+            INFO.texts(self.variant, &[CommandName::Acquire, CommandName::Confirm, CommandName::Release]),
+        );
         let pool = (self.variant == Some(POOLED)).then(|| SessionSpec { session: POOL, ..own.clone() });
         [own].into_iter().chain(pool).collect()
     }
 
     fn start(&mut self) -> AdvisoryAction {
-        self.routed(AdvisoryAction::Acquire { sql: INFO.text_of(self.variant, "acquire"), idle_ms: self.idle_ms })
+        self.routed(AdvisoryAction::Acquire {
+            sql: INFO.text_of(self.variant, CommandName::Acquire),
+            idle_ms: self.idle_ms,
+        })
     }
 
     fn retry(&mut self, _: At, _: u64) -> AdvisoryAction {
@@ -68,7 +74,7 @@ impl Recipe for AdvisoryRecipe {
 
     fn release(&self, ending: Ending) -> Option<AdvisoryAction> {
         let session = if self.variant == Some(POOLED) { POOL } else { LOCK };
-        let sql = INFO.text_of(self.variant, "release");
+        let sql = INFO.text_of(self.variant, CommandName::Release);
         (ending != Ending::NotGranted).then(|| self.routed(AdvisoryAction::Release { sql, session }))
     }
 

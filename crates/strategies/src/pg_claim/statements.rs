@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use locks::event::CommandName;
 use locks::ids::{At, AttemptId, LockName, Token};
 use locks::strategy::pg_claim::sql;
 
@@ -203,33 +204,33 @@ impl Op for ClaimStatement {
     fn wire(&self) -> Wire {
         let mut params = vec![text(&self.slot)];
         let (name, sql) = match &self.action {
-            ClaimAction::Look => ("look", sql::LOOK),
+            ClaimAction::Look => (CommandName::Look, sql::LOOK),
             ClaimAction::Claim { by, version } => {
                 params.extend(claimer_params(by));
                 params.extend(version.map(int));
-                ("acquire", if version.is_some() { sql::CLAIM } else { sql::CLAIM_BY_ID })
+                (CommandName::Acquire, if version.is_some() { sql::CLAIM } else { sql::CLAIM_BY_ID })
             }
             ClaimAction::Rescue { by, version } => {
                 params.extend(claimer_params(by));
                 params.push(int(*version));
-                ("rescue", sql::RESCUE)
+                (CommandName::Rescue, sql::RESCUE)
             }
             ClaimAction::Renew { version } => {
                 params.push(int(*version));
-                ("renew", sql::RENEW)
+                (CommandName::Renew, sql::RENEW)
             }
             ClaimAction::Key { version } => {
                 params.push(int(*version));
-                ("key", sql::KEY)
+                (CommandName::Key, sql::KEY)
             }
             ClaimAction::Complete { how, version, check } => {
                 params.push(text(SlotState::Ended(*how).name()));
                 params.extend((*check != CompletionCheck::Nothing).then(|| int(*version)));
-                ("complete", check.sql())
+                (CommandName::Complete, check.sql())
             }
             ClaimAction::Release { version } => {
                 params.push(int(*version));
-                ("release", sql::RELEASE)
+                (CommandName::Release, sql::RELEASE)
             }
         };
         Wire { name, language: Language::Sql, text: sql, params }

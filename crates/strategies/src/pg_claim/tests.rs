@@ -289,7 +289,9 @@ fn cancel_releases_the_claim() {
 
 /// Applies the named commands, as the driver last sent them, to the store model. Returns each command's row count.
 fn affected_rows(store: &mut ClaimTables, driver: &FakeDriver<PgClaim>, names: &[&str]) -> Vec<u64> {
-    let of = |name: &&str| driver.sent.iter().rev().find(|(_, _, op)| op.wire().name == *name).expect("it was sent");
+    let of = |name: &&str| {
+        driver.sent.iter().rev().find(|(_, _, op)| op.wire().name.as_str() == *name).expect("it was sent")
+    };
     let affected = |reply| match reply {
         Reply::Rows { affected, .. } => affected,
         other => panic!("{other:?}"),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use locks::event::CommandName;
 use locks::ids::{At, AttemptId, LockName, Token};
 
 use crate::contract::{Language, Op, Param, Reply, Wire};
@@ -67,16 +68,16 @@ impl Op for LeaseStatement {
         let name = match &self.action {
             LeaseAction::Acquire { owner, lease_ms, .. } => {
                 params.extend([text(&owner.to_string()), ms(*lease_ms)]);
-                "acquire"
+                CommandName::Acquire
             }
             LeaseAction::Renew { lease_ms } => {
                 params.push(ms(*lease_ms));
-                "renew"
+                CommandName::Renew
             }
-            LeaseAction::Release => "release",
+            LeaseAction::Release => CommandName::Release,
             LeaseAction::ReleaseAfter { rest_ms } => {
                 params.push(ms(*rest_ms));
-                "release"
+                CommandName::Release
             }
         };
         params.extend(self.replica_clock.map(|_| Param::WallClock));

@@ -1,5 +1,6 @@
 //! The statements of `pg-lease` and its variants, run on the model of the store.
 
+use locks::event::CommandName;
 use locks::setup::Clock;
 
 use super::{LeaseStatement, LeaseTables, PgLease};
@@ -152,7 +153,9 @@ fn pages_show_the_sql_that_is_sent() {
     let info = PgLease::info();
     for variant in info.variants.iter().map(Some).chain([None]) {
         let prepared = PgLease::new(&setup(), variant.map(|variant| variant.name), "h").sessions().remove(0).prepare;
-        let shown: Vec<_> = ["acquire", "renew", "release"].map(|name| info.command(variant, name).unwrap()).to_vec();
+        let shown: Vec<_> = [CommandName::Acquire, CommandName::Renew, CommandName::Release]
+            .map(|name| info.command(variant, name).unwrap())
+            .to_vec();
         assert_eq!(prepared, shown, "{variant:?}");
     }
 }

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use locks::event::CommandName;
 use locks::ids::{At, LockName};
 use locks::strategy::pg_row_lock::sql;
 
@@ -83,17 +84,17 @@ impl Op for RowLockStatement {
     fn wire(&self) -> Wire {
         let name = || vec![Param::Text(self.lock.clone())];
         let (command, text, params) = match &self.action {
-            RowLockAction::Ensure => ("ensure", sql::ENSURE, name()),
+            RowLockAction::Ensure => (CommandName::Ensure, sql::ENSURE, name()),
             RowLockAction::Begin { repeatable, .. } => {
-                ("begin", if *repeatable { sql::BEGIN_REPEATABLE } else { sql::BEGIN }, Vec::new())
+                (CommandName::Begin, if *repeatable { sql::BEGIN_REPEATABLE } else { sql::BEGIN }, Vec::new())
             }
             RowLockAction::Acquire { waits } => {
-                ("acquire", if *waits { sql::ACQUIRE_WAITING } else { sql::ACQUIRE }, name())
+                (CommandName::Acquire, if *waits { sql::ACQUIRE_WAITING } else { sql::ACQUIRE }, name())
             }
-            RowLockAction::Confirm => ("confirm", sql::CONFIRM, name()),
-            RowLockAction::Commit => ("release", sql::COMMIT, Vec::new()),
-            RowLockAction::Undo => ("release", sql::ROLLBACK, Vec::new()),
-            RowLockAction::Rollback => ("rollback", sql::ROLLBACK, Vec::new()),
+            RowLockAction::Confirm => (CommandName::Confirm, sql::CONFIRM, name()),
+            RowLockAction::Commit => (CommandName::Release, sql::COMMIT, Vec::new()),
+            RowLockAction::Undo => (CommandName::Release, sql::ROLLBACK, Vec::new()),
+            RowLockAction::Rollback => (CommandName::Rollback, sql::ROLLBACK, Vec::new()),
             RowLockAction::Epoch(statement) => return statement.wire(),
         };
         Wire { name: command, language: Language::Sql, text, params }

@@ -1,5 +1,6 @@
 //! Tests that `pg-row-lock` behaves correctly, and that each broken variant shows its defect.
 
+use locks::event::CommandName;
 use locks::ids::SinkName;
 
 use super::{PgRowLock, RowLockTables};
@@ -190,7 +191,7 @@ fn epoch_is_minted_before_the_lock_and_published_after_it_on_a_second_session() 
     driver.reply(rows(0));
     match &driver.reply(rows(1))[..] {
         [Output::Send { op, session, .. }] => {
-            assert_eq!(op.wire().name, "publish");
+            assert_eq!(op.wire().name, CommandName::Publish);
             assert_eq!(*session, Session("epochs"));
         }
         other => panic!("{other:?}"),

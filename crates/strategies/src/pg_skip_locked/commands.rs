@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use locks::event::CommandName;
 use locks::ids::{At, Slot};
 use locks::strategy::pg_skip_locked::*;
 
@@ -67,15 +68,17 @@ impl Action for JobAction {
 
     fn wire(&self, Request { slot, .. }: &Request) -> Wire {
         let (name, text, params) = match self {
-            Self::Ensure => ("ensure", ENSURE, vec![text(slot), text(&slot.schedule), Param::Int(slot.fire_ms)]),
-            Self::Begin { .. } => ("begin", BEGIN, Vec::new()),
-            Self::Look => ("look", LOOK, vec![text(&slot.schedule)]),
-            Self::Acquire { sql } => ("acquire", *sql, vec![text(&slot.schedule)]),
-            Self::AcquireChosen(chosen) => ("acquire", ACQUIRE_CHOSEN, vec![text(chosen)]),
-            Self::Confirm => ("confirm", CONFIRM, Vec::new()),
-            Self::Commit => ("release", COMMIT, Vec::new()),
-            Self::Undo => ("release", ROLLBACK, Vec::new()),
-            Self::Rollback => ("rollback", ROLLBACK, Vec::new()),
+            Self::Ensure => {
+                (CommandName::Ensure, ENSURE, vec![text(slot), text(&slot.schedule), Param::Int(slot.fire_ms)])
+            }
+            Self::Begin { .. } => (CommandName::Begin, BEGIN, Vec::new()),
+            Self::Look => (CommandName::Look, LOOK, vec![text(&slot.schedule)]),
+            Self::Acquire { sql } => (CommandName::Acquire, *sql, vec![text(&slot.schedule)]),
+            Self::AcquireChosen(chosen) => (CommandName::Acquire, ACQUIRE_CHOSEN, vec![text(chosen)]),
+            Self::Confirm => (CommandName::Confirm, CONFIRM, Vec::new()),
+            Self::Commit => (CommandName::Release, COMMIT, Vec::new()),
+            Self::Undo => (CommandName::Release, ROLLBACK, Vec::new()),
+            Self::Rollback => (CommandName::Rollback, ROLLBACK, Vec::new()),
         };
         Wire { name, language: Language::Sql, text, params }
     }

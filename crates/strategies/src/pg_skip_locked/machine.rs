@@ -1,6 +1,6 @@
 //! The [`Recipe`] of `pg-skip-locked`: which statement follows each reply.
 
-use locks::event::Why;
+use locks::event::{CommandName, Why};
 use locks::ids::{At, Endpoint};
 use locks::setup::Setup;
 use locks::strategy::Info;
@@ -45,7 +45,18 @@ impl Recipe for JobRecipe {
         if self.variant == Some(LIMIT_IN_SUBQUERY) {
             settings.extend(OTHER_PLANS.map(|name| (name, "off".to_owned())));
         }
-        let texts = INFO.texts(self.variant, &["ensure", "begin", "look", "acquire", "confirm", "release", "rollback"]);
+        let texts = INFO.texts(
+            self.variant,
+            &[
+                CommandName::Ensure,
+                CommandName::Begin,
+                CommandName::Look,
+                CommandName::Acquire,
+                CommandName::Confirm,
+                CommandName::Release,
+                CommandName::Rollback,
+            ],
+        );
         vec![SessionSpec { settings, ..lock_session(Endpoint::Postgres, texts) }]
     }
 
@@ -71,7 +82,9 @@ impl Recipe for JobRecipe {
         Next::Send(match (action, slot) {
             (JobAction::Ensure, _) => JobAction::Begin { idle_ms: self.idle_ms },
             (JobAction::Begin { .. }, _) if self.variant == Some(READS_BEFORE_LOCK) => JobAction::Look,
-            (JobAction::Begin { .. }, _) => JobAction::Acquire { sql: INFO.text_of(self.variant, "acquire") },
+            (JobAction::Begin { .. }, _) => {
+                JobAction::Acquire { sql: INFO.text_of(self.variant, CommandName::Acquire) }
+            }
             (JobAction::Rollback, _) => return Next::Busy(Why::NoDueSlot),
             (JobAction::Look, Some(slot)) => JobAction::AcquireChosen(slot),
             (_, slot @ Some(_)) => return Next::Granted { since: answer.sent, epoch: None, slot },

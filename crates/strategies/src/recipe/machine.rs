@@ -1,7 +1,7 @@
 //! The state of [`RecipeMachine`], and its behaviour between attempts. The modules `acquire` and `hold` handle an
 //! attempt.
 
-use locks::event::Why;
+use locks::event::{CommandName, Why};
 use locks::ids::{At, CommandId, Endpoint, SinkName};
 use locks::machine::Outcome;
 use locks::setup::Setup;
@@ -133,7 +133,7 @@ impl<R: Recipe> Strategy for RecipeMachine<R> {
     }
 
     fn state(&self) -> &'static str {
-        let is_waiting = || self.in_flight.as_ref().is_none_or(|command| command.wire().name == "wait");
+        let is_waiting = || self.in_flight.as_ref().is_none_or(|command| command.wire().name == CommandName::Wait);
         match self.attempt.as_ref().map(|attempt| &attempt.phase) {
             None => "idle",
             Some(Phase::Acquiring) if is_waiting() => "waiting",

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use locks::event::CommandName;
 use locks::ids::{At, Slot, Token};
 use locks::strategy::redis_queue::*;
 
@@ -73,27 +74,32 @@ impl Action for QueueAction {
         let (queue, workers, unique) = (key("queue"), key("workers"), key(&format!("unique:{}", slot.fire_ms)));
         let (alive, working, token) = (key(&format!("alive:{token}")), key(&format!("working:{token}")), text(token));
         let (name, language, text, params) = match *self {
-            Self::Ensure { replaces } => {
-                ("ensure", Lua, if replaces { ENSURE_LATEST } else { ENSURE }, vec![unique, queue, text(slot)])
-            }
-            Self::Begin { lease_ms } => ("begin", Lua, BEGIN, vec![workers, alive, token, int(lease_ms)]),
+            Self::Ensure { replaces } => (
+                CommandName::Ensure,
+                Lua,
+                if replaces { ENSURE_LATEST } else { ENSURE },
+                vec![unique, queue, text(slot)],
+            ),
+            Self::Begin { lease_ms } => (CommandName::Begin, Lua, BEGIN, vec![workers, alive, token, int(lease_ms)]),
             Self::Reap { by_age } => {
                 let script = if by_age { REAP_BY_AGE } else { REAP };
-                ("reap", Lua, script, vec![workers, queue, key("alive:"), key("working:")])
+                (CommandName::Reap, Lua, script, vec![workers, queue, key("alive:"), key("working:")])
             }
-            Self::Acquire => ("acquire", Redis, ACQUIRE, vec![queue, working]),
+            Self::Acquire => (CommandName::Acquire, Redis, ACQUIRE, vec![queue, working]),
             Self::AcquireWaiting { wait_ms } => {
                 let seconds = format!("{}.{:03}", wait_ms / 1000, wait_ms % 1000);
-                ("acquire", Redis, ACQUIRE_WAITING, vec![queue, working, text(seconds)])
+                (CommandName::Acquire, Redis, ACQUIRE_WAITING, vec![queue, working, text(seconds)])
             }
-            Self::Pop => ("acquire", Redis, POP, vec![queue]),
-            Self::Renew { lease_ms } => ("renew", Redis, RENEW, vec![alive, token, int(lease_ms)]),
-            Self::Complete { unlocks: false } => ("complete", Lua, COMPLETE, vec![workers, alive, working, token]),
+            Self::Pop => (CommandName::Acquire, Redis, POP, vec![queue]),
+            Self::Renew { lease_ms } => (CommandName::Renew, Redis, RENEW, vec![alive, token, int(lease_ms)]),
+            Self::Complete { unlocks: false } => {
+                (CommandName::Complete, Lua, COMPLETE, vec![workers, alive, working, token])
+            }
             Self::Complete { unlocks: true } => {
-                ("complete", Lua, COMPLETE_AND_UNLOCK, vec![workers, alive, working, unique, token])
+                (CommandName::Complete, Lua, COMPLETE_AND_UNLOCK, vec![workers, alive, working, unique, token])
             }
-            Self::Release => ("release", Lua, RELEASE, vec![workers, alive, working, queue, token]),
-            Self::Rollback => ("rollback", Lua, RELEASE, vec![workers, alive, working, queue, token]),
+            Self::Release => (CommandName::Release, Lua, RELEASE, vec![workers, alive, working, queue, token]),
+            Self::Rollback => (CommandName::Rollback, Lua, RELEASE, vec![workers, alive, working, queue, token]),
         };
         Wire { name, language, text, params }
     }

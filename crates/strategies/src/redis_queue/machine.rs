@@ -1,6 +1,6 @@
 //! The [`Recipe`] of `redis-queue`: which command follows each reply.
 
-use locks::event::Why;
+use locks::event::{CommandName, Why};
 use locks::ids::{At, Endpoint};
 use locks::setup::Setup;
 use locks::strategy::Info;
@@ -47,7 +47,10 @@ impl Recipe for QueueRecipe {
     }
 
     fn sessions(&self) -> Vec<SessionSpec> {
-        let scripts = INFO.texts(self.variant, &["ensure", "begin", "reap", "complete", "release"]);
+        let scripts = INFO.texts(
+            self.variant,
+            &[CommandName::Ensure, CommandName::Begin, CommandName::Reap, CommandName::Complete, CommandName::Release],
+        );
         vec![SessionSpec { needs_all_keys: true, ..lock_session(Endpoint::Redis(1), scripts) }]
     }
 

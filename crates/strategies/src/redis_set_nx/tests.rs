@@ -1,6 +1,8 @@
 //! Tests the parts of `redis-set-nx` that other lease strategies lack: generating epochs, waiting for replication, and
 //! its broken variants. The tests in `lease` cover the shared state machine.
 
+use locks::event::CommandName;
+
 use super::RedisSetNx;
 use crate::redis_keys::{KeyLockCommand, KeyLockModel};
 use crate::testing::*;
@@ -27,7 +29,7 @@ fn commands(variant: Option<&'static str>, tokens: &[&str], name: &str) -> Vec<K
         driver.entered();
         driver.work_ended(WorkEnd::Failed);
         driver.left();
-        driver.sent.iter().find(|(_, _, op)| op.wire().name == name).expect("it is sent").2.clone()
+        driver.sent.iter().find(|(_, _, op)| op.wire().name.as_str() == name).expect("it is sent").2.clone()
     };
     tokens.iter().map(one).collect()
 }
@@ -302,7 +304,8 @@ fn scripts_use_one_key_and_are_loaded_first() {
                 let two = variant == Some("two-keys") && name == "release";
                 assert_eq!((keys, named), if two { (2, 2) } else { (1, 1) }, "{variant:?}: {name}");
             }
-            let shown = RedisSetNx::info().command(RedisSetNx::info().variant(variant.unwrap_or("")), name);
+            let shown = RedisSetNx::info()
+                .command(RedisSetNx::info().variant(variant.unwrap_or("")), CommandName::named(name).unwrap());
             assert_eq!(shown, Some(wire.text), "{variant:?}");
         }
     }

@@ -1,6 +1,7 @@
 //! Converts a counterexample into sentences for the user, and into a scenario that replays it on real stores.
 
 use locks::action::{Action, Advance, Fire, NodeAction, Wait};
+use locks::event::CommandName;
 use locks::guard::Guard;
 use locks::harm::Harm;
 use locks::ids::{Endpoint, Gate};
@@ -144,15 +145,15 @@ fn ending(gate: &Gate, outcome: Option<Outcome>) -> String {
         Gate::Enter => "start the work",
         Gate::Effect => "pay",
         Gate::Leave => "leave its critical section",
-        Gate::Send(command) => match command.as_deref() {
-            Some("acquire") => "ask for the lock",
-            Some("release") => "release the lock",
-            Some("publish") => "publish its epoch",
-            Some("complete") => "mark the slot as done",
-            Some("rescue") => "take over the expired claim",
-            Some("key") => "write the slot's idempotency key",
-            Some("expire") => "set the expiry of its lock",
-            Some("confirm") => "confirm its lock",
+        Gate::Send(command) => match command {
+            Some(CommandName::Acquire) => "ask for the lock",
+            Some(CommandName::Release) => "release the lock",
+            Some(CommandName::Publish) => "publish its epoch",
+            Some(CommandName::Complete) => "mark the slot as done",
+            Some(CommandName::Rescue) => "take over the expired claim",
+            Some(CommandName::Key) => "write the slot's idempotency key",
+            Some(CommandName::Expire) => "set the expiry of its lock",
+            Some(CommandName::Confirm) => "confirm its lock",
             _ => "send its next command",
         },
     };

@@ -2,6 +2,7 @@
 //! scenario does. Messages arrive at once, except for commands that wait at a closed gate. Time passes only while a
 //! replica works, waits or is paused.
 
+use locks::event::CommandName;
 use locks::guard::{SinkState, rejects};
 use locks::ids::{At, Gate, Slot, Token};
 use locks::setup::Setup;
@@ -119,7 +120,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
             Position::AtEnter { .. } => self.work(rules, r)?,
             Position::AtEffect { .. } if is_ledger_locked => return None,
             Position::AtEffect { epoch, within } => self.pay(rules, r, epoch, within.is_some()),
-            _ if is_ledger_locked && self.gate(rules, r) == Some(Gate::Send(Some("publish".to_owned()))) => {
+            _ if is_ledger_locked && self.gate(rules, r) == Some(Gate::Send(Some(CommandName::Publish))) => {
                 return None;
             }
             _ => self.commands_at_gate(r).into_iter().for_each(|id| self.deliver(rules, id)),
@@ -243,7 +244,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
                 self.activities.push(Activity::Commits);
             }
             // The search assumes instant replication, so `confirm` sees a standby that is up to date.
-            self.world.standby = (op.wire().name == "confirm").then(|| self.world.store.clone());
+            self.world.standby = (op.wire().name == CommandName::Confirm).then(|| self.world.store.clone());
         }
         rules.arrive(&mut self.world, id, message);
         self.world.standby = None;

@@ -1,5 +1,6 @@
 //! The requests of `zookeeper`, and how each one changes the model of the waiting queue.
 
+use locks::event::CommandName;
 use locks::ids::{At, Token};
 use locks::strategy::zookeeper::*;
 
@@ -41,15 +42,15 @@ impl Action for ZnodeAction {
 
     fn wire(&self, Request { lock, token, .. }: &Request) -> Wire {
         let (name, text, params) = match self {
-            Self::Connect { timeout_ms } => ("begin", CONNECT, vec![int(*timeout_ms)]),
-            Self::Ensure => ("ensure", ENSURE, vec![text(lock)]),
-            Self::Acquire => ("acquire", ACQUIRE, vec![text(lock), text(token)]),
-            Self::Look => ("look", LOOK, vec![text(lock)]),
-            Self::Wait { node, wait_ms } => ("wait", WAIT, vec![text(lock), text(node), int(*wait_ms)]),
-            Self::WaitForAny { wait_ms } => ("wait", WAIT_FOR_ANY, vec![text(lock), int(*wait_ms)]),
-            Self::Renew { node } => ("renew", RENEW, vec![text(lock), text(node)]),
-            Self::Release => ("release", CLOSE, Vec::new()),
-            Self::Rollback => ("rollback", CLOSE, Vec::new()),
+            Self::Connect { timeout_ms } => (CommandName::Begin, CONNECT, vec![int(*timeout_ms)]),
+            Self::Ensure => (CommandName::Ensure, ENSURE, vec![text(lock)]),
+            Self::Acquire => (CommandName::Acquire, ACQUIRE, vec![text(lock), text(token)]),
+            Self::Look => (CommandName::Look, LOOK, vec![text(lock)]),
+            Self::Wait { node, wait_ms } => (CommandName::Wait, WAIT, vec![text(lock), text(node), int(*wait_ms)]),
+            Self::WaitForAny { wait_ms } => (CommandName::Wait, WAIT_FOR_ANY, vec![text(lock), int(*wait_ms)]),
+            Self::Renew { node } => (CommandName::Renew, RENEW, vec![text(lock), text(node)]),
+            Self::Release => (CommandName::Release, CLOSE, Vec::new()),
+            Self::Rollback => (CommandName::Rollback, CLOSE, Vec::new()),
         };
         Wire { name, language: Language::ZooKeeper, text, params }
     }

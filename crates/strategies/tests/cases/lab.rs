@@ -244,7 +244,7 @@ impl Lab {
         let sent = At(self.now);
         let stored = StoreCommand {
             command,
-            name: wire.name.to_owned(),
+            name: wire.name.to_owned().into(),
             to,
             session: "s/lock".to_owned(),
             text: wire.text.to_owned(),
@@ -261,7 +261,7 @@ impl Lab {
         let passed = Kind::LinkPassed {
             session: Some("s/lock".to_owned()),
             command: Some(command),
-            name: Some(wire.name.to_owned()),
+            name: Some(wire.name.to_owned().into()),
             attempt: attempt.clone(),
             direction: Direction::Request,
             kept_us: 0,
@@ -269,7 +269,10 @@ impl Lab {
         self.event(link, passed);
         let reply = op.apply(&mut self.store, At(self.now));
         let name_of = wire.name.to_owned();
-        self.record(name, Kind::Answered { attempt, lock, command, name: name_of, reply: reply.clone(), took_us: 1 });
+        self.record(
+            name,
+            Kind::Answered { attempt, lock, command, name: name_of.into(), reply: reply.clone(), took_us: 1 },
+        );
         self.feed(name, Input::Reply { command, sent, reply });
     }
 

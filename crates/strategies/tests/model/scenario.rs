@@ -8,6 +8,7 @@
 use std::collections::BTreeSet;
 
 use locks::action::{Action, Advance, Direction, Fire, Links, NodeAction, Wait};
+use locks::event::CommandName;
 use locks::ids::{Endpoint, Gate};
 use locks::machine::{LockState, Outcome};
 use locks::setup::Setup;
@@ -152,7 +153,7 @@ impl<S: Checkable> Script<'_, S> {
         let replica = vec![NAMES[r].to_owned()];
         let to = Some(replica.clone());
         self.actions.push(Action::Fire(Fire { schedule: LOCK.to_owned(), to, again }));
-        self.at[r] = Some(Gate::Send(Some("acquire".to_owned())));
+        self.at[r] = Some(Gate::Send(Some(CommandName::Acquire)));
         let reach = self.lab.bounds.reach[r];
         let out_of_reach = |node: &u8| !reach.is_empty() && !reach.contains(node);
         let endpoint: Vec<_> = (1..=Endpoint::REDIS_NODES).filter(out_of_reach).map(Endpoint::Redis).collect();

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use engine::arena::Arena;
 use engine::link::Links;
 use futures_util::future::join_all;
-use locks::event::{Param, StoreCommand};
+use locks::event::{CommandName, Param, StoreCommand};
 use locks::ids::Endpoint;
 use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, Cmd, RedisConnectionInfo, Script, Value};
@@ -72,7 +72,7 @@ impl Bare {
                 self.step(step, fire_ms).await?;
                 rest += began.elapsed();
             }
-        } else if recorded.commands().any(|command| command.name == "begin") {
+        } else if recorded.commands().any(|command| command.name == CommandName::Begin) {
             commands += 1;
             for session in self.sessions.values_mut() {
                 if let Session::Postgres(postgres) = session {

@@ -1,7 +1,7 @@
 //! Records the store commands of one lock attempt from a replica's events. They are the benchmark's baseline, because
 //! any implementation of the lock strategy has to send them.
 
-use locks::event::{Kind, Line, Param, StoreCommand};
+use locks::event::{CommandName, Kind, Line, Param, StoreCommand};
 
 use super::SCHEDULE;
 
@@ -32,7 +32,7 @@ impl Recorded {
                     granted = true;
                     recorded.token.clone_from(&token.0);
                 }
-                Kind::Sent { attempt: Some(_), command, .. } if command.name != "audit" => {
+                Kind::Sent { attempt: Some(_), command, .. } if command.name != CommandName::Audit => {
                     let steps = if granted { &mut recorded.after_grant } else { &mut recorded.acquiring };
                     match steps.last_mut() {
                         Some(step) if !answered => step.push(command.clone()),

@@ -7,7 +7,7 @@ use engine::arena::Arena;
 use engine::arena::replica::ReplicaProcess;
 use engine::link::Links;
 use engine::protocol::control::Control;
-use locks::event::{Kind, Line};
+use locks::event::{CommandName, Kind, Line};
 use locks::ids::{SinkName, Slot};
 use locks::setup::{Gated, Setup};
 use locks::strategy;
@@ -107,7 +107,7 @@ impl Replica {
         let mut lines = Vec::new();
         loop {
             let line = self.next().await?;
-            let last = matches!(&line.kind, Kind::Answered { name, .. } if name == "audit");
+            let last = matches!(&line.kind, Kind::Answered { name, .. } if *name == CommandName::Audit);
             lines.push(line);
             if last {
                 return Ok(lines);
@@ -123,7 +123,7 @@ fn sample(lines: &[Line]) -> Sample {
     let mut step: Option<(u64, u64)> = None;
     for Line { at_us, kind } in lines {
         match kind {
-            Kind::Sent { attempt: Some(_), command, .. } if command.name != "audit" => {
+            Kind::Sent { attempt: Some(_), command, .. } if command.name != CommandName::Audit => {
                 commands += 1;
                 first_us.get_or_insert(*at_us);
                 match step {
@@ -135,7 +135,7 @@ fn sample(lines: &[Line]) -> Sample {
                     None => step = Some((*at_us, *at_us)),
                 }
             }
-            Kind::Answered { attempt: Some(_), name, .. } if name != "audit" => {
+            Kind::Answered { attempt: Some(_), name, .. } if *name != CommandName::Audit => {
                 if let Some((_, answered)) = &mut step {
                     *answered = *at_us;
                 }

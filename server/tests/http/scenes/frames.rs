@@ -49,13 +49,13 @@ fn marker(log: &[Event], frame: &Frame, event: &Event, reel: &Reel, place: &str)
     let Some(replica) = frame.who.first().and_then(|name| frame.replica(name)) else { return };
     let by_replica = |other: &&Event| matches!(&other.source, Source::Replica { name, .. } if *name == replica.name);
     let expected = match (&event.kind, frame.change) {
-        (Kind::Sent { command, .. }, Change::Sent(_)) => of_command(&command.name),
+        (Kind::Sent { command, .. }, Change::Sent(_)) => of_command(command.name.as_str()),
         (Kind::EffectSent { .. }, Change::Sent(Verb::Pay)) => Some(Anchor::Pay),
         (_, Change::Paused | Change::Crashed) => {
             match log.iter().filter(by_replica).rfind(|other| other.at_us <= event.at_us).map(|last| &last.kind) {
                 Some(Kind::GateReached { gate: Gate::Effect, .. }) => Some(Anchor::Pay),
                 Some(Kind::GateReached { gate: Gate::Enter, .. }) => Some(Anchor::Work),
-                Some(Kind::GateReached { gate: Gate::Send(Some(name)), .. }) => of_command(name),
+                Some(Kind::GateReached { gate: Gate::Send(Some(name)), .. }) => of_command(name.as_str()),
                 _ => None,
             }
         }

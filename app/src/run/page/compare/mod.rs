@@ -100,7 +100,7 @@ fn as_text(value: Option<&Value>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use locks::event::{Event, Kind};
+    use locks::event::{CommandName, Event, Kind};
     use locks::guard::Guard;
     use locks::setup::Gated;
     use serde::Deserialize;
@@ -156,7 +156,7 @@ mod tests {
         let other = run("b2", |setup| {
             setup.lease_ms = 9000;
             setup.guard = vec![Guard::UniqueSlot];
-            setup.gated = Gated::Yes(vec!["look".to_owned()]);
+            setup.gated = Gated::Yes(vec![CommandName::Look]);
         });
         let page = page([run("a1", |_| ()), other]);
         let row = |name: &str, a: &str, b: &str| {

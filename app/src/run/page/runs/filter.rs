@@ -1,20 +1,22 @@
 //! Sorts runs into groups, and matches them against the text of the filter.
 
+use locks::event::RunKind;
+
 use crate::run::data::RunLine;
 use crate::ui::words;
 
-/// The name of each group of runs, and the tag prefixes that put a run into that group.
-pub(super) const GROUPS: [(&str, &[&str]); 4] = [
-    ("Matrix", &["matrix/", "race/"]),
-    ("Lesson", &["lesson/"]),
-    ("Homework", &["homework/"]),
-    ("How can this break?", &["search/"]),
+/// The name of each group of runs, and the kinds of runs in it.
+pub(super) const GROUPS: [(&str, &[RunKind]); 4] = [
+    ("Matrix", &[RunKind::Matrix, RunKind::Race]),
+    ("Lesson", &[RunKind::Lesson]),
+    ("Homework", &[RunKind::Homework]),
+    ("How can this break?", &[RunKind::Search]),
 ];
 
 /// Returns the name of the run's group. `None` for runs started from the lab page or from a scenario file.
 pub(super) fn group_of(run: &RunLine) -> Option<&'static str> {
-    let tag = run.tag.as_ref()?;
-    GROUPS.iter().find(|(_, starts)| starts.iter().any(|start| tag.starts_with(start))).map(|(name, _)| *name)
+    let kind = RunKind::of(run.tag.as_deref())?;
+    GROUPS.iter().find(|(_, kinds)| kinds.contains(&kind)).map(|(name, _)| *name)
 }
 
 /// Whether the run's name, strategies, tag, date or id contain every word of the filter.

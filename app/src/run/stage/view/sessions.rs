@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use locks::action::{Action, Wait};
-use locks::event::{Event, Kind, Param, Reply};
+use locks::event::{Event, Kind, Param, Reply, RunKind};
 use serde_json::Value;
 
 /// One step of a grading run, with its results.
@@ -28,7 +28,7 @@ pub fn steps<'a>(events: impl Iterator<Item = &'a Event>) -> Option<Vec<SessionS
     for event in events {
         match (&event.kind, steps.last_mut()) {
             (Kind::Began { tag, .. }, _) => {
-                tag.as_ref().filter(|tag| tag.starts_with("homework/"))?;
+                RunKind::Homework.subject(tag.as_deref())?;
             }
             (Kind::StepBegan { action, .. }, _) => steps.push(step(event.seq, action)),
             (Kind::Answered { reply, .. }, Some(step)) => step.answers.push(answer(reply)),

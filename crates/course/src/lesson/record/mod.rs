@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::ops::Deref;
 
 use locks::action::Direction;
-use locks::event::{Event, Kind, Reply};
+use locks::event::{CommandName, Event, Kind, LoggedName, Reply};
 use locks::ids::{AttemptId, CommandId, Endpoint};
 use locks::judge::{Finding, Judge};
 use locks::log_model::{Attempt, Faults, LockReading, Processes, SettledEffect};
@@ -26,7 +26,7 @@ const MAX_DELAY_US: u64 = 500_000;
 /// A command that an attempt sent to a store.
 #[derive(Clone, Debug, Default)]
 pub struct Command {
-    pub name: String,
+    pub name: Option<CommandName>,
     pub to: Option<Endpoint>,
     pub sent: Option<Moment>,
     /// When the link forwarded the command to the store.
@@ -67,12 +67,12 @@ impl Deref for AttemptRecord {
 
 impl AttemptRecord {
     /// The commands of the attempt that have this name, in order.
-    pub fn commands(&self, name: &str) -> impl Iterator<Item = &Command> {
-        self.commands.values().filter(move |command| command.name == name)
+    pub fn commands(&self, name: CommandName) -> impl Iterator<Item = &Command> {
+        self.commands.values().filter(move |command| command.name == Some(name))
     }
 
-    fn command_mut(&mut self, id: CommandId, name: &str) -> &mut Command {
-        self.commands.entry(id).or_insert_with(|| Command { name: name.to_owned(), ..Command::default() })
+    fn command_mut(&mut self, id: CommandId, name: &LoggedName) -> &mut Command {
+        self.commands.entry(id).or_insert_with(|| Command { name: name.known(), ..Command::default() })
     }
 
     /// Whether the attempt used this strategy and variant. `redis-set-nx` does not match `redis-set-nx/look-then-take`.
@@ -174,10 +174,14 @@ impl Record {
 
     fn push_of_attempt(&mut self, event: &Event, at: Moment) {
         if let Kind::LinkPassed {
-            attempt: Some(id), command: Some(command), name, direction: Direction::Request, ..
+            attempt: Some(id),
+            command: Some(command),
+            name: Some(name),
+            direction: Direction::Request,
+            ..
         } = &event.kind
         {
-            self.attempt_mut(id, at).command_mut(*command, name.as_deref().unwrap_or_default()).passed = Some(at);
+            self.attempt_mut(id, at).command_mut(*command, name).passed = Some(at);
         }
         let Some(id) = event.kind.attempt() else { return };
         let record = self.attempt_mut(id, at);

@@ -5,7 +5,7 @@ mod scenes;
 #[cfg(test)]
 mod tests;
 
-use locks::event::{Param, Reply};
+use locks::event::{CommandName, Param, Reply};
 use locks::machine::{Outcome, TaskState};
 
 use super::{Check, DONE_ONLY, Evaluation, LessonStep, NOT_CLOSED, Record, TOO_LATE, Task};
@@ -60,7 +60,7 @@ const TASKS: &[Task] = &[
 fn complete_attempt(record: &Record) -> Evaluation {
     use TaskState::{Acquiring, Due, Executed, Releasing, Running};
     for attempt in record.attempts.values() {
-        let released = attempt.commands("release").find_map(|release| match &release.answered {
+        let released = attempt.commands(CommandName::Release).find_map(|release| match &release.answered {
             Some((Reply::Redis(Param::Int(1)), at)) => Some(*at),
             _ => None,
         });
@@ -102,13 +102,16 @@ fn both_enter(record: &Record) -> Evaluation {
         return Evaluation::hint("one-alone");
     }
     let found_free = |attempt: &AttemptRecord| {
-        attempt.commands("look").any(|look| is_nil(&look.answered.as_ref().map(|(reply, _)| reply)))
+        attempt.commands(CommandName::Look).any(|look| is_nil(&look.answered.as_ref().map(|(reply, _)| reply)))
     };
     let found_taken = |attempt: &AttemptRecord| {
-        attempt.commands("look").any(|look| look.answered.as_ref().is_some_and(|(reply, _)| !is_nil(&Some(reply))))
+        attempt
+            .commands(CommandName::Look)
+            .any(|look| look.answered.as_ref().is_some_and(|(reply, _)| !is_nil(&Some(reply))))
     };
     let have_both_looked = attempts.iter().all(|attempt| found_free(attempt));
-    let took_early = |attempt: &AttemptRecord| !have_both_looked && attempt.commands("acquire").next().is_some();
+    let took_early =
+        |attempt: &AttemptRecord| !have_both_looked && attempt.commands(CommandName::Acquire).next().is_some();
     Evaluation::hint(if attempts.iter().any(|one| found_taken(one) || took_early(one) || one.left.is_some()) {
         TOO_LATE
     } else if have_both_looked {
@@ -138,10 +141,11 @@ fn only_one_enters(record: &Record) -> Evaluation {
         if attempts.len() < 2 || !all_used(record, &attempts, STRATEGY) {
             continue;
         }
-        let is_released = attempts.iter().any(|attempt| attempt.commands("release").next().is_some());
+        let is_released = attempts.iter().any(|attempt| attempt.commands(CommandName::Release).next().is_some());
         hint = if is_released { TOO_LATE } else { "not-both" };
         let granted = attempts.iter().filter(|attempt| attempt.granted.is_some());
-        let mut answers = attempts.iter().flat_map(|one| one.commands("acquire")).map(|one| one.answered.as_ref());
+        let mut answers =
+            attempts.iter().flat_map(|one| one.commands(CommandName::Acquire)).map(|one| one.answered.as_ref());
         if granted.count() != 1 || !answers.any(|answer| is_nil(&answer.map(|(reply, _)| reply))) {
             continue;
         }

@@ -4,7 +4,7 @@
 mod tests;
 
 use film::{Change, Frame, Part, Verb};
-use locks::event::EffectAnswer;
+use locks::event::{CommandName, EffectAnswer};
 use locks::guard::Guard;
 
 use super::record::{AttemptRecord, Command};
@@ -74,11 +74,13 @@ fn complete_slot(record: &Record) -> Evaluation {
     let mut hint = "under-way";
     for (id, attempt) in record.attempts.iter().filter(|(_, attempt)| attempt.finished.is_some()) {
         hint = "out-of-order";
-        let sent = |name: &str| attempt.commands(name).find_map(|command| command.sent).map(|at| at.at_us);
+        let sent = |name: CommandName| attempt.commands(name).find_map(|command| command.sent).map(|at| at.at_us);
         let settled = record.settled.iter().find(|settled| settled.attempt == *id);
         if let Some(settled) = settled.filter(|settled| settled.answer == EffectAnswer::Accepted) {
             let paid_us = settled.at.at_us;
-            if sent("acquire").is_some_and(|us| us < paid_us) && sent("release").is_some_and(|us| us > paid_us) {
+            if sent(CommandName::Acquire).is_some_and(|us| us < paid_us)
+                && sent(CommandName::Release).is_some_and(|us| us > paid_us)
+            {
                 return Evaluation::proves(super::DONE, settled.at.seq);
             }
         }
@@ -89,7 +91,7 @@ fn complete_slot(record: &Record) -> Evaluation {
 /// Returns A's newest attempt and the `acquire` command that timed out. Fails with a hint id if either is missing.
 fn unanswered_acquire(record: &Record) -> Result<(&AttemptRecord, &Command), &'static str> {
     let own = record.attempts.values().rev().find(|attempt| attempt.replica == "A").ok_or("not-fired")?;
-    let command = own.commands("acquire").find(|command| command.is_unknown()).ok_or("answered")?;
+    let command = own.commands(CommandName::Acquire).find(|command| command.is_unknown()).ok_or("answered")?;
     Ok((own, command))
 }
 

@@ -4,7 +4,7 @@ mod scenes;
 #[cfg(test)]
 mod tests;
 
-use locks::event::{Fault, ProcessName};
+use locks::event::{CommandName, Fault, ProcessName};
 use locks::ids::Endpoint;
 
 use super::record::{AttemptRecord, Span};
@@ -133,17 +133,19 @@ fn pause_past_lease(record: &Record) -> Evaluation {
     let Some(ended) = pause.ended else { return Evaluation::hint("under-way") };
     // Measure from A's lock request, because the lease starts there, shortly before the pause. The lease can therefore
     // expire even during a pause that is shorter than the lease.
-    let requests = a.commands("acquire").filter_map(|command| command.sent).map(|at| at.at_us);
+    let requests = a.commands(CommandName::Acquire).filter_map(|command| command.sent).map(|at| at.at_us);
     let asked = requests.filter(|asked| *asked < pause.began.at_us).max();
     if ended.at_us < asked.unwrap_or(pause.began.at_us) + a.setup.lease_ms * 1000 {
         return Evaluation::hint("short");
     }
     let Some((_, end)) = a.finished else { return Evaluation::hint("under-way") };
     let asking = asked.is_some()
-        && a.commands("acquire")
+        && a.commands(CommandName::Acquire)
             .all(|command| command.answered.as_ref().is_none_or(|(_, at)| at.at_us > pause.began.at_us));
-    let passed =
-        a.commands("acquire").filter(|command| command.passed.is_some_and(|at| at.at_us < ended.at_us)).count();
+    let passed = a
+        .commands(CommandName::Acquire)
+        .filter(|command| command.passed.is_some_and(|at| at.at_us < ended.at_us))
+        .count();
     if asking && passed >= 3 && a.entered.is_none() {
         return Evaluation::proves("acquiring", end.seq);
     }

@@ -1,7 +1,7 @@
 //! Passes the request of a `call` step to the adapter. The strategy takes no part in it.
 
 use locks::action::Request;
-use locks::event::{Kind, StoreCommand};
+use locks::event::{Kind, LoggedName, StoreCommand};
 use locks::ids::{CommandId, Endpoint};
 use locks::strategy::own;
 use strategies::{Session, Strategy};
@@ -15,7 +15,7 @@ impl<S: Strategy> Driver<S> {
         let context = self.context.clone();
         let lock = self.schedule.clone();
         let line = request.line(&lock);
-        let name = request.name().to_owned();
+        let name = LoggedName::from(request.name());
         let store = self.setup.info(&self.setup.strategy).and_then(|info| info.uses.first().copied());
         let sent_us = context.emit(Kind::Sent {
             attempt: None,
@@ -34,7 +34,7 @@ impl<S: Strategy> Driver<S> {
         if request == Request::Cancel {
             return adapter.cancel();
         }
-        adapter.call(request.name(), line, move |reply| {
+        adapter.call(request.name().as_str(), line, move |reply| {
             let took_us = now_us().saturating_sub(sent_us);
             context.emit(Kind::Answered { attempt: None, lock, command, name, reply, took_us });
         });

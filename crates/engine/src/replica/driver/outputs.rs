@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use locks::event::{EffectAnswer, Kind, Param, Reply, StoreCommand, WorkEnd};
+use locks::event::{CommandName, EffectAnswer, Kind, Param, Reply, StoreCommand, WorkEnd};
 use locks::ids::{At, AttemptId, CommandId, Endpoint, Gate};
 use locks::machine::TaskState;
 use locks::strategy::own;
@@ -38,7 +38,7 @@ impl<S: Strategy> Driver<S> {
     ///
     /// `passed` is the name of the command that has just passed its gate. Consecutive commands with the same name
     /// skip the gate, so that Redlock sends its five commands together.
-    pub(super) fn perform(&mut self, mut outputs: VecDeque<Output<S::Op>>, mut passed: Option<&'static str>) {
+    pub(super) fn perform(&mut self, mut outputs: VecDeque<Output<S::Op>>, mut passed: Option<CommandName>) {
         while let Some(output) = outputs.pop_front() {
             match self.decide(&output, passed) {
                 OutputAction::Perform => {
@@ -97,14 +97,14 @@ impl<S: Strategy> Driver<S> {
         }
     }
 
-    fn decide(&mut self, output: &Output<S::Op>, passed: Option<&'static str>) -> OutputAction {
+    fn decide(&mut self, output: &Output<S::Op>, passed: Option<CommandName>) -> OutputAction {
         let (attempt, gate, retry, until) = match output {
             Output::Send { attempt: Some(attempt), op, retry, .. } => {
                 let name = op.wire().name;
                 if passed == Some(name) {
                     return OutputAction::Perform;
                 }
-                (attempt, Gate::Send(Some(name.to_owned())), *retry, None)
+                (attempt, Gate::Send(Some(name)), *retry, None)
             }
             Output::Enter { attempt, token, epoch, not_after, nodes } => {
                 if let Some(token) = token {
@@ -236,7 +236,7 @@ impl<S: Strategy> Driver<S> {
             lock: lock.clone(),
             command: StoreCommand {
                 command,
-                name: wire.name.to_owned(),
+                name: wire.name.into(),
                 to,
                 session: format!("{}/{}", self.schedule, session.0),
                 text: request.clone().unwrap_or_else(|| wire.text.to_owned()),
@@ -249,7 +249,7 @@ impl<S: Strategy> Driver<S> {
         let deadline = Instant::now() + Duration::from_millis(timeout_ms);
         let answered = move |reply: Reply| {
             let took_us = now_us().saturating_sub(sent_us);
-            let name = wire.name.to_owned();
+            let name = wire.name.into();
             context.emit_buffered(Kind::Answered { attempt, lock, command, name, reply: reply.clone(), took_us });
             // The driver normally flushes the `Answered` event. If the driver has ended, flush it here.
             if messages.send(Message::Replied { command, sent, reply }).is_err() {
@@ -266,7 +266,7 @@ impl<S: Strategy> Driver<S> {
                 let call = redis::Call { language: wire.language, text: wire.text, params, keys };
                 store.call(call, deadline, answered);
             }
-            Some(Store::Adapter(adapter)) => adapter.call(wire.name, request.unwrap_or_default(), answered),
+            Some(Store::Adapter(adapter)) => adapter.call(wire.name.as_str(), request.unwrap_or_default(), answered),
             None => answered(Reply::NotSent),
         }
     }
@@ -329,7 +329,7 @@ impl<S: Strategy> Driver<S> {
     }
 }
 
-pub(super) fn command_name<O: Op>(output: &Output<O>) -> Option<&'static str> {
+pub(super) fn command_name<O: Op>(output: &Output<O>) -> Option<CommandName> {
     match output {
         Output::Send { op, .. } => Some(op.wire().name),
         _ => None,

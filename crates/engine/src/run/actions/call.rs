@@ -55,7 +55,7 @@ async fn wait_until(env: &Environment, name: &str, is_done: impl Fn(Caller) -> b
     let Some((request, due_us)) = open else { return };
     let limit = ANSWER_LIMIT + Duration::from_micros(due_us.saturating_sub(now_us()));
     if !until(env, name, limit, is_done).await {
-        log_hang(env, name, request.name());
+        log_hang(env, name, request.name().as_str());
     }
 }
 

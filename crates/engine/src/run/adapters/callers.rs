@@ -67,7 +67,7 @@ impl Callers {
                 caller.open = request.map(|request| (request, event.at_us + command.timeout_ms * 1000)).or(caller.open);
             }
             Kind::Answered { attempt: None, name, reply: Reply::Adapter { line, .. }, .. } => {
-                self.entry(replica).take_answer(&AdapterReply::parse(name, line).unwrap_or_default());
+                self.entry(replica).take_answer(&AdapterReply::parse(name.as_str(), line).unwrap_or_default());
             }
             Kind::AdapterTraffic { is_held: true, .. } => self.entry(replica).held += 1,
             Kind::Process { process: ProcessName::Replica(_), state: ProcessState::Gone, .. } => {

@@ -41,7 +41,8 @@ impl AdapterState {
                 self.profile = setup.profile(&setup.strategy).cloned()
             }
             (Kind::Sent { attempt: Some(attempt), lock, command }, _) if own::is_session(&command.session) => {
-                let request = OpenRequest { op: command.name.clone(), due_us: event.at_us + command.timeout_ms * 1000 };
+                let request =
+                    OpenRequest { op: command.name.to_string(), due_us: event.at_us + command.timeout_ms * 1000 };
                 self.open.insert(attempt.clone(), request);
                 self.latest.insert((attempt.replica.clone(), lock.clone()), attempt.clone());
             }

@@ -1,7 +1,7 @@
 //! Runs a counterexample from the model checker on real stores. Then checks the event log for the failure that the
 //! model checker predicted (the [`Harm`]).
 
-use locks::event::Kind;
+use locks::event::{Kind, RunKind};
 use locks::harm::Harm;
 use scenario::Scenario;
 use tokio_util::sync::CancellationToken;
@@ -12,7 +12,7 @@ use crate::run::runner::{Finished, Outcome, run_cancellable};
 /// Runs the scenario. Retries once if `harm` did not occur, because a short lease can expire too early on a busy
 /// machine. The second run is returned only if `harm` occurred in it.
 pub async fn play(lab: &Lab, scenario: &Scenario, harm: Harm, cancel: &CancellationToken) -> Finished {
-    let run = || run_cancellable(lab, scenario, Some(format!("search/{}", harm.name())), cancel);
+    let run = || run_cancellable(lab, scenario, Some(RunKind::Search.tag(harm.name())), cancel);
     let first = run().await;
     if verdict(&first, harm).0 {
         return first;

@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use locks::action::{Action, Advance, Fire, Role, RoleStep, Wait};
-use locks::event::{Event, Kind, LoggedWhy, Why};
+use locks::event::{CommandName, Event, Kind, LoggedWhy, Why};
 use locks::ids::{AttemptId, Gate, Slot};
 use locks::machine::LockState;
 use locks::role::{Roles, lease_over_us};
@@ -135,7 +135,11 @@ impl Writer<'_> {
             Action::Wait(Wait::Lock { states, .. }) if *states == [LockState::Held] => return,
             // Skip an `advance` to the `acquire` gate. Replicas stop there anyway, and the strategy `none` does
             // not have that gate.
-            Action::Advance(Advance { until: Some(Gate::Send(Some(command))), .. }) if command == "acquire" => return,
+            Action::Advance(Advance { until: Some(Gate::Send(Some(command))), .. })
+                if *command == CommandName::Acquire =>
+            {
+                return;
+            }
             Action::Set(change) => {
                 // Omit changes to the timer settings, because the replay fires all slots with `fire` steps.
                 let change = SetupChange { cron: None, every_s: None, ..change.clone() };
@@ -242,7 +246,7 @@ impl Writer<'_> {
             (None, _) | (Some(Gate::Done), None) => return,
             // Advance without a target gate, because the gates before `acquire` differ between strategies.
             (_, None) | (Some(Gate::Done), _) => None,
-            (_, Some(Gate::Send(Some(command)))) if command == "acquire" => None,
+            (_, Some(Gate::Send(Some(command)))) if *command == CommandName::Acquire => None,
             // Stop before the next store command, whatever its name. Strategies name their release commands
             // differently.
             (_, Some(Gate::Send(_))) => Some(Gate::Send(None)),

@@ -1,5 +1,5 @@
 use locks::action::Fire;
-use locks::event::Source;
+use locks::event::{CommandName, Source};
 use locks::ids::{AttemptId, Gate, Slot, Token};
 use locks::machine::Outcome;
 use locks::setup::{Gated, SetupChange};
@@ -151,7 +151,7 @@ fn the_scenario_waits_for_work_that_ended_between_two_steps() {
 #[test]
 fn moves_that_were_taken_back_are_left_out() {
     let mut log = Log::new(Setup { gated: Gated::Yes(Vec::new()), lease_ms: 600_000, ..live() });
-    let (acquire, enter) = (Gate::Send(Some("acquire".to_owned())), Gate::Enter);
+    let (acquire, enter) = (Gate::Send(Some(CommandName::Acquire)), Gate::Enter);
     log.act(1_000, FIRE);
     log.due(1_001, "A", false);
     log.due(1_001, "B", false);

@@ -170,7 +170,8 @@ fn grant_without_a_reply_of_the_store_does_not_count() {
     let mut log = Log::default();
     log.granted(10, "B.1.1", Some(1), Some(900));
     let (attempt, lock, name) = (Some(id("A.1.1")), "s".to_owned(), "acquire".to_owned());
-    let kind = Kind::Answered { attempt, lock, command: CommandId(1), name, reply: Reply::Unknown, took_us: 1 };
+    let kind =
+        Kind::Answered { attempt, lock, command: CommandId(1), name: name.into(), reply: Reply::Unknown, took_us: 1 };
     log.add(20, by("A.1.1"), kind).granted(20, "A.1.1", None, Some(900)).entered(21, "A.1.1");
     log.accepted(30, "B.1.1", 1, Some(1)).command("release", "B.1.1", [40, 42], Some(41), 1).ended(50);
     assert_eq!(log.verdict().foreign_releases, []);

@@ -142,7 +142,7 @@ impl Log {
         let command = CommandId(self.events.len() as u32);
         let sent = StoreCommand {
             command,
-            name: name.clone(),
+            name: name.clone().into(),
             to,
             session: "s/lock".to_owned(),
             text: String::new(),
@@ -159,7 +159,7 @@ impl Log {
             let kind = Kind::LinkPassed {
                 session: None,
                 command: Some(command),
-                name: Some(name.clone()),
+                name: Some(name.clone().into()),
                 attempt: Some(attempt_id.clone()),
                 direction: Direction::Request,
                 kept_us: 0,
@@ -167,7 +167,7 @@ impl Log {
             self.add(passed, Source::Link { replica: attempt_id.replica.clone(), endpoint: to }, kind);
         }
         let reply = Reply::Rows { affected, row: Vec::new() };
-        let kind = Kind::Answered { attempt: Some(attempt_id), lock, command, name, reply, took_us: 1 };
+        let kind = Kind::Answered { attempt: Some(attempt_id), lock, command, name: name.into(), reply, took_us: 1 };
         self.add(ms[1], by(attempt), kind)
     }
 

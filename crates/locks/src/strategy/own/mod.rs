@@ -5,6 +5,7 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
 use super::{Epochs, Info, LockAt, LockScope, epochs, redlock};
+use crate::event::CommandName;
 use crate::ids::Endpoint;
 
 pub mod protocol;
@@ -100,10 +101,10 @@ pub const INFO: Info = Info {
         ("settling", "effect answered", "idle"),
     ],
     commands: &[
-        ("acquire", protocol::ACQUIRE),
-        ("renew", protocol::RENEW),
-        ("release", protocol::RELEASE),
-        ("publish", epochs::PUBLISH),
+        (CommandName::Acquire, protocol::ACQUIRE),
+        (CommandName::Renew, protocol::RENEW),
+        (CommandName::Release, protocol::RELEASE),
+        (CommandName::Publish, epochs::PUBLISH),
     ],
     short_commands: &[],
     listings: &[],

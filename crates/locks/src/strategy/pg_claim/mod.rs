@@ -10,6 +10,7 @@
 //! increments the row's version, which is also the epoch. The holder's later updates all check that version.
 
 use super::{Anchor, Commands, Epochs, Info, LockAt, LockScope, Variant};
+use crate::event::CommandName;
 use crate::ids::Endpoint;
 
 pub mod sql;
@@ -20,13 +21,13 @@ pub const UNCHECKED_COMPLETE: &str = "unchecked-complete";
 pub const EFFECT_BEFORE_KEY: &str = "effect-before-key";
 
 pub const COMMANDS: Commands = &[
-    ("look", sql::LOOK),
-    ("acquire", sql::CLAIM),
-    ("rescue", sql::RESCUE),
-    ("renew", sql::RENEW),
-    ("key", sql::KEY),
-    ("complete", sql::COMPLETE),
-    ("release", sql::RELEASE),
+    (CommandName::Look, sql::LOOK),
+    (CommandName::Acquire, sql::CLAIM),
+    (CommandName::Rescue, sql::RESCUE),
+    (CommandName::Renew, sql::RENEW),
+    (CommandName::Key, sql::KEY),
+    (CommandName::Complete, sql::COMPLETE),
+    (CommandName::Release, sql::RELEASE),
 ];
 
 pub const INFO: Info = Info {
@@ -39,7 +40,7 @@ pub const INFO: Info = Info {
             text: "The claim checks neither the row's version nor its state: if two replicas both see that the slot \
                 is due, both claim it.",
             broken: true,
-            commands: &[("acquire", sql::CLAIM_BY_ID)],
+            commands: &[(CommandName::Acquire, sql::CLAIM_BY_ID)],
         },
         Variant {
             name: RESCUES_LIVE,
@@ -53,14 +54,14 @@ pub const INFO: Info = Info {
             text: "Completing a slot does not check the owner: a replica whose claim was taken over also completes \
                    the slot, so it is completed twice.",
             broken: true,
-            commands: &[("complete", sql::COMPLETE_ANY)],
+            commands: &[(CommandName::Complete, sql::COMPLETE_ANY)],
         },
         Variant {
             name: EFFECT_BEFORE_KEY,
             text: "No idempotency key is written before the effect is sent: if the replica dies after sending it, the \
                    slot looks as if nothing had been done, and runs again.",
             broken: true,
-            commands: &[("complete", sql::COMPLETE_WITHOUT_KEY)],
+            commands: &[(CommandName::Complete, sql::COMPLETE_WITHOUT_KEY)],
         },
         super::SYNC_STANDBY,
     ],
@@ -107,12 +108,12 @@ pub const INFO: Info = Info {
     ],
     commands: COMMANDS,
     short_commands: &[
-        ("look", "SELECT state,\nversion …"),
-        ("acquire", "UPDATE … WHERE\n… version = $5"),
-        ("rescue", "UPDATE … WHERE\n… version = $5"),
-        ("key", "UPDATE … SET\nstate = 'sending'"),
-        ("complete", "UPDATE … SET\nstate = $2"),
-        ("release", "UPDATE … SET\nstate = 'due'"),
+        (CommandName::Look, "SELECT state,\nversion …"),
+        (CommandName::Acquire, "UPDATE … WHERE\n… version = $5"),
+        (CommandName::Rescue, "UPDATE … WHERE\n… version = $5"),
+        (CommandName::Key, "UPDATE … SET\nstate = 'sending'"),
+        (CommandName::Complete, "UPDATE … SET\nstate = $2"),
+        (CommandName::Release, "UPDATE … SET\nstate = 'due'"),
     ],
     listings: &[(
         None,

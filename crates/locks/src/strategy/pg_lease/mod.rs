@@ -2,6 +2,7 @@
 //! database's clock measures the lease.
 
 use super::{Anchor, Commands, Epochs, Info, LockAt, LockScope, Variant};
+use crate::event::CommandName;
 use crate::ids::Endpoint;
 
 pub mod sql;
@@ -13,7 +14,8 @@ pub const HOST_TOKEN: &str = "host-token";
 pub const TIMEOUT_AS_GRANTED: &str = "timeout-as-granted";
 pub const LEADS_ON: &str = "leads-on";
 
-pub const COMMANDS: Commands = &[("acquire", sql::ACQUIRE), ("renew", sql::RENEW), ("release", sql::RELEASE)];
+pub const COMMANDS: Commands =
+    &[(CommandName::Acquire, sql::ACQUIRE), (CommandName::Renew, sql::RENEW), (CommandName::Release, sql::RELEASE)];
 
 pub const INFO: Info = Info {
     name: "pg-lease",
@@ -26,9 +28,9 @@ pub const INFO: Info = Info {
                    that is still held.",
             broken: true,
             commands: &[
-                ("acquire", sql::ACQUIRE_REPLICA),
-                ("renew", sql::RENEW_REPLICA),
-                ("release", sql::RELEASE_REPLICA),
+                (CommandName::Acquire, sql::ACQUIRE_REPLICA),
+                (CommandName::Renew, sql::RENEW_REPLICA),
+                (CommandName::Release, sql::RELEASE_REPLICA),
             ],
         },
         Variant {
@@ -37,9 +39,9 @@ pub const INFO: Info = Info {
                    wrong time.",
             broken: true,
             commands: &[
-                ("acquire", sql::ACQUIRE_ZONE_LESS),
-                ("renew", sql::RENEW_ZONE_LESS),
-                ("release", sql::RELEASE_ZONE_LESS),
+                (CommandName::Acquire, sql::ACQUIRE_ZONE_LESS),
+                (CommandName::Renew, sql::RENEW_ZONE_LESS),
+                (CommandName::Release, sql::RELEASE_ZONE_LESS),
             ],
         },
         Variant {
@@ -47,14 +49,14 @@ pub const INFO: Info = Info {
             text: "Renewal and release do not check the owner: a replica whose lease has expired releases or extends \
                    another replica's lock.",
             broken: true,
-            commands: &[("renew", sql::RENEW_ANY), ("release", sql::RELEASE_ANY)],
+            commands: &[(CommandName::Renew, sql::RENEW_ANY), (CommandName::Release, sql::RELEASE_ANY)],
         },
         Variant {
             name: HOST_TOKEN,
             text: "The token is the host name, and the lock is re-entrant for the same token: two processes on one \
                    host both hold the lock.",
             broken: true,
-            commands: &[("acquire", sql::OR_SAME_TOKEN)],
+            commands: &[(CommandName::Acquire, sql::OR_SAME_TOKEN)],
         },
         Variant {
             name: TIMEOUT_AS_GRANTED,
@@ -78,7 +80,10 @@ pub const INFO: Info = Info {
     uses: &[Endpoint::Postgres],
     transitions: super::lease::TRANSITIONS,
     commands: COMMANDS,
-    short_commands: &[("acquire", "INSERT …\nON CONFLICT …"), ("release", "UPDATE … WHERE\n… token = $2")],
+    short_commands: &[
+        (CommandName::Acquire, "INSERT …\nON CONFLICT …"),
+        (CommandName::Release, "UPDATE … WHERE\n… token = $2"),
+    ],
     listings: &[
         (
             None,

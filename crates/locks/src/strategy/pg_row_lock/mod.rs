@@ -6,6 +6,7 @@
 //! holder that is paused for longer loses the lock, just as it would lose a lease.
 
 use super::{Anchor, Commands, Epochs, Info, LockAt, LockScope, Variant};
+use crate::event::CommandName;
 use crate::ids::Endpoint;
 
 pub mod sql;
@@ -25,14 +26,14 @@ pub const NO_BOUND: &str = "no-bound";
 pub const UNHANDLED_ERROR: &str = "unhandled-error";
 
 pub const COMMANDS: Commands = &[
-    ("mint", super::epochs::MINT),
-    ("ensure", sql::ENSURE),
-    ("begin", sql::BEGIN),
-    ("acquire", sql::ACQUIRE),
-    ("confirm", sql::CONFIRM),
-    ("publish", super::epochs::PUBLISH),
-    ("release", sql::COMMIT),
-    ("rollback", sql::ROLLBACK),
+    (CommandName::Mint, super::epochs::MINT),
+    (CommandName::Ensure, sql::ENSURE),
+    (CommandName::Begin, sql::BEGIN),
+    (CommandName::Acquire, sql::ACQUIRE),
+    (CommandName::Confirm, sql::CONFIRM),
+    (CommandName::Publish, super::epochs::PUBLISH),
+    (CommandName::Release, sql::COMMIT),
+    (CommandName::Rollback, sql::ROLLBACK),
 ];
 
 pub const INFO: Info = Info {
@@ -53,7 +54,7 @@ pub const INFO: Info = Info {
             text: "The lock is taken in a REPEATABLE READ transaction: a replica that waited for it does not see what \
                    the last holder wrote.",
             broken: true,
-            commands: &[("begin", sql::BEGIN_REPEATABLE)],
+            commands: &[(CommandName::Begin, sql::BEGIN_REPEATABLE)],
         },
         Variant {
             name: NO_BOUND,
@@ -124,7 +125,7 @@ pub const INFO: Info = Info {
         ("releasing", "lock released before the sink answered", "settling"),
     ],
     commands: COMMANDS,
-    short_commands: &[("acquire", "SELECT …\nFOR UPDATE …")],
+    short_commands: &[(CommandName::Acquire, "SELECT …\nFOR UPDATE …")],
     listings: &[
         (
             None,

@@ -1,7 +1,7 @@
 //! Formats events for the inspector's log.
 
 use locks::application::Note;
-use locks::event::{Event, Kind, ProcessState, Source};
+use locks::event::{Event, Kind, LoggedName, ProcessState, Source};
 
 use super::wire::{answer_words, result};
 use crate::run::stage::view::epoch_words;
@@ -129,7 +129,7 @@ fn describe(kind: &Kind) -> (&'static str, String) {
             ("finished", format!("{} {}: {why}", slot(of), outcome.name()))
         }
         Kind::LinkPassed { name, direction, kept_us, .. } => {
-            let what = name.as_deref().unwrap_or("message");
+            let what = name.as_ref().map_or("message", LoggedName::as_str);
             let way = if *direction == locks::action::Direction::Request { "request" } else { "reply" };
             ("link passed", format!("{what}, {way}, kept {}", words::fine_ms(*kept_us)))
         }
