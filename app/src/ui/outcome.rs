@@ -1,7 +1,7 @@
 //! The chip that shows an outcome. It always has an icon and a text, and green means exactly one payment.
 
 use leptos::prelude::*;
-use locks::outcome::{Summary, TickOutcome};
+use locks::outcome::{Summary, TickNote, TickOutcome};
 
 use super::icons::Icon;
 
@@ -40,7 +40,12 @@ impl Chip {
 
 /// The chip of a summary, followed by its count and notes.
 pub fn summary(summary: &Summary) -> AnyView {
-    let details = summary.details();
+    with_details(summary, &summary.details())
+}
+
+/// The chip of a summary, followed by `details`. Skipped ticks take the green from it.
+pub fn with_details(summary: &Summary, details: &[String]) -> AnyView {
+    let class = if summary.notes.contains(&TickNote::TicksSkipped) { "oc-line oc-gaps" } else { "oc-line" };
     let notes = (!details.is_empty()).then(|| view! { " " <span class="oc-notes">{details.join(" · ")}</span> });
-    view! { <span class="oc-line">{Chip::Tick(summary.outcome).view()} {notes}</span> }.into_any()
+    view! { <span class=class>{Chip::Tick(summary.outcome).view()} {notes}</span> }.into_any()
 }

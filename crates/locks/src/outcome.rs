@@ -121,7 +121,7 @@ pub struct TickResult {
     /// `None` if the tick is unpaid, and a replica may still pay it or the run was broken off.
     pub outcome: Option<TickOutcome>,
     pub notes: BTreeSet<TickNote>,
-    /// In order of arrival.
+    /// In order of time.
     pub payments: Vec<Payment>,
     /// Whether no replica works on the tick or plans to retry it. Until then the outcome can get worse.
     pub is_over: bool,

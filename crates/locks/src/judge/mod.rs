@@ -24,6 +24,7 @@ mod job;
 mod outcomes;
 mod overlap;
 mod stale;
+mod story;
 mod takeover;
 #[cfg(test)]
 mod tests;
@@ -43,6 +44,7 @@ use crate::outcome::{Summary, TickResult};
 use facts::{AttemptFacts, Facts};
 pub use job::Job;
 use overlap::OpenSections;
+pub use story::Disturbance;
 
 /// Version of the judge's rules. Raise it with every change that can change a log's verdict, so that the stored
 /// verdicts of earlier versions are computed again.
@@ -90,6 +92,7 @@ impl Judge {
             open_slots,
             outcomes: outcomes::by_replica(&view),
             ticks: Vec::new(),
+            disturbances: story::tell(&view),
         };
         Verdict { ticks: ticks::judge(&self.facts, &verdict), ..verdict }
     }
@@ -218,12 +221,21 @@ pub struct Verdict {
     /// How each slot was paid, in the order of their fire times.
     #[serde(default)]
     pub ticks: Vec<TickResult>,
+    /// The kinds of faults that the run had, in order.
+    #[serde(default)]
+    pub disturbances: Vec<Disturbance>,
 }
 
 impl Verdict {
     /// The worst outcome of the run's ticks. `None` if no tick has an outcome.
     pub fn summary(&self) -> Option<Summary> {
         Summary::of(&self.ticks)
+    }
+
+    /// The titles of the run's faults, or "No fault".
+    pub fn disturbances_in_words(&self) -> String {
+        let titles: Vec<&str> = self.disturbances.iter().map(|one| one.title()).collect();
+        if titles.is_empty() { "No fault".to_owned() } else { titles.join(", ") }
     }
 
     /// The largest number of accepted effects of any one slot.

@@ -106,6 +106,6 @@ fn intersect(a: &Section, b: &Section) -> Option<Finding> {
     let time = if ms == 0 { "less than 1 ms".to_owned() } else { format!("{ms} ms") };
     let may = if certain { "were both" } else { "may both have been" };
     let job = if a.lock == b.lock { a.lock } else { Job::of_lock(a.lock).schedule };
-    let text = format!("{first} and {second} {may} inside {job} for {time}");
+    let text = format!("{first} and {second} {may} running {job} for {time}");
     Some(Finding { events: vec![a.start.seq, b.start.seq], certain, from_us, until_us, text })
 }

@@ -65,12 +65,13 @@ fn finding(effect: &SettledEffect, newer: &AttemptGrant) -> Finding {
     let (late, holder) = names(&effect.attempt, newer.id);
     // Mention the epochs only if both belong to the same lock, because epochs of different locks cannot be compared.
     let comparable = effect.lock == newer.lock;
-    let with_epoch =
-        |epoch: Option<u64>| epoch.filter(|_| comparable).map_or(String::new(), |epoch| format!(" with epoch {epoch}"));
+    let with_epoch = |epoch: Option<u64>| {
+        epoch.filter(|_| comparable).map_or(String::new(), |epoch| format!(" with fencing token {epoch}"))
+    };
     let (with_old_epoch, with_new_epoch) = (with_epoch(effect.epoch), with_epoch(newer.grant.epoch));
     let (receiver, lock) = (effect.sink, newer.lock);
     let text = format!(
-        "the {receiver} accepted {late}'s effect{with_old_epoch} after {holder} had been granted {lock}{with_new_epoch}"
+        "the {receiver} accepted {late}'s payment{with_old_epoch} after {holder} had been granted {lock}{with_new_epoch}"
     );
     let events = vec![granted.seq, effect.at.seq];
     Finding { events, certain, from_us: granted.at_us, until_us: effect.at.until_us, text }

@@ -18,6 +18,8 @@ struct Tick<'a> {
     first_us: BTreeMap<&'a str, u64>,
     /// When the first attempt that had held the lock finished or died.
     abandoned_us: Option<u64>,
+    /// The shortest lease of the replicas that got the tick.
+    late_ms: Option<u64>,
     is_in_progress: bool,
     is_missed: bool,
 }
@@ -69,6 +71,7 @@ impl<'a> Tick<'a> {
         if attempt.held_us().is_some() {
             self.abandoned_us = self.abandoned_us.into_iter().chain(ended_us).min();
         }
+        self.late_ms = self.late_ms.into_iter().chain(attempt.normal.map(|normal| normal.late_ms)).min();
         self.is_in_progress |= ended_us.is_none() || (attempt.is_effect_on_its_way() && facts.can_still_arrive(0));
         if attempt.is_ignored_repeat {
             self.notes.insert(TickNote::RepeatIgnored);
@@ -76,9 +79,9 @@ impl<'a> Tick<'a> {
     }
 
     fn result(mut self, facts: &Facts, slot: &Slot) -> TickResult {
+        self.accepted.sort_by_key(|effect| (effect.at.at_us, effect.at.seq));
         let payments: Vec<Payment> = self.accepted.iter().map(|effect| self.payment(facts, effect)).collect();
-        let normal = self.accepted.first().and_then(|effect| facts.attempts.get(&effect.attempt)?.normal);
-        let outcome = TickOutcome::of(&payments, normal.map_or(u64::MAX, |normal| normal.late_ms));
+        let outcome = TickOutcome::of(&payments, self.late_ms.unwrap_or(u64::MAX));
         if payments.is_empty() {
             // The key was that of another tick, so nothing was repeated.
             self.notes.remove(&TickNote::RepeatIgnored);

@@ -22,7 +22,7 @@ fn an_effect_is_stale_after_a_grant_with_a_higher_epoch() {
     let verdict = log.verdict();
     assert_eq!(
         texts(&verdict.stale_effects),
-        ["the bank accepted A's effect with epoch 7 after B had been granted s with epoch 8"]
+        ["the bank accepted A's payment with fencing token 7 after B had been granted s with fencing token 8"]
     );
     assert_eq!(verdict.stale_effects[0].events, [2, 3]);
 }
@@ -41,7 +41,7 @@ fn without_epochs_a_later_grant_makes_an_effect_stale() {
     log.granted(10, "A.1.1", None, None).granted(30, "B.1.1", None, None);
     log.accepted(40, "A.1.1", 1, None).accepted(41, "B.1.1", 1, None);
     let stale = log.verdict().stale_effects;
-    assert_eq!(texts(&stale), ["the bank accepted A's effect after B had been granted s"]);
+    assert_eq!(texts(&stale), ["the bank accepted A's payment after B had been granted s"]);
 }
 
 #[test]

@@ -16,7 +16,7 @@ fn overlaps(a: &str, b: &str) -> Vec<String> {
 
 #[test]
 fn schedule_lock_collides_with_every_slot_lock() {
-    let expected = ["A and B were both inside s for 10 ms"];
+    let expected = ["A and B were both running s for 10 ms"];
     assert_eq!(overlaps("s", "s"), expected);
     assert_eq!(overlaps("s", SLOT_1), expected);
     assert_eq!(overlaps(SLOT_2, "s"), expected, "the schedule's lock collides with every slot");
@@ -26,7 +26,7 @@ fn schedule_lock_collides_with_every_slot_lock() {
 
 #[test]
 fn slot_locks_collide_only_for_the_same_slot() {
-    assert_eq!(overlaps(SLOT_1, SLOT_1), ["A and B were both inside s@1 for 10 ms"]);
+    assert_eq!(overlaps(SLOT_1, SLOT_1), ["A and B were both running s@1 for 10 ms"]);
     assert!(overlaps(SLOT_1, SLOT_2).is_empty());
     assert!(overlaps(SLOT_1, "other@1").is_empty());
 }
@@ -52,7 +52,7 @@ fn two_locks(trusted_ms: u64) -> Log {
 
 #[test]
 fn effect_is_stale_after_its_grant_ended_and_another_lock_was_granted() {
-    let expected = ["the bank accepted A's effect after B had been granted s@1"];
+    let expected = ["the bank accepted A's payment after B had been granted s@1"];
     assert_eq!(
         texts(&two_locks(100).verdict().stale_effects),
         expected,

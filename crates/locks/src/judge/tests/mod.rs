@@ -8,6 +8,7 @@ mod own;
 mod sections;
 mod since;
 mod size;
+mod ticks;
 
 use super::*;
 use crate::action::{Action, Direction};

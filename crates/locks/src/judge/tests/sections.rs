@@ -15,8 +15,8 @@ fn section_includes_its_start_but_not_its_end() {
     assert_eq!(two(30, 40).verdict().overlaps, []);
     assert_eq!(two(5, 10).verdict().overlaps, []);
     assert_eq!(two(20, 20).verdict().overlaps, [], "a section without length does not overlap");
-    assert_eq!(texts(&two(29, 40).verdict().overlaps), ["A and B were both inside s for 1 ms"]);
-    assert_eq!(texts(&two(5, 11).verdict().overlaps), ["B and A were both inside s for 1 ms"]);
+    assert_eq!(texts(&two(29, 40).verdict().overlaps), ["A and B were both running s for 1 ms"]);
+    assert_eq!(texts(&two(5, 11).verdict().overlaps), ["B and A were both running s for 1 ms"]);
 }
 
 #[test]
@@ -54,7 +54,7 @@ fn killed_process_ends_a_section_and_a_paused_one_does_not() {
 fn two_processes_of_a_replica_can_overlap() {
     let mut log = Log::default();
     log.entered(10, "A.1.1").entered(12, "A.2.1").left(20, "A.1.1").left(20, "A.2.1").ended(30);
-    assert_eq!(texts(&log.verdict().overlaps), ["A.1.1 and A.2.1 were both inside s for 8 ms"]);
+    assert_eq!(texts(&log.verdict().overlaps), ["A.1.1 and A.2.1 were both running s for 8 ms"]);
 }
 
 #[test]
@@ -62,7 +62,7 @@ fn open_section_lasts_until_the_run_ends() {
     let mut log = Log::default();
     log.entered(10, "A.1.1").entered(20, "B.1.1").left(25, "B.1.1").ended(50);
     let verdict = log.verdict();
-    assert_eq!(texts(&verdict.overlaps), ["A and B were both inside s for 5 ms"]);
+    assert_eq!(texts(&verdict.overlaps), ["A and B were both running s for 5 ms"]);
     assert!(!verdict.provisional);
 }
 
@@ -70,7 +70,7 @@ fn open_section_lasts_until_the_run_ends() {
 fn open_section_is_certain_until_the_latest_event_of_its_replica() {
     let mut log = Log::default();
     log.entered(10, "A.1.1").entered(20, "B.1.1").left(25, "B.1.1");
-    assert_eq!(texts(&log.verdict().overlaps), ["? A and B may both have been inside s for 5 ms"]);
+    assert_eq!(texts(&log.verdict().overlaps), ["? A and B may both have been running s for 5 ms"]);
     assert!(log.verdict().provisional);
     // A's `left` event arrives late, but A wrote it before B entered.
     log.left(15, "A.1.1");
@@ -79,7 +79,7 @@ fn open_section_is_certain_until_the_latest_event_of_its_replica() {
     let mut log = Log::default();
     log.entered(10, "A.1.1").entered(20, "B.1.1").left(25, "B.1.1");
     log.add(22, by("A.1.1"), Kind::StopAsked { attempt: id("A.1.1") });
-    assert_eq!(texts(&log.verdict().overlaps), ["A and B were both inside s for 5 ms"]);
+    assert_eq!(texts(&log.verdict().overlaps), ["A and B were both running s for 5 ms"]);
 }
 
 #[test]
@@ -93,13 +93,13 @@ fn paused_or_gated_replica_is_certainly_still_inside() {
         Kind::GateReached { attempt: id("A.1.1"), gate: gate.clone(), text: String::new(), params: Vec::new() },
     );
     log.entered(20, "B.1.1").left(25, "B.1.1");
-    assert_eq!(texts(&log.verdict().overlaps), ["A and B were both inside s for 5 ms"]);
+    assert_eq!(texts(&log.verdict().overlaps), ["A and B were both running s for 5 ms"]);
     log.add(26, by("A.1.1"), Kind::GatePassed { attempt: id("A.1.1"), gate });
 
     let mut log = Log::default();
     log.entered(10, "A.1.1").process(12, "A.1.1", ProcessState::Stopped).entered(20, "B.1.1");
     log.add(25, by("B.1.1"), Kind::StopAsked { attempt: id("B.1.1") });
-    assert_eq!(texts(&log.verdict().overlaps), ["A and B were both inside s for 5 ms"]);
+    assert_eq!(texts(&log.verdict().overlaps), ["A and B were both running s for 5 ms"]);
 }
 
 #[test]
@@ -107,7 +107,7 @@ fn overlap_is_uncertain_if_the_exit_time_is_only_an_interval() {
     let mut log = Log::default();
     log.entered(10, "A.1.1").process(20, "A.1.1", ProcessState::Gone).until(30);
     log.entered(25, "B.1.1").left(40, "B.1.1").ended(50);
-    assert_eq!(texts(&log.verdict().overlaps), ["? A and B may both have been inside s for 5 ms"]);
+    assert_eq!(texts(&log.verdict().overlaps), ["? A and B may both have been running s for 5 ms"]);
 }
 
 #[test]

@@ -1,0 +1,122 @@
+//! Names what went wrong in a run, so that runs without a title can be told apart. The log decides, and not the button
+//! that was pressed: a crash by hand gets the same name as the incident.
+
+use std::collections::BTreeMap;
+
+use borsh::{BorshDeserialize, BorshSerialize};
+use serde::{Deserialize, Serialize};
+
+use super::View;
+use super::facts::AttemptFacts;
+use crate::action::Direction;
+use crate::event::{Fault, ProcessName};
+use crate::ids::{Endpoint, Slot};
+use crate::incident::Incident;
+use crate::log_model::FaultSpan;
+use crate::machine::Outcome;
+
+/// A kind of fault, whoever it struck.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Disturbance {
+    Incident(Incident),
+    Crash,
+    Pause,
+    Cut,
+    Delay,
+    StuckMessage,
+    WrongClock,
+    StoreDown,
+    SessionsEnded,
+}
+
+impl Disturbance {
+    pub fn title(self) -> &'static str {
+        match self {
+            Disturbance::Incident(incident) => incident.title(),
+            Disturbance::Crash => "Crash",
+            Disturbance::Pause => "Pause",
+            Disturbance::Cut => "Cut wire",
+            Disturbance::Delay => "Slow wire",
+            Disturbance::StuckMessage => "Stuck message",
+            Disturbance::WrongClock => "Wrong clock",
+            Disturbance::StoreDown => "The store is down",
+            Disturbance::SessionsEnded => "Ended sessions",
+        }
+    }
+}
+
+/// The attempts that held the lock, by replica and by the time at which they got it.
+type Holders<'a> = BTreeMap<(&'a str, u64), &'a AttemptFacts>;
+
+/// Each kind once, in the order of its first occurrence.
+pub(super) fn tell(view: &View) -> Vec<Disturbance> {
+    let holders: Holders = view
+        .attempts()
+        .filter_map(|(id, attempt)| Some(((id.replica.as_str(), attempt.held_us()?), attempt)))
+        .collect();
+    let faults = view.facts.faults.iter().filter(|span| span.began.at_us >= view.began_us);
+    let mut found: Vec<_> = faults.map(|span| (span.began.at_us, of_fault(view, &holders, span))).collect();
+    let is_long = |attempt: &AttemptFacts| attempt.normal.is_some_and(|normal| normal.work_ms > Some(normal.late_ms));
+    let long_job_us =
+        holders.values().filter(|attempt| is_long(attempt)).filter_map(|attempt| attempt.entered_us()).min();
+    found.extend(long_job_us.map(|at_us| (at_us, Disturbance::Incident(Incident::LongJob))));
+    if found.is_empty() && has_late_timer(view) {
+        return vec![Disturbance::Incident(Incident::LateTimer)];
+    }
+    found.sort_by_key(|(at_us, _)| *at_us);
+    let mut kinds = Vec::new();
+    for (_, kind) in found {
+        if !kinds.contains(&kind) {
+            kinds.push(kind);
+        }
+    }
+    kinds
+}
+
+fn of_fault(view: &View, holders: &Holders, span: &FaultSpan) -> Disturbance {
+    let at_us = span.began.at_us;
+    let holder = span.what.replica().and_then(|name| holders.range((name, 0)..=(name, at_us)).next_back());
+    let holder = holder.map(|(_, attempt)| attempt).filter(|attempt| attempt.finished_us().is_none_or(|us| us > at_us));
+    match &span.what {
+        Fault::Kill { process: ProcessName::Replica(_) } => match holder.map(|attempt| attempt.effect_sent_us) {
+            Some(Some(_)) => Disturbance::Incident(Incident::CrashAfterPaying),
+            Some(None) => Disturbance::Incident(Incident::CrashBeforePaying),
+            None => Disturbance::Crash,
+        },
+        Fault::Pause { process: ProcessName::Replica(_) } => {
+            let until_us = span.ended.map_or(view.facts.now_us, |ended| ended.at_us);
+            let outlasts = |attempt: &AttemptFacts| {
+                Some(view.facts.timing.ms_between(attempt.began_us, until_us) >= attempt.normal?.late_ms)
+            };
+            match holder.and_then(|attempt| outlasts(attempt)) {
+                Some(true) => Disturbance::Incident(Incident::LongPause),
+                Some(false) | None => Disturbance::Pause,
+            }
+        }
+        Fault::Kill { .. } | Fault::Pause { .. } | Fault::Restart { .. } => Disturbance::StoreDown,
+        Fault::Failover { .. } => Disturbance::Incident(Incident::StoreFailsOver),
+        Fault::Hold { direction: Direction::Reply, endpoint, .. } if *endpoint != Endpoint::Bank => {
+            Disturbance::Incident(Incident::LostReply)
+        }
+        Fault::Hold { .. } => Disturbance::StuckMessage,
+        Fault::Cut { .. } => Disturbance::Cut,
+        Fault::Delay { .. } => Disturbance::Delay,
+        Fault::Clock { .. } | Fault::NodeClock { .. } => Disturbance::WrongClock,
+        Fault::Terminate { .. } => Disturbance::SessionsEnded,
+    }
+}
+
+/// Whether a replica got to a tick that another had already finished.
+fn has_late_timer(view: &View) -> bool {
+    let mut finished: BTreeMap<&Slot, u64> = BTreeMap::new();
+    for (_, attempt) in view.attempts() {
+        if let (Some(slot), Some((Outcome::Executed, at))) = (&attempt.slot, attempt.finished) {
+            finished.entry(slot).and_modify(|first_us| *first_us = at.at_us.min(*first_us)).or_insert(at.at_us);
+        }
+    }
+    view.attempts().any(|(_, attempt)| {
+        let first_us = attempt.slot.as_ref().and_then(|slot| finished.get(slot));
+        first_us.is_some_and(|first_us| *first_us < attempt.held_us().unwrap_or(attempt.began_us))
+    })
+}

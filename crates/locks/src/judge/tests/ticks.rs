@@ -1,0 +1,134 @@
+//! Tests of each tick's outcome, and of the names of faults. The lease is 3000 ms, and the work 200 ms.
+
+use super::*;
+use crate::event::{Blame, Problem};
+use crate::guard::Guard;
+
+impl Log {
+    /// A has the lock, and is running tick 1.
+    fn running() -> Log {
+        let mut log = Log::default();
+        log.process(0, "A.1.1", ProcessState::Started).process(0, "B.1.1", ProcessState::Started).takes(0, "A.1.1");
+        log
+    }
+
+    fn fired(&mut self, ms: u64, attempt: &str) -> &mut Self {
+        self.add(
+            ms,
+            Source::Runner,
+            Kind::SlotFired { slot: slot(1), lock: "s".to_owned(), to: vec![id(attempt).replica] },
+        );
+        self.add(
+            ms,
+            by(attempt),
+            Kind::SlotDue { attempt: id(attempt), slot: slot(1), lock: "s".to_owned(), by_timer: false },
+        )
+    }
+
+    fn takes(&mut self, ms: u64, attempt: &str) -> &mut Self {
+        self.fired(ms, attempt).granted(ms + 1, attempt, None, Some(ms + 3000)).entered(ms + 2, attempt)
+    }
+
+    fn pays(&mut self, ms: u64, attempt: &str) -> &mut Self {
+        self.accepted(ms, attempt, 1, None).left(ms + 1, attempt).finished(ms + 2, attempt, 1, Outcome::Executed)
+    }
+
+    fn plans_retry(&mut self, ms: u64, attempt: &str) -> &mut Self {
+        self.fired(ms, attempt).add(ms, by(attempt), Kind::RetryPlanned { attempt: id(attempt), slot: slot(1) });
+        self.finished(ms, attempt, 1, Outcome::Skipped)
+    }
+
+    fn crashes(&mut self, ms: u64, attempt: &str) -> &mut Self {
+        self.fault(ms, Fault::Kill { process: ProcessName::Replica(id(attempt).replica) });
+        self.process(ms, attempt, ProcessState::Gone)
+    }
+
+    fn skips_time(&mut self, at_ms: u64, ms: u64) -> &mut Self {
+        self.add(at_ms, Source::Runner, Kind::StepBegan { step: 1, action: Action::Elapse { ms } })
+    }
+
+    fn says(&self) -> String {
+        self.verdict().summary().map_or_else(|| "open".to_owned(), |summary| summary.to_string())
+    }
+}
+
+#[test]
+fn a_payment_is_late_a_lease_after_its_normal_time() {
+    assert_eq!(Log::running().pays(3199, "A.1.1").says(), "paid once");
+    assert_eq!(Log::running().pays(3200, "A.1.1").says(), "paid late");
+}
+
+#[test]
+fn skipped_time_counts_if_it_came_before_the_payment() {
+    assert_eq!(Log::running().skips_time(100, 3000).pays(210, "A.1.1").says(), "paid late");
+    assert_eq!(Log::running().pays(210, "A.1.1").skips_time(300, 3000).says(), "paid once");
+    let failed = Kind::StepEnded { step: 1, problem: Some(Problem { whose: Blame::Fault, text: String::new() }) };
+    assert_eq!(
+        Log::running().skips_time(100, 3000).add(101, Source::Runner, failed).pays(210, "A.1.1").says(),
+        "paid once"
+    );
+}
+
+#[test]
+fn a_retry_is_late_however_soon_it_pays() {
+    assert_eq!(Log::running().crashes(50, "A.1.1").takes(60, "B.1.1").pays(270, "B.1.1").says(), "paid late");
+    assert_eq!(Log::default().plans_retry(0, "B.1.1").takes(60, "B.1.2").pays(270, "B.1.2").says(), "paid late");
+    let beside = Log::running().takes(10, "B.1.1").crashes(50, "A.1.1").pays(270, "B.1.1").says();
+    assert_eq!(beside, "paid once (both ran)");
+}
+
+#[test]
+fn a_tick_is_never_paid_only_when_nobody_will_try_again() {
+    let waiting = || std::mem::take(Log::running().plans_retry(10, "B.1.1").crashes(50, "A.1.1"));
+    assert_eq!(waiting().says(), "open");
+    assert_eq!(waiting().crashes(60, "B.1.1").says(), "never paid");
+    let dropped = Kind::RetryDropped { attempt: id("B.1.1"), slot: slot(1), is_done: false };
+    assert_eq!(waiting().add(60, by("B.1.1"), dropped).says(), "never paid");
+    assert_eq!(waiting().add(60, Source::Runner, Kind::Ended { why: EndReason::Closed }).says(), "open");
+}
+
+#[test]
+fn a_paid_tick_is_over_when_its_last_replica_is() {
+    let mut log = Log::running();
+    assert!(!log.takes(3100, "B.1.1").pays(3310, "B.1.1").verdict().ticks[0].is_over);
+    assert!(log.pays(3400, "A.1.1").verdict().ticks[0].is_over);
+    assert_eq!(log.says(), "paid twice (both ran, by a former holder)");
+}
+
+#[test]
+fn only_a_known_key_is_an_ignored_repeat() {
+    let repeat = |guard| {
+        let answer = EffectAnswer::Rejected(guard);
+        Log::running().pays(210, "A.1.1").takes(300, "B.1.1").settled(510, "B.1.1", 1, None, answer).says()
+    };
+    assert_eq!(repeat(Guard::UniqueSlot), "paid once (repeat ignored)");
+    assert_eq!(repeat(Guard::MaxSeen), "paid once");
+}
+
+#[test]
+fn several_ticks_show_the_worst_and_its_count() {
+    let mut log = Log::running();
+    log.pays(210, "A.1.1").due(300, "A.1.2", 2).due(300, "A.1.3", 3).ended(900);
+    assert_eq!(log.says(), "never paid (2 of 3 ticks)");
+    assert_eq!(log.accepted(500, "B.1.1", 1, None).says(), "paid twice (1 of 3 ticks)");
+}
+
+#[test]
+fn a_fault_is_named_after_the_moment_at_which_it_struck() {
+    let told = |log: &mut Log| log.verdict().disturbances_in_words();
+    let sent = Kind::EffectSent {
+        attempt: id("A.1.1"),
+        slot: slot(1),
+        sink: SinkName::Bank,
+        epoch: None,
+        within: None,
+        text: String::new(),
+    };
+    let pause = || Fault::Pause { process: ProcessName::Replica("A".to_owned()) };
+    assert_eq!(told(Log::running().pays(210, "A.1.1")), "No fault");
+    assert_eq!(told(Log::running().crashes(50, "A.1.1").crashes(60, "B.1.1")), "Crash before paying, Crash");
+    assert_eq!(told(Log::running().add(210, by("A.1.1"), sent).crashes(220, "A.1.1")), "Crash after paying");
+    assert_eq!(told(Log::running().fault(50, pause()).ended(100)), "Pause");
+    assert_eq!(told(Log::running().fault(50, pause()).skips_time(60, 3000).ended(100)), "Long pause");
+    assert_eq!(told(Log::running().pays(210, "A.1.1").fired(300, "B.1.1")), "B’s timer is late");
+}
