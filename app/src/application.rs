@@ -120,7 +120,7 @@ fn FaultRow(row: Memo<Row>, is_busy: Memo<bool>) -> impl IntoView {
     });
     view! {
         <li>
-            <div><h2><code>{trial.name()}</code></h2><p class="ink2">{trial.title()}</p></div>
+            <div><h2>{trial.title()}</h2><p class="ink2">{trial.detail()}" ("<code>{trial.name()}</code>")"</p></div>
             <div class="app-result">{result}</div>
             <div>{button}</div>
         </li>

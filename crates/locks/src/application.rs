@@ -7,6 +7,7 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{AttemptId, Endpoint};
+use crate::incident::Incident;
 use crate::strategy::{Info, LockAt, none};
 
 /// The strategy of an application's run is `app/NAME`. It is not in the registry, so no scenario can name it.
@@ -118,8 +119,30 @@ impl Trial {
         self.words().0
     }
 
-    /// Says what happens in the run.
+    /// The name on pages. A fault that the lab also has as an incident has that incident's title.
     pub fn title(self) -> &'static str {
+        match self {
+            Trial::Healthy => "No fault",
+            Trial::KillInJob => Incident::CrashBeforePaying.title(),
+            Trial::KillAfterEffect => Incident::CrashAfterPaying.title(),
+            Trial::Pause => Incident::LongPause.title(),
+            Trial::Cut => "Cut off from the store",
+            Trial::StoreRestart => "The store restarts",
+            Trial::StoreEmptied => "Redis comes back empty",
+            Trial::RollingRestart => "Deployment",
+            Trial::LongJob => Incident::LongJob.title(),
+            Trial::SlowStart => "Slow start",
+            Trial::Failover => Incident::StoreFailsOver.title(),
+        }
+    }
+
+    /// Whether the fault is aimed at the job of one tick.
+    pub fn strikes_one_tick(self) -> bool {
+        !matches!(self, Trial::Healthy | Trial::RollingRestart | Trial::SlowStart)
+    }
+
+    /// Says what happens in the run.
+    pub fn detail(self) -> &'static str {
         self.words().1
     }
 

@@ -87,7 +87,7 @@ impl Measured<'_> {
              longer after the job, as ShedLock's lockAtLeastFor does, or record each finished tick in the store."
         } else if self.under(&[Word::Twice]).is_some() {
             "send an idempotency key that is made from the planned time of the tick. No lock can rule out every \
-             repeat, but the receiver can refuse it. The recipes in examples/ show how."
+             repeat, but the receiver can ignore it. The recipes in examples/ show how."
         } else if self.under(&MISSING).is_some() {
             "decide whether you can do without a tick. If so, raise an alarm when one is missing. If not, record each \
              finished tick, run the missing ones again, and send an idempotency key. The recipes in examples/ show how."
@@ -103,13 +103,13 @@ impl Measured<'_> {
         let refused = listed(refused);
         match (self.under(&[Word::Twice]), self.sends_key()) {
             (Some(twice), false) => {
-                format!("An idempotency key would have let the bank refuse the repeats under {twice}.")
+                format!("An idempotency key would have let the bank ignore the repeats under {twice}.")
             }
             (Some(twice), true) => {
                 format!("The idempotency key did not help under {twice}, as the repeat had another key.")
             }
             (None, true) if !refused.is_empty() => {
-                format!("The idempotency key let the bank refuse repeats under {refused}.")
+                format!("The idempotency key let the bank ignore repeats under {refused}.")
             }
             (None, true) => "The job sends an idempotency key, but these runs did not need it.".to_owned(),
             (None, false) => {

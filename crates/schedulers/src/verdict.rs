@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use locks::application::{Naming, Profile, Store, Trial};
 use locks::event::EndReason;
+use locks::outcome::{Summary, TickNote, TickOutcome, TickResult};
 use serde::{Deserialize, Serialize};
 
 use crate::check;
@@ -54,6 +55,12 @@ impl Word {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Verdict {
+    /// What pages and reports show. `None` if the run was inconclusive or not applicable.
+    pub outcome: Option<Summary>,
+    /// The result of each tick that was judged.
+    pub ticks: Vec<TickResult>,
+    /// How many ticks no replica began.
+    pub skipped: usize,
     pub words: BTreeSet<Word>,
     /// Says what happened, in one sentence for each word.
     pub sentences: Vec<String>,
@@ -120,7 +127,25 @@ impl Verdict {
         self.words.iter().all(|word| matches!(word, Word::Once | Word::Late))
     }
 
-    /// The words, as in "twice, lost" or "once, a repeat was refused".
+    /// What stands beside the outcome. Skipped ticks have their count, if the job follows the clock.
+    pub fn details(&self) -> Vec<String> {
+        let Some(mut summary) = self.outcome.clone() else { return Vec::new() };
+        let is_counted = self.skipped > 0 && summary.notes.remove(&TickNote::TicksSkipped);
+        let skipped =
+            is_counted.then(|| format!("{} tick{} skipped", self.skipped, if self.skipped == 1 { "" } else { "s" }));
+        summary.details().into_iter().chain(skipped).collect()
+    }
+
+    /// The result for people, as in "paid late (both ran, 2 ticks skipped)".
+    pub fn label(&self) -> String {
+        match (&self.outcome, self.details().as_slice()) {
+            (None, _) => self.summary(),
+            (Some(summary), []) => summary.outcome.to_string(),
+            (Some(summary), details) => format!("{} ({})", summary.outcome, details.join(", ")),
+        }
+    }
+
+    /// The words as JSON has them, as in "twice, lost" or "once, a repeat was refused".
     pub fn summary(&self) -> String {
         let refused = (self.refused > 0).then_some("a repeat was refused");
         self.words.iter().map(|word| word.name()).chain(refused).collect::<Vec<_>>().join(", ")
@@ -153,6 +178,8 @@ impl<'a> Run<'a> {
         let new_jobs = || self.jobs.iter().filter(|job| job.began_ms >= self.watching_ms);
         let is_repeat = |job: &&Job| job.is_refused && self.ticks[&job.tick].iter().any(Job::has_paid);
         let mut verdict = Verdict {
+            ticks: self.results().cloned().collect(),
+            skipped: self.skipped_ticks().count(),
             refused: new_jobs().filter(is_repeat).count(),
             sends_idempotency_key: self.jobs.iter().any(|job| job.has_idempotency_key),
             is_by_arrival: self.jobs.iter().any(|job| job.naming == Naming::Arrival),
@@ -189,10 +216,10 @@ impl<'a> Run<'a> {
         }
         if let Some(job) = new_jobs().find(is_repeat) {
             let sentence =
-                format!("{} ran the tick of {} again, and the bank refused that.", job.replica, clock(job.tick));
+                format!("{} ran the tick of {} again, and the bank ignored the repeat.", job.replica, clock(job.tick));
             verdict.sentences.push(sentence);
         }
-        verdict
+        Verdict { outcome: Some(self.outcome(&verdict)), ..verdict }
     }
 
     fn period_ms(&self) -> i64 {
@@ -274,11 +301,15 @@ impl<'a> Run<'a> {
             job.replica,
             clock(job.tick)
         );
-        Some(first + &and_more(lost.len(), "lost"))
+        Some(first + &and_more(lost.len(), "never paid"))
+    }
+
+    fn skipped_ticks(&self) -> impl Iterator<Item = i64> {
+        self.unpaid().filter(|tick| self.jobs.iter().all(|job| job.tick != *tick))
     }
 
     fn skipped(&self) -> Option<String> {
-        let skipped: Vec<i64> = self.unpaid().filter(|tick| self.jobs.iter().all(|job| job.tick != *tick)).collect();
+        let skipped: Vec<i64> = self.skipped_ticks().collect();
         let tick = skipped.first()?;
         let waited = seconds(self.history.now_ms - tick);
         let first = format!("The tick of {} was not run within {waited}", clock(*tick));
@@ -315,18 +346,54 @@ impl<'a> Run<'a> {
     }
 
     fn late(&self) -> Option<String> {
-        let late = self.ticks.values().filter_map(|jobs| {
-            let payers: Vec<&Job> = jobs.iter().filter(|job| job.has_paid()).collect();
-            let [payer] = payers[..] else { return None };
-            // A replica whose timer is only a moment behind the others has not retried anything.
-            let is_retry = payer.began_ms > jobs[0].began_ms + self.history.profile.work_ms();
-            (payer.began_ms >= self.watching_ms && (is_retry || !self.history.is_on_time(payer))).then_some(payer)
-        });
-        let late: Vec<&Job> = late.collect();
-        let job = late.iter().max_by_key(|job| job.began_ms - job.tick)?;
-        let delay = seconds(job.began_ms - job.tick);
-        let first = format!("{} ran the tick of {} once, but {delay} late", job.replica, clock(job.tick));
+        let late = self.results().filter(|tick| tick.outcome == Some(TickOutcome::Late));
+        let late: Vec<_> = late.filter_map(|tick| Some((tick.slot.fire_ms, tick.payments.first()?))).collect();
+        let (tick, payment) = late.iter().max_by_key(|(_, payment)| payment.delay_ms)?;
+        let delay = seconds(i64::try_from(payment.delay_ms).unwrap_or(i64::MAX));
+        let first = format!("{} paid the tick of {} once, but {delay} late", payment.attempt.replica, clock(*tick));
         Some(first + &and_more(late.len(), "late"))
+    }
+
+    /// The judge's results for the ticks that count.
+    fn results(&self) -> impl Iterator<Item = &TickResult> {
+        let unpaid: BTreeSet<i64> = self.unpaid().collect();
+        self.judged.ticks.iter().filter(move |tick| match tick.payments.is_empty() {
+            true => unpaid.contains(&tick.slot.fire_ms),
+            false => self.ticks.contains_key(&tick.slot.fire_ms),
+        })
+    }
+
+    /// The outcome of the tick that the fault struck, unless another tick came to harm. Ticks that were skipped behind
+    /// the struck one are only a note: a held lock skips them every ten seconds, but not in a nightly job.
+    fn outcome(&self, verdict: &Verdict) -> Summary {
+        let is_aimed = self.history.trial.strikes_one_tick();
+        let is_new = |tick: &&TickResult| {
+            self.ticks.get(&tick.slot.fire_ms).is_some_and(|jobs| jobs[0].began_ms >= self.watching_ms)
+        };
+        let struck = match is_aimed {
+            true => verdict.ticks.iter().find(is_new).and_then(|tick| tick.outcome),
+            false => verdict.ticks.iter().filter_map(|tick| tick.outcome).max(),
+        };
+        let harms = [
+            (Word::Stopped, TickOutcome::Stopped),
+            (Word::Twice, TickOutcome::Twice),
+            (Word::Lost, TickOutcome::Never),
+        ];
+        let harm = harms.into_iter().find(|(word, _)| verdict.has(*word)).map(|(_, outcome)| outcome);
+        let outcome = harm.or(struck).unwrap_or(TickOutcome::Never);
+        let notes = [
+            (TickNote::BothRan, verdict.ticks.iter().any(|tick| tick.notes.contains(&TickNote::BothRan))),
+            (TickNote::RepeatIgnored, verdict.refused > 0),
+            (TickNote::TicksOverlap, self.overlap(false).is_some()),
+            (TickNote::TicksSkipped, verdict.has(Word::Skipped) || verdict.has(Word::Gap)),
+        ];
+        let notes = notes.into_iter().filter(|(_, holds)| *holds).map(|(note, _)| note).collect();
+        let counted =
+            Summary::of(verdict.ticks.iter().filter(|tick| !is_aimed || self.ticks.contains_key(&tick.slot.fire_ms)));
+        match counted.filter(|counted| counted.outcome == outcome && !outcome.is_good()) {
+            Some(counted) => Summary { notes, ..counted },
+            None => Summary { outcome, notes, count: 1, ticks: 1 },
+        }
     }
 }
 

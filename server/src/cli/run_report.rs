@@ -30,6 +30,10 @@ fn write_text(out: &mut String, file: &str, run: &Finished) -> fmt::Result {
         writeln!(out, "    {why}")?;
     }
     if !run.events.is_empty() && run.scenario.homework.is_none() {
+        if let Some(summary) = run.verdict.summary().filter(|_| matches!(run.outcome, Outcome::Held | Outcome::Failed))
+        {
+            writeln!(out, "    {summary}")?;
+        }
         writeln!(out, "    {}", figures(&run.verdict))?;
     }
     for failure in engine::run::adapters::failures(&run.events) {
@@ -64,7 +68,7 @@ fn killed_by_drain(events: &[Arc<Event>]) -> Vec<&str> {
     killed
 }
 
-/// Formats the strategy and guards for a report's heading, such as ` under pg-lease, guard none`. Returns an empty
+/// Formats the strategy and guards for a report's heading, such as ` under pg-lease, check none`. Returns an empty
 /// string for a homework run, which uses the learner's code instead of a strategy.
 pub fn conditions(scenario: &Scenario) -> String {
     if scenario.homework.is_some() {
@@ -73,7 +77,7 @@ pub fn conditions(scenario: &Scenario) -> String {
     let strategies: Vec<String> = scenario.strategies().into_iter().map(ToString::to_string).collect();
     let guards: Vec<String> = scenario.setup.guard.iter().map(ToString::to_string).collect();
     let guards = if guards.is_empty() { "none".to_owned() } else { guards.join(" + ") };
-    format!(" under {}, guard {guards}", strategies.join(", then "))
+    format!(" under {}, check {guards}", strategies.join(", then "))
 }
 
 /// The report of a run as one JSON object.
@@ -137,7 +141,7 @@ fn result(run: &Finished) -> (&'static str, Option<&str>) {
 
 fn figures(verdict: &Verdict) -> impl Display {
     let mut text = format!(
-        "overlaps {}, effects per slot {}, stale effects {}, foreign releases {}, missed slots {}",
+        "overlaps {}, payments per tick {}, payments by a former holder {}, foreign releases {}, unpaid ticks {}",
         counted(&verdict.overlaps),
         verdict.most_effects(),
         counted(&verdict.stale_effects),

@@ -34,7 +34,7 @@ fn each_word_comes_with_its_evidence() {
     assert_verdict(
         &log.job("B", 20.0, 25.0..26.0, Fate::Pays).until(52.0),
         "late",
-        "B ran the tick of 00:00:20 once, but 5 s late",
+        "B paid the tick of 00:00:20 once, but 5 s late",
     );
     assert_verdict(&log.job("A", 20.0, 45.0..46.0, Fate::Pays).until(52.0), "twice", "paid twice, by A and B");
 }
@@ -97,7 +97,7 @@ fn a_repeat_just_after_the_job_has_finished_is_told_from_a_retry() {
 #[test]
 fn a_held_job_overlaps_later_ticks_but_only_a_long_job_is_blamed() {
     let held = |trial| run(trial).job("B", 20.0, 20.0..45.0, Fate::Pays).until(52.0);
-    assert_verdict(&held(Trial::Pause), "once", "");
+    assert_verdict(&held(Trial::Pause), "late", "24 s late");
     assert_verdict(&held(Trial::LongJob), "overlap", "A began the tick of 00:00:30 while B");
 }
 
@@ -111,7 +111,7 @@ fn a_tick_that_the_end_cuts_short_is_not_judged() {
 fn a_schedule_that_stops_has_no_skipped_ticks() {
     assert_verdict(&run(Trial::StoreEmptied).on_time(&[20.0]).until(120.0), "stopped", "not again within 69 s");
     let paid_after_next_tick = run(Trial::StoreEmptied).job("A", 20.0, 20.0..32.0, Fate::Pays).until(120.0);
-    assert_verdict(&paid_after_next_tick, "stopped", "not again within");
+    assert_verdict(&paid_after_next_tick, "stopped, late", "not again within");
 }
 
 #[test]
@@ -150,7 +150,7 @@ fn advice_names_the_guarantee_the_first_change_and_the_use_of_a_key() {
     for (cells, parts) in [
         (
             &[(Trial::Healthy, Word::Twice)][..],
-            ["ran at least once", "even without a fault", "refuse the repeats under healthy"],
+            ["ran at least once", "even without a fault", "ignore the repeats under healthy"],
         ),
         (&[(Trial::KillInJob, Word::Lost)], ["ran at most once", "do without a tick", "would not have changed"]),
         (&[(Trial::Pause, Word::Twice), (Trial::RollingRestart, Word::Lost)], ["neither", "SIGTERM", "under pause"]),
@@ -163,4 +163,20 @@ fn advice_names_the_guarantee_the_first_change_and_the_use_of_a_key() {
         assert!(parts.iter().all(|part| text.contains(part)), "{text}");
     }
     assert_eq!(advise(&[(Trial::Cut, Word::Inconclusive)]), "");
+}
+
+#[test]
+fn the_outcome_is_that_of_the_struck_tick_unless_another_came_to_harm() {
+    let label = |log: &mut Log| Verdict::of(&log.until(52.0)).label();
+    let paused = || Log::watched(PROFILE, Trial::Pause);
+    assert_eq!(label(run(Trial::Pause).job("B", 20.0, 20.0..45.0, Fate::Pays)), "paid late");
+    assert_eq!(label(run(Trial::Pause).job("B", 20.0, 32.0..33.0, Fate::Pays)), "paid late");
+    assert_eq!(label(run(Trial::LongJob).job("B", 20.0, 20.0..45.0, Fate::Pays)), "paid once (ticks overlap)");
+    assert_eq!(label(paused().on_time(&[20.0, 50.0])), "paid once (2 ticks skipped)");
+    assert_eq!(label(paused().on_time(&[20.0, 40.0, 50.0]).job("B", 30.0, 42.0..43.0, Fate::Pays)), "paid once");
+    assert_eq!(
+        label(run(Trial::Pause).on_time(&[20.0]).job("B", 30.0, 32.0..33.0, Fate::Pays)),
+        "paid twice (1 of 4 ticks)"
+    );
+    assert_eq!(label(&mut run(Trial::Healthy)), "never paid (1 of 4 ticks, 1 tick skipped)");
 }

@@ -48,12 +48,16 @@ impl<'a> Report<'a> {
             lines.push("\nNothing was measured. `aegis app check` tries the set-up alone.".to_owned());
             return lines.join("\n");
         }
-        let mut rows = vec![["fault", "result", "what the lab does"].map(str::to_owned).to_vec()];
+        let mut rows = vec![["fault", "result", "title"].map(str::to_owned).to_vec()];
         for (trial, verdict) in &self.verdicts {
             let required = if self.misses_requirement(*trial) { " (REQUIRED)" } else { "" };
-            rows.push(vec![trial.name().to_owned(), verdict.summary() + required, trial.title().to_owned()]);
+            rows.push(vec![trial.name().to_owned(), verdict.label() + required, trial.title().to_owned()]);
         }
         lines.push(output::table(&rows));
+        let missed = self.verdicts.iter().filter(|(trial, _)| self.misses_requirement(**trial));
+        lines.extend(missed.map(|(trial, verdict)| {
+            format!("--require {} fails, because the result is: {}.\n", trial.name(), verdict.label())
+        }));
         lines.extend(self.details());
         lines.push(match self.has_links {
             true => "The links work while `aegis serve` runs with the same data folder.\n".to_owned(),
@@ -68,7 +72,7 @@ impl<'a> Report<'a> {
         let mut said = BTreeSet::new();
         let mut lines = Vec::new();
         for (trial, verdict) in &self.verdicts {
-            lines.push(format!("{}: {}", trial.name(), verdict.sentences.join(" ")));
+            lines.push(format!("{}: {}. {}", trial.name(), trial.detail(), verdict.sentences.join(" ")));
             let remarks = verdict.remarks.iter().filter(|remark| said.insert(*remark)).cloned();
             lines.extend(remarks.chain(self.run_line(*trial)).map(|line| format!("    {line}")));
         }
@@ -81,6 +85,8 @@ impl<'a> Report<'a> {
             json!({
                 "fault": trial,
                 "verdict": verdict.summary(),
+                "outcome": verdict.outcome.as_ref().map(|summary| summary.outcome),
+                "notes": verdict.outcome.iter().flat_map(|summary| &summary.notes).collect::<Vec<_>>(),
                 "words": verdict.words,
                 "refused_repeats": verdict.refused,
                 "sentences": verdict.sentences,
@@ -108,7 +114,7 @@ impl<'a> Report<'a> {
             return vec![Case { class, name: "set-up".to_owned(), verdict: junit::Verdict::Error, lines }];
         }
         let case = |(trial, verdict): (&Trial, &Verdict)| {
-            let first = format!("{}: {}", verdict.summary(), verdict.sentences.join(" "));
+            let first = format!("{}: {}", verdict.label(), verdict.sentences.join(" "));
             Case {
                 class: class.clone(),
                 name: trial.name().to_owned(),

@@ -88,7 +88,7 @@ async fn measure(args: &Args, prepared: &Prepared, cancel: &CancellationToken) -
     bar.set_message("all faults run at once");
     let one = async |trial: Trial| {
         let measured = prepared.measure(trial, cancel).await;
-        bar.set_message(format!("{}: {}", trial.name(), measured.verdict.summary()));
+        bar.set_message(format!("{}: {}", trial.name(), measured.verdict.label()));
         bar.inc(1);
         (trial, measured)
     };
