@@ -3,8 +3,8 @@
 use film::RunResult;
 use leptos::prelude::*;
 
-use crate::ui::hue;
 use crate::ui::icons::Icon;
+use crate::ui::{hue, outcome};
 
 /// The class that gives an element a replica's colours.
 pub(crate) fn colour(replica: &str) -> String {
@@ -21,6 +21,9 @@ pub(crate) fn alarm(text: &str) -> AnyView {
 }
 
 pub(crate) fn verdict(result: &RunResult) -> AnyView {
+    if let Some(summary) = &result.outcome {
+        return outcome::summary(summary);
+    }
     let words = capitalized(&result.words);
     match result.is_harm {
         true => alarm(&words),

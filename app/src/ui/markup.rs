@@ -1,7 +1,8 @@
 //! Converts Markdown to HTML. A term of the glossary is written as `[[word]]` or `[[word|other text]]`. A statement
-//! about a cell of the failure matrix is `[covered](matrix:strategy/fault)`, optionally followed by `+guard`. Raw HTML
+//! about a cell of the failure matrix is `[paid once](matrix:strategy/fault)`, optionally followed by `+guard`. Raw HTML
 //! is refused.
 
+use locks::outcome::TickOutcome;
 use pulldown_cmark::{CowStr, Event, LinkType, Options, Parser, Tag, TagEnd, html};
 
 use super::html::escaped;
@@ -11,13 +12,13 @@ pub(crate) struct Markup<'a> {
     pub(crate) terms: &'a [String],
 }
 
-/// A claim in the lesson text that a strategy does or does not cover a fault.
+/// A claim in the lesson text about the outcome of a matrix cell, with Retry on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Claim {
     pub strategy: String,
     pub fault: String,
     pub guard: Option<String>,
-    pub covered: bool,
+    pub outcome: TickOutcome,
 }
 
 /// The anchor of a term on the glossary page.
@@ -38,7 +39,7 @@ impl Markup<'_> {
         let mut events: Vec<Event> = Parser::new_ext(text, options).collect();
         let mut is_in_term = false;
         for at in 0..events.len() {
-            // A `matrix:` link needs its text (`covered` or `not covered`), which is in the next Markdown event.
+            // A `matrix:` link needs its text (an outcome), which is in the next Markdown event.
             let words = match events.get(at + 1) {
                 Some(Event::Text(words)) => words.to_string(),
                 _ => String::new(),
@@ -64,7 +65,7 @@ impl Markup<'_> {
                             claims.push(claim);
                         }
                         None => problems.push(format!(
-                            "a claim must be `[covered](matrix:strategy/fault)` or `[not covered](…)`, not \
+                            "a claim must be `[paid once](matrix:strategy/fault)`, or name another outcome, not \
                                  `[{words}]({dest_url})`"
                         )),
                     }
@@ -107,17 +108,13 @@ fn marked(events: Vec<Event>) -> Vec<Event> {
 }
 
 fn claim(cell: &str, words: &str) -> Option<Claim> {
-    let covered = match words {
-        "covered" => true,
-        "not covered" => false,
-        _ => return None,
-    };
+    let outcome = TickOutcome::OF_A_TICK.into_iter().find(|outcome| outcome.to_string() == words)?;
     let (cell, guard) = match cell.split_once('+') {
         Some((cell, guard)) => (cell, Some(guard.to_owned())),
         None => (cell, None),
     };
     let (strategy, fault) = cell.split_once('/')?;
-    Some(Claim { strategy: strategy.to_owned(), fault: fault.to_owned(), guard, covered })
+    Some(Claim { strategy: strategy.to_owned(), fault: fault.to_owned(), guard, outcome })
 }
 
 impl Claim {

@@ -1,5 +1,6 @@
 //! What a scene shows beside its frames.
 
+use locks::outcome::Summary;
 use serde::{Deserialize, Serialize};
 
 /// A short summary of a run's result, such as "paid twice".
@@ -14,6 +15,9 @@ pub struct RunResult {
     /// Whether the run ended with an overlap, a double payment or a missed slot.
     #[serde(default)]
     pub is_harm: bool,
+    /// `None` if the scene asks something else, and in the results that earlier releases stored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outcome: Option<Summary>,
 }
 
 /// The measured cost of a strategy. A field is `None` if the run provided no measurement for it.

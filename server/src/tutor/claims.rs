@@ -16,7 +16,7 @@ fn statements_in_the_text_match_the_matrix() {
             let cell = expected::of(&claim.fault, &claim.strategy);
             let cell =
                 cell.unwrap_or_else(|| panic!("step {number}: there is no cell {}/{}", claim.strategy, claim.fault));
-            let claimed = if claim.covered { Coverage::Covered } else { Coverage::NotCovered };
+            let claimed = if claim.outcome.is_good() { Coverage::Covered } else { Coverage::NotCovered };
             assert_eq!(cell.with_guard(guard), claimed, "step {number}: {claim:?}");
             // The lesson's claims can only say "covered" or "not covered". If a fault is covered only up to a time
             // limit, the lesson must explain that in prose instead.
@@ -33,7 +33,11 @@ fn statements_about_real_systems_match_the_matrix() {
     assert_eq!((problems, claims.len()), (Vec::new(), 18));
     for claim in claims {
         let cell = expected::of(&claim.fault, &claim.strategy).unwrap_or_else(|| panic!("no cell for {claim:?}"));
-        assert_eq!((cell.with_guard(None) == Coverage::Covered, cell.limit(None)), (claim.covered, None), "{claim:?}");
+        assert_eq!(
+            (cell.with_guard(None) == Coverage::Covered, cell.limit(None)),
+            (claim.outcome.is_good(), None),
+            "{claim:?}"
+        );
     }
     assert!(html.contains("/matrix?cell=pg-advisory/postgres-restart"));
 }

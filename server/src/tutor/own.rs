@@ -229,7 +229,9 @@ fn scenario_run(scenario: &Scenario, exit: u8, is_imported: bool, run: &str, eve
 /// because they differ from run to run.
 fn figures(events: &[Arc<Event>]) -> String {
     let Figures { overlaps, effects_per_slot, stale_effects, missed_slots, .. } = Figures::of(&judged(events));
-    format!("overlaps {overlaps}, effects per slot {effects_per_slot}, stale {stale_effects}, missed {missed_slots}")
+    format!(
+        "overlaps {overlaps}, payments per tick {effects_per_slot}, by a former holder {stale_effects}, unpaid ticks {missed_slots}"
+    )
 }
 
 /// Maps an outcome to the exit status of `aegis run` and a short description.

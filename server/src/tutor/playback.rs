@@ -52,7 +52,7 @@ impl Recording {
 
     /// Fails a run that has ended in another way than its text says.
     pub(crate) fn expect(&mut self, ending: Ending) {
-        if self.status == RunStatus::Ended && !ending.holds(&self.film) {
+        if self.status == RunStatus::Ended && !ending.holds(&self.film, &self.record) {
             self.status = RunStatus::Failed(UNEXPECTED.to_owned());
         }
     }

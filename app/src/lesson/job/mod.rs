@@ -5,6 +5,7 @@ pub mod code;
 
 use leptos::html;
 use leptos::prelude::*;
+use locks::outcome::TickOutcome;
 use serde::{Deserialize, Serialize};
 
 use self::code::Code;
@@ -13,6 +14,7 @@ use super::scenes::view::controls::{radios, submit_on_change};
 use crate::theatre::remote::{Poll, Remote};
 use crate::theatre::screening::{Screening, screening};
 use crate::ui::icons::Icon;
+use crate::ui::outcome::Chip;
 use crate::ui::rebuilt;
 use crate::ui::root::Root;
 
@@ -51,6 +53,7 @@ pub struct Cases {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct CaseLine {
     pub what: String,
+    pub outcome: TickOutcome,
     pub then: String,
     /// The name of the scenario that shows it.
     pub stage: String,
@@ -98,7 +101,7 @@ fn what_next() -> AnyView {
         <section class="panel what-next no-print">
             <h2>"That’s the end of the lesson."</h2>
             <p class="lede">
-                "Before you go, press “See the run” beside something that stays open, and decide whether your job can live \
+                "Before you go, press “See the run” beside something that you have to plan for, and decide whether your job can live \
                  with it. Then you can write a lock yourself."
             </p>
             <p class="acts">
@@ -116,18 +119,17 @@ fn recommendation(Recommendation { title, why, timing, covers, open, method }: R
         <p class="dock-k">"Our recommendation for these answers"</p>
         <h2>{title}</h2>
         <p class="lede">{format!("{why} {timing}")}</p>
-        <div class="advice-lists">{cases("What this covers", "check", covers)}{cases("What stays open", "open", open)}</div>
+        <div class="advice-lists">{cases("What goes smoothly", covers)}{cases("What to plan for", open)}</div>
         <p class="advice-source no-print">{method}</p>
     }
     .into_any()
 }
 
-fn cases(title: &'static str, icon: &'static str, Cases { lines, others }: Cases) -> AnyView {
-    let lines = lines.into_iter().map(|CaseLine { what, then, stage }| {
+fn cases(title: &'static str, Cases { lines, others }: Cases) -> AnyView {
+    let lines = lines.into_iter().map(|CaseLine { what, outcome, then, stage }| {
         view! {
             <li>
-                <Icon name=icon />
-                <span>{what.clone()}<small>{then}</small></span>
+                <span>{what.clone()}" "{Chip::Tick(outcome).view()}<small>{then}</small></span>
                 <button class="no-print" name="see" value=stage>
                     <Icon name="play" small=true />"See the run"<span class="sr">{format!(": {what}")}</span>
                 </button>

@@ -35,17 +35,16 @@ pub fn job_page(job: Job, watched: Option<(&Case, Screening)>) -> JobPage {
         let chosen = answers[question.field].as_str().unwrap_or_default().to_owned();
         (question.text.to_owned(), Picks { field: question.field.to_owned(), choices: choices.collect(), chosen })
     });
-    let line = |case: &Case| CaseLine { what: case.what.into(), then: case.then.into(), stage: case.stage.clone() };
+    let line = |case: &Case| CaseLine {
+        what: case.what.into(),
+        outcome: case.measured.outcome(),
+        then: case.then.into(),
+        stage: case.stage.clone(),
+    };
     let advice = job.advice();
-    let cases = |are_covered: bool| Cases {
-        lines: advice
-            .recipe
-            .cases()
-            .iter()
-            .filter(|case| case.measured.is_covered() == are_covered)
-            .map(line)
-            .collect(),
-        others: advice.recipe.other_faults(are_covered),
+    let cases = |are_smooth: bool| Cases {
+        lines: advice.recipe.cases().iter().filter(|case| case.measured.is_smooth() == are_smooth).map(line).collect(),
+        others: advice.recipe.other_faults(are_smooth),
     };
     JobPage {
         questions: questions.collect(),
@@ -65,7 +64,7 @@ pub fn job_page(job: Job, watched: Option<(&Case, Screening)>) -> JobPage {
 fn method(advice: &Advice) -> String {
     let lease = advice.timing.map_or_else(String::new, |_| format!(", with the lease cut to {TESTED_LEASE} seconds"));
     format!(
-        "Covered means paid once, and on time. We measured the code below in all four languages{lease}. “See the run” \
+        "We measured the code below in all four languages{lease}. “See the run” \
          plays the same fault with the lab’s own lock of this kind."
     )
 }

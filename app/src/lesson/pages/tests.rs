@@ -181,7 +181,7 @@ fn an_invalid_text_is_reported() {
     for (body, says) in [
         ("A [[slat]].", "glossary"),
         (":::picture x\n:::", "unknown embed"),
-        ("[covered](matrix:pg-lease)", "a claim must be"),
+        ("[paid once](matrix:pg-lease)", "a claim must be"),
         ("[maybe](matrix:pg-lease/pause)", "a claim must be"),
         ("a <b>b</b>", "raw HTML"),
         (":::scene nine | T\nText.\n+ alone | A\n= End.\n:::", "SCENES"),

@@ -55,7 +55,10 @@ fn results_and_endings_count_the_payments_of_a_tick() {
         let log = in_turn(second);
         assert_eq!(scene::payments(&film(&log), &Record::of(&log.events)).words, words);
         let all = [Ending::Once, Ending::Twice, Ending::Missed, Ending::Together, Ending::Apart];
-        assert_eq!(all.into_iter().filter(|one| one.holds(&film(&log))).collect::<Vec<_>>(), [ending, Ending::Apart]);
+        assert_eq!(
+            all.into_iter().filter(|one| one.holds(&film(&log), &Record::of(&log.events))).collect::<Vec<_>>(),
+            [ending, Ending::Apart]
+        );
     }
 }
 

@@ -2,6 +2,7 @@
 //! several runs, they run together. A `:::scene` block in the step's `text.md` defines the texts and runs.
 
 use film::{Film, Frame, Part, Picture, RunResult};
+use locks::outcome::TickOutcome;
 
 use super::Record;
 
@@ -45,7 +46,7 @@ pub struct Stop {
 /// does not count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ending {
-    /// Every tick was paid once.
+    /// Every tick had one payment, on time or late.
     Once,
     Twice,
     /// A tick was not paid.
@@ -70,13 +71,12 @@ impl Ending {
         })
     }
 
-    pub fn holds(self, film: &Film) -> bool {
-        let Some(last) = film.frames.last() else { return false };
-        let is_missed = last.unpaid().next().is_some();
+    pub fn holds(self, film: &Film, record: &Record) -> bool {
+        let outcome = record.verdict().summary().map(|summary| summary.outcome);
         match self {
-            Ending::Once => !is_missed && last.bank.most_per_tick() == 1,
-            Ending::Twice => last.bank.most_per_tick() == 2,
-            Ending::Missed => is_missed,
+            Ending::Once => outcome.is_some_and(TickOutcome::is_good),
+            Ending::Twice => outcome == Some(TickOutcome::Twice),
+            Ending::Missed => outcome == Some(TickOutcome::Never),
             Ending::Together => film.has_overlap(),
             Ending::Apart => !film.has_overlap(),
             Ending::Open => true,
@@ -84,22 +84,15 @@ impl Ending {
     }
 }
 
-/// Summarizes a run by the number of payments per tick, such as "paid twice" or "one tick missed".
-pub fn payments(film: &Film, _: &Record) -> RunResult {
-    let Some(last) = film.frames.last() else { return RunResult::default() };
-    let missed = last.unpaid().count();
-    let most = last.bank.most_per_tick();
-    let words = match most {
-        0 => "never paid".to_owned(),
-        1 if missed == 1 => "one tick missed".to_owned(),
-        1 if missed > 1 => format!("{missed} ticks missed"),
-        1 if last.ticks.len() > 1 => "each paid once".to_owned(),
-        1 => "paid once".to_owned(),
-        2 => "paid twice".to_owned(),
-        times => format!("paid {times} times"),
-    };
-    let note = if film.has_overlap() { "both were running" } else { "" };
-    RunResult { words, note: note.to_owned(), is_harm: most > 1 || missed > 0 }
+/// Summarizes a run by the outcome of its worst tick.
+pub fn payments(_: &Film, record: &Record) -> RunResult {
+    let Some(summary) = record.verdict().summary() else { return RunResult::default() };
+    RunResult {
+        words: summary.outcome.to_string(),
+        note: summary.details().join(", "),
+        is_harm: !summary.outcome.is_good(),
+        outcome: Some(summary),
+    }
 }
 
 /// Summarizes a run that ends before anybody pays, by who was running the job.
@@ -110,5 +103,5 @@ pub fn entries(film: &Film, _: &Record) -> RunResult {
         [one] => format!("only {} running", one.name),
         _ => "both running".to_owned(),
     };
-    RunResult { words, note: String::new(), is_harm: film.has_overlap() }
+    RunResult { words, note: String::new(), is_harm: film.has_overlap(), outcome: None }
 }

@@ -5,6 +5,9 @@
 //! `@` but no `+` runs without a guard.
 
 use locks::catalog::Schedule;
+use locks::guard::Guard;
+use locks::incident::Incident;
+use locks::setup::StrategyName;
 use scenario::Scenario;
 
 use super::record::SCHEDULE;
@@ -39,6 +42,72 @@ pub fn find(name: &str) -> Option<Scenario> {
     Some(scenario)
 }
 
+/// The files that tell an incident.
+const INCIDENTS: [(&str, Incident); 10] = [
+    ("both", Incident::WakeTogether),
+    ("m1", Incident::WakeTogether),
+    ("meet", Incident::WakeTogether),
+    ("race-both", Incident::WakeTogether),
+    ("m2", Incident::LateTimer),
+    ("holder-dies", Incident::CrashBeforePaying),
+    ("race-before", Incident::CrashBeforePaying),
+    ("race-after", Incident::CrashAfterPaying),
+    ("pause-at-effect", Incident::LongPause),
+    ("lost-reply", Incident::LostReply),
+];
+
+/// The files whose script hands B the tick again after A has held the lock for too long, as a retry would.
+const RETRIED: [&str; 10] = [
+    "holder-dies",
+    "race-before",
+    "race-after",
+    "pause-at-effect",
+    "pause-at-enter",
+    "pause-while-acquiring",
+    "row-lock-cut",
+    "five-kills",
+    "stale-first",
+    "stale-then-crash",
+];
+
+/// A run of the lesson that is also a cell of the matrix, and an incident in the lab.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Told {
+    pub step: u8,
+    pub stage: &'static str,
+    pub incident: Incident,
+    pub strategy: StrategyName,
+    pub guard: Option<Guard>,
+    pub retry: bool,
+}
+
+/// The runs of all scenes that tell an incident.
+pub fn incidents() -> Vec<Told> {
+    let told = |step: u8, line: &'static str| {
+        let stage = line.strip_prefix("+ ")?.split(' ').next()?;
+        let &(_, incident) = INCIDENTS.iter().find(|(name, _)| *name == file_name(stage))?;
+        let setup = find(stage)?.setup;
+        Some(Told {
+            step,
+            stage,
+            incident,
+            strategy: setup.strategy,
+            guard: setup.guard.first().copied(),
+            retry: retries(stage),
+        })
+    };
+    STEPS.iter().flat_map(|step| step.text.lines().filter_map(move |line| told(step.number, line))).collect()
+}
+
+/// Whether another replica retries the tick in this run.
+pub fn retries(stage: &str) -> bool {
+    RETRIED.contains(&file_name(stage))
+}
+
+fn file_name(stage: &str) -> &str {
+    stage.split_once('@').map_or(stage, |(file, _)| file)
+}
+
 /// The name and text of every scenario file. Two scenes that play the same file give it two names, because results are
 /// stored by name.
 pub fn files() -> impl Iterator<Item = &'static (&'static str, &'static str)> {
@@ -71,11 +140,21 @@ mod tests {
     }
 
     #[test]
+    fn a_run_that_tells_an_incident_has_its_title() {
+        let all = incidents();
+        for (name, incident) in INCIDENTS {
+            assert!(all.iter().any(|told| file_name(told.stage) == name), "no scene plays {name}");
+            assert_eq!(find(name).unwrap().title, incident.title());
+        }
+        assert!(RETRIED.iter().all(|name| file(name).is_some()));
+    }
+
+    #[test]
     fn a_stage_name_can_override_strategy_and_guard() {
         let plain = find("alone").unwrap();
         let other = find("alone@pg-lease/no-owner-check+unique-slot").unwrap();
         assert_eq!(other.setup.strategy.to_string(), "pg-lease/no-owner-check");
-        assert_eq!(other.setup.guard, [locks::guard::Guard::UniqueSlot]);
+        assert_eq!(other.setup.guard, [Guard::UniqueSlot]);
         assert_eq!((plain.steps, plain.setup.replicas), (other.steps, other.setup.replicas));
         assert!(find("alone@no-such-lock").is_none() && find("no-such-file").is_none());
     }

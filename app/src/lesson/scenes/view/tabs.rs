@@ -1,6 +1,6 @@
 //! The tabs of a step. Each keeps its scene's result. Extras and the explanation are in a menu at the end.
 
-use film::Picture;
+use film::{Picture, RunResult};
 use leptos::prelude::*;
 
 use super::{explanation, scene_state};
@@ -8,6 +8,7 @@ use crate::lesson::scenes::data::{LearnerState, SceneData};
 use crate::lesson::scenes::state::{Phase, SceneState};
 use crate::theatre::marks::capitalized;
 use crate::ui::icons::Icon;
+use crate::ui::outcome::Chip;
 
 const MENU: &str = "extras";
 
@@ -96,7 +97,11 @@ fn status(
     let is_complete = on_tab.all(|other| learned.is_complete(other));
     let result = scene.runs.first().and_then(|run| learned.results.get(&run.stage)).map(|stored| &stored.result);
     let only_result = result.filter(|_| scene.runs.len() == 1);
-    let icon = if only_result.is_some_and(|result| result.is_harm) { "oct" } else { "check" };
+    let icon = match only_result {
+        Some(RunResult { outcome: Some(summary), .. }) => Chip::Tick(summary.outcome).icon(),
+        Some(RunResult { is_harm: true, .. }) => "oct",
+        _ => "check",
+    };
     let text = match (phase, only_result) {
         _ if !scene.subtitle.is_empty() => scene.subtitle.clone(),
         (_, Some(result)) if is_complete => capitalized(&result.words),

@@ -2,6 +2,8 @@
 //! `examples/measured.json`, in all four languages.
 
 use locks::application::Trial;
+use locks::incident::Incident;
+use locks::outcome::TickOutcome;
 
 use super::recipe::{Key, Recipe};
 use crate::lesson::scene::Ending;
@@ -19,12 +21,21 @@ pub enum Measured {
 }
 
 impl Measured {
-    /// A fault counts as covered if each tick was paid once, and on time.
-    pub fn is_covered(self) -> bool {
+    /// Whether each tick was paid once, on time, and after the one before it.
+    pub fn is_smooth(self) -> bool {
         matches!(self, Measured::Once | Measured::OnceByKey)
     }
 
-    /// The verdict as the command prints it. A long job is still running when it is retried, which is an overlap too.
+    pub fn outcome(self) -> TickOutcome {
+        match self {
+            Measured::Once | Measured::OnceByKey | Measured::Overlap => TickOutcome::Once,
+            Measured::Late | Measured::LateByKey => TickOutcome::Late,
+            Measured::Twice => TickOutcome::Twice,
+            Measured::Lost => TickOutcome::Never,
+        }
+    }
+
+    /// The verdict as the command records it. A long job is still running when it is retried, which is an overlap too.
     pub fn verdict(self, trial: Trial) -> &'static str {
         match self {
             Measured::LateByKey if trial == Trial::LongJob => "overlap, late, a repeat was refused",
@@ -63,6 +74,7 @@ impl Recipe {
             (Recipe::ClaimPerTick, Trial::KillInJob) => return Some(Measured::Lost),
             (Recipe::ClaimPerTick, Trial::LongJob) => return Some(Measured::Overlap),
             (Recipe::ClaimPerTick, Trial::Failover) => return Some(Measured::Twice),
+            (Recipe::ClaimPerTick, Trial::Pause | Trial::Cut) => return Some(Measured::Late),
             (Recipe::ClaimPerTick, _) => return Some(Measured::Once),
             (Recipe::DatabaseLease(key) | Recipe::RedisLease(key), _) => key,
         };
@@ -80,20 +92,18 @@ impl Recipe {
         self.results().into_iter().filter_map(|(trial, measured)| self.case(trial, measured)).collect()
     }
 
-    /// Names the remaining faults that are covered, or those that stay open.
-    pub fn other_faults(self, are_covered: bool) -> Option<String> {
+    /// Names the remaining faults that go smoothly, or the others, with their outcome.
+    pub fn other_faults(self, are_smooth: bool) -> Option<String> {
         let is_left = |(trial, measured): &(Trial, Measured)| {
-            measured.is_covered() == are_covered && self.case(*trial, *measured).is_none()
+            measured.is_smooth() == are_smooth && self.case(*trial, *measured).is_none()
         };
         let names: Vec<_> = self.results().into_iter().filter(is_left).map(|(trial, _)| noun(trial)).collect();
         let listed = match names.split_last()? {
             (only, []) => (*only).to_owned(),
             (last, others) => format!("{} and {last}", others.join(", ")),
         };
-        Some(match are_covered {
-            true => format!("It also covers {listed}."),
-            false => format!("The same goes for {listed}."),
-        })
+        let (_, measured) = self.results().into_iter().find(is_left)?;
+        Some(format!("The tick is {} after {listed}.", measured.outcome()))
     }
 
     fn case(self, trial: Trial, measured: Measured) -> Option<Case> {
@@ -110,7 +120,7 @@ impl Recipe {
                 ("race-after", Ending::Once, "The row is there, so nobody sends again.")
             }
             (Trial::KillAfterEffect, Measured::OnceByKey) => {
-                ("race-after", Ending::Once, "The tick runs again, and the receiver refuses it.")
+                ("race-after", Ending::Once, "The tick runs again, and the receiver ignores the repeat.")
             }
             (Trial::KillAfterEffect, Measured::Twice) => ("race-after", Ending::Twice, "The retry sends again."),
             (Trial::Pause, Measured::LateByKey) => (
@@ -130,16 +140,7 @@ impl Recipe {
             (Trial::Failover, Measured::Twice) => ("postgres-failover", Ending::Together, SECOND_RUN_SENDS),
             _ => return None,
         };
-        let what = match trial {
-            Trial::KillInJob => "A replica crashes before it sends",
-            Trial::KillAfterEffect => "A replica crashes after it has sent",
-            Trial::Pause => "A replica pauses past its lease",
-            Trial::LongJob => "A run lasts into the next tick",
-            Trial::SlowStart => "A replica gets to the tick late",
-            Trial::StoreEmptied => "Redis comes back empty",
-            Trial::Failover => "Postgres fails over and loses a write",
-            _ => "Two replicas start at once",
-        };
+        let what = if trial == Trial::Healthy { Incident::WakeTogether.title() } else { trial.title() };
         Some(Case { what, then, measured, stage: format!("{file}@{}", self.strategy()), ending })
     }
 
@@ -193,14 +194,14 @@ mod tests {
         }
     }
 
-    /// The sentence about the other open faults says "the same", and follows the last line of the list.
+    /// The sentence about the other faults names only one outcome.
     #[test]
-    fn the_other_open_faults_end_like_the_last_case() {
+    fn the_other_faults_of_a_list_end_alike() {
         for recipe in Recipe::ALL {
-            let last = recipe.cases().into_iter().rfind(|case| !case.measured.is_covered()).unwrap();
             for (trial, measured) in recipe.results() {
-                let is_named = measured.is_covered() || recipe.case(trial, measured).is_some();
-                assert!(is_named || measured == last.measured, "{recipe:?} under {trial:?}");
+                let others = recipe.other_faults(measured.is_smooth()).unwrap_or_default();
+                let is_told = others.contains(noun(trial)) && others.contains(&measured.outcome().to_string());
+                assert!(is_told || recipe.case(trial, measured).is_some(), "{recipe:?} under {trial:?}");
             }
         }
     }

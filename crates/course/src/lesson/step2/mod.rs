@@ -48,7 +48,7 @@ fn second_run_has_begun(frame: &Frame) -> bool {
 fn side_by_side(film: &Film, record: &Record) -> RunResult {
     let is_harm = film.has_overlap();
     let words = if is_harm { "ran side by side" } else { "kept apart" };
-    RunResult { words: words.to_owned(), note: scene::payments(film, record).words, is_harm }
+    RunResult { words: words.to_owned(), note: scene::payments(film, record).words, is_harm, outcome: None }
 }
 
 const TASKS: &[Task] = &[

@@ -32,5 +32,5 @@ fn second_replica_waits(frame: &Frame) -> bool {
 fn takeover(film: &Film, record: &Record) -> RunResult {
     let has_taken_over = film.first(|frame| frame.replica("B").is_some_and(|b| b.is_running)).is_some();
     let words = if has_taken_over { "B took over" } else { "B waited in vain" };
-    RunResult { words: words.to_owned(), ..scene::payments(film, record) }
+    RunResult { words: words.to_owned(), outcome: None, ..scene::payments(film, record) }
 }
