@@ -12,8 +12,8 @@
 mod sample;
 
 use app::run::data::{RunLine, RunMetrics, RunPage};
-use app::run::stage::Stage;
-use app::run::stage::setup_period::listed;
+use app::run::state::RunState;
+use app::run::state::setup_period::listed;
 use app::ui::problem::PageProblem;
 use app::{Page, document};
 use axum::Router;
@@ -33,8 +33,8 @@ fn events(id: &str) -> Option<Vec<Event>> {
     })
 }
 
-fn stage(id: &str) -> Option<Stage> {
-    Some(Stage::of(&events(id)?))
+fn stage(id: &str) -> Option<RunState> {
+    Some(RunState::of(&events(id)?))
 }
 
 fn run(id: &str, live: bool) -> Html<String> {

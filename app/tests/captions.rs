@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use app::run::stage::Stage;
-use app::run::stage::view::caption::{Caption, caption};
-use app::run::stage::view::figures::{figures, pending};
-use app::run::stage::view::timeline::{ShownSchedules, overlap_periods};
+use app::run::state::RunState;
+use app::run::state::view::caption::{Caption, caption};
+use app::run::state::view::figures::{figures, pending};
+use app::run::state::view::timeline::{ShownSchedules, overlap_periods};
 use locks::event::Kind;
 use locks::machine::{Outcome, TaskState};
 use locks::setup::{ReplicaSetup, Setup, SetupChange};
@@ -13,8 +13,8 @@ use sample::{Log, SETTLE};
 
 use crate::sample;
 
-fn caption_of(log: &Log) -> (Stage, Caption) {
-    let stage = Stage::of(&log.events);
+fn caption_of(log: &Log) -> (RunState, Caption) {
+    let stage = RunState::of(&log.events);
     let caption = caption(&stage, SETTLE, stage.at_us);
     (stage, caption)
 }
@@ -39,7 +39,7 @@ fn lock_slots(log: &mut Log, name: &str) {
 }
 
 /// The number of overlapping critical sections that the timeline draws, and the number in the run's verdict.
-fn overlaps(stage: &Stage) -> (usize, String) {
+fn overlaps(stage: &RunState) -> (usize, String) {
     (overlap_periods(stage, &ShownSchedules::One(SETTLE.to_owned())).len(), figures(stage)[0].value.clone())
 }
 

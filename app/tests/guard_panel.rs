@@ -1,18 +1,18 @@
 //! Tests of the panel that compares guards. The panel must agree with the log on which effects were accepted or
 //! rejected.
 
-use app::run::stage::Stage;
-use app::run::stage::view::guard_panel::{GuardDecision, GuardPanel, guard_panel};
+use app::run::state::RunState;
+use app::run::state::view::guard_panel::{GuardDecision, GuardPanel, guard_panel};
 use locks::event::EffectAnswer;
 use locks::guard::Guard;
 use locks::setup::{Setup, SetupChange};
 use sample::{Log, SETTLE, SampleAttempt, collision, dead_holder, paused_holder, rejected_effect, settle_slot};
 
 use crate::sample;
-use crate::stage::page;
+use crate::state::page;
 
 fn guard_panel_of(log: &Log) -> Option<GuardPanel> {
-    let stage = Stage::of(&log.events);
+    let stage = RunState::of(&log.events);
     let now = stage.at_us;
     guard_panel(&stage, SETTLE, now)
 }
@@ -118,7 +118,7 @@ fn without_a_late_effect_the_panel_is_empty() {
     assert_eq!(guard_panel_of(&dead_holder()), None);
     let idle = page(&dead_holder());
     assert!(idle.contains("What each guard would do") && idle.contains("current-epoch"));
-    let stage = Stage::of(&rejected_effect().events);
+    let stage = RunState::of(&rejected_effect().events);
     let go = SampleAttempt { id: "A.1.5".parse().unwrap(), slot: settle_slot(16) };
     assert!(stage.track.effects.iter().any(|effect| effect.attempt == go.id));
     assert!(page(&rejected_effect()).contains("rejects: 8 ≠ 9, current"));

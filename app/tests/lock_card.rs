@@ -1,7 +1,7 @@
 //! Tests of what the lock panel says about the previous holder.
 
-use app::run::stage::Stage;
-use app::run::stage::view::lock_card::lock_card;
+use app::run::state::RunState;
+use app::run::state::view::lock_card::lock_card;
 use locks::event::{Kind, Source};
 use locks::ids::{Endpoint, Token};
 use locks::machine::LockState;
@@ -10,7 +10,7 @@ use locks::setup::Setup;
 use crate::sample::{Log, SETTLE, SampleAttempt};
 
 fn previous_holder(log: &Log) -> String {
-    let stage = Stage::of(&log.events);
+    let stage = RunState::of(&log.events);
     lock_card(&stage, SETTLE, stage.at_us).before
 }
 

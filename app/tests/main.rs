@@ -9,7 +9,7 @@ mod lock_card;
 mod machine;
 mod matrix;
 mod refusals;
-mod stage;
+mod state;
 mod steps;
 mod timeline;
 mod topology;

@@ -1,6 +1,6 @@
 //! Tests of how the page shows an action that the server refused.
 
-use app::run::stage::Stage;
+use app::run::state::RunState;
 use locks::action::Action;
 use locks::event::{Blame, Kind, Problem, Source};
 use locks::setup::Setup;
@@ -18,10 +18,10 @@ fn failed_pause(whose: Blame) -> Log {
 #[test]
 fn refused_action_is_not_drawn_and_its_notice_ends_with_the_next_action() {
     let mut log = failed_pause(Blame::Yours);
-    let stage = Stage::of(&log.events);
+    let stage = RunState::of(&log.events);
     assert_eq!((stage.track.causes.len(), stage.trouble.is_some()), (0, true));
     log.pause(200.0, "A");
-    let stage = Stage::of(&log.events);
+    let stage = RunState::of(&log.events);
     assert_eq!((stage.track.causes.len(), stage.trouble), (1, None));
 }
 
@@ -29,6 +29,6 @@ fn refused_action_is_not_drawn_and_its_notice_ends_with_the_next_action() {
 fn failure_of_the_lab_stays_visible() {
     let mut log = failed_pause(Blame::Lab);
     log.pause(200.0, "A");
-    let stage = Stage::of(&log.events);
+    let stage = RunState::of(&log.events);
     assert_eq!((stage.track.causes.len(), stage.trouble.is_some()), (2, true));
 }

@@ -1,6 +1,6 @@
 //! Tests of the step-by-step panel, in which the learner advances replicas manually.
 
-use app::run::stage::Stage;
+use app::run::state::RunState;
 use app::run::steps::{MoveHistory, html};
 use locks::event::{CommandName, Kind, Param};
 use locks::ids::Gate;
@@ -22,19 +22,19 @@ fn panel_shows_the_next_step_of_each_replica() {
     };
     log.replica(1001.0, "A", reached);
     log.pause(1002.0, "B");
-    let drawn = html(&Stage::of(&log.events), SETTLE, None);
+    let drawn = html(&RunState::of(&log.events), SETTLE, None);
     assert!(drawn.contains("at gate send:acquire") && drawn.contains("SET $1 $2 NX -- $1 = lock, $2 = 7"), "{drawn}");
     assert!(drawn.contains("stopped") && drawn.contains("Fire a slot: f"));
     assert_eq!(drawn.matches("btn-s off").count(), 2, "only A can take a step");
     assert_eq!(drawn.matches("aria-disabled=\"true\"").count(), 2, "also for screen readers");
 
     log.replica(1003.0, "A", Kind::GatePassed { attempt: a.id, gate });
-    let drawn = html(&Stage::of(&log.events), SETTLE, None);
+    let drawn = html(&RunState::of(&log.events), SETTLE, None);
     assert_eq!(drawn.matches("btn-s off").count(), 3, "no replica waits at a gate");
 
     let moves = MoveHistory { moves: 2, address: "/lab/moves?setup=&do=A".to_owned(), taken_back: "B".to_owned() };
-    let drawn = html(&Stage::of(&log.events), SETTLE, Some(moves));
+    let drawn = html(&RunState::of(&log.events), SETTLE, Some(moves));
     assert!(drawn.contains("Taken back: <code>B</code>. 2 moves.") && drawn.contains("&amp;do=A"), "{drawn}");
-    let drawn = html(&Stage::of(&log.events), SETTLE, Some(MoveHistory::default()));
+    let drawn = html(&RunState::of(&log.events), SETTLE, Some(MoveHistory::default()));
     assert_eq!(drawn.matches("btn-s off").count(), 4, "no move to take back: {drawn}");
 }

@@ -1,7 +1,7 @@
 //! Tests which shapes the timeline draws, and where.
 
-use app::run::stage::Stage;
-use app::run::stage::view::timeline::{Lanes, ShownSchedules, background, marks, overlap_periods, scale, table};
+use app::run::state::RunState;
+use app::run::state::view::timeline::{Lanes, ShownSchedules, background, marks, overlap_periods, scale, table};
 use locks::event::CommandName;
 use locks::machine::{Outcome, TaskState};
 use locks::setup::Setup;
@@ -17,7 +17,7 @@ fn settle_only() -> ShownSchedules {
 }
 
 fn drawn(log: &Log) -> String {
-    let stage = Stage::of(&log.events);
+    let stage = RunState::of(&log.events);
     let now = stage.at_us;
     let scale = scale(&stage, &settle_only(), now, ZOOM, WIDTH);
     let lanes = Lanes::new(&stage, &settle_only());
@@ -27,7 +27,7 @@ fn drawn(log: &Log) -> String {
 
 #[test]
 fn three_replicas_inside_are_drawn_as_one_overlap() {
-    let stage = Stage::of(&collision().events);
+    let stage = RunState::of(&collision().events);
     let overlap_periods = overlap_periods(&stage, &settle_only());
     assert_eq!(overlap_periods.len(), 4);
     assert!(overlap_periods.iter().all(|overlap| overlap.replicas == ["A", "B", "C"]));
@@ -48,7 +48,7 @@ fn labels_of_many_overlaps_do_not_collide() {
             log.finish(at + 101.0, go, TaskState::Releasing, Outcome::Executed, "done");
         }
     }
-    let stage = Stage::of(&log.events);
+    let stage = RunState::of(&log.events);
     let now = stage.at_us;
     let lanes = Lanes::new(&stage, &settle_only());
     for zoom in [10.0, 30.0, 60.0, 120.0, 300.0, 1200.0] {
@@ -78,7 +78,7 @@ fn duplicate_effects_have_a_ring_and_a_number() {
 #[test]
 fn section_is_hollow_once_the_store_names_another_holder() {
     let log = paused_holder();
-    let stage = Stage::of(&log.events);
+    let stage = RunState::of(&log.events);
     let section = stage.track.sections.iter().find(|section| section.epoch == Some(8)).unwrap();
     assert_eq!(section.denied.len(), 1);
     let denied_from = section.denied[0].0 - stage.origin_us;
@@ -98,7 +98,7 @@ fn reading_from_after_a_section_does_not_contradict_it() {
     // The store's "lock is free" event arrives before A's `left` event, but has a later timestamp.
     log.store_says(1205.0, &a, LockState::Free, None);
     log.leave(1202.0, &a, "done");
-    let section = Stage::of(&log.events).track.sections.remove(0);
+    let section = RunState::of(&log.events).track.sections.remove(0);
     assert_eq!((section.denied, section.span.1.is_some()), (vec![], true));
 }
 
@@ -108,7 +108,7 @@ fn store_is_ignored_if_the_strategy_has_no_lock() {
     let mut log = collision();
     let go = sample::SampleAttempt { id: "A.1.6".parse().unwrap(), slot: sample::settle_slot(11) };
     log.store_says(11_360.0, &go, LockState::Free, None);
-    let stage = Stage::of(&log.events);
+    let stage = RunState::of(&log.events);
     assert!(stage.track.sections.iter().all(|section| section.denied.is_empty()));
 }
 
@@ -120,7 +120,7 @@ fn rejected_effect_names_its_guard() {
 #[test]
 fn marks_outside_the_visible_range_are_not_drawn() {
     let log = collision();
-    let stage = Stage::of(&log.events);
+    let stage = RunState::of(&log.events);
     let now = stage.at_us;
     let scale = scale(&stage, &settle_only(), now, ZOOM, WIDTH);
     let lanes = Lanes::new(&stage, &settle_only());
@@ -134,7 +134,7 @@ fn marks_outside_the_visible_range_are_not_drawn() {
 #[test]
 fn finished_marks_do_not_change_while_time_passes() {
     let log = collision();
-    let stage = Stage::of(&log.events);
+    let stage = RunState::of(&log.events);
     let lanes = Lanes::new(&stage, &settle_only());
     let at = |now: u64| {
         let scale = scale(&stage, &settle_only(), now, ZOOM, WIDTH);
@@ -151,7 +151,7 @@ fn finished_marks_do_not_change_while_time_passes() {
 
 #[test]
 fn table_lists_the_marks_of_the_picture_newest_first() {
-    let stage = Stage::of(&paused_holder().events);
+    let stage = RunState::of(&paused_holder().events);
     let rows = table(&stage, &settle_only(), stage.at_us, 60);
     assert!(rows.iter().any(|row| row.what == "inside, store denies" && row.lane == "A"));
     assert!(rows.iter().any(|row| row.harm && row.what == "overlap of A, B"));
@@ -172,7 +172,7 @@ fn picture_is_well_formed() {
 
 #[test]
 fn rows_and_marks_name_their_schedule_if_all_are_shown() {
-    let stage = Stage::of(&collision().events);
+    let stage = RunState::of(&collision().events);
     let all = ShownSchedules::All(stage.catalog.iter().map(|schedule| schedule.name.clone()).collect());
     let rows = table(&stage, &all, stage.at_us, 200);
     assert!(rows.iter().all(|row| stage.catalog.iter().any(|one| row.what.starts_with(&one.name))), "{rows:?}");
@@ -184,7 +184,7 @@ fn rows_and_marks_name_their_schedule_if_all_are_shown() {
 
 #[test]
 fn wait_without_a_busy_answer_mentions_no_count() {
-    let stage = Stage::of(&paused_holder().events);
+    let stage = RunState::of(&paused_holder().events);
     let rows = table(&stage, &settle_only(), stage.at_us, 200);
     assert!(rows.iter().any(|row| row.what == "asked for the lock"));
     assert!(rows.iter().all(|row| !row.what.contains("0 ×")));
@@ -193,7 +193,7 @@ fn wait_without_a_busy_answer_mentions_no_count() {
 #[test]
 fn tick_labels_do_not_cover_gaps() {
     let log = collision();
-    let stage = Stage::of(&log.events);
+    let stage = RunState::of(&log.events);
     let scale = scale(&stage, &settle_only(), stage.at_us, ZOOM, WIDTH);
     let lanes = Lanes::new(&stage, &settle_only());
     let background = background(&stage, &scale, &lanes, (0.0, scale.x(stage.at_us)));
@@ -212,7 +212,7 @@ fn stale_effect_is_marked_in_picture_and_table() {
     let a = sample::SampleAttempt { id: "A.1.5".parse().unwrap(), slot: sample::settle_slot(16) };
     log.settled(18_300.0, &a, Some(8), locks::event::EffectAnswer::Accepted, 2);
     assert!(drawn(&log).contains("2×, stale"));
-    let stage = Stage::of(&log.events);
+    let stage = RunState::of(&log.events);
     let rows = table(&stage, &settle_only(), stage.at_us, 60);
     assert!(rows.iter().any(|row| row.harm && row.what.starts_with("stale, accepted")));
 }
@@ -221,8 +221,8 @@ fn stale_effect_is_marked_in_picture_and_table() {
 /// while they are selected.
 #[test]
 fn delayed_message_is_always_drawn_and_a_quick_one_only_if_selected() {
-    use app::run::stage::view::timeline::scheduled;
-    use app::run::stage::wire::Wire;
+    use app::run::state::view::timeline::scheduled;
+    use app::run::state::wire::Wire;
     use locks::action::Direction;
     use locks::event::{Kind, Source};
     use locks::ids::Endpoint;
@@ -250,7 +250,7 @@ fn delayed_message_is_always_drawn_and_a_quick_one_only_if_selected() {
     log.record(sent + 2.0, link(), passed(100));
     assert!(!drawn(&log).contains("acquire from C"), "the message was not delayed");
 
-    let stage = Stage::of(&log.events);
+    let stage = RunState::of(&log.events);
     let scale = scale(&stage, &settle_only(), stage.at_us, ZOOM, WIDTH);
     let lanes = Lanes::new(&stage, &settle_only());
     let sending = log.events.iter().position(|e| e.seq > at && matches!(e.kind, Kind::Sent { .. })).unwrap();

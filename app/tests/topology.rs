@@ -2,14 +2,14 @@
 
 use std::num::NonZeroU16;
 
-use app::run::stage::Stage;
-use app::run::stage::history::History;
-use app::run::stage::menu::{Entry, EntryKind, Target, entries};
-use app::run::stage::replica::Process;
-use app::run::stage::topology::{Packet, Recovery};
-use app::run::stage::view::topology::geometry::Geometry;
-use app::run::stage::view::topology::packets::{self, place};
-use app::run::stage::view::topology::{MapView, boxes, links, targets};
+use app::run::state::RunState;
+use app::run::state::history::History;
+use app::run::state::menu::{Entry, EntryKind, Target, entries};
+use app::run::state::replica::Process;
+use app::run::state::topology::{Packet, Recovery};
+use app::run::state::view::topology::geometry::Geometry;
+use app::run::state::view::topology::packets::{self, place};
+use app::run::state::view::topology::{MapView, boxes, links, targets};
 use locks::action::{Action, Direction, Links};
 use locks::application::{Profile, Store};
 use locks::event::{EffectAnswer, Fault, Kind, ProcessName, ProcessState, Reply, Source};
@@ -50,7 +50,7 @@ fn cut() -> Fault {
     Fault::Cut { replica: "A".to_owned(), endpoint: POSTGRES }
 }
 
-fn drawn(stage: &Stage, what: fn(&MapView<'_>) -> String, width: i32) -> String {
+fn drawn(stage: &RunState, what: fn(&MapView<'_>) -> String, width: i32) -> String {
     let geometry = Geometry::new(stage, width);
     what(&MapView { stage, geometry: &geometry, schedule: SETTLE, now_us: stage.at_us, still: true })
 }
@@ -67,14 +67,14 @@ fn each_link_fault_is_shown_until_it_ends() {
     for (fault, words) in faults {
         let mut log = log_of(&["A", "B"], "pg-lease");
         began(&mut log, 100.0, fault.clone());
-        let stage = Stage::of(&log.events);
+        let stage = RunState::of(&log.events);
         assert_eq!(links::link_words(stage.topology.link("A", POSTGRES)), words);
         assert_eq!(stage.topology.link("B", POSTGRES), None);
         let targets = drawn(&stage, targets::svg, 1000);
         assert!(targets.contains(&format!("aria-label=\"Link from A to postgres: {words}\"")), "{targets}");
         assert!(!drawn(&stage, links::labels, 1000).is_empty());
         ended(&mut log, 200.0, fault);
-        assert_eq!(Stage::of(&log.events).topology.links, Vec::new(), "{words} has ended");
+        assert_eq!(RunState::of(&log.events).topology.links, Vec::new(), "{words} has ended");
     }
 }
 
@@ -87,11 +87,11 @@ fn reset_link_drops_its_messages_and_is_marked_until_the_next_one_passes() {
     let links = Links { replica: vec!["A".to_owned()], endpoint: vec![POSTGRES] };
     log.step(300.0, Action::Heal { links, drop: true });
     ended(&mut log, 300.5, cut());
-    let stage = Stage::of(&log.events);
+    let stage = RunState::of(&log.events);
     assert_eq!(links::link_words(stage.topology.link("A", POSTGRES)), "reset");
     assert_eq!(stage.topology.packets, Vec::new());
     passed(&mut log, 400.0, &go, Direction::Request);
-    assert_eq!(Stage::of(&log.events).topology.link("A", POSTGRES), None);
+    assert_eq!(RunState::of(&log.events).topology.link("A", POSTGRES), None);
 }
 
 #[test]
@@ -101,9 +101,9 @@ fn effect_of_a_killed_application_leaves_the_map() {
     let go = log.due(100.0, "A", SETTLE);
     log.effect_sent(101.0, &go, None);
     log.settled(101.1, &go, None, EffectAnswer::Accepted, 1);
-    assert_eq!(Stage::of(&log.events).topology.packets.len(), 1);
+    assert_eq!(RunState::of(&log.events).topology.packets.len(), 1);
     log.kill(200.0, "A");
-    assert_eq!(Stage::of(&log.events).topology.packets, Vec::new());
+    assert_eq!(RunState::of(&log.events).topology.packets, Vec::new());
 }
 
 #[test]
@@ -112,17 +112,17 @@ fn restarted_redis_is_empty_and_restarted_postgres_is_not() {
     let mut log = log_of(&["A"], "redis-set-nx");
     store(&mut log, 1.0, node, ProcessState::Started);
     store(&mut log, 1.0, POSTGRES, ProcessState::Started);
-    let fresh = Stage::of(&log.events);
+    let fresh = RunState::of(&log.events);
     assert_eq!(fresh.topology.store(node).unwrap().back, None, "the first start is not a restart");
     assert!(fresh.topology.has_own_stores());
     store(&mut log, 50.0, node, ProcessState::Stopped);
-    assert_eq!(Stage::of(&log.events).topology.process(node), Process::Stopped);
-    assert!(drawn(&Stage::of(&log.events), boxes::svg, 1000).contains("paused"));
+    assert_eq!(RunState::of(&log.events).topology.process(node), Process::Stopped);
+    assert!(drawn(&RunState::of(&log.events), boxes::svg, 1000).contains("paused"));
     store(&mut log, 60.0, node, ProcessState::Gone);
-    assert!(drawn(&Stage::of(&log.events), targets::svg, 1000).contains("aria-label=\"redis-1: dead\""));
+    assert!(drawn(&RunState::of(&log.events), targets::svg, 1000).contains("aria-label=\"redis-1: dead\""));
     store(&mut log, 70.0, node, ProcessState::Started);
     store(&mut log, 70.0, POSTGRES, ProcessState::Started);
-    let stage = Stage::of(&log.events);
+    let stage = RunState::of(&log.events);
     assert_eq!(stage.topology.store(node).unwrap().back.unwrap().0, Recovery::Empty);
     assert_eq!(stage.topology.store(POSTGRES).unwrap().back.unwrap().0, Recovery::Kept);
     assert!(drawn(&stage, boxes::svg, 1000).contains("restarted empty"));
@@ -133,7 +133,7 @@ fn after_a_failover_the_node_is_marked_as_taken_over() {
     let node = Endpoint::Redis(1);
     let mut log = log_of(&["A"], "redis-set-nx");
     store(&mut log, 1.0, node, ProcessState::Started);
-    assert_eq!(Geometry::new(&Stage::of(&log.events), 1000).store(Endpoint::RedisReplica(1)), None);
+    assert_eq!(Geometry::new(&RunState::of(&log.events), 1000).store(Endpoint::RedisReplica(1)), None);
     store(&mut log, 5.0, Endpoint::RedisReplica(1), ProcessState::Started);
     store(&mut log, 50.0, node, ProcessState::Gone);
     let failover = Fault::Failover { node };
@@ -141,7 +141,7 @@ fn after_a_failover_the_node_is_marked_as_taken_over() {
     store(&mut log, 61.0, node, ProcessState::Started);
     store(&mut log, 61.0, Endpoint::RedisReplica(1), ProcessState::Gone);
     ended(&mut log, 62.0, failover);
-    let stage = Stage::of(&log.events);
+    let stage = RunState::of(&log.events);
     assert_eq!(stage.topology.store(node).unwrap().back.unwrap().0, Recovery::Promoted);
     assert!(drawn(&stage, targets::svg, 1000).contains("Replication link of redis-1"));
     assert!(Geometry::new(&stage, 1000).curve("redis-1", Endpoint::RedisReplica(1)).is_some());
@@ -163,7 +163,7 @@ fn message(until: usize) -> (Packet, u64) {
     if until >= 3 {
         log.record(102.7, answered.source, answered.kind);
     }
-    let stage = Stage::of(&log.events);
+    let stage = RunState::of(&log.events);
     let packet = stage.topology.packets[0].clone();
     let sent = packet.sent_us;
     (packet, sent)
@@ -209,7 +209,7 @@ fn abandoned_message_is_shown_only_while_its_link_holds_it() {
     if let Kind::Answered { reply, .. } = &mut log.events.last_mut().unwrap().kind {
         *reply = Reply::Unknown;
     }
-    let stage = Stage::of(&log.events);
+    let stage = RunState::of(&log.events);
     let later = stage.at_us + 1_000_000;
     let packet = &stage.topology.packets[0];
     assert!(place(packet, stage.topology.link("A", POSTGRES), false, later, false).is_some());
@@ -221,7 +221,7 @@ fn abandoned_message_is_shown_only_while_its_link_holds_it() {
 #[test]
 fn late_effect_is_marked_stale_until_it_is_accepted() {
     let log = paused_holder();
-    let mut stage = Stage::of(&log.events);
+    let mut stage = RunState::of(&log.events);
     let sent = Packet {
         to: Endpoint::Bank,
         command: None,
@@ -239,7 +239,7 @@ fn late_effect_is_marked_stale_until_it_is_accepted() {
     assert!(svg.contains(">stale<") && svg.contains("epoch 8"), "{svg}");
     let packet = &mut stage.topology.packets[0];
     packet.passed_us = Some(packet.sent_us);
-    packet.answer = Some(app::run::stage::wire::WireReply::Sink(EffectAnswer::Accepted));
+    packet.answer = Some(app::run::state::wire::WireReply::Sink(EffectAnswer::Accepted));
     assert!(!drawn(&stage, packets::svg, 1000).contains(">stale<"));
 }
 
@@ -249,7 +249,7 @@ fn history_gives_the_same_stage_as_the_log_up_to_that_event() {
         let mut history = History::default();
         log.events.iter().cloned().for_each(|event| history.push(event));
         for seq in 1..=history.len() {
-            let (scrubbed, folded) = (history.at(seq), Stage::of(&log.events[..seq as usize]));
+            let (scrubbed, folded) = (history.at(seq), RunState::of(&log.events[..seq as usize]));
             assert_eq!(scrubbed.topology, folded.topology);
             for what in [links::lines, links::labels, boxes::svg, targets::svg, packets::svg] {
                 assert_eq!(drawn(&scrubbed, what, 1040), drawn(&folded, what, 1040));
@@ -263,7 +263,7 @@ fn boxes_never_overlap_and_do_not_depend_on_the_strategy() {
     let names = ["A", "B", "C", "D", "E", "F", "G", "H", "I"];
     for width in [342, 560, 740, 1040, 1400] {
         for count in 1..=9 {
-            let stage = |strategy| Stage::of(&log_of(&names[..count], strategy).events);
+            let stage = |strategy| RunState::of(&log_of(&names[..count], strategy).events);
             let geometry = Geometry::new(&stage("none"), width);
             for strategy in ["pg-lease", "redlock", "redis-set-nx"] {
                 assert_eq!(Geometry::new(&stage(strategy), width), geometry);
@@ -283,7 +283,7 @@ fn boxes_never_overlap_and_do_not_depend_on_the_strategy() {
 #[test]
 fn unused_stores_are_shown_as_not_used() {
     let count =
-        |strategy| drawn(&Stage::of(&log_of(&["A"], strategy).events), boxes::svg, 1000).matches("not used").count();
+        |strategy| drawn(&RunState::of(&log_of(&["A"], strategy).events), boxes::svg, 1000).matches("not used").count();
     assert_eq!((count("none"), count("redis-set-nx"), count("redlock")), (5, 4, 0));
 }
 
@@ -306,34 +306,34 @@ fn menus_offer_only_what_is_possible_now() {
     let mut log = log_of(&["A", "B"], "redis-set-nx");
     store(&mut log, 1.0, Endpoint::Redis(1), ProcessState::Started);
     let a = Target::Replica("A".to_owned());
-    let runs = entries(&Stage::of(&log.events), &a);
+    let runs = entries(&RunState::of(&log.events), &a);
     assert!(names(&runs).starts_with(&["Pause", "Kill", "Cut from"]), "{:?}", names(&runs));
     log.process(50.0, "A", ProcessState::Stopped);
-    let stopped = entries(&Stage::of(&log.events), &a);
+    let stopped = entries(&RunState::of(&log.events), &a);
     assert!(names(&stopped).starts_with(&["Continue", "Kill"]));
     log.process(60.0, "A", ProcessState::Gone);
-    let dead = entries(&Stage::of(&log.events), &a);
+    let dead = entries(&RunState::of(&log.events), &a);
     assert_eq!(dead[0].label, "Start");
     assert!(!names(&dead).contains(&"Kill") && !names(&dead).contains(&"Shift its clock"));
 
     let link = Target::Link("A".to_owned(), POSTGRES);
-    assert!(names(&entries(&Stage::of(&log.events), &link)).starts_with(&["Cut", "Hold requests", "Hold replies"]));
+    assert!(names(&entries(&RunState::of(&log.events), &link)).starts_with(&["Cut", "Hold requests", "Hold replies"]));
     began(&mut log, 70.0, cut());
     let held = Fault::Hold { replica: "A".to_owned(), endpoint: POSTGRES, direction: Direction::Reply };
     began(&mut log, 71.0, held);
-    let list = entries(&Stage::of(&log.events), &link);
+    let list = entries(&RunState::of(&log.events), &link);
     assert_eq!(names(&list), ["Heal", "Heal with a reset", "Let replies go", "Hold requests", "Delay"]);
 
     let node = Target::Store(Endpoint::Redis(1));
-    let list = entries(&Stage::of(&log.events), &node);
+    let list = entries(&RunState::of(&log.events), &node);
     assert!(names(&list).starts_with(&["Pause", "Kill", "Let its clock jump", "Forget its scripts"]));
     store(&mut log, 80.0, Endpoint::Redis(1), ProcessState::Gone);
-    assert_eq!(entries(&Stage::of(&log.events), &node)[0].how, "with empty memory");
+    assert_eq!(entries(&RunState::of(&log.events), &node)[0].how, "with empty memory");
 }
 
 #[test]
 fn menus_of_shared_stores_mark_what_is_not_possible() {
-    let stage = Stage::of(&log_of(&["A"], "redis-set-nx").events);
+    let stage = RunState::of(&log_of(&["A"], "redis-set-nx").events);
     let list = entries(&stage, &Target::Store(POSTGRES));
     assert_eq!((list[0].label.as_str(), &list[0].kind), ("Pause", &EntryKind::Unavailable));
     assert!(matches!(list[1].kind, EntryKind::Action(_)), "its sessions can be ended");
@@ -350,7 +350,7 @@ fn targets_are_parsed_back_and_offer_valid_actions() {
         store(&mut log, 1.0, endpoint, ProcessState::Started);
     }
     began(&mut log, 70.0, cut());
-    let stage = Stage::of(&log.events);
+    let stage = RunState::of(&log.events);
     let targets = [
         Target::Replica("A".to_owned()),
         Target::Link("A".to_owned(), POSTGRES),
@@ -379,7 +379,7 @@ fn etcd_and_zookeeper_are_on_the_map_only_when_they_are_used() {
     for (strategy, shown) in
         [("redlock", vec![]), ("k8s-lease", vec![Endpoint::Etcd]), ("zookeeper", vec![Endpoint::ZooKeeper])]
     {
-        let stores = Geometry::new(&Stage::of(&log_of(&["A"], strategy).events), 360).stores;
+        let stores = Geometry::new(&RunState::of(&log_of(&["A"], strategy).events), 360).stores;
         assert!(stores.iter().map(|(store, _)| *store).filter(|store| store.is_coordinator()).eq(shown), "{strategy}");
         for (at, (store, area)) in stores.iter().enumerate() {
             assert!(stores[..at].iter().all(|(_, other)| !area.overlaps(*other)), "{store} covers another store");

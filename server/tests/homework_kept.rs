@@ -1,6 +1,6 @@
 //! Tests that homework drafts, submissions and grades are stored, and that a failed submission is saved as a run.
 
-use app::run::stage::Stage;
+use app::run::state::RunState;
 use common::{data_dir, grade, lab};
 use course::homework::{Graded, exercise};
 use server::control::Control;
@@ -23,7 +23,7 @@ async fn a_failure_is_stored_as_a_run() {
     let log = archive.log(&run).await.unwrap();
     assert!(log.is_ended() && failure.at < log.newest());
     // The run of a failed submission can be displayed like any other run.
-    let stage = Stage::of(log.after(0).iter().map(|event| &**event));
+    let stage = RunState::of(log.after(0).iter().map(|event| &**event));
     assert_eq!((stage.trouble.map(|(seq, _)| seq), stage.replicas.len()), (Some(failure.at), 3));
     assert_eq!(stage.wire.rows.len(), 1, "the command that A sent");
     let tag = format!("homework/release/{}", failure.schedule);

@@ -6,7 +6,7 @@ use locks::judge::Finding;
 use super::cell::coverage_text;
 use super::{CellName, Expected, Measured, OpenedCell, Row, ShownCell};
 use crate::run::picture::timeline::FinishedRun;
-use crate::run::stage::Stage;
+use crate::run::state::RunState;
 
 /// The width of the timeline in the details panel, in pixels.
 const TIMELINE_WIDTH: f64 = 306.0;
@@ -40,7 +40,7 @@ fn certain(findings: &[Finding]) -> impl Iterator<Item = &Finding> {
 
 /// Finds the event that proves that the lock failed. Prefers a stale effect, then an overlap, then a duplicate effect.
 /// If the proof consists of several events, returns the last one.
-fn proof(stage: &Stage) -> Option<u64> {
+fn proof(stage: &RunState) -> Option<u64> {
     let verdict = &stage.verdict;
     let finding = certain(&verdict.stale_effects).chain(certain(&verdict.overlaps)).next();
     let second = stage.track.effects.iter().find(|effect| effect.nth > 1 && effect.answer == EffectAnswer::Accepted);

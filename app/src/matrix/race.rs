@@ -10,7 +10,7 @@ use super::cell::NOT_APPLICABLE;
 use super::{CellState, Measured, PendingRun, Race, RaceLine, RacePictures, RaceVerdict, ShownCell};
 use crate::run::picture::strip::{RaceScale, lane_names, strip};
 use crate::run::picture::timeline::FinishedRun;
-use crate::run::stage::Stage;
+use crate::run::state::RunState;
 use crate::ui::words;
 
 /// The width of each strategy's timeline on a wide screen and on a phone, in pixels.
@@ -87,7 +87,7 @@ fn lock_location(strategy: &str) -> String {
 }
 
 impl RaceVerdict {
-    fn of(measured: &Measured, stage: Option<&Stage>) -> RaceVerdict {
+    fn of(measured: &Measured, stage: Option<&RunState>) -> RaceVerdict {
         if measured.outdated {
             return RaceVerdict { is_harm: false, title: "Older script".to_owned(), note: "run it again".to_owned() };
         }

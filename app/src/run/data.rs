@@ -5,15 +5,15 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use locks::event::EndReason;
 use serde::{Deserialize, Serialize};
 
-use super::stage::Stage;
+use super::state::RunState;
 use super::test_case::StepLine;
 
 /// The data of a run's page: the run's state and the user's permissions.
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct RunPage {
     pub id: String,
-    /// The run's state up to and including event number [`Stage::seq`]. The browser receives later events by stream.
-    pub stage: Stage,
+    /// The run's state up to and including event number [`RunState::seq`]. The browser receives later events by stream.
+    pub stage: RunState,
     /// Whether the run is still in progress. Only live runs have an event stream.
     pub live: bool,
     /// Whether the user may rename the run, and send actions to it while it is live.
@@ -84,7 +84,7 @@ impl RunPage {
         live: bool,
         owner: bool,
     ) -> RunPage {
-        let mut stage = Stage::default();
+        let mut stage = RunState::default();
         events.clone().for_each(|event| stage.push(event));
         if live {
             return RunPage { id, stage, live, owner, at: None, heading: Heading::None };
@@ -116,7 +116,7 @@ fn opening_of_application<'a>(mut events: impl Iterator<Item = &'a locks::event:
 #[derive(Clone, Debug)]
 pub struct ComparedRun {
     pub id: String,
-    pub stage: Stage,
+    pub stage: RunState,
 }
 
 /// The data of the `/lab/moves` page: the user's moves in a step-by-step run, decoded from the URL.

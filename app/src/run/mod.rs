@@ -2,7 +2,7 @@
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | [`stage`] | the state of a run, and its texts and pictures; pure, tested without a browser |
+//! | [`state`] | the state of a run, and its texts and pictures; pure, tested without a browser |
 //! | [`machine`] | a strategy's state machine as a picture, with the replicas' positions |
 //! | [`steps`] | the next step of each replica, in a run that is stepped by hand |
 //! | [`picture`] | still pictures of finished runs |
@@ -16,6 +16,6 @@ pub mod data;
 pub mod machine;
 pub(crate) mod page;
 pub mod picture;
-pub mod stage;
+pub mod state;
 pub mod steps;
 pub mod test_case;

@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 
 #[cfg(feature = "ssr")]
 pub use super::components::steps::html;
-use super::stage::Stage;
-use super::stage::replica::Process;
+use super::state::RunState;
+use super::state::replica::Process;
 
 /// The learner's moves in step-by-step mode, for undo and replay.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,7 +30,7 @@ pub struct NextStep {
 }
 
 /// What each replica will do next for `schedule` when the learner advances it.
-pub fn next_steps(stage: &Stage, schedule: &str) -> Vec<NextStep> {
+pub fn next_steps(stage: &RunState, schedule: &str) -> Vec<NextStep> {
     let steps = stage.replicas.iter().map(|(name, replica)| {
         let attempt = replica.attempts.get(schedule);
         let gate = attempt.and_then(|attempt| attempt.gate.as_ref());

@@ -8,11 +8,11 @@ use locks::event::{Param, Reply};
 use locks::ids::Endpoint;
 use serde::{Deserialize, Serialize};
 
-use super::stage::Stage;
-use super::stage::view::rows::{self, Sheet, WireLine};
+use super::state::RunState;
+use super::state::view::rows::{self, Sheet, WireLine};
 #[cfg(feature = "ssr")]
-use super::stage::view::sessions;
-use super::stage::wire::{WireReply, WireRow};
+use super::state::view::sessions;
+use super::state::wire::{WireReply, WireRow};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct StepLine {
@@ -60,7 +60,7 @@ pub(crate) fn exercise_of(first: &Event) -> Option<String> {
 }
 
 /// The latest `max` commands, newest first. Parameters have the names that the exercise uses.
-pub(crate) fn wire(stage: &Stage, now_us: u64, max: usize) -> Vec<WireLine> {
+pub(crate) fn wire(stage: &RunState, now_us: u64, max: usize) -> Vec<WireLine> {
     let mut lines = rows::wire(stage, None, now_us, max);
     for (line, row) in lines.iter_mut().zip(stage.wire.rows.iter().rev()) {
         line.params = parameters(row);
@@ -72,7 +72,7 @@ pub(crate) fn wire(stage: &Stage, now_us: u64, max: usize) -> Vec<WireLine> {
 }
 
 /// The tables and Redis keys of the grader's sandbox. Empty tables, such as the unused audit table, are left out.
-pub(crate) fn sheets(stage: &Stage) -> Vec<Sheet> {
+pub(crate) fn sheets(stage: &RunState) -> Vec<Sheet> {
     let mut sheets = rows::sheets(stage, None);
     sheets.retain(|sheet| !sheet.rows.is_empty());
     let key_rows = sheets.iter_mut().filter(|sheet| sheet.table == "keys").flat_map(|sheet| &mut sheet.rows);

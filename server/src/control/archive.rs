@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration as Time;
 
 use app::run::data::{RunLine, RunMetrics};
-use app::run::stage::setup_period;
+use app::run::state::setup_period;
 use chrono::{DateTime, Duration, Utc};
 use engine::error::LabError;
 use engine::lab::Lab;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use app::run::data::{ComparedRun, Heading, MovesPage, QueuePage, RunPage};
-use app::run::stage::Stage;
+use app::run::state::RunState;
 use app::ui::problem::PageProblem;
 use app::{Page, document};
 use axum::extract::{Path, Query, State};
@@ -215,7 +215,7 @@ async fn compare(State(app): State<App>, Query(query): Query<Vec<(String, String
 }
 
 async fn compared(app: &App, id: &str) -> Result<ComparedRun, ApiError> {
-    let stage = Stage::of(named_events(app, id).await?.iter().map(|event| &**event));
+    let stage = RunState::of(named_events(app, id).await?.iter().map(|event| &**event));
     Ok(ComparedRun { id: id.to_owned(), stage })
 }
 

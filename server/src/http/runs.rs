@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use app::run::data::MAX_NAME_CHARS;
-use app::run::stage::Stage;
+use app::run::state::RunState;
 use app::run::steps::MoveHistory;
 use axum::Json;
 use axum::Router;
@@ -139,7 +139,7 @@ async fn steps(
 ) -> Result<Html<String>, ApiError> {
     let log = find_log(&app, &id).await?;
     let events = log.page(0, usize::try_from(position.at).unwrap_or(usize::MAX));
-    let stage = Stage::of(events.iter().map(Arc::as_ref));
+    let stage = RunState::of(events.iter().map(Arc::as_ref));
     Ok(Html(app::run::steps::html(&stage, &position.schedule, move_history(&app, &id).await)))
 }
 

@@ -3,7 +3,7 @@
 use leptos::prelude::*;
 
 use super::view_state::view_state;
-use crate::run::stage::view::caption;
+use crate::run::state::view::caption;
 use crate::ui::client::performance_ms;
 
 const INTERVAL_MS: f64 = 3000.0;

@@ -4,7 +4,7 @@ use leptos::prelude::*;
 
 use super::figures::Figures;
 use super::view_state::view_state;
-use crate::run::stage::view::caption::{self, StrategyNote};
+use crate::run::state::view::caption::{self, StrategyNote};
 use crate::ui::icons::Icon;
 
 #[component]

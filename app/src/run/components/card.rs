@@ -7,9 +7,9 @@ use super::map::{self, Map};
 use super::task_machine::TaskMachine;
 use super::view_state::view_state;
 use super::witnesses::{AgreementMark, Witnesses};
-use crate::run::stage::menu::Target;
-use crate::run::stage::replica::Process;
-use crate::run::stage::view::card;
+use crate::run::state::menu::Target;
+use crate::run::state::replica::Process;
+use crate::run::state::view::card;
 use crate::ui::hue;
 use crate::ui::icons::Icon;
 

@@ -4,8 +4,8 @@
 use leptos::prelude::*;
 
 use super::view_state::view_state;
-use crate::run::stage::Stage;
-use crate::run::stage::view::figures::{self, Figure};
+use crate::run::state::RunState;
+use crate::run::state::view::figures::{self, Figure};
 use crate::ui::icons::Icon;
 
 /// Renders the run's metrics as of the playhead. A line of text above them names the period that they cover.
@@ -13,7 +13,7 @@ use crate::ui::icons::Icon;
 pub(super) fn Figures() -> impl IntoView {
     let state = view_state();
     // The verdict on an application leaves out its start, so these counters would contradict it.
-    if state.peek(Stage::has_only_calls) || state.peek(Stage::is_of_application) {
+    if state.peek(RunState::has_only_calls) || state.peek(RunState::is_of_application) {
         return ().into_any();
     }
     let [scope, pending, duplicates] =

@@ -4,7 +4,7 @@ use leptos::prelude::*;
 use locks::guard::Guard;
 
 use super::view_state::view_state;
-use crate::run::stage::view::guard_panel::{GuardDecision, GuardPanel, guard_panel};
+use crate::run::state::view::guard_panel::{GuardDecision, GuardPanel, guard_panel};
 use crate::ui::hue;
 
 #[component]

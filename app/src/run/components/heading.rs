@@ -8,8 +8,8 @@ use super::figures::Tally;
 use super::step_table::StepTable;
 use super::view_state::view_state;
 use crate::run::data::{AppResult, Heading};
-use crate::run::stage::setup_period;
-use crate::run::stage::view::figures::whole_figures;
+use crate::run::state::setup_period;
+use crate::run::state::view::figures::whole_figures;
 use crate::run::test_case::StepLine;
 
 #[component]

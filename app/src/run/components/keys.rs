@@ -8,7 +8,7 @@ use wasm_bindgen::JsCast;
 use super::menu::live_entries;
 use super::steps::step;
 use super::view_state::ViewState;
-use crate::run::stage::menu::{EntryKind, Target};
+use crate::run::state::menu::{EntryKind, Target};
 
 /// Whether a key press is a shortcut: no modifier is pressed, no text field has the focus, and no dialog is open.
 pub(crate) fn is_shortcut(event: &KeyboardEvent) -> bool {

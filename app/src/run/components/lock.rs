@@ -5,7 +5,7 @@ use locks::machine::LockState;
 
 use super::guards::Guards;
 use super::view_state::view_state;
-use crate::run::stage::view::lock_card::{LockCard, Transition, lock_card};
+use crate::run::state::view::lock_card::{LockCard, Transition, lock_card};
 use crate::ui::badge::Badge;
 use crate::ui::hue;
 

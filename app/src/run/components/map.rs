@@ -10,9 +10,9 @@ use web_sys::{Element, HtmlElement};
 
 use super::menu::OpenMenu;
 use super::view_state::{Part, Playhead, ViewState, view_state_of};
-use crate::run::stage::menu::Target;
-use crate::run::stage::view::topology::geometry::Geometry;
-use crate::run::stage::view::topology::{MapView, boxes, links, packets, targets};
+use crate::run::state::menu::Target;
+use crate::run::state::view::topology::geometry::Geometry;
+use crate::run::state::view::topology::{MapView, boxes, links, packets, targets};
 use crate::ui::client;
 
 /// Width of the map in pixels until the browser has measured it. Typical for a desktop screen.

@@ -1,5 +1,5 @@
 //! The menu of a replica, a link or a store: a popover at the place where it was opened, or a bottom sheet on a phone.
-//! The entries come from [`crate::run::stage::menu`] and do not change while the menu is open, so that nothing moves under
+//! The entries come from [`crate::run::state::menu`] and do not change while the menu is open, so that nothing moves under
 //! the pointer. The menu always acts on the live run, and says so if the page shows an earlier moment.
 
 use leptos::ev::KeyboardEvent;
@@ -10,7 +10,7 @@ use web_sys::HtmlElement;
 
 use super::map::focus;
 use super::view_state::{ViewState, view_state};
-use crate::run::stage::menu::{Entry, EntryKind, Target, entries};
+use crate::run::state::menu::{Entry, EntryKind, Target, entries};
 use crate::ui::badge::Badge;
 use crate::ui::icons::Icon;
 use crate::ui::words;

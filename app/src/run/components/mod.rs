@@ -1,4 +1,4 @@
-//! The interactive components, one per file. They display what [`super::stage::view`] computes, and call methods of
+//! The interactive components, one per file. They display what [`super::state::view`] computes, and call methods of
 //! [`view_state::ViewState`] when the reader clicks something.
 
 pub(crate) mod announce;

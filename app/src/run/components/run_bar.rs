@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::keys::fire;
 use super::view_state::{Notice, ViewState, view_state};
-use crate::run::stage::Stage;
+use crate::run::state::RunState;
 use crate::ui::icons::Icon;
 use crate::ui::words;
 
@@ -157,7 +157,7 @@ fn ReplicaCount(count: Memo<usize>) -> impl IntoView {
 /// A button that switches between step-by-step and free-running mode. Switching starts a new run.
 #[component]
 fn StepSwitch() -> impl IntoView {
-    let gated = view_state().peek(Stage::is_gated);
+    let gated = view_state().peek(RunState::is_gated);
     let (to, name) = if gated { ("false", "Run freely") } else { ("true", "Step by step") };
     view! {
         <form method="post" action="/lab">

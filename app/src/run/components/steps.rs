@@ -50,7 +50,7 @@ pub(crate) fn Steps() -> impl IntoView {
 
 /// Renders the step-by-step panel as HTML, for the HTTP API. `history` is `None` if the run has ended.
 #[cfg(feature = "ssr")]
-pub fn html(stage: &crate::run::stage::Stage, schedule: &str, history: Option<MoveHistory>) -> String {
+pub fn html(stage: &crate::run::state::RunState, schedule: &str, history: Option<MoveHistory>) -> String {
     crate::ui::static_html(|| {
         let run = Callback::new(|_| {});
         view! {

@@ -11,10 +11,10 @@ use super::draw_schedule::{DrawSchedule, PartClock};
 use super::menu::OpenMenu;
 pub(crate) use super::stream::Stream;
 use crate::run::data::RunPage;
-use crate::run::stage::Stage;
-use crate::run::stage::history::History;
-use crate::run::stage::view::confirmation;
-use crate::run::stage::view::timeline::ShownSchedules;
+use crate::run::state::RunState;
+use crate::run::state::history::History;
+use crate::run::state::view::confirmation;
+use crate::run::state::view::timeline::ShownSchedules;
 pub(crate) use crate::ui::client::http::Notice;
 use crate::ui::client::http::{Body, send};
 
@@ -46,9 +46,9 @@ pub(crate) struct ViewState {
     /// Whether the user may send actions to the run.
     pub owner: bool,
     /// The run's state after its latest event. Finished runs use this field too.
-    live: StoredValue<Stage>,
+    live: StoredValue<RunState>,
     /// The run's state at the playhead. `None` while the playhead is at the end of the run.
-    scrubbed: StoredValue<Option<Stage>>,
+    scrubbed: StoredValue<Option<RunState>>,
     draws: DrawSchedule,
     /// Counts the redraws of one panel (a `Part`). Views subscribe to it, so they update only with their own panel.
     frame: RwSignal<u64>,
@@ -145,13 +145,13 @@ impl ViewState {
     }
 
     /// Read the run's state at the playhead, and subscribe the caller to changes.
-    pub(crate) fn with<R>(self, read: impl FnOnce(&Stage) -> R) -> R {
+    pub(crate) fn with<R>(self, read: impl FnOnce(&RunState) -> R) -> R {
         self.frame.track();
         self.peek(read)
     }
 
     /// Like [`ViewState::with`], but does not subscribe the caller to changes.
-    pub(crate) fn peek<R>(self, read: impl FnOnce(&Stage) -> R) -> R {
+    pub(crate) fn peek<R>(self, read: impl FnOnce(&RunState) -> R) -> R {
         let scrubbed = self.scrubbed.read_value();
         match scrubbed.as_ref() {
             Some(stage) => read(stage),
@@ -160,14 +160,14 @@ impl ViewState {
     }
 
     /// Like [`ViewState::with`], but reads the run's latest state regardless of the playhead.
-    pub(crate) fn with_live<R>(self, read: impl FnOnce(&Stage) -> R) -> R {
+    pub(crate) fn with_live<R>(self, read: impl FnOnce(&RunState) -> R) -> R {
         self.frame.track();
         self.live.with_value(read)
     }
 
     /// Read the run's state for the settings bar. The owner of a live run gets the latest state, because edits apply
     /// there. Everyone else gets the state at the playhead.
-    pub(crate) fn with_setup<R>(self, read: impl FnOnce(&Stage) -> R) -> R {
+    pub(crate) fn with_setup<R>(self, read: impl FnOnce(&RunState) -> R) -> R {
         if self.owner { self.with_live(read) } else { self.with(read) }
     }
 

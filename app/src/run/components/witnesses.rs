@@ -3,7 +3,7 @@
 
 use leptos::prelude::*;
 
-use crate::run::stage::view::card::{Card, RowAgreement, Witness};
+use crate::run::state::view::card::{Card, RowAgreement, Witness};
 use crate::ui::hue;
 
 #[component]

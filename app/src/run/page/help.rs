@@ -4,7 +4,7 @@ use leptos::prelude::*;
 use locks::guard::Guard;
 use locks::setup::Handler;
 
-use crate::run::stage::view::figures;
+use crate::run::state::view::figures;
 use crate::ui::icons::Icon;
 use crate::ui::words;
 

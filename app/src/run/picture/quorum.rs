@@ -8,9 +8,9 @@ use locks::ids::Endpoint;
 use locks::strategy::LockAt;
 
 use super::Shape;
-use crate::run::stage::Stage;
-use crate::run::stage::track::Span;
-use crate::run::stage::view::timeline::Scale;
+use crate::run::state::RunState;
+use crate::run::state::track::Span;
+use crate::run::state::view::timeline::Scale;
 use crate::ui::hue;
 
 /// An interval during which a Redis node held one lock token.
@@ -34,7 +34,7 @@ pub struct Quorum {
 
 impl Quorum {
     /// Builds the token history from the key changes in the log.
-    pub fn of<'a>(stage: &Stage, events: impl IntoIterator<Item = &'a Event>) -> Quorum {
+    pub fn of<'a>(stage: &RunState, events: impl IntoIterator<Item = &'a Event>) -> Quorum {
         let Some(LockAt::Keys { nodes: nodes @ 2.., .. }) = stage.strategy().map(|info| info.lock_at) else {
             return Quorum::default();
         };

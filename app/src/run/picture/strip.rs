@@ -6,9 +6,9 @@ use locks::event::EffectAnswer;
 
 use super::timeline::{FinishedRun, active_period, shown_schedules, tick_label, tick_us};
 use super::{Picture, Shape};
-use crate::run::stage::Stage;
-use crate::run::stage::track::{Effect, Span};
-use crate::run::stage::view::timeline::{Scale, ShownSchedules, overlap_periods};
+use crate::run::state::RunState;
+use crate::run::state::track::{Effect, Span};
+use crate::run::state::view::timeline::{Scale, ShownSchedules, overlap_periods};
 use crate::ui::{hue, words};
 
 // All lengths are in pixels.
@@ -88,7 +88,7 @@ pub fn strip(run: &FinishedRun, scale: RaceScale, has_text: bool, label: &str) -
 }
 
 /// Draws the row labels that go to the left of a compact timeline.
-pub fn lane_names(stage: &Stage) -> Picture {
+pub fn lane_names(stage: &RunState) -> Picture {
     let height = lane_height(stage);
     let replicas = stage.replicas.keys().enumerate().filter(|_| height >= MIN_DETAILED_LANE);
     let shapes = replicas
@@ -98,12 +98,12 @@ pub fn lane_names(stage: &Stage) -> Picture {
     Picture { width: 36.0, height: HEIGHT, label: "Names of the lanes".to_owned(), shapes: shapes.collect() }
 }
 
-fn lane_height(stage: &Stage) -> f64 {
+fn lane_height(stage: &RunState) -> f64 {
     LOCK_Y / stage.replicas.len().max(2) as f64
 }
 
 struct Painter<'a> {
-    stage: &'a Stage,
+    stage: &'a RunState,
     shown: ShownSchedules,
     scale: Scale,
     lane_height: f64,

@@ -4,8 +4,8 @@ use locks::event::Event;
 
 use super::quorum::Quorum;
 use super::{Picture, Shape, Timeline};
-use crate::run::stage::Stage;
-use crate::run::stage::view::timeline::{self, Lanes, Scale, ShownSchedules, Vocabulary};
+use crate::run::state::RunState;
+use crate::run::state::view::timeline::{self, Lanes, Scale, ShownSchedules, Vocabulary};
 
 /// The height of one Redis node's line, in pixels.
 const NODE_HEIGHT: f64 = 5.0;
@@ -15,13 +15,13 @@ const MIN_TICK_DISTANCE: f64 = 60.0;
 /// A run that is prepared for drawing.
 #[derive(Clone, Debug)]
 pub struct FinishedRun {
-    pub stage: Stage,
+    pub stage: RunState,
     pub quorum: Quorum,
 }
 
 impl FinishedRun {
     pub fn of<'a>(events: impl IntoIterator<Item = &'a Event> + Clone) -> FinishedRun {
-        let stage = without_shutdown(Stage::of(events.clone()));
+        let stage = without_shutdown(RunState::of(events.clone()));
         FinishedRun { quorum: Quorum::of(&stage, events), stage }
     }
 
@@ -67,33 +67,33 @@ impl FinishedRun {
 }
 
 /// Draws a run up to `end_us`. `scale` may compress idle periods.
-pub fn timeline_on_scale(stage: &Stage, scale: &Scale, end_us: u64, width: f64, label: String) -> Timeline {
+pub fn timeline_on_scale(stage: &RunState, scale: &Scale, end_us: u64, width: f64, label: String) -> Timeline {
     let lanes = Lanes::new(stage, &shown_schedules(stage));
     let mut shapes = vec![Shape::TimelineMarks(timeline::background(stage, scale, &lanes, (0.0, width)))];
     shapes.extend(marks(stage, scale, &lanes, width, end_us));
     with_lane_names(stage, false, Picture { width, height: lanes.height, label, shapes })
 }
 
-fn marks(stage: &Stage, scale: &Scale, lanes: &Lanes, width: f64, end_us: u64) -> Vec<Shape> {
+fn marks(stage: &RunState, scale: &Scale, lanes: &Lanes, width: f64, end_us: u64) -> Vec<Shape> {
     let y = lanes.store + lanes.store_height / 2.0 + 4.0;
     let no_lock = (!stage.uses_store()).then(|| Shape::text(8.0, y, "start", "t t-s", "no lock"));
     let marks = timeline::marks(stage, &shown_schedules(stage), scale, lanes, (0.0, width), end_us);
     no_lock.into_iter().chain([Shape::TimelineMarks(marks.into_iter().map(|mark| mark.svg).collect())]).collect()
 }
 
-fn with_lane_names(stage: &Stage, has_nodes: bool, picture: Picture) -> Timeline {
+fn with_lane_names(stage: &RunState, has_nodes: bool, picture: Picture) -> Timeline {
     let replicas = stage.replicas.keys().cloned().collect();
     Timeline { replicas, has_nodes, sink: stage.setup.sink.to_string(), picture }
 }
 
 /// Returns the cron schedules to draw in a static timeline: all that fired at least once.
-pub fn shown_schedules(stage: &Stage) -> ShownSchedules {
+pub fn shown_schedules(stage: &RunState) -> ShownSchedules {
     let mut names: Vec<String> = stage.slots.keys().cloned().collect();
     if names.len() > 1 { ShownSchedules::All(names) } else { ShownSchedules::One(names.pop().unwrap_or_default()) }
 }
 
 /// The times of the first and the last activity.
-pub fn active_period(stage: &Stage) -> (u64, u64) {
+pub fn active_period(stage: &RunState) -> (u64, u64) {
     let busy = timeline::busy(stage, &shown_schedules(stage), stage.at_us);
     let from = busy.iter().map(|(from, _)| *from).min().unwrap_or(stage.origin_us);
     let to = busy.iter().map(|(_, to)| *to).max().unwrap_or(stage.at_us);
@@ -101,7 +101,7 @@ pub fn active_period(stage: &Stage) -> (u64, u64) {
 }
 
 /// Removes the process exits after the run's last activity. They belong to the normal shutdown and are not faults.
-pub fn without_shutdown(mut stage: Stage) -> Stage {
+pub fn without_shutdown(mut stage: RunState) -> RunState {
     let (_, end) = active_period(&stage);
     stage.track.downtimes.retain(|stop| stop.span.0 <= end);
     stage

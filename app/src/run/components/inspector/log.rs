@@ -6,7 +6,7 @@ use locks::event::{Event, Kind};
 
 use crate::run::components::event_link::EventLink;
 use crate::run::components::view_state::{Part, view_state_of};
-use crate::run::stage::view::rows::{self, LogLine};
+use crate::run::state::view::rows::{self, LogLine};
 use crate::ui::badge::Badge;
 
 /// Maximum number of lines shown.

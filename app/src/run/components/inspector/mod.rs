@@ -6,7 +6,7 @@ use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 
 use super::view_state::{Part, view_state_of};
-use crate::run::stage::Stage;
+use crate::run::state::RunState;
 use crate::ui::words;
 
 mod log;
@@ -64,7 +64,7 @@ pub(crate) fn Inspector(
     is_sandbox: bool,
 ) -> impl IntoView {
     let state = view_state_of(Part::Inspector);
-    let tabs: &[Tab] = if state.peek(Stage::is_of_application) { &Tab::OF_APPLICATION } else { &Tab::ALL };
+    let tabs: &[Tab] = if state.peek(RunState::is_of_application) { &Tab::OF_APPLICATION } else { &Tab::ALL };
     let tab = RwSignal::new(Tab::Wire);
     let count = move |of: Tab| match of {
         Tab::Wire => Some(state.with(|stage| words::grouped(u64::from(stage.wire.total)))),

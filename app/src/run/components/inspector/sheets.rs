@@ -3,7 +3,7 @@
 use leptos::prelude::*;
 
 use crate::run::components::view_state::{Part, view_state_of};
-use crate::run::stage::view::rows::{self, Sheet, SheetCellData};
+use crate::run::state::view::rows::{self, Sheet, SheetCellData};
 use crate::run::test_case;
 use crate::ui::badge::Badge;
 use crate::ui::icons::Icon;

@@ -5,7 +5,7 @@ use leptos::prelude::*;
 use super::Tab;
 use crate::run::components::event_link::EventLink;
 use crate::run::components::view_state::{Part, view_state, view_state_of};
-use crate::run::stage::view::rows::{self, WireLine};
+use crate::run::state::view::rows::{self, WireLine};
 use crate::run::test_case;
 use crate::ui::badge::Badge;
 use crate::ui::highlight;

@@ -3,7 +3,7 @@
 use leptos::prelude::*;
 
 use crate::run::components::view_state::{Part, view_state_of};
-use crate::run::stage::view::timeline;
+use crate::run::state::view::timeline;
 use crate::ui::words;
 
 #[component]

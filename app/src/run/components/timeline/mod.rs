@@ -88,7 +88,7 @@ pub(crate) fn TimelinePanel() -> impl IntoView {
 #[component]
 fn Schedules() -> impl IntoView {
     let state = view_state_of(Part::Timeline);
-    let names = Memo::new(move |_| state.with(crate::run::stage::view::catalog::names));
+    let names = Memo::new(move |_| state.with(crate::run::state::view::catalog::names));
     // Select another cron schedule when the selected one is deleted.
     Effect::new(move |_| {
         let names = names.get();

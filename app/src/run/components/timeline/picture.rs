@@ -6,8 +6,8 @@ use wasm_bindgen::JsCast;
 
 use super::View;
 use crate::run::components::view_state::{Part, Playhead, view_state_of};
-use crate::run::stage::view::timeline::{self, Lanes, Mark};
-use crate::run::stage::wire::Wire;
+use crate::run::state::view::timeline::{self, Lanes, Mark};
+use crate::run::state::wire::Wire;
 use crate::ui::{client, hue, words};
 
 #[component]

@@ -5,7 +5,7 @@ use leptos::prelude::*;
 
 use super::view_state::{Stream, view_state};
 use crate::run::data::MAX_NAME_CHARS;
-use crate::run::stage::Stage;
+use crate::run::state::RunState;
 use crate::ui::client::http::{self, Body};
 use crate::ui::icons::Icon;
 
@@ -23,8 +23,8 @@ use shortcuts::Shortcuts;
 pub(super) fn ToolBar(can_rename: bool) -> impl IntoView {
     let state = view_state();
     let status = RwSignal::new(None);
-    let has_shortcuts = state.owner && !state.peek(Stage::is_gated);
-    let has_strategy = !state.peek(Stage::is_of_application);
+    let has_shortcuts = state.owner && !state.peek(RunState::is_gated);
+    let has_strategy = !state.peek(RunState::is_of_application);
     let guest_note = move || {
         (!state.owner && state.stream.get() != Stream::None)
             .then(|| format!("You are watching the run “{}” live. Only its owner can change it.", state.title.get()))

@@ -6,7 +6,7 @@ use locks::setup::Handler;
 use serde_json::{Value, json};
 
 use crate::run::components::view_state::view_state;
-use crate::run::stage::Stage;
+use crate::run::state::RunState;
 use crate::ui::client::http::{self, Body};
 use crate::ui::icons::Icon;
 use crate::ui::words;
@@ -15,7 +15,7 @@ use crate::ui::words;
 pub(super) fn Shortcuts(status: RwSignal<Option<String>>) -> impl IntoView {
     let state = view_state();
     let (seconds, is_busy) = (NodeRef::<Input>::new(), RwSignal::new(false));
-    let send = move |route: &'static str, mut body: Value, describe: fn(&Stage, &Value) -> String| {
+    let send = move |route: &'static str, mut body: Value, describe: fn(&RunState, &Value) -> String| {
         if is_busy.get_untracked() {
             return;
         }
@@ -53,7 +53,7 @@ pub(super) fn Shortcuts(status: RwSignal<Option<String>>) -> impl IntoView {
     .into_any()
 }
 
-fn paused(stage: &Stage, reply: &Value) -> String {
+fn paused(stage: &RunState, reply: &Value) -> String {
     let advice = match stage.setup.handler {
         _ if !stage.uses_store() => "This run has no distributed lock. Choose a strategy to see what a lock does.",
         Handler::Stubborn | Handler::BlockingStubborn => {
@@ -64,6 +64,6 @@ fn paused(stage: &Stage, reply: &Value) -> String {
     format!("Paused {}. {advice}", reply["replica"].as_str().unwrap_or_default())
 }
 
-fn fired(_: &Stage, reply: &Value) -> String {
+fn fired(_: &RunState, reply: &Value) -> String {
     format!("Fired slot {} again.", words::clock(reply["fire_ms"].as_i64().unwrap_or_default()))
 }

@@ -9,8 +9,8 @@ use locks::guard::Guard;
 use locks::setup::{Setup, SetupChange};
 
 use super::*;
-use crate::run::stage::view::caption::{Caption, caption};
-use crate::run::stage::view::figures::{Figure, figures};
+use crate::run::state::view::caption::{Caption, caption};
+use crate::run::state::view::figures::{Figure, figures};
 use sample::{Log, SETTLE};
 
 // The position of each metric in the list that `figures` returns.

@@ -5,7 +5,7 @@ use leptos::prelude::*;
 use super::{compare_href, run_link};
 use crate::run::data::{ComparedRun, RunLine};
 use crate::run::page::short_id;
-use crate::run::stage::setup_period;
+use crate::run::state::setup_period;
 use crate::ui::words;
 
 /// Renders `/runs/compare?run=ID`, which lists the stored runs that `first` can be compared with.

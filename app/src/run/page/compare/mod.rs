@@ -6,8 +6,8 @@ use serde_json::Value;
 
 use super::short_id;
 use crate::run::data::ComparedRun;
-use crate::run::stage::setup_period;
-use crate::run::stage::view::figures::{Figure, whole_figures};
+use crate::run::state::setup_period;
+use crate::run::state::view::figures::{Figure, whole_figures};
 
 pub(crate) mod choose;
 mod table;
@@ -107,7 +107,7 @@ mod tests {
 
     use super::*;
     use crate::run::data::RunLine;
-    use crate::run::stage::Stage;
+    use crate::run::state::RunState;
 
     /// The page's HTML without the markers that Leptos adds for hydration.
     fn page(runs: [ComparedRun; 2]) -> String {
@@ -128,7 +128,7 @@ mod tests {
         let mut recorded: Recorded = serde_json::from_str(include_str!("../../../home/collision.json")).unwrap();
         let Kind::Began { setup, .. } = &mut recorded.events[0].kind else { panic!("the first event is not `Began`") };
         change(setup);
-        ComparedRun { id: id.repeat(16), stage: Stage::of(&recorded.events) }
+        ComparedRun { id: id.repeat(16), stage: RunState::of(&recorded.events) }
     }
 
     /// An imported log can contain arbitrary timestamps, and a huge time span must not inflate the page.
@@ -140,7 +140,7 @@ mod tests {
         for (event, nth) in recorded.events.iter_mut().zip(0..) {
             event.at_us = nth * apart;
         }
-        let long = || ComparedRun { id: "a1".repeat(16), stage: Stage::of(&recorded.events) };
+        let long = || ComparedRun { id: "a1".repeat(16), stage: RunState::of(&recorded.events) };
         let size = page([long(), run("b2", |_| ())]).len();
         assert!(size < 1_000_000, "{size} bytes");
     }

@@ -4,14 +4,14 @@ use leptos::prelude::*;
 
 use super::{figure_pairs, run_link, setup_differences};
 use crate::run::data::ComparedRun;
-use crate::run::stage::view::figures::Figure;
-use crate::run::stage::{Stage, setup_period};
+use crate::run::state::view::figures::Figure;
+use crate::run::state::{RunState, setup_period};
 use crate::ui::agreement::{Agreement, AgreementSign};
 use crate::ui::icons::Icon;
 use crate::ui::words;
 
 pub(super) fn table(runs: &[ComparedRun; 2]) -> AnyView {
-    let of_both = |value: fn(&Stage) -> String| runs.each_ref().map(|run| value(&run.stage));
+    let of_both = |value: fn(&RunState) -> String| runs.each_ref().map(|run| value(&run.stage));
     let mut rows = vec![
         group_heading("Set-up"),
         setup_row("strategies and guards", of_both(|stage| setup_period::listed(&stage.history))),

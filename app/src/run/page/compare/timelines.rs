@@ -7,8 +7,8 @@ use crate::run::data::ComparedRun;
 use crate::run::picture::Timeline;
 use crate::run::picture::timeline::{active_period, shown_schedules, timeline_on_scale, without_shutdown};
 use crate::run::picture::view::{LaneNames, SvgPicture};
-use crate::run::stage::view::timeline::{Scale, busy};
-use crate::run::stage::{Stage, setup_period};
+use crate::run::state::view::timeline::{Scale, busy};
+use crate::run::state::{RunState, setup_period};
 
 /// The intended width of the longer timeline, in pixels.
 const TARGET_WIDTH: f64 = 1314.0;
@@ -37,7 +37,7 @@ pub(super) fn timelines(runs: [ComparedRun; 2]) -> Vec<AnyView> {
     runs.into_iter().map(|(run, end_us)| view! { <TimelinePanel run end_us px_per_s /> }.into_any()).collect()
 }
 
-fn scale(stage: &Stage, end_us: u64, px_per_s: f64) -> Scale {
+fn scale(stage: &RunState, end_us: u64, px_per_s: f64) -> Scale {
     // Start the axis at time 0. A later start would cut off the padding before the first activity.
     Scale::new(&busy(stage, &shown_schedules(stage), end_us), 0, end_us, px_per_s, MAX_GAP)
 }

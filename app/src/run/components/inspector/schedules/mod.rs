@@ -8,7 +8,7 @@ use locks::catalog::Schedule;
 use serde_json::{Value, json};
 
 use crate::run::components::view_state::{Part, ViewState, view_state, view_state_of};
-use crate::run::stage::view::catalog::{self, Binding};
+use crate::run::state::view::catalog::{self, Binding};
 use crate::ui::badge::Badge;
 use crate::ui::client::http::{self, Body};
 

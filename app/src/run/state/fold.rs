@@ -1,0 +1,306 @@
+//! Applies events to the run's state, `RunState`, by dispatching each event to the modules that it affects.
+
+use locks::action::{Action, Drain};
+use locks::event::{Blame, CommandName, Event, Kind, ProcessName, ProcessState, Source};
+use locks::ids::{AttemptId, Endpoint, Slot};
+use locks::log_model::{LockReading, Moment};
+use locks::setup::{Setup, StrategyName};
+use locks::strategy::LockAt;
+
+use super::replica::{AttemptView, Process, Replica};
+use super::setup_period::SetupPeriod;
+use super::track::{Cause, CauseKind};
+use super::{RunState, caller, track};
+
+impl RunState {
+    /// Apply the next event. Events that were already applied are ignored, so a stream may repeat some of them.
+    pub fn push(&mut self, event: &Event) {
+        if event.seq <= self.seq {
+            return;
+        }
+        self.seq = event.seq;
+        self.at_us = self.at_us.max(event.at_us);
+        self.judge.push(event);
+        match &event.source {
+            Source::Runner => self.push_of_runner(event),
+            Source::Replica { name, incarnation } => self.push_replica_event(event, name, *incarnation),
+            Source::Store(endpoint) => self.push_of_store(event, *endpoint),
+            Source::Sink(_) => self.push_of_sink(event),
+            Source::Link { replica, endpoint } => {
+                self.wire.push_link_event(event);
+                self.wire.push_adapter_event(event, replica, *endpoint, &self.catalog);
+                self.topology.push_link_event(event, replica, *endpoint);
+            }
+        }
+    }
+
+    fn push_of_runner(&mut self, event: &Event) {
+        let at = event.at_us;
+        self.topology.push_of_runner(event);
+        match &event.kind {
+            Kind::Began { run, title, wall_ms, setup, catalog, .. } => {
+                self.run.clone_from(run);
+                self.title.clone_from(title);
+                self.origin_us = at;
+                (self.strategy_us, self.guard_us, self.store_us) = (at, at, at);
+                self.history = vec![SetupPeriod::new(at, setup)];
+                self.wall_ms = *wall_ms;
+                self.setup = Setup::clone(setup);
+                self.catalog.clone_from(catalog);
+                for name in &setup.replicas {
+                    self.replicas.entry(name.clone()).or_default();
+                }
+            }
+            Kind::Set { setup, .. } => {
+                if self.history.last().is_none_or(|last| !last.has_setup(setup)) {
+                    self.guard_seq = event.seq;
+                    self.begin_setup_period(at, setup);
+                }
+                self.setup = Setup::clone(setup);
+            }
+            Kind::CatalogChanged { catalog } => self.catalog.clone_from(catalog),
+            Kind::StepBegan { step, action } => {
+                (self.steps, self.step_seq) = (*step, event.seq);
+                if let Action::Remove(names) | Action::Drain(Drain { replica: names, .. }) = action {
+                    for name in names {
+                        if let Some(replica) = self.replicas.get_mut(name) {
+                            replica.leaving = true;
+                        }
+                    }
+                }
+                if let Some(cause) = Cause::of_action(event.seq, at, action) {
+                    self.track.add_cause(cause);
+                }
+            }
+            Kind::SlotFired { slot, .. } => self.note_slot(event, slot),
+            Kind::Process { process: ProcessName::Replica(name), pid, incarnation, state } => {
+                self.push_process(event, name, *pid, *incarnation, *state);
+            }
+            Kind::StepEnded { problem: Some(problem), .. } => {
+                // A refused action has changed nothing, so remove it from the timeline.
+                if problem.whose == Blame::Yours {
+                    self.track.causes.retain(|cause| cause.seq != self.step_seq);
+                    self.replicas.values_mut().for_each(|replica| replica.leaving = false);
+                }
+                self.trouble = Some((event.seq, problem.clone()));
+            }
+            // After a successful action, hide the notice that an earlier action was refused.
+            Kind::StepEnded { problem: None, .. } => {
+                self.trouble.take_if(|(seq, problem)| problem.whose == Blame::Yours && *seq < self.step_seq);
+            }
+            Kind::Trouble { problem } => self.trouble = Some((event.seq, problem.clone())),
+            Kind::Ended { why } => {
+                self.ended = Some(*why);
+                self.track.end_all(at);
+            }
+            _ => {}
+        }
+    }
+
+    fn push_process(&mut self, event: &Event, name: &str, pid: u32, incarnation: u32, state: ProcessState) {
+        let at = event.at_us;
+        let replica = self.replicas.entry(name.to_owned()).or_default();
+        match state {
+            ProcessState::Started => {
+                *replica = Replica { pid, incarnation, since_us: at, ..Replica::default() };
+                self.track.end_stop(name, at);
+            }
+            ProcessState::Stopped => {
+                replica.set_process(Process::Stopped, at);
+                self.track.begin_stop(name, at, false);
+            }
+            ProcessState::Continued => {
+                replica.set_process(Process::Running, at);
+                self.track.end_stop(name, at);
+            }
+            ProcessState::Gone => {
+                replica.set_process(Process::Dead, at);
+                replica.end_attempts(Moment::of(event));
+                let leaving = replica.leaving;
+                self.track.end_stop(name, at);
+                self.track.end_replica(name, at);
+                if leaving {
+                    self.replicas.remove(name);
+                } else {
+                    self.track.begin_stop(name, at, true);
+                }
+            }
+        }
+    }
+
+    /// If `slot` is the newest of its cron schedule, stores it as the latest and adds it to the timeline.
+    fn note_slot(&mut self, event: &Event, slot: &Slot) {
+        let latest = self.slots.get(&slot.schedule);
+        if latest.is_none_or(|latest| latest.fire_ms < slot.fire_ms) {
+            self.slots.insert(slot.schedule.clone(), slot.clone());
+            self.track.add_cause(Cause {
+                seq: event.seq,
+                at_us: event.at_us,
+                schedule: Some(slot.schedule.clone()),
+                kind: CauseKind::Slot,
+                text: crate::ui::words::clock(slot.fire_ms),
+            });
+        }
+    }
+
+    fn attempt_mut(&mut self, id: &AttemptId) -> Option<&mut AttemptView> {
+        self.replicas.get_mut(&id.replica)?.attempt_mut(id)
+    }
+
+    fn push_replica_event(&mut self, event: &Event, name: &str, incarnation: u32) {
+        let at = event.at_us;
+        let mut machine = None;
+        if let Some(attempt) = event.kind.attempt().and_then(|id| self.attempt_mut(id)) {
+            attempt.apply(event);
+            machine =
+                matches!(event.kind, Kind::Sent { .. } | Kind::EffectSent { .. }).then(|| attempt.machine.clone());
+        }
+        if let Some(replica) = self.replicas.get_mut(name) {
+            caller::apply(&mut replica.caller, event);
+        }
+        self.wire.push_replica_event(event, name, incarnation, machine);
+        self.topology.push_replica_event(event, name, incarnation);
+        match &event.kind {
+            Kind::CatalogBound { catalog } => {
+                self.replicas.entry(name.to_owned()).or_default().catalog = Some(catalog.clone())
+            }
+            Kind::Ready => {
+                let replica = self.replicas.entry(name.to_owned()).or_default();
+                replica.ready = true;
+                if replica.process == Process::Starting {
+                    replica.set_process(Process::Running, at);
+                }
+            }
+            Kind::SlotDue { attempt, slot, lock, .. } => {
+                self.note_slot(event, slot);
+                let replica = self.replicas.entry(name.to_owned()).or_default();
+                // If the replica is still working on the previous slot, it skips the new one. Keep showing the running
+                // attempt.
+                let is_busy = replica
+                    .attempts
+                    .get(&slot.schedule)
+                    .is_some_and(|old| old.finished.is_none() && old.id.incarnation == attempt.incarnation);
+                if !is_busy {
+                    let new = AttemptView::new(attempt.clone(), slot.clone(), lock.clone(), at);
+                    replica.attempts.insert(slot.schedule.clone(), new);
+                }
+            }
+            Kind::Sent { attempt: Some(id), command, .. } if command.name == CommandName::Acquire => {
+                let Some(attempt) = self.attempt_mut(id) else { return };
+                if attempt.record_request() {
+                    let schedule = attempt.slot.schedule.clone();
+                    self.track.begin_wait(id, schedule, at);
+                }
+            }
+            Kind::Answered { attempt: Some(id), name, reply, .. }
+                if *name == CommandName::Acquire || *name == CommandName::Look =>
+            {
+                let lock_at = self.strategy().map(|info| info.lock_at);
+                let has_queue = matches!(lock_at, Some(LockAt::EtcdQueue | LockAt::ZooKeeperQueue));
+                let Some(attempt) = self.attempt_mut(id) else { return };
+                if (*name == CommandName::Acquire && attempt.record_reply(reply))
+                    || (has_queue && attempt.record_place(name.as_str(), reply))
+                {
+                    self.track.add_busy(id, at);
+                }
+            }
+            Kind::Granted { attempt: id, .. } => {
+                if self.attempt_mut(id).is_some_and(AttemptView::clear_busy) {
+                    self.track.clear_last_busy(id);
+                }
+                self.track.end_wait(id, at);
+            }
+            Kind::Entered { attempt: id, lock, epoch } => {
+                let Some(attempt) = self.attempt_mut(id) else { return };
+                let (schedule, began_us) = (attempt.slot.schedule.clone(), attempt.began_us);
+                let elsewhere = began_us < self.store_us;
+                let is_hidden =
+                    self.setup.info(&self.setup.strategy).is_some_and(|info| info.lock_at == LockAt::Hidden);
+                self.track.end_wait(id, at);
+                self.track.begin_section(track::Section {
+                    seq: event.seq,
+                    attempt: id.clone(),
+                    schedule,
+                    lock: lock.clone(),
+                    epoch: *epoch,
+                    span: (at, None),
+                    denied: Vec::new(),
+                    elsewhere,
+                    is_hidden,
+                });
+            }
+            Kind::EffectSent { attempt: id, slot, epoch, .. } => self.track.send_effect(id, slot, *epoch, at),
+            Kind::EffectAnswered { attempt: id, .. } => self.track.end_effect(id),
+            Kind::Left { attempt: id, .. } => self.track.end_section(id, at),
+            Kind::Trouble { problem } => self.trouble = Some((event.seq, problem.clone())),
+            Kind::Finished { attempt: id, .. } => self.track.end_wait(id, at),
+            _ => {}
+        }
+    }
+
+    fn push_of_store(&mut self, event: &Event, endpoint: Endpoint) {
+        let Some(mut reading) = LockReading::of(event) else {
+            self.tables.push(event, endpoint);
+            return;
+        };
+        if !self.is_lock_store(endpoint, event.at_us) {
+            return;
+        }
+        reading.epoch = reading.epoch.filter(|_| self.has_epochs());
+        if self.locks.entry(reading.lock.clone()).or_default().update(&reading) {
+            self.track.read_lock(&reading);
+        }
+    }
+
+    fn push_of_sink(&mut self, event: &Event) {
+        if let Kind::EffectSettled { attempt, lock, slot, epoch, answer, nth } = &event.kind {
+            if self.is_of_application() {
+                self.topology.deliver_effect(attempt, event.at_us);
+            }
+            self.track.settle_effect(track::Effect {
+                seq: event.seq,
+                attempt: attempt.clone(),
+                lock: lock.clone(),
+                slot: slot.clone(),
+                epoch: *epoch,
+                answer: answer.clone(),
+                nth: *nth,
+                sent_us: None,
+                at_us: event.at_us,
+            });
+        }
+    }
+
+    /// Records a change of strategy or guard.
+    fn begin_setup_period(&mut self, at_us: u64, setup: &Setup) {
+        let at_of = |name: &StrategyName| setup.info(name).map(|info| info.lock_at);
+        if self.setup.strategy != setup.strategy {
+            self.strategy_us = at_us;
+        }
+        if at_of(&self.setup.strategy) != at_of(&setup.strategy) {
+            self.store_us = at_us;
+            self.locks.clear();
+            self.track.move_locks(at_us);
+        }
+        self.guard_us = at_us;
+        self.history.push(SetupPeriod::new(at_us, setup));
+    }
+
+    /// Whether the current strategy keeps its locks in `endpoint`. Returns false if the run switched to that store only
+    /// after `at_us`.
+    fn is_lock_store(&self, endpoint: Endpoint, at_us: u64) -> bool {
+        let at = self.strategy().map(|info| info.lock_at);
+        at_us >= self.store_us
+            && match at {
+                Some(LockAt::LeaseObject | LockAt::EtcdQueue) => endpoint == Endpoint::Etcd,
+                Some(LockAt::ZooKeeperQueue) => endpoint == Endpoint::ZooKeeper,
+                Some(LockAt::Keys { .. } | LockAt::Queue) => matches!(endpoint, Endpoint::Redis(_)),
+                Some(LockAt::Nowhere | LockAt::Hidden) => false,
+                _ => endpoint == Endpoint::Postgres,
+            }
+    }
+
+    fn has_epochs(&self) -> bool {
+        self.strategy().is_none_or(|info| info.has_epochs(&self.setup))
+    }
+}

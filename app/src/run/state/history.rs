@@ -1,0 +1,78 @@
+//! An in-memory log that supports fast seeking. The run's state is checkpointed every 1,000 events. A seek replays
+//! events from the preceding checkpoint.
+
+use locks::event::{Event, Kind};
+use locks::judge::Job;
+
+use super::RunState;
+
+/// The number of events between two checkpoints of the run's state.
+const CHECKPOINT_INTERVAL: u64 = 1000;
+
+/// A run's complete event log, with periodic checkpoints of the run's state.
+#[derive(Clone, Debug, Default)]
+pub struct History {
+    events: Vec<Event>,
+    checkpoints: Vec<RunState>,
+    /// The run's state after the last event.
+    end: RunState,
+}
+
+impl History {
+    /// Append an event. Duplicate and out-of-order events are ignored.
+    pub fn push(&mut self, event: Event) {
+        if event.seq != self.len() + 1 {
+            return;
+        }
+        if self.len().is_multiple_of(CHECKPOINT_INTERVAL) {
+            self.checkpoints.push(self.end.clone());
+        }
+        self.end.push(&event);
+        self.events.push(event);
+    }
+
+    /// The number of events, which is also the sequence number of the last one.
+    pub fn len(&self) -> u64 {
+        self.events.len() as u64
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.events.is_empty()
+    }
+
+    pub fn events(&self) -> &[Event] {
+        &self.events
+    }
+
+    /// Rebuild the run's state as of event `seq`.
+    pub fn at(&self, seq: u64) -> RunState {
+        let seq = seq.min(self.len());
+        let mut stage =
+            self.checkpoints.get((seq.saturating_sub(1) / CHECKPOINT_INTERVAL) as usize).cloned().unwrap_or_default();
+        let from = stage.seq as usize;
+        stage.extend(self.events.get(from..seq as usize).unwrap_or_default());
+        stage
+    }
+
+    /// Returns the name of the cron schedule that event `seq` belongs to, if any.
+    pub fn schedule_of(&self, seq: u64) -> Option<&str> {
+        let schedule = match &self.events.get(seq.checked_sub(1)? as usize)?.kind {
+            Kind::EffectSent { slot, .. } | Kind::EffectSettled { slot, .. } => &slot.schedule,
+            Kind::Sent { lock, .. }
+            | Kind::Answered { lock, .. }
+            | Kind::Granted { lock, .. }
+            | Kind::Entered { lock, .. } => Job::of_lock(lock).schedule,
+            _ => return None,
+        };
+        // The catalog does not list deleted schedules, so also search the schedules that have fired.
+        let names = self.end.catalog.iter().map(|known| &known.name).chain(self.end.slots.keys());
+        names.map(String::as_str).find(|name| *name == schedule)
+    }
+
+    /// The number of the last event that happened at or before a time.
+    pub fn seq_at(&self, at_us: u64) -> u64 {
+        // The log is not strictly sorted by time, because a paused replica's events arrive late. So scan backwards
+        // instead of using a binary search.
+        self.events.iter().rev().find(|event| event.at_us <= at_us).map_or(1, |event| event.seq)
+    }
+}

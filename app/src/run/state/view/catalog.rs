@@ -1,0 +1,47 @@
+//! Compares the run's configured schedules (the catalog) with the timers that each replica has set.
+
+use locks::event::Schedule;
+
+use crate::run::state::RunState;
+use crate::run::state::replica::Process;
+
+/// A replica's local copy of one cron schedule. It may be outdated.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Binding {
+    pub replica: String,
+    pub text: String,
+    pub is_outdated: bool,
+}
+
+/// The names of the catalog's schedules, followed by deleted schedules for which a replica still has a timer.
+pub fn names(stage: &RunState) -> Vec<String> {
+    let alive = stage.replicas.values().filter(|replica| replica.process != Process::Dead);
+    let mut names = Vec::new();
+    for schedule in stage.catalog.iter().chain(alive.flat_map(|replica| replica.catalog.iter().flatten())) {
+        if !names.contains(&schedule.name) {
+            names.push(schedule.name.clone());
+        }
+    }
+    names
+}
+
+pub fn find<'a>(catalog: &'a [Schedule], name: &str) -> Option<&'a Schedule> {
+    catalog.iter().find(|schedule| schedule.name == name)
+}
+
+pub fn bindings(stage: &RunState, name: &str) -> Vec<Binding> {
+    let current = find(&stage.catalog, name);
+    let bindings = stage.replicas.iter().map(|(replica, state)| {
+        let (text, is_outdated) = match state.catalog.as_deref().map(|catalog| find(catalog, name)) {
+            _ if state.process == Process::Dead => ("down".to_owned(), false),
+            None => ("not reported".to_owned(), false),
+            Some(bound) if bound == current => ("up to date".to_owned(), false),
+            Some(None) => ("not loaded yet".to_owned(), true),
+            Some(Some(old)) if current.is_some_and(|new| new.has_same_timer(old)) => ("old settings".to_owned(), true),
+            Some(Some(old)) if old.paused => ("still paused".to_owned(), true),
+            Some(Some(old)) => (format!("still {} {}", old.cron_in_words(), old.time_zone), true),
+        };
+        Binding { replica: replica.clone(), text, is_outdated }
+    });
+    bindings.collect()
+}

@@ -1,0 +1,155 @@
+//! Formats events for the inspector's log.
+
+use locks::application::Note;
+use locks::event::{Event, Kind, LoggedName, ProcessState, Source};
+
+use super::wire::{answer_words, result};
+use crate::run::state::view::epoch_words;
+use crate::run::state::wire::WireReply;
+use crate::ui::words;
+
+/// An event as a line of the log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LogLine {
+    pub seq: u64,
+    /// Seconds since the start of the run.
+    pub at: String,
+    /// The process that reported the event.
+    pub source: String,
+    /// The replica that reported the event, shown as a badge.
+    pub replica: Option<String>,
+    pub kind: String,
+    /// The content of the event.
+    pub text: String,
+}
+
+pub fn log_line(event: &Event, origin_us: u64) -> LogLine {
+    let (kind, text) = describe(&event.kind);
+    LogLine {
+        seq: event.seq,
+        at: words::seconds(event.at_us.saturating_sub(origin_us)),
+        replica: match &event.source {
+            Source::Replica { name, .. } => Some(name.clone()),
+            _ => None,
+        },
+        source: match &event.source {
+            Source::Runner => "run".to_owned(),
+            Source::Store(endpoint) => endpoint.to_string(),
+            Source::Sink(sink) => sink.to_string(),
+            other => other.to_string(),
+        },
+        kind: kind.to_owned(),
+        text,
+    }
+}
+
+/// Format an event as the name of its kind and a text with its details.
+fn describe(kind: &Kind) -> (&'static str, String) {
+    let slot = |slot: &locks::ids::Slot| format!("{} {}", slot.schedule, words::clock(slot.fire_ms));
+    match kind {
+        Kind::Began { title, setup, .. } => ("run began", format!("{title}: {}", setup.strategy)),
+        Kind::Set { change, .. } => ("set-up changed", words::change(change)),
+        Kind::CatalogChanged { catalog } => ("catalog changed", format!("{} schedules", catalog.len())),
+        Kind::StepBegan { step, action } => ("step began", format!("{step}: {}", action.name())),
+        Kind::StepEnded { step, problem } => match problem {
+            None => ("step ended", step.to_string()),
+            Some(problem) => ("step failed", format!("{step}: {}", problem.text)),
+        },
+        Kind::SlotFired { slot: fired, to, .. } => ("slot fired", format!("{} to {}", slot(fired), to.join(", "))),
+        Kind::Process { process, pid, state, .. } => {
+            let state = match state {
+                ProcessState::Started => "process started",
+                ProcessState::Stopped => "process stopped",
+                ProcessState::Continued => "process continued",
+                ProcessState::Gone => "process gone",
+            };
+            (state, format!("{process}, pid {pid}"))
+        }
+        Kind::FaultBegan { what, .. } => ("fault began", what.to_string()),
+        Kind::FaultEnded { what, .. } => ("fault ended", what.to_string()),
+        Kind::Outsider { to, text, answer } => ("outsider", format!("{text} at {to}: {answer}")),
+        Kind::Trouble { problem } => ("trouble", problem.text.clone()),
+        Kind::Ended { why } => ("run ended", words::ended(*why).to_owned()),
+        Kind::CatalogBound { catalog } => ("catalog bound", format!("{} schedules", catalog.len())),
+        Kind::TimeSet { time_ms } => ("time set", format!("{} UTC", words::clock(*time_ms))),
+        Kind::SlotsUnlisted { first } => (
+            "slots not listed",
+            format!("too many missed slots of {}, from {} UTC on", first.schedule, words::clock(first.fire_ms)),
+        ),
+        Kind::Ready => ("ready", String::new()),
+        Kind::ClockSet { shift_ms, elapsed_ms } => ("clocks set", format!("{shift_ms:+} ms, {elapsed_ms} ms elapsed")),
+        Kind::SessionOpened { endpoint, session, .. } => ("session opened", format!("{session} to {endpoint}")),
+        Kind::SessionClosed { endpoint, session, why } => ("session closed", format!("{session} to {endpoint}: {why}")),
+        Kind::SlotDue { attempt, slot: due, by_timer, .. } => {
+            let by = if *by_timer { "by its timer" } else { "fired" };
+            ("slot due", format!("{}, attempt {attempt}, {by}", slot(due)))
+        }
+        Kind::SlotTaken { attempt, slot: taken, .. } => ("slot taken", format!("{}, attempt {attempt}", slot(taken))),
+        Kind::Task { attempt, from, to } => ("task moved", format!("{attempt}: {} → {}", from.name(), to.name())),
+        Kind::Strategy { schedule, from, on, to, timer_ms, .. } => {
+            let timer = timer_ms.map_or(String::new(), |ms| format!(", for at most {ms} ms"));
+            ("strategy moved", format!("{schedule}: {from} → {to} on {on}{timer}"))
+        }
+        Kind::GateReached { attempt, gate, .. } => ("gate reached", format!("{attempt}: {gate}")),
+        Kind::GatePassed { attempt, gate } => ("gate passed", format!("{attempt}: {gate}")),
+        Kind::AdapterTraffic { direction: locks::action::Direction::Request, text, .. } => {
+            ("sent to store", text.clone())
+        }
+        Kind::AdapterTraffic { text, .. } => ("store replied", text.clone()),
+        Kind::RetryPlanned { slot, .. } => ("retry_planned", format!("will retry {slot}")),
+        Kind::RetryDropped { slot, .. } => ("retry_dropped", format!("no longer retries {slot}")),
+        Kind::MarkedDone { slot, .. } => ("marked_done", format!("{slot} is done")),
+        Kind::Application { note: Note::Output { text } } => ("output", text.clone()),
+        Kind::Application { note } => ("application", note.to_string()),
+        Kind::AdapterOutput { text } => ("adapter wrote", text.clone()),
+        Kind::AdapterFailed { text, .. } => ("adapter failed", text.clone()),
+        Kind::Sent { command, .. } if locks::strategy::own::is_session(&command.session) => {
+            ("adapter asked", command.text.clone())
+        }
+        Kind::Sent { command, .. } => ("command sent", format!("{} to {}", command.name, command.to)),
+        Kind::Answered { name, reply, took_us, .. } => {
+            let reply = result(&WireReply::Store(reply.clone()));
+            ("command answered", format!("{name}: {reply}, {}", words::fine_ms(*took_us)))
+        }
+        Kind::Granted { epoch, token, .. } => {
+            ("granted", format!("token {}{}", words::token(&token.0), epoch_words(*epoch)))
+        }
+        Kind::Extended { attempt, .. } => ("grant extended", attempt.to_string()),
+        Kind::Entered { attempt, epoch, .. } => ("section entered", format!("{attempt}{}", epoch_words(*epoch))),
+        Kind::StopAsked { attempt } => ("stop requested", attempt.to_string()),
+        Kind::WorkEnded { attempt, how } => ("work ended", format!("{attempt}: {how:?}")),
+        Kind::EffectSent { slot: of, sink, epoch, .. } => {
+            ("effect sent", format!("{} to {sink}{}", slot(of), epoch_words(*epoch)))
+        }
+        Kind::EffectAnswered { answer, took_us, .. } => {
+            ("effect answered", format!("{}, {}", answer_words(answer), words::fine_ms(*took_us)))
+        }
+        Kind::Left { attempt, why, .. } => ("section left", format!("{attempt}: {why}")),
+        Kind::Finished { slot: of, outcome, why, .. } => {
+            ("finished", format!("{} {}: {why}", slot(of), outcome.name()))
+        }
+        Kind::LinkPassed { name, direction, kept_us, .. } => {
+            let what = name.as_ref().map_or("message", LoggedName::as_str);
+            let way = if *direction == locks::action::Direction::Request { "request" } else { "reply" };
+            ("link passed", format!("{what}, {way}, kept {}", words::fine_ms(*kept_us)))
+        }
+        Kind::StoreSays { lock, state, owner, epoch, ttl_ms, .. } => {
+            let owner = owner.as_ref().map(|owner| format!(" by {}", owner.replica)).unwrap_or_default();
+            let ttl = ttl_ms.map(|ms| format!(", ttl {ms} ms")).unwrap_or_default();
+            ("store says", format!("{lock}: {}{owner}{}{ttl}", state.name(), epoch_words(*epoch)))
+        }
+        Kind::Row { table, key, row } => {
+            ("row changed", format!("{table} {key}{}", if row.is_none() { " deleted" } else { "" }))
+        }
+        Kind::Key { key, value, pttl_ms } => match value {
+            None => ("key read", format!("{key}: absent")),
+            Some(value) => ("key read", format!("{key} = {}, pttl {pttl_ms}", words::token(value))),
+        },
+        Kind::Audited { attempt, slot: of, outcome, .. } => {
+            ("audit row", format!("{} {} by {attempt}", slot(of), outcome.name().to_ascii_uppercase()))
+        }
+        Kind::EffectSettled { attempt, slot: of, answer, nth, .. } => {
+            ("effect settled", format!("{} from {attempt}: {}, {nth}×", slot(of), answer_words(answer)))
+        }
+    }
+}

@@ -1,0 +1,160 @@
+//! Formats the reported database rows, Redis keys and side effects as tables for the inspector.
+
+use locks::event::EffectAnswer;
+use locks::machine::Outcome;
+use serde_json::Value;
+
+use super::wire::answer_words;
+use crate::run::state::RunState;
+use crate::ui::words;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct SheetCellData {
+    pub text: String,
+    /// The replica whose coloured badge is shown in this table cell, if any.
+    pub replica: Option<String>,
+    /// Whether the value is a number. Numbers are aligned to the right.
+    pub number: bool,
+    /// Whether the cell is highlighted as a safety violation.
+    pub harm: bool,
+}
+
+fn text_cell(text: impl Into<String>) -> SheetCellData {
+    SheetCellData { text: text.into(), ..SheetCellData::default() }
+}
+
+fn number_cell(text: impl Into<String>) -> SheetCellData {
+    SheetCellData { text: text.into(), number: true, ..SheetCellData::default() }
+}
+
+fn replica_cell(name: &str) -> SheetCellData {
+    SheetCellData { replica: Some(name.to_owned()), ..SheetCellData::default() }
+}
+
+/// A table of a store, or the keys of a Redis node.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Sheet {
+    pub store: String,
+    /// The table's name.
+    pub table: String,
+    /// Column names, each with whether its values are numbers.
+    pub heads: Vec<(String, bool)>,
+    /// The rows, newest first. The `bool` is `true` if the event at the current playback position wrote the row.
+    pub rows: Vec<(bool, Vec<SheetCellData>)>,
+}
+
+/// List all reported tables and Redis keys. `schedule`, if set, filters the audit rows and the sink's effects.
+pub fn sheets(stage: &RunState, schedule: Option<&str>) -> Vec<Sheet> {
+    let mut out = Vec::new();
+    for (node, keys) in stage.tables.keys.iter().filter(|(_, keys)| !keys.is_empty()) {
+        let rows = keys.iter().map(|(key, read)| {
+            let pttl = if read.pttl_ms < 0 { "none".to_owned() } else { words::ms(read.pttl_ms as u64 * 1000) };
+            (read.seq == stage.seq, vec![text_cell(key), text_cell(words::token(&read.value)), number_cell(pttl)])
+        });
+        out.push(Sheet {
+            store: node.to_string(),
+            table: "keys".to_owned(),
+            heads: vec![("key".into(), false), ("value".into(), false), ("pttl".into(), true)],
+            rows: rows.collect(),
+        });
+    }
+    // Skip tables that are shown elsewhere: `audit` (below), `schedules` (in the timeline) and `waiting` (in the lock's
+    // panel).
+    let is_shown = |table: &&String| !matches!(table.as_str(), "audit" | "schedules" | locks::event::WAITING);
+    for (table, rows) in stage.tables.rows.iter().filter(|(table, _)| is_shown(table)) {
+        let mut heads: Vec<(String, bool)> = Vec::new();
+        for row in rows {
+            for (name, value) in &row.cells {
+                if !heads.iter().any(|(head, _)| head == name) {
+                    let at = if name == "name" { 0 } else { heads.len() };
+                    heads.insert(at, (name.clone(), value.is_number()));
+                }
+            }
+        }
+        let line = |row: &crate::run::state::tables::Row| {
+            let cells = heads.iter().map(|(head, right)| SheetCellData {
+                text: row.cells.get(head).map(value_words).unwrap_or_default(),
+                number: *right,
+                ..SheetCellData::default()
+            });
+            (row.seq == stage.seq, cells.collect())
+        };
+        let lines = rows.iter().rev().map(line).collect();
+        out.push(Sheet { store: "postgres".to_owned(), table: table.clone(), heads, rows: lines });
+    }
+    out.push(audit(stage, schedule));
+    out.push(settlements(stage, schedule));
+    out
+}
+
+/// A value in readable form: tokens are shortened, timestamps reduced to the time of day.
+fn value_words(value: &Value) -> String {
+    let Value::String(text) = value else {
+        return if value.is_null() { "null".to_owned() } else { value.to_string() };
+    };
+    let bytes = text.as_bytes();
+    if bytes.len() >= 16 && bytes.iter().all(u8::is_ascii_hexdigit) {
+        return words::token(text);
+    }
+    let instant = bytes.len() > 19 && bytes[4] == b'-' && bytes[7] == b'-' && bytes[13] == b':';
+    match text.get(11..23) {
+        Some(time) if instant => time.to_owned(),
+        _ => text.clone(),
+    }
+}
+
+fn audit(stage: &RunState, schedule: Option<&str>) -> Sheet {
+    let audit = &stage.tables.audit;
+    let rows =
+        audit.iter().rev().filter(|row| schedule.is_none_or(|schedule| row.slot.schedule == schedule)).map(|row| {
+            let twice = row.outcome == Outcome::Executed
+                && audit.iter().filter(|other| other.slot == row.slot && other.outcome == Outcome::Executed).count()
+                    > 1;
+            let outcome = SheetCellData {
+                text: row.outcome.name().to_ascii_uppercase(),
+                harm: twice,
+                ..SheetCellData::default()
+            };
+            let cells = vec![
+                text_cell(words::clock(row.slot.fire_ms)),
+                text_cell(row.slot.schedule.clone()),
+                replica_cell(&row.attempt.replica),
+                number_cell(row.epoch.map_or("–".to_owned(), |epoch| epoch.to_string())),
+                outcome,
+            ];
+            (row.seq == stage.seq, cells)
+        });
+    let heads = [("slot", false), ("schedule", false), ("replica", false), ("epoch", true), ("outcome", false)];
+    Sheet {
+        store: "postgres".to_owned(),
+        table: "audit, newest first".to_owned(),
+        heads: heads.map(|(head, right)| (head.to_owned(), right)).to_vec(),
+        rows: rows.collect(),
+    }
+}
+
+fn settlements(stage: &RunState, schedule: Option<&str>) -> Sheet {
+    let effects = stage.track.effects.iter().rev();
+    let rows = effects.filter(|effect| schedule.is_none_or(|schedule| effect.slot.schedule == schedule)).take(24).map(
+        |effect| {
+            let is_duplicate = effect.nth > 1 && effect.answer == EffectAnswer::Accepted;
+            let result = answer_words(&effect.answer);
+            let result = if is_duplicate { format!("{result}, {}×", effect.nth) } else { result };
+            let cells = vec![
+                text_cell(words::clock(effect.slot.fire_ms)),
+                text_cell(effect.slot.schedule.clone()),
+                replica_cell(&effect.attempt.replica),
+                number_cell(effect.epoch.map_or("–".to_owned(), |epoch| epoch.to_string())),
+                SheetCellData { text: result, harm: is_duplicate, ..SheetCellData::default() },
+            ];
+            (effect.seq == stage.seq, cells)
+        },
+    );
+    let heads = [("slot", false), ("schedule", false), ("replica", false), ("epoch", true), ("result", false)];
+    Sheet {
+        store: stage.setup.sink.to_string(),
+        table: "settlements, newest first".to_owned(),
+        heads: heads.map(|(head, right)| (head.to_owned(), right)).to_vec(),
+        rows: rows.collect(),
+    }
+}
