@@ -1,4 +1,4 @@
-//! Data of earlier releases can still be opened. See `stored-v1/README.md` and `stored-v2/README.md`.
+//! Data of earlier releases can still be opened. Each folder `stored-v*` has a README.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -17,7 +17,7 @@ use sqlx::{AssertSqlSafe, ConnectOptions, Connection};
 
 use crate::common;
 
-fn stored(name: &str) -> String {
+pub fn stored(name: &str) -> String {
     let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests").join(name);
     if !name.ends_with(".gz") {
         return std::fs::read_to_string(path).unwrap();
@@ -27,7 +27,7 @@ fn stored(name: &str) -> String {
     String::from_utf8(unpacked.stdout).unwrap()
 }
 
-fn json(text: &str) -> Value {
+pub fn json(text: &str) -> Value {
     serde_json::from_str(text).unwrap_or_else(|error| panic!("{error}: {text}"))
 }
 
@@ -73,13 +73,17 @@ fn check_export(learner: &Learner, run: &str, file: &str) {
     let written = json(&stored(file));
     let opened = json(&learner.page(&format!("/api/runs/{run}/export")));
     assert!(events(&opened) == events(&written), "events were changed");
+    check_import(learner, &written);
+}
 
-    let imported = learner.post("/api/runs/import", &written);
+fn check_import(learner: &Learner, written: &Value) {
+    let imported = learner.post("/api/runs/import", written);
     assert_eq!(imported.status, 201, "{}", imported.body);
     let id = json(&imported.body)["run"].as_str().unwrap().to_owned();
     let again = json(&learner.page(&format!("/api/runs/{id}/export")));
     // Skip the first event: it contains the run's id, which the import changes.
-    assert!(events(&again)[1..] == events(&written)[1..], "events were changed");
+    assert!(events(&again)[1..] == events(written)[1..], "events were changed");
+    learner.page(&format!("/runs/{id}"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -135,6 +139,43 @@ async fn data_of_the_second_release_is_complete() {
     assert_eq!(cells.as_array().unwrap().iter().filter(|cell| !cell["measured"].is_null()).count(), 12);
     assert!(learners[4].page("/homework").contains(&format!("3 of {} passed", course::homework::EXERCISES.len())));
     check_export(&learners[2], "c33093cc49a162be590b69359d937816", "stored-v2/run.json.gz");
+    drop(served);
+    arena.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn data_of_the_third_release_is_complete() {
+    let arena = OwnArena::open().await;
+    let (served, control) = open(&arena, "stored-v3/control.sql.gz").await;
+    let learner = Learner { lab: &served, cookie: stored("stored-v3/cookie.txt").trim().to_owned() };
+    let progress = json(&stored("stored-v3/progress.json"));
+    let other = Learner::new(&served);
+    assert_eq!(other.post("/api/lesson/progress", &progress).status, 204);
+    for learner in [&learner, &other] {
+        let now = json(&learner.page("/api/lesson/progress"));
+        progress.as_object().unwrap().iter().for_each(|(field, old)| assert_eq!(&now[field], old, "{field}"));
+    }
+    assert!(learner.page("/homework").contains(&format!("7 of {} passed", course::homework::EXERCISES.len())));
+    for exercise in course::homework::EXERCISES {
+        learner.page(&format!("/homework/{}", exercise.slug));
+    }
+    check_runs(&learner, &control, &stored("stored-v3/runs.txt").lines().collect::<Vec<_>>()).await;
+    check_results(&learner);
+
+    let views = ["none", "unique-slot"].map(|guard| json(&learner.page(&format!("/api/matrix?guard={guard}"))));
+    let cells = || views.iter().flat_map(|view| view["cells"].as_array().unwrap());
+    let count = |field: &str| cells().filter(|cell| !cell[field].is_null()).count();
+    assert_eq!((count("predicted"), count("measured")), (10, 12));
+
+    for kind in ["app", "lock", "cell"] {
+        check_import(&other, &json(&stored(&format!("stored-v3/{kind}-run.json.gz"))));
+    }
+    // The link that `aegis matrix` printed for this run.
+    let cell = "pause-past-lease--pg-lease--none";
+    let recorded = served.data.path().join("matrix");
+    std::fs::create_dir_all(&recorded).unwrap();
+    std::fs::write(recorded.join(format!("{cell}.json")), stored("stored-v3/cell-run.json.gz")).unwrap();
+    other.page(served.get(&format!("/matrix/recorded/{cell}")).header("location").unwrap());
     drop(served);
     arena.close().await;
 }

@@ -2,4 +2,5 @@
 //! if one of these tests fails, correct the program and not the test. `stored.rs` tests the data of that release.
 
 mod commands;
+mod reports;
 mod routes;
