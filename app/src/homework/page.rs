@@ -10,7 +10,6 @@ use super::result;
 use super::state::{HomeworkProgress, SubmissionView};
 use super::view::{ROOT, changed_parts};
 use crate::run::test_case::StepLine;
-use crate::ui::lab_words::lab_words;
 use crate::ui::{static_html, words};
 
 #[derive(Clone, Debug)]
@@ -96,13 +95,9 @@ fn description(exercise: &Exercise, text: &Text) -> AnyView {
     let rules = (!text.rules.is_empty()).then(|| {
         view! { <details class="rules"><summary>"Rules for edge cases"</summary><div class="prose" inner_html=text.rules.clone()></div></details> }
     });
-    let all_text = [exercise.title, &text.question, &text.task, &text.rules].join(" ").to_lowercase();
-    // As an everyday word, "inside" needs no explanation.
-    let words = lab_words(|word| word != "inside" && all_text.contains(word));
     view! {
         <header class="hw-h"><p class="eyebrow">{position}</p><h1>{exercise.title}</h1></header>
         <p class="question" inner_html=text.question.clone()></p>
-        {words}
         <div class="prose" inner_html=text.task.clone()></div>
         <dl class="contract">{contract.collect_view()}</dl>
         {rules}
