@@ -33,6 +33,12 @@ pub fn sentences(verdicts: &BTreeMap<Trial, Verdict>) -> Vec<String> {
     sentences
 }
 
+/// What to change because of one run. `None` if the run went well, or proves nothing.
+pub fn remedy(trial: Trial, verdict: &Verdict) -> Option<String> {
+    let (first, rest) = Measured([(&trial, verdict)].into()).first_change()?.split_at_checked(1)?;
+    Some(first.to_uppercase() + rest)
+}
+
 struct Measured<'a>(BTreeMap<&'a Trial, &'a Verdict>);
 
 impl Measured<'_> {
