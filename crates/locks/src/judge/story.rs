@@ -10,7 +10,7 @@ use super::View;
 use super::facts::AttemptFacts;
 use crate::action::Direction;
 use crate::event::{Fault, ProcessName};
-use crate::ids::{Endpoint, Slot};
+use crate::ids::{AttemptId, Endpoint, Slot};
 use crate::incident::Incident;
 use crate::log_model::FaultSpan;
 use crate::machine::Outcome;
@@ -51,16 +51,18 @@ type Holders<'a> = BTreeMap<(&'a str, u64), &'a AttemptFacts>;
 
 /// Each kind once, in the order of its first occurrence.
 pub(super) fn tell(view: &View) -> Vec<Disturbance> {
-    let holders: Holders = view
-        .attempts()
-        .filter_map(|(id, attempt)| Some(((id.replica.as_str(), attempt.held_us()?), attempt)))
-        .collect();
-    let faults = view.facts.faults.iter().filter(|span| span.began.at_us >= view.began_us);
+    let holders: Holders =
+        attempts(view).filter_map(|(id, attempt)| Some(((id.replica.as_str(), attempt.held_us()?), attempt))).collect();
+    let faults =
+        view.facts.faults.iter().filter(|span| span.began.at_us >= view.began_us.max(view.facts.timing.restarted_us));
     let mut found: Vec<_> = faults.map(|span| (span.began.at_us, of_fault(view, &holders, span))).collect();
     let is_long = |attempt: &AttemptFacts| attempt.normal.is_some_and(|normal| normal.work_ms > Some(normal.late_ms));
     let long_job_us =
         holders.values().filter(|attempt| is_long(attempt)).filter_map(|attempt| attempt.entered_us()).min();
     found.extend(long_job_us.map(|at_us| (at_us, Disturbance::Incident(Incident::LongJob))));
+    if found.is_empty() && holders.values().any(|holder| stands_still(view, holder)) {
+        return vec![Disturbance::Incident(Incident::LongPause)];
+    }
     if found.is_empty() && has_late_timer(view) {
         return vec![Disturbance::Incident(Incident::LateTimer)];
     }
@@ -72,6 +74,18 @@ pub(super) fn tell(view: &View) -> Vec<Disturbance> {
         }
     }
     kinds
+}
+
+/// The attempts that were not undone.
+fn attempts<'a>(view: &View<'a>) -> impl Iterator<Item = (&'a AttemptId, &'a AttemptFacts)> {
+    view.attempts().filter(|(_, attempt)| attempt.began_us >= view.facts.timing.restarted_us)
+}
+
+/// Whether a holder stood still for a whole lease, as it does when a learner lets the lease run out.
+fn stands_still(view: &View, holder: &AttemptFacts) -> bool {
+    let took_ms =
+        view.facts.timing.ms_between(holder.held_us().unwrap_or(0), holder.finished_us().unwrap_or(view.facts.now_us));
+    holder.normal.is_some_and(|normal| normal.work_ms.is_some() && took_ms >= normal.late_ms)
 }
 
 fn of_fault(view: &View, holders: &Holders, span: &FaultSpan) -> Disturbance {
@@ -110,12 +124,12 @@ fn of_fault(view: &View, holders: &Holders, span: &FaultSpan) -> Disturbance {
 /// Whether a replica got to a tick that another had already finished.
 fn has_late_timer(view: &View) -> bool {
     let mut finished: BTreeMap<&Slot, u64> = BTreeMap::new();
-    for (_, attempt) in view.attempts() {
+    for (_, attempt) in attempts(view) {
         if let (Some(slot), Some((Outcome::Executed, at))) = (&attempt.slot, attempt.finished) {
             finished.entry(slot).and_modify(|first_us| *first_us = at.at_us.min(*first_us)).or_insert(at.at_us);
         }
     }
-    view.attempts().any(|(_, attempt)| {
+    attempts(view).any(|(_, attempt)| {
         let first_us = attempt.slot.as_ref().and_then(|slot| finished.get(slot));
         first_us.is_some_and(|first_us| *first_us < attempt.held_us().unwrap_or(attempt.began_us))
     })

@@ -43,6 +43,7 @@ pub(super) fn judge(facts: &Facts, verdict: &Verdict) -> Vec<TickResult> {
     for (slot, note) in notes(facts, verdict) {
         ticks.entry(slot).and_modify(|tick| _ = tick.notes.insert(note));
     }
+    ticks.retain(|slot, tick| tick.due_us(facts, slot).is_none_or(|due_us| due_us >= facts.timing.restarted_us));
     let mut results: Vec<TickResult> = ticks.into_iter().map(|(slot, tick)| tick.result(facts, slot)).collect();
     results.sort_by_key(|result| result.slot.fire_ms);
     results
@@ -107,9 +108,7 @@ impl<'a> Tick<'a> {
         let normal = payer.normal?;
         let due_us = match normal.follows_wall_clock {
             true => facts.log_time_us(effect.slot.fire_ms)?,
-            false => {
-                facts.fired.get(&effect.slot).map(|fired| fired.first_us).into_iter().chain(self.began_us()).min()?
-            }
+            false => self.due_us(facts, &effect.slot)?,
         };
         Some(match normal.work_ms {
             Some(work_ms) => facts.timing.ms_between(due_us, effect.at.until_us).saturating_sub(work_ms),
@@ -124,6 +123,11 @@ impl<'a> Tick<'a> {
             Some((after_ms, began_us)) => facts.timing.ms_between(began_us, payer.began_us) > after_ms,
             None => is_second_try || is_takeover,
         }
+    }
+
+    /// When the tick was first fired, by a script or by a timer.
+    fn due_us(&self, facts: &Facts, slot: &Slot) -> Option<u64> {
+        facts.fired.get(slot).map(|fired| fired.first_us).into_iter().chain(self.began_us()).min()
     }
 
     fn began_us(&self) -> Option<u64> {

@@ -6,7 +6,7 @@ use crate::action::Action;
 use crate::application::{Note, Trial};
 use crate::event::{Event, Kind};
 use crate::ids::Slot;
-use crate::setup::Setup;
+use crate::setup::{Gated, Setup};
 
 /// The times of an undisturbed attempt, from the settings with which it began.
 #[derive(Clone, Copy, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
@@ -24,6 +24,9 @@ pub(super) struct Timing {
     setup: Box<Setup>,
     trial: Option<Trial>,
     skips: Vec<Skip>,
+    /// When a run with gates was last reset. Undo resets the run and plays its other moves again, so the ticks and faults
+    /// before this time were taken back.
+    pub restarted_us: u64,
 }
 
 /// An `elapse` step.
@@ -44,6 +47,9 @@ impl Timing {
             Kind::StepBegan { step, action: Action::Elapse { ms } } => {
                 let total_ms = self.skips.last().map_or(0, |skip| skip.total_ms).saturating_add(*ms);
                 self.skips.push(Skip { step: *step, at_us: event.at_us, total_ms });
+            }
+            Kind::StepBegan { action: Action::Reset, .. } if self.setup.gated != Gated::No => {
+                self.restarted_us = event.at_us
             }
             Kind::StepEnded { step, problem: Some(_) } => _ = self.skips.pop_if(|skip| skip.step == *step),
             _ => {}

@@ -132,3 +132,12 @@ fn a_fault_is_named_after_the_moment_at_which_it_struck() {
     assert_eq!(told(Log::running().fault(50, pause()).skips_time(60, 3000).ended(100)), "Long pause");
     assert_eq!(told(Log::running().pays(210, "A.1.1").fired(300, "B.1.1")), "B’s timer is late");
 }
+
+#[test]
+fn what_was_undone_does_not_count() {
+    let mut log = Log::running();
+    log.pays(210, "A.1.1").takes(300, "B.1.1").pays(510, "B.1.1").crashes(550, "A.1.1");
+    log.add(600, Source::Runner, Kind::StepBegan { step: 1, action: Action::Reset });
+    assert_eq!(log.due(700, "A.2.1", 2).accepted(910, "A.2.1", 2, None).says(), "paid once");
+    assert_eq!(log.verdict().disturbances, []);
+}
