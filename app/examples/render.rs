@@ -60,6 +60,7 @@ fn runs() -> Html<String> {
             began_ms: stage.wall_ms,
             events: stage.seq,
             ended: Some(EndReason::Closed),
+            outcome: None,
             counted: Some(RunMetrics {
                 overlaps: stage.verdict.overlaps.len() as u32,
                 effects_per_slot: stage.verdict.most_effects(),

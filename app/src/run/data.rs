@@ -192,6 +192,8 @@ pub struct RunLine {
     /// The metrics computed from the event log. `None` if the log has not been checked yet. Also `None` for a homework
     /// run without critical sections.
     pub counted: Option<RunMetrics>,
+    /// `None` if no tick of the run has an outcome.
+    pub outcome: Option<locks::outcome::Summary>,
     /// Whether the run's verdict comes from the current version of the log checker (the judge).
     pub judged: bool,
 }

@@ -262,16 +262,18 @@ fn to_run_line(run: StoredRun) -> Result<RunLine, RunArchiveError> {
         overlaps: verdict.overlaps.iter().filter(|finding| finding.certain).count() as u32,
         effects_per_slot: verdict.most_effects(),
     });
+    let is_untitled = judged && run.title == script::UNTITLED;
     Ok(RunLine {
         id: run.id,
         name: run.name,
         tag: run.tag,
-        title: run.title,
+        title: if is_untitled { verdict.disturbances_in_words() } else { run.title },
         strategy: run.strategy,
         began_ms: run.started_at.timestamp_millis(),
         events: run.events.unsigned_abs(),
         ended: Some(serde_json::from_value(run.reason.into()).map_err(broken)?),
         counted,
+        outcome: verdict.summary(),
         judged,
     })
 }

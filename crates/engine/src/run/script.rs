@@ -15,11 +15,14 @@ use locks::event::{Blame, Event, Kind, RunKind};
 use locks::setup::Setup;
 use scenario::{Expect, Homework, Scenario, Step};
 
+/// The title of a lab run that nobody has named. Lists show its faults instead.
+pub const UNTITLED: &str = "A live session";
+
 /// Builds a scenario that replays the logged run.
 pub fn of_log(events: &[Arc<Event>]) -> Scenario {
     let mut scenario = Scenario {
         name: "live".to_owned(),
-        title: "A live session".to_owned(),
+        title: UNTITLED.to_owned(),
         timed: true,
         setup: Setup { cron: false, ..Setup::live() },
         steps: Vec::new(),

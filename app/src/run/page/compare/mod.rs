@@ -16,7 +16,7 @@ mod timelines;
 /// Renders the comparison page, `/runs/compare?run=ID&run=ID`.
 pub(crate) fn page(runs: [ComparedRun; 2]) -> AnyView {
     view! {
-        <main id="main" class="mx cmp">
+        <main id="main" class="cmp">
             {heading(&runs)}
             <section class="panel scroll-x" tabindex="0" aria-label="Set-ups and verdicts">
                 {table::table(&runs)}
@@ -29,7 +29,7 @@ pub(crate) fn page(runs: [ComparedRun; 2]) -> AnyView {
 
 fn heading(runs: &[ComparedRun; 2]) -> AnyView {
     view! {
-        <header class="mx-h">
+        <header class="cmp-h">
             <div class="grow"><h1>"Two runs side by side"</h1><p class="ink2">{summary(runs)}</p></div>
             <a class="btn" href=compare_href(&runs[1].id, &runs[0].id)>"Swap"</a>
             <a class="btn" href="/runs">"All runs"</a>
@@ -47,19 +47,24 @@ fn run_link(ComparedRun { id, stage }: &ComparedRun) -> AnyView {
         .into_any()
 }
 
-/// Returns a sentence that says how many settings and metrics differ between the two runs.
+/// Returns a sentence that says in what the two runs differ.
 fn summary(runs: &[ComparedRun; 2]) -> String {
-    let figures = figure_pairs(runs).filter(|(a, b)| a.value != b.value).count();
-    let setups = setup_differences(&runs[0].stage.setup, &runs[1].stage.setup).len();
-    let count = |n: usize, one: &str| match n {
-        0 => format!("no {one}"),
-        1 => format!("one {one}"),
-        n => format!("{n} {one}s"),
-    };
-    let strategies = setup_period::listed(&runs[0].stage.history) != setup_period::listed(&runs[1].stage.history);
-    let strategy_or_guard = if strategies { "strategy or guard, in " } else { "" };
-    let (settings, metrics) = (count(setups, "setting"), count(figures, "metric"));
-    format!("The runs differ in {strategy_or_guard}{settings} and in {metrics}.")
+    let [a, b] = runs.each_ref().map(|run| &run.stage);
+    let [first, second] = [a, b].map(|run| run.whole_verdict());
+    let settings = setup_differences(&a.setup, &b.setup).len();
+    let parts = [
+        (first.disturbances != second.disturbances, "their faults"),
+        (setup_period::listed(&a.history) != setup_period::listed(&b.history), "the lock or the bank’s check"),
+        (settings == 1, "one setting"),
+        (settings > 1, "several settings"),
+        (first.summary() != second.summary(), "their outcome"),
+    ];
+    let parts: Vec<&str> = parts.into_iter().filter(|(differs, _)| *differs).map(|(_, words)| words).collect();
+    match parts.split_last() {
+        None => "Both runs have the same set-up, the same kinds of faults and the same outcome.".to_owned(),
+        Some((only, [])) => format!("The runs differ in {only}."),
+        Some((last, others)) => format!("The runs differ in {} and in {last}.", others.join(", in ")),
+    }
 }
 
 fn figure_pairs(runs: &[ComparedRun; 2]) -> impl Iterator<Item = (Figure, Figure)> {
@@ -75,7 +80,11 @@ fn setup_differences(a: &Setup, b: &Setup) -> Vec<(String, [String; 2])> {
         _ => serde_json::Map::new(),
     };
     let (a, b) = (values(a), values(b));
-    let names = a.keys().filter(|name| !matches!(name.as_str(), "strategy" | "guard"));
+    // A setting that has its default may be missing on one side.
+    let names = a
+        .keys()
+        .chain(b.keys().filter(|name| !a.contains_key(*name)))
+        .filter(|name| !matches!(name.as_str(), "strategy" | "guard"));
     let both = names.map(|name| (name, [a.get(name), b.get(name)]));
     both.filter(|(_, [a, b])| a != b).map(|(name, both)| (name.clone(), both.map(as_text))).collect()
 }
@@ -100,8 +109,9 @@ fn as_text(value: Option<&Value>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use locks::event::{CommandName, Event, Kind};
+    use locks::event::{CommandName, Event, Fault, Kind};
     use locks::guard::Guard;
+    use locks::ids::Endpoint;
     use locks::setup::Gated;
     use serde::Deserialize;
 
@@ -146,6 +156,18 @@ mod tests {
     }
 
     #[test]
+    fn runs_with_one_set_up_differ_in_their_faults() {
+        let mut recorded: Recorded = serde_json::from_str(include_str!("../../../home/collision.json")).unwrap();
+        let what = Fault::Failover { node: Endpoint::Postgres };
+        recorded.events.last_mut().unwrap().kind = Kind::FaultBegan { fault: 1, what };
+        let page =
+            page([run("a1", |_| ()), ComparedRun { id: "b2".repeat(16), stage: RunState::of(&recorded.events) }]);
+        for part in ["The runs differ in their faults.", "No fault", "The store fails over", "Paid twice"] {
+            assert!(page.contains(part), "{part} is not in {page}");
+        }
+    }
+
+    #[test]
     fn unset_values_of_a_replica_are_left_out() {
         let replicas = serde_json::json!({ "B": { "host": null, "work_ms": 200 } });
         assert_eq!(as_text(Some(&replicas)), "B: work_ms: 200");
@@ -155,6 +177,7 @@ mod tests {
     fn only_differing_values_are_listed() {
         let other = run("b2", |setup| {
             setup.lease_ms = 9000;
+            setup.retry = true;
             setup.guard = vec![Guard::UniqueSlot];
             setup.gated = Gated::Yes(vec![CommandName::Look]);
         });
@@ -164,11 +187,12 @@ mod tests {
             assert!(page.contains(&is), "{is} is not in {page}");
             assert!(page.contains(&format!("<td class=\"b\">{b}</td>")), "{b} is not in {page}");
         };
-        row("lease_ms", "3000", "9000");
-        row("gated", "yes", "yes: look");
-        row("strategies and guards", "none", "none, guard unique-slot");
+        row("<code>lease_ms</code>", "3000", "9000");
+        row("<code>retry</code>", "–", "yes");
+        row("<code>gated</code>", "yes", "yes: look");
+        row("lock and bank’s check", "none", "none, guard unique-slot");
         assert!(!page.contains(">work_ms<"), "work_ms is equal in both runs");
-        assert!(page.contains("differ in strategy or guard, in 2 settings and in no metric"), "{page}");
+        assert!(page.contains("differ in the lock or the bank’s check and in several settings."), "{page}");
     }
 
     #[test]
@@ -201,6 +225,7 @@ mod tests {
             events: 9,
             ended: None,
             counted: None,
+            outcome: None,
             judged: true,
             tag: None,
         };

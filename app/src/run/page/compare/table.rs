@@ -8,21 +8,23 @@ use crate::run::state::view::figures::Figure;
 use crate::run::state::{RunState, setup_period};
 use crate::ui::agreement::{Agreement, AgreementSign};
 use crate::ui::icons::Icon;
-use crate::ui::words;
+use crate::ui::{outcome, with_code, words};
 
 pub(super) fn table(runs: &[ComparedRun; 2]) -> AnyView {
     let of_both = |value: fn(&RunState) -> String| runs.each_ref().map(|run| value(&run.stage));
     let mut rows = vec![
         group_heading("Set-up"),
-        setup_row("strategies and guards", of_both(|stage| setup_period::listed(&stage.history))),
+        setup_row("lock and bank’s check", of_both(|stage| setup_period::listed(&stage.history))),
+        setup_row("faults", of_both(|run| run.whole_verdict().disturbances_in_words())),
     ];
     let differences = setup_differences(&runs[0].stage.setup, &runs[1].stage.setup);
-    rows.extend(differences.into_iter().map(|(name, values)| setup_row(&name, values)));
+    rows.extend(differences.into_iter().map(|(name, values)| setup_row(&format!("`{name}`"), values)));
     rows.extend([
         plain_row("replicas at the end", of_both(|stage| stage.replicas.len().to_string())),
         plain_row("duration", of_both(|stage| words::short(stage.at_us.saturating_sub(stage.origin_us)))),
         plain_row("events", of_both(|stage| words::grouped(stage.seq))),
         group_heading("Verdict of the whole run"),
+        outcome_row(runs),
     ]);
     rows.extend(figure_pairs(runs).map(|(a, b)| {
         // Metric names are singular or plural depending on the value ("overlap", "overlaps"). If the two runs differ,
@@ -39,6 +41,16 @@ pub(super) fn table(runs: &[ComparedRun; 2]) -> AnyView {
         </table>
     }
     .into_any()
+}
+
+fn outcome_row(runs: &[ComparedRun; 2]) -> AnyView {
+    let summaries = runs.each_ref().map(|run| run.stage.whole_verdict().summary());
+    let agreement = Agreement::between(&summaries[0], &summaries[1]);
+    row(
+        "outcome",
+        summaries.map(|summary| view! { <td>{summary.as_ref().map(outcome::summary)}</td> }.into_any()),
+        Some(agreement),
+    )
 }
 
 fn column_heading(run: &ComparedRun) -> AnyView {
@@ -65,7 +77,7 @@ fn plain_row(name: &str, values: [String; 2]) -> AnyView {
 fn row(name: &str, [first, second]: [AnyView; 2], agreement: Option<Agreement>) -> AnyView {
     view! {
         <tr>
-            <th scope="row">{name.to_owned()}</th>
+            <th scope="row">{with_code(name)}</th>
             {first}
             <td class="cmp-j">{agreement.map(|agreement| view! { <AgreementSign agreement /> })}</td>
             {second}

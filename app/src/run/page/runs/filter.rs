@@ -19,10 +19,12 @@ pub(super) fn group_of(run: &RunLine) -> Option<&'static str> {
     GROUPS.iter().find(|(_, kinds)| kinds.contains(&kind)).map(|(name, _)| *name)
 }
 
-/// Whether the run's name, strategies, tag, date or id contain every word of the filter.
+/// Whether the run's name, outcome, strategies, tag, date or id contain every word of the filter.
 pub(super) fn matches(run: &RunLine, filter: &str) -> bool {
     let RunLine { id, title, strategy, tag, .. } = run;
-    let text = format!("{title} {strategy} {} {}", tag.as_deref().unwrap_or_default(), words::date(run.began_ms))
-        .to_lowercase();
+    let outcome = run.outcome.as_ref().map(ToString::to_string).unwrap_or_default();
+    let text =
+        format!("{title} {outcome} {strategy} {} {}", tag.as_deref().unwrap_or_default(), words::date(run.began_ms))
+            .to_lowercase();
     filter.to_lowercase().split_whitespace().all(|word| text.contains(word) || id.starts_with(word))
 }

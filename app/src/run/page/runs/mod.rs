@@ -59,7 +59,7 @@ fn Filter(list: RunList) -> impl IntoView {
     view! {
         <p class="field with-scripts">
             <label for="filter">"Filter"</label>
-            <input class="pick" id="filter" type="search" autocomplete="off" placeholder="name, strategy or date" on:input=edit />
+            <input class="pick" id="filter" type="search" autocomplete="off" placeholder="fault, lock, outcome or date" on:input=edit />
             <span class="ink2 num" role="status">{count}</span>
         </p>
     }
@@ -69,7 +69,7 @@ fn Filter(list: RunList) -> impl IntoView {
 #[component]
 fn NoRuns() -> impl IntoView {
     view! {
-        <p class="ink2">"No run is stored yet. To store a run, press “End run” in the lab."</p>
+        <p class="ink2">"No run is stored yet. To store a run, choose “End run” under “This run” in the lab."</p>
         <p><a class="btn btn-main" href="/lab">"Open the lab"</a></p>
     }
     .into_any()

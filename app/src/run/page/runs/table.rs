@@ -2,6 +2,7 @@
 
 use leptos::ev::{Event, SubmitEvent};
 use leptos::prelude::*;
+use locks::event::EndReason;
 use wasm_bindgen::JsCast;
 use web_sys::HtmlInputElement;
 
@@ -9,6 +10,7 @@ use super::filter::{self, GROUPS};
 use super::state::RunList;
 use crate::run::data::RunLine;
 use crate::run::page::short_id;
+use crate::ui::outcome::{self, Chip};
 use crate::ui::words;
 
 #[component]
@@ -81,10 +83,9 @@ fn ColumnHeadings() -> impl IntoView {
                 <th><span class="sr">"selected"</span></th>
                 <th>"run"</th>
                 <th class="hide-s">"began (UTC)"</th>
-                <th>"strategies and guards"</th>
+                <th>"lock and bank’s check"</th>
                 <th class="r hide-s">"events"</th>
-                <th class="r">"overlaps"</th>
-                <th class="r">"effects per slot"</th>
+                <th>"outcome"</th>
                 <th class="hide-s">"ended"</th>
                 <th><span class="sr">"export or delete"</span></th>
             </tr>
@@ -102,8 +103,7 @@ fn RunRow(list: RunList, run: RunLine) -> impl IntoView {
             <td class="num hide-s">{words::date(run.began_ms)}</td>
             <td class="eras"><code>{run.strategy.clone()}</code></td>
             <td class="r num hide-s">{words::grouped(run.events)}</td>
-            <FigureCell value=run.counted.map(|counted| counted.overlaps) allowed=0 is_judged=run.judged />
-            <FigureCell value=run.counted.map(|counted| counted.effects_per_slot) allowed=1 is_judged=run.judged />
+            <td>{outcome_of(&run)}</td>
             <td class="hide-s">{run.ended.map_or("live", words::ended)}</td>
             <RunActions list id=run.id title=run.title />
         </tr>
@@ -121,19 +121,13 @@ fn checkbox_and_name(RunLine { id, title, .. }: &RunLine) -> AnyView {
     .into_any()
 }
 
-/// Renders a metric, styled as a violation if it exceeds `allowed`. If the value is missing, a tooltip explains why.
-#[component]
-fn FigureCell(value: Option<u32>, allowed: u32, is_judged: bool) -> impl IntoView {
-    if let Some(value) = value {
-        let class = if value > allowed { "r num bad b" } else { "r num" };
-        return view! { <td class=class>{value}</td> }.into_any();
+fn outcome_of(run: &RunLine) -> AnyView {
+    match (&run.outcome, run.ended) {
+        _ if !run.judged => view! { <span class="muted">"Being judged. Reload in a moment."</span> }.into_any(),
+        (_, Some(EndReason::Inconclusive | EndReason::LabFailed)) => Chip::Inconclusive.view(),
+        (Some(summary), _) => outcome::summary(summary),
+        (None, _) => view! { <span class="muted">"No finished tick"</span> }.into_any(),
     }
-    let (text, reason) = if is_judged {
-        ("–", "Nothing to count: this homework run has no critical sections.")
-    } else {
-        ("not judged yet", "The judging rules have changed, so the verdict is being recomputed. Reload in a moment.")
-    };
-    view! { <td class="r muted" title=reason>{text}</td> }.into_any()
 }
 
 /// The Export and Delete buttons of a run. Delete needs a second click to confirm, and resets when it loses the focus.
