@@ -3,7 +3,7 @@
 //! embed. Unknown embeds, terms and lines are errors.
 
 use course::lesson::scene::Ending;
-use course::lesson::{Check, LessonStep};
+use course::lesson::{Check, LessonStep, stages};
 use film::{Beat, Moment};
 use pulldown_cmark::{Event, Options, Parser};
 
@@ -157,7 +157,13 @@ impl<'a> Reader<'a> {
         if (row.runs.len() > 1) != self.text.beats.contains_key(&row.id) {
             self.problems.push(format!("scene {:?} must have beats if, and only if, it has several runs", row.id));
         }
-        self.text.page.scenes.push(SceneData { look: rules.stop.map(|stop| stop.look), picture: rules.picture, ..row });
+        let setup = stages::shared_setup(row.runs.iter().map(|run| run.stage.as_str()));
+        self.text.page.scenes.push(SceneData {
+            setup,
+            look: rules.stop.map(|stop| stop.look),
+            picture: rules.picture,
+            ..row
+        });
     }
 
     /// Parses the introduction of a scene's strategy. The header names the scene. The body has a code block with the

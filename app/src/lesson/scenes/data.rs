@@ -41,6 +41,8 @@ pub struct SceneData {
     /// The part of the stage that `key` is about.
     pub look: Option<Part>,
     pub runs: Vec<RunData>,
+    /// The lock, check and retry setting that all runs share, in words. Empty for an activity.
+    pub setup: String,
     /// The conclusion in one sentence, as HTML. Empty for an activity.
     pub headline: String,
     /// The conclusion in full, as HTML.

@@ -72,9 +72,10 @@ fn name_scene_in_address(state: SceneState) {
 fn story(state: SceneState) -> AnyView {
     let (title, topic) = state.page(|page| (page.title.clone(), page.topic.clone()));
     let lede = Memo::new(move |_| state.scene(|scene| scene.html.clone()));
+    let setup = Memo::new(move |_| state.scene(|scene| scene.setup.clone()));
     view! {
         <div class="story-text">
-            <hgroup><h1>{title}</h1><p>{topic}</p></hgroup>
+            <hgroup><h1>{title}</h1><p>{topic}</p><p class="story-setup">{setup}</p></hgroup>
             <div id="lede" class="lede" inner_html=lede></div>
         </div>
     }

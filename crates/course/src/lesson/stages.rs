@@ -100,8 +100,23 @@ pub fn incidents() -> Vec<Told> {
 }
 
 /// Whether another replica retries the tick in this run.
-pub fn retries(stage: &str) -> bool {
+fn retries(stage: &str) -> bool {
     RETRIED.contains(&file_name(stage))
+}
+
+/// Names the lock, the bank's check and the retry setting of a scene. Leaves out those in which its runs differ.
+pub fn shared_setup<'a>(stages: impl Iterator<Item = &'a str>) -> String {
+    let words = |stage: &str| {
+        let setup = find(stage)?.setup;
+        Some([
+            film::strategy_title(&setup.strategy.strategy).filter(|_| setup.strategy.variant.is_none()),
+            Some(film::guard_title(setup.guard.first().copied())),
+            Some(if retries(stage) { "Retry on" } else { "Retry off" }),
+        ])
+    };
+    let runs: Vec<_> = stages.filter_map(words).collect();
+    let shared = runs.first().into_iter().flatten().filter(|word| runs.iter().all(|run| run.contains(word)));
+    shared.flatten().copied().collect::<Vec<_>>().join(" · ")
 }
 
 fn file_name(stage: &str) -> &str {
@@ -147,6 +162,12 @@ mod tests {
             assert_eq!(find(name).unwrap().title, incident.title());
         }
         assert!(RETRIED.iter().all(|name| file(name).is_some()));
+    }
+
+    #[test]
+    fn a_scene_names_what_its_runs_share() {
+        assert_eq!(shared_setup(["both"].into_iter()), "No lock · No check · Retry off");
+        assert_eq!(shared_setup(["race-after@pg-lease", "race-after@redlock"].into_iter()), "No check · Retry on");
     }
 
     #[test]
