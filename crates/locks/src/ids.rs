@@ -57,10 +57,7 @@ impl FromStr for Slot {
     fn from_str(text: &str) -> Result<Self, InvalidName> {
         text.rsplit_once('@')
             .and_then(|(schedule, ms)| Some(Slot { schedule: schedule.to_owned(), fire_ms: ms.parse().ok()? }))
-            .ok_or_else(|| InvalidName {
-                text: text.to_owned(),
-                wanted: "a slot id of the form `schedule@milliseconds`",
-            })
+            .ok_or_else(|| InvalidName { text: text.to_owned(), wanted: "a tick of the form `schedule@milliseconds`" })
     }
 }
 as_text!(Slot);

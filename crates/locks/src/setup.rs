@@ -10,9 +10,10 @@ use serde::{Deserialize, Serialize};
 use crate::catalog::{self, CatalogError, Change, Schedule};
 use crate::event::CommandName;
 use crate::guard::Guard;
-use crate::ids::{Gate, SinkName};
+use crate::ids::{Endpoint, Gate, SinkName};
+use crate::incident::Incident;
 use crate::strategy::own::{self, Profile};
-use crate::strategy::{self, Info};
+use crate::strategy::{self, Info, LockAt};
 
 /// A strategy, with an optional variant: `pg-lease` or `pg-lease/no-owner-check`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -140,7 +141,7 @@ pub const BROKEN_PARTS: &[BrokenPart] = &[
     BrokenPart {
         name: PROCESS_START,
         text: "Each replica counts a schedule's period from the time at which its own process started. As a result, two \
-           replicas never agree on which slot is due.",
+           replicas never agree on which tick is due.",
     },
     BrokenPart {
         name: LOCAL_TIME,
@@ -149,7 +150,7 @@ pub const BROKEN_PARTS: &[BrokenPart] = &[
     },
     BrokenPart {
         name: NO_MEMORY,
-        text: "A timer looks only at the clock, and forgets which slots it has fired. As a result, a slot runs again \
+        text: "A timer looks only at the clock, and forgets which ticks it has fired. As a result, a tick runs again \
                when the clock is set back past its fire time.",
     },
 ];
@@ -327,6 +328,35 @@ impl Setup {
             cron: true,
             gated: Gated::No,
             ..Setup::default()
+        }
+    }
+
+    /// The set-up with which the lab opens: one job on two replicas that wait at gates. Lease and timeouts are long,
+    /// so that neither thinking nor a busy machine changes the outcome.
+    pub fn by_hand() -> Self {
+        Setup {
+            strategy: strategy::pg_lease::INFO.name.into(),
+            retry: true,
+            lease_ms: 600_000,
+            store_timeout_ms: 3000,
+            node_timeout_ms: 3000,
+            schedules: catalog::defaults().into_iter().take(1).collect(),
+            ..Setup::default()
+        }
+    }
+
+    /// Whether the lock is a queue, which hands out an unfinished slot again whatever `retry` says.
+    pub fn retries_by_itself(&self) -> bool {
+        self.info(&self.strategy).is_some_and(|info| matches!(info.lock_at, LockAt::JobRow | LockAt::Queue))
+    }
+
+    /// Whether the incident can happen to this lock. Only Postgres and Redis have a standby.
+    pub fn allows(&self, incident: Incident) -> bool {
+        let Some(info) = self.info(&self.strategy) else { return false };
+        let store = info.uses.first().filter(|_| info.lock_at != LockAt::Nowhere);
+        match incident {
+            Incident::StoreFailsOver => matches!(store, Some(Endpoint::Postgres | Endpoint::Redis(_))),
+            _ => store.is_some() || !incident.needs_store(),
         }
     }
 

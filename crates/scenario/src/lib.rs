@@ -5,6 +5,7 @@
 //! | `read`, `write`, [`action`] | the file format. Every problem in a file gets its position and a remedy |
 //! | `script_state` | finds steps that cannot work, before anything runs |
 //! | `check` | compares a finished run with the expectations |
+//! | [`incident`] | the scripts of the faults that lesson, lab and matrix share |
 //! | [`narrate`] | describes an event in a sentence |
 //! | [`cron`] | when schedules fire |
 //!
@@ -22,6 +23,7 @@ use serde::{Deserialize, Serialize};
 pub mod action;
 mod check;
 pub mod cron;
+pub mod incident;
 pub mod narrate;
 mod problem;
 pub mod read;

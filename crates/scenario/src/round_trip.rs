@@ -166,6 +166,10 @@ fn on_stores() -> impl Strategy<Value = Action> {
         names().prop_map(Action::TerminateBackend),
         (1..1000_u64).prop_map(|ms| Action::Elapse { ms }),
         Just(Action::Reset),
+        Just(Action::PassLease),
+        (names(), of(select(locks::action::Milestone::ALL.to_vec())))
+            .prop_map(|(names, until)| Action::Step { replica: names[0].clone(), until }),
+        names().prop_map(|replica| Action::LoseReply(Links { replica, endpoint: vec![Endpoint::Bank] })),
         (0..99_u64, 1..9_u64, ms()).prop_map(|(seed, faults, limit_ms)| Action::Chaos { seed, faults, limit_ms }),
         text().prop_map(Action::Sql),
         (text(), node()).prop_map(|(command, node)| Action::Redis { command, node }),

@@ -95,6 +95,9 @@ impl ScriptState {
         match action {
             Action::Fire(fire) => self.fire(fire),
             Action::Advance(advance) => self.advance(advance),
+            Action::Step { replica, .. } => {
+                self.advance(&Advance { replica: vec![replica.clone()], until: None, limit_ms: crate::LIMIT_MS })
+            }
             Action::Wait(Wait::Ms(_)) => {}
             Action::Wait(Wait::Lock { .. }) => self.check_fired(),
             Action::Wait(Wait::Blocked { replica, .. } | Wait::Lease { replica, .. }) => self.check_known(replica),
@@ -126,7 +129,7 @@ impl ScriptState {
                 self.cut.extend(links.each());
             }
             Action::Heal { links, .. } => self.heal(links),
-            Action::Delay { links, .. } => self.check_exist(&links.replica),
+            Action::Delay { links, .. } | Action::LoseReply(links) => self.check_exist(&links.replica),
             Action::Hold { links, what, .. } => {
                 self.check_exist(&links.replica);
                 self.held.extend(links.each().into_iter().map(|(name, endpoint)| (name, endpoint, *what)));
@@ -150,7 +153,11 @@ impl ScriptState {
             Action::Time(_) => self.time(),
             // These actions leave the simulated state unchanged. That includes `chaos`, which heals every fault it
             // injects.
-            Action::Elapse { .. } | Action::Chaos { .. } | Action::Sql(_) | Action::Redis { .. } => {}
+            Action::Elapse { .. }
+            | Action::PassLease
+            | Action::Chaos { .. }
+            | Action::Sql(_)
+            | Action::Redis { .. } => {}
         }
         let problems = std::mem::take(&mut self.problems);
         problems.into_iter().filter(|problem| problem.is_always || !was_uncertain).collect()

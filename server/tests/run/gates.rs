@@ -158,7 +158,7 @@ overlaps = 0
 async fn a_missed_gate_is_reported_with_what_the_replica_waits_for() {
     for (endpoint, gate, sent, cause) in [
         ("postgres", "send:acquire", r#""sent", name = "acquire""#, "for postgres to answer `acquire`"),
-        ("bank", "effect", r#""effect_sent""#, "for the answer to its effect"),
+        ("bank", "effect", r#""effect_sent""#, "for the answer to its payment"),
     ] {
         let finished = run_text(&format!(
             r#"

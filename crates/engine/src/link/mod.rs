@@ -1,5 +1,6 @@
 //! Links are TCP proxies on 127.0.0.1, one per replica and endpoint. Every connection from a replica to a store or the
-//! bank goes through one. A link never changes, drops or reorders bytes: it does only what a real network could do.
+//! bank goes through one. A link does only what a real network could do: it never changes or reorders bytes, and drops
+//! them only with their connection.
 //!
 //! | file | responsibility |
 //! |---|---|
@@ -36,6 +37,7 @@ use tokio::sync::{mpsc, watch};
 pub use decoder::Decoded;
 use decoder::RequestCounter;
 pub use delay::Delay;
+use rules::ReplyLoss;
 pub use rules::{Hold, Rules};
 pub use socket::Upstream;
 use thread::{NewLink, Upstreams};
@@ -264,6 +266,13 @@ impl Links {
                 rules.first_held = None;
             }
         })
+    }
+
+    /// Drops the next reply to a command or an effect, and resets its connection. The returned value then turns true.
+    pub fn lose_reply(&self, replica: &str, endpoint: Endpoint) -> Result<watch::Receiver<bool>, LinkError> {
+        let (has_happened, watching) = watch::channel(false);
+        self.change(replica, endpoint, |rules| rules.loss = Some(ReplyLoss { has_happened }))?;
+        Ok(watching)
     }
 
     /// Resets every replica's connections to `endpoint`. Faults stay in force.

@@ -19,6 +19,7 @@ use super::sniffer::Sniffer;
 use super::socket::{Socket, Upstream};
 use super::{LinkId, Passed, Reporter};
 use crate::clock::now_us;
+use crate::protocol::session::SessionName;
 
 /// The timeout for connecting to a store or the bank. Both are expected on this machine or the local network.
 const CONNECT_LIMIT: Duration = Duration::from_secs(5);
@@ -206,6 +207,7 @@ impl Connection {
                     wait.until_us = Some(due_us);
                     break;
                 }
+                Next::Bytes(_) if direction == Direction::Reply && self.loses_reply(rules) => return Err(Broken),
                 Next::Bytes(bytes) => match target.try_write(bytes) {
                     Ok(count) => {
                         if direction == Direction::Reply {
@@ -235,6 +237,21 @@ impl Connection {
         }
         wait.readable = flow.may_read(rules);
         Ok(AfterRound::Wait(wait))
+    }
+
+    /// Uses up the link's order to lose a reply, if this connection works for a schedule. On an adapter's connection,
+    /// the order catches the same requests as a hold.
+    fn loses_reply(&self, rules: &Rules) -> bool {
+        let Some(loss) = rules.loss.as_ref().filter(|loss| !*loss.has_happened.borrow()) else { return false };
+        let is_caught = match &self.decoder {
+            Some(decoder) => decoder.borrow().is_caught(),
+            None => {
+                let name =
+                    self.conversation.borrow().sniffer.session().and_then(|name| name.parse::<SessionName>().ok());
+                name.is_some_and(|name| name.session.contains('/'))
+            }
+        };
+        is_caught && !loss.has_happened.send_replace(true)
     }
 
     /// Completes when the link should give up the connection. After the replica closes its side, waits for

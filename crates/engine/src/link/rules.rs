@@ -2,6 +2,7 @@
 
 use locks::action::Direction;
 use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
 
 use super::delay::Delay;
 
@@ -17,6 +18,8 @@ pub struct Rules {
     pub(super) first_held: Option<u64>,
     /// The delay for bytes that are read from now on.
     pub delay: Delay,
+    #[serde(skip)]
+    pub(super) loss: Option<ReplyLoss>,
     /// Incremented to reset all of the link's connections. A connection closes when this counter differs from its
     /// value at accept time.
     #[serde(skip)]
@@ -31,6 +34,20 @@ pub struct Hold {
     pub requests: bool,
     pub replies: bool,
 }
+
+/// The order to lose one reply. All connections of a link share it, and the first with a reply carries it out.
+#[derive(Clone, Debug)]
+pub(super) struct ReplyLoss {
+    pub(super) has_happened: watch::Sender<bool>,
+}
+
+impl PartialEq for ReplyLoss {
+    fn eq(&self, other: &ReplyLoss) -> bool {
+        self.has_happened.same_channel(&other.has_happened)
+    }
+}
+
+impl Eq for ReplyLoss {}
 
 impl Hold {
     pub fn holds(&self, direction: Direction) -> bool {

@@ -12,4 +12,5 @@
 pub mod adapter;
 pub mod bank;
 pub mod control;
+pub mod done_marks;
 pub mod session;

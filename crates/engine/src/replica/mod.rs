@@ -8,7 +8,7 @@
 //! |---|---|
 //! | `process` | handles control lines and keeps one driver per schedule |
 //! | `timers` | finds the slots that are due on the replica's wall clock |
-//! | `driver` | runs a strategy and performs its outputs |
+//! | `driver` | runs a strategy, performs its outputs, and retries skipped slots |
 //! | `gates` | tracks attempts that wait at gates |
 //! | `handler` | simulates the job's work |
 //! | `session` | dedicated connections to the stores and the bank |

@@ -22,6 +22,8 @@ pub struct Decisions {
     pub from: Setup,
     /// The learner's actions, oldest first.
     pub made: Vec<Decision>,
+    /// How many of the first actions set the scene, and cannot be undone.
+    pub opening: usize,
 }
 
 #[derive(Clone, Debug)]
@@ -74,7 +76,11 @@ impl Position {
 
 impl Decisions {
     pub fn new(from: Setup) -> Decisions {
-        Decisions { from, made: Vec::new() }
+        Decisions { from, made: Vec::new(), opening: 0 }
+    }
+
+    pub fn undoable(&self) -> usize {
+        self.made.len().saturating_sub(self.opening)
     }
 
     /// Builds a relative URL that replays the learner's moves.
@@ -103,9 +109,7 @@ pub fn parse_address(setup: &str, moves: &str) -> Result<(Setup, Vec<Action>), S
         texts.collect::<Vec<_>>().join("; ")
     })?;
     if scenario.setup.gated == Gated::No || scenario.setup.cron {
-        return Err(
-            "Moves can only be replayed in step-by-step mode: set `gated = true` and `cron = false`.".to_owned()
-        );
+        return Err("Moves can only be replayed by hand: set `gated = true` and `cron = false`.".to_owned());
     }
     if scenario.setup.replicas.len() > Setup::MAX_LIVE_REPLICAS {
         return Err(format!("A lab can have {} replicas at most.", Setup::MAX_LIVE_REPLICAS));
@@ -166,7 +170,7 @@ mod tests {
         from.lease_ms = 600_000;
         let fire = Action::Fire(Fire { schedule: "settle-invoices".to_owned(), to: None, again: false });
         let actions = [fire, step("A"), step("B"), Action::Pause(vec!["A".to_owned()]), Action::Elapse { ms: 600_000 }];
-        let address = Decisions { from: from.clone(), made: made(&actions) }.address();
+        let address = Decisions { opening: 0, from: from.clone(), made: made(&actions) }.address();
         let text = address.replace('+', " ");
         let mut bytes = Vec::new();
         let mut rest = text.as_bytes();

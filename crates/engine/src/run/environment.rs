@@ -16,7 +16,7 @@ use locks::ids::{AttemptId, Endpoint, LockName, Slot};
 use locks::setup::{Setup, StrategyName};
 use locks::strategy;
 use scenario::cron::timetable::parse_time;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 
 use super::aliases::Aliases;
@@ -263,6 +263,18 @@ impl Environment {
         Ok(())
     }
 
+    /// Ends a fault as soon as `is_over` turns true. The waiting does not keep the run alive.
+    pub(super) fn end_fault_when(&self, what: Fault, mut is_over: watch::Receiver<bool>) {
+        let parts = Arc::downgrade(&self.0);
+        tokio::spawn(async move {
+            if is_over.wait_for(|is_over| *is_over).await.is_ok()
+                && let Some(parts) = parts.upgrade()
+            {
+                parts.end_faults(|open| *open == what);
+            }
+        });
+    }
+
     /// Stops all processes, logs their pending events and then `ended`, and removes the run's stores.
     pub async fn end(&self, why: EndReason) {
         self.stores.end();
@@ -325,6 +337,11 @@ impl EnvironmentParts {
     /// Whether an active fault targets this replica specifically.
     pub fn has_fault_on(&self, name: &str) -> bool {
         self.state().faults.open().iter().any(|(_, open)| open.replica() == Some(name))
+    }
+
+    /// Whether nothing keeps the replica's requests to these endpoints from being answered.
+    pub(super) fn reaches(&self, name: &str, endpoints: &[Endpoint]) -> bool {
+        endpoints.iter().all(|to| self.links.passes(name, *to) && self.state_watch.look(|run| run.store_runs(*to)))
     }
 
     pub fn has_fault(&self, what: &Fault) -> bool {

@@ -44,7 +44,7 @@ pub enum ActError {
         /// An upper bound on the job's remaining running time.
         left: Duration,
     },
-    #[error("{name} has no running attempt to cancel; fire a slot first")]
+    #[error("{name} has no running attempt to cancel; fire a tick first")]
     NothingUnderWay { name: String },
     /// The action is impossible in this run. For example, the lab cannot kill a shared store, which it did not start.
     #[error("not applicable here: {0}")]
@@ -68,7 +68,7 @@ pub enum ActError {
     #[error("no program is configured for the lock own/{0}; provide one with --lock {0}='COMMAND'")]
     NoOwnLock(String),
     /// The step refers to the latest slot, but none was fired yet.
-    #[error("no slot has been fired yet; fire one first")]
+    #[error("no tick has been fired yet; fire one first")]
     NothingFired,
     #[error("there is no move to undo yet")]
     NothingToTakeBack,

@@ -7,12 +7,17 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
-use locks::event::{CommandName, Event, Kind, ProcessName, ProcessState, Schedule, Source, Why};
+use locks::event::{CommandName, Event, Kind, LoggedWhy, ProcessName, ProcessState, Schedule, Source, Why};
 use locks::ids::{AttemptId, Endpoint, Gate, LockName, Slot, Token};
 use locks::log_model::{Attempt, token_in};
 use locks::machine::{LockState, Outcome};
 use locks::setup::Setup;
 use locks::strategy::LockAt;
+
+/// The action `step` skips a job or a strategy's wait that takes longer than this.
+pub(super) const SHORT_WAIT_MS: u64 = 1000;
+/// The state in which a strategy does nothing until its timer ends.
+const WAITING: &str = "waiting";
 
 #[derive(Clone, Debug, Default)]
 pub struct RunState {
@@ -61,6 +66,8 @@ pub struct ReplicaState {
     pub attempts: BTreeMap<AttemptId, AttemptState>,
     /// The latest attempt that finished.
     pub ended: Option<(AttemptId, Outcome)>,
+    /// The slots that the replica plans to retry, each with whether it has been marked as done since.
+    pub retries: BTreeMap<Slot, bool>,
 }
 
 /// A slot that a `fire` action sent to a replica.
@@ -89,6 +96,8 @@ pub struct AttemptState {
     work_us: u64,
     /// When the job is due to finish, as an event timestamp in microseconds. `None` if the job is not running.
     pub works_until_us: Option<u64>,
+    /// When a long job or a long wait of the strategy ends, in milliseconds on the replica's lease clock.
+    pub long_wait_until_ms: Option<u64>,
 }
 
 /// What the store last reported about a lock.
@@ -123,8 +132,16 @@ impl ReplicaState {
 
     /// Whether the replica has nothing to do: each of its attempts has finished or is stopped at a gate.
     pub fn is_idle(&self) -> bool {
+        let is_about_to_retry = !self.retries.is_empty() && self.attempts.values().all(|attempt| attempt.at.is_empty());
         self.fired.is_empty()
+            && !is_about_to_retry
+            && !self.has_needless_retry()
             && self.attempts.values().all(|attempt| attempt.progress.finished.is_some() || !attempt.at.is_empty())
+    }
+
+    /// Whether the replica has yet to notice that a slot which it plans to retry is done.
+    pub fn has_needless_retry(&self) -> bool {
+        self.retries.values().any(|is_done| *is_done)
     }
 
     /// Whether the replica has a pending slot or an unfinished attempt.
@@ -148,6 +165,7 @@ impl RunState {
                     replica.fired.clear();
                     replica.sessions.clear();
                     replica.attempts.clear();
+                    replica.retries.clear();
                 }
             }
             Kind::Process { process: ProcessName::Store(endpoint), state, .. } => {
@@ -176,6 +194,10 @@ impl RunState {
             }
             Kind::StoreSays { lock, state, owner, .. } => {
                 self.locks.insert(lock.clone(), ObservedLock { state: *state, owner: owner.clone() });
+            }
+            Kind::MarkedDone { slot, .. } => {
+                let plans = self.replicas.values_mut().filter_map(|replica| replica.retries.get_mut(slot));
+                plans.for_each(|is_done| *is_done = true);
             }
             _ => self.push_of_replica(event),
         }
@@ -227,7 +249,10 @@ impl RunState {
                     }
                 }
             }
+            Kind::RetryPlanned { slot, .. } => _ = replica.retries.insert(slot.clone(), false),
+            Kind::RetryDropped { slot, .. } => _ = replica.retries.remove(slot),
             Kind::SlotDue { attempt, slot, .. } => {
+                replica.retries.remove(slot);
                 // Use the work duration that was configured when the slot fired.
                 let work_us = match replica.fired.iter().position(|fired| fired.slot == *slot) {
                     Some(at) => replica.fired.remove(at).work_us,
@@ -242,11 +267,19 @@ impl RunState {
             }
             Kind::GateReached { .. } => self.gates += 1,
             Kind::GatePassed { attempt, gate: Gate::Done } => drop(replica.attempts.remove(attempt)),
-            Kind::Finished { attempt, outcome, .. } => replica.ended = Some((attempt.clone(), *outcome)),
+            Kind::Finished { attempt, outcome, why, .. } => {
+                replica.ended = Some((attempt.clone(), *outcome));
+                // These attempts never began, so they do not stop at the gate `done`.
+                if matches!(why, LoggedWhy::Known(Why::StillRunning | Why::Missed)) {
+                    replica.attempts.remove(attempt);
+                }
+            }
             _ => {}
         }
         let Some(attempt) = event.kind.attempt().and_then(|id| replica.attempts.get_mut(id)) else { return };
         attempt.progress.apply(event);
+        let end_if_long =
+            |ms: u64| (ms > SHORT_WAIT_MS).then(|| (event.at_us / 1000 + replica.clocks.1).saturating_add(ms));
         match &event.kind {
             Kind::GateReached { gate, .. } => attempt.at.push_back((gate.clone(), self.gates)),
             Kind::GatePassed { gate, .. } => {
@@ -254,8 +287,18 @@ impl RunState {
                     attempt.at.remove(place);
                 }
             }
-            Kind::Entered { .. } => attempt.works_until_us = Some(event.at_us.saturating_add(attempt.work_us)),
-            Kind::WorkEnded { .. } => attempt.works_until_us = None,
+            Kind::Entered { .. } => {
+                attempt.works_until_us = Some(event.at_us.saturating_add(attempt.work_us));
+                attempt.long_wait_until_ms = end_if_long(attempt.work_us / 1000);
+            }
+            Kind::WorkEnded { .. } => {
+                attempt.works_until_us = None;
+                attempt.long_wait_until_ms = None;
+            }
+            Kind::Strategy { to, timer_ms, .. } if to == WAITING => {
+                attempt.long_wait_until_ms = timer_ms.and_then(end_if_long)
+            }
+            Kind::Strategy { from, .. } if from == WAITING => attempt.long_wait_until_ms = None,
             _ => {}
         }
     }

@@ -91,18 +91,18 @@ impl Action {
                 .victims("paused", names)
                 .timeouts(Timeouts::Of(names)),
             Action::Resume(names) => Description::new("resume")
-                .menu("play", "Continue", "SIGCONT", "c")
-                .mark(MarkKind::Go, format!("continue {}", names.join(", "))),
+                .menu("play", "Resume", "SIGCONT", "c")
+                .mark(MarkKind::Go, format!("resume {}", names.join(", "))),
             Action::Kill(names) => Description::new("kill")
-                .menu("kill", "Kill", "SIGKILL", "k")
-                .mark(MarkKind::Kill, format!("kill {}", names.join(", ")))
+                .menu("kill", "Crash", "SIGKILL", "k")
+                .mark(MarkKind::Kill, format!("crash {}", names.join(", ")))
                 .victims("killed", names)
                 .timeouts(Timeouts::Of(names)),
             Action::Start(names) => Description::new("start")
                 .menu("redo", "Start", "a new process", "s")
                 .mark(MarkKind::Go, format!("start {}", names.join(", "))),
             Action::Cancel(names) => Description::new("cancel")
-                .menu("x", "Cancel its attempt", "gives back", "x")
+                .menu("x", "Cancel its job", "", "x")
                 .mark(MarkKind::Other, format!("cancel {}", names.join(", ")))
                 .victims("cancelled", names),
             Action::Add(names) => Description::new("add").mark(MarkKind::Go, format!("add {}", names.join(", "))),
@@ -110,7 +110,7 @@ impl Action {
                 .menu("minus", "Remove", "shut down", "r")
                 .mark(MarkKind::Kill, format!("remove {}", names.join(", "))),
             Action::Drain(Drain { replica: names, .. }) => Description::new("drain")
-                .menu("power", "Drain", "finishes its job first", "")
+                .menu("power", "Drain", "as a deployment does", "")
                 .mark(MarkKind::Other, format!("drain {}", names.join(", ")))
                 .victims("drained", names),
             // The timeline already labels every change of the set-up, so this action needs no mark.
@@ -146,11 +146,19 @@ impl Action {
                 .timeouts(Timeouts::Everywhere),
             Action::Postgres(action) => postgres(*action),
             Action::TerminateBackend(names) => Description::new("terminate_backend")
-                .menu("kill", "End its backends", "pg_terminate_backend", "")
+                .menu("kill", "End its Postgres sessions", "", "")
                 .mark(MarkKind::Kill, format!("backends of {}", names.join(", ")))
                 .victims("ended the sessions of", names)
                 .timeouts(Timeouts::Of(names)),
             Action::Elapse { .. } => Description::new("elapse"),
+            Action::Step { .. } => Description::new("step"),
+            Action::PassLease => {
+                Description::new("pass_lease").mark(MarkKind::Other, "let the lease run out".to_owned())
+            }
+            Action::LoseReply(links) => Description::new("lose_reply")
+                .mark(MarkKind::Cut, format!("lose a reply {}", links.words()))
+                .victims("lost a reply to", &links.replica)
+                .timeouts(Timeouts::Of(&links.replica)),
             Action::Reset => Description::new("reset").timeouts(Timeouts::Everywhere),
             Action::Chaos { .. } => Description::new("chaos").timeouts(Timeouts::Everywhere),
             Action::Sql(_) => Description::new("sql"),
@@ -168,11 +176,11 @@ impl Action {
 
 fn node(action: &NodeAction) -> Description<'static> {
     let (kind, text) = match action {
-        NodeAction::Kill(node) => (MarkKind::Kill, format!("kill {node}")),
+        NodeAction::Kill(node) => (MarkKind::Kill, format!("crash {node}")),
         NodeAction::Wipe(node) => (MarkKind::Kill, format!("restart {node} empty")),
         NodeAction::Start(node) => (MarkKind::Go, format!("start {node}")),
         NodeAction::Pause(node) => (MarkKind::Pause, format!("pause {node}")),
-        NodeAction::Resume(node) => (MarkKind::Go, format!("continue {node}")),
+        NodeAction::Resume(node) => (MarkKind::Go, format!("resume {node}")),
         NodeAction::ScriptFlush(node) => (MarkKind::Other, format!("{node} forgets scripts")),
         NodeAction::ClockShift { clock_shift, ms } => (MarkKind::Other, format!("clock of {clock_shift} {ms:+} ms")),
     };
@@ -182,10 +190,10 @@ fn node(action: &NodeAction) -> Description<'static> {
 fn postgres(action: PostgresAction) -> Description<'static> {
     let (kind, verb) = match action {
         PostgresAction::Restart => (MarkKind::Kill, "restart"),
-        PostgresAction::Kill => (MarkKind::Kill, "kill"),
+        PostgresAction::Kill => (MarkKind::Kill, "crash"),
         PostgresAction::Start => (MarkKind::Go, "start"),
         PostgresAction::Pause => (MarkKind::Pause, "pause"),
-        PostgresAction::Resume => (MarkKind::Go, "continue"),
+        PostgresAction::Resume => (MarkKind::Go, "resume"),
     };
     Description::new("postgres").mark(kind, format!("{verb} postgres")).timeouts(Timeouts::Everywhere)
 }

@@ -17,12 +17,14 @@ mod call;
 mod description;
 mod links;
 mod pattern;
+mod step;
 
 pub use arguments::{Advance, Assert, CatalogUpdate, Drain, Fire, NodeAction, PostgresAction, Role, RoleStep, Wait};
 pub use call::{ANSWER_LIMIT_MS, Call, Request};
 pub use description::{Description, MarkKind, MenuEntry, Timeouts};
 pub use links::{Direction, Links};
 pub use pattern::EventPattern;
+pub use step::{Milestone, NextMove};
 
 /// One action. JSON logs use the same names as scenario files. The packed form of the log depends on the order of the
 /// variants and of their fields: add new ones at the end.
@@ -105,6 +107,14 @@ pub enum Action {
     Time(String),
     Drain(Drain),
     Call(Call),
+    Step {
+        replica: String,
+        /// `None`: one move.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        until: Option<Milestone>,
+    },
+    PassLease,
+    LoseReply(Links),
 }
 
 impl Action {
@@ -122,6 +132,7 @@ impl Action {
     pub fn links(&self) -> Option<&Links> {
         match self {
             Action::Cut(links)
+            | Action::LoseReply(links)
             | Action::Heal { links, .. }
             | Action::Delay { links, .. }
             | Action::Hold { links, .. }
@@ -147,6 +158,7 @@ impl Action {
             | Action::Advance(Advance { replica: names, .. })
             | Action::Clock { replica: names, .. }
             | Action::Cut(Links { replica: names, .. })
+            | Action::LoseReply(Links { replica: names, .. })
             | Action::Heal { links: Links { replica: names, .. }, .. }
             | Action::Delay { links: Links { replica: names, .. }, .. }
             | Action::Hold { links: Links { replica: names, .. }, .. }
@@ -158,6 +170,7 @@ impl Action {
                 | Wait::Event { event: EventPattern { replica: Some(replica), .. }, .. },
             )
             | Action::Call(Call { replica, .. })
+            | Action::Step { replica, .. }
             | Action::Assert(Assert::Holder(replica)) => std::slice::from_mut(replica),
             Action::Fire(_)
             | Action::Wait(_)
@@ -168,6 +181,7 @@ impl Action {
             | Action::Failover(_)
             | Action::Postgres(_)
             | Action::Elapse { .. }
+            | Action::PassLease
             | Action::Reset
             | Action::Chaos { .. }
             | Action::Sql(_)

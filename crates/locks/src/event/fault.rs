@@ -60,6 +60,11 @@ pub enum Fault {
     Terminate {
         replica: String,
     },
+    /// The link drops its next reply, and breaks that connection. The fault ends when it has done so.
+    LoseReply {
+        replica: String,
+        endpoint: Endpoint,
+    },
 }
 
 impl Fault {
@@ -72,6 +77,7 @@ impl Fault {
             | Fault::Cut { replica, .. }
             | Fault::Delay { replica, .. }
             | Fault::Hold { replica, .. }
+            | Fault::LoseReply { replica, .. }
             | Fault::Clock { replica, .. }
             | Fault::Terminate { replica } => Some(replica),
             Fault::Pause { .. }
@@ -91,6 +97,7 @@ impl fmt::Display for Fault {
             Fault::Cut { replica, endpoint } => write!(f, "{replica}–{endpoint} cut"),
             Fault::Delay { replica, endpoint, ms, .. } => write!(f, "{replica}–{endpoint} delayed by {ms} ms"),
             Fault::Hold { replica, endpoint, .. } => write!(f, "{replica}–{endpoint} held"),
+            Fault::LoseReply { replica, endpoint } => write!(f, "{replica}–{endpoint} loses its next reply"),
             Fault::Clock { replica, shift_ms } => write!(f, "clock of {replica} {shift_ms:+} ms"),
             Fault::Restart { process } => write!(f, "{process} restarted"),
             Fault::NodeClock { node, shift_ms } => write!(f, "clock of {node} {shift_ms:+} ms"),

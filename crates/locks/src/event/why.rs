@@ -83,6 +83,16 @@ reasons! {
     NotNeeded = "no longer needed",
 }
 
+impl Why {
+    /// Whether asking again can help a replica that skipped a slot for this reason.
+    pub fn is_worth_a_retry(self) -> bool {
+        !matches!(
+            self,
+            Why::AlreadyDone | Why::InDoubt | Why::Cancelled | Why::Missed | Why::UnhandledError | Why::LoopEnded
+        )
+    }
+}
+
 /// The field `why` of an event. In JSON it is a text, which is translated when the log is read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(from = "String", into = "String")]

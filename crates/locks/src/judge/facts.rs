@@ -365,6 +365,7 @@ pub(super) fn disabled_replica(fault: &Fault) -> Option<&str> {
         Fault::Cut { replica, .. }
         | Fault::Delay { replica, .. }
         | Fault::Hold { replica, .. }
+        | Fault::LoseReply { replica, .. }
         | Fault::Terminate { replica } => Some(replica),
         Fault::Pause { .. }
         | Fault::Kill { .. }

@@ -113,6 +113,7 @@ fn of_fault(view: &View, holders: &Holders, span: &FaultSpan) -> Disturbance {
         Fault::Hold { direction: Direction::Reply, endpoint, .. } if *endpoint != Endpoint::Bank => {
             Disturbance::Incident(Incident::LostReply)
         }
+        Fault::LoseReply { .. } => Disturbance::Incident(Incident::LostReply),
         Fault::Hold { .. } => Disturbance::StuckMessage,
         Fault::Cut { .. } => Disturbance::Cut,
         Fault::Delay { .. } => Disturbance::Delay,

@@ -1,4 +1,4 @@
-//! The actions on links: `cut`, `heal`, `delay`, `hold` and `let_go`.
+//! The actions on links: `cut`, `heal`, `delay`, `hold`, `let_go` and `lose_reply`.
 
 use super::prelude::*;
 use locks::ids::Endpoint;
@@ -42,7 +42,7 @@ fn read(
     action
 }
 
-pub(super) fn write_cut(links: &Links) -> String {
+pub(super) fn write_plain(links: &Links) -> String {
     write(links).inline()
 }
 
@@ -109,5 +109,20 @@ pub(super) fn read_let_go(node: &Node, problems: &mut Problems) -> Option<Action
     read(node, "`let_go`", problems, |table, links, problems| {
         let what = table.get("what").map(|node| word(node, "what", DIRECTIONS, problems));
         Some(Action::LetGo { links: links?, what: what.map_or(Some(None), |what| what.map(Some))? })
+    })
+}
+
+/// `lose_reply = { replica, endpoint }`: drop the next reply on each link, and break its connection.
+pub(super) fn read_lose_reply(node: &Node, problems: &mut Problems) -> Option<Action> {
+    read(node, "`lose_reply`", problems, |_, links, problems| {
+        let links = links?;
+        if links.endpoint.iter().any(|endpoint| endpoint.primary().is_some()) {
+            problems.add(
+                &node.span,
+                "a standby's link has no replies to lose",
+                "`cut`, to let the standby fall behind",
+            );
+        }
+        Some(Action::LoseReply(links))
     })
 }

@@ -11,6 +11,7 @@ mod elapse;
 mod fire;
 mod links;
 mod node;
+mod pass_lease;
 mod postgres;
 mod redis;
 mod reset;
@@ -18,6 +19,7 @@ mod role;
 mod schedule;
 mod session;
 mod set;
+mod step;
 mod wait;
 
 use locks::action::Action;
@@ -40,7 +42,9 @@ pub fn to_toml_inline(action: &Action) -> String {
         Action::Drain(drain) => drain::write(drain),
         Action::Call(call) => call::write(call),
         Action::Set(change) => set::write(change),
-        Action::Cut(links) => links::write_cut(links),
+        Action::Step { replica, until } => step::write(replica, *until),
+        Action::PassLease => pass_lease::write(),
+        Action::Cut(links) | Action::LoseReply(links) => links::write_plain(links),
         Action::Heal { links, drop } => links::write_heal(links, *drop),
         Action::Delay { links, ms, jitter_ms } => links::write_delay(links, *ms, *jitter_ms),
         Action::Hold { links, what, nth } => links::write_hold(links, *what, *nth),
@@ -92,6 +96,9 @@ pub(crate) const READERS: &[(&str, Reader)] = &[
     ("schedule", schedule::read),
     ("time", |node, problems| time(node, "time", problems).map(Action::Time)),
     ("call", call::read),
+    ("step", step::read),
+    ("pass_lease", pass_lease::read),
+    ("lose_reply", links::read_lose_reply),
 ];
 
 type Reader = fn(&Node, &mut Problems) -> Option<Action>;

@@ -7,6 +7,7 @@ use locks::ids::{AttemptId, Gate, LockName, Slot, Token};
 use locks::machine::{Outcome, TaskState};
 use strategies::{Input, Strategy};
 
+use super::retry::{Mark, Try};
 use super::{Driver, DueSlot};
 use crate::replica::context::Context;
 use crate::replica::gates::Waiting;
@@ -20,10 +21,16 @@ pub(super) struct RunningAttempt {
     pub(super) epoch: Option<u64>,
     pub(super) handler: Option<RunningHandler>,
     pub(super) work: Duration,
+    pub(super) kind: Try,
+    pub(super) mark: Mark,
     state: TaskState,
 }
 
 impl RunningAttempt {
+    pub(super) fn has_left(&self) -> bool {
+        self.state == TaskState::Releasing
+    }
+
     /// Changes the state of the attempt's task and logs it.
     pub(super) fn set_state(&mut self, context: &Context, to: TaskState) {
         let from = std::mem::replace(&mut self.state, to);
@@ -41,8 +48,9 @@ impl RunningAttempt {
 
 impl<S: Strategy> Driver<S> {
     /// Starts an attempt at a slot, unless the previous attempt is still running.
-    pub(super) fn start_attempt(&mut self, due: DueSlot) {
-        let attempt = self.new_attempt(due);
+    pub(super) fn start_attempt(&mut self, due: DueSlot, kind: Try) {
+        self.retries.forget(&due);
+        let attempt = RunningAttempt { kind, ..self.new_attempt(due) };
         if self.attempt.is_some() {
             return self.log_finished(attempt, Outcome::Skipped, Why::StillRunning);
         }
@@ -77,6 +85,8 @@ impl<S: Strategy> Driver<S> {
             epoch: None,
             handler: None,
             work,
+            kind: Try::First,
+            mark: Mark::NotEarned,
             state: TaskState::Scheduled,
         };
         attempt.set_state(&self.context, TaskState::Due);
@@ -101,6 +111,7 @@ impl<S: Strategy> Driver<S> {
     /// Finishes the attempt as the strategy has decided.
     pub(super) fn finish(&mut self, id: AttemptId, outcome: Outcome, why: Why) {
         let Some(attempt) = self.attempt.take_if(|attempt| attempt.id == id) else { return };
+        let why = if attempt.kind == Try::Needless { Why::AlreadyDone } else { why };
         self.log_finished(attempt, outcome, why);
         if self.gates.closed_at(&Gate::Done, false) {
             self.wait(Waiting { attempt: id, gate: Gate::Done, until: None, outputs: Default::default() });
@@ -108,6 +119,7 @@ impl<S: Strategy> Driver<S> {
     }
 
     fn log_finished(&mut self, mut attempt: RunningAttempt, outcome: Outcome, why: Why) {
+        self.mark_or_plan(&attempt, outcome, why);
         if let Some(state) = outcome.state() {
             attempt.set_state(&self.context, state);
         }

@@ -5,6 +5,7 @@
 mod attempt;
 mod call;
 mod outputs;
+mod retry;
 mod start;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -25,6 +26,7 @@ use super::effect::Sink;
 use super::gates::{Gates, Waiting};
 use super::session::{self, postgres::Postgres, redis::Redis, yield_to_ready_tasks};
 use attempt::RunningAttempt;
+use retry::{Retries, Try};
 pub(super) use start::{DriverHandle, Opening, Spec};
 
 /// The maximum number of slots in a driver's backlog. Further slots are logged as missed.
@@ -99,6 +101,7 @@ struct Driver<S: Strategy> {
     gates: Gates<S::Op>,
     attempt: Option<RunningAttempt>,
     backlog: VecDeque<DueSlot>,
+    retries: Retries,
     /// Inputs for the strategy that are still to be processed.
     inputs: VecDeque<Input>,
     /// The attempt whose blocking handler is due to run on this thread. The handler starts after the strategy has
@@ -121,6 +124,7 @@ impl<S: Strategy> Driver<S> {
                 self.handle(message);
             }
             if self.is_ending && self.attempt.is_none() {
+                self.drop_needless_plans();
                 // Tell the strategy to shut down, so that a leader releases the lock that it keeps between slots.
                 self.inputs.push_back(Input::Shutdown);
                 self.process_inputs();
@@ -137,7 +141,7 @@ impl<S: Strategy> Driver<S> {
             }
             let flush_deadline = self.context.flush_deadline();
             let tick = self.strategy.next_timer().map(|at| at.max(self.last_tick.plus(1)));
-            let timer = [tick, self.gates.next_timer()].into_iter().flatten().min();
+            let timer = [tick, self.gates.next_timer(), self.retries.next_timer()].into_iter().flatten().min();
             tokio::select! {
                 biased;
                 Some(message) = self.inbox.recv() => self.handle(message),
@@ -162,14 +166,18 @@ impl<S: Strategy> Driver<S> {
             self.pass_finished();
         }
         match message {
-            Message::Due(due) if self.backlog.is_empty() || !due.by_timer => self.start_attempt(due),
+            Message::Due(due) if self.backlog.is_empty() || !due.by_timer => self.start_attempt(due, Try::First),
             Message::Due(due) | Message::Late(due) if self.backlog.len() < MAX_BACKLOG => self.backlog.push_back(due),
             Message::Due(due) | Message::Late(due) => self.log_missed(due.slot, due.lock),
             Message::ClearBacklog => self.backlog.clear(),
             Message::Missed { slot, lock } => self.log_missed(slot, lock),
             Message::Pass(attempt, gate) => {
                 if let Some(waiting) = self.gates.pass(&attempt, gate.as_ref()) {
+                    let is_done = waiting.gate == Gate::Done;
                     self.pass_gate(waiting);
+                    if is_done {
+                        self.start_retry();
+                    }
                 }
             }
             Message::Call(request, command) => self.call_adapter(request, command),
@@ -207,6 +215,7 @@ impl<S: Strategy> Driver<S> {
             Message::SessionLost(session) => self.inputs.push_back(Input::SessionLost { session }),
             Message::WorkEnded(attempt, how) => self.handler_ended(attempt, how),
             Message::EffectAnswered(attempt, answer) => {
+                self.note_answer(&attempt, &answer);
                 self.inputs.push_back(Input::EffectAnswered { attempt, answer });
             }
         }
@@ -219,6 +228,7 @@ impl<S: Strategy> Driver<S> {
             self.last_tick = at;
             self.inputs.push_back(Input::Tick);
         }
+        self.tick_retries(at);
         self.process_inputs();
         while let Some(waiting) = self.gates.take_expired(at) {
             self.pass_gate(waiting);
@@ -241,7 +251,7 @@ impl<S: Strategy> Driver<S> {
                 && self.gates.is_empty()
                 && let Some(due) = self.backlog.pop_front()
             {
-                self.start_attempt(due);
+                self.start_attempt(due, Try::First);
             } else {
                 return;
             }

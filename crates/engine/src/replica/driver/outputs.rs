@@ -4,13 +4,14 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use locks::event::{CommandName, EffectAnswer, Kind, Param, Reply, StoreCommand, WorkEnd};
+use locks::event::{Binding, CommandName, EffectAnswer, Kind, Param, Reply, StoreCommand, WorkEnd};
 use locks::ids::{At, AttemptId, CommandId, Endpoint, Gate};
 use locks::machine::TaskState;
 use locks::strategy::own;
 use strategies::{Input, Language, Op, Output, Session, Strategy};
 use tokio::time::Instant;
 
+use super::retry::Mark;
 use super::{Driver, Message, Store, Waiting};
 use crate::clock::now_us;
 use crate::replica::context::{lease_time_at, now, to_machine_us};
@@ -121,6 +122,9 @@ impl<S: Strategy> Driver<S> {
                         nodes: nodes.clone(),
                     });
                 }
+                if self.finds_slot_done() {
+                    return OutputAction::Reject(Input::EnterRefused { attempt: attempt.clone() });
+                }
                 (attempt, Gate::Enter, false, None)
             }
             // This is the last lease check before the effect is sent. The lease is not checked again when the attempt
@@ -199,6 +203,7 @@ impl<S: Strategy> Driver<S> {
                     context.emit(Kind::Left { attempt, lock, why: why.into() });
                     current.set_state(&context, TaskState::Releasing);
                 }
+                self.mark_if_earned();
                 self.inputs.push_back(Input::Left { attempt });
             }
             Output::Finish { attempt, outcome, why } => self.finish(attempt, outcome, why),
@@ -303,6 +308,10 @@ impl<S: Strategy> Driver<S> {
     fn send_effect(&mut self, attempt: AttemptId, epoch: Option<u64>, within: Option<Session>) {
         let (context, messages) = (self.context.clone(), self.messages.clone());
         let Some(effect) = self.effect_of(&attempt, epoch) else { return };
+        let needs_commit = within.is_some() && S::info().lock_at.binding() == Some(Binding::Transaction);
+        if let Some(current) = self.current_attempt(&attempt).filter(|_| needs_commit) {
+            current.mark = Mark::AfterCommit;
+        }
         let slot = effect.slot.clone();
         let request = self.sink.request(effect);
         let text = request.text();

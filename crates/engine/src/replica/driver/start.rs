@@ -12,7 +12,7 @@ use strategies::{SessionSpec, Strategy, Visitor};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
 
-use super::{Driver, Gates, Message, Store};
+use super::{Driver, Gates, Message, Retries, Store};
 use crate::replica::audit::Audit;
 use crate::replica::context::Context;
 use crate::replica::effect::{LEDGER, Sink};
@@ -131,6 +131,7 @@ impl Visitor for Spec {
             audit,
             attempt: None,
             backlog: VecDeque::new(),
+            retries: Retries::new(),
             inputs: VecDeque::new(),
             blocking: None,
             last_tick: At(0),

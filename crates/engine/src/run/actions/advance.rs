@@ -200,7 +200,7 @@ fn activity(env: &Environment, replica: &str) -> Option<String> {
         let is_own = matches!(&event.source, Source::Replica { name, .. } if name == replica);
         Some(match &event.kind {
             Kind::SlotFired { to, .. } if to.iter().any(|name| name == replica) => {
-                "a slot was fired for it, but it has not started an attempt".to_owned()
+                "a tick was fired for it, but it has not started an attempt".to_owned()
             }
             _ if !is_own => return None,
             Kind::Sent { attempt: Some(_), command, .. } => {
@@ -208,7 +208,7 @@ fn activity(env: &Environment, replica: &str) -> Option<String> {
             }
             Kind::Answered { attempt: Some(_), name, .. } => format!("its last command was `{name}`"),
             Kind::Entered { .. } => "its job is still running".to_owned(),
-            Kind::EffectSent { .. } => "it waits for the answer to its effect".to_owned(),
+            Kind::EffectSent { .. } => "it waits for the answer to its payment".to_owned(),
             Kind::Finished { .. } => "its attempt has ended".to_owned(),
             _ => return None,
         })

@@ -29,8 +29,10 @@ mod heal;
 mod hold;
 mod kill;
 mod let_go;
+mod lose_reply;
 mod node;
 mod pass;
+mod pass_lease;
 mod pause;
 mod postgres;
 mod process;
@@ -43,9 +45,13 @@ mod schedule;
 mod set;
 mod sql;
 mod start;
+mod step;
 mod terminate_backend;
 mod time;
 mod wait;
+
+pub use set::check as check_change;
+pub use step::has_move;
 
 /// Performs an action as step number `step` of the script, and logs its beginning and its end.
 pub async fn step(env: &Environment, step: u32, action: &Action) -> Result<(), ActError> {
@@ -103,6 +109,9 @@ async fn perform(env: &Environment, action: &Action) -> Result<(), ActError> {
         Action::Postgres(what) => postgres::run(env, *what).await,
         Action::TerminateBackend(names) => terminate_backend::run(env, names).await,
         Action::Elapse { ms } => elapse::run(env, *ms).await,
+        Action::Step { replica, until } => step::run(env, replica, *until).await,
+        Action::PassLease => pass_lease::run(env).await,
+        Action::LoseReply(links) => lose_reply::run(env, links),
         Action::Reset => reset::run(env).await,
         Action::Chaos { seed, faults, limit_ms } => chaos::run(env, *seed, *faults, *limit_ms).await,
         Action::Sql(statement) => sql::run(env, statement).await,

@@ -4,6 +4,7 @@
 use locks::event::ProcessState;
 use locks::ids::Endpoint;
 
+use crate::protocol::done_marks::DoneMarks;
 use crate::run::aliases::Aliases;
 use crate::run::environment::Environment;
 use crate::run::error::ActError;
@@ -72,6 +73,7 @@ async fn empty_stores(env: &Environment) -> Result<(), ActError> {
     }
     env.observer.execute(RECREATE_ADAPTER_SCHEMA).await?;
     coordinators::delete_all(env).await?;
+    DoneMarks::of_arena(env.arena.folder()).clear().map_err(ActError::lab)?;
     env.bank.clear().await.map_err(ActError::lab)?;
     for node in env.arena.started_nodes() {
         keys::delete_all(env, Endpoint::Redis(node)).await?;

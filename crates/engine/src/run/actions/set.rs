@@ -10,15 +10,20 @@ use crate::run::environment::{Environment, check_observable, replicated_node};
 use crate::run::error::ActError;
 use crate::run::{connections, coordinators, pooler, postgres_pair, redis_nodes, redis_pair};
 
-pub(super) async fn run(env: &Environment, change: &SetupChange) -> Result<(), ActError> {
+/// Checks a change, and the set-up that results from it.
+pub fn check(change: &SetupChange, setup: &Setup) -> Result<(), ActError> {
     if let Some(name) = &change.strategy {
         strategy::find(name).map_err(|error| ActError::BadValue(error.to_string()))?;
     }
     check_limits(change)?;
+    check_conflicts(setup)?;
+    crate::run::adapters::check(setup)
+}
+
+pub(super) async fn run(env: &Environment, change: &SetupChange) -> Result<(), ActError> {
     let mut setup = env.state().setup.clone();
     setup.apply(change);
-    check_conflicts(&setup)?;
-    crate::run::adapters::check(&setup)?;
+    check(change, &setup)?;
     check_observable(&env.arena, &setup)?;
     // Changing `every_s` rewrites the catalog in Postgres. If Postgres is down, fail before changing anything.
     if change.every_s.is_some() {

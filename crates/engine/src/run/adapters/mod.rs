@@ -31,7 +31,7 @@ pub(super) fn check(setup: &Setup) -> Result<(), ActError> {
             (Some(lock), None) => return Err(ActError::NoOwnLock(lock.to_owned())),
             (_, Some(profile)) if setup.needs_epochs() && !profile.has_fence => {
                 return Err(ActError::NotApplicable(
-                    "this guard needs fencing tokens, but the lock's adapter reports no fence",
+                    "this check needs fencing tokens, but the lock's adapter reports no fence",
                 ));
             }
             _ => {}

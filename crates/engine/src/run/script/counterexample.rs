@@ -54,7 +54,7 @@ pub fn verdict(run: &Finished, harm: Harm) -> (bool, String) {
         1 => "1 payment".to_owned(),
         count => format!("{count} payments"),
     };
-    (confirms, format!("The run's log shows {payments} for the slot{holders}."))
+    (confirms, format!("The run's log shows {payments} for the tick{holders}."))
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use locks::action::Action;
-use locks::event::{EffectAnswer, Event, Kind};
+use locks::event::{EffectAnswer, Event, Kind, Why};
 use locks::ids::{AttemptId, Slot};
 use locks::judge::{Finding, Verdict};
 use locks::log_model::Attempt;
@@ -37,6 +37,8 @@ pub(super) struct IncidentAttempt {
     pub asked_us: Option<u64>,
     /// The sink's decision about the effect, and its time.
     pub settled: Option<(EffectAnswer, u64)>,
+    /// Whether the attempt gave the lock back because its slot was marked as done.
+    is_needless_retry: bool,
     last_us: u64,
     /// The sequence numbers of the attempt's events.
     events: BTreeSet<u64>,
@@ -104,7 +106,7 @@ pub(super) fn findings(verdict: &Verdict) -> [&[Finding]; 3] {
 pub(super) fn find(events: &[Arc<Event>], schedule: &str) -> Option<Incident> {
     let (verdict, mut moves) = (judged(events), moves(events));
     let mut all = current_attempts(events, &moves)?;
-    all.retain(|attempt| attempt.due_slot.schedule == schedule);
+    all.retain(|attempt| attempt.due_slot.schedule == schedule && !attempt.is_needless_retry);
     let main = main_attempt(&all, &moves, &verdict)?;
     let attempts = involved(main, &all);
     let start = attempts.first()?.due_us;
@@ -200,6 +202,7 @@ pub(super) fn attempts(events: &[Arc<Event>]) -> Vec<IncidentAttempt> {
                 due_us: event.at_us,
                 asked_us: None,
                 settled: None,
+                is_needless_retry: false,
                 last_us: 0,
                 events: BTreeSet::new(),
             };
@@ -215,6 +218,9 @@ pub(super) fn attempts(events: &[Arc<Event>]) -> Vec<IncidentAttempt> {
         match &event.kind {
             Kind::Sent { .. } => one.asked_us = one.asked_us.or(Some(event.at_us)),
             Kind::EffectSettled { answer, .. } => one.settled = Some((answer.clone(), event.at_us)),
+            Kind::Finished { why, .. } if *why == Why::AlreadyDone.into() => {
+                one.is_needless_retry = one.granted.is_some()
+            }
             Kind::Granted { .. } | Kind::Extended { .. } | Kind::Entered { .. } => {}
             Kind::EffectSent { .. } | Kind::Left { .. } | Kind::Finished { .. } => {}
             _ => continue,
@@ -261,14 +267,14 @@ fn moves(events: &[Arc<Event>]) -> Vec<IncidentAction> {
 
 /// Whether a regression test repeats the action. SQL and Redis commands are never repeated, because an imported log may
 /// contain arbitrary ones.
-fn is_move(action: &Action) -> bool {
+pub(super) fn is_move(action: &Action) -> bool {
     match action {
         Action::Set(change) => change.cron.is_none() && change.every_s.is_none(),
         Action::Fire(_) | Action::Advance(_) | Action::Wait(_) | Action::Role(_) | Action::Add(_) | Action::Reset => {
             false
         }
         Action::Assert(_) | Action::Sql(_) | Action::Redis { .. } | Action::Session(_) | Action::Chaos { .. } => false,
-        Action::Schedule(_) | Action::Time(_) => false,
+        Action::Schedule(_) | Action::Time(_) | Action::Step { .. } => false,
         _ => true,
     }
 }

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use locks::action::Action;
 use locks::event::{EffectAnswer, Event, Kind};
 use locks::judge::{Finding, Verdict};
 use locks::setup::Setup;
@@ -30,7 +31,7 @@ pub struct RegressionTest {
 
 #[derive(Debug, thiserror::Error)]
 pub enum RegressionError {
-    #[error("This schedule has not run with the current strategy and guard. Fire a slot, and wait until it ends.")]
+    #[error("This job has not run with the current lock and bank's check. Play a tick to its end first.")]
     NoIncident,
     #[error(
         "The lab could not reproduce this incident: {0}. You can still copy the run's steps from the Scenario tab, \
@@ -46,8 +47,18 @@ pub async fn write(
     cancel: &CancellationToken,
 ) -> Result<RegressionTest, RegressionError> {
     let mut incident = incident::find(events, schedule).ok_or(RegressionError::NoIncident)?;
-    gated::extend_candidate_timeouts(&mut incident);
-    let scenario = scenario(events, &incident).map_err(RegressionError::NotRepeated)?;
+    let (setup, steps) = match played_by_hand(events) {
+        Some(played) => {
+            let is_reset = |event: &Arc<Event>| matches!(event.kind, Kind::StepBegan { action: Action::Reset, .. });
+            incident.attempts = incident::attempts(&events[events.iter().rposition(is_reset).unwrap_or(0)..]);
+            played
+        }
+        None => {
+            gated::extend_candidate_timeouts(&mut incident);
+            (gated::setup(&incident), gated::steps(&incident))
+        }
+    };
+    let scenario = scenario(events, setup, steps).map_err(RegressionError::NotRepeated)?;
     let mut tries = 1;
     let verdict = loop {
         let finished = run_cancellable(lab, &scenario, None, cancel).await;
@@ -68,17 +79,27 @@ pub async fn write(
     Ok(RegressionTest { toml: format!("{HEADER}{}", scenario.to_toml()), name: scenario.name })
 }
 
+/// The set-up and the moves of a run that was played with `step`. They leave nothing to chance, so they are the test.
+fn played_by_hand(events: &[Arc<Event>]) -> Option<(Setup, Vec<Action>)> {
+    let Scenario { setup, steps, .. } = of_log(events);
+    let is_repeated = |action: &Action| {
+        let drives = matches!(action, Action::Fire(_) | Action::Step { .. } | Action::Advance(_) | Action::Wait(_));
+        drives || matches!(action, Action::Add(_) | Action::Schedule(_)) || incident::is_move(action)
+    };
+    let actions: Vec<Action> = steps.into_iter().map(|step| step.action).filter(is_repeated).collect();
+    actions.iter().any(|action| matches!(action, Action::Step { .. })).then_some((setup, actions))
+}
+
 /// Builds the scenario that reproduces the incident. Validates it like a scenario file, because an imported log may
 /// contain invalid values.
-fn scenario(events: &[Arc<Event>], incident: &Incident) -> Result<Scenario, String> {
+fn scenario(events: &[Arc<Event>], setup: Setup, steps: Vec<Action>) -> Result<Scenario, String> {
     let Some(Kind::Began { title, .. }) = events.first().map(|event| &event.kind) else {
         return Err("its log has no beginning".to_owned());
     };
-    let setup = gated::setup(incident);
     if setup.replicas.len() > Setup::MAX_LIVE_REPLICAS {
         return Err(format!("it involves more than {} replicas", Setup::MAX_LIVE_REPLICAS));
     }
-    let steps = gated::steps(incident).into_iter().map(|action| Step { span: 0..0, action }).collect();
+    let steps = steps.into_iter().map(|action| Step { span: 0..0, action }).collect();
     let scenario = Scenario { name: file_name(title), title: title.clone(), timed: false, setup, steps, ..of_log(&[]) };
     Scenario::parse(&scenario.to_toml())
         .map_err(|problems| problems.into_iter().take(1).map(|problem| problem.what).collect())
@@ -107,7 +128,7 @@ fn check(incident: &Incident, finished: Finished) -> Result<Verdict, String> {
         let (original, replay) = (describe(&before), describe(&now));
         return Err(format!("{original} in the original run, but {replay} in the replay"));
     }
-    let kinds = ["overlap", "stale effect", "foreign release"].into_iter().zip(incident.violations);
+    let kinds = ["overlap", "payment by a former holder", "foreign release"].into_iter().zip(incident.violations);
     for ((kind, is_wanted), found) in kinds.zip(findings(&finished.verdict)) {
         if is_wanted && !found.iter().any(|finding| finding.certain) {
             return Err(format!("the original run's {kind} did not happen in the replay"));

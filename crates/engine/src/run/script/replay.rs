@@ -9,7 +9,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use locks::action::{Action, Advance, Fire, Role, RoleStep, Wait};
+use locks::action::{Action, Advance, Fire, Milestone, Role, RoleStep, Wait};
 use locks::event::{CommandName, Event, Kind, LoggedWhy, Why};
 use locks::ids::{AttemptId, Gate, Slot};
 use locks::machine::LockState;
@@ -151,6 +151,9 @@ impl Writer<'_> {
             Action::Advance(Advance { replica, until: None, .. }) if replica.len() == 1 => {
                 return self.step_of(nth, &replica[0]);
             }
+            Action::Step { replica, until: None } => {
+                Action::Step { replica: replica.clone(), until: self.milestone_of(nth, replica) }
+            }
             other => other.clone(),
         };
         let roles: Vec<RoleStep> = action.victims().iter().filter_map(|name| self.role(name)).collect();
@@ -223,6 +226,27 @@ impl Writer<'_> {
         over.max().map(|(_, over_us, name)| (name.clone(), over_us))
     }
 
+    /// Where a single `step` has taken the replica, if that is a place which every strategy has.
+    fn milestone_of(&self, nth: usize, name: &str) -> Option<Milestone> {
+        let mut milestone = None;
+        for event in &self.events[nth + 1..] {
+            match &event.kind {
+                Kind::StepEnded { step: 1.., .. } => break,
+                Kind::GatePassed { attempt, gate: Gate::Done } if attempt.replica == name => return None,
+                Kind::GateReached { attempt, gate, .. } if attempt.replica == name => {
+                    milestone = match gate {
+                        Gate::Effect => Some(Milestone::Effect),
+                        Gate::Leave => Some(Milestone::Leave),
+                        Gate::Done => Some(Milestone::Done),
+                        Gate::Send(_) | Gate::Enter => None,
+                    };
+                }
+                _ => {}
+            }
+        }
+        milestone
+    }
+
     /// Emits the `advance` step that replays the learner's single-stepping of replica `name`.
     fn step_of(&mut self, nth: usize, name: &str) {
         let at_us = self.events[nth].at_us;
@@ -243,7 +267,8 @@ impl Writer<'_> {
         let until = match (passed, reached) {
             // Emit no step if the replica did not move, or if it only moved past the gate `done`. The next
             // `advance` moves past `done` anyway.
-            (None, _) | (Some(Gate::Done), None) => return,
+            (None, _) => return,
+            (Some(Gate::Done), None) if !self.setup.retry => return,
             // Advance without a target gate, because the gates before `acquire` differ between strategies.
             (_, None) | (Some(Gate::Done), _) => None,
             (_, Some(Gate::Send(Some(command)))) if *command == CommandName::Acquire => None,

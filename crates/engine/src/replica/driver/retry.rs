@@ -1,0 +1,182 @@
+//! The setting `retry`, for all strategies: a replica that skipped a slot asks again, until the slot is marked as done
+//! or the replica has run it. To the strategy, a retry is an attempt like any other.
+//!
+//! With gates, a retry begins when the previous attempt passes the gate `done`. Without them, it begins after a pause.
+//!
+//! The mark is set before the lock is released, and a retry reads it again once it has the lock. So a retry never
+//! repeats a slot whose holder finished undisturbed. The exception is an effect in the lock's own transaction: one
+//! commit makes it count and frees the lock, so its mark comes a moment later.
+
+use std::collections::VecDeque;
+use std::path::Path;
+
+use locks::event::{Blame, EffectAnswer, Kind, Problem, Why};
+use locks::ids::{At, AttemptId};
+use locks::machine::Outcome;
+use locks::setup::Gated;
+use strategies::Strategy;
+
+use super::attempt::RunningAttempt;
+use super::{Driver, DueSlot};
+use crate::protocol::done_marks::DoneMarks;
+use crate::replica::context::now;
+
+/// The most slots of one schedule that wait for a retry. Further ones stay skipped.
+const MAX_PLANS: usize = 20;
+/// The pause between two retries of a schedule doubles from the first to the longest, however many slots wait.
+const FIRST_PAUSE_MS: u64 = 500;
+const LONGEST_PAUSE_MS: u64 = 5000;
+/// How often the marks of the waiting slots are read.
+const LOOK_EVERY_MS: u64 = 50;
+
+/// How an attempt came about.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Try {
+    First,
+    Retry,
+    /// A retry that got the lock, and then found its slot marked as done.
+    Needless,
+}
+
+/// How near an attempt is to marking its slot as done.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Mark {
+    NotEarned,
+    /// The effect is part of a transaction, so it counts only when that has been committed.
+    AfterCommit,
+    Earned,
+    Set,
+}
+
+struct Plan {
+    /// The attempt that skipped the slot.
+    after: AttemptId,
+    due: DueSlot,
+}
+
+pub(super) struct Retries {
+    marks: DoneMarks,
+    plans: VecDeque<Plan>,
+    pause_ms: u64,
+    next_try: At,
+    next_look: At,
+}
+
+impl Retries {
+    pub(super) fn new() -> Retries {
+        // A replica runs in the folder of its arena.
+        let marks = DoneMarks::of_arena(Path::new("."));
+        Retries { marks, plans: VecDeque::new(), pause_ms: FIRST_PAUSE_MS, next_try: At(0), next_look: At(0) }
+    }
+
+    pub(super) fn next_timer(&self) -> Option<At> {
+        (!self.plans.is_empty()).then_some(self.next_look)
+    }
+
+    /// Forgets the plan for a slot at which a new attempt begins.
+    pub(super) fn forget(&mut self, due: &DueSlot) {
+        self.plans.retain(|plan| plan.due.slot != due.slot);
+    }
+
+    fn pause(&mut self, pause_ms: u64) {
+        self.pause_ms = pause_ms;
+        self.next_try = now().plus(pause_ms);
+    }
+}
+
+impl<S: Strategy> Driver<S> {
+    /// Marks the slot of an ending attempt as done, or plans its retry, if either is called for.
+    pub(super) fn mark_or_plan(&mut self, attempt: &RunningAttempt, outcome: Outcome, why: Why) {
+        if outcome == Outcome::Executed && attempt.mark == Mark::AfterCommit {
+            self.mark_done(attempt);
+        }
+        if !self.setup.retry || self.is_ending || outcome != Outcome::Skipped || !why.is_worth_a_retry() {
+            return;
+        }
+        let retries = &mut self.retries;
+        let is_under_way = self.attempt.as_ref().is_some_and(|current| current.slot == attempt.slot);
+        if is_under_way || retries.plans.len() >= MAX_PLANS || retries.marks.has(&attempt.slot) {
+            return;
+        }
+        if attempt.kind != Try::First {
+            let longest_ms = self.setup.lease_ms.clamp(FIRST_PAUSE_MS, LONGEST_PAUSE_MS);
+            retries.pause((retries.pause_ms * 2).min(longest_ms));
+        } else if retries.plans.is_empty() {
+            retries.pause(FIRST_PAUSE_MS);
+        }
+        let work_ms = u64::try_from(attempt.work.as_millis()).unwrap_or(u64::MAX);
+        let due = DueSlot { slot: attempt.slot.clone(), lock: attempt.lock.clone(), by_timer: false, work_ms };
+        retries.forget(&due);
+        retries.plans.push_back(Plan { after: attempt.id.clone(), due });
+        self.context.emit(Kind::RetryPlanned { attempt: attempt.id.clone(), slot: attempt.slot.clone() });
+    }
+
+    pub(super) fn note_answer(&mut self, id: &AttemptId, answer: &EffectAnswer) {
+        let Some(attempt) = self.current_attempt(id) else { return };
+        if answer.is_ignored_repeat() || (*answer == EffectAnswer::Accepted && attempt.mark == Mark::NotEarned) {
+            attempt.mark = Mark::Earned;
+        }
+        self.mark_if_earned();
+    }
+
+    /// Sets the mark once the sink has answered and the attempt has left its critical section. A crash at the gate
+    /// `leave` therefore falls between the effect and its mark.
+    pub(super) fn mark_if_earned(&mut self) {
+        if let Some(mut attempt) = self.attempt.take_if(|attempt| attempt.mark == Mark::Earned && attempt.has_left()) {
+            self.mark_done(&attempt);
+            attempt.mark = Mark::Set;
+            self.attempt = Some(attempt);
+        }
+    }
+
+    fn mark_done(&self, attempt: &RunningAttempt) {
+        if !self.setup.retry {
+            return;
+        }
+        self.context.emit(Kind::MarkedDone { attempt: attempt.id.clone(), slot: attempt.slot.clone() });
+        if let Err(error) = self.retries.marks.set(&attempt.slot) {
+            let text = format!("cannot mark the tick {} as done: {error}", attempt.slot);
+            self.context.emit(Kind::Trouble { problem: Problem { whose: Blame::Lab, text } });
+        }
+    }
+
+    /// Reads the mark for a retry that has just got the lock. Returns whether the retry must not enter.
+    pub(super) fn finds_slot_done(&mut self) -> bool {
+        let Some(attempt) = self.attempt.as_mut() else { return false };
+        if attempt.kind == Try::Retry && self.retries.marks.has(&attempt.slot) {
+            attempt.kind = Try::Needless;
+        }
+        attempt.kind == Try::Needless
+    }
+
+    pub(super) fn tick_retries(&mut self, at: At) {
+        self.retries.next_look = at.plus(LOOK_EVERY_MS);
+        if self.setup.gated == Gated::No && at >= self.retries.next_try {
+            self.start_retry();
+        } else {
+            self.drop_needless_plans();
+        }
+    }
+
+    /// Begins the retry that has waited longest, unless an attempt is under way.
+    pub(super) fn start_retry(&mut self) {
+        self.drop_needless_plans();
+        if self.attempt.is_none()
+            && let Some(plan) = self.retries.plans.pop_front()
+        {
+            self.start_attempt(plan.due, Try::Retry);
+        }
+    }
+
+    /// Drops the plans for slots that are done, or all plans if the driver is ending.
+    pub(super) fn drop_needless_plans(&mut self) {
+        self.retries.plans.retain(|Plan { after, due }| {
+            let is_done = self.retries.marks.has(&due.slot);
+            let is_needless = is_done || self.is_ending;
+            if is_needless {
+                self.context.emit(Kind::RetryDropped { attempt: after.clone(), slot: due.slot.clone(), is_done });
+            }
+            !is_needless
+        });
+    }
+}

@@ -1,0 +1,86 @@
+//! `pass_lease`: lets as much time pass as a lease lasts. A holder in the middle of its job goes on renewing. One that
+//! waits at a gate gets no chance to, as if it were paused.
+//!
+//! The time is skipped by `elapse` steps, which are logged with the number 0 of the lab's internal steps.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use locks::action::Action;
+use locks::event::Kind;
+use locks::ids::AttemptId;
+use locks::setup::Setup;
+use tokio::time::sleep;
+
+use super::elapse;
+use crate::run::environment::Environment;
+use crate::run::error::ActError;
+use crate::run::state::RunState;
+
+/// The longest that a live session really waits for an own lock.
+const MAX_LIVE_WAIT_MS: u64 = 20_000;
+/// How much later than its lease says a store may free an own lock.
+const EXPIRY_SLACK_MS: u64 = 500;
+
+pub(super) async fn run(env: &Environment) -> Result<(), ActError> {
+    let setup = env.state().setup.clone();
+    // etcd and Kubernetes count a lease in whole seconds.
+    let lease_ms = leases_ms(&setup).max().unwrap_or(setup.lease_ms).next_multiple_of(1000);
+    pass_time(env, lease_ms + if has_own_lock(&setup) { EXPIRY_SLACK_MS } else { 0 }).await
+}
+
+pub(super) async fn pass_time(env: &Environment, mut left_ms: u64) -> Result<(), ActError> {
+    let setup = env.state().setup.clone();
+    // The lab cannot move the clocks and timers of a user's library.
+    if has_own_lock(&setup) && (!env.is_live() || left_ms <= MAX_LIVE_WAIT_MS) {
+        sleep(Duration::from_millis(left_ms)).await;
+        return Ok(());
+    }
+    let renewal_ms = leases_ms(&setup).min().unwrap_or(setup.lease_ms).div_ceil(3);
+    let limit = Duration::from_millis(setup.store_timeout_ms.max(setup.node_timeout_ms));
+    while left_ms >= renewal_ms {
+        let mut before = env.state_watch.look(working_holders);
+        before.retain(|attempt, _| can_renew(env, &setup, &attempt.replica));
+        if before.is_empty() {
+            break;
+        }
+        skip(env, renewal_ms).await?;
+        left_ms -= renewal_ms;
+        let have_renewed = |run: &RunState| {
+            working_holders(run).iter().all(|(attempt, until_us)| before.get(attempt) != Some(until_us)).then_some(())
+        };
+        if env.state_watch.until(limit, have_renewed).await.is_none() {
+            break;
+        }
+    }
+    if left_ms > 0 { skip(env, left_ms).await } else { Ok(()) }
+}
+
+async fn skip(env: &Environment, ms: u64) -> Result<(), ActError> {
+    env.recorder.note(Kind::StepBegan { step: 0, action: Action::Elapse { ms } });
+    let result = elapse::run(env, ms).await;
+    env.recorder.note(Kind::StepEnded { step: 0, problem: result.as_ref().err().map(ActError::problem) });
+    result
+}
+
+fn leases_ms(setup: &Setup) -> impl Iterator<Item = u64> {
+    setup.replicas.iter().map(|name| setup.of_replica(name).lease_ms)
+}
+
+fn has_own_lock(setup: &Setup) -> bool {
+    setup.strategy_names().any(|name| name.own().is_some())
+}
+
+/// The attempts of running replicas that are in the middle of their job, and until when each trusts its grant.
+fn working_holders(run: &RunState) -> BTreeMap<AttemptId, u64> {
+    let attempts = run.replicas.values().filter(|replica| replica.runs()).flat_map(|replica| &replica.attempts);
+    let working = attempts.filter(|(_, attempt)| attempt.works_until_us.is_some());
+    working.filter_map(|(id, attempt)| Some((id.clone(), attempt.progress.trusted_until_us()?))).collect()
+}
+
+fn can_renew(env: &Environment, setup: &Setup, name: &str) -> bool {
+    let own = setup.of_replica(name);
+    let Some(info) = own.info(&own.strategy) else { return false };
+    let reached = info.uses.iter().filter(|store| env.reaches(name, &[**store])).count();
+    own.renew && info.has_lease && !own.handler.blocks() && reached > info.uses.len() / 2
+}

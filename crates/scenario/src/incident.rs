@@ -1,0 +1,209 @@
+//! The script of each [`Incident`], for any lock. The fault strikes A, and B competes with it.
+//!
+//! A script has only moves that a learner can make in the lab, and never waits for the clock. It needs no branches,
+//! because a `step` does nothing if the replica has no move left.
+
+use locks::action::{Action, Fire, Links, Milestone};
+use locks::ids::Endpoint;
+use locks::incident::Incident;
+use locks::setup::{Gated, Handler, Setup};
+use locks::strategy::{Info, LockAt, SYNC_STANDBY};
+
+use crate::{Expect, Scenario, Step};
+
+const A: &str = "A";
+const B: &str = "B";
+
+/// The scenario of one tick with this incident. `None` if the incident cannot happen to the lock.
+pub fn script(incident: Incident, wanted: &Setup) -> Option<Scenario> {
+    let info = wanted.info(&wanted.strategy).filter(|_| wanted.allows(incident))?;
+    let setup = adapted(incident, wanted);
+    let schedule = setup.catalog().into_iter().next()?.name;
+    let mut script = Script { setup, info, schedule, actions: Vec::new() };
+    match incident {
+        Incident::WakeTogether => script.wake_together(),
+        Incident::LateTimer => script.late_timer(),
+        Incident::LongJob => script.long_job(),
+        Incident::CrashBeforePaying => script.crash(Milestone::Effect),
+        Incident::CrashAfterPaying => script.crash(Milestone::Leave),
+        Incident::LongPause => script.long_pause(),
+        Incident::LostReply => script.lost_reply(),
+        Incident::StoreFailsOver => script.fail_over(),
+    }
+    Some(Scenario {
+        name: incident.name().to_owned(),
+        title: incident.title().to_owned(),
+        timed: false,
+        setup: script.setup,
+        steps: script.actions.into_iter().map(|action| Step { span: 0..0, action }).collect(),
+        expect: Expect::default(),
+        homework: None,
+    })
+}
+
+/// The wanted set-up, with what the story takes for granted: two equal replicas that do not wait for a busy lock, and
+/// a job that fits into its lease, unless it is the long one.
+fn adapted(incident: Incident, wanted: &Setup) -> Setup {
+    let patient = Setup::by_hand();
+    let mut setup = Setup {
+        replicas: vec![A.to_owned(), B.to_owned()],
+        replica: Default::default(),
+        gated: Gated::Yes(Vec::new()),
+        cron: false,
+        retry: wanted.retry || wanted.retries_by_itself(),
+        acquire_timeout_ms: 0,
+        work_ms: wanted.work_ms.min(patient.work_ms),
+        store_timeout_ms: wanted.store_timeout_ms.max(patient.store_timeout_ms),
+        node_timeout_ms: wanted.node_timeout_ms.max(patient.node_timeout_ms),
+        ..wanted.clone()
+    };
+    setup.schedules.iter_mut().for_each(|schedule| schedule.work_ms = None);
+    if incident == Incident::LongJob {
+        setup.handler = Handler::Stubborn;
+        setup.work_ms = setup.lease_ms.next_multiple_of(1000) / 2 * 3;
+    }
+    setup
+}
+
+struct Script {
+    setup: Setup,
+    info: Info,
+    schedule: String,
+    actions: Vec<Action>,
+}
+
+impl Script {
+    fn wake_together(&mut self) {
+        self.meet();
+        self.run(A, Milestone::Done);
+        self.retry(B, Milestone::Done);
+    }
+
+    fn late_timer(&mut self) {
+        self.wake(&[A]);
+        self.run(A, Milestone::Done);
+        self.wake(&[B]);
+        self.run(B, Milestone::Done);
+    }
+
+    fn long_job(&mut self) {
+        self.wake(&[A, B]);
+        self.run(A, Milestone::Work);
+        self.run(B, Milestone::Work);
+        self.actions.push(Action::PassLease);
+        self.retry(B, Milestone::Work);
+        self.run(A, Milestone::Done);
+        self.run(B, Milestone::Done);
+    }
+
+    fn crash(&mut self, at: Milestone) {
+        self.meet();
+        self.run(A, at);
+        self.actions.push(Action::Kill(vec![A.to_owned()]));
+        if self.info.has_lease || self.setup.strategy.own().is_some() {
+            self.actions.push(Action::PassLease);
+        }
+        self.retry(B, Milestone::Done);
+    }
+
+    fn long_pause(&mut self) {
+        self.meet();
+        self.actions.extend([Action::Pause(vec![A.to_owned()]), Action::PassLease]);
+        self.retry(B, Milestone::Done);
+        self.actions.push(Action::Resume(vec![A.to_owned()]));
+        self.run(A, Milestone::Done);
+    }
+
+    fn lost_reply(&mut self) {
+        self.wake(&[A, B]);
+        self.run(A, Milestone::Send);
+        self.actions.push(Action::LoseReply(Links { replica: vec![A.to_owned()], endpoint: self.info.uses.to_vec() }));
+        self.step(A);
+        self.run(B, Milestone::Done);
+        self.run(A, Milestone::Done);
+        // Most locks give back what they may have got. These may leave it in the store until it expires.
+        let is_left_behind = matches!(self.info.lock_at, LockAt::Queue | LockAt::LeaseObject);
+        if is_left_behind || self.setup.strategy.variant.is_some() {
+            self.actions.push(Action::PassLease);
+        }
+        self.retry(B, Milestone::Done);
+        self.retry(A, Milestone::Done);
+    }
+
+    fn fail_over(&mut self) {
+        let (store, standby) = match self.info.uses {
+            [Endpoint::Redis(node), ..] => (Endpoint::Redis(*node), Endpoint::RedisReplica(*node)),
+            _ => (Endpoint::Postgres, Endpoint::PostgresReplica),
+        };
+        self.actions.push(Action::Cut(Links { replica: Vec::new(), endpoint: vec![standby] }));
+        self.wake(&[A]);
+        if self.setup.strategy.variant.as_deref() == Some(SYNC_STANDBY.name) {
+            // Without its standby, Postgres confirms nothing, not even the release of a failed try.
+            self.step(A);
+        } else {
+            self.run(A, Milestone::Effect);
+        }
+        self.actions.push(Action::Failover(store));
+        self.wake(&[B]);
+        self.run(B, Milestone::Effect);
+        self.run(A, Milestone::Done);
+        self.run(B, Milestone::Done);
+    }
+
+    /// Both get the tick. A is about to pay when B asks for the lock.
+    fn meet(&mut self) {
+        self.wake(&[A, B]);
+        self.run(A, Milestone::Effect);
+        self.run(B, Milestone::Done);
+    }
+
+    fn wake(&mut self, replicas: &[&str]) {
+        let to = Some(replicas.iter().map(|name| (*name).to_owned()).collect());
+        let again = self.actions.iter().any(|action| matches!(action, Action::Fire(_)));
+        self.actions.push(Action::Fire(Fire { schedule: self.schedule.clone(), to, again }));
+    }
+
+    fn retry(&mut self, replica: &str, until: Milestone) {
+        if self.setup.retry && self.info.lock_at != LockAt::Nowhere {
+            self.step(replica);
+            self.run(replica, until);
+        }
+    }
+
+    fn step(&mut self, replica: &str) {
+        self.actions.push(Action::Step { replica: replica.to_owned(), until: None });
+    }
+
+    fn run(&mut self, replica: &str, until: Milestone) {
+        self.actions.push(Action::Step { replica: replica.to_owned(), until: Some(until) });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_script_is_a_valid_file_and_only_store_faults_are_left_out() {
+        let mut left_out = Vec::new();
+        for info in locks::strategy::ALL {
+            for incident in Incident::ALL {
+                let Some(scenario) = script(incident, &Setup { strategy: info.name.into(), ..Setup::by_hand() }) else {
+                    left_out.push(format!("{} {}", info.name, incident.name()));
+                    continue;
+                };
+                let text = scenario.to_toml();
+                assert_eq!(Scenario::parse(&text).expect(&text).setup, scenario.setup);
+            }
+        }
+        left_out.sort();
+        let expected = [
+            "etcd-lease store-fails-over",
+            "k8s-lease store-fails-over",
+            "none lost-reply",
+            "none store-fails-over",
+            "zookeeper store-fails-over",
+        ];
+        assert_eq!(left_out, expected);
+    }
+}
