@@ -14,6 +14,7 @@ use locks::action::Direction;
 use locks::event::CommandName;
 use locks::guard::{SinkState, rejects};
 use locks::ids::{AttemptId, Endpoint};
+use locks::machine::Outcome;
 use locks::setup::{Handler, Setup};
 use locks::strategy::{LockAt, pg_row_lock};
 
@@ -94,7 +95,7 @@ pub enum NodeFault {
 pub struct Rules<'a, S> {
     /// The initial state machine of each replica.
     pub strategies: &'a [S; 2],
-    /// The run's settings. The rules read only those for the lease and the handler.
+    /// The run's settings. The rules read only those for the lease, the handler and retries.
     pub setup: &'a Setup,
     pub bounds: &'a Bounds,
 }
@@ -192,7 +193,8 @@ where
                 replica.inside = false;
                 self.feed(world, r, Input::Left { attempt });
             }
-            Output::Finish { outcome, .. } => {
+            Output::Finish { outcome, why, .. } => {
+                replica.plans_retry = self.setup.retry && outcome == Outcome::Skipped && why.is_worth_a_retry();
                 replica.outcome = Some(outcome);
                 replica.unanswered.clear();
                 world.drop_replies(r);

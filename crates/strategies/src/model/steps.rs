@@ -81,6 +81,7 @@ where
             unanswered: Vec::new(),
             effect_open: false,
             outcome: None,
+            plans_retry: false,
         };
         World {
             now: At(0),

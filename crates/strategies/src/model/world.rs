@@ -50,6 +50,8 @@ pub struct Replica<S> {
     /// Whether the replica has sent its effect and still awaits the sink's reply.
     pub effect_open: bool,
     pub outcome: Option<Outcome>,
+    /// Whether the replica has skipped the slot, and would ask again because the set-up has `retry`.
+    pub plans_retry: bool,
 }
 
 /// An attempt's progress in the model: about to enter the critical section, working, about to send its effect, or none

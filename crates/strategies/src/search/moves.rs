@@ -15,6 +15,9 @@ use crate::model::world::{ModelStep, NAMES};
 
 /// An upper bound on the number of gates that one attempt passes.
 const MAX_GATES: usize = 32;
+/// How often each replica retries before a slot counts as lost. A candidate for leader needs one retry to see the
+/// leader's last write, and another to see that it has expired.
+const LAST_RETRIES: usize = 2;
 
 pub(super) struct Moves<'a, S> {
     pub rules: Rules<'a, S>,
@@ -28,6 +31,9 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
         // Always let replica A move first. The replicas are identical, so starting with B would find nothing new.
         if !state.world.replicas[0].fired {
             return self.runs(state, 0);
+        }
+        if let Some(r) = state.before_mark {
+            return self.crash(state, r).into_iter().collect();
         }
         let mut moves = self.runs(state, 1);
         moves.extend(self.runs(state, 0));
@@ -44,7 +50,7 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
     /// Lists the moves that advance only replica `r`: one move for each gate that it can reach, farthest first.
     fn runs(&self, before: &State<S>, r: usize) -> Vec<(Move, State<S>)> {
         let replica = &before.world.replicas[r];
-        let is_again = replica.outcome == Some(Outcome::Skipped) && !before.has_fired_again;
+        let is_again = replica.plans_retry && before.retrier.is_none() && !before.is_marked_done;
         if !replica.alive || (replica.outcome.is_some() && !is_again) {
             return Vec::new();
         }
@@ -57,8 +63,8 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
         // could not replay the later ones, because `advance` stops at the first match.
         let mut seen = Vec::new();
         if is_again || !replica.fired {
-            state.has_fired_again |= is_again;
-            state.activities.push(if is_again { Activity::GetsSlotAgain } else { Activity::GetsSlot });
+            state.retrier = state.retrier.or(is_again.then_some(r));
+            state.activities.push(if is_again { Activity::Retries } else { Activity::GetsSlot });
             state.fire(&self.rules, r);
         } else {
             seen.extend(before.gate(&self.rules, r));
@@ -67,6 +73,10 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
         for _ in 0..MAX_GATES {
             let Some(gate) = state.reach_gate(&self.rules, r) else { break };
             if !seen.contains(&gate) {
+                // A retry that finds the mark gives the lock back, which leads to no harm.
+                if gate == Gate::Enter && state.retrier == Some(r) && state.is_marked_done {
+                    break;
+                }
                 if gate == Gate::Enter && self.scope.has_lock() {
                     state.activities.push(Activity::TakesLock);
                 }
@@ -78,14 +88,29 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
             if gate == Gate::Done || state.pass_gate(&self.rules, r).is_none() {
                 break;
             }
+            if gate == Gate::Effect && state.is_marked_done && !before.is_marked_done {
+                runs.extend(self.stop_before_mark(&state, r));
+            }
         }
         runs.reverse();
         runs
     }
 
+    /// The move that ends between replica `r`'s payment and its mark. After a pause its lease may be over, and then it
+    /// would not wait at the gate `leave`.
+    fn stop_before_mark(&self, paid: &State<S>, r: usize) -> Option<(Move, State<S>)> {
+        let is_possible = self.scope.setup.retry && !paid.has_paused && paid.faults() < MAX_FAULTS;
+        let mut state = is_possible.then(|| paid.clone())?;
+        state.is_marked_done = false;
+        state.before_mark = Some(r);
+        let activities = std::mem::take(&mut state.activities);
+        Some((Move::Run { replica: r, activities, until: Gate::Leave, outcome: None }, state))
+    }
+
     fn crash(&self, before: &State<S>, r: usize) -> Option<(Move, State<S>)> {
         let mut state = (before.world.deaths == 0 && is_active(before, r)).then(|| before.clone())?;
         state.crash(&self.rules, r)?;
+        state.before_mark = None;
         Some((Move::Crash(r), state))
     }
 
@@ -121,18 +146,36 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
         if state.payments > 0 || replicas.iter().any(|replica| replica.alive && replica.outcome.is_none()) {
             return None;
         }
+        let (mut moves, mut later) = self.last_retries(state)?;
         if S::info().scope != LockScope::Slot {
-            return Some(Vec::new());
+            return Some(moves);
         }
         let r = (0..NAMES.len()).find(|r| replicas[*r].alive)?;
-        let mut later = state.clone();
-        later.pass_time(&self.rules, state.world.now.plus(self.scope.pause_ms()));
+        later.pass_time(&self.rules, later.world.now.plus(self.scope.pause_ms()));
         later.slot += 1;
         later.fire(&self.rules, r);
         if later.gate(&self.rules, r) != Some(Gate::Done) {
             (_, later) = self.runs(&later, r).into_iter().next()?;
         }
-        (later.payments == 0).then(|| vec![Move::NextSlot(r)])
+        moves.push(Move::NextSlot(r));
+        (later.payments == 0).then_some(moves)
+    }
+
+    /// Lets the replicas that plan a retry make it, after every grant has expired. Returns `None` if one of them pays.
+    fn last_retries(&self, before: &State<S>) -> Option<(Vec<Move>, State<S>)> {
+        let mut state = before.clone();
+        let mut moves = Vec::new();
+        for r in [0, 1].repeat(LAST_RETRIES) {
+            let replica = &state.world.replicas[r];
+            if replica.alive && replica.plans_retry {
+                state.pass_time(&self.rules, state.world.now.plus(self.scope.pause_ms()));
+                state.retrier = None;
+                let (retry, after) = self.runs(&state, r).into_iter().next()?;
+                moves.extend([Move::Pause([false; 2]), retry]);
+                state = after;
+            }
+        }
+        (state.payments == 0).then_some((moves, state))
     }
 }
 

@@ -61,6 +61,7 @@ impl Scope {
             lock_at_least_ms: scaled(wanted.lock_at_least_ms),
             handler: wanted.handler,
             renew: wanted.renew,
+            retry: wanted.retry || wanted.retries_by_itself(),
             guard: Guard::ALL.into_iter().filter(|guard| wanted.guard.contains(guard)).collect(),
             sink: wanted.sink,
             clock: wanted.clock,
@@ -99,11 +100,15 @@ impl Scope {
                 )
             }
         };
+        let retry = match self.setup.retry {
+            true => "A replica that skips the tick retries it, unless it is marked as done.",
+            false => "A replica that skips the tick does not retry it.",
+        };
         let mut lines = vec![
-            format!("The search covers two replicas with the same settings, one slot, and up to {MAX_MOVES} moves. \
-                     If a replica skips the slot, the slot may be fired once more."),
+            format!("The search covers two replicas with the same settings, one tick, and up to {MAX_MOVES} moves. \
+                     {retry}"),
             faults,
-            "Not searched: network faults, failovers, other faults of stores, wrong clocks, shared host names, and several slots at once.".to_owned(),
+            "Not searched: network faults, failovers, other faults of stores, wrong clocks, shared host names, and several ticks at once.".to_owned(),
         ];
         if self.is_shortened {
             lines.push(format!(

@@ -38,7 +38,7 @@ pub(super) enum Move {
 pub(super) enum Activity {
     Resumes,
     GetsSlot,
-    GetsSlotAgain,
+    Retries,
     Waits,
     TakesLock,
     Works,
@@ -86,7 +86,12 @@ impl Move {
             Move::Run { replica, ref activities, ref until, .. } => {
                 let start = activities.iter().filter_map(|activity| match activity {
                     Activity::Resumes => Some(Action::Resume(name(replica))),
-                    Activity::GetsSlot | Activity::GetsSlotAgain => Some(fire(replica, !is_first)),
+                    Activity::GetsSlot => Some(fire(replica, !is_first)),
+                    Activity::Retries => Some(Action::Advance(Advance {
+                        replica: name(replica),
+                        until: None,
+                        limit_ms: ADVANCE_LIMIT_MS,
+                    })),
                     _ => None,
                 });
                 start.chain([advance(replica, until.clone())]).collect()
@@ -131,7 +136,7 @@ impl Move {
             Move::RestartRedis => "Redis restarts and loses its keys.".to_owned(),
             Move::NextSlot(r) => {
                 let replica = NAMES[*r];
-                format!("{seconds} s later, {replica} gets the next slot. The first slot stays unpaid.")
+                format!("{seconds} s later, {replica} gets the next tick. The first tick stays unpaid.")
             }
         }
     }
@@ -144,14 +149,14 @@ fn ending(gate: &Gate, outcome: Option<Outcome>) -> String {
         Gate::Done => return "finishes".to_owned(),
         Gate::Enter => "start the work",
         Gate::Effect => "pay",
-        Gate::Leave => "leave its critical section",
+        Gate::Leave => "mark the tick as done",
         Gate::Send(command) => match command {
             Some(CommandName::Acquire) => "ask for the lock",
             Some(CommandName::Release) => "release the lock",
-            Some(CommandName::Publish) => "publish its epoch",
-            Some(CommandName::Complete) => "mark the slot as done",
+            Some(CommandName::Publish) => "publish its fencing token",
+            Some(CommandName::Complete) => "complete the tick in the store",
             Some(CommandName::Rescue) => "take over the expired claim",
-            Some(CommandName::Key) => "write the slot's idempotency key",
+            Some(CommandName::Key) => "mark the tick as sending",
             Some(CommandName::Expire) => "set the expiry of its lock",
             Some(CommandName::Confirm) => "confirm its lock",
             _ => "send its next command",
@@ -164,8 +169,8 @@ impl Activity {
     fn words(self) -> String {
         match self {
             Activity::Resumes => "wakes up",
-            Activity::GetsSlot => "gets the slot",
-            Activity::GetsSlotAgain => "gets the same slot again",
+            Activity::GetsSlot => "gets the tick",
+            Activity::Retries => "retries the tick",
             Activity::Waits => "waits",
             Activity::TakesLock => "takes the lock",
             Activity::Works => "does the work",
@@ -176,7 +181,10 @@ impl Activity {
             Activity::PaysInTransaction => "pays in its open transaction",
             Activity::Commits => "commits",
             Activity::CannotPay => "cannot pay (its connection is closed)",
-            Activity::IsRejected(guard) => return format!("has its payment rejected by the guard {guard}"),
+            Activity::IsRejected(Guard::UniqueSlot) => "has its repeat ignored by the bank",
+            Activity::IsRejected(Guard::MaxSeen | Guard::CurrentEpoch) => {
+                "has its payment refused for its fencing token"
+            }
         }
         .to_owned()
     }

@@ -28,7 +28,12 @@ pub(super) struct State<S: Strategy> {
     pub world: World<S>,
     pub paused: [bool; 2],
     pub has_paused: bool,
-    pub has_fired_again: bool,
+    /// The replica that has retried the slot.
+    pub retrier: Option<usize>,
+    pub is_marked_done: bool,
+    /// The replica that has paid, and stands at the gate `leave` without having set the mark. The model has no such gate,
+    /// so the only move from here is that replica's crash.
+    pub before_mark: Option<usize>,
     /// The number of the most recently fired slot.
     pub slot: i64,
     pub payments: u32,
@@ -47,7 +52,9 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
             world: rules.first_world(),
             paused: [false; 2],
             has_paused: false,
-            has_fired_again: false,
+            retrier: None,
+            is_marked_done: false,
+            before_mark: None,
             slot: 0,
             payments: 0,
             highest_epoch: None,
@@ -66,6 +73,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
         let replica = &mut self.world.replicas[r];
         let token = Token(format!("token {}{} of {}", self.slot, if replica.fired { "b" } else { "a" }, NAMES[r]));
         (replica.fired, replica.outcome) = (true, None);
+        replica.plans_retry = false;
         let slot = slot(self.slot);
         let lock = S::info().scope.lock_of(&slot);
         rules.feed(&mut self.world, r, Input::Due { attempt: rules.attempt(r), slot, lock, token, jitter: 0 });
@@ -168,6 +176,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
                 (EffectAnswer::Accepted, if self.payments > 1 { Activity::PaysAgain } else { Activity::Pays })
             }
         };
+        self.is_marked_done |= answer.is_ignored_repeat();
         self.activities.push(activity);
         self.world.replicas[r].position = Position::Nowhere;
         rules.feed(&mut self.world, r, Input::EffectSent { attempt: rules.attempt(r) });
@@ -176,6 +185,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
 
     fn count_payment(&mut self, epoch: Option<u64>) {
         self.payments += 1;
+        self.is_marked_done = true;
         self.highest_epoch = self.highest_epoch.max(epoch);
     }
 

@@ -20,9 +20,9 @@ fn a_paused_holder_is_the_shortest_path_to_two_holders() {
     assert_eq!(
         counterexample(&setup("pg-lease", &[], Bank), Harm::TwoHolders).unwrap().moves,
         [
-            "A gets the slot, takes the lock, does the work and is about to pay.",
+            "A gets the tick, takes the lock, does the work and is about to pay.",
             "A is paused for 3 s, longer than the lease.",
-            "B gets the slot, takes the lock, does the work, pays and finishes.",
+            "B gets the tick, takes the lock, does the work, pays and finishes.",
             "A wakes up, makes a second payment and finishes.",
         ]
     );
@@ -45,7 +45,7 @@ fn strategy_variant_guard_and_sink_decide_which_harm_is_possible() {
         (setup("pg-skip-locked", &[], Bank), [3, 4, 0]),
         (setup("pg-skip-locked", &[], Ledger), [0, 0, 0]),
         (setup("pg-skip-locked/reads-before-lock", &[], Ledger), [3, 0, 0]),
-        (setup("k8s-lease", &[], Bank), [4, 5, 3]),
+        (setup("k8s-lease", &[], Bank), [0, 0, 3]),
     ] {
         let moves = Harm::ALL
             .map(|harm| counterexample(&setup, harm).map(|counterexample| counterexample.moves).unwrap_or_default());
@@ -130,4 +130,22 @@ fn extreme_times_give_a_valid_scenario() {
             Scenario::parse(&text).expect(&text);
         }
     }
+}
+
+#[test]
+fn a_retry_saves_the_tick_of_a_dead_holder_unless_its_claim_is_in_doubt() {
+    let retrying = |strategy| Setup { retry: true, ..setup(strategy, &[], Bank) };
+    let lost = |setup: &Setup| counterexample(setup, Harm::Lost).map(|found| found.moves).unwrap_or_default();
+    assert_eq!(lost(&setup("pg-lease", &[], Bank)).len(), 3);
+    assert_eq!(lost(&retrying("pg-lease")), [""; 0]);
+    assert!(lost(&retrying("pg-claim")).concat().contains("B retries the tick"));
+}
+
+#[test]
+fn a_retry_repeats_a_payment_only_if_the_tick_was_not_marked() {
+    let leader = Setup { retry: true, ..setup("k8s-lease", &[], Bank) };
+    let found = counterexample(&leader, Harm::Double).unwrap();
+    let retry = found.moves.iter().position(|text| text.contains("retries")).unwrap();
+    assert!(!found.moves[..retry].concat().contains("pays and finishes"), "{:#?}", found.moves);
+    assert!(Scenario::parse(&found.scenario.to_toml()).unwrap().setup.retry);
 }
