@@ -18,11 +18,14 @@ use super::App;
 use super::learner::Learner;
 use super::problem::ApiError;
 use super::rate::rate_limited;
-use crate::live::{DecisionSummary, LiveSession, OpenError};
+use crate::live::{DecisionSummary, LiveSession, OpenError, Start};
 
 /// The rate limit for the actions of one learner.
 const PER_SECOND: u64 = 20;
 const BURST: u32 = 60;
+/// The rate limit for new runs. Each of them starts stores and replicas.
+const START_BURST: u32 = 20;
+const START_INTERVAL_MS: u64 = 500;
 
 /// The longest timeout (`limit_ms`) that an action may ask for. The action must end before the HTTP request times out.
 const MAX_LIMIT_MS: u64 = 25_000;
@@ -33,7 +36,18 @@ pub fn router() -> Router<App> {
         .route("/api/runs/{id}/back", post(back))
         .route("/api/runs/{id}/pause-holder", post(pause_holder))
         .route("/api/runs/{id}/fire-again", post(fire_again));
-    rate_limited(routes, BURST, 1000 / PER_SECOND)
+    let starts = Router::new().route("/api/lab/start", post(start));
+    rate_limited(routes, BURST, 1000 / PER_SECOND).merge(rate_limited(starts, START_BURST, START_INTERVAL_MS))
+}
+
+/// Starts the learner's lab again, and responds with the id of the new run.
+async fn start(
+    State(app): State<App>,
+    learner: Learner,
+    Json(start): Json<Start>,
+) -> Result<(StatusCode, Json<Value>), ApiError> {
+    let live = app.sessions.start(&learner.0, start).await?;
+    Ok((StatusCode::CREATED, Json(json!({ "run": live.id() }))))
 }
 
 /// Runs one action in a live session. Responds after the action completes, with its step number in the scenario.
@@ -61,7 +75,8 @@ pub(super) fn owned(app: &App, id: &str, learner: &Learner) -> Result<Arc<LiveSe
 #[derive(Deserialize)]
 struct PauseHolder {
     schedule: String,
-    seconds: u64,
+    /// `None`: until the learner resumes it.
+    seconds: Option<u64>,
 }
 
 /// Pauses the current lock holder, and responds with that replica's name.
@@ -93,7 +108,7 @@ async fn fire_again(
 }
 
 /// Undoes the learner's last decision in a step-by-step session, and waits until the previous state is restored. The
-/// response has the undone decision, the number of remaining decisions, and the elapsed time.
+/// response has the undone decision, the number of remaining decisions, the elapsed time, and the last event.
 async fn back(
     State(app): State<App>,
     Path(id): Path<String>,
@@ -101,11 +116,15 @@ async fn back(
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
     let live = owned(&app, &id, &learner)?;
     let began = Instant::now();
+    let log = live.log();
     let undoing = tokio::spawn(async move { live.undo().await });
     let DecisionSummary { count: left, taken_back, .. } = undoing.await.map_err(ApiError::lab)??;
     let took_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
     tracing::debug!(took_ms, left, "a decision was undone");
-    Ok((StatusCode::ACCEPTED, Json(json!({ "taken_back": taken_back, "left": left, "took_ms": took_ms }))))
+    Ok((
+        StatusCode::ACCEPTED,
+        Json(json!({ "taken_back": taken_back, "left": left, "took_ms": took_ms, "seq": log.newest() })),
+    ))
 }
 
 /// Why an action is not allowed in a live session, or `None` if it is allowed.
@@ -121,7 +140,7 @@ pub(super) fn only_in_files(action: &Action) -> Option<&'static str> {
         Action::Role(_) => {
             Some("`role` is only allowed in scenario files. In a live session, select a replica by its name instead.")
         }
-        Action::Call(_) => Some("`call` is only allowed in scenario files. In a live session, fire a slot instead."),
+        Action::Call(_) => Some("`call` is only allowed in scenario files. In a live session, fire a tick instead."),
         Action::Wait(_) => {
             Some("`wait` is only allowed in scenario files. A live session records the time between actions by itself.")
         }
@@ -148,6 +167,7 @@ impl From<OpenError> for ApiError {
     fn from(error: OpenError) -> Self {
         match error {
             OpenError::Full(_) | OpenError::InLine { .. } => ApiError::Full(error.to_string()),
+            OpenError::Bad(why) => ApiError::Bad(why),
             OpenError::Lab(_) => ApiError::lab(error),
         }
     }

@@ -6,6 +6,7 @@ mod limits;
 mod queue;
 mod session;
 mod shortcuts;
+mod start;
 mod watchdog;
 
 use std::collections::BTreeMap;
@@ -18,7 +19,9 @@ use locks::setup::Setup;
 
 pub use self::limits::Limits;
 use self::queue::WaitingQueue;
+use self::session::Purpose;
 pub use self::session::{DecisionSummary, LiveSession, REPORT_DELAY, Script, WatchGuard};
+pub use self::start::{Start, Ticks};
 use crate::control::archive::RunArchive;
 use engine::lab::Lab;
 use engine::run::error::ActError;
@@ -33,6 +36,9 @@ pub enum OpenError {
     /// The lesson's line is full, or the shared Postgres has too few free connections.
     #[error("{0}")]
     Full(String),
+    /// The learner asked for something impossible.
+    #[error("{0}")]
+    Bad(String),
     #[error("the lab could not be opened: {0}")]
     Lab(String),
 }
@@ -133,7 +139,7 @@ impl Sessions {
             if replaces {
                 sessions.0.suspended().remove(owner);
             }
-            sessions.begin(owner, None, setup).await
+            sessions.begin(owner, Purpose::Lab { chosen: Box::new(setup.clone()), incident: None }, setup).await
         })
         .await
     }
@@ -170,16 +176,11 @@ impl Sessions {
         called: SessionLabel,
         setup: Setup,
     ) -> Result<Arc<LiveSession>, OpenError> {
-        self.begin(owner, Some(called), setup).await
+        self.begin(owner, Purpose::Page(called), setup).await
     }
 
-    async fn begin(
-        &self,
-        owner: &str,
-        called: Option<SessionLabel>,
-        setup: Setup,
-    ) -> Result<Arc<LiveSession>, OpenError> {
-        let opened = LiveSession::open(&self.0, owner, called, setup).await;
+    async fn begin(&self, owner: &str, purpose: Purpose, setup: Setup) -> Result<Arc<LiveSession>, OpenError> {
+        let opened = LiveSession::open(&self.0, owner, purpose, setup).await;
         let live = opened.map_err(|error| match error {
             ActError::NoConnections(why) => OpenError::Full(why),
             error => OpenError::Lab(error.to_string()),

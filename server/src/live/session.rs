@@ -17,6 +17,7 @@ use engine::run::undo::StepRunner;
 use engine::run::{actions, script};
 use locks::action::Action;
 use locks::event::{EndReason, Kind};
+use locks::incident::Incident;
 use locks::setup::{Gated, Setup, SetupChange};
 use scenario::Scenario;
 use tokio::time::{Instant, sleep, timeout};
@@ -34,11 +35,24 @@ const SETTLE_LIMIT: Duration = Duration::from_millis(500);
 /// How long an event from a replica, a store or the simulated bank may take to reach the event log.
 pub const REPORT_DELAY: Duration = Duration::from_millis(150);
 
+/// What a session is opened for.
+pub(super) enum Purpose {
+    /// The lab page. The run's set-up may differ from the `chosen` one, as far as the lock or the incident needs it.
+    Lab {
+        chosen: Box<Setup>,
+        incident: Option<Incident>,
+    },
+    Page(SessionLabel),
+}
+
 /// A run that a learner controls in the browser.
 pub struct LiveSession {
     owner: String,
     tag: Option<String>,
     pub(super) env: Environment,
+    /// The set-up that the learner chose, and the one with which the run began.
+    chosen: Setup,
+    first_setup: Setup,
     /// The learner's past actions. This mutex is held during each action, so actions run one at a time.
     history: tokio::sync::Mutex<History>,
     /// A summary of `history` that can be read while a running action holds the `history` mutex.
@@ -72,6 +86,7 @@ struct History {
     last_action_at: Instant,
     /// The number of undos so far. `play` and `play_moves` stop when this number changes.
     undo_count: u32,
+    is_worth_storing: bool,
 }
 
 /// What the page shows about the learner's actions so far.
@@ -87,7 +102,7 @@ pub struct DecisionSummary {
 
 impl DecisionSummary {
     fn of(decisions: &Decisions, taken_back: Option<String>) -> DecisionSummary {
-        DecisionSummary { address: decisions.address(), count: decisions.made.len(), taken_back }
+        DecisionSummary { address: decisions.address(), count: decisions.undoable(), taken_back }
     }
 }
 
@@ -95,25 +110,45 @@ impl LiveSession {
     pub(super) async fn open(
         shared: &Arc<Shared>,
         owner: &str,
-        called: Option<SessionLabel>,
+        purpose: Purpose,
         setup: Setup,
     ) -> Result<Arc<LiveSession>, ActError> {
         let empty = Scenario { setup: Setup { cron: false, ..setup.clone() }, ..script::of_log(&[]) };
         let script = script_hash(&empty);
-        let (id, tag, title) = match called {
-            Some(SessionLabel { id, tag, title }) => (id, Some(tag), title),
-            None => (new_run_id(), None, empty.title),
+        let first_setup = setup.clone();
+        let mut plan = Plan {
+            id: new_run_id(),
+            name: empty.name,
+            title: empty.title,
+            tag: None,
+            script,
+            setup,
+            pairs: BTreeSet::new(),
+            live: true,
         };
-        let plan =
-            Plan { id, name: empty.name, title, tag: tag.clone(), script, setup, pairs: BTreeSet::new(), live: true };
+        let chosen = match purpose {
+            Purpose::Lab { chosen, incident: None } => *chosen,
+            Purpose::Lab { chosen, incident: Some(incident) } => {
+                plan = Plan { name: incident.name().to_owned(), title: incident.title().to_owned(), ..plan };
+                *chosen
+            }
+            Purpose::Page(SessionLabel { id, tag, title }) => {
+                plan = Plan { id, tag: Some(tag), title, ..plan };
+                first_setup.clone()
+            }
+        };
+        let tag = plan.tag.clone();
         let decisions = Decisions::new(plan.setup.clone());
         let env = Environment::open(&shared.lab, plan).await?;
         let summary = Mutex::new(DecisionSummary::of(&decisions, None));
-        let history = History { step: 0, decisions, last_action_at: Instant::now(), undo_count: 0 };
+        let history =
+            History { step: 0, decisions, last_action_at: Instant::now(), undo_count: 0, is_worth_storing: true };
         let live = LiveSession {
             owner: owner.to_owned(),
             tag,
             env,
+            chosen,
+            first_setup,
             history: tokio::sync::Mutex::new(history),
             summary,
             script: Mutex::default(),
@@ -150,6 +185,52 @@ impl LiveSession {
 
     pub fn setup(&self) -> Setup {
         self.env.state().setup.clone()
+    }
+
+    /// The set-up that the learner chose, with what they have changed during the run.
+    pub(super) fn chosen_setup(&self) -> Setup {
+        let now = self.setup();
+        let mut chosen = self.chosen.clone();
+        chosen.apply(&self.first_setup.change_to(&now));
+        if now.replicas != self.first_setup.replicas && !now.replicas.is_empty() {
+            chosen.replicas = now.replicas;
+        }
+        if now.schedules != self.first_setup.schedules {
+            chosen.schedules = now.schedules;
+        }
+        chosen
+    }
+
+    /// Executes the actions that set the scene. They cannot be undone.
+    pub(super) async fn open_with(&self, opening: Vec<Action>) -> Result<(), ActError> {
+        for action in opening {
+            self.act(action).await?;
+        }
+        let mut history = self.history.lock().await;
+        history.decisions.opening = history.decisions.made.len();
+        self.publish_summary(DecisionSummary::of(&history.decisions, None));
+        drop(history);
+        self.env.state_watch.until(SETTLE_LIMIT, |run| run.has_all_replies().then_some(())).await;
+        Ok(())
+    }
+
+    /// Plays a new session's script as the learner would, one move at a time, so that each can be undone. Stops if a
+    /// move fails, which is logged, or at the first undo.
+    pub(super) async fn play_singly(self: Arc<Self>, script: Vec<Action>) -> Result<(), ActError> {
+        for action in script {
+            let Action::Step { replica, until } = action else {
+                self.act_in_script(action, Some(0)).await?;
+                continue;
+            };
+            // If the replica cannot move, the step is tried all the same, so that the log says why.
+            while actions::has_move(&self.env, &replica, until).await.unwrap_or(true) {
+                self.act_in_script(Action::Step { replica: replica.clone(), until: None }, Some(0)).await?;
+                if until.is_none() {
+                    break;
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Waits for all earlier actions to end, then executes `action`. Returns the step number under which it is logged.
@@ -252,9 +333,9 @@ impl LiveSession {
             return Err(ActError::Ended);
         }
         if self.setup().gated == Gated::No {
-            return Err(ActError::BadValue("moves can only be undone in step-by-step mode".to_owned()));
+            return Err(ActError::BadValue("on timers there are no moves to undo; choose By hand first".to_owned()));
         }
-        if history.decisions.made.is_empty() {
+        if history.decisions.undoable() == 0 {
             return Err(ActError::NothingToTakeBack);
         }
         history.undo_count += 1;
@@ -322,17 +403,27 @@ impl LiveSession {
     /// The set-up of a script is not worth keeping.
     pub async fn suspend(&self) {
         if let Some(shared) = self.shared.upgrade().filter(|_| self.tag.is_none() && self.script().is_none()) {
-            let setup = self.setup();
+            let setup = self.chosen_setup();
             let previous = (self.id(), Setup { cron: setup.gated == Gated::No, ..setup });
             shared.suspended().insert(self.owner.clone(), previous);
         }
         self.close().await;
     }
 
+    /// Suspends the session for a new start. A run in which nothing but the opening has happened is not stored.
+    pub(super) async fn make_way(&self) {
+        self.ending.cancel();
+        let mut history = self.history.lock().await;
+        let opening = history.decisions.opening;
+        history.is_worth_storing = opening == 0 || history.step as usize > opening;
+        drop(history);
+        self.suspend().await;
+    }
+
     pub(super) async fn end(&self, why: EndReason) {
         self.ending.cancel();
         // Wait for the cancelled action to release the `history` mutex.
-        let _guard = self.history.lock().await;
+        let history = self.history.lock().await;
         if self.log().is_ended() {
             return;
         }
@@ -340,7 +431,11 @@ impl LiveSession {
         self.env.end(why).await;
         let Some(shared) = self.shared.upgrade() else { return };
         let journal = self.journal().take();
-        shared.store(&self.owner, &self.log(), journal).await;
+        if history.is_worth_storing {
+            shared.store(&self.owner, &self.log(), journal).await;
+        } else if let Some(journal) = journal {
+            journal.discard();
+        }
         shared.open().retain(|live| !std::ptr::eq(&**live, self));
     }
 

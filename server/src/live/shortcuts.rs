@@ -16,6 +16,7 @@ use locks::setup::Gated;
 use super::LiveSession;
 
 const MAX_PAUSE_S: u64 = 600;
+const MAX_AWAITED_PERIOD_S: u64 = 10;
 /// How long to wait for a replica to enter or leave its critical section.
 const HOLDER_LIMIT: Duration = Duration::from_secs(3);
 /// The minimum remaining work time of a holder that is to be paused. With less, it could finish before the pause takes
@@ -26,14 +27,16 @@ const MAX_TRIES: usize = 2;
 impl LiveSession {
     /// Pauses a replica while it runs a job of `schedule`, and returns the replica's name. Fires the schedule first if
     /// no replica is running such a job. The replica resumes after `seconds`.
-    pub async fn pause_holder(self: Arc<Self>, schedule: &str, seconds: u64) -> Result<String, ActError> {
-        if !(1..=MAX_PAUSE_S).contains(&seconds) {
+    ///
+    /// Without `seconds`, it stays paused, and a timer that is about to fire the schedule is given the time to.
+    pub async fn pause_holder(self: Arc<Self>, schedule: &str, seconds: Option<u64>) -> Result<String, ActError> {
+        if seconds.is_some_and(|seconds| !(1..=MAX_PAUSE_S).contains(&seconds)) {
             return Err(ActError::BadValue(format!("a pause must last 1 to {MAX_PAUSE_S} seconds")));
         }
         let setup = self.setup();
         if setup.gated != Gated::No {
             return Err(ActError::BadValue(
-                "this shortcut is unavailable in step-by-step mode; pause a replica from its menu".to_owned(),
+                "this works only on timers; by hand, pause the holder on its card".to_owned(),
             ));
         }
         let own_work_ms = setup.schedules.iter().find(|one| one.name == schedule).and_then(|one| one.work_ms);
@@ -41,13 +44,19 @@ impl LiveSession {
             let why = "the job is too short to be paused midway; set Work to 100 ms or more";
             return Err(ActError::BadValue(why.to_owned()));
         }
-        let name = self.find_holder(schedule).await?;
+        let follows_timer = setup.cron
+            && setup.catalog().iter().any(|one| one.name == schedule && one.follows_every_s() && !one.paused);
+        let awaits_timer = seconds.is_none() && follows_timer && setup.every_s <= MAX_AWAITED_PERIOD_S;
+        let patience = Duration::from_secs(if awaits_timer { setup.every_s + 1 } else { 0 });
+        let name = self.find_holder(schedule, patience).await?;
         self.act(Action::Pause(vec![name.clone()])).await?;
-        tokio::spawn(self.resume_after(name.clone(), Duration::from_secs(seconds)));
+        if let Some(seconds) = seconds {
+            tokio::spawn(self.resume_after(name.clone(), Duration::from_secs(seconds)));
+        }
         Ok(name)
     }
 
-    async fn find_holder(&self, schedule: &str) -> Result<String, ActError> {
+    async fn find_holder(&self, schedule: &str, patience: Duration) -> Result<String, ActError> {
         let holder = |run: &RunState| {
             let enough_us = Some(now_us() + MIN_WORK_LEFT_US);
             let found = running_attempts(run).find(|(_, attempt)| {
@@ -55,6 +64,9 @@ impl LiveSession {
             });
             found.map(|(id, _)| id.replica.clone())
         };
+        if let Some(name) = self.env.state_watch.until(patience, holder).await {
+            return Ok(name);
+        }
         // Retry, because the replicas skip a fired slot if the previous holder has not released the lock yet.
         for _ in 0..MAX_TRIES {
             if self.env.state_watch.look(holder).is_none() {
@@ -123,7 +135,7 @@ impl LiveSession {
         to.retain(|name| self.env.check_runs(name).is_ok());
         if to.is_empty() {
             return Err(ActError::BadValue(
-                "no replica is running; first continue a paused replica or start a killed one".to_owned(),
+                "no replica is running; first resume a paused replica or start a crashed one".to_owned(),
             ));
         }
         self.act(Action::Fire(Fire { schedule: schedule.to_owned(), to: Some(to), again })).await

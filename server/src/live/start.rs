@@ -1,0 +1,138 @@
+//! Starts a learner's lab again: with a changed set-up, by hand or on timers, or to play an incident. Each start is a
+//! new run. It begins from the learner's latest choice, so no click acts on a set-up that an earlier one has replaced.
+
+use std::sync::Arc;
+
+use engine::run::actions::check_change;
+use locks::action::{Action, Fire};
+use locks::incident::Incident;
+use locks::setup::{Gated, Setup, SetupChange};
+use serde::Deserialize;
+
+use super::session::Purpose;
+use super::{LiveSession, OpenError, Reservation, Sessions, run_detached};
+
+/// An own lock's lease passes in real time, so an incident shortens it to this.
+const OWN_LEASE_MS: u64 = 5000;
+
+/// What differs from the learner's latest choice.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Start {
+    pub set: SetupChange,
+    pub replicas: Option<usize>,
+    pub ticks: Option<Ticks>,
+    pub incident: Option<Incident>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Ticks {
+    ByHand,
+    OnTimers,
+}
+
+impl Start {
+    fn applied_to(&self, mut setup: Setup) -> Result<Setup, OpenError> {
+        setup.apply(&self.set);
+        // A minimum that the new lock or lease cannot keep must not stand in the way of choosing them.
+        if self.set.lock_at_least_ms.is_none() && setup.check_minimum().is_err() {
+            setup.lock_at_least_ms = 0;
+        }
+        if let Some(count) = self.replicas {
+            let most = Setup::MAX_LIVE_REPLICAS;
+            if !(1..=most).contains(&count) {
+                return Err(OpenError::Bad(format!("A lab has 1 to {most} replicas, not {count}.")));
+            }
+            setup.replicas = ('A'..).take(count).map(String::from).collect();
+            setup.replica.retain(|name, _| setup.replicas.contains(name));
+        }
+        match self.incident.map(|_| Ticks::ByHand).or(self.ticks) {
+            Some(Ticks::ByHand) => setup.gated = Gated::Yes(Vec::new()),
+            Some(Ticks::OnTimers) => setup.gated = Gated::No,
+            None => {}
+        }
+        setup.cron = setup.gated == Gated::No;
+        check_change(&self.set, &setup).map_err(|error| OpenError::Bad(error.to_string()))?;
+        Ok(setup)
+    }
+
+    /// The set-up of the new run, and the moves that it makes by itself.
+    fn script(&self, chosen: &Setup) -> Result<(Setup, Vec<Action>), OpenError> {
+        let mut setup = Setup { retry: chosen.retry || chosen.retries_by_itself(), ..chosen.clone() };
+        let Some(incident) = self.incident else {
+            let first = setup.catalog().into_iter().next().filter(|_| !setup.cron);
+            let fire = first.map(|schedule| Action::Fire(Fire { schedule: schedule.name, to: None, again: false }));
+            return Ok((setup, fire.into_iter().collect()));
+        };
+        if setup.strategy.own().is_some() {
+            setup.lease_ms = setup.lease_ms.min(OWN_LEASE_MS);
+        }
+        let scenario = scenario::incident::script(incident, &setup).ok_or_else(|| {
+            OpenError::Bad(format!("“{}” needs a lock in Postgres or Redis. Choose one first.", incident.title()))
+        })?;
+        Ok((scenario.setup, scenario.steps.into_iter().map(|step| step.action).collect()))
+    }
+}
+
+impl Sessions {
+    /// The learner's lab session. If there is none, opens one as they left it, or else by hand with the tick due.
+    pub async fn open_by_hand(&self, owner: &str) -> Result<Arc<LiveSession>, OpenError> {
+        if let Some(live) = self.find(owner) {
+            live.note_activity();
+            return Ok(live);
+        }
+        self.start_in_turn(owner, None).await
+    }
+
+    /// Replaces the learner's lab session. If the request is refused, the old session goes on.
+    pub async fn start(&self, owner: &str, start: Start) -> Result<Arc<LiveSession>, OpenError> {
+        self.start_in_turn(owner, Some(start)).await
+    }
+
+    async fn start_in_turn(&self, owner: &str, start: Option<Start>) -> Result<Arc<LiveSession>, OpenError> {
+        let reservation = self.reserve(owner)?;
+        run_detached(async move {
+            let Reservation { sessions, owner } = &reservation;
+            let _guard = sessions.0.opening.lock().await;
+            match (start, sessions.find(owner)) {
+                (None, Some(live)) => Ok(live),
+                (None, None) => sessions.start_now(owner, &Start::default()).await,
+                (Some(start), _) => {
+                    let live = sessions.start_now(owner, &start).await?;
+                    sessions.0.suspended().remove(owner);
+                    Ok(live)
+                }
+            }
+        })
+        .await
+    }
+
+    async fn start_now(&self, owner: &str, start: &Start) -> Result<Arc<LiveSession>, OpenError> {
+        let chosen = start.applied_to(self.latest_choice(owner))?;
+        let (setup, mut opening) = start.script(&chosen)?;
+        let tick_is_due = opening.iter().position(|action| matches!(action, Action::Fire(_))).map_or(0, |at| at + 1);
+        let moves = opening.split_off(tick_is_due);
+        if let Some(old) = self.find(owner) {
+            // If the new lab cannot be opened, the next one continues from the old set-up.
+            old.make_way().await;
+        }
+        let live =
+            self.begin(owner, Purpose::Lab { chosen: Box::new(chosen), incident: start.incident }, setup).await?;
+        live.open_with(opening).await.map_err(|error| OpenError::Bad(error.to_string()))?;
+        tokio::spawn(live.clone().play_singly(moves));
+        Ok(live)
+    }
+
+    fn latest_choice(&self, owner: &str) -> Setup {
+        let suspended = || self.0.suspended().get(owner).map(|(_, setup)| setup.clone());
+        let latest = self.find(owner).map(|live| live.chosen_setup()).or_else(suspended);
+        let mut setup = latest.unwrap_or_else(|| match self.initial_setup().schedules {
+            schedules if schedules.is_empty() => Setup::by_hand(),
+            schedules => Setup { schedules, ..Setup::by_hand() },
+        });
+        let own_locks = engine::own::all(&self.0.lab);
+        setup.own_locks = own_locks.iter().map(|lock| (lock.name.clone(), lock.profile.clone())).collect();
+        setup
+    }
+}
