@@ -2,15 +2,19 @@
 
 use std::path::Path;
 use std::process::Command;
+use std::sync::Arc;
 
 use crate::common;
+use app::lesson::pages::{Lesson, systems};
 use engine::matrix::cell::Cell;
 use engine::matrix::faults;
+use engine::run::export::Export;
 use locks::guard::Guard;
+use locks::incident::Incident;
 use locks::strategy;
 use serde_json::{Value, json};
 use server::control::Control;
-use server::control::matrix::MeasuredRow;
+use server::control::matrix::{CellKey, MeasuredRow};
 use server::matrix::outdated::is_current;
 
 fn matrix(data: &Path, options: &str) -> Command {
@@ -36,18 +40,81 @@ fn measure(options: &str, count: usize) -> Vec<Value> {
     assert_eq!(output.status.code(), Some(if open.is_empty() { 0 } else { common::INCONCLUSIVE }), "{errors}");
     for cell in open {
         let [fault, strategy, guard] = ["fault", "strategy", "guard"].map(|key| cell[key].as_str().unwrap());
-        let options = format!("--json --faults {fault} --strategies {strategy} --guards {guard}");
+        let retry = if cell["retry"] == true { " --retry" } else { "" };
+        let options = format!("--json --faults {fault} --strategies {strategy} --guards {guard}{retry}");
         let text = common::output_with_status(&mut matrix(data.path(), &options), 0);
         // The lab's log may follow the line with the report.
         *cell = serde_json::from_str::<Value>(text.lines().next().unwrap()).unwrap()["cells"][0].take();
     }
+    check_claims(&cells);
+    check_films(&data.path().join("matrix"));
     cells
+}
+
+/// Compares the film of each recorded run with the judge.
+fn check_films(folder: &Path) {
+    let mut problems = Vec::new();
+    for file in std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
+        let events = Export::read(&std::fs::read(&file).unwrap()).unwrap().events;
+        let log: Vec<_> = events.into_iter().map(Arc::unwrap_or_clone).collect();
+        problems.extend(common::film::check(&log).err().map(|why| format!("{}: {why}", file.display())));
+    }
+    assert!(problems.is_empty(), "{problems:#?}");
+}
+
+/// Compares the cells with what the lesson and the page of real systems say about them.
+fn check_claims(cells: &[Value]) {
+    let of_lesson = Lesson::get().unwrap().steps.values().flat_map(|text| text.claims.clone());
+    for claim in of_lesson.chain(systems::text().1) {
+        let name = json!([claim.fault, claim.strategy, claim.guard.as_deref().unwrap_or("none")]);
+        let is_meant =
+            |cell: &&Value| json!([cell["fault"], cell["strategy"], cell["guard"]]) == name && cell["retry"] != false;
+        for cell in cells.iter().filter(is_meant).filter(|cell| !cell["outcome"].is_null()) {
+            assert_eq!(cell["outcome"], claim.outcome.name(), "{claim:?}");
+        }
+    }
 }
 
 #[test]
 #[ignore = "scripts/test --all"]
 fn every_cell_has_the_expected_result() {
-    measure("--guards all", faults::ALL.len() * strategy::ALL.len() * (1 + Guard::ALL.len()));
+    measure("--guards all", (faults::ALL.len() - Incident::ALL.len()) * strategy::ALL.len() * (1 + Guard::ALL.len()));
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn every_cell_of_an_incident_has_the_expected_outcome() {
+    for options in ["--guards all --faults everyday", "--guards all --retry"] {
+        measure(options, Incident::ALL.len() * strategy::ALL.len() * (1 + Guard::ALL.len()));
+    }
+}
+
+#[test]
+fn retry_changes_the_outcome_of_an_incident_and_of_no_other_fault() {
+    let options = "--strategies pg-lease --faults crash-before-paying,two-at-once,failover";
+    for (flag, outcome) in [("", "never"), (" --retry", "late")] {
+        let cells = measure(&format!("{options}{flag}"), 3);
+        let fields: Value = cells.iter().map(|cell| json!([cell["retry"], cell["outcome"], cell["notes"]])).collect();
+        assert_eq!(fields, json!([[!flag.is_empty(), outcome, []], [null, "once", []], [null, null, []]]));
+    }
+    for (options, remedy) in
+        [("--retry --faults failover", "--faults everyday"), ("--retry --renew", "pause-past-lease")]
+    {
+        let text = common::output_with_status(&mut matrix(common::data_dir().path(), options), 2);
+        assert!(text.contains(remedy), "{text}");
+    }
+}
+
+#[test]
+fn failed_requirement_names_the_outcome_or_the_note() {
+    let data = common::data_dir();
+    let junit = data.path().join("report.xml");
+    let mut command = matrix(data.path(), "--strategies none --require late-timer,crash-before-paying --junit");
+    let report = common::output_with_status(command.arg(&junit), 1);
+    for text in [report, std::fs::read_to_string(junit).unwrap()] {
+        assert!(text.contains("required, but paid twice") && !text.contains("covered"), "{text}");
+        assert!(text.contains("required, but paid once (both ran); it fails by “both ran”"), "{text}");
+    }
 }
 
 /// One row with and without a guard, and the column of one strategy.
@@ -55,7 +122,7 @@ fn every_cell_has_the_expected_result() {
 fn sample_of_cells_has_the_expected_results() {
     measure("--faults pause-past-lease --guards none,current-epoch", 2 * strategy::ALL.len());
     let light: Vec<&str> = faults::ALL.iter().filter(|fault| !fault.heavy).map(|fault| fault.name).collect();
-    measure(&format!("--strategies pg-lease --faults {}", light.join(",")), light.len());
+    measure(&format!("--strategies pg-lease --retry --faults {}", light.join(",")), light.len());
 }
 
 /// With `pg-row-lock`, a paused holder keeps its lock for only three lease durations. Then Postgres ends the idle
@@ -75,6 +142,8 @@ async fn stored_result_counts_as_covered_only_with_the_current_script_and_withou
     let fault = faults::find("pause-past-lease").unwrap();
     let cell = Cell::new(fault, "pg-lease".into(), Some(Guard::CurrentEpoch));
     let today = cell.trial().unwrap().unwrap().hash();
+    let key =
+        CellKey { script: fault.name.to_owned(), strategy: "pg-lease".to_owned(), guard: cell.guard, retry: false };
     let limited = json!({ "limit": { "up-to-leases": 3 } });
     for (hash, figures, covered) in [
         (Some(today.clone()), json!({}), true),
@@ -83,16 +152,13 @@ async fn stored_result_counts_as_covered_only_with_the_current_script_and_withou
         (Some(today), limited, false),
     ] {
         let row = MeasuredRow {
-            script: fault.name.to_owned(),
-            strategy: "pg-lease".to_owned(),
-            guard: "current-epoch".to_owned(),
             coverage: "covered".to_owned(),
             why: None,
             figures: Some(figures),
             run: None,
             script_hash: hash,
         };
-        control.save_measured("somebody", &row).await.unwrap();
+        control.save_measured("somebody", &key, &row).await.unwrap();
         let cells = control.lesson_cells("somebody", is_current).await.unwrap();
         assert_eq!(cells[0].covered, Some(covered), "{row:?}");
     }
@@ -111,7 +177,7 @@ fn report_ends_with_the_number_of_expected_results() {
 fn report_counts_the_results_if_none_is_expected() {
     let options = "--strategies pg-lease/replica-clock --faults two-at-once,node-memory-loss";
     let report = common::output_with_status(matrix(common::data_dir().path(), options).env("AEGIS_LOG", "off"), 0);
-    let end = "1 covered, 0 not covered, 0 inconclusive, 1 n/a. None was compared with an expected result.\n";
+    let end = "1 paid once, 1 n/a. None was compared with an expected result.\n";
     assert!(report.ends_with(end), "{report}");
 }
 

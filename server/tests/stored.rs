@@ -136,7 +136,8 @@ async fn data_of_the_second_release_is_complete() {
         check_runs(learner, &control, &own).await;
     }
     let cells = json(&learners[3].page("/api/matrix"))["cells"].take();
-    assert_eq!(cells.as_array().unwrap().iter().filter(|cell| !cell["measured"].is_null()).count(), 12);
+    // Twelve cells were run in the matrix, and three in the lesson.
+    assert_eq!(cells.as_array().unwrap().iter().filter(|cell| !cell["outcome"].is_null()).count(), 15);
     assert!(learners[4].page("/homework").contains(&format!("3 of {} passed", course::homework::EXERCISES.len())));
     check_export(&learners[2], "c33093cc49a162be590b69359d937816", "stored-v2/run.json.gz");
     drop(served);
@@ -165,7 +166,8 @@ async fn data_of_the_third_release_is_complete() {
     let views = ["none", "unique-slot"].map(|guard| json(&learner.page(&format!("/api/matrix?guard={guard}"))));
     let cells = || views.iter().flat_map(|view| view["cells"].as_array().unwrap());
     let count = |field: &str| cells().filter(|cell| !cell[field].is_null()).count();
-    assert_eq!((count("predicted"), count("measured")), (10, 12));
+    assert_eq!((count("predicted"), count("measured"), count("outcome")), (10, 12, 12));
+    assert!(cells().all(|cell| cell["outdated"] == false), "a script of the matrix has changed");
 
     for kind in ["app", "lock", "cell"] {
         check_import(&other, &json(&stored(&format!("stored-v3/{kind}-run.json.gz"))));

@@ -1,52 +1,129 @@
-//! What a matrix cell shows, and how the learner's prediction compares with the measured result.
+//! What a matrix cell shows, and how the learner's guess compares with its result.
 
-use locks::matrix::{Coverage, Limit};
+use locks::matrix::{Coverage, Figures, Limit};
+use locks::outcome::{Summary, TickOutcome};
 use serde::{Deserialize, Serialize};
 
-use super::{Measured, PendingRun, Prediction, Row, ShownCell};
-use crate::ui::agreement::Agreement;
+use super::CellName;
 
-pub(super) const NOT_APPLICABLE: &str = "this fault does not apply to this strategy";
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ShownCell {
+    pub name: CellName,
+    pub obstacle: Option<Obstacle>,
+    pub guess: Option<Guess>,
+    /// The latest result.
+    pub measured: Option<Measured>,
+    pub pending_run: Option<PendingRun>,
+}
 
-/// The display state of a matrix cell.
+/// Why a fault cannot happen to a lock.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Obstacle {
+    NeedsStore,
+    NeedsLock,
+    OtherKindOfLock,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Guess {
+    Outcome(TickOutcome),
+    /// Whether the lock covers the fault. Earlier releases asked that, and the API still takes it.
+    Covered(bool),
+}
+
+/// The result of one fault under one lock.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Measured {
+    pub coverage: Coverage,
+    /// Why the result is inconclusive or not applicable. In the race of a run, also which replicas the faults hit.
+    pub why: Option<String>,
+    pub figures: Option<Figures>,
+    /// The id of the run that produced the result.
+    pub run: Option<String>,
+    /// Whether the script or the lock has changed since.
+    pub outdated: bool,
+}
+
+/// The state of an unfinished run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum PendingRun {
+    Waits,
+    Runs,
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CellState<'a> {
-    /// The fault cannot happen to the strategy.
-    NotApplicable,
-    /// There is neither a prediction nor a result.
-    Unpredicted,
-    /// The learner has made a prediction, but the cell has not been run yet.
-    Predicted(Prediction),
+    Impossible(Obstacle),
+    /// The cell has no result, and takes a guess.
+    Open,
     Pending(PendingRun),
     Measured(&'a Measured),
 }
 
-fn compare(predicted_covered: bool, measured: Coverage) -> Agreement {
-    match measured {
-        Coverage::Covered | Coverage::NotCovered => {
-            Agreement::between(predicted_covered, measured == Coverage::Covered)
+/// Counts the guesses that have a result.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Score {
+    pub checked: usize,
+    pub right: usize,
+}
+
+impl Guess {
+    /// Reads the last part of the form field `predict`.
+    pub fn named(name: &str) -> Option<Guess> {
+        match name {
+            "covered" => Some(Guess::Covered(true)),
+            "not-covered" => Some(Guess::Covered(false)),
+            _ => TickOutcome::OF_A_TICK.into_iter().find(|outcome| outcome.name() == name).map(Guess::Outcome),
         }
-        Coverage::NotApplicable | Coverage::Inconclusive => Agreement::Open,
+    }
+
+    pub fn outcome(self) -> Option<TickOutcome> {
+        match self {
+            Guess::Outcome(outcome) => Some(outcome),
+            Guess::Covered(_) => None,
+        }
+    }
+
+    pub fn expects_one_payment(self) -> bool {
+        match self {
+            Guess::Outcome(outcome) => outcome.is_good(),
+            Guess::Covered(covered) => covered,
+        }
+    }
+
+    /// `None` if the result decides nothing.
+    pub fn is_right(self, result: &Measured) -> Option<bool> {
+        match self {
+            _ if result.outdated || !result.coverage.is_conclusive() => None,
+            Guess::Outcome(outcome) => Some(outcome == result.summary()?.outcome),
+            Guess::Covered(covered) => Some(covered == (result.coverage == Coverage::Covered)),
+        }
     }
 }
 
-/// Formats a result together with its limit, such as "covered up to 3 leases".
-pub(super) fn coverage_text(coverage: Coverage, limit: Option<Limit>) -> String {
-    limit.map_or_else(|| coverage.name().to_owned(), |limit| format!("{coverage} {limit}"))
+impl Measured {
+    /// `None` if the run proves nothing.
+    pub fn summary(&self) -> Option<&Summary> {
+        self.figures.as_ref()?.summary.as_ref().filter(|_| self.coverage.is_conclusive())
+    }
+
+    pub fn limit(&self) -> Option<Limit> {
+        self.figures.as_ref()?.limit
+    }
 }
 
 impl ShownCell {
     pub fn state(&self) -> CellState<'_> {
-        match (self.applies, self.pending_run, &self.measured, self.prediction) {
-            (false, ..) => CellState::NotApplicable,
-            (_, Some(pending_run), ..) => CellState::Pending(pending_run),
-            (_, _, Some(measured), _) => CellState::Measured(measured),
-            (.., Some(prediction)) => CellState::Predicted(prediction),
-            _ => CellState::Unpredicted,
+        match (self.obstacle, self.pending_run, &self.measured) {
+            (Some(obstacle), ..) => CellState::Impossible(obstacle),
+            (None, Some(pending_run), _) => CellState::Pending(pending_run),
+            (None, None, Some(measured)) => CellState::Measured(measured),
+            (None, None, None) => CellState::Open,
         }
     }
 
-    /// Returns the latest result, or `None` while a rerun is queued or in progress.
+    /// The latest result, unless the cell is being run again.
     pub fn shown_result(&self) -> Option<&Measured> {
         match self.state() {
             CellState::Measured(result) => Some(result),
@@ -54,187 +131,28 @@ impl ShownCell {
         }
     }
 
-    /// Compares the prediction with the result. `None` without a prediction.
-    pub(super) fn agreement(&self) -> Option<Agreement> {
-        let prediction = self.prediction?;
-        let measured = self.measured.as_ref().filter(|measured| !measured.outdated);
-        Some(measured.map_or(Agreement::Open, |measured| compare(prediction.covered, measured.coverage)))
-    }
-
-    /// Whether this matrix cell must be run: its result is missing, inconclusive or outdated.
+    /// Whether the outcome is missing or outdated, and a run could change that.
     pub fn needs_run(&self) -> bool {
         match self.state() {
-            CellState::Unpredicted | CellState::Predicted(_) => true,
-            CellState::Measured(measured) => measured.outdated || measured.coverage == Coverage::Inconclusive,
-            CellState::NotApplicable | CellState::Pending(_) => false,
-        }
-    }
-}
-
-/// Counts the learner's predictions.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Score {
-    pub predicted: usize,
-    /// The number of predictions that could be checked against a conclusive result.
-    pub revealed: usize,
-    /// The number of correct predictions.
-    pub right: usize,
-}
-
-impl Score {
-    /// Adds one prediction to the score. `measured` is the cell's result, if known.
-    pub fn count(&mut self, covered: bool, measured: Option<Coverage>) {
-        self.predicted += 1;
-        match measured.map(|measured| compare(covered, measured)) {
-            Some(Agreement::Agrees) => {
-                self.revealed += 1;
-                self.right += 1;
+            CellState::Open => true,
+            CellState::Measured(result) => {
+                result.outdated || (result.summary().is_none() && result.coverage != Coverage::NotApplicable)
             }
-            Some(Agreement::Differs) => self.revealed += 1,
-            Some(Agreement::Open) | None => {}
+            CellState::Impossible(_) | CellState::Pending(_) => false,
         }
     }
-}
 
-/// The totals of one matrix column, that is, of one strategy.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct ColumnTotals {
-    pub covered: usize,
-    /// How many faults the strategy covers only up to a limit, such as a pause of at most three lease durations.
-    pub limited: usize,
-    /// The number of cells in the column that have a conclusive result.
-    pub all: usize,
-}
-
-impl ColumnTotals {
-    pub(super) fn of(rows: &[Row], number: usize) -> ColumnTotals {
-        let measured = rows.iter().filter_map(|row| row.cells.get(number)?.measured.as_ref());
-        let mut column = ColumnTotals::default();
-        for measured in measured.filter(|measured| !measured.outdated) {
-            match measured.coverage {
-                Coverage::Covered => {
-                    column.covered += 1;
-                    column.limited += usize::from(measured.limit().is_some());
-                }
-                Coverage::NotCovered => {}
-                Coverage::NotApplicable | Coverage::Inconclusive => continue,
+    /// What the cell says about the learner's guess.
+    pub(super) fn said(&self) -> Option<String> {
+        let guess = self.guess?;
+        let words = match guess {
+            _ if self.shown_result().and_then(|result| guess.is_right(result)) == Some(true) => {
+                return Some("You were right".to_owned());
             }
-            column.all += 1;
-        }
-        column
-    }
-
-    pub(super) fn text(self) -> String {
-        match self {
-            ColumnTotals { all: 0, .. } => "not measured yet".to_owned(),
-            ColumnTotals { covered, limited: 0, all } => format!("{covered} of {all} covered"),
-            ColumnTotals { covered, limited, all } => format!("{covered} of {all} covered, {limited} with a limit"),
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use locks::matrix::Figures;
-
-    use super::*;
-
-    fn cell() -> ShownCell {
-        ShownCell { strategy: "redlock".to_owned(), applies: true, prediction: None, measured: None, pending_run: None }
-    }
-
-    fn prediction(covered: bool) -> Option<Prediction> {
-        Some(Prediction { covered, at_ms: 0 })
-    }
-
-    fn measured(coverage: Coverage) -> Option<Measured> {
-        Some(Measured { coverage, why: None, figures: None, run: None, outdated: false })
-    }
-
-    #[test]
-    fn a_cell_is_predicted_then_run_then_shown() {
-        assert_eq!(cell().state(), CellState::Unpredicted);
-        let predicted = ShownCell { prediction: prediction(true), ..cell() };
-        assert!(matches!(predicted.state(), CellState::Predicted(Prediction { covered: true, .. })));
-        let running = ShownCell {
-            pending_run: Some(PendingRun::Runs),
-            measured: measured(Coverage::Covered),
-            ..predicted.clone()
+            Guess::Outcome(outcome) => outcome.name(),
+            Guess::Covered(true) => "covered",
+            Guess::Covered(false) => "not covered",
         };
-        assert_eq!(running.state(), CellState::Pending(PendingRun::Runs), "a new run hides the old result");
-        let shown = ShownCell { measured: measured(Coverage::Covered), ..predicted };
-        assert!(matches!(shown.state(), CellState::Measured(_)));
-        let not_applicable = ShownCell { applies: false, ..shown };
-        assert_eq!(not_applicable.state(), CellState::NotApplicable);
-    }
-
-    #[test]
-    fn a_prediction_is_compared_with_the_result() {
-        for (covered, coverage, agreement) in [
-            (true, Coverage::Covered, Agreement::Agrees),
-            (false, Coverage::NotCovered, Agreement::Agrees),
-            (true, Coverage::NotCovered, Agreement::Differs),
-            (false, Coverage::Covered, Agreement::Differs),
-            (true, Coverage::Inconclusive, Agreement::Open),
-        ] {
-            assert_eq!(compare(covered, coverage), agreement, "{covered} {coverage}");
-        }
-        assert_eq!(ShownCell { prediction: prediction(true), ..cell() }.agreement(), Some(Agreement::Open));
-        assert_eq!(
-            ShownCell { measured: measured(Coverage::Covered), ..cell() }.agreement(),
-            None,
-            "there is no prediction"
-        );
-    }
-
-    #[test]
-    fn an_inconclusive_cell_needs_another_run() {
-        assert!(ShownCell { measured: measured(Coverage::Inconclusive), ..cell() }.needs_run());
-        assert!(!ShownCell { measured: measured(Coverage::NotCovered), ..cell() }.needs_run());
-        assert!(cell().needs_run());
-        assert!(!ShownCell { applies: false, ..cell() }.needs_run());
-    }
-
-    #[test]
-    fn an_outdated_result_needs_another_run() {
-        let old = measured(Coverage::Covered).map(|measured| Measured { outdated: true, ..measured });
-        let cell = ShownCell { prediction: prediction(false), measured: old, ..cell() };
-        assert!(cell.needs_run());
-        assert_eq!(cell.agreement(), Some(Agreement::Open), "an outdated result does not confirm a prediction");
-        let row = Row { fault: String::new(), title: String::new(), group: String::new(), cells: vec![cell] };
-        assert_eq!(ColumnTotals::of(&[row], 0), ColumnTotals::default());
-    }
-
-    #[test]
-    fn only_predictions_with_a_result_count_as_revealed() {
-        let mut score = Score::default();
-        score.count(true, Some(Coverage::Covered));
-        score.count(true, Some(Coverage::NotCovered));
-        score.count(true, Some(Coverage::Inconclusive));
-        score.count(false, None);
-        assert_eq!(score, Score { predicted: 4, revealed: 2, right: 1 });
-    }
-
-    #[test]
-    fn a_column_counts_covered_and_limited_cells() {
-        let limited = Figures { limit: Some(Limit::UpToLeases(3)), ..Figures::default() };
-        let rows: Vec<Row> = [
-            measured(Coverage::Covered),
-            measured(Coverage::Covered).map(|measured| Measured { figures: Some(limited), ..measured }),
-            measured(Coverage::NotCovered),
-            measured(Coverage::Inconclusive),
-        ]
-        .into_iter()
-        .map(|measured| Row {
-            fault: String::new(),
-            title: String::new(),
-            group: String::new(),
-            cells: vec![ShownCell { measured, ..cell() }],
-        })
-        .collect();
-        let column = ColumnTotals::of(&rows, 0);
-        assert_eq!(column, ColumnTotals { covered: 2, limited: 1, all: 3 });
-        assert_eq!(column.text(), "2 of 3 covered, 1 with a limit");
-        assert_eq!(ColumnTotals::of(&rows[2..], 0).text(), "0 of 1 covered");
+        Some(format!("You said “{words}”"))
     }
 }

@@ -4,18 +4,16 @@ use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 use web_sys::{FocusOptions, HtmlElement};
 
-use super::{CellName, MatrixPage};
+use super::{MatrixPage, Position};
 
 /// Moves the keyboard focus to the next visible matrix cell that has a button or link. `step` is the direction, as
 /// (rows, columns). Returns whether the focus moved.
-pub(super) fn move_to_next_cell(page: &MatrixPage, from: (usize, usize), step: (isize, isize)) -> bool {
+pub(super) fn move_to_next_cell(page: &MatrixPage, from: Position, step: (isize, isize)) -> bool {
     let next = (1..)
         .map_while(|distance| {
-            let row = page.rows.get(from.0.checked_add_signed(step.0 * distance)?)?;
-            let cell = row.cells.get(from.1.checked_add_signed(step.1 * distance)?)?;
-            Some(CellName::new(&cell.strategy, &row.fault))
+            page.cell((from.0.checked_add_signed(step.0 * distance)?, from.1.checked_add_signed(step.1 * distance)?))
         })
-        .filter_map(|name| element_by_id(&name.id()))
+        .filter_map(|cell| element_by_id(&cell.name.id()))
         .find(|control| control.offset_parent().is_some());
     next.is_some_and(|control| control.focus().is_ok())
 }

@@ -1,13 +1,13 @@
-//! The matrix page's URL state: the selected guard, cell and strategy, and the scenario used to compare strategies.
+//! The matrix page's URL state: the set-up, what is shown and selected, and the script of a race.
 
 use std::fmt;
 use std::str::FromStr;
 
-use locks::guard::{Guard, guard_name};
+use locks::guard::Guard;
 use serde::{Deserialize, Serialize};
 
 /// The name of a cell: its strategy and its fault, such as `redlock/clock-jump`.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct CellName {
     pub strategy: String,
     pub fault: String,
@@ -44,23 +44,34 @@ impl FromStr for CellName {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MatrixQuery {
     pub guard: Option<Guard>,
-    /// The cell whose details panel is open.
+    pub retry: Retry,
+    /// The cell that the detail bar explains.
     pub cell: Option<CellName>,
-    /// The scenario on which all strategies are compared side by side, given as a fault name or a run id.
+    /// The fault that a phone shows while no cell is selected.
+    pub fault: Option<String>,
+    /// The fault's name or the run's id whose race is shown instead of the grid.
     pub race: Option<String>,
-    /// The strategy to display on narrow screens, which fit only one column.
-    pub strategy: Option<String>,
-    pub columns: Columns,
+    pub rows: Extent,
+    pub columns: Extent,
 }
 
-/// Which strategies the page shows.
+/// How many of the faults, or of the locks, the page shows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Columns {
-    /// The baseline, the four strategies of the lesson, and the learner's own locks.
+pub enum Extent {
+    /// Those of the lesson, and the learner's own locks.
     #[default]
     Main,
     All,
+}
+
+/// The position of the Retry switch.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Retry {
+    #[default]
+    On,
+    Off,
 }
 
 impl MatrixQuery {
@@ -71,48 +82,41 @@ impl MatrixQuery {
     /// Returns the query string including `?`, or an empty string for the default state. The values need no URL
     /// escaping.
     pub(super) fn query(&self) -> String {
-        let mut parts = Vec::new();
-        if self.guard.is_some() {
-            parts.push(format!("guard={}", guard_name(self.guard)));
-        }
-        if let Some(cell) = &self.cell {
-            parts.push(format!("cell={cell}"));
-        }
-        if let Some(race) = &self.race {
-            parts.push(format!("race={race}"));
-        }
-        if let Some(strategy) = &self.strategy {
-            parts.push(format!("strategy={strategy}"));
-        }
-        if self.columns == Columns::All {
-            parts.push("columns=all".to_owned());
-        }
+        let parts = [
+            self.guard.map(|guard| format!("guard={guard}")),
+            (self.retry == Retry::Off).then(|| "retry=off".to_owned()),
+            self.cell.as_ref().map(|cell| format!("cell={cell}")),
+            self.fault.as_ref().map(|fault| format!("fault={fault}")),
+            self.race.as_ref().map(|race| format!("race={race}")),
+            (self.rows == Extent::All).then(|| "rows=all".to_owned()),
+            (self.columns == Extent::All).then(|| "columns=all".to_owned()),
+        ];
+        let parts: Vec<String> = parts.into_iter().flatten().collect();
         if parts.is_empty() { String::new() } else { format!("?{}", parts.join("&")) }
     }
 
-    pub fn with_guard(&self, guard: Option<Guard>) -> MatrixQuery {
-        MatrixQuery { guard, ..self.clone() }
+    pub fn named_fault(&self) -> Option<&String> {
+        self.cell.as_ref().map(|cell| &cell.fault).or(self.fault.as_ref())
     }
 
-    /// Returns a copy with the details of `cell` open. Also selects the cell's strategy, so that narrow screens show
-    /// its column.
-    pub fn with_cell(&self, cell: Option<CellName>) -> MatrixQuery {
-        let strategy = cell.as_ref().map(|cell| cell.strategy.clone()).or_else(|| self.strategy.clone());
-        MatrixQuery { cell, strategy, ..self.clone() }
+    pub fn with_cell(self, cell: CellName) -> MatrixQuery {
+        MatrixQuery { cell: Some(cell), fault: None, ..self }
     }
 
-    /// Returns a copy with the other set of columns. Deselects the cell and the strategy, which may not be among them.
-    pub(super) fn with_other_columns(&self) -> MatrixQuery {
-        let columns = if self.columns == Columns::All { Columns::Main } else { Columns::All };
-        MatrixQuery { columns, cell: None, strategy: None, ..self.clone() }
+    pub(super) fn with_fault(self, fault: Option<String>) -> MatrixQuery {
+        MatrixQuery { cell: None, fault, ..self }
     }
 
-    pub fn with_race(&self, race: &str) -> MatrixQuery {
-        MatrixQuery { race: Some(race.to_owned()), ..self.clone() }
-    }
-
-    pub fn with_strategy(&self, strategy: &str) -> MatrixQuery {
-        MatrixQuery { strategy: Some(strategy.to_owned()), ..self.clone() }
+    /// Where a button of the page's form leads: a guess selects its cell, and a race opens.
+    pub fn after(self, fields: &[(String, String)]) -> MatrixQuery {
+        match fields {
+            [(name, script)] if name == "race" => MatrixQuery { race: Some(script.clone()), ..self },
+            [(name, value)] if name == "predict" => match value.rsplit_once('/').map(|(cell, _)| cell.parse()) {
+                Some(Ok(cell)) => self.with_cell(cell),
+                _ => self,
+            },
+            _ => self,
+        }
     }
 }
 
@@ -121,19 +125,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_leaves_out_defaults() {
+    fn a_guess_selects_its_cell_and_keeps_the_setup() {
         assert_eq!(MatrixQuery::default().href(), "/matrix");
-        let place = MatrixQuery::default()
-            .with_guard(Some(Guard::MaxSeen))
-            .with_cell(Some(CellName::new("redlock", "failover")));
-        assert_eq!(place.href(), "/matrix?guard=max-seen&cell=redlock/failover&strategy=redlock");
-        assert_eq!(place.with_cell(None).href(), "/matrix?guard=max-seen&strategy=redlock");
-    }
-
-    #[test]
-    fn a_cell_name_reads_back() {
-        let cell = CellName::new("pg-lease", "two-at-once");
-        assert_eq!(cell.to_string().parse(), Ok(cell));
-        assert!("pg-lease".parse::<CellName>().is_err());
+        let place = MatrixQuery { guard: Some(Guard::MaxSeen), retry: Retry::Off, ..MatrixQuery::default() };
+        let place = place.after(&[("predict".to_owned(), "own/x/failover/late".to_owned())]);
+        assert_eq!(place.cell, Some(CellName::new("own/x", "failover")));
+        assert_eq!(place.href(), "/matrix?guard=max-seen&retry=off&cell=own/x/failover");
     }
 }

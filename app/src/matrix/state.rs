@@ -5,9 +5,8 @@ use leptos::task::spawn_local;
 use wasm_bindgen::JsValue;
 
 use super::focus::SavedFocus;
-use super::{MatrixPage, MatrixQuery};
-use crate::run::components::view_state::Notice;
-use crate::ui::client::http::{self, Body, Fields};
+use super::{CellName, MatrixPage, MatrixQuery};
+use crate::ui::client::http::{self, Body, Fields, Notice};
 
 /// The JSON counterpart of `/matrix`. It accepts the same query string and form fields.
 const API: &str = "/api/matrix/page";
@@ -16,8 +15,8 @@ const API: &str = "/api/matrix/page";
 pub(super) struct MatrixState {
     pub page: RwSignal<MatrixPage>,
     pub place: Memo<MatrixQuery>,
-    /// The strategy to display on narrow screens, which fit only one column.
-    pub selected_strategy: Memo<String>,
+    /// The cell that offers its guesses unasked.
+    pub next_open: Memo<Option<CellName>>,
     /// The error from the last form submission. Shown until the learner's next action.
     refusal: RwSignal<Option<Notice>>,
     /// The error from the last refresh. Shown until a refresh succeeds.
@@ -34,7 +33,7 @@ impl MatrixState {
         MatrixState {
             page,
             place: Memo::new(move |_| page.read().place.clone()),
-            selected_strategy: Memo::new(move |_| page.read().selected_strategy()),
+            next_open: Memo::new(move |_| page.read().next_open().cloned()),
             refusal: RwSignal::new(None),
             refresh_error: RwSignal::new(None),
             last_requested: StoredValue::new(0),
@@ -51,13 +50,23 @@ impl MatrixState {
         Memo::new(move |_| part(&self.page.read()))
     }
 
+    /// The address of a link that changes something about the current place.
+    pub fn href(self, change: impl Fn(MatrixQuery) -> MatrixQuery + Send + Sync + 'static) -> Signal<String> {
+        Signal::derive(move || change(self.place.get()).href())
+    }
+
     pub fn notice(self) -> Option<Notice> {
         self.refusal.get().or_else(|| self.refresh_error.get())
     }
 
     /// Posts the form, then refreshes the page's data.
     pub fn submit(self, fields: Fields) {
-        let path = format!("{API}{}", self.place.read_untracked().query());
+        let place = self.place.get_untracked();
+        let path = format!("{API}{}", place.query());
+        let next = place.clone().after(&fields);
+        if next != place {
+            push_address(&next.href());
+        }
         spawn_local(async move {
             self.refusal.set(http::send("POST", &path, Body::Form(&fields)).await.err());
             self.refresh();
@@ -66,7 +75,7 @@ impl MatrixState {
 
     /// Navigates to another matrix URL without a reload, and adds a browser history entry.
     pub fn navigate(self, href: &str) {
-        _ = window().history().and_then(|history| history.push_state_with_url(&JsValue::NULL, "", Some(href)));
+        push_address(href);
         self.refusal.set(None);
         self.refresh();
     }
@@ -99,4 +108,8 @@ impl MatrixState {
             focus.restore();
         }
     }
+}
+
+fn push_address(href: &str) {
+    _ = window().history().and_then(|history| history.push_state_with_url(&JsValue::NULL, "", Some(href)));
 }

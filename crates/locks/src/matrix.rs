@@ -6,8 +6,10 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::judge::{Finding, Verdict};
+use crate::outcome::Summary;
 
-/// Whether a lock, together with the sink's check on writes (the guard), withstands a failure.
+/// Whether a lock, together with the sink's check on writes (the guard), withstands a failure. This decides
+/// `--require`, and is `measured` in JSON. People are shown [`Figures::summary`] instead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Coverage {
@@ -23,6 +25,10 @@ pub enum Coverage {
 }
 
 impl Coverage {
+    pub fn is_conclusive(self) -> bool {
+        matches!(self, Coverage::Covered | Coverage::NotCovered)
+    }
+
     pub fn name(self) -> &'static str {
         match self {
             Coverage::Covered => "covered",
@@ -63,6 +69,9 @@ impl fmt::Display for Limit {
 /// The figures measured in the run of one matrix cell.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Figures {
+    /// How the run's ticks were paid. Earlier releases did not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub summary: Option<Summary>,
     /// The number of pairs of attempts that were in their critical sections at the same time.
     pub overlaps: usize,
     /// The highest number of accepted effects for a single slot.
@@ -116,7 +125,7 @@ impl Gap {
     pub fn sentence(self) -> &'static str {
         match self {
             Gap::EveryLockOfThisKind => "Every lock of this kind has this gap, so it is no bug of yours.",
-            Gap::OnlyThisLock => "Only this lock has this gap: the built-in strategy of its kind covers the fault.",
+            Gap::OnlyThisLock => "Only this lock has this gap: the built-in strategy of its kind withstands the fault.",
         }
     }
 }
@@ -126,6 +135,7 @@ impl Figures {
         let certain = |findings: &[Finding]| findings.iter().filter(|finding| finding.certain).count();
         let (overlaps, stale_effects) = (certain(&verdict.overlaps), certain(&verdict.stale_effects));
         Figures {
+            summary: verdict.summary(),
             overlaps,
             effects_per_slot: verdict.most_effects(),
             stale_effects,

@@ -6,7 +6,7 @@ use html_escape::encode_double_quoted_attribute as escape;
 use locks::guard::guard_name;
 use locks::matrix::Coverage;
 
-use crate::matrix::report::{Matrix, describe};
+use crate::matrix::report::{Matrix, describe, shortfall};
 
 /// The report of a command that measured nothing, for example because an adapter could not be loaded.
 pub(super) const NOT_MEASURED: &str = r#"<?xml version="1.0" encoding="UTF-8"?>
@@ -59,10 +59,12 @@ pub(super) fn suite(cases: &[Case]) -> String {
 pub(super) fn report(matrix: &Matrix) -> String {
     let cells = matrix.cells.iter().map(|measured| {
         let cell = &measured.cell;
-        let lines = [describe(measured)].into_iter().chain(measured.why.clone()).chain(cell.timing.note());
+        let result = if matrix.misses_requirement(measured) { shortfall(measured) } else { describe(measured) };
+        let retry = if cell.retry { ", retry" } else { "" };
+        let lines = [result].into_iter().chain(measured.why.clone()).chain(cell.timing.note());
         Case {
             class: cell.strategy.to_string(),
-            name: format!("{}, guard {}", cell.fault.name, guard_name(cell.guard)),
+            name: format!("{}, guard {}{retry}", cell.fault.name, guard_name(cell.guard)),
             verdict: verdict(matrix, measured),
             lines: lines.chain(matrix.explanation(measured)).collect(),
         }

@@ -30,22 +30,25 @@ use tokio_util::sync::CancellationToken;
 use super::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK};
 use super::lock_options::{LockOptions, Programs};
 use crate::matrix::address::recorded_url;
-use crate::matrix::report::{Matrix, default_folder};
+use crate::matrix::report::{Matrix, default_folder, tally};
 
 #[derive(Clone, Debug, ClapArgs)]
 pub struct Args {
     /// Strategies, separated by commas; `strategy/mutant` for a broken variant (default: all strategies).
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     strategies: Vec<String>,
-    /// Faults, separated by commas (default: all).
+    /// Faults, separated by commas; `everyday` for the eight of the page's first view (default: all the others).
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     faults: Vec<String>,
-    /// How the sink checks the job's writes, separated by commas: none, max-seen, current-epoch, unique-slot, or
-    /// all.
+    /// The bank's checks, separated by commas: none, max-seen, current-epoch, unique-slot, or all.
     #[arg(long, value_name = "NAMES", value_delimiter = ',', default_value = "none")]
     guards: Vec<String>,
-    /// Exit with 1 unless these faults are covered. If you supply your own locks, only they are checked. Faults that
-    /// are not listed here run only if --faults names them.
+    /// Let a replica that skipped a tick ask again. Applies to the everyday faults, and makes them the default.
+    #[arg(long)]
+    retry: bool,
+    /// Exit with 1 unless each tick is paid once or late under these faults, and not by a former holder. Without a check
+    /// at the bank, "both ran" fails too. If you supply your own locks, only they are checked. Other faults run only if
+    /// --faults names them.
     #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
     require: Vec<String>,
     /// Also write the results to this file as a JUnit report.
@@ -79,11 +82,19 @@ pub fn main(args: Args) -> ExitCode {
     command::run(selection, lab, |selection, lab, cancel| measure(args, selection, lab, cancel))
 }
 
+/// The name that stands for all incidents.
+const EVERYDAY: &str = "everyday";
+
+fn named(name: &str) -> impl Iterator<Item = &'static Fault> {
+    faults::ALL.iter().filter(move |fault| fault.name == name || (name == EVERYDAY && fault.incident.is_some()))
+}
+
 /// The part of the matrix to measure.
 struct Selection {
     strategies: Vec<StrategyName>,
     faults: Vec<&'static Fault>,
     guards: Vec<Option<Guard>>,
+    retry: bool,
     programs: Programs,
     timing: Timing,
 }
@@ -118,17 +129,30 @@ impl Selection {
         let mut faults: Vec<&Fault> = Vec::new();
         let required = args.require.iter().map(|name| ("--require", name));
         for (option, name) in args.faults.iter().map(|name| ("--faults", name)).chain(required) {
-            match faults::find(name) {
-                Some(_) if faults.iter().any(|fault| fault.name == name) => {}
-                Some(fault) => faults.push(fault),
-                None => {
-                    let names: Vec<_> = faults::ALL.iter().map(|fault| fault.name).collect();
-                    problems.push(format!("{option}: there is no fault {name:?}. Choose from {}", names.join(", ")));
+            if named(name).next().is_none() {
+                let names: Vec<_> = faults::ALL.iter().map(|fault| fault.name).chain([EVERYDAY]).collect();
+                problems.push(format!("{option}: there is no fault {name:?}. Choose from {}", names.join(", ")));
+            }
+            for fault in named(name) {
+                if faults.iter().all(|other| other.name != fault.name) {
+                    faults.push(fault);
                 }
             }
         }
         if faults.is_empty() {
-            faults.extend(faults::ALL);
+            faults.extend(faults::ALL.iter().filter(|fault| fault.incident.is_some() == args.retry));
+        }
+        let has_everyday = faults.iter().any(|fault| fault.incident.is_some());
+        if args.retry && !has_everyday {
+            problems.push(
+                "--retry: the scripts of these faults decide what B does. Leave it out, or add --faults everyday"
+                    .to_owned(),
+            );
+        }
+        if has_everyday && !args.timing.is_default() {
+            let text = "--lease-ms, --work-ms, --pause-ms and --renew do not apply to the everyday faults, which skip \
+                        time. Choose faults that wait, such as pause-past-lease and work-longer-than-lease";
+            problems.push(text.to_owned());
         }
         let mut guards = Vec::new();
         for name in &args.guards {
@@ -147,7 +171,7 @@ impl Selection {
             problems.push(format!("--junit {}: {error}; choose a writable file", file.display()));
         }
         if problems.is_empty() {
-            Ok(Selection { strategies, faults, guards, programs, timing: args.timing })
+            Ok(Selection { strategies, faults, guards, retry: args.retry, programs, timing: args.timing })
         } else {
             Err(problems)
         }
@@ -159,11 +183,9 @@ impl Selection {
         for &guard in &self.guards {
             for &fault in &self.faults {
                 cells.extend(self.strategies.iter().map(|name| Cell {
-                    fault,
-                    strategy: name.clone(),
-                    guard,
                     own: own::find(lab, name),
                     timing: self.timing,
+                    ..Cell::new(fault, name.clone(), guard).with_retry(self.retry)
                 }));
             }
         }
@@ -211,7 +233,7 @@ async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: Cancel
         guards: selection.guards,
         cells: measured,
         own_locks: own::all(&lab),
-        required: args.require.iter().filter_map(|name| Some(faults::find(name)?.name)).collect(),
+        required: args.require.iter().flat_map(|name| named(name)).map(|fault| fault.name).collect(),
         link: Some(args.record.as_ref().map_or_else(
             || (recorded_url(lab.data_dir().root()), ""),
             |folder| (folder.join("").display().to_string(), ".json"),
@@ -256,11 +278,7 @@ fn summary(cells: &[Measured]) -> String {
             "{good} of {total} results were as expected. Cells without an expected result are not counted."
         );
     }
-    let counts =
-        [Coverage::Covered, Coverage::NotCovered, Coverage::Inconclusive, Coverage::NotApplicable].map(|coverage| {
-            format!("{} {coverage}", cells.iter().filter(|measured| measured.coverage == coverage).count())
-        });
-    format!("Results: {}. None was compared with an expected result.", counts.join(", "))
+    format!("Results: {}. None was compared with an expected result.", tally(cells.iter()))
 }
 
 /// Collects the results of the cells as they finish.

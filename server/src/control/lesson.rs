@@ -6,12 +6,13 @@ use engine::error::LabError;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use sqlx::Postgres;
-use sqlx::postgres::PgArguments;
+use sqlx::postgres::{PgArguments, PgRow};
 use sqlx::query::Query;
+use sqlx::{Postgres, Row};
 
 use super::Control;
 use super::homework_file::{self, SavedHomework};
+use super::matrix::CellKey;
 
 /// A learner's answer to a question.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -142,33 +143,38 @@ impl Control {
     /// Returns the learner's predictions and results for matrix cells and strategy comparisons (races).
     ///
     /// A result counts as "covered" only if it is still current and holds however long the fault lasts. The callback
-    /// `is_current(script, strategy, guard, script_hash)` tells whether the scenario is unchanged since the run.
+    /// `is_current(cell, script_hash)` tells whether the scenario is unchanged since the run.
     pub async fn lesson_cells(
         &self,
         learner: &str,
-        is_current: fn(&str, &str, &str, Option<&str>) -> bool,
+        is_current: fn(&CellKey, Option<&str>) -> bool,
     ) -> Result<Vec<MatrixAnswer>, LabError> {
-        type Row = (String, String, String, Option<String>, Option<String>, bool, bool);
-        let rows: Vec<Row> = sqlx::query_as(
-            "select coalesce(m.script, p.fault), coalesce(m.strategy, p.strategy), coalesce(m.guard, p.guard), \
-                    m.coverage, m.script_hash, coalesce(m.figures->'limit' ? 'up-to-leases', false), \
-                    coalesce(p.said_at < coalesce(m.measured_at, 'infinity'), false) \
+        let query = sqlx::query(
+            "select script, strategy, guard, retry, m.coverage, m.script_hash, \
+                    coalesce(m.figures->'limit' ? 'up-to-leases', false) as limited, \
+                    coalesce(p.said_at < coalesce(m.measured_at, 'infinity'), false) as predicted_first \
              from (select * from measured where learner = $1) m \
-             full join (select * from predictions where learner = $1) p \
-               on p.fault = m.script and p.strategy = m.strategy and p.guard = m.guard",
-        )
-        .bind(learner)
-        .fetch_all(self.pool())
-        .await?;
-        let cell = |(script, strategy, guard, coverage, hash, limited, predicted_first): Row| {
-            let covered = match coverage.as_deref() {
-                Some("covered") => Some(!limited && is_current(&script, &strategy, &guard, hash.as_deref())),
+             full join (select fault as script, * from predictions where learner = $1) p \
+             using (script, strategy, guard, retry)",
+        );
+        let cell = |row: PgRow| {
+            let key = CellKey::read(&row)?;
+            let is_limited: bool = row.try_get("limited")?;
+            let covered = match row.try_get("coverage")? {
+                Some("covered") => Some(!is_limited && is_current(&key, row.try_get("script_hash")?)),
                 Some("not-covered") => Some(false),
                 _ => None,
             };
-            MatrixAnswer { script, strategy, guard, covered, predicted_first }
+            let predicted_first = row.try_get("predicted_first")?;
+            Ok(MatrixAnswer {
+                script: key.script,
+                strategy: key.strategy,
+                guard: row.try_get("guard")?,
+                covered,
+                predicted_first,
+            })
         };
-        Ok(rows.into_iter().map(cell).collect())
+        Ok(query.bind(learner).try_map(cell).fetch_all(self.pool()).await?)
     }
 
     pub async fn proofs(&self, learner: &str) -> Result<Vec<ProofRow>, LabError> {

@@ -1,38 +1,55 @@
-//! Stores the failure matrix (which lock strategy survives which fault): learners' predictions and measured results.
+//! Stores the matrix of each learner: guesses and measured results.
 
-use chrono::{DateTime, Utc};
+use app::matrix::Guess;
 use engine::error::LabError;
+use locks::guard::{Guard, guard_name};
 use serde_json::Value;
+use sqlx::postgres::{PgArguments, PgRow};
+use sqlx::query::Query;
+use sqlx::{Postgres, Row};
 
 use super::Control;
 
-/// A learner's prediction for one cell of the failure matrix.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Prediction {
-    pub fault: String,
-    pub strategy: String,
-    /// The name of the guard (the sink's check against duplicate or stale writes), or `none`.
-    pub guard: String,
-    /// The prediction: does the strategy survive the fault?
-    pub covered: bool,
-    pub said_at: DateTime<Utc>,
-}
-
-from_row!(Prediction: fault, strategy, guard, covered, said_at);
-
-/// The measured result of one lock strategy, either in the failure matrix or in a comparison of strategies.
-#[derive(Clone, Debug, PartialEq)]
-pub struct MeasuredRow {
-    /// What the strategy was tested against: a fault's name for a matrix cell, or a run's id for a strategy comparison.
+/// Identifies a cell of the matrix, or a lane of a race.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct CellKey {
+    /// A fault's name, or the id of the run that is raced.
     pub script: String,
     pub strategy: String,
-    /// The name of the guard that was combined with the strategy, or `none`.
-    pub guard: String,
-    /// Whether the strategy survived the fault: a [`Coverage`](locks::matrix::Coverage) variant, in kebab-case.
+    pub guard: Option<Guard>,
+    /// Always false if the script does not follow the Retry switch.
+    pub retry: bool,
+}
+
+impl CellKey {
+    pub(super) fn read(row: &PgRow) -> sqlx::Result<CellKey> {
+        Ok(CellKey {
+            script: row.try_get("script")?,
+            strategy: row.try_get("strategy")?,
+            guard: row.try_get::<&str, _>("guard")?.parse().ok(),
+            retry: row.try_get("retry")?,
+        })
+    }
+
+    /// A statement whose first five parameters are the learner and this key.
+    fn query(&self, learner: &str, sql: &'static str) -> Query<'static, Postgres, PgArguments> {
+        sqlx::query(sql)
+            .bind(learner)
+            .bind(&self.script)
+            .bind(&self.strategy)
+            .bind(guard_name(self.guard))
+            .bind(self.retry)
+    }
+}
+
+/// The latest result of a cell.
+#[derive(Clone, Debug, PartialEq)]
+pub struct MeasuredRow {
+    /// A [`Coverage`](locks::matrix::Coverage) variant, in kebab-case.
     pub coverage: String,
     /// Why the result is inconclusive.
     pub why: Option<String>,
-    /// The run's metrics ([`Figures`](locks::matrix::Figures)), as JSON.
+    /// The run's [`Figures`](locks::matrix::Figures), as JSON.
     pub figures: Option<Value>,
     /// The id of the stored run.
     pub run: Option<String>,
@@ -40,74 +57,80 @@ pub struct MeasuredRow {
     pub script_hash: Option<String>,
 }
 
-from_row!(MeasuredRow: script, strategy, guard, coverage, why, figures, run, script_hash);
+from_row!(MeasuredRow: coverage, why, figures, run, script_hash);
+
+/// A run that the learner has played in the lesson.
+pub struct LessonRun {
+    pub id: String,
+    pub tag: String,
+    pub verdict: Value,
+}
+
+from_row!(LessonRun: id, tag, verdict);
 
 impl Control {
-    /// Store a prediction, replacing the previous one. Returns false and changes nothing if the learner has already
-    /// seen the result.
-    pub async fn predict(
-        &self,
-        learner: &str,
-        fault: &str,
-        strategy: &str,
-        guard: &str,
-        covered: bool,
-    ) -> Result<bool, LabError> {
-        let stored = sqlx::query(
+    /// Stores a guess, replacing the previous one. Returns false and changes nothing if the cell has a result.
+    pub async fn save_guess(&self, learner: &str, key: &CellKey, guess: Guess) -> Result<bool, LabError> {
+        let query = key.query(
+            learner,
             "with seen as (insert into learners (id) values ($1) on conflict (id) do update set seen_at = now()) \
-             insert into predictions (learner, fault, strategy, guard, covered) \
-             select $1, $2, $3, $4, $5 where not exists ( \
-                 select from measured where learner = $1 and script = $2 and strategy = $3 and guard = $4 \
+             insert into predictions (learner, fault, strategy, guard, retry, covered, outcome) \
+             select $1, $2, $3, $4, $5, $6, $7 where not exists ( \
+                 select from measured where (learner, script, strategy, guard, retry) = ($1, $2, $3, $4, $5) \
                                         and coverage <> 'inconclusive') \
-             on conflict (learner, fault, strategy, guard) do update \
-             set covered = excluded.covered, said_at = excluded.said_at",
-        )
-        .bind(learner)
-        .bind(fault)
-        .bind(strategy)
-        .bind(guard)
-        .bind(covered)
-        .execute(self.pool())
-        .await?;
-        Ok(stored.rows_affected() > 0)
+             on conflict (learner, fault, strategy, guard, retry) do update \
+             set covered = excluded.covered, outcome = excluded.outcome, said_at = excluded.said_at",
+        );
+        let query = query.bind(guess.expects_one_payment()).bind(guess.outcome().map(|outcome| outcome.name()));
+        Ok(query.execute(self.pool()).await?.rows_affected() > 0)
     }
 
-    pub async fn predictions(&self, learner: &str) -> Result<Vec<Prediction>, LabError> {
-        Ok(sqlx::query_as("select fault, strategy, guard, covered, said_at from predictions where learner = $1")
-            .bind(learner)
-            .fetch_all(self.pool())
-            .await?)
+    pub async fn guesses(&self, learner: &str) -> Result<Vec<(CellKey, Guess)>, LabError> {
+        let read = |row: PgRow| {
+            let outcome = row.try_get::<Option<&str>, _>("outcome")?.and_then(Guess::named);
+            Ok((CellKey::read(&row)?, outcome.unwrap_or(Guess::Covered(row.try_get("covered")?))))
+        };
+        let query = sqlx::query("select fault as script, * from predictions where learner = $1");
+        Ok(query.bind(learner).try_map(read).fetch_all(self.pool()).await?)
     }
 
-    /// Store a result, replacing the previous one.
-    pub async fn save_measured(&self, learner: &str, row: &MeasuredRow) -> Result<(), LabError> {
-        sqlx::query(
+    /// Stores a result, replacing the previous one.
+    pub async fn save_measured(&self, learner: &str, key: &CellKey, row: &MeasuredRow) -> Result<(), LabError> {
+        let query = key.query(
+            learner,
             "with seen as (insert into learners (id) values ($1) on conflict (id) do update set seen_at = now()) \
-             insert into measured (learner, script, strategy, guard, coverage, why, figures, run, script_hash) \
-             values ($1, $2, $3, $4, $5, $6, $7, $8, $9) on conflict (learner, script, strategy, guard) do update \
+             insert into measured (learner, script, strategy, guard, retry, coverage, why, figures, run, script_hash) \
+             values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10) \
+             on conflict (learner, script, strategy, guard, retry) do update \
              set coverage = excluded.coverage, why = excluded.why, figures = excluded.figures, run = excluded.run, \
                  script_hash = excluded.script_hash, measured_at = excluded.measured_at",
-        )
-        .bind(learner)
-        .bind(&row.script)
-        .bind(&row.strategy)
-        .bind(&row.guard)
-        .bind(&row.coverage)
-        .bind(&row.why)
-        .bind(&row.figures)
-        .bind(&row.run)
-        .bind(&row.script_hash)
-        .execute(self.pool())
-        .await?;
+        );
+        let query = query.bind(&row.coverage).bind(&row.why).bind(&row.figures).bind(&row.run).bind(&row.script_hash);
+        query.execute(self.pool()).await?;
         Ok(())
     }
 
-    pub async fn measured(&self, learner: &str) -> Result<Vec<MeasuredRow>, LabError> {
-        Ok(sqlx::query_as(
-            "select script, strategy, guard, coverage, why, figures, run, script_hash from measured where learner = $1",
-        )
-        .bind(learner)
-        .fetch_all(self.pool())
-        .await?)
+    /// Replaces the figures of the result that `run` produced. A newer result of the same cell is not touched.
+    pub async fn save_figures(&self, learner: &str, run: &str, figures: &Value) -> Result<(), LabError> {
+        let query = sqlx::query("update measured set figures = $3 where learner = $1 and run = $2");
+        query.bind(learner).bind(run).bind(figures).execute(self.pool()).await?;
+        Ok(())
+    }
+
+    pub async fn measured(&self, learner: &str) -> Result<Vec<(CellKey, MeasuredRow)>, LabError> {
+        let read = |row: PgRow| Ok((CellKey::read(&row)?, sqlx::FromRow::from_row(&row)?));
+        let query = sqlx::query("select * from measured where learner = $1");
+        Ok(query.bind(learner).try_map(read).fetch_all(self.pool()).await?)
+    }
+
+    /// The runs behind the learner's results in the lesson, which are those that were watched to their end.
+    pub async fn lesson_runs(&self, learner: &str) -> Result<Vec<LessonRun>, LabError> {
+        let query = sqlx::query_as(
+            "select id, tag, verdict from runs where tag is not null and id in ( \
+                 select jsonb_path_query(value, '$.*.run') #>> '{}' from progress \
+                 where learner = $1 and key like 'lesson/%/results') \
+             order by ended_at",
+        );
+        Ok(query.bind(learner).fetch_all(self.pool()).await?)
     }
 }

@@ -3,27 +3,30 @@
 //!
 //! | route | purpose |
 //! |---|---|
-//! | `GET /matrix?guard=&cell=&race=&strategy=` | the page |
+//! | `GET /matrix?guard=&retry=&cell=&fault=&rows=&columns=` | the grid |
+//! | `GET /matrix?race=&guard=&retry=&columns=` | the race of a fault or a run |
 //! | `GET /matrix/recorded/{name}` | redirects to a run that `aegis matrix` or `aegis lock test` has recorded |
 //! | `GET /systems` | real systems, each with links to its cells |
 //! | `POST /matrix?…` | a button of the page |
 //! | `GET /api/matrix/page?…`, `POST /api/matrix/page?…` | the hydrated page's data; one of its buttons |
-//! | `GET /api/matrix?guard=` | the learner's cells |
-//! | `POST /api/matrix/predictions` | `{ cell, covered, guard? }` |
-//! | `POST /api/matrix/runs` | `{ cell \| row \| column \| all \| race, guard? }` |
+//! | `GET /api/matrix?guard=&retry=` | the learner's cells |
+//! | `POST /api/matrix/predictions` | `{ cell, outcome \| covered, guard?, retry? }` |
+//! | `POST /api/matrix/runs` | `{ cell \| row \| column \| all \| race, guard?, retry? }` |
 //! | `DELETE /api/matrix/runs` | cancel all waiting and running cells |
-//! | `GET /api/matrix/export?guard=&form=markdown\|json` | the results, as `aegis matrix` prints them |
+//! | `GET /api/matrix/export?guard=&retry=&form=markdown\|json` | the results, as `aegis matrix` prints them |
 //! | `GET /api/matrix/events` | an event stream that notifies of changes |
 
 use app::Page;
 use app::lesson::pages::LessonPage;
-use app::matrix::{CellName, Columns, MatrixPage, MatrixQuery};
+use app::matrix::{CellName, Extent, Guess, MatrixPage, MatrixQuery, Retry};
 use axum::extract::{Path, Query, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Form, Json, Router};
+use engine::matrix::faults;
 use locks::guard::Guard;
+use locks::outcome::TickOutcome;
 use locks::strategy;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -33,7 +36,7 @@ use super::learner::Learner;
 use super::pages::{problem, show};
 use super::problem::ApiError;
 use super::rate::rate_limited;
-use crate::matrix::board::{Board, BoardError, is_shown};
+use crate::matrix::board::{Board, BoardError, is_main};
 use crate::matrix::job::Job;
 use crate::matrix::queue::StartError;
 
@@ -64,29 +67,52 @@ struct Params {
     guard: Option<String>,
     cell: Option<String>,
     race: Option<String>,
+    fault: Option<String>,
+    /// A lock that must be among the columns.
     strategy: Option<String>,
     #[serde(default)]
-    columns: Columns,
+    retry: Retry,
+    #[serde(default)]
+    rows: Extent,
+    #[serde(default)]
+    columns: Extent,
     /// The export format: `markdown` or `json`.
     form: Option<String>,
 }
 
 impl Params {
+    /// Shows more rows or columns if the address names one of them.
     fn place(self) -> Result<MatrixQuery, ApiError> {
         let cell = self.cell.as_deref().map(cell).transpose()?;
         if let Some(name) = &self.strategy {
             check_strategy(name)?;
         }
+        let fault = cell.as_ref().map(|cell| &cell.fault).or(self.fault.as_ref());
+        let fault = fault.map(|name| Board::fault(name)).transpose()?;
+        let rows = if fault.is_none_or(|fault| fault.incident.is_some()) { self.rows } else { Extent::All };
         let mut named = self.strategy.iter().chain(cell.as_ref().map(|cell| &cell.strategy));
-        let columns = if named.all(|name| is_shown(self.columns, name)) { self.columns } else { Columns::All };
-        Ok(MatrixQuery {
-            guard: guard(self.guard.as_deref())?,
-            cell,
-            race: self.race,
-            strategy: self.strategy,
-            columns,
-        })
+        let has_main_lock = self
+            .race
+            .as_deref()
+            .and_then(faults::find)
+            .or(fault)
+            .is_none_or(|fault| strategy::ALL.iter().any(|info| is_main(info.name) && fault.concerns(info)));
+        let columns = if has_main_lock && named.all(|name| is_main(name)) { self.columns } else { Extent::All };
+        let guard = guard(self.guard.as_deref())?;
+        let fault = self.fault.filter(|_| cell.is_none());
+        Ok(MatrixQuery { guard, retry: self.retry, cell, fault, race: self.race, rows, columns })
     }
+}
+
+/// The API always works on all rows and columns.
+fn whole(guard_name: Option<&str>, retry: Retry) -> Result<MatrixQuery, ApiError> {
+    Ok(MatrixQuery {
+        guard: guard(guard_name)?,
+        retry,
+        rows: Extent::All,
+        columns: Extent::All,
+        ..MatrixQuery::default()
+    })
 }
 
 fn guard(text: Option<&str>) -> Result<Option<Guard>, ApiError> {
@@ -168,7 +194,8 @@ async fn page_data(
 
 /// An operation on the matrix, requested by a form or through the API.
 enum Command {
-    Predict { cell: CellName, covered: bool },
+    /// Stores a guess. If it is an outcome, the cell runs at once.
+    Guess(CellName, Guess),
     Run(Target),
     Cancel,
 }
@@ -191,8 +218,8 @@ async fn press(
 ) -> Response {
     let done = async {
         let place = params.place()?;
-        execute(&app, &learner, place.guard, place.columns, command(&fields)?).await?;
-        Ok::<_, ApiError>(place)
+        execute(&app, &learner, &place, command(&fields)?).await?;
+        Ok::<_, ApiError>(place.after(&fields))
     };
     match done.await {
         Ok(place) => Redirect::to(&place.href()).into_response(),
@@ -208,7 +235,7 @@ async fn press_in_background(
     Form(fields): Form<Vec<(String, String)>>,
 ) -> Result<StatusCode, ApiError> {
     let place = params.place()?;
-    execute(&app, &learner, place.guard, place.columns, command(&fields)?).await?;
+    execute(&app, &learner, &place, command(&fields)?).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -219,12 +246,7 @@ fn command(fields: &[(String, String)]) -> Result<Command, ApiError> {
     Ok(match name.as_str() {
         "predict" => {
             let (name, word) = value.rsplit_once('/').ok_or_else(unknown)?;
-            let covered = match word {
-                "covered" => true,
-                "not-covered" => false,
-                _ => return Err(unknown()),
-            };
-            Command::Predict { cell: cell(name)?, covered }
+            Command::Guess(cell(name)?, Guess::named(word).ok_or_else(unknown)?)
         }
         "run" => Command::Run(Target::Cell(cell(value)?)),
         "run-row" => Command::Run(Target::Row(value.clone())),
@@ -237,34 +259,33 @@ fn command(fields: &[(String, String)]) -> Result<Command, ApiError> {
 }
 
 /// Executes a matrix command. Returns how many runs were queued or cancelled.
-async fn execute(
-    app: &App,
-    learner: &Learner,
-    guard: Option<Guard>,
-    columns: Columns,
-    command: Command,
-) -> Result<usize, ApiError> {
+async fn execute(app: &App, learner: &Learner, place: &MatrixQuery, command: Command) -> Result<usize, ApiError> {
     let (board, learner) = (&app.board, learner.0.as_str());
-    let is_named = matches!(command, Command::Run(Target::Cell(_) | Target::Column(_)));
-    let mut jobs: Vec<Job> = match command {
-        Command::Predict { cell, covered } => {
-            board.predict(learner, &cell, guard, covered).await?;
-            return Ok(0);
+    let jobs: Vec<Job> = match command {
+        Command::Guess(cell, guess) => {
+            let job = board.job(&cell, place)?;
+            board.guess(learner, &job, guess).await?;
+            guess.outcome().map(|_| job).into_iter().collect()
         }
         Command::Cancel => return Ok(app.matrix_queue.cancel(learner)),
-        Command::Run(Target::Cell(cell)) => vec![board.job(&cell, guard)?],
+        Command::Run(Target::Cell(cell)) => vec![board.job(&cell, place)?],
         Command::Run(Target::Row(fault)) => {
             let fault = Board::fault(&fault)?.name;
-            board.unmeasured(learner, guard, |cell| cell.fault == fault).await?
+            board
+                .unmeasured(learner, &MatrixQuery { rows: Extent::All, ..place.clone() }, |cell| cell.fault == fault)
+                .await?
         }
         Command::Run(Target::Column(name)) => {
             check_strategy(&name)?;
-            board.unmeasured(learner, guard, |cell| cell.strategy == name).await?
+            board
+                .unmeasured(learner, &MatrixQuery { columns: Extent::All, ..place.clone() }, |cell| {
+                    cell.strategy == name
+                })
+                .await?
         }
-        Command::Run(Target::All) => board.unmeasured(learner, guard, |_| true).await?,
-        Command::Run(Target::Race(script)) => board.race_jobs(learner, &script, guard).await?,
+        Command::Run(Target::All) => board.unmeasured(learner, place, |_| true).await?,
+        Command::Run(Target::Race(script)) => board.race_jobs(learner, &script, place).await?,
     };
-    jobs.retain(|job| is_named || is_shown(columns, &job.strategy.to_string()));
     Ok(app.matrix_queue.start(learner, jobs)?)
 }
 
@@ -273,15 +294,18 @@ async fn cells(
     Query(params): Query<Params>,
     learner: Learner,
 ) -> Result<Json<Value>, ApiError> {
-    Ok(Json(app.board.json(&learner.0, guard(params.guard.as_deref())?).await?))
+    Ok(Json(app.board.json(&learner.0, &whole(params.guard.as_deref(), params.retry)?).await?))
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct PredictBody {
     cell: String,
-    covered: bool,
+    outcome: Option<TickOutcome>,
+    covered: Option<bool>,
     guard: Option<String>,
+    #[serde(default)]
+    retry: Retry,
 }
 
 async fn predict(
@@ -289,8 +313,13 @@ async fn predict(
     learner: Learner,
     Json(body): Json<PredictBody>,
 ) -> Result<StatusCode, ApiError> {
-    let command = Command::Predict { cell: cell(&body.cell)?, covered: body.covered };
-    execute(&app, &learner, guard(body.guard.as_deref())?, Columns::All, command).await?;
+    let guess = match (body.outcome, body.covered) {
+        (Some(outcome), None) if TickOutcome::OF_A_TICK.contains(&outcome) => Guess::Outcome(outcome),
+        (None, Some(covered)) => Guess::Covered(covered),
+        _ => return Err(ApiError::Bad("Give either `outcome` (once, late, twice or never) or `covered`.".to_owned())),
+    };
+    let command = Command::Guess(cell(&body.cell)?, guess);
+    execute(&app, &learner, &whole(body.guard.as_deref(), body.retry)?, command).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -304,6 +333,8 @@ struct RunBody {
     all: bool,
     race: Option<String>,
     guard: Option<String>,
+    #[serde(default)]
+    retry: Retry,
 }
 
 async fn run(
@@ -322,7 +353,7 @@ async fn run(
             return Err(ApiError::Bad(text.to_owned()));
         }
     };
-    let started = execute(&app, &learner, guard(body.guard.as_deref())?, Columns::All, Command::Run(target)).await?;
+    let started = execute(&app, &learner, &whole(body.guard.as_deref(), body.retry)?, Command::Run(target)).await?;
     Ok((StatusCode::ACCEPTED, Json(json!({ "started": started }))))
 }
 
@@ -331,7 +362,7 @@ async fn cancel(State(app): State<App>, learner: Learner) -> Json<Value> {
 }
 
 async fn export(State(app): State<App>, Query(params): Query<Params>, learner: Learner) -> Result<Response, ApiError> {
-    let matrix = app.board.export(&learner.0, guard(params.guard.as_deref())?).await?;
+    let matrix = app.board.export(&learner.0, &whole(params.guard.as_deref(), params.retry)?).await?;
     let (kind, name, text) = match params.form.as_deref() {
         None | Some("markdown") => ("text/markdown; charset=utf-8", "matrix.md", matrix.markdown()),
         Some("json") => ("application/json", "matrix.json", matrix.json().to_string()),

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use app::matrix::{MatrixQuery, Retry};
 use engine::matrix::cell::Cell;
 use engine::matrix::faults::Fault;
 use engine::matrix::trial::{CellError, Trial};
@@ -11,6 +12,8 @@ use locks::event::RunKind;
 use locks::guard::Guard;
 use locks::setup::{SetupChange, StrategyName};
 use scenario::{Expect, Scenario};
+
+use crate::control::matrix::CellKey;
 
 /// The maximum total duration of a scenario's `wait` steps in a strategy comparison. Kept short, because the learner
 /// watches the runs.
@@ -48,14 +51,28 @@ pub struct Job {
     pub script: Script,
     pub strategy: StrategyName,
     pub guard: Option<Guard>,
+    pub retry: bool,
 }
 
 impl Job {
+    /// The job under the set-up that `place` selects.
+    pub fn new(script: &Script, strategy: &str, place: &MatrixQuery) -> Job {
+        let retry = place.retry == Retry::On && matches!(script, Script::Fault(fault) if fault.incident.is_some());
+        Job { script: script.clone(), strategy: strategy.into(), guard: place.guard, retry }
+    }
+
+    pub fn key(&self) -> CellKey {
+        let script = self.script.name().to_owned();
+        CellKey { script, strategy: self.strategy.to_string(), guard: self.guard, retry: self.retry }
+    }
+
     /// The scenario to run, or `None` if the fault does not apply to the strategy. `own` is the user-supplied lock, if
     /// the strategy is not built in.
     pub fn trial(&self, own: Option<Arc<engine::own::OwnLock>>) -> Result<Option<Trial>, CellError> {
         match &self.script {
-            Script::Fault(fault) => Cell { own, ..Cell::new(fault, self.strategy.clone(), self.guard) }.trial(),
+            Script::Fault(fault) => {
+                Cell { own, ..Cell::new(fault, self.strategy.clone(), self.guard) }.with_retry(self.retry).trial()
+            }
             Script::Run { id, scenario } => {
                 let tag = RunKind::Race.tag(format!("{id}/{}", self.strategy));
                 let scenario = with_strategy(scenario, &self.strategy, self.guard);
@@ -109,7 +126,7 @@ pub fn refusal(scenario: &Scenario) -> Option<String> {
     let waits: u64 = waits.sum();
     if scenario.steps.len() > MAX_STEPS {
         let why = format!(
-            "This run has {steps} steps, but a strategy comparison allows at most {MAX_STEPS}. Start a new run and do \
+            "This run has {steps} steps, but a race allows at most {MAX_STEPS}. Start a new run and do \
              only what you want to compare.",
             steps = scenario.steps.len()
         );
@@ -117,7 +134,7 @@ pub fn refusal(scenario: &Scenario) -> Option<String> {
     }
     if waits > MAX_MS {
         let why = format!(
-            "This run waits for {seconds} s in total, but a strategy comparison allows at most {max_seconds} s. Start \
+            "This run waits for {seconds} s in total, but a race allows at most {max_seconds} s. Start \
              a new run with only the steps that you want to compare.",
             seconds = waits / 1000,
             max_seconds = MAX_MS / 1000
@@ -125,7 +142,7 @@ pub fn refusal(scenario: &Scenario) -> Option<String> {
         return Some(why);
     }
     if scenario.setup.replicas.len() > MAX_REPLICAS {
-        return Some(format!("A strategy comparison allows at most {MAX_REPLICAS} replicas. Choose a run with fewer."));
+        return Some(format!("A race allows at most {MAX_REPLICAS} replicas. Choose a run with fewer."));
     }
     (actions().next().is_none()).then(|| "This run has no steps yet, so there is nothing to compare.".to_owned())
 }

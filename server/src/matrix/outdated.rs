@@ -6,48 +6,52 @@ use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 use engine::matrix::cell::Cell;
 use engine::matrix::faults;
 use engine::own::OwnLock;
-use locks::guard::Guard;
 
-type Key = (&'static str, String, Option<Guard>);
+use crate::control::matrix::CellKey;
 
 /// Cached hashes of the current scripts, because parsing a script is slow.
-static HASHES: LazyLock<Mutex<BTreeMap<Key, Option<String>>>> = LazyLock::new(Mutex::default);
+static HASHES: LazyLock<Mutex<BTreeMap<CellKey, Option<String>>>> = LazyLock::new(Mutex::default);
 
-/// Whether `hash` matches the current script of the matrix cell. Always true if `script` is the id of a stored run,
-/// because such a script cannot change.
-pub fn is_current(script: &str, strategy: &str, guard: &str, hash: Option<&str>) -> bool {
-    let Some(fault) = faults::find(script) else { return true };
-    let key = (fault.name, strategy.to_owned(), guard.parse().ok());
+/// `None` if the key is that of a raced run.
+fn cell_of(key: &CellKey) -> Option<Cell> {
+    Some(Cell::new(faults::find(&key.script)?, key.strategy.as_str().into(), key.guard).with_retry(key.retry))
+}
+
+fn hash_of(cell: &Cell) -> Option<String> {
+    Some(cell.trial().ok()??.hash())
+}
+
+/// Whether `hash` matches the current script of the matrix cell. Always true for a raced run, whose script cannot
+/// change.
+pub fn is_current(key: &CellKey, hash: Option<&str>) -> bool {
+    let Some(cell) = cell_of(key) else { return true };
     // A poisoned mutex is safe to use here, because a panic cannot leave an entry half written.
     let mut hashes = HASHES.lock().unwrap_or_else(PoisonError::into_inner);
-    let today = hashes.entry(key).or_insert_with_key(|(_, strategy, guard)| {
-        let cell = Cell::new(fault, strategy.as_str().into(), *guard);
-        cell.trial().ok().flatten().map(|trial| trial.hash())
-    });
-    today.is_some() && today.as_deref() == hash
+    hash.is_some() && hashes.entry(key.clone()).or_insert_with(|| hash_of(&cell)).as_deref() == hash
 }
 
 /// Whether `hash` matches the current script of a user-supplied lock's matrix cell. Unlike [`is_current`], this is not
 /// cached, because the lock's author can edit the lock at any time.
-pub fn is_current_for_own_lock(script: &str, lock: Arc<OwnLock>, guard: &str, hash: Option<&str>) -> bool {
-    let Some(fault) = faults::find(script) else { return true };
-    let cell = Cell::new(fault, lock.strategy(), guard.parse().ok());
-    Cell { own: Some(lock), ..cell }.trial().ok().flatten().is_some_and(|trial| Some(trial.hash().as_str()) == hash)
+pub fn is_current_for_own_lock(key: &CellKey, lock: Arc<OwnLock>, hash: Option<&str>) -> bool {
+    cell_of(key).is_none_or(|cell| hash.is_some() && hash_of(&Cell { own: Some(lock), ..cell }).as_deref() == hash)
 }
 
 #[cfg(test)]
 mod tests {
+    use locks::guard::Guard;
+
     use super::*;
 
     #[test]
     fn changed_script_makes_a_result_outdated() {
-        let fault = faults::find("two-at-once").unwrap();
-        let cell = Cell::new(fault, "pg-lease".into(), None);
-        let today = cell.trial().unwrap().unwrap().hash();
-        assert!(is_current("two-at-once", "pg-lease", "none", Some(&today)));
-        assert!(!is_current("two-at-once", "pg-lease", "none", Some(&"0".repeat(64))));
-        assert!(!is_current("two-at-once", "pg-lease", "none", None), "an unknown script is outdated");
-        assert!(!is_current("two-at-once", "pg-lease", "max-seen", Some(&today)), "the guard is part of the script");
-        assert!(is_current(&"c51e".repeat(8), "pg-lease", "none", None), "races of stored runs are always current");
+        let key =
+            CellKey { script: "long-pause".to_owned(), strategy: "pg-lease".to_owned(), guard: None, retry: true };
+        let today = hash_of(&cell_of(&key).unwrap());
+        assert!(is_current(&key, today.as_deref()));
+        assert!(!is_current(&key, Some(&"0".repeat(64))));
+        assert!(!is_current(&key, None), "an unknown script is outdated");
+        assert!(!is_current(&CellKey { guard: Some(Guard::MaxSeen), ..key.clone() }, today.as_deref()));
+        assert!(!is_current(&CellKey { retry: false, ..key.clone() }, today.as_deref()));
+        assert!(is_current(&CellKey { script: "c51e".repeat(8), ..key }, None), "a raced run is always current");
     }
 }

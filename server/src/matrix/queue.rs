@@ -11,7 +11,6 @@ use engine::lab::Lab;
 use engine::matrix::hits::Hits;
 use engine::matrix::trial::{CellError, Trial, TrialResult};
 use engine::own;
-use locks::guard::{Guard, guard_name};
 use locks::matrix::Coverage;
 use tokio::sync::{Semaphore, watch};
 use tokio_util::sync::CancellationToken;
@@ -20,7 +19,7 @@ use tokio_util::task::TaskTracker;
 use super::job::{Job, Script};
 use crate::control::Control;
 use crate::control::archive::{RunArchive, RunArchiveError};
-use crate::control::matrix::MeasuredRow;
+use crate::control::matrix::{CellKey, MeasuredRow};
 
 /// Concurrent matrix jobs per CPU core. A job mostly sleeps, so one core can handle several. The number is lower than
 /// in `aegis matrix`, to leave CPU time for serving pages.
@@ -33,19 +32,9 @@ const MAX_ATTEMPTS: usize = 3;
 
 /// Identifies one learner's job in the matrix queue.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Key {
-    pub learner: String,
-    /// The name of the fault to test or, if the job replays an earlier run, the id of that run.
-    pub script: String,
-    pub strategy: String,
-    pub guard: Option<Guard>,
-}
-
-impl Key {
-    pub fn of(learner: &str, job: &Job) -> Key {
-        let script = job.script.name().to_owned();
-        Key { learner: learner.to_owned(), script, strategy: job.strategy.to_string(), guard: job.guard }
-    }
+struct Key {
+    learner: String,
+    cell: CellKey,
 }
 
 /// Why the queue refused to add jobs.
@@ -102,7 +91,7 @@ impl MatrixQueue {
             return Err(StartError::Closed);
         }
         let mut pending = shared.pending();
-        let keyed = jobs.into_iter().map(|job| (Key::of(learner, &job), job));
+        let keyed = jobs.into_iter().map(|job| (Key { learner: learner.to_owned(), cell: job.key() }, job));
         let mut new_jobs: Vec<(Key, Job)> = keyed.filter(|(key, _)| !pending.contains_key(key)).collect();
         if pending.keys().filter(|key| key.learner == learner).count() + new_jobs.len() > MAX_JOBS {
             return Err(StartError::TooMany);
@@ -128,10 +117,10 @@ impl MatrixQueue {
     }
 
     /// The waiting and running jobs of a learner.
-    pub fn pending_run(&self, learner: &str) -> BTreeMap<Key, PendingRun> {
+    pub fn pending_runs(&self, learner: &str) -> BTreeMap<CellKey, PendingRun> {
         let pending = self.0.pending();
         let own = pending.iter().filter(|(key, _)| key.learner == learner);
-        own.map(|(key, pending)| (key.clone(), pending.pending_run)).collect()
+        own.map(|(key, pending)| (key.cell.clone(), pending.pending_run)).collect()
     }
 
     /// Notifies whenever a job is added, starts or ends.
@@ -167,7 +156,7 @@ impl Shared {
             }
             self.changed();
             if let Err(error) = self.measure(&key, &job, &cancel).await {
-                tracing::error!(%error, script = key.script, strategy = key.strategy, "cannot store a matrix result");
+                tracing::error!(%error, cell = ?key.cell, "cannot store a matrix result");
             }
         }
         self.pending().remove(&key);
@@ -180,16 +169,13 @@ impl Shared {
             Some(lock) => match own::refreshed(&self.lab, &lock).await {
                 Ok(lock) => job.trial(Some(lock)),
                 Err(error) => Err(CellError::Script {
-                    script: key.script.clone(),
+                    script: key.cell.script.clone(),
                     strategy: job.strategy.clone(),
                     why: error.to_string(),
                 }),
             },
         };
         let row = MeasuredRow {
-            script: key.script.clone(),
-            strategy: key.strategy.clone(),
-            guard: guard_name(key.guard),
             coverage: stored_name(Coverage::Inconclusive),
             why: None,
             figures: None,
@@ -210,7 +196,7 @@ impl Shared {
             Err(CellError::Interrupted) => return Ok(()),
             Err(error) => MeasuredRow { why: Some(error.to_string()), ..row },
         };
-        Ok(Control::of(&self.lab).await?.save_measured(&key.learner, &row).await?)
+        Ok(Control::of(&self.lab).await?.save_measured(&key.learner, &key.cell, &row).await?)
     }
 
     /// Saves the event logs from `result`, and returns `row` with the measurements filled in.

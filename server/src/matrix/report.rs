@@ -1,18 +1,23 @@
 //! Formats the output of `aegis matrix` as one JSON object or as Markdown: one table per guard, followed by the details
 //! of all unexpected, outdated and inconclusive cells.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Write};
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use engine::lab::Lab;
-use engine::matrix::cell::Measured;
+use engine::matrix::cell::{Expectation, Measured};
 use engine::matrix::faults::{self, Fault};
 use engine::own::OwnLock;
 use locks::guard::{Guard, guard_name};
-use locks::matrix::{Coverage, Figures, Limit};
+use locks::matrix::Coverage;
+use locks::outcome::{Summary, TickNote, TickOutcome};
 use locks::setup::StrategyName;
 use serde_json::{Value, json};
+
+/// Why a run is inconclusive if it gives no other reason.
+pub(super) const UNKNOWN_ORDER: &str = "the event log does not show which of two events came first";
 
 /// The measured cells, in the order of rows and columns.
 #[derive(Default)]
@@ -79,9 +84,7 @@ impl Matrix {
 
     fn write_own_lock(&self, out: &mut String, strategy: &StrategyName) -> fmt::Result {
         let cells = || self.cells.iter().filter(|measured| measured.cell.strategy == *strategy);
-        let count = |coverage| cells().filter(|measured| measured.coverage == coverage).count();
-        let (covered, not_covered) = (count(Coverage::Covered), count(Coverage::NotCovered));
-        writeln!(out, "## {strategy}: {covered} covered, {not_covered} not covered\n")?;
+        writeln!(out, "## {strategy}: {}\n", tally(cells()))?;
         for problem in self.own_locks.iter().filter(|lock| lock.strategy() == *strategy).flat_map(|lock| &lock.problems)
         {
             writeln!(out, "- **Found without any fault:** {problem}")?;
@@ -92,16 +95,16 @@ impl Matrix {
             let Fault { title, name, .. } = measured.cell.fault;
             writeln!(
                 out,
-                "- **{title}** (`{name}`, guard {}): {}",
+                "- **{title}** (`{name}`, bank’s check `{}`): {}",
                 guard_name(measured.cell.guard),
-                measured.coverage
+                describe(measured)
             )?;
             lines.iter().try_for_each(|line| writeln!(out, "  - {line}"))?;
         }
         let untested = cells()
             .filter(|measured| measured.coverage == Coverage::NotApplicable)
             .filter_map(|measured| measured.why.as_ref());
-        for why in untested.collect::<std::collections::BTreeSet<_>>() {
+        for why in untested.collect::<BTreeSet<_>>() {
             writeln!(out, "- Some cells were not tested: {why}.")?;
         }
         writeln!(out)
@@ -125,6 +128,9 @@ impl Matrix {
         for guard in &self.guards {
             self.write_table(out, *guard)?;
         }
+        if let Some(measured) = self.cells.iter().find(|measured| measured.cell.fault.incident.is_some()) {
+            writeln!(out, "Retry is {} for the everyday faults.\n", if measured.cell.retry { "on" } else { "off" })?;
+        }
         if let Some(note) = self.cells.first().and_then(|measured| measured.cell.timing.note()) {
             writeln!(out, "{note}\n")?;
         }
@@ -133,17 +139,16 @@ impl Matrix {
         }
         for measured in &self.cells {
             let cell = &measured.cell;
-            let at = format!("{}, {}, guard {}", cell.fault.title, cell.strategy, guard_name(cell.guard));
+            let at = format!("{}, {}, bank’s check `{}`", cell.fault.title, cell.strategy, guard_name(cell.guard));
             if self.misses_requirement(measured) {
-                writeln!(out, "- **{at}**: required, but {}", describe(measured))?;
+                writeln!(out, "- **{at}**: {}", shortfall(measured))?;
             } else if let (true, Some(expected)) = (measured.differs(), cell.expected()) {
-                let wanted = word(expected.with_guard(cell.guard), expected.limit(cell.guard));
-                writeln!(out, "- **{at}**: {}, expected {wanted} ({})", describe(measured), expected.why)?;
+                let wanted = wanted(expected, cell.guard);
+                writeln!(out, "- **{at}**: {}, expected {wanted} ({})", describe(measured), expected.why())?;
             } else if measured.outdated {
                 writeln!(out, "- {at}: this result is outdated, because the fault script has changed. Run it again")?;
             } else if measured.coverage == Coverage::Inconclusive {
-                let why =
-                    measured.why.as_deref().unwrap_or("the event log does not show which of two events came first");
+                let why = measured.why.as_deref().unwrap_or(UNKNOWN_ORDER);
                 writeln!(out, "- {at}: inconclusive: {why}")?;
             }
         }
@@ -181,11 +186,18 @@ impl Matrix {
 
 fn cell_json(measured: &Measured) -> Value {
     let cell = &measured.cell;
-    let expected = cell.expected();
+    let (expected, outcome) = match cell.expected() {
+        Some(Expectation::Coverage(expected)) => (Some(expected), None),
+        Some(Expectation::Outcome(expected)) => (None, Some(expected.outcome(cell.guard))),
+        None => (None, None),
+    };
     json!({
         "fault": cell.fault.name,
         "strategy": cell.strategy,
         "guard": guard_name(cell.guard),
+        "retry": cell.fault.incident.map(|_| cell.retry),
+        "outcome": measured.summary().map(|summary| summary.outcome),
+        "notes": notes_of(measured.summary()),
         "measured": measured.coverage,
         "limit": measured.limit(),
         "outdated": measured.outdated,
@@ -193,7 +205,8 @@ fn cell_json(measured: &Measured) -> Value {
         "inconclusive_because": measured.why,
         "expected": expected.map(|expected| expected.with_guard(cell.guard)),
         "expected_limit": expected.and_then(|expected| expected.limit(cell.guard)),
-        "because": expected.map(|expected| &expected.why),
+        "expected_outcome": outcome,
+        "because": cell.expected().map(Expectation::why),
         "differs": measured.differs(),
     })
 }
@@ -206,49 +219,74 @@ fn short(measured: &Measured) -> String {
         (false, false) => "",
     };
     let gap = measured.figures.as_ref().and_then(|figures| figures.advice.as_ref()?.gap);
-    format!("{mark}{}{}", describe(measured), gap.map(|gap| format!(" ({})", gap.name())).unwrap_or_default())
+    format!("{mark}{}{}", describe(measured), gap.map(|gap| format!("; {}", gap.name())).unwrap_or_default())
 }
 
-/// Formats a cell's result, followed by the damage done or the takeover time.
+pub(super) fn notes_of(summary: Option<&Summary>) -> Vec<TickNote> {
+    summary.iter().flat_map(|summary| &summary.notes).copied().collect()
+}
+
+/// A cell's outcome with its notes, its limit and its takeover time, or why it has no outcome.
 pub fn describe(measured: &Measured) -> String {
-    let word = word(measured.coverage, measured.limit());
+    let mut parts = vec![measured.summary().map_or_else(|| without_outcome(measured).to_owned(), Summary::to_string)];
+    parts.extend(measured.limit().map(|limit| limit.to_string()));
     match (&measured.figures, measured.coverage) {
-        (Some(figures), Coverage::NotCovered) => format!("{word}: {}", harm(figures)),
-        (Some(Figures { takeover_ms: Some(ms), .. }), Coverage::Covered) => {
-            let tenths = (ms + 50) / 100;
-            format!("{word}, takeover {}.{} s", tenths / 10, tenths % 10)
+        (Some(figures), Coverage::NotCovered) if !figures.adapter_failures.is_empty() => {
+            parts.push("adapter failed".to_owned())
         }
-        (_, Coverage::NotApplicable) if measured.why.is_some() && measured.cell.strategy.own().is_some() => {
-            "not tested".to_owned()
+        (Some(figures), Coverage::Covered) => {
+            let tenths = figures.takeover_ms.map(|ms| (ms + 50) / 100);
+            parts.extend(tenths.map(|tenths| format!("takeover {}.{} s", tenths / 10, tenths % 10)));
         }
-        _ => word,
-    }
-}
-
-/// Formats a matrix cell's result, followed by its limit if it has one, such as `up to 3 leases`.
-fn word(coverage: Coverage, limit: Option<Limit>) -> String {
-    limit.map_or_else(|| coverage.to_string(), |limit| format!("{coverage} {limit}"))
-}
-
-/// The damage that a fault caused, in a few words.
-fn harm(figures: &Figures) -> String {
-    let mut parts = Vec::new();
-    if figures.effects_per_slot > 1 {
-        parts.push(format!("{} effects", figures.effects_per_slot));
-    }
-    if figures.stale_effects > 0 {
-        parts.push(format!("{} stale", figures.stale_effects));
-    }
-    if figures.missed_slots > 0 {
-        parts.push(format!("{} missed", figures.missed_slots));
-    }
-    if parts.is_empty() && figures.overlaps > 0 {
-        parts.push("replicas inside at once".to_owned());
-    }
-    if !figures.adapter_failures.is_empty() {
-        parts.push("adapter failed".to_owned());
+        _ => {}
     }
     parts.join(", ")
+}
+
+fn without_outcome(measured: &Measured) -> &'static str {
+    match measured.coverage {
+        Coverage::NotApplicable if measured.why.is_some() && measured.cell.strategy.own().is_some() => "not tested",
+        Coverage::NotApplicable | Coverage::Inconclusive => measured.coverage.name(),
+        Coverage::Covered | Coverage::NotCovered => "without an outcome",
+    }
+}
+
+/// Names the outcome or the notes by which a cell fails `--require`.
+pub fn shortfall(measured: &Measured) -> String {
+    let is_harm = |note: &TickNote| match note {
+        TickNote::ByFormerHolder | TickNote::TicksSkipped => true,
+        TickNote::BothRan | TickNote::TicksOverlap => measured.cell.guard.is_none(),
+        TickNote::RepeatIgnored => false,
+    };
+    let notes = notes_of(measured.summary().filter(|summary| summary.outcome.is_good()));
+    let notes: Vec<String> = notes.into_iter().filter(is_harm).map(|note| format!("“{}”", note.title())).collect();
+    let reason = if notes.is_empty() { String::new() } else { format!("; it fails by {}", notes.join(" and ")) };
+    format!("required, but {}{reason}", describe(measured))
+}
+
+fn wanted(expected: Expectation, guard: Option<Guard>) -> String {
+    match expected {
+        Expectation::Outcome(expected) => expected.outcome(guard).to_string(),
+        Expectation::Coverage(expected) => match (expected.with_guard(guard), expected.limit(guard)) {
+            (Coverage::Covered, Some(limit)) => format!("to meet --require {limit}"),
+            (Coverage::Covered, None) => "to meet --require".to_owned(),
+            _ => "to fail --require".to_owned(),
+        },
+    }
+}
+
+/// Counts cells by outcome, as in "3 paid once, 1 paid twice, 2 n/a".
+pub fn tally<'a>(cells: impl Iterator<Item = &'a Measured>) -> String {
+    let mut counts: BTreeMap<Result<TickOutcome, &str>, usize> = BTreeMap::new();
+    for measured in cells {
+        let outcome = measured.summary().map(|summary| summary.outcome);
+        *counts.entry(outcome.ok_or(without_outcome(measured))).or_default() += 1;
+    }
+    let parts = counts.into_iter().map(|(result, count)| match result {
+        Ok(outcome) => format!("{count} {outcome}"),
+        Err(words) => format!("{count} {words}"),
+    });
+    parts.collect::<Vec<_>>().join(", ")
 }
 
 /// The folder for recorded runs if `--record` is not given.

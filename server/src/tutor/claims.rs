@@ -1,43 +1,30 @@
-//! Tests that what the lesson says about each strategy and fault agrees with the failure matrix's expected results.
-//! `aegis matrix` confirms those results with real runs.
+//! Tests that what the lesson and the page of real systems say about a cell agrees with the matrix's expected results.
+//! The tests of `aegis matrix` also compare these claims with the outcome of each cell that they play.
 
-use app::lesson::pages::Lesson;
-use engine::matrix::expected;
-use locks::guard::Guard;
+use app::lesson::pages::{Lesson, systems};
+use engine::matrix::cell::{Cell, Expectation};
+use engine::matrix::faults;
 use locks::matrix::Coverage;
 
 #[test]
-fn statements_in_the_text_match_the_matrix() {
+fn statements_in_the_texts_match_the_matrix() {
     let lesson = Lesson::get().unwrap_or_else(|problems| panic!("{}", problems.join("\n")));
-    let mut claims = 0;
-    for (number, text) in &lesson.steps {
-        for claim in &text.claims {
-            let guard: Option<Guard> = claim.guard.as_ref().map(|guard| guard.parse().unwrap());
-            let cell = expected::of(&claim.fault, &claim.strategy);
-            let cell =
-                cell.unwrap_or_else(|| panic!("step {number}: there is no cell {}/{}", claim.strategy, claim.fault));
-            let claimed = if claim.outcome.is_good() { Coverage::Covered } else { Coverage::NotCovered };
-            assert_eq!(cell.with_guard(guard), claimed, "step {number}: {claim:?}");
-            // The lesson's claims can only say "covered" or "not covered". If a fault is covered only up to a time
-            // limit, the lesson must explain that in prose instead.
-            assert_eq!(cell.limit(guard), None, "step {number}: {claim:?} leaves out a limit");
-            claims += 1;
+    let (html, mut claims, problems) = systems::text();
+    assert_eq!((problems, claims.len()), (Vec::new(), 18));
+    assert!(html.contains("/matrix?cell=pg-advisory/postgres-restart"));
+    claims.extend(lesson.steps.values().flat_map(|text| text.claims.clone()));
+    assert!(claims.len() > 38, "only {} claims", claims.len());
+    for claim in claims {
+        let guard = claim.guard.as_ref().map(|guard| guard.parse().unwrap());
+        // A claim links to the page, which starts with Retry on.
+        let cell =
+            Cell::new(faults::find(&claim.fault).unwrap(), claim.strategy.as_str().into(), guard).with_retry(true);
+        match cell.expected().unwrap_or_else(|| panic!("no cell for {claim:?}")) {
+            Expectation::Outcome(expected) => assert_eq!(expected.outcome(guard), claim.outcome, "{claim:?}"),
+            Expectation::Coverage(expected) => {
+                assert_eq!(expected.with_guard(guard) == Coverage::Covered, claim.outcome.is_good(), "{claim:?}");
+                assert_eq!(expected.limit(guard), None, "{claim:?} leaves out a limit");
+            }
         }
     }
-    assert!(claims > 20, "only {claims} claims");
-}
-
-#[test]
-fn statements_about_real_systems_match_the_matrix() {
-    let (html, claims, problems) = app::lesson::pages::systems::text();
-    assert_eq!((problems, claims.len()), (Vec::new(), 18));
-    for claim in claims {
-        let cell = expected::of(&claim.fault, &claim.strategy).unwrap_or_else(|| panic!("no cell for {claim:?}"));
-        assert_eq!(
-            (cell.with_guard(None) == Coverage::Covered, cell.limit(None)),
-            (claim.outcome.is_good(), None),
-            "{claim:?}"
-        );
-    }
-    assert!(html.contains("/matrix?cell=pg-advisory/postgres-restart"));
 }

@@ -11,6 +11,7 @@ use locks::strategy;
 use super::service::Tutor;
 use crate::control::Control;
 use crate::control::archive::RunArchiveError;
+use crate::control::matrix::CellKey;
 
 /// The failure matrix scenarios in which latency and command counts are measured: two replicas competing without a
 /// fault, and a lock holder crashing.
@@ -27,10 +28,9 @@ impl Tutor {
         for info in strategy::ALL {
             let mut cost = Cost::default();
             for script in MEASURED_FAULTS {
-                let is_cell = |row: &&crate::control::matrix::MeasuredRow| {
-                    row.script == script && row.strategy == info.name && row.guard == "none"
-                };
-                if let Some(run) = measured.iter().find(is_cell).and_then(|row| row.run.as_ref()) {
+                let key =
+                    CellKey { script: script.to_owned(), strategy: info.name.to_owned(), guard: None, retry: false };
+                if let Some(run) = measured.iter().find(|(of, _)| *of == key).and_then(|(_, row)| row.run.as_ref()) {
                     cost = cost.or(self.cost_of(run, script).await);
                 }
             }

@@ -15,79 +15,54 @@ const RUN_LIMIT: Duration = Duration::from_secs(90);
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
-async fn predict_reveal_and_race() {
+async fn guess_race_and_watch() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;
     open(&chrome, &lab, "").await;
-    chrome.until("the table", "return document.querySelectorAll('.mc.un .say').length > 50").await;
     chrome.script("window.same = true").await;
+    chrome.button("predict", "none/wake-together/once").await;
+    for text in ["Paid twice", "both ran", "You said “once”"] {
+        chrome.until_within(RUN_LIMIT, text, &shows("none", "wake-together", text)).await;
+    }
+    let watch = "document.querySelector('#cell .btn-main')?.href";
+    let run = chrome.script(&format!("return {watch}")).await;
+    chrome.client.find(Locator::Css("#cell [name=run]")).await.unwrap().click().await.unwrap();
+    chrome.until_within(RUN_LIMIT, "another run", &format!("return {watch} && {watch} !== {run}")).await;
 
-    // Predict one matrix cell by mouse and one by keyboard. Neither may reload the page.
-    chrome.button("predict", "none/two-at-once/covered").await;
-    chrome.until("the cell is predicted", &shows("none", "two-at-once", "run to reveal")).await;
-    chrome.script("document.getElementById('c-none-two-at-once').focus()").await;
-    chrome.keys("\u{e014}c").await;
-    chrome.until("the next cell is predicted", &shows("pg-lease", "two-at-once", "run to reveal")).await;
-    chrome.until("the key's cell has the focus", "return document.activeElement.id === 'c-pg-lease-two-at-once'").await;
-    chrome.keys("\u{e007}").await;
-    chrome.button("run", "none/two-at-once").await;
-    chrome.until_within(RUN_LIMIT, "the result of the cell", &shows("none", "two-at-once", "not covered")).await;
-    chrome.until_within(RUN_LIMIT, "the cell is measured", &shows("pg-lease", "two-at-once", "covered")).await;
-    let signs = "const sign = id => document.querySelector(`#c-${id} .joint`).ariaLabel;
-        return sign('none-two-at-once') === 'disagrees with' && sign('pg-lease-two-at-once') === 'agrees with'";
-    chrome.until("the prediction is compared with the result", signs).await;
-    chrome
-        .until(
-            "a wrong prediction is not shown as harm",
-            "return document.querySelector('.matrix .joint.harm') === null",
-        )
-        .await;
-
-    // The opened matrix cell shows its run's timeline, and the event that proves the result.
-    chrome.client.wait().for_element(Locator::Id("c-none-two-at-once")).await.unwrap().click().await.unwrap();
-    chrome.until("the cell's timeline", "return document.querySelector('#cell svg .viol-solid') !== null").await;
-    let run = chrome.script("return document.querySelector('#cell footer a').getAttribute('href')").await;
-    chrome.press("Run again").await;
-    let another = format!(
-        "const run = document.querySelector('#cell footer a')?.getAttribute('href');
-         return run && run !== {run} && document.querySelector('#cell svg .viol-solid') !== null"
-    );
-    chrome.until_within(RUN_LIMIT, "the cell is measured again", &another).await;
-    chrome.until("the cell's address", "return location.search.includes('cell=none/two-at-once')").await;
-    chrome.until("the page was not loaded again", "return window.same === true").await;
+    chrome.client.find(Locator::Id("retry")).await.unwrap().click().await.unwrap();
+    chrome.until("no result without Retry", "return !document.querySelector('.og .oc')").await;
     chrome.client.back().await.unwrap();
-    chrome.until("the cell is closed", "return document.getElementById('cell') === null").await;
+    chrome.until("the result with Retry", &shows("none", "wake-together", "Paid twice")).await;
 
-    // The matrix keeps separate results for each guard (a sink's check against bad writes), and exports them.
-    chrome.press("Highest token").await;
-    chrome.until("no result for this guard", &shows("none", "two-at-once", "Covered?")).await;
-    chrome.press("No check").await;
-    chrome.until("the result without a guard", &shows("none", "two-at-once", "not covered")).await;
-    chrome
-        .script("fetch('/api/matrix/export?form=markdown').then(a => a.text()).then(t => { window.table = t; })")
-        .await;
-    chrome.until("a table", "return window.table.includes('| Two replicas at once | not covered')").await;
-
-    // A strategy comparison shows all strategies on one time axis, each with its verdict.
-    open(&chrome, &lab, "?race=two-at-once&cell=none/two-at-once").await;
-    let two = "return document.querySelectorAll('.race-v b').length === 2";
-    chrome.until("the verdicts of the measured cells", two).await;
-    chrome.button("race", "two-at-once").await;
-    let all = "const verdicts = [...document.querySelectorAll('.race-v b')].map(b => b.textContent);
-        return verdicts.length === 5 && ['Both ran', 'One at a time'].every(word => verdicts.some(text => text.includes(word)))";
-    chrome.until_within(RUN_LIMIT, "all verdicts", all).await;
-    let is_over = "return document.getElementById('main').dataset.busy === 'false'";
-    chrome.until_within(RUN_LIMIT, "the race ends", is_over).await;
-    until_focused(&chrome, "button[name=race]").await;
+    chrome.client.find(Locator::Css("#cell [name=race]")).await.unwrap().click().await.unwrap();
+    let paid =
+        "return [...document.querySelectorAll('.mx-lane')].map(lane => lane.querySelectorAll('.st-payment').length)
+        .join() === '2,1,1,1,1'";
+    chrome.until_within(RUN_LIMIT, "the race has played up to its payments", paid).await;
+    chrome.until("its address, without a reload", "return window.same && location.search.includes('race=')").await;
     for width in [390, 768, 1024, 1440] {
         chrome.resize(width, 844).await;
         assert_eq!(chrome.overflow(width).await, 0, "at {width} the page is wider than the screen");
-        chrome.save_screenshot(&format!("matrix-{width}")).await;
     }
-    chrome.press("Open run at #").await;
-    chrome
-        .until("the run, at that event", "return document.querySelector('.caption')?.textContent.includes('inside')")
-        .await;
+    chrome.press("Watch alone").await;
+    chrome.until("the run", "return location.pathname.startsWith('/runs/')").await;
+    chrome.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn phone_shows_one_fault_and_explains_a_result_in_its_cell() {
+    let lab = Served::start();
+    let chrome = Chrome::open(390, 844).await;
+    chrome.resize(390, 844).await;
+    open(&chrome, &lab, "").await;
+    chrome.client.find(Locator::Css("[aria-label='Next fault']")).await.unwrap().click().await.unwrap();
+    let shown = "const cells = [...document.querySelectorAll('.og td')].filter(cell => cell.offsetParent);
+        return cells.length === 5 && cells[0].querySelector('#c-none-late-timer')";
+    chrome.until("the second fault", shown).await;
+    chrome.button("predict", "none/late-timer/twice").await;
+    chrome.until_within(RUN_LIMIT, "the way to the run", &shows("none", "late-timer", "Watch the run")).await;
+    assert_eq!(chrome.overflow(390).await, 0);
     chrome.close().await;
 }
 
@@ -97,19 +72,11 @@ async fn keyboard_focus_survives_every_update() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;
     open(&chrome, &lab, "").await;
-    chrome.script("document.getElementById('c-pg-lease-two-at-once').focus()").await;
+    chrome.script("document.getElementById('c-pg-lease-wake-together').focus()").await;
     // The second Left key press is at the table's edge, and must not move the focus.
-    chrome.keys(&format!("{}{}{}{}n", Key::Down, Key::Up, Key::Left, Key::Left)).await;
-    until_focused(&chrome, "[aria-label*='you predicted not covered'] + #c-none-two-at-once").await;
-    chrome.keys("c").await;
-    until_focused(&chrome, "[aria-label*='you predicted covered'] + #c-none-two-at-once").await;
-    chrome.keys(&Key::Enter).await;
-    until_focused(&chrome, "a#c-none-two-at-once").await;
-    chrome.keys(&Key::Enter).await;
-    until_focused(&chrome, "a#c-none-two-at-once.open").await;
-    chrome.script("document.querySelector('#cell [aria-label=Close]').focus()").await;
-    chrome.keys(&Key::Enter).await;
-    until_focused(&chrome, "a#c-none-two-at-once:not(.open)").await;
+    chrome.keys(&format!("{}{}{}{}3", Key::Down, Key::Up, Key::Left, Key::Left)).await;
+    until_focused(&chrome, ".selected a#c-none-wake-together:has(.oc-twice)").await;
+    chrome.until("the third outcome was guessed", &shows("none", "wake-together", "You were right")).await;
 
     chrome.button("run-all", "all").await;
     until_focused(&chrome, "[name=cancel]").await;
@@ -124,18 +91,18 @@ async fn menu_closes_on_escape_on_a_choice_and_on_a_click_outside() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;
     open(&chrome, &lab, "").await;
-    chrome.script("document.querySelector('#race summary').focus()").await;
+    chrome.script("document.querySelector('.mx-check summary').focus()").await;
     for key in [Key::Escape, Key::Enter] {
-        chrome.keys(&format!("{}{}", Key::Enter, Key::Tab)).await;
-        until_focused(&chrome, "#race .menu[open] a").await;
+        chrome.keys(&format!("{}{}{}", Key::Enter, Key::Tab, Key::Tab)).await;
+        until_focused(&chrome, ".mx-check .mx-menu[open] a").await;
         chrome.keys(&key).await;
-        until_focused(&chrome, "#race .menu:not([open]) summary").await;
+        until_focused(&chrome, ".mx-check .mx-menu:not([open]) summary").await;
     }
-    chrome.until("the chosen race", "return document.querySelector('[name=race]').value === 'two-at-once'").await;
+    chrome.until("the chosen check", "return document.querySelector('#main form').action.endsWith('max-seen')").await;
     chrome.keys(&Key::Enter).await;
-    until_focused(&chrome, "#race .menu[open] summary").await;
-    chrome.client.find(Locator::Css("#race h2")).await.unwrap().click().await.unwrap();
-    chrome.until("the menu is closed", "return !document.querySelector('.menu[open]')").await;
+    until_focused(&chrome, ".mx-check .mx-menu[open] summary").await;
+    chrome.client.find(Locator::Css("h1")).await.unwrap().click().await.unwrap();
+    chrome.until("the menu is closed", "return !document.querySelector('.mx-menu[open]')").await;
     chrome.close().await;
 }
 
@@ -146,14 +113,14 @@ async fn refusal_is_shown_until_the_next_action() {
     let chrome = Chrome::open(1440, 900).await;
     open(&chrome, &lab, "").await;
     // Run the matrix cell through the API, as another tab would, so that this page becomes stale.
-    measure(&chrome, "none/two-at-once").await;
-    chrome.button("predict", "none/two-at-once/not-covered").await;
-    chrome.until("the page has caught up", &shows("none", "two-at-once", "not covered")).await;
+    measure(&chrome, "none/wake-together").await;
+    chrome.button("predict", "none/wake-together/twice").await;
+    chrome.until("the page has caught up", &shows("none", "wake-together", "Paid twice")).await;
     let notice = "return document.querySelector('.mx-notice')";
     chrome.until("the reason", &format!("{notice}.textContent.includes('already seen the result')")).await;
     let console = chrome.console().await;
     assert!(console.iter().all(|line| line.contains("status of 409")), "{console:?}");
-    chrome.button("predict", "pg-lease/two-at-once/covered").await;
+    chrome.button("predict", "pg-lease/wake-together/once").await;
     chrome.until("the notice is gone", &format!("{notice}.offsetParent === null")).await;
     chrome.close().await;
 }
@@ -166,22 +133,19 @@ async fn matrix_works_without_scripts() {
     let chrome = Chrome::open(1440, 900).await;
     chrome.forbid_scripts().await;
     chrome.client.goto(&format!("{}/matrix", lab.url)).await.unwrap();
-    chrome.button("predict", "none/two-at-once/covered").await;
-    chrome.client.wait().for_element(Locator::Css("button[name=run][value='none/two-at-once']")).await.unwrap();
     // Mark the old page, so that the test can wait until the form's response has replaced it. Reloading before then
     // would cancel the submission.
     chrome.script("document.body.id = 'old'").await;
-    chrome.button("run", "none/two-at-once").await;
+    chrome.button("predict", "none/wake-together/once").await;
     chrome.client.wait().for_element(Locator::Css("body:not(#old) #main")).await.unwrap();
     let end = Instant::now() + RUN_LIMIT;
-    let cell = Locator::Css("#c-none-two-at-once[href]");
+    let cell = Locator::Css("#c-none-wake-together .oc");
     while chrome.client.find(cell).await.is_err() {
         assert!(Instant::now() < end, "the cell is not measured");
         chrome.client.refresh().await.unwrap();
     }
-    chrome.client.wait().for_element(cell).await.unwrap().click().await.unwrap();
     let opened = chrome.client.wait().for_element(Locator::Id("cell")).await.unwrap().text().await.unwrap();
-    assert!(opened.contains("you said") && opened.contains("not covered"), "{opened}");
+    assert!(opened.contains("Watch the run") && opened.contains("Paid twice"), "{opened}");
     chrome.close().await;
 }
 
@@ -192,18 +156,18 @@ async fn table_scrolls_to_the_column_of_a_linked_cell() {
     let chrome = Chrome::open(1440, 900).await;
     open(&chrome, &lab, "?cell=zookeeper/pause-past-lease").await;
     let is_visible = "const right = (of) => document.querySelector(of).getBoundingClientRect().right;
-        return right('.matrix thead th:last-child') <= right('.mx-g .scroll-x') + 1";
+        return right('.og thead th:last-child') <= right('.og-box') + 1";
     chrome.until("the last column is visible", is_visible).await;
 
-    // On a low window, the page also scrolls down to the cell. The other columns are one click away.
+    // On a low window, the grid also scrolls down to the cell. The other columns are one click away.
     chrome.resize(1440, 500).await;
     open(&chrome, &lab, "?cell=redlock/clock-jump").await;
-    let is_marked = "const cell = document.querySelector('td.marked:has(#c-redlock-clock-jump)');
-        return scrollY > 0 && cell.getBoundingClientRect().bottom < innerHeight";
+    let is_marked = "const cell = document.querySelector('td.selected:has(#c-redlock-clock-jump)');
+        return cell.getBoundingClientRect().bottom < innerHeight";
     chrome.until("the cell is marked and visible", is_marked).await;
-    let columns = "return document.querySelectorAll('.matrix thead code').length";
+    let columns = "return document.querySelectorAll('.og thead th + th').length";
     assert_eq!(chrome.script(columns).await, 5);
-    chrome.press("Show all").await;
+    chrome.press("More locks").await;
     chrome.until("all strategies", &format!("{columns} === {}", locks::strategy::ALL.len())).await;
     chrome.close().await;
 }
@@ -219,11 +183,7 @@ async fn until_focused(chrome: &Chrome, selector: &str) {
 }
 
 fn shows(strategy: &str, fault: &str, text: &str) -> String {
-    // Compare the whole word: "not covered" contains "covered".
-    format!(
-        "const cell = document.getElementById('c-{strategy}-{fault}').closest('td');
-         return cell.querySelector('.w')?.textContent === '{text}'"
-    )
+    format!("return document.getElementById('c-{strategy}-{fault}').closest('td').innerText.includes('{text}')")
 }
 
 impl Chrome {

@@ -3,6 +3,7 @@
 use std::io::{BufRead, BufReader, Write};
 use std::process::Command;
 
+use app::matrix::{CellState, MatrixPage};
 use serde_json::{Value, json};
 
 use crate::common::learner::{FORM, Learner};
@@ -51,12 +52,12 @@ async fn cell_has_the_same_result_as_aegis_matrix_and_survives_a_restart() {
     let cookie = {
         let learner = Learner::new(&lab);
         assert_eq!(learner.post("/api/matrix/predictions", &json!({ "cell": name, "covered": true })).status, 204);
-        assert!(learner.page("/matrix").contains("run to reveal"));
+        assert!(learner.page("/matrix?rows=all").contains("You said “covered”"));
         let begun = learner.post("/api/matrix/runs", &json!({ "cell": name }));
         assert_eq!((begun.status, begun.body.as_str()), (202, r#"{"started":1}"#));
         let cell = learner.measured(name).await;
         let by_command = by_command("two-at-once", "none");
-        for field in ["measured", "inconclusive_because"] {
+        for field in ["outcome", "notes", "measured", "inconclusive_because"] {
             assert_eq!(cell[field], by_command[field], "{cell} {by_command}");
         }
         assert_eq!(cell["figures"]["effects_per_slot"], by_command["figures"]["effects_per_slot"]);
@@ -75,7 +76,7 @@ async fn cell_has_the_same_result_as_aegis_matrix_and_survives_a_restart() {
         assert!(learner.page("/runs").contains(cell["run"].as_str().unwrap()));
         assert!(Learner::new(&lab).cells("none").iter().all(|cell| cell["measured"].is_null()));
         let table = learner.page("/api/matrix/export?form=markdown");
-        assert!(table.contains("| Two replicas at once | not covered: 2 effects"), "{table}");
+        assert!(table.contains("| B asks while A works | paid twice (both ran)"), "{table}");
         let exported: Value = serde_json::from_str(&learner.page("/api/matrix/export?form=json")).unwrap();
         assert_eq!(exported["cells"][0]["differs"], false);
         learner.cookie
@@ -85,32 +86,47 @@ async fn cell_has_the_same_result_as_aegis_matrix_and_survives_a_restart() {
     let learner = Learner { lab: &lab, cookie };
     let cell = learner.cell(name);
     assert_eq!((&cell["predicted"], &cell["measured"]), (&json!(true), &json!("not-covered")), "{cell}");
-    let page = learner.page("/matrix?cell=none/two-at-once&race=two-at-once").replace("<!>", "");
-    for text in [
-        "You predicted <b class=\"num\">1</b> cell",
-        "disagrees with",
-        "Run again",
-        "Open run at #",
-        "2× for this tick",
-    ] {
+    let page = learner.page("/matrix?cell=none/two-at-once").replace("<!>", "");
+    for text in ["0 of 1 guess right", "You said “covered”", "Paid twice", "Run again", "Watch the run"] {
         assert!(page.contains(text), "{text} is not on the page");
     }
 }
 
 #[tokio::test]
-async fn page_and_its_data_contain_the_expected_result_only_after_the_run() {
+async fn guess_runs_at_once_and_each_setup_has_its_own_result_and_reason() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    let query = "?cell=none/two-at-once&race=two-at-once";
-    let api = format!("/api/matrix/page{query}");
-    let has_result = || [&format!("/matrix{query}"), &api].map(|path| learner.page(path).contains("\"coverage\""));
-    assert_eq!(has_result(), [false, false]);
-    assert_eq!(learner.press(&api, "predict=none/two-at-once/covered").status, 204);
-    assert_eq!(has_result(), [false, false]);
-    assert_eq!(learner.press(&api, "run=none/two-at-once").status, 204);
-    assert_eq!(learner.measured("none/two-at-once").await["predicted"], true);
-    assert_eq!(has_result(), [true, true]);
-    assert!(learner.page(&api).contains(r#""expected":{"coverage":"not-covered""#));
+    let name = "pg-lease/crash-after-paying";
+    let setups = [("retry=off", "once", false), ("retry=on", "twice", false), ("guard=unique-slot", "once", true)];
+    for (setup, outcome, is_ignored) in setups {
+        let api = format!("/api/matrix/page?{setup}&cell={name}");
+        let page = || learner.json::<MatrixPage>(&api);
+        assert_eq!((page().selected().unwrap().state(), page().explanation), (CellState::Open, String::new()));
+        assert_eq!(learner.press(&api, &format!("predict={name}/once")).status, 204);
+        until("the cell is measured", || page().unfinished == 0).await;
+        let page = page();
+        assert_eq!(page.selected().unwrap().shown_result().unwrap().summary().unwrap().outcome.name(), outcome);
+        assert!(page.explanation.starts_with("A paid"), "{}", page.explanation);
+        assert_eq!(page.explanation.ends_with("ignored B’s repeat."), is_ignored, "{}", page.explanation);
+        assert_eq!(learner.press(&api, &format!("predict={name}/twice")).status, 409);
+    }
+    assert!(learner.page("/matrix").contains("2 of 3 guesses right"));
+}
+
+#[test]
+fn first_view_has_the_incidents_and_a_link_shows_what_it_names() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let size = |query| {
+        let page: MatrixPage = learner.json(&format!("/api/matrix/page?{query}"));
+        (page.rows.len(), page.strategies.len())
+    };
+    let faults = engine::matrix::faults::ALL.len();
+    assert_eq!(size(""), (8, 5));
+    assert_eq!(size("cell=pg-claim/pause-past-lease"), (faults - 2, 5), "the rows of etcd and ZooKeeper are left out");
+    assert_eq!(size("cell=zookeeper/cut-off"), (faults, locks::strategy::ALL.len()));
+    assert_eq!(size("race=lost-reply"), (1, 4));
+    assert_eq!(size("race=coordinator-restart"), (1, 3));
 }
 
 #[tokio::test]
@@ -124,7 +140,7 @@ async fn cancelling_ends_all_processes() {
     let replicas = || processes_of(lab.data.path()).iter().any(|(_, command)| command.contains("aegis replica"));
     until("a cell runs", || running() && replicas()).await;
     let page = learner.page("/matrix?guard=max-seen");
-    assert!(page.contains("data-busy=\"true\"") && page.contains(" running, "));
+    assert!(page.contains("data-busy=\"true\"") && page.contains("name=\"cancel\""));
 
     let cancelled = learner.ask("DELETE", "/api/matrix/runs", FORM, "");
     let cancelled: Value = serde_json::from_str(&cancelled.body).unwrap();
@@ -159,8 +175,8 @@ async fn stream_notifies_of_changes_and_a_race_runs_every_strategy() {
     let address = format!("/matrix?race={run}&columns=all");
     until("the race ends", || !learner.page(&address).contains("data-busy=\"true\"")).await;
     let page = learner.page(&address);
-    assert_eq!(page.matches("class=\"race-v").count(), all, "each line ends with a verdict");
-    assert!(page.contains("none: Both ran for") && page.contains("pg-lease: One at a time"), "{page}");
+    assert_eq!(page.matches("Watch alone").count(), all, "each lane has a run");
+    assert_eq!(["oc oc-twice", "oc oc-once"].map(|chip| page.matches(chip).count()), [1, all - 1]);
 }
 
 #[test]
@@ -179,6 +195,7 @@ fn invalid_requests_are_refused_with_a_reason() {
         (runs, json!({}), "exactly one of"),
         (runs, json!({ "all": true, "row": "failover" }), "exactly one of"),
         (runs, json!({ "race": "earthquake" }), "earthquake"),
+        ("/api/matrix/predictions", json!({ "cell": "none/long-job", "outcome": "stopped" }), "twice or never"),
         ("/api/matrix/predictions", json!({ "cell": "none/failover", "covered": true }), "cannot happen"),
     ] {
         let refused = learner.post(path, &body);

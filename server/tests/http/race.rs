@@ -41,15 +41,15 @@ impl Session<'_> {
             until("the race ends", || !self.learner.page(&address).contains("data-busy=\"true\"")).await;
             // Remove the markers that Leptos adds for hydration.
             let page = self.learner.page(&address).replace("<!>", "");
-            race = page.split("id=\"race\"").nth(1).unwrap().split("</section>").next().unwrap().to_owned();
-            if !race.contains("<b>Inconclusive</b>") {
+            race = page.split("id=\"race\"").nth(1).unwrap().split("</main>").next().unwrap().to_owned();
+            if !race.contains("Inconclusive") {
                 break;
             }
         }
-        let lines = race.split("<li class=\"race-r").skip(2).map(|line| {
-            let strategy = line.split("<code>").nth(1).unwrap().split('<').next().unwrap();
-            let run = line.split("href=\"/runs/").nth(1).unwrap_or_else(|| panic!("{strategy} has no run: {line}"));
-            (strategy.to_owned(), run.split('"').next().unwrap().to_owned())
+        let page: app::matrix::MatrixPage = self.learner.json(&address.replace("/matrix", "/api/matrix/page"));
+        let lines = page.rows[0].cells.iter().map(|cell| {
+            let run = cell.shown_result().and_then(|result| result.run.clone());
+            (cell.name.strategy.clone(), run.unwrap_or_else(|| panic!("no run: {cell:?}")))
         });
         let lines: BTreeMap<String, String> = lines.collect();
         assert_eq!(lines.len(), locks::strategy::ALL.len());
@@ -113,7 +113,7 @@ async fn fault_on_the_holder_hits_the_holder_with_every_strategy() {
         let says = if strategy == "none" { "working without a lock" } else { "the holder" };
         assert!(page.contains(&format!("paused {struck}, {says}")), "{strategy}: {page}");
     }
-    assert!(!page.contains("Inconclusive") && !page.contains("Not comparable"), "{page}");
+    assert!(!page.contains("Inconclusive") && !page.contains("not possible here"), "{page}");
 }
 
 #[tokio::test]
@@ -145,8 +145,8 @@ async fn strategy_that_keeps_a_replica_out_has_a_result() {
     let steps: Vec<&str> = script.split("[[step]]\n").skip(1).map(|step| step.split(" = ").next().unwrap()).collect();
     assert_eq!(steps, ["fire", "advance", "advance", "advance", "advance"], "{script}");
     let (page, _) = session.race().await;
-    assert!(page.contains("none: Both ran for"), "{page}");
+    assert!(page.contains("oc oc-twice"), "{page}");
     let others = locks::strategy::ALL.len() - 1;
     assert_eq!(page.matches("B was kept out").count(), others, "{page}");
-    assert_eq!(page.matches("<b>One at a time</b>").count(), others, "{page}");
+    assert_eq!(page.matches("oc oc-once").count(), others, "{page}");
 }

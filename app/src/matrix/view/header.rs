@@ -1,80 +1,55 @@
-//! The header of the matrix page: what to do next, the learner's score, the guard and strategy selectors, the export
-//! menu, and the button that runs all remaining cells.
+//! The page's title, and its set-up: the bank's check and the Retry switch.
 
-use film::{guard_title, strategy_title};
+use film::guard_title;
+use leptos::ev::KeyboardEvent;
 use leptos::prelude::*;
-use locks::guard::{Guard, guard_name};
+use locks::guard::Guard;
 
-use super::choice_link;
 use super::menu::LinkMenu;
 use crate::matrix::state::MatrixState;
-use crate::matrix::{CellState, Columns, MatrixPage, PendingRun, Score};
+use crate::matrix::{MatrixQuery, Retry, RowKind};
+use crate::ui::icons::Icon;
 
-pub(super) const MAIN_BUTTON_ID: &str = "main-button";
+pub(super) const TITLE_ID: &str = "matrix-title";
 
-#[component]
-pub(super) fn PageHeader(state: MatrixState) -> impl IntoView {
-    let score = state.select(|page| page.score);
-    let next = state.select(next_action);
+pub(super) fn header(state: MatrixState) -> AnyView {
+    let raced = state.select(|page| page.race.as_ref().and(page.rows.first()).map(|row| row.heading.clone()));
+    let title = move || raced.get().map_or("How is the tick paid?".to_owned(), |row| format!("Race: {}", row.title));
+    let lede = move || {
+        match raced.get() {
+        Some(row) => view! { <p>{format!("{}. Each lock has a real run of its own.", row.detail)}</p> }.into_any(),
+        None => view! {
+            <p class="mx-wide">"Click your guess in any cell, and it runs at once. What you ran in the lesson is filled in."</p>
+            <p class="mx-narrow">"Tap your guess, and it runs at once."</p>
+        }
+        .into_any(),
+    }
+    };
+    let has_switch = Memo::new(move |_| raced.get().is_none_or(|row| row.kind == RowKind::Incident));
     view! {
-        <header class="mx-h">
-            <div class="grow">
-                <h1>"Which failure does your lock cover?"</h1>
-                <p class="ink2">
-                    "Each row is a fault, and each column a lock. A lock " <i>"covers"</i> " a fault if the tick is still \
-                     paid exactly once, and not by a former holder. After a crash, the other replica retries the tick. Every result comes from a real run on this machine."
-                </p>
-            </div>
-            <a class="btn btn-quiet" href="/systems">"Real systems"</a>
-            <ExportMenu state />
-            <MainButton state />
+        <header class="mx-intro">
+            <div class="grow"><h1 id=TITLE_ID tabindex="-1">{title}</h1>{lede}</div>
+            <div class="mx-setup">{check(state)}{move || has_switch.get().then(|| retry(state))}</div>
         </header>
-        <p class="mx-next"><b>{move || next.get()}</b> " " <span>{move || score_text(score.get())}</span></p>
-        <div class="mx-picks"><GuardLinks state /><StrategyLinks state /></div>
     }
     .into_any()
 }
 
-/// Says what a newcomer can do next in the table as it stands.
-fn next_action(page: &MatrixPage) -> &'static str {
-    let has = |is_wanted: fn(CellState) -> bool| page.cells().any(|cell| is_wanted(cell.state()));
-    if has(|cell| matches!(cell, CellState::Predicted(_))) {
-        "Now press “run to reveal” beside your guess."
-    } else if has(|cell| matches!(cell, CellState::Pending(_))) {
-        "Each run takes a few seconds, and its result appears in its cell."
-    } else if has(|cell| matches!(cell, CellState::Measured(_))) {
-        "Press a result to see why it came out that way."
-    } else {
-        "Pick any cell and guess: does that lock cover that fault? Press Yes or No."
-    }
-}
-
-fn score_text(Score { predicted, revealed, right }: Score) -> AnyView {
-    if predicted == 0 {
-        return ().into_any();
-    }
-    let cells = if predicted == 1 { " cell, " } else { " cells, " };
-    if revealed == 0 {
-        return view! { "You predicted " <b class="num">{predicted}</b> {cells} "and have run none yet." }.into_any();
-    }
-    let total = if revealed == predicted { "them".to_owned() } else { format!("{revealed} revealed") };
-    let end = format!(" of {total} right.");
-    view! { "You predicted " <b class="num">{predicted}</b> {cells} <b class="num">{right}</b> {end} }.into_any()
-}
-
-#[component]
-fn GuardLinks(state: MatrixState) -> impl IntoView {
-    let links = [None].into_iter().chain(Guard::ALL.map(Some)).map(|guard| {
-        let title = guard_title(guard).to_owned();
-        choice_link(state, title, move |place| (place.with_guard(guard).href(), place.guard == guard))
-    });
-    let guard = Memo::new(move |_| state.place.read().guard);
-    let name = move || guard.get().map(|guard| view! { " In commands it is " <code>{guard.to_string()}</code> "." });
+fn check(state: MatrixState) -> AnyView {
+    let link = move |guard| {
+        let href = state.href(move |place| MatrixQuery { guard, ..place });
+        let current = move || (state.place.read().guard == guard).then_some("true");
+        view! { <a href=href aria-current=current>{guard_title(guard)}<small>{guard_text(guard)}</small></a> }
+    };
     view! {
-        <div class="mx-check">
-            <span>"Check at the bank"</span>
-            <span class="seg guards" role="group" aria-label="Check at the bank">{links.collect_view()}</span>
-            <p class="ink2">{move || guard_text(guard.get())}{name}</p>
+        <div class="mx-field mx-check">
+            <span aria-hidden="true">"Bank’s check"</span>
+            <LinkMenu>
+                <summary class="btn">
+                    <span class="sr">"Bank’s check: "</span>{move || guard_title(state.place.read().guard)}<Icon name="down" />
+                </summary>
+                <div>{[None].into_iter().chain(Guard::ALL.map(Some)).map(link).collect_view()}</div>
+            </LinkMenu>
         </div>
     }
     .into_any()
@@ -82,81 +57,31 @@ fn GuardLinks(state: MatrixState) -> impl IntoView {
 
 fn guard_text(guard: Option<Guard>) -> &'static str {
     match guard {
-        None => "The bank takes everything, so the lock must also keep two replicas from running at once.",
-        Some(Guard::MaxSeen) => {
-            "Each holder gets a higher number, its fencing token. The bank refuses one below the highest it has seen."
-        }
-        Some(Guard::CurrentEpoch) => {
-            "Each holder gets a higher number, its fencing token. The bank asks for the current one, and refuses others."
-        }
-        Some(Guard::UniqueSlot) => "The bank remembers which ticks it has paid, and refuses a repeat.",
+        None => "The bank takes every payment.",
+        Some(Guard::MaxSeen) => "It refuses a fencing token below the highest that it has seen.",
+        Some(Guard::CurrentEpoch) => "It asks for the current fencing token, and refuses all others.",
+        Some(Guard::UniqueSlot) => "It remembers which ticks it has paid, and ignores a repeat.",
     }
 }
 
-#[component]
-fn ExportMenu(state: MatrixState) -> impl IntoView {
-    let link = move |form: &'static str, text: &'static str| {
-        let href = move || format!("/api/matrix/export?guard={}&form={form}", guard_name(state.place.read().guard));
-        view! { <a href=href download="">{text}</a> }.into_any()
-    };
-    view! {
-        <LinkMenu>
-            <summary class="btn">"Export"</summary>
-            <div class="pop pop-r">{link("markdown", "Markdown table")} {link("json", "JSON, with figures")}</div>
-        </LinkMenu>
-    }
-    .into_any()
-}
-
-/// The button that runs all matrix cells that still need a result. While runs are unfinished, it cancels them instead.
-#[component]
-fn MainButton(state: MatrixState) -> impl IntoView {
-    let count = |kind| state.select(move |page| page.unfinished_runs().filter(|run| *run == kind).count());
-    let (running, waiting) = (count(PendingRun::Runs), count(PendingRun::Waits));
-    let remaining = state.select(|page| page.cells().filter(|cell| cell.needs_run()).count());
-    let is_busy = Memo::new(move |_| running.get() + waiting.get() > 0);
-    let progress = move || format!("{} running, {} waiting", running.get(), waiting.get());
-    let content = move || {
-        if is_busy.get() {
-            return view! {
-                <span class="muted num mx-p">{progress}</span>
-                <button class="btn" id=MAIN_BUTTON_ID name="cancel" value="all">"Cancel"</button>
-            }
-            .into_any();
-        }
-        match remaining.get() {
-            0 => view! { <span class="muted mx-p" id=MAIN_BUTTON_ID tabindex="-1">"all revealed"</span> }.into_any(),
-            count => view! {
-                <button class="btn" id=MAIN_BUTTON_ID name="run-all" value="all">
-                    {format!("Reveal {count} without guessing")}
-                </button>
-            }
-            .into_any(),
+fn retry(state: MatrixState) -> AnyView {
+    let is_on = move || state.place.read().retry == Retry::On;
+    let href = state.href(move |place| MatrixQuery { retry: if is_on() { Retry::Off } else { Retry::On }, ..place });
+    let key = move |event: KeyboardEvent| {
+        if event.key() == " " {
+            event.prevent_default();
+            state.navigate(&href.get_untracked());
         }
     };
-    content.into_any()
-}
-
-/// Links that select a strategy. A narrow screen then shows only that strategy's column, and a wide screen scrolls to
-/// it.
-#[component]
-fn StrategyLinks(state: MatrixState) -> impl IntoView {
-    let strategies = state.page.read_untracked().strategies.clone();
-    let links = strategies.into_iter().map(|name| {
-        choice_link(state, strategy_title(&name).unwrap_or(&name).to_owned(), move |place| {
-            (place.with_strategy(&name).href(), state.selected_strategy.get() == name)
-        })
-    });
-    let (class, other) = match state.place.read_untracked().columns {
-        Columns::Main => ("mx-s few", format!("Show all {} strategies", locks::strategy::ALL.len())),
-        Columns::All => ("mx-s", "Show only the lesson’s strategies".to_owned()),
-    };
     view! {
-        <nav class=class aria-label="Strategy shown">
-            <span class="seg">{links.collect_view()}</span>
-            // The table's columns are fixed, so this link loads a new page.
-            <a class="btn" rel="external" href=move || state.place.read().with_other_columns().href()>{other}</a>
-        </nav>
+        <div class="mx-field">
+            <span id="retry-label">"Retry"<span class="mx-wide">" an unfinished tick"</span></span>
+            <a id="retry" class="btn mx-retry" role="switch" aria-labelledby="retry-label retry" aria-checked=move || is_on().to_string() href=href on:keydown=key>
+                <i></i>
+                {move || if is_on() { "On " } else { "Off " }}
+                <span class="mx-wide">{move || if is_on() { "another replica retries" } else { "nobody tries again" }}</span>
+            </a>
+        </div>
     }
     .into_any()
 }

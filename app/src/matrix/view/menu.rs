@@ -31,7 +31,7 @@ pub(super) fn LinkMenu(children: Children) -> impl IntoView {
             key.remove();
         });
     });
-    view! { <details class="menu" node_ref=menu>{children()}</details> }.into_any()
+    view! { <details class="mx-menu" node_ref=menu>{children()}</details> }.into_any()
 }
 
 fn close_and_focus(menu: &Element) {

@@ -1,146 +1,82 @@
-//! The panel that compares strategies on the same fault scenario. Each strategy gets a timeline and a verdict, and all
-//! timelines share one scale.
+//! The race: one script under every lock, on small stages that advance together.
 
 use leptos::prelude::*;
 
-use super::cell::coverage_icon;
 use super::menu::LinkMenu;
-use super::{choice_link, strategy_names};
+use super::{actions, cell, lock_title};
 use crate::matrix::state::MatrixState;
-use crate::matrix::{Measured, RaceLine, RacePictures, RaceVerdict, ShownCell};
-use crate::run::picture::Picture;
-use crate::run::picture::view::SvgPicture;
+use crate::matrix::{CellState, Heading, MatrixQuery, RowKind};
+use crate::theatre::controls::Controls;
+use crate::theatre::player::{Pace, Player};
+use crate::theatre::stage::Stage;
 use crate::ui::icons::Icon;
+use crate::ui::{client, rebuilt};
 
-const RACE_BUTTON_ID: &str = "race-button";
-
-#[component]
-pub(super) fn RacePanel(state: MatrixState) -> impl IntoView {
-    let axis = state.select(|page| page.race.axis.clone());
-    let count = state.page.read_untracked().race.lines.len();
-    let lines = (0..count).map(|index| {
-        let line = state.select(move |page| page.race.lines.get(index).cloned());
-        move || line.get().map(|line| view! { <StrategyLine line /> })
+pub(super) fn race(state: MatrixState) -> AnyView {
+    let show = state.select(|page| page.race.as_ref().map(|race| race.show.clone()).unwrap_or_default());
+    let player = Player::new(show.get_untracked(), Pace::Paused);
+    Effect::new(move |_| untrack(|| player.start()));
+    Effect::new(move |_| {
+        player.update(show.get());
+        player.rewind(if client::prefers_reduced_motion() { Pace::Skipping } else { Pace::Reading });
     });
-    let class = move || if state.place.read().race.is_some() { "panel race marked" } else { "panel race" };
+    let run = state.select(|page| page.cell((0, 0))?.shown_result()?.run.clone());
+    let lanes = move |strategies: Vec<String>| {
+        strategies.iter().enumerate().map(|(reel, name)| lane(state, player, reel, name)).collect_view().into_any()
+    };
     view! {
-        <section class=class id="race" aria-label="Race" data-focus-fallback=RACE_BUTTON_ID>
-            <RaceHeader state />
-            <ol>{move || axis.get().map(axis_line)}{lines.collect_view()}</ol>
+        <div class="mx-actions mx-above">
+            <a class="btn mx-pill" href=state.href(|place| MatrixQuery { race: None, ..place })>"Back to the matrix"</a>
+            {other_faults(state)}
+            {actions::more(state, "locks", |place| &mut place.columns)}
+            <span class="grow mx-wide"></span>
+            {actions::run_or_cancel(state)}
+        </div>
+        <section class="panel theatre mx-race" id="race" aria-label="The race">
+            <div class="mx-lanes">{rebuilt(move || state.page.read().strategies.clone(), lanes)}</div>
+            <Controls player is_complete=true run />
         </section>
     }
     .into_any()
 }
 
-#[component]
-fn RaceHeader(state: MatrixState) -> impl IntoView {
-    let script = state.select(|page| page.race.script.clone());
+fn lane(state: MatrixState, player: Player, reel: usize, strategy: &str) -> AnyView {
+    let shown = state.select(move |page| page.cell((0, reel)).cloned().unwrap_or_default());
+    let takes_guesses = state.select(|page| page.rows.iter().all(|row| row.heading.kind != RowKind::Run));
+    let status = move || {
+        let shown = shown.get();
+        if shown.state() == CellState::Open && takes_guesses.get() {
+            return cell::guesses(&shown);
+        }
+        let why = shown.shown_result().and_then(|result| result.why.clone());
+        view! { <div id=shown.name.id() tabindex="-1">{cell::status(&shown)}<p class="oc-notes">{why}</p></div> }
+            .into_any()
+    };
+    let alone = move || {
+        let run = shown.read().shown_result()?.run.clone()?;
+        Some(view! { <a href=format!("/runs/{run}")>"Watch alone"</a> })
+    };
     view! {
-        <header class="tl-h">
-            <h2>"Race"</h2>
-            <div class="field"><span>"All strategies under one fault:"</span><ScriptMenu state script /></div>
-            <span class="muted hide-s terms">{state.select(|page| page.race.setup.clone())}</span>
-            <span class="grow"></span>
-            <RaceButton state script />
-        </header>
+        <section class="mx-lane mx-next" data-focus-fallback=move || shown.read().name.id()>
+            <header><h2>{lock_title(strategy)}</h2>{alone}</header>
+            <div class="mx-status">{status}</div>
+            <Stage player reel />
+        </section>
     }
     .into_any()
 }
 
-#[component]
-fn ScriptMenu(state: MatrixState, script: Memo<String>) -> impl IntoView {
-    let mut items = Vec::new();
-    for group in state.page.read_untracked().rows.chunk_by(|a, b| a.group == b.group) {
-        items.push(view! { <span class="pop-g">{group[0].group.clone()}</span> }.into_any());
-        items.extend(group.iter().map(|row| {
-            let fault = row.fault.clone();
-            choice_link(state, row.title.clone(), move |place| {
-                (format!("{}#race", place.with_race(&fault).href()), script.get() == fault)
-            })
-        }));
-    }
-    let title = state.select(|page| page.race.title.clone());
+fn other_faults(state: MatrixState) -> AnyView {
+    let others = state.select(|page| page.race.as_ref().map(|race| race.others.clone()).unwrap_or_default());
+    let link = move |Heading { fault, title, .. }| {
+        let href = move || MatrixQuery { race: Some(fault.clone()), ..state.place.get() }.href();
+        view! { <a href=href>{title}</a> }
+    };
     view! {
         <LinkMenu>
-            <summary class="pick">{title}<Icon name="down" /></summary>
-            <div class="pop">{items}</div>
+            <summary class="btn mx-pill">"Another fault"<Icon name="down" /></summary>
+            <div>{move || others.get().into_iter().map(link).collect_view()}</div>
         </LinkMenu>
     }
     .into_any()
-}
-
-#[component]
-fn RaceButton(state: MatrixState, script: Memo<String>) -> impl IntoView {
-    let count = |matches: fn(&ShownCell) -> bool| {
-        state.select(move |page| page.race.lines.iter().filter(|line| matches(&line.cell)).count())
-    };
-    let (all, remaining) = (count(|cell| cell.applies), count(ShownCell::needs_run));
-    let unfinished = count(|cell| cell.pending_run.is_some());
-    let content = move || {
-        let (all, unfinished) = (all.get(), unfinished.get());
-        if unfinished > 0 {
-            let text = format!("{unfinished} of {all} under way");
-            return view! { <span class="muted num" id=RACE_BUTTON_ID tabindex="-1">{text}</span> }.into_any();
-        }
-        let (icon, text) = match remaining.get() {
-            0 => ("redo", format!("Run all {all} again")),
-            count if count == all => ("play", format!("Run all {all}")),
-            count => ("play", format!("Run {count} more")),
-        };
-        view! {
-            <button class="btn btn-s" id=RACE_BUTTON_ID name="race" value=script.get()><Icon name=icon />{text}</button>
-        }
-        .into_any()
-    };
-    content.into_any()
-}
-
-fn axis_line(picture: Picture) -> AnyView {
-    view! {
-        <li class="race-r race-ax">
-            <div class="race-l"></div>
-            <div class="race-k"></div>
-            <div class="tl-scroll ltr hide-s"><SvgPicture picture /></div>
-        </li>
-    }
-    .into_any()
-}
-
-#[component]
-fn StrategyLine(line: RaceLine) -> impl IntoView {
-    let RaceLine { cell, notes, pictures, verdict } = line;
-    let notes = notes.into_iter().map(|note| view! { <span>{note}</span> }).collect_view();
-    let middle = match pictures {
-        Ok(pictures) => strips(pictures, &cell.strategy),
-        Err(reason) => view! { <div class="race-k"></div><div class="race-n">{reason}</div> }.into_any(),
-    };
-    view! {
-        <li class=if cell.applies { "race-r" } else { "race-r race-na" }>
-            <div class="race-l">{strategy_names(&cell.strategy)}{notes}</div>
-            {middle}
-            {verdict.zip(cell.measured).map(|(verdict, result)| verdict_link(verdict, result))}
-        </li>
-    }
-    .into_any()
-}
-
-fn strips(RacePictures { lane_names, wide, narrow }: RacePictures, strategy: &str) -> AnyView {
-    view! {
-        <div class="race-k" aria-hidden="true"><SvgPicture picture=lane_names /></div>
-        <div class="tl-scroll ltr hide-s" tabindex="0" role="group" aria-label=format!("{strategy}, scrolls sideways")>
-            <SvgPicture picture=wide />
-        </div>
-        <div class="tl-scroll ltr show-s"><SvgPicture picture=narrow /></div>
-    }
-    .into_any()
-}
-
-fn verdict_link(verdict: RaceVerdict, result: Measured) -> AnyView {
-    let text = view! { <b>{verdict.title}</b><small>{verdict.note}</small> }.into_any();
-    let link = match result.run {
-        Some(run) => view! { <a href=format!("/runs/{run}")>{text}</a> }.into_any(),
-        None => view! { <span>{text}</span> }.into_any(),
-    };
-    let class = if verdict.is_harm { "race-v bad" } else { "race-v" };
-    view! { <div class=class><Icon name=coverage_icon(result.coverage) />{link}</div> }.into_any()
 }

@@ -3,9 +3,10 @@
 use std::sync::Arc;
 
 use locks::event::{Event, Kind, LoggedWhy, Reply, Why};
-use locks::guard::Guard;
 use locks::ids::Endpoint;
+use locks::incident::Incident;
 use locks::matrix::{Advice, Coverage, Figures, Gap};
+use locks::setup::Setup;
 use locks::strategy::own::Profile;
 use locks::strategy::own::protocol::AdapterReply;
 
@@ -27,13 +28,16 @@ const WATCH_SESSION: &str = "Stop working as soon as the connection to the store
     store expires the session. The adapter reports this as {\"lost\":true}.";
 const OWN_TOKEN: &str =
     "Release the lock only if it still holds your token: check and delete in one atomic command. Never reuse a token.";
-const IDEMPOTENT: &str = "A lock cannot know that a crashed holder has already done the job. Let the receiver accept \
-    only one write per scheduled time (slot), for example with a unique key (--guards unique-slot).";
+const IDEMPOTENT: &str = "A lock cannot know that a crashed holder has already done the job. Let the bank accept \
+    only one payment per tick, with an idempotency key (--guards unique-slot).";
 const RENEW: &str = "Renew the lease during the work (measure that with --renew), or use a lease that is longer than \
     the job's longest run time (--lease-ms, --work-ms).";
 const CANNOT_RENEW: &str = "Your adapter answered renew with {\"unsupported\":true}, so the lease was not renewed. \
     Implement renew, or use a lease that is longer than the job's longest run time (--lease-ms, --work-ms).";
-
+const OUTLAST: &str = "Renew the lease during the work, or use a lease that is longer than the job's longest run time.";
+const RETRY: &str = "A lock does not run a tick again. Let a replica that skipped the tick retry it (--retry).";
+const REMEMBER: &str = "A released lock does not remember that the tick was paid. Keep it for longer than the timers can \
+    differ, or let the bank ignore repeats by an idempotency key (--guards unique-slot).";
 const COUNT_FROM_TRY: &str = "Count the lease from the try that got the lock, not from the first try. Otherwise a \
     grant has expired by the time a waiter gets it.";
 const FIND_THE_BUG: &str =
@@ -51,22 +55,21 @@ fn counterpart(profile: &Profile) -> &'static str {
     }
 }
 
-fn gap(fault: &str, guard: Option<Guard>, profile: &Profile) -> Option<Gap> {
-    match super::expected::of(fault, counterpart(profile))?.with_guard(guard) {
-        Coverage::Covered => Some(Gap::OnlyThisLock),
-        Coverage::NotCovered => Some(Gap::EveryLockOfThisKind),
-        Coverage::NotApplicable | Coverage::Inconclusive => None,
-    }
+fn gap(fault: &str, setup: &Setup, figures: &Figures, profile: &Profile) -> Option<Gap> {
+    let guard = setup.guard.first().copied();
+    let is_shared = match Incident::named(fault) {
+        Some(incident) => {
+            // Only outcomes are expected of an incident, so a note cannot be compared.
+            let outcome = Some(figures.summary.as_ref()?.outcome).filter(|outcome| !outcome.is_good())?;
+            super::incidents::expected(incident, counterpart(profile), setup.retry)?.outcome(guard) == outcome
+        }
+        None => super::expected::of(fault, counterpart(profile))?.with_guard(guard) == Coverage::NotCovered,
+    };
+    Some(if is_shared { Gap::EveryLockOfThisKind } else { Gap::OnlyThisLock })
 }
 
-pub fn explain(
-    fault: &str,
-    guard: Option<Guard>,
-    figures: &Figures,
-    profile: &Profile,
-    events: &[Arc<Event>],
-) -> Advice {
-    let gap = gap(fault, guard, profile).filter(|_| !super::own::failed_without_fault(events));
+pub fn explain(fault: &str, setup: &Setup, figures: &Figures, profile: &Profile, events: &[Arc<Event>]) -> Advice {
+    let gap = gap(fault, setup, figures, profile).filter(|_| !super::own::failed_without_fault(events));
     let expired = LoggedWhy::from(Why::ExpiredBeforeEntering);
     let waited_in_vain = events.iter().any(
         |event| matches!(&event.kind, Kind::Finished { attempt, why, .. } if attempt.replica != "A" && *why == expired),
@@ -76,27 +79,30 @@ pub fn explain(
     let add_fence = if profile.has_fence { "" } else { "make your adapter report a fencing token (`fence`), and " };
     let remedy = match fault {
         _ if super::own::failed_without_fault(events) => REPAIR.to_owned(),
+        "crash-before-paying" | "lost-reply" if is_only_missed && !setup.retry => RETRY.to_owned(),
         _ if is_only_missed && waited_in_vain => COUNT_FROM_TRY.to_owned(),
         _ if is_only_missed && !profile.has_lease => EXPIRY.to_owned(),
         "lost-reply-to-acquire" if is_only_missed && !hangs => EXPIRY_AT_ONCE.to_owned(),
         _ if is_only_missed => if hangs { TIMEOUT } else { KEEP_TRYING }.to_owned(),
-        "two-at-once" | "fifty-waiters" | "crash-while-holding" => ATOMIC.to_owned(),
-        "crash-behind-effect" | "crash-behind-effect-ledger" => IDEMPOTENT.to_owned(),
+        "two-at-once" | "fifty-waiters" | "crash-while-holding" | "wake-together" | "crash-before-paying" => ATOMIC.to_owned(),
+        "crash-behind-effect" | "crash-behind-effect-ledger" | "crash-after-paying" => IDEMPOTENT.to_owned(),
         "work-longer-than-lease" if events.iter().any(|event| declines_renewal(&event.kind)) => CANNOT_RENEW.to_owned(),
         "work-longer-than-lease" => RENEW.to_owned(),
+"long-job" => OUTLAST.to_owned(),
+"late-timer" => REMEMBER.to_owned(),
         "cut-off" | "cut-from-store-only" if !profile.has_lease => WATCH_SESSION.to_owned(),
-        "cut-off" | "cut-from-store-only" | "pause-while-acquiring" | "lost-reply-to-acquire" => DEADLINE.to_owned(),
+        "cut-off" | "cut-from-store-only" | "pause-while-acquiring" | "lost-reply-to-acquire" | "lost-reply" => DEADLINE.to_owned(),
         "lost-reply-to-release" => OWN_TOKEN.to_owned(),
         // The remedies below are for gaps that no lock of this kind can close.
-        _ if gap == Some(Gap::OnlyThisLock) && guard.is_none() && fault != "late-effect" => FIND_THE_BUG.to_owned(),
-        "pause-past-lease" | "late-effect" => format!(
-            "No check in the lock holder can prevent a late write. Instead, {add_fence}let the receiver reject \
-             writes with an outdated fencing token. The usual check (--guards max-seen) does so once the new holder \
-             has written; asking the lock's store (--guards current-epoch) does so at once. Without fencing, a unique \
-             key per scheduled time still keeps the job from taking effect twice."
+        _ if gap == Some(Gap::OnlyThisLock) && setup.guard.is_empty() && fault != "late-effect" => FIND_THE_BUG.to_owned(),
+        "pause-past-lease" | "late-effect" | "long-pause" => format!(
+            "No check in the lock holder can prevent a late payment. Instead, {add_fence}let the bank refuse \
+             payments with an outdated fencing token. The usual check (--guards max-seen) does so once the new holder \
+             has paid; asking the lock's store (--guards current-epoch) does so at once. Without fencing, an \
+             idempotency key still keeps the tick from being paid twice."
         ),
         _ => "The store lost the lock while its holder was working. Keep the lock in durable, synchronously replicated data, \
-              or let the receiver prevent duplicates with a unique key per scheduled time.".to_owned(),
+              or let the bank ignore repeats by an idempotency key.".to_owned(),
     };
     Advice { cost: cost(figures), remedy, gap }
 }
@@ -109,9 +115,9 @@ fn declines_renewal(event: &Kind) -> bool {
 fn cost(figures: &Figures) -> String {
     let costs = [
         (figures.overlaps > 0, "Two replicas worked on the job at the same time."),
-        (figures.effects_per_slot > 1, "The job took effect twice: a payment would go out twice."),
-        (figures.stale_effects > 0, "A replica wrote after it had lost the lock, so it could overwrite newer data."),
-        (figures.missed_slots > 0, "The job did not run at all."),
+        (figures.effects_per_slot > 1, "A tick was paid twice."),
+        (figures.stale_effects > 0, "A replica paid after it had lost the lock, so it could overwrite newer data."),
+        (figures.missed_slots > 0, "A tick was never paid."),
     ];
     let seen: Vec<&str> = costs.iter().filter(|(is_seen, _)| *is_seen).map(|(_, text)| *text).collect();
     if seen.is_empty() { "A replica could not do its work.".to_owned() } else { seen.join(" ") }

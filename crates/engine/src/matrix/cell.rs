@@ -5,16 +5,17 @@ use std::sync::Arc;
 use locks::event::RunKind;
 use locks::guard::Guard;
 use locks::matrix::{Coverage, Figures, Limit};
-use locks::setup::StrategyName;
+use locks::outcome::Summary;
+use locks::setup::{Setup, StrategyName};
 use locks::strategy;
 use scenario::{Problem, Scenario};
 use tokio_util::sync::CancellationToken;
 
 use super::expected::{self, Expected};
 use super::faults::{self, Fault};
-use super::own;
-use super::timing::Timing;
+use super::timing::{SCRIPT_LEASE_MS, Timing};
 use super::trial::{CellError, Run, Trial, TrialResult};
+use super::{incidents, own};
 use crate::lab::Lab;
 use crate::own::OwnLock;
 
@@ -24,6 +25,8 @@ pub struct Cell {
     /// The strategy to measure. It may be a deliberately broken variant, which has no expected results.
     pub strategy: StrategyName,
     pub guard: Option<Guard>,
+    /// Whether the replicas retry. Only an incident has this setting.
+    pub retry: bool,
     /// The user-supplied lock to measure. `None` for a built-in strategy.
     pub own: Option<Arc<OwnLock>>,
     pub timing: Timing,
@@ -45,33 +48,59 @@ pub struct Measured {
     pub outdated: bool,
 }
 
+/// What the lab expects of a cell: the outcome of an incident, or whether another fault is covered.
+#[derive(Clone, Copy, Debug)]
+pub enum Expectation {
+    Outcome(&'static incidents::Expected),
+    Coverage(&'static Expected),
+}
+
+impl Expectation {
+    /// What the lock does, whatever the bank checks.
+    pub fn why(self) -> &'static str {
+        match self {
+            Expectation::Outcome(expected) => &expected.why,
+            Expectation::Coverage(expected) => &expected.why,
+        }
+    }
+}
+
 impl Cell {
     pub fn new(fault: &'static Fault, strategy: StrategyName, guard: Option<Guard>) -> Cell {
-        Cell { fault, strategy, guard, own: None, timing: Timing::default() }
+        Cell { fault, strategy, guard, retry: false, own: None, timing: Timing::default() }
+    }
+
+    /// Changes nothing if the fault's script decides what B does.
+    pub fn with_retry(self, retry: bool) -> Cell {
+        Cell { retry: retry && self.fault.incident.is_some(), ..self }
     }
 
     /// The name of the file with the cell's run, without its extension.
     pub fn file_stem(&self) -> String {
+        let retry = if self.retry { "--retry" } else { "" };
         format!(
-            "{}--{}--{}",
+            "{}--{}--{}{retry}",
             self.fault.name,
             self.strategy.to_string().replace('/', "."),
             locks::guard::guard_name(self.guard)
         )
     }
-    /// The tag that is stored with a run to identify its matrix cell: `matrix/<fault>/<strategy>/<guard>`.
+
+    /// The tag that is stored with a run to identify its matrix cell: `matrix/<fault>/<strategy>/<guard>[/retry]`.
     pub fn tag(&self) -> String {
         let guard = self.guard.map_or("none".to_owned(), |guard| guard.to_string());
-        RunKind::Matrix.tag(format!("{}/{}/{guard}", self.fault.name, self.strategy))
+        let retry = if self.retry { "/retry" } else { "" };
+        RunKind::Matrix.tag(format!("{}/{}/{guard}{retry}", self.fault.name, self.strategy))
     }
 
     /// The expected result. `None` for deliberately broken variants, user-supplied locks, non-default timings, and
     /// faults that do not apply to the strategy.
-    pub fn expected(&self) -> Option<&'static Expected> {
-        if self.strategy.variant.is_some() || !self.timing.is_default() {
-            None
-        } else {
-            expected::of(self.fault.name, &self.strategy.strategy)
+    pub fn expected(&self) -> Option<Expectation> {
+        let strategy = &self.strategy.strategy;
+        match self.fault.incident {
+            _ if self.strategy.variant.is_some() || !self.timing.is_default() => None,
+            Some(incident) => incidents::expected(incident, strategy, self.retry).map(Expectation::Outcome),
+            None => expected::of(self.fault.name, strategy).map(Expectation::Coverage),
         }
     }
 
@@ -92,11 +121,17 @@ impl Cell {
             }
             Ok(scenario)
         };
-        let scripts = self.fault.scripts(info, self.strategy.variant.as_deref());
+        let scripts = match self.fault.incident {
+            Some(incident) => {
+                scenario::incident::script(incident, &self.incident_setup()).map(Ok).into_iter().collect()
+            }
+            None => self.fault.scripts(info, self.strategy.variant.as_deref()),
+        };
         let mut scenarios = scripts.into_iter().map(|read| of_cell(read, self.timing));
         let Some(scenario) = scenarios.next().transpose()? else { return Ok(None) };
         // A built-in strategy may keep B out because it remembers the slot. An own lock is not told the slot.
-        let expects_takeover = self.own.is_some() && !self.timing.may_end_within_lease(name);
+        let asks_again = self.retry || self.fault.incident.is_none();
+        let expects_takeover = self.own.is_some() && asks_again && !self.timing.may_end_within_lease(name);
         let premises = self.fault.premises.iter().filter(|premise| expects_takeover || !premise.needs_takeover());
         Ok(Some(Trial {
             script: name.to_owned(),
@@ -109,6 +144,17 @@ impl Cell {
             longer: self.fault.longer_script(info).map(|read| of_cell(read, lease_only)).transpose()?,
             own: self.own.clone(),
         }))
+    }
+
+    fn incident_setup(&self) -> Setup {
+        let guard = self.guard.into_iter().collect();
+        let mut setup = Setup { strategy: self.strategy.clone(), guard, retry: self.retry, ..Setup::by_hand() };
+        if let Some(lock) = &self.own {
+            setup.own_locks.insert(lock.name.clone(), lock.profile.clone());
+            // The lab cannot skip the time of an own lock.
+            setup.lease_ms = SCRIPT_LEASE_MS;
+        }
+        setup
     }
 
     pub async fn measure(self, lab: &Lab, cancel: &CancellationToken) -> Result<Measured, CellError> {
@@ -130,6 +176,11 @@ impl Cell {
 }
 
 impl Measured {
+    /// How the ticks were paid. `None` if the run proves nothing.
+    pub fn summary(&self) -> Option<&Summary> {
+        self.figures.as_ref()?.summary.as_ref().filter(|_| self.coverage.is_conclusive())
+    }
+
     /// The measured timeout of a lock that has no lease. `None` if the cell's result does not depend on such a timeout.
     pub fn limit(&self) -> Option<Limit> {
         self.figures.as_ref().and_then(|figures| figures.limit)
@@ -141,8 +192,15 @@ impl Measured {
         if self.coverage == Coverage::NotApplicable && self.why.is_some() {
             return false;
         }
-        let Some(expected) = self.cell.expected() else { return false };
-        let wanted = (expected.with_guard(self.cell.guard), expected.limit(self.cell.guard));
-        self.coverage != Coverage::Inconclusive && !self.outdated && wanted != (self.coverage, self.limit())
+        let guard = self.cell.guard;
+        match self.cell.expected().filter(|_| self.coverage != Coverage::Inconclusive && !self.outdated) {
+            Some(Expectation::Outcome(expected)) => {
+                self.summary().map(|summary| summary.outcome) != Some(expected.outcome(guard))
+            }
+            Some(Expectation::Coverage(expected)) => {
+                (expected.with_guard(guard), expected.limit(guard)) != (self.coverage, self.limit())
+            }
+            None => false,
+        }
     }
 }

@@ -1,4 +1,4 @@
-//! The expected result of each cell of the failure matrix, and the reason. Each strategy's folder has a file
+//! The expected result of each fault that is no incident, and the reason. Each strategy's folder has a file
 //! `expected.toml` with one table per fault. A fault that cannot happen to the strategy has no table.
 //!
 //! `without-guard` is the result of the lock alone. A guard at the sink is listed only if it changes the result. If a
@@ -25,7 +25,7 @@ pub struct Expected {
     /// The guards that protect against the fault no matter how long it lasts.
     #[serde(default)]
     no_limit_behind: Vec<Guard>,
-    /// One sentence that explains the expected result.
+    /// What the lock does, in words that hold whatever the bank checks.
     pub why: String,
 }
 
@@ -72,7 +72,11 @@ mod tests {
     use std::path::Path;
 
     use super::*;
-    use crate::matrix::faults;
+    use crate::matrix::{faults, incidents};
+
+    fn scripted() -> impl Iterator<Item = &'static faults::Fault> {
+        faults::ALL.iter().filter(|fault| fault.incident.is_none())
+    }
 
     #[test]
     fn every_strategy_has_an_expectation_for_each_fault_that_concerns_it_and_for_no_other() {
@@ -80,12 +84,14 @@ mod tests {
             let column: Column =
                 toml::from_str(expected).unwrap_or_else(|error| panic!("expected.toml of {}: {error}", info.name));
             let mut concerned: Vec<_> =
-                faults::ALL.iter().filter(|fault| fault.concerns(info)).map(|fault| fault.name).collect();
+                scripted().filter(|fault| fault.concerns(info)).map(|fault| fault.name).collect();
             concerned.sort_unstable();
             assert_eq!(column.keys().collect::<Vec<_>>(), concerned, "expected.toml of {}", info.name);
             assert!(
-                column.values().all(|expected| !expected.why.trim().is_empty()),
-                "{}: a reason is missing",
+                column
+                    .values()
+                    .all(|expected| (1..=incidents::MAX_WORDS).contains(&expected.why.split_whitespace().count())),
+                "{}: a reason is missing, or too long for the detail bar",
                 info.name
             );
         }
@@ -105,8 +111,8 @@ mod tests {
     fn matrix_table() -> String {
         let names: Vec<&str> = locks::strategy::ALL.iter().map(|info| info.name).collect();
         let mut table = format!("| | {} |\n|---|{}\n", names.join(" | "), "---|".repeat(names.len()));
-        for fault in faults::ALL {
-            let _ = write!(table, "| {} |", fault.title.replace('’', "'"));
+        for fault in scripted() {
+            let _ = write!(table, "| {} (`{}`) |", fault.title, fault.name);
             for name in &names {
                 let cell = match of(fault.name, name).map(|expected| (expected.with_guard(None), expected.limit(None)))
                 {
@@ -118,6 +124,22 @@ mod tests {
                 let _ = write!(table, " {cell} |");
             }
             table.push('\n');
+        }
+        table
+    }
+
+    /// The outcomes of the incidents under the lesson's locks, with and without Retry.
+    fn incident_table() -> String {
+        let names = ["none", "pg-lease", "pg-claim", "redis-set-nx", "redlock"];
+        let mut table = format!("| | {} |\n|---|{}\n", names.join(" | "), "---|".repeat(names.len()));
+        for incident in locks::incident::Incident::ALL {
+            let outcome =
+                |name, retry| incidents::expected(incident, name, retry).map_or("–", |it| it.outcome(None).name());
+            let cells = names.map(|name| match (outcome(name, true), outcome(name, false)) {
+                (on, off) if on == off => on.to_owned(),
+                (on, off) => format!("{on} / {off}"),
+            });
+            let _ = writeln!(table, "| {} (`{}`) | {} |", incident.title(), incident.name(), cells.join(" | "));
         }
         table
     }
@@ -140,6 +162,7 @@ mod tests {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/strategies.md");
         let page = std::fs::read_to_string(&path).unwrap();
         let expected = with_generated(&with_generated(&page, "strategies", &sections()), "matrix", &matrix_table());
+        let expected = with_generated(&expected, "incidents", &incident_table());
         if std::env::var_os("UPDATE_DOCS").is_some() {
             std::fs::write(&path, &expected).unwrap();
         } else {

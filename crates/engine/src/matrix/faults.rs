@@ -1,9 +1,11 @@
-//! The faults of the failure matrix, in row order. Each has a scenario script that injects it.
+//! The faults of the failure matrix, in row order. The incidents come first, and get their scripts from
+//! [`scenario::incident`]. The others have theirs in the folder `matrix`.
 //!
 //! In a script, `@lock` stands for the store that holds the lock. A fault has several scripts if one does not fit every
 //! kind of store. If it has no script for a strategy's store, the fault does not apply to that strategy.
 
 use locks::ids::Endpoint;
+use locks::incident::Incident;
 use locks::setup::{Setup, StrategyName};
 use locks::strategy::{Info, LockAt, redlock};
 use scenario::{Problem, Scenario};
@@ -74,8 +76,10 @@ pub struct Fault {
     pub name: &'static str,
     /// The title of the fault's row in the matrix.
     pub title: &'static str,
-    /// The heading under which the matrix groups this fault with related ones.
-    pub group: &'static str,
+    /// One line that says what happens. If the script decides whether B waits or retries, it says that too.
+    pub detail: &'static str,
+    /// Set for an everyday fault, whose script lesson and lab share, and which follows the Retry setting.
+    pub incident: Option<Incident>,
     /// Whether the fault is also measured for the strategy `none`.
     pub without_lock: bool,
     /// Whether the fault's script must run alone, because it starts many processes.
@@ -102,7 +106,12 @@ pub fn has_own_limit(info: &Info) -> bool {
 impl Fault {
     /// Whether the fault can happen to a strategy.
     pub fn concerns(&self, info: &Info) -> bool {
-        self.usual_script(LockLocation::of(info)).is_some()
+        let place = LockLocation::of(info);
+        match self.incident {
+            Some(Incident::StoreFailsOver) if COORDINATORS.contains(&place) => false,
+            Some(incident) => place != LockLocation::Nowhere || !incident.needs_store(),
+            None => self.usual_script(place).is_some(),
+        }
     }
 
     fn usual_script(&self, place: LockLocation) -> Option<&'static &'static str> {
@@ -111,7 +120,7 @@ impl Fault {
     }
 
     /// Parses the fault's scripts for a strategy, or for one of its variants. The lock must withstand all of them.
-    /// Returns none if the fault does not concern that strategy.
+    /// Returns none if the fault does not concern that strategy, or is an incident.
     pub fn scripts(&self, info: &Info, variant: Option<&str>) -> Vec<Result<Scenario, Vec<Problem>>> {
         let place = LockLocation::of(info);
         let Some(usual) = self.usual_script(place) else { return Vec::new() };
@@ -136,11 +145,6 @@ fn read(text: &str, place: LockLocation) -> Result<Scenario, Vec<Problem>> {
     Scenario::parse(&text.replace("@lock", place.endpoint()))
 }
 
-const PROCESSES: &str = "Processes";
-const NETWORK: &str = "Network";
-const STORES: &str = "Stores and clocks";
-const LOAD: &str = "Load";
-
 const ANY: &[LockLocation] = &[
     LockLocation::Leader,
     LockLocation::Nowhere,
@@ -163,14 +167,15 @@ const FAILOVER: &[Premise] = &[Rival, LeaseLasts];
 const fn fault(
     name: &'static str,
     title: &'static str,
-    group: &'static str,
+    detail: &'static str,
     premises: &'static [Premise],
     scripts: &'static [(&'static [LockLocation], &'static str)],
 ) -> Fault {
     Fault {
         name,
         title,
-        group,
+        detail,
+        incident: None,
         without_lock: false,
         heavy: false,
         disconnected: None,
@@ -181,30 +186,48 @@ const fn fault(
     }
 }
 
+const fn everyday(incident: Incident, premises: &'static [Premise]) -> Fault {
+    Fault { incident: Some(incident), ..fault(incident.name(), incident.title(), incident.detail(), premises, &[]) }
+}
+
 /// All faults, in the order of the matrix.
 pub const ALL: &[Fault] = &[
+    everyday(Incident::WakeTogether, WITHIN_LEASE),
+    everyday(Incident::LateTimer, &[Holder, Rival]),
+    everyday(Incident::LongJob, &[Holder, UnrenewedLeaseEnds]),
+    everyday(Incident::CrashBeforePaying, &[Holder]),
+    everyday(Incident::CrashAfterPaying, &[Holder, LeaseEnds]),
+    everyday(Incident::LongPause, &[Holder, LeaseEnds]),
+    everyday(Incident::LostReply, &[]),
+    everyday(Incident::StoreFailsOver, FAILOVER),
     Fault {
         without_lock: true,
         ..fault(
             "two-at-once",
-            "Two replicas at once",
-            PROCESSES,
+            "B asks while A works",
+            "B asks once, and does not retry",
             WITHIN_LEASE,
             &[(&[LockLocation::Nowhere], script!("two-at-once.none")), (ANY, script!("two-at-once"))],
         )
     },
-    fault("crash-while-holding", "Crash while holding", PROCESSES, &[Holder], &[(ANY, script!("crash-while-holding"))]),
+    fault(
+        "crash-while-holding",
+        "B waits, A dies",
+        "B keeps asking; A has not paid",
+        &[Holder],
+        &[(ANY, script!("crash-while-holding"))],
+    ),
     fault(
         "crash-behind-effect",
-        "Crash after paying",
-        PROCESSES,
+        "B waits, A pays and dies",
+        "B keeps asking for the lock",
         &[Holder, LeaseEnds],
         &[(ANY, script!("crash-behind-effect"))],
     ),
     fault(
         "crash-behind-effect-ledger",
-        "Crash after paying into a Postgres table",
-        PROCESSES,
+        "B waits, A pays into Postgres and dies",
+        "The payment is a row in a table",
         &[Holder, LeaseEnds],
         &[(ANY, script!("crash-behind-effect-ledger"))],
     ),
@@ -212,8 +235,8 @@ pub const ALL: &[Fault] = &[
         longer: Some(script!("pause-past-lease.beyond")),
         ..fault(
             "pause-past-lease",
-            "Pause past the lease",
-            PROCESSES,
+            "B waits, A freezes",
+            "B keeps asking; A wakes before B pays",
             &[Holder, LeaseEnds],
             &[(&[LockLocation::Claim], script!("pause-past-lease.claim")), (ANY, script!("pause-past-lease"))],
         )
@@ -221,7 +244,7 @@ pub const ALL: &[Fault] = &[
     fault(
         "pause-while-acquiring",
         "Pause while acquiring",
-        PROCESSES,
+        "A reads its “yes” late; B waits",
         &[LeaseEnds],
         &[(ANY, script!("pause-while-acquiring"))],
     ),
@@ -229,38 +252,50 @@ pub const ALL: &[Fault] = &[
         longer: Some(script!("work-longer-than-lease.beyond")),
         ..fault(
             "work-longer-than-lease",
-            "Work longer than the lease",
-            PROCESSES,
+            "B waits, A overruns its lease",
+            "A neither renews nor stops",
             &[Holder, UnrenewedLeaseEnds],
             &[(ANY, script!("work-longer-than-lease"))],
         )
     },
     Fault {
         disconnected: Some("A"),
-        ..fault("cut-off", "Cut from the store and the bank", NETWORK, &[Holder], &[(ANY, script!("cut-off"))])
+        ..fault(
+            "cut-off",
+            "Cut off from store and bank",
+            "A cannot renew; B waits",
+            &[Holder],
+            &[(ANY, script!("cut-off"))],
+        )
     },
     fault(
         "cut-from-store-only",
-        "Cut from the store, not from the bank",
-        NETWORK,
+        "Cut off from the store",
+        "A cannot renew; B waits",
         &[Holder, LeaseEnds],
         &[(ANY, script!("cut-from-store-only"))],
     ),
     Fault {
         disconnected: Some("A"),
-        ..fault("late-effect", "A payment arrives late", NETWORK, &[Holder], &[(ANY, script!("late-effect"))])
+        ..fault(
+            "late-effect",
+            "A payment arrives late",
+            "The network holds it; B waits",
+            &[Holder],
+            &[(ANY, script!("late-effect"))],
+        )
     },
     fault(
         "lost-reply-to-acquire",
-        "Reply to acquire is lost",
-        NETWORK,
+        "B waits, A gets no answer",
+        "A’s request for the lock times out",
         &[],
         &[(ANY, script!("lost-reply-to-acquire"))],
     ),
     fault(
         "lost-reply-to-release",
-        "Reply to release is lost",
-        NETWORK,
+        "A’s release gets no answer",
+        "B waits with a second tick, which A then asks for too",
         &[LeaseLasts],
         &[(ANY_BUT_LEADER, script!("lost-reply-to-release"))],
     ),
@@ -268,8 +303,8 @@ pub const ALL: &[Fault] = &[
         with_delayed_restart: Some(script!("node-memory-loss.delayed")),
         ..fault(
             "node-memory-loss",
-            "A Redis node loses its memory",
-            STORES,
+            "Redis comes back empty",
+            "A holds the lock; B then asks once",
             WITHIN_LEASE,
             &[
                 (&[LockLocation::OneNode], script!("node-memory-loss.one")),
@@ -277,11 +312,17 @@ pub const ALL: &[Fault] = &[
             ],
         )
     },
-    fault("failover", "Redis fails over", STORES, FAILOVER, &[(&[LockLocation::OneNode], script!("failover.one"))]),
+    fault(
+        "failover",
+        "Redis promotes a stale standby",
+        "A holds the lock; B then asks once",
+        FAILOVER,
+        &[(&[LockLocation::OneNode], script!("failover.one"))],
+    ),
     fault(
         "clock-jump",
         "A Redis node’s clock jumps",
-        STORES,
+        "A holds the lock; B then asks once",
         WITHIN_LEASE,
         &[
             (&[LockLocation::OneNode], script!("clock-jump.one")),
@@ -291,36 +332,48 @@ pub const ALL: &[Fault] = &[
     fault(
         "postgres-restart",
         "Postgres restarts",
-        STORES,
+        "A holds the lock; B then asks once",
         WITHIN_LEASE,
         &[(&[LockLocation::Postgres, LockLocation::Claim], script!("postgres-restart.postgres"))],
     ),
     fault(
         "postgres-failover",
-        "Postgres fails over",
-        STORES,
+        "Postgres promotes a stale standby",
+        "In the second tick; B then asks once",
         FAILOVER,
         &[(&[LockLocation::Postgres, LockLocation::Claim], script!("postgres-failover"))],
     ),
     fault(
         "coordinator-restart",
         "etcd or ZooKeeper restarts",
-        STORES,
+        "A holds the lock; B then asks once",
         WITHIN_LEASE,
         &[(COORDINATORS, script!("coordinator-restart"))],
     ),
     fault(
         "coordinator-data-loss",
         "etcd or ZooKeeper loses its data",
-        STORES,
+        "In the third tick; B then asks once",
         WITHIN_LEASE,
         &[(COORDINATORS, script!("coordinator-data-loss"))],
     ),
-    fault("clock-ahead", "A replica’s clock is ahead", STORES, &[LeaseLasts], &[(ANY, script!("clock-ahead"))]),
+    fault(
+        "clock-ahead",
+        "A replica’s clock is ahead",
+        "B gets the second tick early; nobody retries",
+        &[LeaseLasts],
+        &[(ANY, script!("clock-ahead"))],
+    ),
     Fault {
         without_lock: true,
         heavy: true,
-        ..fault("fifty-waiters", "50 waiters", LOAD, &[], &[(ANY_BUT_LEADER, script!("fifty-waiters"))])
+        ..fault(
+            "fifty-waiters",
+            "50 waiters",
+            "Each waits with a tick of its own",
+            &[],
+            &[(ANY_BUT_LEADER, script!("fifty-waiters"))],
+        )
     },
 ];
 

@@ -24,10 +24,7 @@ fn unanswered_effect(events: &[Arc<Event>], disconnected: Option<&str>) -> Optio
         Kind::EffectAnswered { attempt, answer: EffectAnswer::Unknown | EffectAnswer::GuardUnreachable(_), .. }
             if Some(attempt.replica.as_str()) != disconnected =>
         {
-            Some(format!(
-                "the write of attempt {attempt} timed out or failed, although no fault affected the receiver \
-                of the write"
-            ))
+            Some(format!("the payment of attempt {attempt} timed out or failed, although no fault affected the bank"))
         }
         _ => None,
     })

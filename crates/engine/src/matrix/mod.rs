@@ -6,7 +6,7 @@
 //! | module | content |
 //! |---|---|
 //! | [`faults`] | the faults, and their scripts for each kind of store |
-//! | [`expected`] | the expected result of each cell, and why |
+//! | [`incidents`], [`expected`] | the expected result of each cell, and why: for the everyday faults, and for the others |
 //! | [`cell`] | one cell, its scenarios and its result |
 //! | [`trial`] | plays those scenarios, and decides what they prove |
 //! | [`timing`] | adapts the scripts to the lease, work and pause lengths of a user's job |
@@ -22,6 +22,7 @@ pub mod cell;
 pub mod expected;
 pub mod faults;
 pub mod hits;
+pub mod incidents;
 pub mod limit;
 pub mod machine;
 pub mod own;

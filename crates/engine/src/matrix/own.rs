@@ -39,7 +39,7 @@ pub(super) fn scripts(fault: &str, info: &Info) -> Option<&'static [&'static str
 /// Why the lab cannot measure a user-supplied lock with this scenario, or `None` if it can.
 pub(super) fn obstacle(scenario: &Scenario, profile: &Profile) -> Option<&'static str> {
     if scenario.setup.guard.iter().copied().any(Guard::needs_epoch) && !profile.has_fence {
-        return Some("this guard needs fencing tokens, but the adapter reports no fence");
+        return Some("this check needs fencing tokens, but the adapter reports no fence");
     }
     let shifts_a_clock = scenario.setup.replica.values().any(|replica| replica.clock_shift_ms.is_some());
     shifts_a_clock.then_some("this fault shifts a replica's clock, which the lab cannot do for a user-supplied lock")

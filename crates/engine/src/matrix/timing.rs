@@ -6,7 +6,7 @@ use scenario::Scenario;
 
 /// The lease duration in the scripts that test lease expiry. Scripts with a longer lease assume that their lease never
 /// expires.
-const SCRIPT_LEASE_MS: u64 = 3000;
+pub(super) const SCRIPT_LEASE_MS: u64 = 3000;
 const MAX_MS: u64 = 600_000;
 /// The job's duration is capped at the lease minus this margin, except for the fault `work-longer-than-lease`.
 const WORK_MARGIN_MS: u64 = 700;
@@ -38,7 +38,7 @@ impl Timing {
         let mut parts: Vec<_> =
             lengths.into_iter().filter_map(|(what, ms)| Some(format!("{what} of {} ms", ms?))).collect();
         parts.extend(self.renew.then(|| "renewal".to_owned()));
-        let caveat = "\"Covered\" applies only to these settings. If the pauses and the job are shorter than the \
+        let caveat = "The outcomes apply only to these settings. If the pauses and the job are shorter than the \
             lease, lease expiry is not tested.";
         (!parts.is_empty()).then(|| format!("Measured with {}. {caveat}", parts.join(", ")))
     }

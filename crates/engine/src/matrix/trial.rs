@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use locks::event::Event;
-use locks::judge;
 use locks::matrix::{Coverage, Figures, Limit};
 use locks::setup::StrategyName;
 use scenario::Scenario;
@@ -15,6 +14,9 @@ use crate::lab::Lab;
 use crate::own::OwnLock;
 use crate::run::adapters;
 use crate::run::runner::{Finished, Outcome, run_cancellable, script_hash};
+
+/// Raise this when the same log can get another [`Coverage`]. All stored results are then outdated.
+const COVERAGE_VERSION: u32 = 3;
 
 /// A scenario with the complete event log of its run.
 pub type Run = (Scenario, Vec<Arc<Event>>);
@@ -123,7 +125,7 @@ impl Trial {
             self.further.iter().chain(&self.longer).map(|other| format!("+{}", script_hash(other))).collect();
         let program =
             self.own.as_ref().map(|lock| format!("@{:x}", crate::own::version(&lock.program))).unwrap_or_default();
-        format!("{}:{}{others}{program}", judge::VERSION, script_hash(&self.scenario))
+        format!("{COVERAGE_VERSION}:{}{others}{program}", script_hash(&self.scenario))
     }
 
     /// Runs the scenarios until the lock fails one. If the lock survives the fault and relies on a timeout instead of a lease, also measures that
@@ -230,7 +232,10 @@ impl Trial {
         lab: &Lab,
         cancel: &CancellationToken,
     ) -> Result<TrialResult, CellError> {
-        let finished = run_cancellable(lab, scenario, Some(self.tag.clone()), cancel).await;
+        // The fault's title is not part of the hash, so that rewording it outdates no result.
+        let title = faults::find(&self.script).map_or(scenario.title.as_str(), |fault| fault.title).to_owned();
+        let scenario = Scenario { title, ..scenario.clone() };
+        let finished = run_cancellable(lab, &scenario, Some(self.tag.clone()), cancel).await;
         let (script, strategy) = (self.script.clone(), self.scenario.setup.strategy.clone());
         let mut figures =
             Figures { adapter_failures: adapters::failures(&finished.events), ..Figures::of(&finished.verdict) };
@@ -249,8 +254,8 @@ impl Trial {
             Outcome::LabFailed(why) => return Err(CellError::Lab { script, strategy, why }),
         };
         if let (Some(lock), Some(fault), Coverage::NotCovered) = (&self.own, faults::find(&script), coverage) {
-            let guard = scenario.setup.guard.first().copied();
-            figures.advice = Some(advice::explain(fault.name, guard, &figures, &lock.profile, &finished.events));
+            figures.advice =
+                Some(advice::explain(fault.name, &scenario.setup, &figures, &lock.profile, &finished.events));
         }
         Ok(TrialResult {
             coverage,

@@ -8,8 +8,7 @@ use crate::learner::Learner;
 /// The timeout for measuring a few matrix cells, or for comparing several strategies under one fault.
 const MEASURE_LIMIT: Duration = Duration::from_secs(120);
 
-const RACE_IS_SHOWN: &str =
-    "return document.querySelector('#race.marked').getBoundingClientRect().top < innerHeight - 100";
+const RACE_IS_SHOWN: &str = "return document.querySelector('#race').getBoundingClientRect().top < innerHeight - 100";
 
 /// Runs a strategy comparison for each of three faults. Before each one, predicts the results of four strategies.
 pub async fn races(one: &Learner) {
@@ -20,8 +19,9 @@ pub async fn races(one: &Learner) {
             for strategy in ["pg-lease", "pg-claim", "redis-set-nx", "redlock"] {
                 predict(one, strategy, race).await;
             }
+            one.until_within(MEASURE_LIMIT, "the guessed runs", "return document.querySelector('[name=race]')").await;
             one.press_by("button[name=race]").await;
-            let over = "return document.querySelector('[data-busy=false] .race-v b') !== null";
+            let over = "return document.querySelector('[data-busy=false]:not(:has(.mx-guess))') !== null";
             one.until_within(MEASURE_LIMIT, &format!("the race {race}"), over).await;
         })
         .await;
@@ -39,25 +39,25 @@ pub async fn costs(one: &Learner) {
 }
 
 pub async fn lock_and_guard(one: &Learner) {
-    one.in_new_tab(".lede a[href='/matrix']", async || measure_with_guard(one).await).await;
+    one.in_new_tab(".lede a[href^='/matrix']", async || measure_with_guard(one).await).await;
 }
 
 async fn measure_with_guard(one: &Learner) {
+    one.press_by(".mx-check summary").await;
     one.press_by("#main a[href*='guard=current-epoch']").await;
     one.sees("#main form[action*='guard=current-epoch']").await;
     let faults = ["crash-while-holding", "pause-past-lease", "work-longer-than-lease", "cut-off"];
     for fault in faults {
         predict(one, "pg-lease", fault).await;
-        one.press_by(&format!("button[name=run][value='pg-lease/{fault}']")).await;
     }
-    let shown = faults.map(|fault| format!("a.mx-b[href*='cell=pg-lease/{fault}']")).join(",");
+    let shown = faults.map(|fault| format!("#c-pg-lease-{fault} .oc")).join(",");
     let shown = format!("return document.querySelectorAll(\"{shown}\").length === 4");
     one.until_within(MEASURE_LIMIT, "four cells behind the guard", &shown).await;
 }
 
-/// Predict that a strategy covers a fault.
+/// Guesses that the tick is paid once, which also runs the cell.
 async fn predict(one: &Learner, strategy: &str, fault: &str) {
-    one.press_by(&format!("button[name=predict][value='{strategy}/{fault}/covered']")).await;
-    let kept = format!("return document.querySelector(\"button[name=run][value='{strategy}/{fault}']\") !== null");
+    one.press_by(&format!("button[name=predict][value='{strategy}/{fault}/once']")).await;
+    let kept = format!("return document.querySelector('#c-{strategy}-{fault} .mx-said') !== null");
     one.until("the prediction is kept", &kept).await;
 }

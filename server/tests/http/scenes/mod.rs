@@ -77,6 +77,25 @@ fn play(learner: &Learner, step: u8, scene: &SceneData) -> LearnerState {
     panic!("scene {} of step {step} never counted: {failures:?}", scene.id)
 }
 
+/// Checks that the scene's incidents have filled their cells, with the outcome that the matrix expects of its own runs.
+fn check_matrix(learner: &Learner, step: u8, scene: &SceneData) {
+    let incidents = course::lesson::stages::incidents();
+    for told in
+        incidents.iter().filter(|told| told.step == step && scene.runs.iter().any(|run| run.stage == told.stage))
+    {
+        let strategy = told.strategy.to_string();
+        let Some(expected) = engine::matrix::incidents::expected(told.incident, &strategy, told.retry) else {
+            continue;
+        };
+        let guard = locks::guard::guard_name(told.guard);
+        let retry = if told.retry { "on" } else { "off" };
+        let query = format!("guard={guard}&retry={retry}&cell={strategy}/{}", told.incident.name());
+        let page: app::matrix::MatrixPage = learner.json(&format!("/api/matrix/page?{query}"));
+        let outcome = page.selected().and_then(|cell| Some(cell.shown_result()?.summary()?.outcome));
+        assert_eq!(outcome, Some(expected.outcome(told.guard)), "{told:?}");
+    }
+}
+
 fn build_test(learner: &Learner, [bug, strike, gap, promise]: [&str; 4]) {
     press(learner, 7, &[("bug", bug), ("strike", strike), ("gap", gap), ("promise", promise)]);
 }
@@ -118,6 +137,7 @@ fn play_step(step: u8, is_extra: bool) {
         for (reel, run) in show.reels.iter().zip(run.unwrap().runs) {
             frames::compare(&learner, &run, reel, &format!("{step}/{} under {}", scene.id, reel.scenery.strategy));
         }
+        check_matrix(&learner, step, scene);
         needed_ms += duration_ms(scene, &show);
     }
     let (minutes, progress) = (course::lesson::step(step).unwrap().minutes, learned(&learner, step).steps);

@@ -52,7 +52,7 @@ pub(super) fn costs(costs: &[(String, Cost)]) -> AnyView {
                     <tbody>{rows.collect_view()}</tbody>
                 </table>
             </div>
-            <p class="muted">"To fill this table, run “two at once” and “crash while holding” in the matrix."</p>
+            <p class="muted">"To fill this table, run “B asks while A works” and “B waits, A dies” in the matrix, under More faults."</p>
         </section>
     }
     .into_any()

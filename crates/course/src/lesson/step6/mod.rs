@@ -69,7 +69,7 @@ fn races(cells: &[MatrixAnswer]) -> Evaluation {
     let is_measured = |script: &&&str| {
         let lines =
             cells.iter().filter(|cell| cell.script == **script && cell.guard == "none" && cell.covered.is_some());
-        lines.count() >= MIN_RESULTS
+        lines.map(|cell| &cell.strategy).collect::<std::collections::BTreeSet<_>>().len() >= MIN_RESULTS
     };
     let raced = scripts.iter().filter(is_measured).count();
     let marks = ["one", "two", "three"].into_iter().take(raced);

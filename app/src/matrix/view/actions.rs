@@ -1,0 +1,86 @@
+//! The buttons below the grid: more rows and columns, the score, running what is left, and the export.
+
+use leptos::prelude::*;
+
+use super::menu::LinkMenu;
+use crate::matrix::state::MatrixState;
+use crate::matrix::{Extent, MatrixQuery, Score};
+use crate::ui::icons::Icon;
+
+const RUN_BUTTON_ID: &str = "main-button";
+
+pub(super) fn actions(state: MatrixState) -> AnyView {
+    let score = move || match state.page.read().score {
+        Score { checked: 0, .. } => None,
+        Score { checked: 1, right } => Some(format!("{right} of 1 guess right")),
+        Score { checked, right } => Some(format!("{right} of {checked} guesses right")),
+    };
+    let begun = move || {
+        let count = state.page.read().begun_among_more;
+        (count > 0 && state.place.read().rows == Extent::Main)
+            .then(|| format!("You have tried {count} under More faults"))
+    };
+    view! {
+        <div class="mx-actions">
+            {more(state, "faults", |place| &mut place.rows)}
+            {more(state, "locks", |place| &mut place.columns)}
+            <span class="grow muted mx-wide">{begun}</span>
+            <span class="muted mx-score">{score}</span>
+            {run_or_cancel(state)}
+            {export(state)}
+        </div>
+    }
+    .into_any()
+}
+
+/// The link that shows more or fewer `things`. Fewer also ends the selection, which may not be among them.
+pub(super) fn more(state: MatrixState, things: &'static str, extent: fn(&mut MatrixQuery) -> &mut Extent) -> AnyView {
+    let shows_all = move || *extent(&mut state.place.get()) == Extent::All;
+    let href = state.href(move |mut place| {
+        *extent(&mut place) = if shows_all() { Extent::Main } else { Extent::All };
+        if shows_all() { place.with_fault(None) } else { place }
+    });
+    let label = move || {
+        let (icon, word) = if shows_all() { ("minus", "Fewer") } else { ("plus", "More") };
+        view! { <Icon name=icon />{format!("{word} {things}")} }
+    };
+    view! { <a class="btn mx-pill" href=href>{label}</a> }.into_any()
+}
+
+/// The button that runs the shown cells without a result. While runs are unfinished, it cancels them instead.
+pub(super) fn run_or_cancel(state: MatrixState) -> AnyView {
+    let action = state.select(|page| {
+        let has_rest = page.cells().any(|cell| cell.needs_run());
+        let (name, text) = match (page.unfinished, &page.race) {
+            (0, None) if has_rest => ("run-all", "Run the rest".to_owned()),
+            (0, None) => return None,
+            (0, Some(_)) => ("race", if has_rest { "Run the race" } else { "Run all again" }.to_owned()),
+            (1, _) => ("cancel", "Cancel the run".to_owned()),
+            (count, _) => ("cancel", format!("Cancel {count} runs")),
+        };
+        Some((name, text, page.race.is_some() && has_rest && page.unfinished == 0))
+    });
+    let value = move || state.place.get().race.unwrap_or_else(|| "all".to_owned());
+    let button = move || match action.get() {
+        Some((name, text, is_main)) => {
+            view! { <button class="btn" class:btn-main=is_main id=RUN_BUTTON_ID name=name value=value>{text}</button> }
+                .into_any()
+        }
+        None => view! { <span class="muted" id=RUN_BUTTON_ID tabindex="-1">"All have run"</span> }.into_any(),
+    };
+    view! { <span class="mx-run" data-focus-fallback=RUN_BUTTON_ID>{button}</span> }.into_any()
+}
+
+fn export(state: MatrixState) -> AnyView {
+    let link = move |form: &'static str, text: &'static str| {
+        let href = move || format!("/api/matrix/export?form={form}{}", state.place.read().query().replace('?', "&"));
+        view! { <a href=href download="">{text}</a> }.into_any()
+    };
+    view! {
+        <LinkMenu>
+            <summary class="btn btn-quiet">"Export"</summary>
+            <div>{link("markdown", "Markdown table")} {link("json", "JSON, with figures")}</div>
+        </LinkMenu>
+    }
+    .into_any()
+}

@@ -1,0 +1,118 @@
+//! The grid of faults and locks. On a phone, the style sheet shows one of its rows as a list.
+
+use leptos::prelude::*;
+
+use super::{actions, cell, detail, lock_title};
+use crate::matrix::state::MatrixState;
+use crate::matrix::{CellName, Heading, MatrixQuery, RowKind};
+use crate::ui::icons::Icon;
+use crate::ui::{client, rebuilt};
+
+pub(super) fn grid(state: MatrixState) -> AnyView {
+    let shape = move || {
+        let page = state.page.read();
+        (page.strategies.clone(), page.rows.iter().map(|row| row.heading.clone()).collect::<Vec<_>>())
+    };
+    // Scroll to what the address names, or to the rows or columns that have just been added.
+    Effect::new(move |before: Option<MatrixQuery>| {
+        let place = state.place.get();
+        let target = match before {
+            Some(before) if before.rows != place.rows => Some(".og-divider + tr + tr + tr th"),
+            Some(before) if before.columns != place.columns => Some(".og .current td:nth-child(9)"),
+            Some(_) => None,
+            None if place.cell.is_some() => Some(".og .selected"),
+            None => Some(".og .current th"),
+        };
+        request_animation_frame(move || target.into_iter().for_each(client::reveal));
+        place
+    });
+    view! {
+        {pager(state)}
+        <section class="panel og-box" tabindex="0" aria-label="Outcomes by fault and lock">
+            {rebuilt(shape, move |(strategies, headings)| table(state, strategies, &headings))}
+        </section>
+        {actions::actions(state)}
+        {detail::bar(state)}
+    }
+    .into_any()
+}
+
+fn table(state: MatrixState, strategies: Vec<String>, headings: &[Heading]) -> AnyView {
+    let columns = strategies.len();
+    let first_of_more = headings.iter().position(|heading| heading.kind == RowKind::Scripted);
+    let rows = headings.iter().enumerate().map(|(index, heading)| {
+        let divider = (first_of_more == Some(index)).then(|| {
+            let text = "The Retry switch does not apply here. Each fault says what B does.";
+            view! { <tr class="og-divider"><td colspan=columns + 1><span><b>"More faults"</b>{text}</span></td></tr> }
+        });
+        view! { {divider}{row(state, index, heading.clone(), columns)} }
+    });
+    let heads = strategies.into_iter().map(|strategy| {
+        let title = lock_title(&strategy);
+        let run = run_button(state, "run-column", strategy, &title, |cell| &cell.strategy);
+        view! { <th scope="col">{title}{run}</th> }
+    });
+    view! {
+        <table class="og">
+            <thead><tr><th scope="col">"Fault"</th>{heads.collect_view()}</tr></thead>
+            <tbody>{rows.collect_view()}</tbody>
+        </table>
+    }
+    .into_any()
+}
+
+fn row(state: MatrixState, index: usize, heading: Heading, columns: usize) -> AnyView {
+    let is_current = state.select(move |page| page.current_row() == index);
+    let run = run_button(state, "run-row", heading.fault, &heading.title, |cell| &cell.fault);
+    view! {
+        <tr class:current=is_current>
+            <th scope="row">{heading.title}<small>{heading.detail}</small>{run}</th>
+            {(0..columns).map(|column| cell::table_cell(state, (index, column))).collect_view()}
+        </tr>
+    }
+    .into_any()
+}
+
+/// Runs the rest of a row or a column, whose cells have `value` as that `part` of their names.
+fn run_button(
+    state: MatrixState,
+    name: &'static str,
+    value: String,
+    title: &str,
+    part: fn(&CellName) -> &String,
+) -> AnyView {
+    let own = value.clone();
+    let is_done = state.select(move |page| !page.cells().any(|cell| *part(&cell.name) == own && cell.needs_run()));
+    let label = format!("Run the rest of “{title}”");
+    view! {
+        <button class="btn btn-quiet mx-rest" name=name value=value aria-disabled=move || is_done.get().to_string() aria-label=label.clone() title=label.clone()>
+            <Icon name="play" small=true />
+        </button>
+    }
+    .into_any()
+}
+
+/// Names the one fault that a phone shows, between links to its neighbours.
+fn pager(state: MatrixState) -> AnyView {
+    let heading = move |offset: isize| {
+        let page = state.page.read();
+        let index = (page.current_row() + page.rows.len()).checked_add_signed(offset)?.checked_rem(page.rows.len())?;
+        Some(page.rows[index].heading.clone())
+    };
+    let link = move |offset, label: &'static str| {
+        let href = state.href(move |place| place.with_fault(heading(offset).map(|heading| heading.fault)));
+        view! { <a class="btn btn-quiet" href=href aria-label=label><Icon name="right" /></a> }
+    };
+    let detail = move || {
+        let (number, count) = state.page.with(|page| (page.current_row() + 1, page.rows.len()));
+        heading(0).map(|heading| format!("Fault {number} of {count} · {}", heading.detail))
+    };
+    view! {
+        <nav class="panel og-pager" aria-label="Faults">
+            {link(-1, "Previous fault")}
+            <div aria-live="polite"><h2>{move || heading(0).map(|heading| heading.title)}</h2><small>{detail}</small></div>
+            {link(1, "Next fault")}
+        </nav>
+    }
+    .into_any()
+}

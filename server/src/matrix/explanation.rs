@@ -1,0 +1,63 @@
+//! Says why a cell has its result. What the lock did comes from the expected results, and is only said if the run
+//! agrees with them. What the bank's check did comes from the run's log.
+
+use std::sync::Arc;
+
+use engine::matrix::cell::Measured;
+use locks::event::{EffectAnswer, Event, Kind};
+use locks::guard::Guard;
+use locks::matrix::Coverage;
+
+use super::report::UNKNOWN_ORDER;
+
+pub(super) fn explain(measured: &Measured, events: &[Arc<Event>]) -> String {
+    let why = measured.why.as_deref().unwrap_or(UNKNOWN_ORDER);
+    let sentences = match measured.coverage {
+        _ if measured.outdated => vec!["The script or the lock has changed since this run. Run it again.".to_owned()],
+        Coverage::NotApplicable => vec![sentence(why.trim_start_matches("not applicable here: "))],
+        Coverage::Inconclusive => vec![sentence(why), "Run it again.".to_owned()],
+        _ if measured.summary().is_none() && events.is_empty() => {
+            vec!["The run of this result is no longer stored, so its outcome is unknown. Run it again.".to_owned()]
+        }
+        _ if measured.differs() => {
+            vec![
+                "The lab expected another result here. Watch the run to see what happened, or run it again.".to_owned(),
+            ]
+        }
+        Coverage::Covered | Coverage::NotCovered => {
+            let lock = measured.cell.expected().map_or_else(|| own_lock(measured), |it| vec![sentence(it.why())]);
+            lock.into_iter().chain(events.iter().find_map(|event| refusal(&event.kind))).collect()
+        }
+    };
+    sentences.join(" ")
+}
+
+fn own_lock(measured: &Measured) -> Vec<String> {
+    let Some(figures) = &measured.figures else { return Vec::new() };
+    let mut sentences = figures.adapter_failures.clone();
+    match &figures.advice {
+        Some(advice) => {
+            sentences.extend(advice.gap.map(|gap| gap.sentence().to_owned()));
+            sentences.push(format!("What helps: {}", advice.remedy));
+        }
+        None => sentences.push("Under your lock, the bank took exactly one payment for each tick.".to_owned()),
+    }
+    sentences
+}
+
+fn refusal(event: &Kind) -> Option<String> {
+    let Kind::EffectSettled { attempt, answer: EffectAnswer::Rejected(guard), .. } = event else { return None };
+    let replica = &attempt.replica;
+    Some(match guard {
+        Guard::UniqueSlot => format!("The bank knew the idempotency key, and ignored {replica}’s repeat."),
+        Guard::MaxSeen => format!("The bank had seen a higher fencing token, and refused {replica}’s payment."),
+        Guard::CurrentEpoch => {
+            format!("The bank refused {replica}’s payment, whose fencing token was not the current one.")
+        }
+    })
+}
+
+fn sentence(text: &str) -> String {
+    let mut letters = text.trim_end_matches('.').chars();
+    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).chain(['.']).collect()
+}

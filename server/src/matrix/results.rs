@@ -1,0 +1,95 @@
+//! What one learner has in the matrix: guesses, results and unfinished runs. Runs of the lesson fill their cells, and
+//! results of earlier releases get their outcome from their logs.
+
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+use app::matrix::{Guess, Measured, PendingRun, Score};
+use course::lesson::stages;
+use engine::error::LabError;
+use engine::lab::Lab;
+use engine::own;
+use engine::run::export::judged;
+use locks::event::RunKind;
+use locks::matrix::Figures;
+use serde_json::json;
+
+use super::outdated;
+use super::queue::{MatrixQueue, coverage};
+use crate::control::Control;
+use crate::control::archive::RunArchive;
+use crate::control::matrix::{CellKey, LessonRun, MeasuredRow};
+
+/// The cell of each lesson run that tells an incident, by the run's tag.
+static LESSON_CELLS: LazyLock<BTreeMap<String, CellKey>> = LazyLock::new(|| {
+    let cell = |stages::Told { step, stage, incident, strategy, guard, retry }| {
+        let key = CellKey { script: incident.name().to_owned(), strategy: strategy.to_string(), guard, retry };
+        (RunKind::Lesson.tag(format!("{step}/{stage}")), key)
+    };
+    stages::incidents().into_iter().map(cell).collect()
+});
+
+pub(super) struct Results {
+    pub guesses: BTreeMap<CellKey, Guess>,
+    pub measured: BTreeMap<CellKey, Measured>,
+    pub pending: BTreeMap<CellKey, PendingRun>,
+}
+
+impl Results {
+    pub async fn load(
+        lab: &Lab,
+        archive: &RunArchive,
+        queue: &MatrixQueue,
+        learner: &str,
+    ) -> Result<Results, LabError> {
+        let control = Control::of(lab).await?;
+        // Read the jobs before the results: a job that ends in between is then shown as running, not as missing.
+        let pending = queue.pending_runs(learner);
+        let guesses = control.guesses(learner).await?.into_iter().collect();
+        let mut measured = BTreeMap::new();
+        for (key, mut result) in control.lesson_runs(learner).await?.into_iter().filter_map(of_lesson) {
+            add_outcome(archive, &mut result).await;
+            measured.insert(key, result);
+        }
+        for (key, row) in control.measured(learner).await? {
+            let mut result = read(lab, &key, row)?;
+            if let Some(run) = add_outcome(archive, &mut result).await {
+                control.save_figures(learner, &run, &json!(result.figures)).await?;
+            }
+            measured.insert(key, result);
+        }
+        Ok(Results { guesses, measured, pending })
+    }
+
+    pub fn score(&self) -> Score {
+        let checked = self.guesses.iter().filter_map(|(key, guess)| guess.is_right(self.measured.get(key)?));
+        Score { checked: checked.clone().count(), right: checked.filter(|is_right| *is_right).count() }
+    }
+}
+
+fn of_lesson(run: LessonRun) -> Option<(CellKey, Measured)> {
+    let key = LESSON_CELLS.get(&run.tag)?;
+    let figures = Figures::of(&serde_json::from_value(run.verdict).ok()?);
+    let coverage = figures.coverage(key.guard.is_some());
+    let result = Measured { coverage, why: None, figures: Some(figures), run: Some(run.id), outdated: false };
+    coverage.is_conclusive().then(|| (key.clone(), result))
+}
+
+fn read(lab: &Lab, key: &CellKey, row: MeasuredRow) -> Result<Measured, LabError> {
+    let broken = |error: serde_json::Error| LabError::Lab(error.to_string());
+    let figures = row.figures.map(serde_json::from_value).transpose().map_err(broken)?;
+    let is_current = match own::find(lab, &key.strategy.as_str().into()) {
+        Some(lock) => outdated::is_current_for_own_lock(key, lock, row.script_hash.as_deref()),
+        None => outdated::is_current(key, row.script_hash.as_deref()),
+    };
+    Ok(Measured { coverage: coverage(&row.coverage)?, why: row.why, figures, run: row.run, outdated: !is_current })
+}
+
+/// Judges the log of a result that was stored without an outcome. Returns the run's id if that gave it one.
+async fn add_outcome(archive: &RunArchive, result: &mut Measured) -> Option<String> {
+    let figures = result.figures.as_mut().filter(|figures| figures.summary.is_none())?;
+    let run = result.run.as_ref().filter(|_| result.coverage.is_conclusive())?;
+    let log = archive.log(run).await.inspect_err(|error| tracing::warn!(%error, run, "cannot judge a matrix cell"));
+    figures.summary = Some(judged(&log.ok()?.after(0)).summary()?);
+    Some(run.clone())
+}
