@@ -1,8 +1,10 @@
 //! What every lock promises, whatever its kind. The crate `promises` judges a run by them.
 
+use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Promise {
     OneHolder,
@@ -35,6 +37,18 @@ impl Promise {
             Promise::Quiet => "quiet",
             Promise::WakesUp => "wakes-up",
             Promise::Recovers => "recovers",
+        }
+    }
+
+    pub fn title(self) -> &'static str {
+        match self {
+            Promise::OneHolder => "One holder",
+            Promise::HandsOff => "Hands off",
+            Promise::Truthful => "Truthful",
+            Promise::Freed => "Freed",
+            Promise::Quiet => "Quiet",
+            Promise::WakesUp => "Wakes up",
+            Promise::Recovers => "Recovers",
         }
     }
 

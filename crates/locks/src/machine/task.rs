@@ -103,13 +103,13 @@ pub const TASK_TRANSITIONS: &[(TaskState, &str, TaskState)] = &[
     (TaskState::Scheduled, "timer fires", TaskState::Due),
     (TaskState::Due, "lock asked for", TaskState::Acquiring),
     (TaskState::Due, "no lock needed", TaskState::Running),
-    (TaskState::Due, "cancelled, or the previous slot is still running", TaskState::Skipped),
+    (TaskState::Due, "cancelled, or the previous tick is still running", TaskState::Skipped),
     (TaskState::Acquiring, "granted", TaskState::Running),
     (TaskState::Acquiring, "lock busy, no quorum, or no answer", TaskState::Skipped),
     (TaskState::Running, "left", TaskState::Releasing),
-    (TaskState::Releasing, "effect accepted", TaskState::Executed),
-    (TaskState::Releasing, "grant expired, no effect", TaskState::Lost),
-    (TaskState::Releasing, "handler failed, or effect was rejected or unanswered", TaskState::Failed),
+    (TaskState::Releasing, "payment accepted", TaskState::Executed),
+    (TaskState::Releasing, "grant expired, no payment", TaskState::Lost),
+    (TaskState::Releasing, "job failed, or payment was rejected or unanswered", TaskState::Failed),
 ];
 
 #[cfg(test)]

@@ -27,7 +27,7 @@ pub const WRITE: &str = r#"kv/txn {
 
 pub const INFO: Info = Info {
     name: "k8s-lease",
-    text: "Leader election as in Kubernetes: the leader renews a Lease object in etcd and runs every slot. Another \
+    text: "Leader election as in Kubernetes: the leader renews a Lease object in etcd and runs every tick. Another \
            replica takes over when the Lease has not changed for a full lease duration.",
     variants: &[
         Variant {

@@ -29,7 +29,8 @@ pub const GENERAL: Listing = &[
     (Anchor::Acquire, "var lock = acquire(JOB);"),
     (Anchor::Skip, "if (lock == null) return;"),
     (Anchor::Work, "var total = sumInvoices();"),
-    (Anchor::Pay, "bank.pay(total);"),
+    (Anchor::Check, "if (lock.valid())"),
+    (Anchor::Pay, "  bank.pay(total);"),
     (Anchor::Release, "lock.release();"),
 ];
 

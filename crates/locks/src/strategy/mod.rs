@@ -6,6 +6,7 @@ use crate::setup::StrategyName;
 
 pub mod epochs;
 mod info;
+mod labels;
 mod lease;
 pub mod listing;
 mod minimum;
@@ -13,6 +14,7 @@ mod recipe;
 pub mod redis_keys;
 
 pub use info::{Commands, Epochs, Info, LockAt, LockScope, SYNC_STANDBY, Variant};
+pub use labels::label_in_words;
 pub use listing::{Anchor, Listing};
 pub use minimum::MinimumError;
 pub use redlock::restart_delay_ms;

@@ -45,19 +45,19 @@ returning slot";
 pub const INFO: Info = Info {
     name: "pg-skip-locked",
     text: "A table as a queue: each replica takes the oldest due row with FOR UPDATE SKIP LOCKED, and commits it as \
-           done after the work. If the transaction is not committed, the slot is due again.",
+           done after the work. If the transaction is not committed, the tick is due again.",
     variants: &[
         Variant {
             name: LIMIT_IN_SUBQUERY,
             text: "The update selects its row with IN (subquery) instead of = (subquery). This variant forces a query \
-                plan that repeats the LIMIT 1 subquery for each row: all due slots are marked as done, but the job \
+                plan that repeats the LIMIT 1 subquery for each row: all due ticks are marked as done, but the job \
                 runs for only one of them.",
             broken: true,
             commands: &[(CommandName::Acquire, ACQUIRE_IN)],
         },
         Variant {
             name: READS_BEFORE_LOCK,
-            text: "The slot is chosen first and locked afterwards, without checking its state again: a slot that \
+            text: "The tick is chosen first and locked afterwards, without checking its state again: a tick that \
                    was finished in between runs again.",
             broken: true,
             commands: &[(CommandName::Look, LOOK), (CommandName::Acquire, ACQUIRE_CHOSEN)],

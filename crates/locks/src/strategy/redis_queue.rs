@@ -87,20 +87,20 @@ return done";
 
 pub const INFO: Info = Info {
     name: "redis-queue",
-    text: "A queue in Redis: each slot is queued once, and one worker moves it to a list of its own. If the worker's \
-           heartbeat expires, the slot goes back to the queue.",
+    text: "A queue in Redis: each tick is queued once, and one worker moves it to a list of its own. If the worker's \
+           heartbeat expires, the tick goes back to the queue.",
     variants: &[
         Variant {
             name: LATEST_ONLY,
-            text: "A new slot replaces all slots still waiting in the queue, like a concurrency group in GitHub \
+            text: "A new tick replaces all ticks still waiting in the queue, like a concurrency group in GitHub \
                    Actions.",
             broken: false,
             commands: &[(CommandName::Ensure, ENSURE_LATEST)],
         },
         Variant {
             name: BRPOP,
-            text: "The worker pops the slot instead of moving it to the worker's own list. If the worker dies, the \
-                slot is lost, and the remaining deduplication key prevents the slot from being queued again.",
+            text: "The worker pops the tick instead of moving it to the worker's own list. If the worker dies, the \
+                tick is lost, and the remaining deduplication key prevents the tick from being queued again.",
             broken: true,
             commands: &[(CommandName::Acquire, POP)],
         },
@@ -112,14 +112,14 @@ pub const INFO: Info = Info {
         },
         Variant {
             name: UNLOCKS_AT_END,
-            text: "The deduplication key is deleted when the slot is done: a replica whose timer fires late queues the \
-                   slot again.",
+            text: "The deduplication key is deleted when the tick is done: a replica whose timer fires late queues the \
+                   tick again.",
             broken: true,
             commands: &[(CommandName::Complete, COMPLETE_AND_UNLOCK)],
         },
         Variant {
             name: KEEPS_CONNECTION,
-            text: "A worker times out, but leaves its blocking BLMOVE running in Redis: the next slot goes to that \
+            text: "A worker times out, but leaves its blocking BLMOVE running in Redis: the next tick goes to that \
                    worker, which no longer reads the reply.",
             broken: true,
             commands: &[(CommandName::Acquire, ACQUIRE_WAITING)],

@@ -32,12 +32,12 @@ pub const COMMANDS: Commands = &[
 
 pub const INFO: Info = Info {
     name: "pg-claim",
-    text: "One row per slot, claimed by a compare-and-set on its version. A heartbeat keeps the claim alive. If the \
-           heartbeat stops, another replica takes the claim over with a higher epoch.",
+    text: "One row per tick, claimed by a compare-and-set on its version. A heartbeat keeps the claim alive. If the \
+           heartbeat stops, another replica takes the claim over with a higher fencing token.",
     variants: &[
         Variant {
             name: CLAIMS_BY_ID,
-            text: "The claim checks neither the row's version nor its state: if two replicas both see that the slot \
+            text: "The claim checks neither the row's version nor its state: if two replicas both see that the tick \
                 is due, both claim it.",
             broken: true,
             commands: &[(CommandName::Acquire, sql::CLAIM_BY_ID)],
@@ -51,15 +51,15 @@ pub const INFO: Info = Info {
         },
         Variant {
             name: UNCHECKED_COMPLETE,
-            text: "Completing a slot does not check the owner: a replica whose claim was taken over also completes \
-                   the slot, so it is completed twice.",
+            text: "Completing a tick does not check the owner: a replica whose claim was taken over also completes \
+                   the tick, so it is completed twice.",
             broken: true,
             commands: &[(CommandName::Complete, sql::COMPLETE_ANY)],
         },
         Variant {
             name: EFFECT_BEFORE_KEY,
-            text: "No idempotency key is written before the effect is sent: if the replica dies after sending it, the \
-                   slot looks as if nothing had been done, and runs again.",
+            text: "The row is not marked before the payment is sent: if the replica dies after sending it, the \
+                   tick looks as if nothing had been done, and runs again.",
             broken: true,
             commands: &[(CommandName::Complete, sql::COMPLETE_WITHOUT_KEY)],
         },

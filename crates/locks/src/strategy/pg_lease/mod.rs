@@ -20,7 +20,7 @@ pub const COMMANDS: Commands =
 pub const INFO: Info = Info {
     name: "pg-lease",
     text: "One row per lock. A replica inserts it, or takes it over once it has expired by the database's clock. Each \
-           grant raises the epoch.",
+           grant raises the fencing token.",
     variants: &[
         Variant {
             name: REPLICA_CLOCK,

@@ -65,7 +65,7 @@ pub const INFO: Info = Info {
         Variant {
             name: UNHANDLED_ERROR,
             text: "Postgres returns an error when another replica gets the lock first. That error is not handled and \
-                   stops the scheduler: no later slot runs.",
+                   stops the scheduler: no later tick runs.",
             broken: true,
             commands: &[],
         },
