@@ -87,7 +87,7 @@ fn page(lab: SimpleLab) -> AnyView {
 
 /// Says how the tick on the stage has ended, if it has, and what to do next.
 fn invitation(books: Option<&Bank>) -> &'static str {
-    match books.map(|bank| (bank.is_owed, bank.most_per_tick())) {
+    match books.map(|bank| (bank.outcome == Some(locks::outcome::TickOutcome::Never), bank.most_per_tick())) {
         Some((_, 2..)) => "That tick was paid twice. Now break something else, or try another lock.",
         Some((true, _)) => "That tick was missed. Now break something else, or try another lock.",
         Some((false, 1)) => "That tick was paid once. Now break something.",
@@ -119,9 +119,20 @@ mod tests {
 
     #[test]
     fn invitation_says_how_the_tick_has_ended() {
-        let books = |paid: u32, is_owed| {
-            let payment = |nth| Payment { replica: "A".to_owned(), tick: 0, fencing_token: None, nth: Ok(nth) };
-            Bank { payments: (1..=paid).map(payment).collect(), is_owed }
+        let books = |paid: u32, is_owed: bool| {
+            let payment = |nth| Payment {
+                seq: 0,
+                time_ms: 0,
+                replica: "A".to_owned(),
+                tick: 0,
+                fencing_token: None,
+                nth: Ok(nth),
+            };
+            Bank {
+                payments: (1..=paid).map(payment).collect(),
+                outcome: is_owed.then_some(locks::outcome::TickOutcome::Never),
+                highest_token: None,
+            }
         };
         assert_eq!(invitation(None), "Now break something.");
         for (paid, is_owed, ending) in [(0, true, "missed"), (1, false, "paid once"), (2, false, "paid twice")] {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use locks::event::Event;
 use locks::setup::StrategyName;
 use locks::strategy::{self, Variant};
 use scenario::{Problem, Scenario};
@@ -33,16 +34,28 @@ fn read(path: &Path) -> Scenario {
         .unwrap_or_else(|problems| panic!("{}", Problem::render_all(&problems, path.to_str().unwrap())))
 }
 
-/// Runs `aegis run` with a new data folder. Returns the JSON reports, in the order of the files.
+/// Runs `aegis run` with a new data folder. Returns the JSON reports, in the order of the files. Also checks
+/// that the stage can show each run.
 fn run(files: &[&PathBuf], jobs: usize) -> Vec<Value> {
     let data = common::data_dir();
     let mut command = Command::new(common::aegis());
     command.args(["run", "--json", "--jobs", &jobs.to_string(), "--data-dir"]).arg(data.path()).args(files);
-    let output = command.output().unwrap();
+    let records = common::data_dir();
+    let output = command.arg("--record").arg(records.path()).output().unwrap();
     let text = String::from_utf8_lossy(&output.stdout);
     let reports: Vec<Value> = text.lines().map(|line| serde_json::from_str(line).expect(line)).collect();
     assert_eq!(reports.len(), files.len(), "{}", String::from_utf8_lossy(&output.stderr));
+    let paths: Vec<PathBuf> = std::fs::read_dir(records.path()).unwrap().map(|entry| entry.unwrap().path()).collect();
+    assert_eq!(paths.len(), files.len());
+    let mismatches: Vec<String> = paths.iter().filter_map(|path| film_mismatch(path)).collect();
+    assert!(mismatches.is_empty(), "{}", mismatches.join("\n"));
     reports
+}
+
+fn film_mismatch(record: &Path) -> Option<String> {
+    let mut export: Value = serde_json::from_slice(&std::fs::read(record).unwrap()).unwrap();
+    let log: Vec<Event> = serde_json::from_value(export["events"].take()).unwrap();
+    common::film::check(&log).err().map(|mismatch| format!("{}: {mismatch}", record.display()))
 }
 
 /// Like [`run`], but repeats the inconclusive runs, with fewer at a time.

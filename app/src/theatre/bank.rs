@@ -1,46 +1,57 @@
-//! The bank's card with its payments and its own check, and the audit table.
+//! The bank's card with its payments and its own check, and the audit table. A lock test has a promise instead.
 
-use film::{AMOUNT, AuditRow, Frame, Part, Payment, euros};
+use film::{AMOUNT, AuditRow, Cast, Frame, Part, Payment, Refusal, euros, time_of_day};
 use leptos::prelude::*;
 use locks::guard::Guard;
 use locks::machine::Outcome;
+use locks::outcome::TickOutcome;
+use locks::promise::Promise;
 
-use super::marks::{alarm, badge, classes, header};
+use super::marks::{alarm, badge, capitalized, classes, header};
 use super::stage::Scene;
+use crate::ui::outcome::Chip;
+
+/// The bank and the audit table show this many of their latest rows, and count the others.
+const ROWS: usize = 3;
 
 pub(super) fn bank(scene: Scene) -> AnyView {
     let bank = Memo::new(move |_| scene.frame.read().bank.clone());
+    let outcome = Memo::new(move |_| {
+        // A script may stop a run in the middle of the job.
+        let is_cut_short = scene.frame.read().replicas.iter().any(|replica| replica.is_running && !replica.is_paused());
+        bank.read().outcome.filter(|outcome| *outcome != TickOutcome::Never || !is_cut_short)
+    });
     let class = move || {
-        let is_wrong = bank.read().most_per_tick() > 1 || bank.read().is_owed;
+        let is_wrong = outcome.get().is_some_and(|outcome| !outcome.is_good());
         classes("st-card st-bank", [("wrong", is_wrong), ("look", scene.is_looked_at(Part::Bank))])
     };
-    let aside = move || match (bank.read().most_per_tick(), bank.read().accepted().count()) {
-        (2.., _) => alarm("Paid twice"),
-        (_, 0) if bank.read().is_owed => alarm("Never paid"),
-        _ if bank.read().is_owed => alarm("Tick missed"),
-        (_, 0) => ().into_any(),
+    let owed = move || euros(AMOUNT * scene.frame.read().ticks.len().max(1) as u64);
+    let has_euros = scene.cast() == Cast::Jobs;
+    let aside = move || match (outcome.get(), bank.read().accepted().count()) {
+        (Some(outcome), _) => Chip::Tick(outcome).view(),
+        (_, 0) => has_euros.then(|| view! { <span class="st-owed">"Owed " {owed}</span> }).into_any(),
         (_, 1) => "1 payment".into_any(),
         (_, count) => format!("{count} payments").into_any(),
     };
     let guards = scene.scenery.with_value(|scenery| scenery.guards.clone());
-    let checks = guards.into_iter().map(|guard| {
+    let checks = guards.into_iter().filter(|_| has_euros).map(|guard| {
         let check = Memo::new(move |_| check(guard, &scene.frame.read()));
         view! { <p class="st-check">{move || check.get().0}<b>{move || check.get().1}</b></p> }.into_any()
     });
-    let payments = move || bank.get().payments.into_iter().enumerate();
-    let owed = move || euros(AMOUNT * scene.frame.read().ticks.len().max(1) as u64);
+    let earlier = move || bank.read().payments.len().saturating_sub(ROWS);
+    let payments = move || bank.get().payments.into_iter().skip(earlier());
+    let paid = move || euros(AMOUNT * bank.read().accepted().count() as u64);
+    let total = has_euros
+        .then(|| view! { <p class="st-total"><span>"Owed " {owed}</span><span>"Paid " <b>{paid}</b></span></p> });
     view! {
         <div class=class>
-            {header("bank", "Bank", aside.into_any())}
+            {header("bank", "Bank", (move || hidden_rows(earlier()), aside).into_any())}
             <div class="st-payments">
-                <For each=payments key=Clone::clone children=move |(_, one)| payment(scene, one) />
+                <For each=payments key=Clone::clone children=move |one| payment(scene, one) />
                 {move || bank.read().payments.is_empty().then(|| view! { <p class="st-empty">"No payment yet"</p> })}
             </div>
             {checks.collect_view()}
-            <p class="st-total">
-                <span>"Owed " {owed}</span>
-                <span>"Paid " <b>{move || euros(AMOUNT * bank.read().accepted().count() as u64)}</b></span>
-            </p>
+            {total}
         </div>
     }
     .into_any()
@@ -50,31 +61,70 @@ pub(super) fn bank(scene: Scene) -> AnyView {
 fn check(guard: Guard, frame: &Frame) -> (&'static str, String) {
     let token = |token: Option<u64>| token.map_or_else(|| "none yet".to_owned(), |token| token.to_string());
     match guard {
-        Guard::MaxSeen => ("Highest token seen", token(frame.bank.highest_token())),
+        Guard::MaxSeen => ("Highest token seen", token(frame.bank.highest_token)),
         Guard::CurrentEpoch => ("Current token in the store", token(frame.store.fencing_token)),
         Guard::UniqueSlot => {
             let keys: Vec<String> = frame.bank.accepted().map(|payment| frame.tick_name(payment.tick)).collect();
-            ("Keys already paid", if keys.is_empty() { "none yet".to_owned() } else { keys.join(", ") })
+            (
+                "Keys already paid",
+                match keys.len() {
+                    0 => "none yet".to_owned(),
+                    1 | 2 => keys.join(", "),
+                    count => count.to_string(),
+                },
+            )
         }
     }
 }
 
-fn payment(scene: Scene, Payment { replica, tick, fencing_token, nth }: Payment) -> AnyView {
-    let detail = match fencing_token.filter(|_| scene.scenery.with_value(|scenery| scenery.is_fenced())) {
-        Some(token) => format!("token {token}"),
-        None => format!("tick {}", scene.frame.read_untracked().tick_name(tick)),
+fn hidden_rows(count: usize) -> Option<AnyView> {
+    (count > 0).then(|| view! { <span class="st-earlier">{format!("+{count} earlier")}</span> }.into_any())
+}
+
+fn payment(scene: Scene, Payment { replica, tick, time_ms, fencing_token, nth, .. }: Payment) -> AnyView {
+    let tick = scene.frame.read_untracked().tick_name(tick);
+    let (what, detail) = match fencing_token.filter(|_| scene.scenery.read_value().is_fenced()) {
+        _ if scene.cast() == Cast::Application => {
+            (format!("Tick {tick}"), format!("at {}", &time_of_day(time_ms)[..8]))
+        }
+        Some(token) => (euros(AMOUNT), format!("token {token}")),
+        None => (euros(AMOUNT), format!("tick {tick}")),
     };
-    let class = classes("st-payment", [("again", nth.is_ok_and(|nth| nth > 1)), ("refused", nth.is_err())]);
-    let amount = if nth.is_ok() { euros(AMOUNT) } else { "refused".to_owned() };
-    view! { <p class=class>{badge(&replica)}<b>{amount}</b><span>{detail}</span></p> }.into_any()
+    let (class, what, detail) = match nth {
+        Ok(..=1) => ("st-payment", what, detail),
+        Ok(_) => ("st-payment again", what, detail + ", again"),
+        Err(Refusal::Repeat) => ("st-payment refused", "ignored".to_owned(), "a repeat, same key".to_owned()),
+        Err(_) => ("st-payment refused", "refused".to_owned(), detail),
+    };
+    view! { <p class=class>{badge(&replica)}<b>{what}</b><span>{detail}</span></p> }.into_any()
+}
+
+/// The promise that the lock breaks in this run. It is marked from the event that shows the breach.
+pub(super) fn promise(scene: Scene, breach: Option<(Promise, u64)>, is_at_end: Signal<bool>) -> AnyView {
+    let (title, meaning) = breach.map_or(("Promises", "no broken promise is known for this run"), |(promise, _)| {
+        (promise.title(), promise.meaning())
+    });
+    let is_broken = move || breach.is_some_and(|(_, seq)| is_at_end.get() || scene.frame.read().seq >= seq);
+    view! {
+        <div class=move || classes("st-card st-bank", [("wrong", is_broken())])>
+            {header("lock", title, (move || is_broken().then(|| Chip::PromiseBroken.view())).into_any())}
+            <p class="st-promise">{capitalized(meaning) + "."}</p>
+        </div>
+    }
+    .into_any()
 }
 
 pub(super) fn audit(scene: Scene) -> AnyView {
     let rows = Memo::new(move |_| {
         let rows = &scene.frame.read().audit;
-        rows.iter().enumerate().map(|(index, row)| (index, row.clone(), is_repeat(row, rows))).collect::<Vec<_>>()
+        rows.iter()
+            .enumerate()
+            .skip(rows.len().saturating_sub(ROWS))
+            .map(|(index, row)| (index, row.clone(), is_repeat(row, rows)))
+            .collect::<Vec<_>>()
     });
     let has_repeat = move || rows.read().iter().any(|(.., is_repeat)| *is_repeat);
+    let earlier = move || hidden_rows(scene.frame.read().audit.len().saturating_sub(ROWS));
     let row = move |(_, row, is_repeat): (usize, AuditRow, bool)| {
         view! {
             <tr class=classes("", [("again", is_repeat)])>
@@ -87,9 +137,9 @@ pub(super) fn audit(scene: Scene) -> AnyView {
     };
     view! {
         <div class=move || classes("st-card st-audit", [("wrong", has_repeat())])>
-            {header("table", "Audit table", (move || has_repeat().then(|| alarm("One tick, two runs"))).into_any())}
+            {header("table", "Audit table", (earlier, move || has_repeat().then(|| alarm("One tick, two runs"))).into_any())}
             <table>
-                <thead><tr><th>"tick"</th><th>"instance"</th><th>"outcome"</th></tr></thead>
+                <thead><tr><th>"tick"</th><th>"instance"</th><th>"task state"</th></tr></thead>
                 <tbody><For each=move || rows.get() key=Clone::clone children=row /></tbody>
             </table>
             {move || rows.read().is_empty().then(|| view! { <p class="st-empty">"Each replica adds a row when it is done"</p> })}
@@ -100,6 +150,7 @@ pub(super) fn audit(scene: Scene) -> AnyView {
 
 /// Whether this row reports a success for a tick that another row reports one for.
 fn is_repeat(row: &AuditRow, all: &[AuditRow]) -> bool {
-    let is_success = |other: &AuditRow| other.outcome == Outcome::Executed && other.tick == row.tick;
+    let is_success =
+        |other: &AuditRow| other.outcome == Outcome::Executed && !other.is_ignored_repeat && other.tick == row.tick;
     is_success(row) && all.iter().filter(|other| is_success(other)).count() > 1
 }

@@ -16,52 +16,65 @@ pub(crate) fn Controls(
     #[prop(into)]
     run: Signal<Option<String>>,
 ) -> impl IntoView {
-    let is_playing = move || player.pace.get() != Pace::Paused && !(player.is_at_end() && is_complete.get());
     let toggle = move || player.toggle(Pace::Reading, is_complete.get_untracked());
     Effect::new(move |_| {
         let keys = window_event_listener(leptos::ev::keydown, move |event| untrack(|| on_key(player, &event, toggle)));
         on_cleanup(move || keys.remove());
     });
-    let commands = move || match (run.get(), player.frame(0)) {
-        (Some(run), Some(frame)) if frame.seq > 0 => format!("/runs/{run}?at={}", frame.seq),
-        (Some(run), _) => format!("/runs/{run}"),
-        (None, _) => "/systems".to_owned(),
+    let address = move || {
+        let at = player.frame(0).filter(|frame| frame.seq > 0).map(|frame| format!("&at={}", frame.seq));
+        Some(format!("/runs/{}?tab=commands{}", run.get()?, at.unwrap_or_default()))
     };
-    let is_at_start = Signal::derive(move || player.at.get() == 0);
-    let is_still = Signal::derive(move || player.last() == 0);
-    let play = move || {
-        let (icon, label) = if is_playing() { ("pause", "Pause") } else { ("play", "Play") };
-        view! { <Icon name=icon /><span class="sr">{label}</span> }
-    };
+    let commands =
+        move || run.read().is_some().then(|| view! { <a href=address target="_blank">"See the real commands"</a> });
     view! {
         <div class="st-controls">
             // A screen reader hears a caption when the learner steps to it, and is not interrupted during playback.
-            <p class="st-caption" aria-live=move || if is_playing() && player.pace.get() != Pace::Quick { "off" } else { "polite" }>
+            <p class="st-caption" aria-live=move || if is_playing(player, is_complete) && player.pace.get() != Pace::Quick { "off" } else { "polite" }>
                 {move || player.caption()}
             </p>
-            <p class="st-sketch"><span>"The code is a sketch. "</span><a href=commands target="_blank">"See the real commands"</a></p>
-            <div class="st-scrubber with-scripts">
-                {button("st-redo", "redo", "Play from the start", is_still, move || player.rewind(Pace::Reading))}
-                {button("st-prev", "right", "One change back", is_at_start, move || step(player, -1))}
-                <button type="button" class="btn btn-quiet btn-ic st-play" aria-disabled=move || is_still.get().to_string() on:click=move |_| toggle()>{play}</button>
-                {button("st-next", "right", "One change forward", Signal::derive(move || player.is_at_end()), move || step(player, 1))}
-                <span class="st-track">
-                    {segments(player)}
-                    <input
-                        type="range"
-                        min="0"
-                        max=move || player.last()
-                        aria-label="Position in the run"
-                        aria-valuetext=move || player.caption()
-                        prop:value=move || player.at.get()
-                        on:input=move |event| player.seek(event_target_value(&event).parse().unwrap_or_default())
-                    />
-                </span>
-                <span class="num">{move || format!("{} / {}", player.at.get() + 1, player.last() + 1)}</span>
-            </div>
+            <p class="st-sketch"><span>"The code is a sketch. "</span>{commands}</p>
+            {scrubber(player, is_complete)}
         </div>
     }
     .into_any()
+}
+
+fn is_playing(player: Player, is_complete: Signal<bool>) -> bool {
+    player.pace.get() != Pace::Paused && !(player.is_at_end() && is_complete.get())
+}
+
+/// The buttons and the track that move a player through its show.
+pub(crate) fn scrubber(player: Player, is_complete: Signal<bool>) -> AnyView {
+    let toggle = move || player.toggle(Pace::Reading, is_complete.get_untracked());
+    let is_at_start = Signal::derive(move || player.at.get() == 0);
+    let is_still = Signal::derive(move || player.last() == 0);
+    let play = move || {
+        let (icon, label) = if is_playing(player, is_complete) { ("pause", "Pause") } else { ("play", "Play") };
+        view! { <Icon name=icon /><span class="sr">{label}</span> }
+    };
+    view! {
+        <div class="st-scrubber with-scripts">
+            {button("st-redo", "redo", "Play from the start", is_still, move || player.rewind(Pace::Reading))}
+            {button("st-prev", "right", "One change back", is_at_start, move || step(player, -1))}
+            <button type="button" class="btn btn-quiet btn-ic st-play" aria-disabled=move || is_still.get().to_string() on:click=move |_| toggle()>{play}</button>
+            {button("st-next", "right", "One change forward", Signal::derive(move || player.is_at_end()), move || step(player, 1))}
+            <span class="st-track">
+                {segments(player)}
+                <input
+                    type="range"
+                    min="0"
+                    max=move || player.last()
+                    aria-label="Position in the run"
+                    aria-valuetext=move || player.caption()
+                    prop:value=move || player.at.get()
+                    on:input=move |event| player.seek(event_target_value(&event).parse().unwrap_or_default())
+                />
+            </span>
+            <span class="num">{move || format!("{} / {}", player.at.get() + 1, player.last() + 1)}</span>
+        </div>
+    }
+.into_any()
 }
 
 /// The scrubber's track: one segment for each change, filled up to the one that is shown.

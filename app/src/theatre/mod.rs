@@ -1,10 +1,11 @@
-//! The stage, and the player that moves it through a run. The home page, the lesson and the lab's first view use them.
+//! The stage, and the player that moves it through a run. Every page that shows a run uses them.
 //! The stage draws the system from one `film::Frame`, so it needs no legend.
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | `stage` | lays out the parts |
-//! | `replica`, `store`, `bank`, `wires` | one part each |
+//! | `stage` | lays out the parts, and has the slots for a page's controls |
+//! | `replica`, `others`, `store`, `bank`, `wires` | one part each |
+//! | `listing`, `journal` | the body of a replica's card: its code, or what a user's program has done |
 //! | `machine` | the small state machines on the cards |
 //! | `marks` | badges and labels that several parts use |
 //! | `player` | which frame is shown, and when the next one follows |
@@ -13,12 +14,15 @@
 //! | [`screening`] | one run that the server plays for a page outside the lesson's steps |
 //!
 //! The style sheets place everything, wires and messages included. Nothing is measured in the browser, so the picture
-//! is complete without scripts. The width of the stage's container decides between the wide and the compact layout.
+//! is complete without scripts. The size of the stage's container decides on the layout.
 
 mod bank;
 pub(crate) mod controls;
+mod journal;
+mod listing;
 mod machine;
 pub(crate) mod marks;
+mod others;
 pub(crate) mod player;
 pub(crate) mod remote;
 mod replica;

@@ -16,6 +16,10 @@ const CUT_MS: f64 = 1700.0;
 const LETTER_MS: f64 = 36.0;
 /// The time for which a cut is shown if the learner has asked for it by stepping a replica.
 const QUICK_CUT_MS: f64 = 900.0;
+/// The time that the cuts ahead of a live picture share.
+const BACKLOG_MS: f64 = 900.0;
+/// A live picture jumps if it is more cuts behind than this.
+const MAX_BACKLOG: usize = 12;
 /// The time in which a message finishes its trip, before the next cut shows what it has caused.
 const LEAVING_MS: f64 = 300.0;
 /// The time for which the last cut stays before a looping show begins again.
@@ -32,6 +36,8 @@ pub(crate) enum Pace {
     Reading,
     /// Follows the learner's own moves.
     Quick,
+    /// Shows a new cut at once, and hurries the more cuts are waiting.
+    Live,
     /// Goes straight to the last cut, also when more cuts arrive.
     Skipping,
     /// Reads, and begins again after the last cut.
@@ -94,9 +100,15 @@ impl Player {
     /// Takes a longer or shorter version of the same show, and stays at its place.
     pub(crate) fn update(self, show: Show) {
         if *self.show.read_untracked() != show {
+            let next = self.at.get_untracked() + 1;
+            let was_waiting = untrack(|| self.pace.get() == Pace::Live && self.is_at_end()) && next <= show.last_cut();
             self.at.update(|at| *at = show.last_cut().min(*at));
             self.furthest.update(|at| *at = show.last_cut().min(*at));
             self.show.set(show);
+            if was_waiting {
+                self.jump(next);
+                self.motion.set(Motion::Arrived);
+            }
         }
     }
 
@@ -117,7 +129,8 @@ impl Player {
         }
     }
 
-    fn jump(self, cut: usize) {
+    /// Goes to a cut, and keeps the pace.
+    pub(crate) fn jump(self, cut: usize) {
         let cut = cut.min(untrack(|| self.last()));
         self.motion.set(Motion::Jumped);
         self.at.set(cut);
@@ -147,6 +160,7 @@ impl Player {
     fn cut_ms(self) -> f64 {
         match self.pace.get() {
             Pace::Quick => QUICK_CUT_MS,
+            Pace::Live => BACKLOG_MS / (self.last().saturating_sub(self.at.get()) as f64).max(1.5),
             _ => cut_ms(&self.caption()),
         }
     }
@@ -155,6 +169,8 @@ impl Player {
     fn play(self, shown_ms: f64) {
         if self.pace.get() == Pace::Skipping {
             self.jump(self.last());
+        } else if self.pace.get() == Pace::Live && self.last() > self.at.get() + MAX_BACKLOG {
+            self.jump(self.last() - MAX_BACKLOG);
         } else if self.is_at_end() {
             if shown_ms >= LOOP_REST_MS {
                 self.jump(0);
@@ -162,7 +178,10 @@ impl Player {
         } else if shown_ms >= self.cut_ms() {
             self.jump(self.at.get() + 1);
             self.motion.set(Motion::Arrived);
-        } else if shown_ms >= self.cut_ms() - LEAVING_MS && self.motion.get() != Motion::Leaving {
+        } else if shown_ms >= self.cut_ms() - LEAVING_MS
+            && self.motion.get() != Motion::Leaving
+            && self.pace.get() != Pace::Live
+        {
             self.motion.set(Motion::Leaving);
         }
     }

@@ -1,64 +1,136 @@
-//! A replica's card: its code with a marker and with results as a debugger shows them, and the state of its task.
+//! A replica's card: how it is doing, its code or journal, and the state of its task.
 
-use std::ops::Range;
-
-use film::{Frame, Health, Line, Part, Replica, Scenery, seconds};
+use film::{Cast, Frame, Health, Part, Replica, Scenery, seconds, span, time_of_day};
 use leptos::prelude::*;
+use locks::event::Fault;
 use locks::machine::TaskState;
-use locks::strategy::Anchor;
 
 use super::machine::{PLAIN_TASK, TASK, machine};
 use super::marks::{alarm, badge, classes, colour};
-use super::stage::Scene;
-use crate::ui::highlight;
+use super::stage::{Scene, foot};
+use super::{journal, listing};
 use crate::ui::icons::Icon;
+use crate::ui::rebuilt;
 
-/// A check that lies further back than this is shown with its age.
-const OLD_CHECK_MS: i64 = 500;
-
-pub(super) fn card(scene: Scene, index: usize, noun: &'static str, button: Option<AnyView>) -> AnyView {
-    let name = scene.scenery.with_value(|scenery| scenery.replicas[index].clone());
-    let has_lock = scene.scenery.with_value(Scenery::has_lock);
-    let replica = Memo::new(move |_| scene.frame.read().replicas.get(index).cloned().unwrap_or_default());
-    let base = format!("st-card st-replica at-{index} {}", colour(&name));
+pub(super) fn card(scene: Scene, side: usize, replica: Memo<Replica>) -> AnyView {
+    let name = replica.read_untracked().name.clone();
+    let index = scene.scenery.read_value().replicas.iter().position(|other| *other == name);
+    let base = format!("st-card st-replica at-{side} {}", colour(&name));
     let class = move || {
         let replica = replica.read();
-        let is_looked_at = scene.is_looked_at(Part::Replica(index));
-        classes(
-            &base,
-            [("paused", replica.is_paused()), ("crashed", replica.health == Health::Crashed), ("look", is_looked_at)],
-        )
+        let is_looked_at = index.is_some_and(|index| scene.is_looked_at(Part::Replica(index)));
+        classes(&base, [("paused", replica.is_paused()), ("crashed", !replica.is_alive()), ("look", is_looked_at)])
     };
-    let path = Signal::derive(move || {
-        let states = replica.read().path.iter().map(|state| state.name()).collect::<Vec<_>>();
-        if states.is_empty() { vec![TaskState::Scheduled.name()] } else { states }
-    });
+    let body = match scene.cast() {
+        Cast::Jobs => (listing::listing(scene, vec![name.clone()]), task(scene, replica)).into_any(),
+        Cast::Application => journal::application(scene, replica),
+        Cast::Calls => journal::calls(scene, replica),
+    };
+    let condition = move || condition(&replica.read(), &scene.frame.read(), &scene.scenery.read_value());
     view! {
-        <div class=class>
+        <div class=class data-replica=name.clone()>
             <header>
                 {badge(&name)}
-                <b>{format!("{noun} {name}")}</b>
-                <span class="st-aside">{move || condition(&replica.read(), &scene.frame.read(), has_lock)}</span>
+                <b>{format!("{} {name}", scene.noun)}</b>
+                {move || clock_shift(&replica.read(), &scene.frame.read())}
+                <span class="st-aside">{condition}</span>
+                {move || scene.is_crowded.get().then(|| pin(scene, replica.get_untracked().name))}
             </header>
-            {listing(scene, index..index + 1)}
-            <footer>{machine(if has_lock { &TASK } else { &PLAIN_TASK }, path, |_| None)}</footer>
-            {move || progress(&replica.read(), has_lock)}
-            {button}
+            {body}
+            {scene.step_button.zip(index).map(|(button, index)| button.run(index))}
+            {foot(scene.slots.replica, name.clone())}
         </div>
     }
     .into_any()
 }
 
-fn condition(replica: &Replica, frame: &Frame, has_lock: bool) -> AnyView {
-    match replica.health {
-        Health::Paused { since_ms } => view! {
-            <span class="st-chip solid"><Icon name="snow" /><span class="st-long">"Paused for "</span>{seconds(frame.time_ms - since_ms)}</span>
-        }
-        .into_any(),
-        Health::Crashed => view! { <span class="st-chip st-long"><Icon name="power" />"Crashed"</span> }.into_any(),
-        Health::Up if has_lock && replica.is_running && frame.running() > 1 => alarm("Both running"),
-        Health::Up => ().into_any(),
+fn task(scene: Scene, replica: Memo<Replica>) -> AnyView {
+    let has_lock = scene.scenery.read_value().of_replica(&replica.read_untracked().name).has_lock();
+    let path = Signal::derive(move || match replica.read().path.as_slice() {
+        [] => vec![TaskState::Scheduled],
+        path => path.to_vec(),
+    });
+    let is_plain = move || !has_lock && !matches!(replica.read().state(), TaskState::Skipped | TaskState::Lost);
+    let diagram =
+        rebuilt(is_plain, move |is_plain| machine(if is_plain { &PLAIN_TASK } else { &TASK }, path, |_| None));
+    view! { <footer>{diagram}</footer>{move || progress(&replica.read(), has_lock)} }.into_any()
+}
+
+fn pin(scene: Scene, name: String) -> AnyView {
+    let label = format!("Keep {name} on a card");
+    let own = name.clone();
+    view! {
+        <button
+            type="button"
+            class="btn btn-quiet btn-ic st-pin with-scripts"
+            aria-label=label
+            aria-pressed=move || scene.pinned.read().contains(&own).to_string()
+            on:click=move |_| scene.toggle_pin(&name)
+        >
+            <Icon name="pin" />
+        </button>
     }
+    .into_any()
+}
+
+/// What a replica is doing, in a word or two. A fault also has an icon.
+pub(super) fn standing(replica: &Replica, frame: &Frame, cast: Cast) -> (Option<&'static str>, &'static str) {
+    let is_cut = |fault: &Fault| matches!(fault, Fault::Cut { replica: of, .. } if *of == replica.name);
+    match (replica.health, cast) {
+        (Health::Paused { .. }, _) => (Some("snow"), "Paused"),
+        (Health::Crashed, _) => (Some("power"), "Crashed"),
+        (Health::Exited, _) => (Some("power"), "Shut down"),
+        _ if frame.faults.iter().any(is_cut) => (Some("cut"), "Cut off"),
+        (_, Cast::Jobs) => (None, replica.state().name()),
+        (_, Cast::Application) if replica.is_running => (None, "Running"),
+        (_, Cast::Calls) if replica.has_grant => (None, "Got the lock"),
+        (_, Cast::Application) => (None, "Idle"),
+        (_, Cast::Calls) => (None, "No lock"),
+    }
+}
+
+fn condition(replica: &Replica, frame: &Frame, scenery: &Scenery) -> AnyView {
+    let (_, word) = standing(replica, frame, scenery.cast);
+    let remark = match (replica.health, replica.restarted_ms) {
+        (Health::Paused { since_ms }, _) => return paused(frame.time_ms.saturating_sub(since_ms)),
+        (Health::Crashed | Health::Exited, _) => {
+            return view! { <span class="st-chip st-long"><Icon name="power" />{word}</span> }.into_any();
+        }
+        _ if scenery.has_lock() && replica.is_running && frame.running() > 1 => {
+            return alarm(&if frame.running() == 2 {
+                "Both running".into()
+            } else {
+                format!("{} running", frame.running())
+            });
+        }
+        _ if replica.plans_retry => Some(match frame.store.holder().filter(|holder| holder.replica != replica.name) {
+            Some(holder) => format!("Will retry if {} does not finish", holder.replica),
+            None => "Will retry".to_owned(),
+        }),
+        (_, Some(ms)) if scenery.cast != Cast::Calls => Some(format!("Started again at {}", &time_of_day(ms)[..8])),
+        _ => None,
+    };
+    let remark = remark.map(|text| view! { <span class="st-says">{text}</span> });
+    view! { {remark}<span class="st-word">{word}</span> }.into_any()
+}
+
+fn paused(for_ms: i64) -> AnyView {
+    let text = match for_ms {
+        ..listing::OLD_CHECK_MS => "Paused".into_any(),
+        _ => view! { <span class="st-long">"Paused for "</span>{seconds(for_ms)} }.into_any(),
+    };
+    view! { <span class="st-chip solid"><Icon name="snow" /><span>{text}</span></span> }.into_any()
+}
+
+fn clock_shift(replica: &Replica, frame: &Frame) -> Option<AnyView> {
+    frame.faults.iter().filter(|fault| fault.replica() == Some(replica.name.as_str())).find_map(|fault| {
+        let Fault::Clock { shift_ms, .. } = fault else { return None };
+        let text = format!("{}{}", if *shift_ms < 0 { "−" } else { "+" }, span(shift_ms.unsigned_abs()));
+        Some(
+            view! { <span class="st-chip"><Icon name="clock" /><span class="sr">"Its clock: "</span>{text}</span> }
+                .into_any(),
+        )
+    })
 }
 
 /// The task state in a word and a row of dots, for a card that is too small for the state machine.
@@ -72,84 +144,4 @@ fn progress(replica: &Replica, has_lock: bool) -> AnyView {
     let dots = dots.chain([classes("", [("now", state.is_final())])]).map(|class| view! { <i class=class></i> });
     let word = if replica.health == Health::Crashed { "Crashed" } else { state.name() };
     view! { <p class="st-progress"><b>{word}</b><span class="st-dots">{dots.collect_view()}</span></p> }.into_any()
-}
-
-/// The listing with the markers of these replicas. If there are several, each marker is its replica's letter.
-pub(super) fn listing(scene: Scene, replicas: Range<usize>) -> AnyView {
-    let lines = scene.scenery.with_value(|scenery| scenery.lines.clone());
-    let lines = lines.into_iter().enumerate().map(|(number, text)| line(scene, replicas.clone(), number, text));
-    view! {
-        <div class="st-listing">
-            {lines.collect_view()}
-            <div class="st-line brace"><span class="st-gutter"></span><code>"}"</code></div>
-        </div>
-    }
-    .into_any()
-}
-
-fn line(scene: Scene, replicas: Range<usize>, number: usize, Line { anchor, text }: Line) -> AnyView {
-    let is_shared = replicas.len() > 1;
-    let (first, end) = (replicas.start, replicas.end);
-    let here = Memo::new(move |_| {
-        let frame = scene.frame.read();
-        let is_here = |replica: &&Replica| scene.scenery.with_value(|all| marked_line(all, replica)) == Some(number);
-        frame
-            .replicas
-            .iter()
-            .take(end)
-            .skip(first)
-            .filter(is_here)
-            .map(|one| (one.name.clone(), one.health))
-            .collect::<Vec<_>>()
-    });
-    let paused = move || {
-        here.get().into_iter().find(|(_, health)| matches!(health, Health::Paused { .. })).map(|(name, _)| name)
-    };
-    let class = move || {
-        let here = here.read();
-        let moving: Vec<&String> =
-            here.iter().filter(|(_, health)| *health == Health::Up).map(|(name, _)| name).collect();
-        let colour = if let [one] = moving[..] { colour(one) } else { "c-none".to_owned() };
-        classes(&format!("st-line {colour}"), [("here", !moving.is_empty()), ("held", paused().is_some())])
-    };
-    let gutter = move || match here.get().as_slice() {
-        [] => (number + 1).to_string().into_any(),
-        here if is_shared => here.iter().map(|(name, _)| badge(name)).collect_view().into_any(),
-        _ => view! { <i class="st-marker" role="img" aria-label="Current line"></i> }.into_any(),
-    };
-    let note = Memo::new(move |_| {
-        let frame = scene.frame.read();
-        let mut shown = frame.replicas.iter().take(end).skip(first).filter(|replica| !is_shared || replica.is_paused());
-        shown.find_map(|replica| note(replica, anchor?, frame.time_ms))
-    });
-    view! {
-        <div class=class data-anchor=anchor.map(|anchor| format!("{anchor:?}").to_lowercase())>
-            {move || paused().map(|_| view! { <span class="st-pause-bar"><Icon name="snow" />"paused here"</span> })}
-            <span class="st-gutter">{gutter}</span>
-            <code inner_html=highlight::html("java", &text)></code>
-            {move || note.get().map(|(text, is_old)| view! { <span class=classes("st-note", [("old", is_old)])>{text}</span> })}
-        </div>
-    }
-    .into_any()
-}
-
-/// The index of the line that has the replica's marker. A replica that is paused after a line has run is shown before
-/// the next one.
-pub(super) fn marked_line(scenery: &Scenery, replica: &Replica) -> Option<usize> {
-    if replica.is_paused() && replica.state().is_final() {
-        return None;
-    }
-    let has_paid = replica.marker == Some(Anchor::Pay) && replica.note(Anchor::Pay).is_some();
-    Some(scenery.line_of(if replica.is_paused() && has_paid { Anchor::Release } else { replica.marker? }))
-}
-
-/// The result beside a line, and whether it is a check that has grown old during a pause.
-fn note(replica: &Replica, anchor: Anchor, now_ms: i64) -> Option<(String, bool)> {
-    let text = replica.note(anchor)?;
-    Some(match replica.health {
-        Health::Paused { since_ms } if anchor == Anchor::Check && now_ms - since_ms > OLD_CHECK_MS => {
-            (format!("{text}, {} ago", seconds(now_ms - since_ms)), true)
-        }
-        _ => (text.to_owned(), false),
-    })
 }

@@ -1,15 +1,39 @@
-//! The stage: replicas with their code, the store, the bank, the audit table, and the wires between them.
+//! The stage: two replicas with their code, the store, the bank, the audit table, and the wires between them.
 
-use film::{Frame, Part, Scenery, StoreKind, time_of_day};
+use film::{Cast, Frame, Part, Replica, Scenery, StoreKind, seconds, time_of_day};
 use leptos::prelude::*;
+use locks::promise::Promise;
 
 use super::marks::classes;
 use super::player::{Motion, Player};
-use super::{bank, replica, store, wires};
+use super::{bank, listing, others, replica, store, wires};
 use crate::ui::rebuilt;
 
-/// The stage has room and wires for this many replicas.
-const MAX_REPLICAS: usize = 3;
+/// Renders a page's controls for one part of the stage. It runs once for each card.
+type Slot<T> = Option<Callback<T, AnyView>>;
+
+/// The places on the stage that a page can fill. Replicas are given by name.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Slots {
+    /// The foot of a replica's card.
+    pub replica: Slot<String>,
+    /// The foot of the store's card.
+    pub store: Slot<()>,
+    pub node: Slot<u8>,
+    pub wire: Slot<(String, WireTo)>,
+    /// The end of a replica that has no card.
+    pub compact: Slot<String>,
+    /// The end of the row of those replicas.
+    pub add: Slot<()>,
+    /// The line under the clock.
+    pub clock: Slot<()>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum WireTo {
+    Store,
+    Bank,
+}
 
 /// What every part of the stage is drawn from.
 #[derive(Clone, Copy)]
@@ -17,6 +41,14 @@ pub(super) struct Scene {
     pub scenery: StoredValue<Scenery>,
     pub frame: Memo<Frame>,
     pub look: Signal<Option<Part>>,
+    pub slots: Slots,
+    /// The replicas that have a card, from left to right.
+    pub seats: Memo<Vec<String>>,
+    pub pinned: RwSignal<Vec<String>>,
+    /// Whether there are more replicas than cards.
+    pub is_crowded: Memo<bool>,
+    pub step_button: Slot<usize>,
+    pub noun: &'static str,
 }
 
 /// Draws the frame that the player shows of one reel.
@@ -27,59 +59,119 @@ pub(crate) fn Stage(
     /// The part to point at.
     #[prop(optional, into)]
     look: Signal<Option<Part>>,
-    /// Renders a button for the replica with this index, at the foot of its card.
+    /// Renders the lesson's large button for the replica with this index.
     #[prop(optional_no_strip)]
     step_button: Option<Callback<usize, AnyView>>,
     /// What a replica is called. The home page says "Pod".
     #[prop(default = "Replica")]
     noun: &'static str,
+    /// Whether the stage takes the free height of its parent, a flex column.
+    #[prop(optional)]
+    fills: bool,
+    #[prop(optional)] slots: Slots,
+    /// The promise that a user's lock has broken, and the event that shows it.
+    #[prop(optional_no_strip)]
+    breach: Option<(Promise, u64)>,
 ) -> impl IntoView {
     let frame = Memo::new(move |_| player.frame(reel).unwrap_or_default());
+    let pinned = RwSignal::new(Vec::<String>::new());
     let scenery = move || player.show.read().reels.get(reel).map(|reel| reel.scenery.clone());
-    let draw = move |scenery: Option<Scenery>| match scenery {
-        Some(scenery) => parts(Scene { scenery: StoredValue::new(scenery), frame, look }, player, step_button, noun),
-        None => ().into_any(),
+    let draw = move |scenery: Option<Scenery>| {
+        let Some(scenery) = scenery.map(StoredValue::new) else { return ().into_any() };
+        let seats = Memo::new(move |seated: Option<&Vec<String>>| {
+            frame.read().seats(&scenery.read_value(), &pinned.read(), seated.map_or(&[], Vec::as_slice))
+        });
+        let is_crowded = Memo::new(move |_| frame.read().present(&scenery.read_value()).len() > seats.read().len());
+        let scene = Scene { scenery, frame, look, slots, seats, pinned, is_crowded, step_button, noun };
+        parts(scene, player, fills, breach)
     };
-    view! { <div class="st-box">{rebuilt(scenery, draw)}</div> }.into_any()
+    let stage = view! { <div class="st-box">{rebuilt(scenery, draw)}</div> }.into_any();
+    if fills { view! { <div class="st-room">{stage}</div> }.into_any() } else { stage }
 }
 
-fn parts(scene: Scene, player: Player, step_button: Option<Callback<usize, AnyView>>, noun: &'static str) -> AnyView {
-    let scenery = scene.scenery.get_value();
-    let count = scenery.replicas.len().min(MAX_REPLICAS);
-    let kind = match scenery.store {
-        StoreKind::Catalog => "no-lock",
-        StoreKind::Nodes(_) => "quorum",
-        _ => "lock",
+fn parts(scene: Scene, player: Player, fills: bool, breach: Option<(Promise, u64)>) -> AnyView {
+    let cast = scene.cast();
+    let seat = move |side: usize| {
+        let draw = move |name: Option<String>| {
+            name.map(|name| scene.replica(name))
+                .map(|one| (replica::card(scene, side, one), wires::of_replica(scene, side, one)))
+                .into_any()
+        };
+        rebuilt(move || scene.seats.read().get(side).cloned(), draw)
     };
-    let layout = classes(
-        &format!("st {kind} of-{count}"),
-        [("by-hand", step_button.is_some()), ("solo", count == 1 && kind == "lock" && step_button.is_none())],
-    );
-    let class = move || match player.motion.get() {
-        Motion::Jumped => format!("{layout} jumped"),
-        Motion::Arrived => layout.clone(),
-        Motion::Leaving => format!("{layout} leaving"),
+    let shared = move || {
+        let listing = rebuilt(move || scene.seats.get(), move |names| listing::listing(scene, names));
+        view! { <div class="st-card st-shared">{listing}</div> }
     };
-    let cards = (0..count).map(|index| replica::card(scene, index, noun, step_button.map(|button| button.run(index))));
+    let books = match cast {
+        Cast::Jobs => (bank::bank(scene), bank::audit(scene)).into_any(),
+        Cast::Application => bank::bank(scene),
+        Cast::Calls => bank::promise(scene, breach, Signal::derive(move || player.is_at_end())),
+    };
+    let time = move || (if cast == Cast::Calls { seconds } else { time_of_day })(scene.frame.read().time_ms);
+    let pace =
+        scene.slots.clock.map_or_else(|| "The run is real, and slowed down for you".into_any(), |slot| slot.run(()));
     view! {
-        <div class=class role="group" aria-label="The stage">
-            <div class="st-card st-shared">{replica::listing(scene, 0..count)}</div>
-            {cards.collect_view()}
+        <div class=move || layout(scene, fills, player.motion.get()) role="group" aria-label="The stage">
+            {(cast == Cast::Jobs).then(shared)}
+            {seat(0)}
+            {seat(1)}
             {store::card(scene)}
-            {bank::bank(scene)}
-            {bank::audit(scene)}
-            <p class="st-clock">
-                <b>{move || time_of_day(scene.frame.read().time_ms)}</b>
-                <span>"The run is real, and slowed down for you"</span>
-            </p>
-            {(0..count).map(|index| wires::of_replica(scene, index)).collect_view()}
+            {books}
+            <p class="st-clock"><b>{time}</b><span>{pace}</span></p>
+            {rebuilt(move || scene.is_crowded.get(), move |is_crowded| is_crowded.then(|| others::row(scene)).into_any())}
         </div>
     }
     .into_any()
 }
 
+/// The classes by which the style sheets place the parts.
+fn layout(scene: Scene, fills: bool, motion: Motion) -> String {
+    let store = scene.scenery.read_value().store;
+    let is_quorum = matches!(store, StoreKind::Nodes(_));
+    let is_alone = scene.seats.read().len() == 1 && !fills;
+    let is_by_hand = scene.step_button.is_some();
+    classes(
+        "st",
+        [
+            ("no-lock", store == StoreKind::Catalog),
+            ("quorum", is_quorum),
+            ("of-1", is_alone),
+            ("solo", is_alone && !is_by_hand && !is_quorum && store != StoreKind::Catalog),
+            ("crowded", scene.is_crowded.get()),
+            ("by-hand", is_by_hand),
+            ("of-app", scene.cast() == Cast::Application),
+            ("of-calls", scene.cast() == Cast::Calls),
+            ("jumped", motion == Motion::Jumped),
+            ("leaving", motion == Motion::Leaving),
+        ],
+    )
+}
+
+/// The foot of a card, if the page has controls for it.
+pub(super) fn foot<T: 'static>(slot: Slot<T>, part: T) -> AnyView {
+    slot.map(|slot| view! { <div class="st-foot">{slot.run(part)}</div> }).into_any()
+}
+
 impl Scene {
     pub(super) fn is_looked_at(self, part: Part) -> bool {
         self.look.get() == Some(part)
+    }
+
+    pub(super) fn cast(self) -> Cast {
+        self.scenery.read_value().cast
+    }
+
+    pub(super) fn replica(self, name: String) -> Memo<Replica> {
+        let absent = Replica { name, ..Replica::default() };
+        Memo::new(move |_| self.frame.read().replica(&absent.name).unwrap_or(&absent).clone())
+    }
+
+    /// Pins a replica to a card, or lets it go. If both cards are pinned, the older pin gives way.
+    pub(super) fn toggle_pin(self, name: &str) {
+        self.pinned.update(|pinned| match pinned.iter().position(|pin| pin == name) {
+            Some(index) => _ = pinned.remove(index),
+            None => *pinned = pinned.pop().into_iter().chain([name.to_owned()]).collect(),
+        });
     }
 }

@@ -1,38 +1,73 @@
 //! The store's card: the real row or key, the time that the lease has left, and the state of the lock.
 
-use film::{Claim, ClaimState, Frame, Node, Part, Scenery, Store, StoreKind, Tenant, seconds, time_of_day};
+use film::{Cast, Claim, ClaimState, Frame, Node, Part, Scenery, Store, StoreKind, Tenant, seconds, time_of_day};
 use leptos::prelude::*;
+use locks::ids::Endpoint;
 use locks::machine::LockState;
 
-use super::machine::{CLAIM, Diagram, LOCK, PLAIN_LOCK, machine};
+use super::machine::{CLAIM, LOCK, PLAIN_LOCK, machine};
 use super::marks::{alarm, badge, classes, colour, header};
-use super::stage::Scene;
+use super::stage::{Scene, foot};
 use crate::ui::icons::Icon;
+use crate::ui::{rebuilt, with_code};
 
 pub(super) fn card(scene: Scene) -> AnyView {
-    let Scenery { store: kind, store_name, schedule, cron, .. } = scene.scenery.get_value();
+    let Scenery { store: kind, store_name, stores, schedule, cron, cast, .. } = scene.scenery.get_value();
     let (place, body) = match kind {
-        StoreKind::Catalog => ("table schedules", catalog(schedule, cron)),
-        StoreKind::PlainKey => ("one key", (key(scene, schedule), lock_state(scene, &PLAIN_LOCK)).into_any()),
-        StoreKind::LeaseKey => ("one node", lease(scene)),
-        StoreKind::LeaseRow => ("table locks", lease(scene)),
+        StoreKind::Catalog => ("one row in `schedules`", catalog(schedule, cron)),
+        StoreKind::PlainKey => ("one key", (key(scene, schedule), lock_state(scene)).into_any()),
+        StoreKind::LeaseKey => ("one key", lease(scene)),
+        StoreKind::LeaseRow => ("one row in `locks`", lease(scene)),
         StoreKind::Holder => ("", lease(scene)),
-        StoreKind::Claim => ("table slot_claims", claim(scene)),
+        StoreKind::Claim => ("a row in `slot_claims`", claim(scene)),
         StoreKind::Nodes(count) => ("five nodes", nodes(scene, count)),
+        StoreKind::Hidden if cast == Cast::Application => ("", clients(scene)),
         StoreKind::Hidden => {
-            ("", view! { <p class="st-remark">"The lab cannot read this lock in its store."</p> }.into_any())
+            ("", view! { <p class="st-blind">"Aegis sees your lock’s commands, but not who holds it."</p> }.into_any())
         }
     };
+    let endpoint = stores.first().copied().unwrap_or(Endpoint::Postgres);
+    let is_quorum = stores.len() > 1;
+    let is_down = move || !is_quorum && scene.frame.read().is_down(endpoint);
+    let is_frozen = move || !is_quorum && scene.frame.read().is_frozen(endpoint);
     let class = move || {
         classes(
             "st-card st-store",
-            [("look", scene.is_looked_at(Part::Store)), ("crashed", scene.frame.read().store.is_down)],
+            [("look", scene.is_looked_at(Part::Store)), ("crashed", is_down()), ("paused", is_frozen())],
         )
     };
-    let icon =
-        if matches!(kind, StoreKind::PlainKey | StoreKind::LeaseKey | StoreKind::Nodes(_)) { "node" } else { "db" };
-    let aside = move || if scene.frame.read().store.is_down { "down" } else { place };
-    view! { <div class=class>{header(icon, &store_name, aside.into_any())}{body}</div> }.into_any()
+    let aside = Memo::new(move |_| {
+        let frame = scene.frame.read();
+        let lags = frame.faults.iter().filter_map(film::link_of).any(|(_, to)| to.primary() == Some(endpoint));
+        match frame.store.holder().map(|holder| &holder.replica) {
+            _ if is_down() => "Down".to_owned(),
+            _ if is_frozen() => "Paused".to_owned(),
+            _ if lags => "Its standby falls behind".to_owned(),
+            Some(holder) if is_quorum => format!("{holder} holds {} of 5 nodes", frame.store.votes(holder)),
+            _ => place.to_owned(),
+        }
+    });
+    let icon = if matches!(endpoint, Endpoint::Redis(_)) { "node" } else { "db" };
+    let name = if cast == Cast::Application && stores.is_empty() { "No store" } else { &store_name };
+    let header = header(icon, name, (move || with_code(&aside.get())).into_any());
+    view! { <div class=class>{header}{body}{foot(scene.slots.store, ())}</div> }.into_any()
+}
+
+/// How many commands each replica of an application has sent.
+fn clients(scene: Scene) -> AnyView {
+    if scene.scenery.read_value().stores.is_empty() {
+        return view! { <p class="st-blind">"Your application’s replicas share no store."</p> }.into_any();
+    }
+    let row = move |name: String| {
+        let count = scene.frame.read().replica(&name).map_or(0, |replica| replica.journal.traffic.total());
+        let commands = format!("{count} {}", if count == 1 { "command" } else { "commands" });
+        view! { <div><dt>{badge(&name)}" has sent"</dt><dd>{commands}</dd></div> }
+    };
+    view! {
+        <div class="st-lease"><dl class="st-fields">{move || scene.seats.get().into_iter().map(row).collect_view()}</dl></div>
+        <p class="st-blind">"Aegis sees your application’s commands, but not who holds its lock."</p>
+    }
+.into_any()
 }
 
 fn catalog(schedule: String, cron: String) -> AnyView {
@@ -50,18 +85,22 @@ fn holder_colour(store: &Store) -> String {
     store.holder().map_or_else(|| "c-none".to_owned(), |holder| colour(&holder.replica))
 }
 
-fn lock_state(scene: Scene, diagram: &'static Diagram) -> AnyView {
+fn lock_state(scene: Scene) -> AnyView {
     let path = Signal::derive(move || {
-        [LockState::Free].iter().chain(&scene.frame.read().store.path).map(|state| state.name()).collect()
+        [LockState::Free].iter().chain(&scene.frame.read().store.path).copied().collect::<Vec<_>>()
     });
-    let owner = move |state: &str| {
+    let owner = move |state: LockState| {
         let store = &scene.frame.read().store;
         let held = store.holder().map(|holder| (LockState::Held, holder.replica.clone()));
         let expired = store.expired.clone().map(|(replica, _)| (LockState::Expired, replica));
-        held.into_iter().chain(expired).find(|(of, _)| of.name() == state).map(|(_, replica)| replica)
+        held.into_iter().chain(expired).find(|(of, _)| *of == state).map(|(_, replica)| replica)
     };
-    view! { <footer class=move || holder_colour(&scene.frame.read().store)>{machine(diagram, path, owner)}</footer> }
-        .into_any()
+    let has_lease =
+        scene.scenery.with_value(|all| all.has_lease && (all.store != StoreKind::PlainKey || all.cast == Cast::Calls));
+    let can_expire = move || has_lease || scene.frame.read().store.path.contains(&LockState::Expired);
+    let diagram =
+        rebuilt(can_expire, move |can_expire| machine(if can_expire { &LOCK } else { &PLAIN_LOCK }, path, owner));
+    view! { <footer class=move || holder_colour(&scene.frame.read().store)>{diagram}</footer> }.into_any()
 }
 
 /// A Redis key in large print.
@@ -74,11 +113,15 @@ fn key(scene: Scene, schedule: String) -> AnyView {
     let remark = move || match (&store.read().overwritten, store.read().holder()) {
         (Some(old), _) => format!("{}’s token \"{}\" was overwritten", old.replica, old.token),
         (None, Some(holder)) => format!("{}’s token", holder.replica),
-        (None, None) => "the key does not exist".to_owned(),
+        (None, None) => match &store.read().deleted {
+            Some(old) => format!("{}’s token \"{}\" was deleted", old.replica, old.token),
+            None => "the key does not exist".to_owned(),
+        },
     };
+    let name = if scene.cast() == Cast::Calls { schedule } else { format!("lock:{schedule}") };
     view! {
         <div class=move || classes(&format!("st-key {}", holder_colour(&store.read())), [("set", store.read().holder().is_some())])>
-            <code>{format!("lock:{schedule}")}</code>
+            <code>{name}</code>
             <b>{value}</b>
             <span>{remark}</span>
         </div>
@@ -97,7 +140,7 @@ fn lease(scene: Scene) -> AnyView {
     view! {
         <div class="st-lease">{ring(scene)}<dl class="st-fields">{fields}</dl></div>
         {past}
-        {lock_state(scene, &LOCK)}
+        {lock_state(scene)}
     }
     .into_any()
 }
@@ -155,8 +198,9 @@ fn ring(scene: Scene) -> AnyView {
             (LockState::Expired, _) => (seconds(0), "expired".to_owned()),
             (_, Some(holder)) => match holder.left_ms(frame.time_ms) {
                 Some(ms) => (seconds(ms), format!("left for {}", holder.replica)),
-                None => ("held".to_owned(), "no lease".to_owned()),
+                None => ("held".to_owned(), format!("by {}", holder.replica)),
             },
+            (LockState::Held, None) => ("held".to_owned(), String::new()),
             (_, None) => ("–".to_owned(), "no lease".to_owned()),
         }
     });
@@ -187,8 +231,7 @@ fn claim(scene: Scene) -> AnyView {
         _ => "Nobody has claimed this tick yet.".to_owned(),
     };
     let path = Signal::derive(move || {
-        let states = claim.get().map(|claim| [&[ClaimState::Due], &claim.path[..]].concat()).unwrap_or_default();
-        states.into_iter().map(ClaimState::name).collect()
+        claim.get().map(|claim| [&[ClaimState::Due], &claim.path[..]].concat()).unwrap_or_default()
     });
     view! {
         <table class="st-row claim">
@@ -217,7 +260,7 @@ fn claim_row(claim: &Claim, tick: String) -> AnyView {
 fn nodes(scene: Scene, count: u8) -> AnyView {
     view! {
         <div class="st-nodes">{(1..=count).map(|number| node(scene, number)).collect_view()}</div>
-        {lock_state(scene, &LOCK)}
+        {lock_state(scene)}
     }
     .into_any()
 }
@@ -225,17 +268,26 @@ fn nodes(scene: Scene, count: u8) -> AnyView {
 fn node(scene: Scene, number: u8) -> AnyView {
     let node =
         Memo::new(move |_| scene.frame.read().store.nodes.get(usize::from(number) - 1).cloned().unwrap_or_default());
+    let is_down = move || scene.frame.read().is_down(Endpoint::Redis(number));
+    let is_frozen = move || scene.frame.read().is_frozen(Endpoint::Redis(number));
     let class = move || {
-        let Node { tenant, is_down, has_voted_twice, .. } = node.get();
+        let Node { tenant, has_voted_twice, .. } = node.get();
         let colour = tenant.as_ref().map_or_else(|| "c-none".to_owned(), |tenant| colour(&tenant.replica));
         let is_looked_at = scene.is_looked_at(Part::Node(number));
         classes(
             &format!("st-node {colour}"),
-            [("set", tenant.is_some()), ("crashed", is_down), ("wrong", has_voted_twice), ("look", is_looked_at)],
+            [
+                ("set", tenant.is_some()),
+                ("crashed", is_down()),
+                ("paused", is_frozen()),
+                ("wrong", has_voted_twice),
+                ("look", is_looked_at),
+            ],
         )
     };
     let content = move || match node.get() {
-        Node { is_down: true, .. } => "Crashed".into_any(),
+        _ if is_down() => "Crashed".into_any(),
+        _ if is_frozen() => "Paused".into_any(),
         Node { has_voted_twice: true, .. } => alarm("Voted twice"),
         Node { tenant: Some(tenant), .. } => view! { <code>{format!("lock:… = {}", tenant.token)}</code> }.into_any(),
         Node { forgot: Some(_), .. } => "Restarted, with no keys".into_any(),
@@ -245,6 +297,7 @@ fn node(scene: Scene, number: u8) -> AnyView {
     let left = move || node.read().tenant.as_ref().and_then(|tenant| tenant.left_ms(now_ms())).map(seconds);
     let owner = move || match &node.read().tenant {
         Some(tenant) => badge(&tenant.replica),
+        None if is_down() => view! { <span class="st-badge none"><Icon name="power" /></span> }.into_any(),
         None => view! { <span class="st-badge none" aria-hidden="true">"–"</span> }.into_any(),
     };
     view! {
@@ -260,6 +313,7 @@ fn node(scene: Scene, number: u8) -> AnyView {
                 </span>
             </span>
             {owner}
+            {scene.slots.node.map(|slot| slot.run(number))}
         </div>
     }
     .into_any()

@@ -1,14 +1,17 @@
 //! The wires from a replica to the store and to the bank, and the messages on them. A filled pill is a command. An
 //! outlined pill is a reply, shown under the command that it answers.
 
-use film::{Frame, Message, Part, Replica, Scenery, StoreKind};
+use film::{Cast, Frame, Message, Part, Replica, Scenery, StoreKind, link_of, span};
 use leptos::prelude::*;
+use locks::action::Direction;
+use locks::event::Fault;
 use locks::ids::Endpoint;
 use locks::strategy::Anchor;
 
+use super::journal::JOB_ROW;
+use super::listing::marked_line;
 use super::marks::{classes, colour};
-use super::replica::marked_line;
-use super::stage::Scene;
+use super::stage::{Scene, WireTo};
 use crate::ui::icons::Icon;
 
 /// Where a wire leads.
@@ -29,37 +32,42 @@ struct Wire {
     /// The wire carries a message, or the target has something of this replica.
     is_live: bool,
     is_broken: bool,
+    /// Names the latest fault on the wire.
+    fault: Option<String>,
     /// The message, with a number that changes whenever a new one sets off.
     message: Option<(u64, Message)>,
 }
 
-pub(super) fn of_replica(scene: Scene, index: usize) -> AnyView {
+pub(super) fn of_replica(scene: Scene, side: usize, replica: Memo<Replica>) -> AnyView {
     let fan = match scene.scenery.with_value(|scenery| scenery.store) {
         StoreKind::Nodes(count) => {
-            let wires = (1..=count).map(|number| wire(scene, index, Target::Node(number)));
-            Some(view! { <div class=format!("st-fan from-{index}") aria-hidden="true">{wires.collect_view()}</div> })
+            let wires = (1..=count).map(|number| wire(scene, side, replica, Target::Node(number)));
+            Some(view! { <div class=format!("st-fan from-{side}") aria-hidden="true">{wires.collect_view()}</div> })
         }
         _ => None,
     };
-    (wire(scene, index, Target::Store), wire(scene, index, Target::Bank), fan).into_any()
+    let to_bank = (scene.cast() != Cast::Calls).then(|| wire(scene, side, replica, Target::Bank));
+    (wire(scene, side, replica, Target::Store), to_bank, fan).into_any()
 }
 
-fn wire(scene: Scene, index: usize, target: Target) -> AnyView {
-    let name = scene.scenery.with_value(|scenery| scenery.replicas[index].clone());
+fn wire(scene: Scene, side: usize, replica: Memo<Replica>, target: Target) -> AnyView {
+    let name = replica.read_untracked().name.clone();
     let wire = Memo::new(move |_| {
-        let frame = scene.frame.read();
-        let wire = |replica| scene.scenery.with_value(|scenery| Wire::of(scenery, &frame, replica, target));
-        frame.replicas.get(index).map(wire).unwrap_or_default()
+        let replica = replica.read();
+        Wire::of(scene.scenery.read_value().of_replica(&replica.name), &scene.frame.read(), &replica, target)
     });
-    let (kind, curve) = match target {
-        Target::Store => ("to-store", None),
-        Target::Bank => ("to-bank", None),
-        Target::Node(number) => ("to-node", Some(curve(number))),
+    let knob = |to| {
+        scene.slots.wire.map(|slot| view! { <span class="st-knob">{slot.run((name.clone(), to))}</span> }).into_any()
     };
-    let base = format!("st-wire {kind} from-{index} {}", colour(&name));
+    let (kind, fitting) = match target {
+        Target::Store => ("to-store", knob(WireTo::Store)),
+        Target::Bank => ("to-bank", knob(WireTo::Bank)),
+        Target::Node(_) => ("to-node", curves()),
+    };
+    let base = format!("st-wire {kind} from-{side} {}", colour(&name));
     let class = move || {
         let wire = wire.read();
-        let is_looked_at = index == 0 && target == Target::Store && scene.is_looked_at(Part::Wire);
+        let is_looked_at = side == 0 && target == Target::Store && scene.is_looked_at(Part::Wire);
         classes(
             &base,
             [
@@ -71,19 +79,37 @@ fn wire(scene: Scene, index: usize, target: Target) -> AnyView {
         )
     };
     view! {
-        <div class=class data-line=move || wire.read().line aria-hidden="true">
-            {curve}
+        <div class=class data-line=move || wire.read().line>
+            {fitting}
+            {move || wire.get().fault.map(|text| view! { <span class="st-fault">{text}</span> })}
             <For each=move || wire.get().message key=Clone::clone children=|(_, message)| pill(message) />
         </div>
     }
     .into_any()
 }
 
-/// The curve from the line that asks for the lock to one of five nodes. Its box spans all nodes, 20 units each.
-fn curve(number: u8) -> AnyView {
-    let y = 20 * u32::from(number) - 10;
-    let path = format!("M0 25C28 25 12 {y} 44 {y}H100");
-    view! { <svg viewBox="0 0 100 100" preserveAspectRatio="none"><path d=path /></svg> }.into_any()
+/// The curves from a line of code down and up to a node. The style sheet gives a height to the one that fits.
+fn curves() -> AnyView {
+    let curve =
+        |path: &'static str| view! { <svg viewBox="0 0 100 100" preserveAspectRatio="none"><path d=path /></svg> };
+    (curve("M0 0C38 0 22 100 64 100H100"), curve("M0 100C38 100 22 0 64 0H100")).into_any()
+}
+
+fn label(fault: &Fault) -> Option<String> {
+    Some(match fault {
+        Fault::Cut { .. } => "cut".to_owned(),
+        Fault::Delay { ms, jitter_ms, .. } => format!("+{}", span(ms.saturating_add(*jitter_ms))),
+        Fault::Hold { direction: Direction::Request, .. } => "holds requests".to_owned(),
+        Fault::Hold { direction: Direction::Reply, .. } => "holds replies".to_owned(),
+        Fault::LoseReply { .. } => "loses a reply".to_owned(),
+        Fault::Pause { .. }
+        | Fault::Kill { .. }
+        | Fault::Restart { .. }
+        | Fault::Clock { .. }
+        | Fault::NodeClock { .. }
+        | Fault::Failover { .. }
+        | Fault::Terminate { .. } => return None,
+    })
 }
 
 fn pill(Message { command, reply, is_stuck, .. }: Message) -> AnyView {
@@ -93,9 +119,9 @@ fn pill(Message { command, reply, is_stuck, .. }: Message) -> AnyView {
         None => (command, None),
     };
     view! {
-        {answered.map(|command| view! { <span class="st-answered"><span>{command}</span></span> })}
+        {answered.map(|command| view! { <span class="st-answered" aria-hidden="true"><span>{command}</span></span> })}
         {is_stuck.then(|| view! { <span class=format!("st-break {class}")></span> })}
-        <span class=class>
+        <span class=class aria-hidden="true">
             <span class="st-pill"><span>{text}</span><Icon name="arrow" /></span>
             {is_stuck.then(|| view! { <small>"stuck"</small> })}
         </span>
@@ -123,13 +149,22 @@ impl Wire {
                 (Anchor::Acquire, tenant.is_some_and(|tenant| tenant.replica == *name))
             }
         };
-        let line = scenery.line_of(anchor);
+        let line = match (scenery.cast, target) {
+            (Cast::Jobs, _) => scenery.line_of(anchor),
+            (Cast::Application, Target::Bank) => JOB_ROW,
+            (Cast::Application, _) => 0,
+            (Cast::Calls, _) => replica.journal.traffic.entries.len().saturating_sub(1),
+        };
+        let is_drawn = |to: Endpoint| to == Endpoint::Bank || scenery.stores.is_empty() || scenery.stores.contains(&to);
+        let is_on_wire =
+            |fault: &&Fault| link_of(fault).is_some_and(|(from, to)| from == name && leads_to(to) && is_drawn(to));
+        let fault = frame.faults.iter().rfind(is_on_wire);
         Wire {
             line,
             is_below_bar: replica.is_paused() && marked_line(scenery, replica).is_some_and(|marked| marked <= line),
             is_live: has_something || message.is_some(),
-            is_broken: message.as_ref().is_some_and(|one| one.is_stuck)
-                || replica.cut_from.iter().any(|to| leads_to(*to)),
+            is_broken: message.as_ref().is_some_and(|one| one.is_stuck) || fault.is_some(),
+            fault: fault.filter(|_| message.is_none()).and_then(label),
             message: message.map(|message| (if message.is_stuck { 0 } else { frame.seq }, message)),
         }
     }

@@ -1,11 +1,14 @@
 //! What the stage shows at one moment of a run. Times are milliseconds since the Unix epoch on the run's clock, which
 //! reads the tick's planned time when the tick fires.
 
-use locks::event::CommandName;
+use locks::event::{CommandName, Fault, ProcessName};
 use locks::ids::Endpoint;
 use locks::machine::{LockState, Outcome, TaskState};
+use locks::outcome::TickOutcome;
 use locks::strategy::Anchor;
 use serde::{Deserialize, Serialize};
+
+use crate::Journal;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Frame {
@@ -24,6 +27,10 @@ pub struct Frame {
     pub audit: Vec<AuditRow>,
     /// The planned times of the ticks that have fired, in order. Everything else names a tick by its index here.
     pub ticks: Vec<i64>,
+    /// The faults in force, the oldest first.
+    pub faults: Vec<Fault>,
+    /// The faults that begin or end with this frame.
+    pub news: Vec<Fault>,
 }
 
 /// What is new in a frame.
@@ -31,6 +38,8 @@ pub struct Frame {
 pub enum Change {
     #[default]
     Opening,
+    /// Opens a film whose tick is not a second away.
+    Waiting,
     Due,
     Sent(Verb),
     Replied(Verb, Answer),
@@ -43,11 +52,26 @@ pub enum Change {
     Checked,
     /// The replica leaves the job before the bank has answered a payment.
     GivesUp,
+    MarksDone,
     Ends,
+    /// Several replicas of a crowd skip.
+    Skips,
+    /// A tick fires while the replica's previous attempt goes on.
+    StillBusy,
+    /// The replica's timer fires too late to run the tick.
+    Misses,
+    /// An application's tick ends without a payment.
+    GoesBy,
     Paused,
     Resumed,
     Crashed,
     Restarted,
+    Joined,
+    Drains,
+    Exited,
+    Cancelled,
+    /// The run skips this many milliseconds.
+    TimeSkips(u64),
     /// Nothing moves but the clock and the lease.
     TimePasses,
     Expired,
@@ -55,12 +79,26 @@ pub enum Change {
     StoreChanged,
     StoreDown(Endpoint),
     StoreBack(Endpoint),
-    FailedOver,
-    Cut,
-    Healed,
+    /// Any other fault. [`Frame::news`] says which.
+    FaultBegins,
+    FaultEnds,
+    /// A link is healed, and throws away what it held back.
+    Dropped,
+    /// The script sends a command of its own to a store.
+    Outsider(Endpoint),
+    ScriptsLost(Endpoint),
+    SetupChanged,
+    /// A script calls a user's lock.
+    Calls(CommandName),
+    Returns(CommandName, Answer),
+    /// A store answers a command of a user's lock.
+    Traffic,
+    TrafficStuck,
+    ReportsLoss,
+    AdapterFailed,
 }
 
-/// The commands that the stage shows. Renewals and the bookkeeping of fencing tokens are not among them.
+/// What a message is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Verb {
     Look,
@@ -73,6 +111,8 @@ pub enum Verb {
     /// Marks a claim or a queue entry as done.
     Complete,
     Release,
+    /// A command that has no line of its own, such as a renewal. It shares one frame with its reply.
+    Upkeep(CommandName),
 }
 
 /// Whether a command did what it asked for. For `Look`, `Yes` means that something was found.
@@ -102,8 +142,13 @@ pub struct Replica {
     pub fencing_token: Option<u64>,
     /// The command that waits at the replica's gate.
     pub next: Option<String>,
-    /// The stores that the replica cannot reach.
-    pub cut_from: Vec<Endpoint>,
+    pub is_retry: bool,
+    pub plans_retry: bool,
+    /// The replica has left the job because it could no longer trust its lock.
+    pub has_lost_lock: bool,
+    pub restarted_ms: Option<i64>,
+    #[serde(default, skip_serializing_if = "Journal::is_empty")]
+    pub journal: Journal,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -114,6 +159,8 @@ pub enum Health {
         since_ms: i64,
     },
     Crashed,
+    /// The process has ended without being killed.
+    Exited,
 }
 
 /// The lock as the store reports it, whatever the replicas believe.
@@ -127,12 +174,13 @@ pub struct Store {
     pub expired: Option<(String, i64)>,
     /// The holder whose token was overwritten by the current one.
     pub overwritten: Option<Tenant>,
+    /// The last holder, while the lock is free.
+    pub deleted: Option<Tenant>,
     /// The highest fencing token that the store has given out.
     pub fencing_token: Option<u64>,
     /// The rows of the ticks. The one that changed last is at the end.
     pub claims: Vec<Claim>,
     pub nodes: Vec<Node>,
-    pub is_down: bool,
 }
 
 /// A replica that a store names as the owner of a lock or key.
@@ -171,7 +219,6 @@ pub enum ClaimState {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Node {
     pub tenant: Option<Tenant>,
-    pub is_down: bool,
     /// The replica whose key the node lost when it crashed.
     pub forgot: Option<String>,
     /// The node counts towards two grants at once.
@@ -193,17 +240,32 @@ pub struct Message {
 pub struct Bank {
     /// Accepted and refused payments, in order of arrival.
     pub payments: Vec<Payment>,
-    /// Every replica is done or dead, and a tick has no payment.
-    pub is_owed: bool,
+    /// The highest fencing token among the accepted payments, also those of other ticks.
+    pub highest_token: Option<u64>,
+    /// The judge's outcome of the film's worst tick, once it cannot change any more.
+    pub outcome: Option<TickOutcome>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Payment {
+    /// The event in which the bank decided.
+    pub seq: u64,
+    pub time_ms: i64,
     pub replica: String,
     pub tick: usize,
     pub fencing_token: Option<u64>,
-    /// How many payments of this tick the bank had accepted with this one, or the check that refused it.
-    pub nth: Result<u32, locks::guard::Guard>,
+    /// How many payments of this tick the bank had accepted with this one, or why it did not.
+    pub nth: Result<u32, Refusal>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Refusal {
+    /// The bank knew the idempotency key. For the job, that is a success.
+    Repeat,
+    OlderToken,
+    NotCurrent,
+    /// The bank could not ask the store for the current fencing token.
+    CannotCheck,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -211,6 +273,7 @@ pub struct AuditRow {
     pub replica: String,
     pub tick: usize,
     pub outcome: Outcome,
+    pub is_ignored_repeat: bool,
 }
 
 impl Frame {
@@ -228,14 +291,28 @@ impl Frame {
         self.replicas.iter().filter(|replica| replica.is_running).count()
     }
 
-    /// The name of a tick on the stage: its planned time. Ticks that a script fired within one minute are counted.
+    /// The name of a tick on the stage: its planned time. Ticks that a script fired within one second are counted.
     pub fn tick_name(&self, tick: usize) -> String {
-        let minute = |tick: usize| self.ticks.get(tick).map(|ms| ms.div_euclid(60_000));
+        let second = |tick: usize| self.ticks.get(tick).map(|ms| ms.div_euclid(1000));
         match tick {
-            1 if minute(1) == minute(0) => "next".to_owned(),
-            2.. if minute(tick) == minute(0) => format!("no. {}", tick + 1),
-            _ => super::time_of_day(self.ticks.get(tick).copied().unwrap_or(self.time_ms + 1000))[..5].to_owned(),
+            1 if second(1) == second(0) => "next".to_owned(),
+            2.. if second(tick) == second(tick - 1) => format!("no. {}", tick + 1),
+            _ => {
+                let time =
+                    super::time_of_day(self.ticks.get(tick).copied().unwrap_or(self.time_ms.saturating_add(1000)));
+                time[..8].strip_suffix(":00").unwrap_or(&time[..8]).to_owned()
+            }
         }
+    }
+
+    pub fn is_down(&self, store: Endpoint) -> bool {
+        let process = ProcessName::Store(store);
+        self.faults.contains(&Fault::Kill { process: process.clone() })
+            || self.faults.contains(&Fault::Restart { process })
+    }
+
+    pub fn is_frozen(&self, store: Endpoint) -> bool {
+        self.faults.contains(&Fault::Pause { process: ProcessName::Store(store) })
     }
 
     /// The ticks for which the bank has accepted no payment.
@@ -245,7 +322,7 @@ impl Frame {
 }
 
 impl Verb {
-    /// The verb of a strategy's command, or `None` if the stage leaves that command out.
+    /// The verb of a strategy's command, or `None` if the stage shows it by its result alone.
     pub fn of(command: CommandName) -> Option<Verb> {
         Some(match command {
             CommandName::Look => Verb::Look,
@@ -254,23 +331,45 @@ impl Verb {
             CommandName::Key => Verb::MarkSending,
             CommandName::Complete => Verb::Complete,
             CommandName::Release => Verb::Release,
-            _ => return None,
+            CommandName::Renew
+            | CommandName::Mint
+            | CommandName::Publish
+            | CommandName::Ensure
+            | CommandName::Begin
+            | CommandName::Rollback
+            | CommandName::Expire
+            | CommandName::Confirm
+            | CommandName::Reap
+            | CommandName::Wait => Verb::Upkeep(command),
+            CommandName::Cancel | CommandName::Audit | CommandName::Effect => return None,
         })
     }
 
-    /// The line that sends the command.
-    pub fn anchor(self) -> Anchor {
-        match self {
+    /// The line that sends the command. `None` if it is sent in the background.
+    pub fn anchor(self) -> Option<Anchor> {
+        Some(match self {
             Verb::Look => Anchor::Look,
             Verb::Acquire | Verb::Rescue => Anchor::Acquire,
-            Verb::MarkSending => Anchor::Check,
+            Verb::MarkSending | Verb::Upkeep(CommandName::Confirm) => Anchor::Check,
             Verb::Pay => Anchor::Pay,
             Verb::Complete | Verb::Release => Anchor::Release,
-        }
+            Verb::Upkeep(CommandName::Renew | CommandName::Reap) => return None,
+            Verb::Upkeep(_) => Anchor::Acquire,
+        })
+    }
+}
+
+impl Message {
+    pub(crate) fn request(replica: &str, to: Endpoint, command: String) -> Message {
+        Message { replica: replica.to_owned(), to, command, reply: None, is_stuck: false }
     }
 }
 
 impl Replica {
+    pub fn is_alive(&self) -> bool {
+        !matches!(self.health, Health::Crashed | Health::Exited)
+    }
+
     pub fn state(&self) -> TaskState {
         self.path.last().copied().unwrap_or_default()
     }
@@ -341,10 +440,5 @@ impl Bank {
     /// The highest number of accepted payments of any tick.
     pub fn most_per_tick(&self) -> u32 {
         self.payments.iter().filter_map(|payment| payment.nth.ok()).max().unwrap_or_default()
-    }
-
-    /// The highest fencing token among the accepted payments.
-    pub fn highest_token(&self) -> Option<u64> {
-        self.accepted().filter_map(|payment| payment.fencing_token).max()
     }
 }

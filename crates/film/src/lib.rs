@@ -3,74 +3,120 @@
 //!
 //! | module | what it holds |
 //! |---|---|
+//! | `focus`, `excerpt` | which job or tick a film shows, and the events that it needs |
+//! | `clock` | the time on the stage |
 //! | `scenery` | what stays the same during a run: the listing, the kind of store, the bank's checks |
-//! | `frame` | what the stage shows at one moment |
+//! | `frame`, `journal` | what the stage shows at one moment |
+//! | `seats` | which two replicas have a card |
 //! | `order` | puts causes before their results |
 //! | `director` | decides which events begin a frame, and which only complete one |
 //! | `replicas`, `store`, `wires` | update one part of the picture from events |
-//! | `pills`, `caption` | commands, replies and changes in words |
-//! | `names` | the lesson's titles of strategies and guards |
+//! | `pills`, `caption`, `ending` | commands, replies, changes and outcomes in words |
+//! | `names` | the titles of locks, stores and the bank's checks |
 //! | `show` | one run, or several that advance together |
 //! | [`turns`] | what each replica can do next in a run that the learner steps by hand |
 //!
 //! The course and the browser both need these types. They have their own crate, so that the browser needs no course.
 
 mod caption;
+mod clock;
 mod director;
+mod ending;
+mod excerpt;
+mod focus;
 mod frame;
+mod journal;
 mod names;
 mod order;
 mod pills;
 mod replicas;
 mod scenery;
+mod seats;
 mod show;
 mod store;
 mod summary;
+#[cfg(test)]
+mod tests;
 pub mod turns;
 mod wires;
 
+use clock::Clock;
+use director::Director;
+use excerpt::Excerpt;
+pub use focus::Focus;
 pub use frame::{
-    Answer, AuditRow, Bank, Change, Claim, ClaimState, Frame, Health, Message, Node, Payment, Replica, Store, Tenant,
-    Verb,
+    Answer, AuditRow, Bank, Change, Claim, ClaimState, Frame, Health, Message, Node, Payment, Refusal, Replica, Store,
+    Tenant, Verb,
 };
+pub use journal::{Entry, EntryKind, Journal, Tail};
 use locks::event::{Event, Kind};
+use locks::judge::Judge;
+use locks::outcome::TickResult;
 use locks::setup::Setup;
-pub use names::{LESSON_STRATEGIES, guard_title, strategy_title};
-pub use pills::{AMOUNT, euros, seconds, time_of_day};
-pub use scenery::{Line, Scenery, StoreKind};
+pub use names::{LESSON_STRATEGIES, endpoint_title, guard_title, lock_title, strategy_title};
+pub use pills::{AMOUNT, euros, seconds, span, time_of_day};
+pub use scenery::{Cast, Line, Scenery, StoreKind};
 pub use show::{Beat, Cut, Moment, Part, Picture, Reel, Show};
 pub use summary::{Cost, RunResult};
+pub use wires::link_of;
 
-/// The frames of a run, up to its latest event.
+/// The frames of one job or one tick of a run, up to its latest event.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Film {
     pub scenery: Scenery,
-    /// Never empty: the first frame shows the second before the tick.
+    /// Never empty: the first frame shows the moment before the tick.
     pub frames: Vec<Frame>,
     /// How many steps of the scenario's script have ended.
     pub steps: u32,
     pub is_over: bool,
+    clock: Clock,
 }
 
 impl Film {
     /// The opening frame of a run that has not begun. `tick_ms` is the time at which its first tick will fire.
     pub fn before(setup: &Setup, tick_ms: i64) -> Film {
-        director::Director::new(setup, tick_ms).finish()
+        let scenery = Scenery::of(setup);
+        let focus = Focus::Job(scenery.schedule.clone());
+        let excerpt = Excerpt { setup: setup.clone(), lead_in: Vec::new(), events: Vec::new(), is_sequel: false };
+        Director::direct(excerpt, focus, Clock::before(tick_ms), &[])
     }
 
-    /// Folds a log into frames. Returns `None` if the log does not begin with its run's set-up.
+    /// Judges a short run, and films its first job. Returns `None` if the log does not begin with its run's set-up.
     pub fn of<'a>(events: impl IntoIterator<Item = &'a Event>) -> Option<Film> {
-        let events: Vec<&Event> = events.into_iter().collect();
-        let Kind::Began { setup, wall_ms, .. } = &events.first()?.kind else { return None };
-        let scripted_ms = events.iter().find_map(|event| match event.kind {
-            Kind::TimeSet { time_ms } => Some(time_ms),
-            _ => None,
-        });
-        let mut director = director::Director::new(setup, scripted_ms.unwrap_or(*wall_ms));
-        for (at_us, event) in order::in_order(events) {
-            director.apply(at_us, event);
-        }
-        Some(director.finish())
+        let log: Vec<&Event> = events.into_iter().collect();
+        let mut judge = Judge::default();
+        log.iter().for_each(|event| judge.push(event));
+        Film::of_part(&log, &Focus::first_job(&log), &judge.verdict().ticks)
+    }
+
+    /// Films a part of a log of any length. `results` are the judge's.
+    pub fn focused(log: &[Event], focus: &Focus, results: &[TickResult]) -> Option<Film> {
+        Film::of_part(&log.iter().collect::<Vec<_>>(), focus, results)
+    }
+
+    fn of_part(log: &[&Event], focus: &Focus, results: &[TickResult]) -> Option<Film> {
+        let Event { at_us, kind: Kind::Began { wall_ms, .. }, .. } = log.first()? else { return None };
+        let excerpt = Excerpt::of(log, focus)?;
+        let clock = Clock::of(&excerpt, *at_us, *wall_ms);
+        Some(Director::direct(excerpt, focus.clone(), clock, results))
+    }
+
+    /// The index of the frame that the event `seq` began, or else of the one that was shown when it happened.
+    pub fn frame_at(&self, log: &[Event], seq: u64) -> usize {
+        let at_us = |seq: u64| log.binary_search_by_key(&seq, |event| event.seq).ok().map(|index| log[index].at_us);
+        let then_us = at_us(seq).unwrap_or(u64::MAX);
+        let own = self.frames.iter().position(|frame| frame.seq == seq);
+        own.or_else(|| self.frames.iter().rposition(|frame| at_us(frame.seq) <= Some(then_us))).unwrap_or(0)
+    }
+
+    /// The index of the frame in which the tick with this planned time fires.
+    pub fn frame_of_tick(&self, fire_ms: i64) -> Option<usize> {
+        self.first(|frame| frame.ticks.contains(&fire_ms))
+    }
+
+    /// What the stage's clock reads at a time of the log.
+    pub fn time_ms(&self, at_us: u64) -> i64 {
+        self.clock.ms(at_us)
     }
 
     /// Returns the index of the first frame that satisfies the predicate `is`.

@@ -7,7 +7,7 @@
 use std::collections::HashMap;
 use std::mem::discriminant;
 
-use locks::event::{CommandName, Event, Kind, Source};
+use locks::event::{CommandName, Event, Kind, ProcessState, Source};
 use locks::machine::LockState;
 
 use crate::ClaimState;
@@ -18,7 +18,8 @@ pub(crate) const MAX_LAG_US: u64 = 500_000;
 
 /// Pairs each event with its display time, and sorts the events by that time.
 pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(u64, &'a Event)> {
-    let time = |event: &Event| event.until_us.filter(|_| is_reading(event)).unwrap_or(event.at_us);
+    let is_exit = |event: &Event| matches!(event.kind, Kind::Process { state: ProcessState::Gone, .. });
+    let time = |event: &Event| event.until_us.filter(|_| is_reading(event) || is_exit(event)).unwrap_or(event.at_us);
     let mut timed: Vec<(u64, &Event)> = events.into_iter().map(|event| (time(event), event)).collect();
     timed.sort_by_key(|(at_us, event)| (*at_us, event.seq));
     let confirmed_grants = confirmed_grants(&timed);
@@ -108,6 +109,10 @@ fn is_reading(event: &Event) -> bool {
 /// change. `recent` yields the events before `reading`, newest first.
 fn reply_for_reading<'a>(reading: &Event, mut recent: impl Iterator<Item = &'a Event>) -> Option<&'a Event> {
     match (&reading.kind, &reading.source) {
+// A lock that a script's call took belongs to no attempt, and has no grant in the log.
+(Kind::StoreSays { state: LockState::Held, owner: Some(owner), .. }, _) if owner.n == 0 => {
+latest_reply(recent.filter(|event| event.replica() == Some(&owner.replica)), &[CommandName::Acquire])
+}
         (Kind::StoreSays { state: LockState::Held, owner: Some(owner), .. }, _) => {
             recent.find(|event| matches!(&event.kind, Kind::Granted { attempt, .. } if attempt == owner))
         }

@@ -1,6 +1,7 @@
 //! Commands, replies, amounts and times in the short form that fits on the stage.
 
 use locks::event::{CommandName, Param, Reply};
+use locks::strategy::own::protocol::AdapterReply;
 use locks::strategy::{Commands, listing};
 
 use crate::{Answer, Verb};
@@ -9,6 +10,9 @@ use crate::{Answer, Verb};
 pub const AMOUNT: u64 = 48_200;
 /// The most characters in one line of a pill.
 const LINE_CHARS: usize = 18;
+/// The most characters in an entry of a journal, and in its result.
+pub(crate) const ENTRY_CHARS: usize = 120;
+const RESULT_CHARS: usize = 12;
 
 pub fn euros(amount: u64) -> String {
     match amount {
@@ -25,6 +29,31 @@ pub fn seconds(ms: i64) -> String {
     }
 }
 
+/// A length of time as somebody would say it.
+pub fn span(ms: u64) -> String {
+    match ms {
+        ..1000 => format!("{ms} ms"),
+        1000..7_200_000 => seconds(ms.cast_signed()).replace(".0 ", " "),
+        _ => format!("{} h", ms.saturating_add(1_800_000) / 3_600_000),
+    }
+}
+
+pub(crate) fn clipped(text: &str, chars: usize) -> String {
+    text.char_indices().nth(chars).map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
+}
+
+/// A command of a user's program in one line, with its random tokens shortened.
+pub(crate) fn traffic(text: &str) -> String {
+    let is_random = |word: &str| word.len() >= 20 && word.chars().all(|c| c.is_ascii_hexdigit() || "-:".contains(c));
+    let text = clipped(text, 2 * ENTRY_CHARS);
+    let words = text.split_whitespace().map(|word| if is_random(word) { token(word) } else { word.to_owned() });
+    clipped(&words.collect::<Vec<_>>().join(" "), ENTRY_CHARS)
+}
+
+pub(crate) fn traffic_reply(text: &str) -> String {
+    clipped(&traffic(text), RESULT_CHARS)
+}
+
 /// The time of day in UTC, with tenths of a second: `02:00:03.6`.
 pub fn time_of_day(time_ms: i64) -> String {
     let ms = time_ms.rem_euclid(86_400_000);
@@ -37,6 +66,10 @@ pub(crate) fn token(text: &str) -> String {
 
 /// Shortens the command `text`. Uses the strategy's short form if it fits this text: a variant may send another one.
 pub(crate) fn command(name: Option<CommandName>, text: &str, params: &[Param], short_commands: Commands) -> String {
+    // A request to the adapter of an own lock is a line of JSON.
+    if let Some(name) = name.filter(|_| text.starts_with(r#"{"op""#)) {
+        return format!("{name}()");
+    }
     let short = short_commands.iter().find(|(of, short)| Some(*of) == name && listing::abbreviates(short, text));
     let short = short.map(|(_, short)| filled(short, params));
     if text.contains("redis.call(") {
@@ -61,7 +94,7 @@ fn filled(text: &str, params: &[Param]) -> String {
 }
 
 /// Wraps a command into two lines at most, and marks what is left out.
-fn two_lines(text: &str) -> String {
+pub(crate) fn two_lines(text: &str) -> String {
     let mut lines = vec![String::new()];
     for word in text.split_whitespace() {
         let word: String = word.chars().take(LINE_CHARS).collect();
@@ -93,15 +126,33 @@ pub(crate) fn reply(verb: Verb, reply: &Reply) -> Option<(String, Answer)> {
                 (format!("{state}, {version}"), Answer::Yes)
             }
             (Verb::Rescue, [_, Param::Text(state)]) => (state.clone(), Answer::Yes),
+            (Verb::Upkeep(CommandName::Begin | CommandName::Rollback), _) => ("ok".to_owned(), Answer::Yes),
+            (_, [Param::Bool(flag)]) => (flag.to_string(), answer(*flag)),
             _ if *affected == 1 => ("1 row".to_owned(), Answer::Yes),
             _ => (format!("{affected} rows"), answer(*affected > 0)),
         },
         Reply::Busy => ("busy".to_owned(), Answer::No),
         Reply::Refused { .. } => ("error".to_owned(), Answer::Error),
         Reply::NotSent => ("not sent".to_owned(), Answer::Error),
-        Reply::Adapter { line, .. } => (two_lines(line), Answer::Yes),
+        Reply::Adapter { line, .. } => adapter_reply(verb, line),
         Reply::Unknown => return None,
     })
+}
+
+fn adapter_reply(verb: Verb, line: &str) -> (String, Answer) {
+    let (call, yes, no) = match verb {
+        Verb::Acquire => (CommandName::Acquire, "got it", "busy"),
+        Verb::Release => (CommandName::Release, "released", "not mine"),
+        _ => (CommandName::Renew, "held", "lost"),
+    };
+    let (text, answer) = match AdapterReply::parse(call.as_str(), line) {
+        Ok(AdapterReply { success: Some(true), .. }) => (yes, Answer::Yes),
+        Ok(AdapterReply { success: Some(false), .. }) => (no, Answer::No),
+        Ok(AdapterReply { is_unsupported: true, .. }) => ("unsupported", Answer::Error),
+        Ok(AdapterReply { is_error: false, .. }) => ("returned", Answer::Yes),
+        Ok(_) | Err(_) => ("error", Answer::Error),
+    };
+    (text.to_owned(), answer)
 }
 
 #[cfg(test)]

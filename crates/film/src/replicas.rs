@@ -1,7 +1,8 @@
 //! Updates a replica's card from what the replica reports: its task state, the marker and the notes beside the lines.
 
-use locks::event::{EffectAnswer, Kind, WorkEnd};
+use locks::event::{EffectAnswer, Kind, LoggedWhy, Why, WorkEnd};
 use locks::ids::Gate;
+use locks::log_model::Attempt;
 use locks::machine::TaskState;
 use locks::strategy::{Anchor, Commands};
 
@@ -9,21 +10,33 @@ use crate::{AMOUNT, Answer, Replica, Scenery, StoreKind, Verb, euros, pills};
 
 impl Replica {
     /// Clears what the previous attempt has left on the card.
-    pub(crate) fn begin(&mut self, tick: usize) {
-        *self = Replica {
-            name: std::mem::take(&mut self.name),
-            cut_from: std::mem::take(&mut self.cut_from),
-            health: self.health,
-            path: vec![TaskState::Scheduled],
-            tick: Some(tick),
-            marker: Some(Anchor::Tick),
-            ..Replica::default()
-        };
+    pub(crate) fn clear(&mut self) {
+        let Replica { name, health, journal, .. } = std::mem::take(self);
+        *self = Replica { name, health, journal, ..Replica::default() };
     }
 
-    /// Applies an event of the replica's current attempt.
-    pub(crate) fn apply(&mut self, kind: &Kind, scenery: &Scenery, short_commands: Commands) {
+    pub(crate) fn begin(&mut self, tick: usize, is_retry: bool) {
+        self.clear();
+        self.path.push(TaskState::Scheduled);
+        self.tick = Some(tick);
+        self.marker = Some(Anchor::Tick);
+        self.is_retry = is_retry;
+        if is_retry {
+            self.set_note(Anchor::Tick, "retry".to_owned());
+        }
+    }
+
+    /// Applies an event of the replica's current attempt, which the tracker has already seen.
+    pub(crate) fn apply(&mut self, kind: &Kind, attempt: &Attempt, scenery: &Scenery, short_commands: Commands) {
+        self.has_grant = attempt.granted.is_some();
+        self.fencing_token = attempt.epoch();
+        self.is_running = attempt.is_inside() && self.is_alive();
         match kind {
+            Kind::Task { to: TaskState::Failed, .. } if is_ignored_repeat(attempt) => {
+                self.path.push(TaskState::Executed)
+            }
+            Kind::RetryPlanned { .. } => self.plans_retry = true,
+            Kind::RetryDropped { .. } => self.plans_retry = false,
             Kind::Task { to, .. } => {
                 self.path.push(*to);
                 // A replica that was granted the lock has passed the line that skips. Its lease was over before it could
@@ -42,8 +55,8 @@ impl Replica {
             }
             Kind::GateReached { gate, text, params, .. } => match gate {
                 Gate::Send(Some(name)) => {
-                    if let Some(verb) = Verb::of(*name) {
-                        self.marker = Some(verb.anchor());
+                    if let Some(anchor) = Verb::of(*name).and_then(Verb::anchor) {
+                        self.marker = Some(anchor);
                         self.next = Some(pills::command(Some(*name), text, params, short_commands));
                     }
                 }
@@ -56,8 +69,8 @@ impl Replica {
             },
             Kind::GatePassed { .. } => self.next = None,
             Kind::Sent { command, .. } => {
-                if let Some(verb) = command.name.known().and_then(Verb::of) {
-                    self.marker = Some(verb.anchor());
+                if let Some(anchor) = command.name.known().and_then(Verb::of).and_then(Verb::anchor) {
+                    self.marker = Some(anchor);
                     self.port = self.marker;
                 }
             }
@@ -67,8 +80,6 @@ impl Replica {
                 }
             }
             Kind::Granted { epoch, nodes, .. } => {
-                self.has_grant = true;
-                self.fencing_token = *epoch;
                 let note = match (scenery.store, epoch) {
                     (_, Some(token)) if scenery.is_fenced() => format!("token {token}"),
                     (StoreKind::Nodes(all), _) => format!("{} of {all}", nodes.len()),
@@ -76,19 +87,17 @@ impl Replica {
                 };
                 self.set_note(Anchor::Acquire, note);
             }
-            Kind::Entered { .. } => {
-                self.is_running = true;
-                self.marker = Some(Anchor::Work);
-            }
+            Kind::Entered { .. } => self.marker = Some(Anchor::Work),
             Kind::WorkEnded { how: WorkEnd::Done, .. } => {
                 self.marker = Some(Anchor::Check);
                 self.set_note(Anchor::Work, euros(AMOUNT));
             }
             Kind::EffectSent { .. } => self.reach_payment(scenery),
             Kind::EffectAnswered { answer, .. } => self.set_note(Anchor::Pay, bank_reply(answer).to_owned()),
-            Kind::Left { .. } => {
-                self.is_running = false;
-                if self.note(Anchor::Check).is_none() && scenery.has_line(Anchor::Check) {
+            Kind::Left { why, .. } => {
+                self.has_lost_lock = !matches!(why, LoggedWhy::Known(Why::Cancelled | Why::HandlerFailed))
+                    && attempt.effect_answer.is_none();
+                if self.has_lost_lock && self.note(Anchor::Check).is_none() && scenery.has_line(Anchor::Check) {
                     self.marker = Some(Anchor::Check);
                     self.set_note(Anchor::Check, false.to_string());
                 }
@@ -106,15 +115,20 @@ impl Replica {
     }
 
     fn note_reply(&mut self, verb: Verb, reply: Option<(String, Answer)>, store: StoreKind) {
+        let Some(anchor) = verb.anchor().filter(|_| !matches!(verb, Verb::Upkeep(_))) else { return };
         let note = match (verb, reply) {
             // One node's reply decides nothing.
             _ if matches!(store, StoreKind::Nodes(_)) => return,
             (_, None) => "timeout".to_owned(),
-            (Verb::Acquire, Some((_, Answer::No))) => "refused".to_owned(),
+            (Verb::Acquire, Some((_, Answer::No))) => "busy".to_owned(),
+            (Verb::Release, Some((_, Answer::Yes))) => "released".to_owned(),
+            // A commit, which ends a row lock, counts no rows.
+            (Verb::Release, Some((_, Answer::No))) if store == StoreKind::Holder => "done".to_owned(),
+            (Verb::Release, Some((_, Answer::No))) => "not mine".to_owned(),
             (Verb::MarkSending, Some((_, answer))) => (answer == Answer::Yes).to_string(),
             (_, Some((text, _))) => text,
         };
-        self.set_note(verb.anchor(), note);
+        self.set_note(anchor, note);
     }
 
     fn set_note(&mut self, anchor: Anchor, text: String) {
@@ -126,7 +140,13 @@ impl Replica {
 pub(crate) fn bank_reply(answer: &EffectAnswer) -> &'static str {
     match answer {
         EffectAnswer::Accepted => "accepted",
+        _ if answer.is_ignored_repeat() => "paid before",
         EffectAnswer::Rejected(_) | EffectAnswer::GuardUnreachable(_) => "refused",
         EffectAnswer::Unknown => "timeout",
     }
+}
+
+/// For the job that is a success, although the log may end the attempt as failed.
+pub(crate) fn is_ignored_repeat(attempt: &Attempt) -> bool {
+    attempt.effect_answer.as_ref().is_some_and(EffectAnswer::is_ignored_repeat)
 }

@@ -1,5 +1,6 @@
 //! The parts of the stage that a run's set-up decides, and that no event changes.
 
+use locks::catalog::Schedule;
 use locks::guard::Guard;
 use locks::ids::Endpoint;
 use locks::setup::Setup;
@@ -7,13 +8,13 @@ use locks::strategy::{Anchor, LockAt, listing};
 use serde::{Deserialize, Serialize};
 
 /// A lease of this length does not expire while anybody watches, so the stage leaves it out.
-const ENDLESS_LEASE_MS: u64 = 600_000;
+const ENDLESS_LEASE_MS: u64 = 3_600_000;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Scenery {
     /// The strategy's name, with its variant.
     pub strategy: String,
-    /// The name of the job that the stage follows: the first one in the catalog.
+    /// The name of the job that the stage follows.
     pub schedule: String,
     pub cron: String,
     pub replicas: Vec<String>,
@@ -21,7 +22,26 @@ pub struct Scenery {
     pub store: StoreKind,
     /// The product that keeps the lock, such as `Postgres`.
     pub store_name: String,
+    /// The stores that keep the lock.
+    pub stores: Vec<Endpoint>,
+    pub has_lease: bool,
     pub guards: Vec<Guard>,
+    pub cast: Cast,
+    pub is_on_timers: bool,
+    /// The replicas whose code differs from the run's.
+    exceptions: Vec<(String, Scenery)>,
+}
+
+/// What the replicas are.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Cast {
+    /// The lab's own replicas, which run the job of the listing.
+    #[default]
+    Jobs,
+    /// Copies of a user's application.
+    Application,
+    /// Callers of a user's lock, with no job and no bank.
+    Calls,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -52,12 +72,30 @@ pub enum StoreKind {
 }
 
 impl Scenery {
+    /// The scenery of the first job in the catalog.
     pub fn of(setup: &Setup) -> Scenery {
+        Scenery::of_job(setup, setup.catalog().first().map_or("", |job| &job.name), Cast::Jobs)
+    }
+
+    pub(crate) fn of_job(setup: &Setup, job: &str, cast: Cast) -> Scenery {
+        let job =
+            setup.catalog().into_iter().find(|listed| listed.name == job).unwrap_or_else(|| Schedule::new(job, ""));
+        let common = Scenery::common(setup, &job, cast);
+        let own = setup.replica.keys().map(|name| (name.clone(), Scenery::common(&setup.of_replica(name), &job, cast)));
+        Scenery { exceptions: own.filter(|(_, own)| own.lines != common.lines).collect(), ..common }
+    }
+
+    /// The scenery with the listing of this replica.
+    pub fn of_replica(&self, name: &str) -> &Scenery {
+        self.exceptions.iter().find(|(of, _)| of == name).map_or(self, |(_, own)| own)
+    }
+
+    fn common(setup: &Setup, job: &Schedule, cast: Cast) -> Scenery {
         let info = setup.info(&setup.strategy);
         let is_endless = setup.lease_ms >= ENDLESS_LEASE_MS;
         let store = match info.map_or(LockAt::Hidden, |info| info.lock_at) {
             LockAt::Nowhere => StoreKind::Catalog,
-            LockAt::Keys { nodes: 1, .. } if is_endless => StoreKind::PlainKey,
+            LockAt::Keys { nodes: 1, .. } if is_endless || cast == Cast::Calls => StoreKind::PlainKey,
             LockAt::Keys { nodes: 1, .. } => StoreKind::LeaseKey,
             LockAt::Keys { nodes, .. } => StoreKind::Nodes(nodes),
             LockAt::LocksRow => StoreKind::LeaseRow,
@@ -67,15 +105,20 @@ impl Scenery {
         };
         let body = info.map_or(listing::GENERAL, |info| info.listing(setup.strategy.variant.as_deref()));
         let checks = store != StoreKind::PlainKey && !setup.handler.is_stubborn();
-        let (schedule, cron) = setup.catalog().into_iter().next().map(|job| (job.name, job.cron)).unwrap_or_default();
+        let stores = info.map_or(&[][..], |info| info.uses);
         Scenery {
             strategy: setup.strategy.to_string(),
-            lines: lines(&cron, setup.every_s, body, checks, &setup.guard),
-            schedule,
-            cron,
+            lines: lines(job, setup.every_s, body, checks, &setup.guard),
+            schedule: job.name.clone(),
+            cron: if job.follows_every_s() { format!("@every {}s", setup.every_s) } else { job.cron.clone() },
             replicas: setup.replicas.clone(),
             store,
-            store_name: product(info.and_then(|info| info.uses.first().copied()).unwrap_or(Endpoint::Postgres)).into(),
+            store_name: crate::endpoint_title(stores.first().copied().unwrap_or(Endpoint::Postgres)).into(),
+            stores: stores.to_vec(),
+            has_lease: info.is_some_and(|info| info.has_lease),
+            cast,
+            is_on_timers: setup.cron,
+            exceptions: Vec::new(),
             guards: setup.guard.clone(),
         }
     }
@@ -106,14 +149,17 @@ impl Scenery {
 }
 
 /// Puts the annotation and the signature before `body`. Without `checks`, the payment is unconditional.
-fn lines(cron: &str, every_s: u64, body: listing::Listing, checks: bool, guards: &[Guard]) -> Vec<Line> {
-    let annotation = match cron {
-        "" => format!("@Scheduled(fixedRate = {})", every_s.saturating_mul(1000)),
-        cron => format!("@Scheduled(cron = \"{cron}\")"),
+fn lines(job: &Schedule, every_s: u64, body: listing::Listing, checks: bool, guards: &[Guard]) -> Vec<Line> {
+    let cron = &job.cron;
+    let annotation = match (cron.strip_prefix("@every "), job.time_zone.as_str()) {
+        _ if job.follows_every_s() => format!("@Scheduled(fixedRate = {})", every_s.saturating_mul(1000)),
+        (Some(period), _) => format!("@Scheduled(fixedRateString = \"{period}\")"),
+        (None, "UTC") => format!("@Scheduled(cron = \"{cron}\")"),
+        (None, zone) => format!("@Scheduled(cron = \"{cron}\", zone = \"{zone}\")"),
     };
     let head = [
         Line { anchor: Some(Anchor::Tick), text: annotation },
-        Line { anchor: None, text: "void settleInvoices() {".to_owned() },
+        Line { anchor: None, text: format!("void {}() {{", method(&job.name)) },
     ];
     let body = body.iter().filter(|(anchor, _)| checks || *anchor != Anchor::Check).map(|(anchor, text)| {
         let text = if checks { text } else { text.trim_start() };
@@ -129,14 +175,11 @@ fn payment(guards: &[Guard]) -> String {
     format!("pay(total{fence}{key})")
 }
 
-fn product(store: Endpoint) -> &'static str {
-    match store {
-        Endpoint::Postgres | Endpoint::PostgresReplica => "Postgres",
-        Endpoint::Redis(_) | Endpoint::RedisReplica(_) => "Redis",
-        Endpoint::Etcd => "etcd",
-        Endpoint::ZooKeeper => "ZooKeeper",
-        Endpoint::Bank => "the bank",
-    }
+/// A job's name in camel case.
+fn method(job: &str) -> String {
+    let mut words = job.split(|letter: char| !letter.is_alphanumeric());
+    let first = words.next().unwrap_or_default().to_owned();
+    words.fold(first, |name, word| name + &crate::caption::capitalized(word))
 }
 
 #[cfg(test)]

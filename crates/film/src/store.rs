@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use locks::event::{Event, Kind, Param, Source};
+use locks::event::{Event, Kind, Source};
 use locks::ids::{AttemptId, Endpoint};
 use locks::machine::LockState;
 use serde::Deserialize;
@@ -18,6 +18,8 @@ pub(crate) enum Shift {
     LockExpired,
     /// One node's key has expired. The lock as a whole expires with the majority.
     KeyExpired,
+    /// The holder is the same, and its lease ends at another time.
+    Renewed,
     Other,
 }
 
@@ -27,12 +29,19 @@ pub(crate) struct StoreReader {
     senders: BTreeMap<String, String>,
     /// The nodes of each replica's grant, and the time until which the replica trusts it.
     grants: BTreeMap<String, (Vec<Endpoint>, u64)>,
+    /// The lock that the card shows. Some strategies have one for each tick.
+    lock: String,
 }
 
 impl StoreReader {
-    pub fn note_tokens(&mut self, replica: &str, params: &[Param]) {
-        for token in params.iter().filter_map(locks::log_model::token_in) {
-            self.senders.insert(token.to_owned(), replica.to_owned());
+    pub fn note_tokens(&mut self, event: &Event) {
+        let tokens = match &event.kind {
+            Kind::Sent { command, .. } => command.params.iter().filter_map(locks::log_model::token_in).collect(),
+            Kind::StoreSays { token: Some(token), .. } => vec![token.0.as_str()],
+            _ => return,
+        };
+        if let Some(replica) = event.replica() {
+            self.senders.extend(tokens.into_iter().map(|token| (token.to_owned(), replica.to_owned())));
         }
     }
 
@@ -49,9 +58,13 @@ impl StoreReader {
     }
 
     /// Applies a reading that was made at `read_ms`. Returns `None` if nothing visible has changed.
-    pub fn apply(&self, frame: &mut Frame, event: &Event, read_ms: i64) -> Option<Shift> {
+    pub fn apply(&mut self, frame: &mut Frame, event: &Event, read_ms: i64) -> Option<Shift> {
         match (&event.kind, &event.source) {
-            (Kind::StoreSays { state, token, owner, epoch, ttl_ms, .. }, _) => {
+            (Kind::StoreSays { lock, state, token, owner, epoch, ttl_ms }, _) => {
+                if *lock != self.lock && *state != LockState::Held && frame.store.holder().is_some() {
+                    return None;
+                }
+                self.lock.clone_from(lock);
                 frame.store.fencing_token = epoch.or(frame.store.fencing_token);
                 let tenant = owner.as_ref().map(|owner| Tenant {
                     replica: owner.replica.clone(),
@@ -103,9 +116,9 @@ pub(crate) fn claim_state(kind: &Kind) -> Option<ClaimState> {
 fn read_lock(store: &mut Store, state: LockState, tenant: Option<Tenant>, read_ms: i64) -> Option<Shift> {
     match (state, store.holder().cloned()) {
         (LockState::Held, Some(holder)) if is_same(tenant.as_ref(), Some(&holder)) => {
-            store.tenant = tenant.map(|tenant| Tenant { since_ms: holder.since_ms, ..tenant });
-            None
+            renew(store.tenant.as_mut()?, tenant?)
         }
+        (LockState::Held, None) if tenant.is_none() && store.state() == LockState::Held => None,
         (LockState::Held, holder) => {
             // A lease that is taken over at once may never be read as expired.
             let has_run_out = holder.as_ref().is_some_and(|holder| holder.left_ms(read_ms) == Some(0));
@@ -114,6 +127,7 @@ fn read_lock(store: &mut Store, state: LockState, tenant: Option<Tenant>, read_m
             }
             store.overwritten = holder.filter(|_| !has_run_out);
             store.tenant = tenant;
+            store.deleted = None;
             store.path.push(LockState::Held);
             store.path.dedup();
             Some(Shift::Other)
@@ -123,13 +137,21 @@ fn read_lock(store: &mut Store, state: LockState, tenant: Option<Tenant>, read_m
             expire(store, read_ms);
             Some(Shift::LockExpired)
         }
-        (LockState::Free, _) => {
+        (LockState::Free, holder) => {
+            store.deleted = holder;
             store.tenant = None;
             store.overwritten = None;
             store.path.push(LockState::Free);
             Some(Shift::Other)
         }
     }
+}
+
+/// Takes a new reading of the same tenant. If its lease has grown, the ring is full again.
+fn renew(known: &mut Tenant, read: Tenant) -> Option<Shift> {
+    let has_grown = read.until_ms > known.until_ms.map(|ms| ms.saturating_add(EXPIRY_MARGIN_MS));
+    *known = Tenant { since_ms: if has_grown { read.since_ms } else { known.since_ms }, ..read };
+    has_grown.then_some(Shift::Renewed)
 }
 
 fn expire(store: &mut Store, read_ms: i64) {
@@ -140,10 +162,7 @@ fn expire(store: &mut Store, read_ms: i64) {
 
 fn read_key(node: &mut Node, tenant: Option<Tenant>, read_ms: i64) -> Option<Shift> {
     if is_same(tenant.as_ref(), node.tenant.as_ref()) {
-        if let (Some(known), Some(read)) = (&mut node.tenant, tenant) {
-            known.until_ms = read.until_ms;
-        }
-        return None;
+        return renew(node.tenant.as_mut()?, tenant?);
     }
     let left_ms = node.tenant.as_ref().and_then(|before| before.left_ms(read_ms));
     let has_expired = tenant.is_none() && left_ms.is_some_and(|ms| ms < EXPIRY_MARGIN_MS);

@@ -13,41 +13,30 @@ pub(crate) type Key = (String, Option<CommandId>);
 
 #[derive(Debug, Default)]
 pub(crate) struct Wires {
-    /// The faults in force, by number: the replica, the other end of the link, and the direction that is blocked.
-    blocks: BTreeMap<u32, (String, Endpoint, Direction)>,
     unanswered: BTreeMap<Key, (Verb, Message)>,
     /// At most one message for each link. A message stays here after its sender has given up.
     stuck: Vec<Message>,
 }
 
 impl Wires {
-    pub fn begin_fault(&mut self, number: u32, fault: &Fault) {
-        let block = match fault {
-            Fault::Hold { replica, endpoint, direction } => (replica.clone(), *endpoint, *direction),
-            Fault::Cut { replica, endpoint } => (replica.clone(), *endpoint, Direction::Request),
-            _ => return,
-        };
-        self.blocks.insert(number, block);
-    }
-
-    /// Returns the request that the link had held back, and now delivers.
-    pub fn end_fault(&mut self, number: u32) -> Option<Message> {
-        let (replica, endpoint, _) = self.blocks.remove(&number)?;
-        let index = self.stuck.iter().position(|message| message.replica == replica && message.to == endpoint)?;
-        let message = self.stuck.remove(index);
-        message.reply.is_none().then_some(Message { is_stuck: false, ..message })
+    /// Returns the message that a link had held back, unless one of the remaining `faults` still does.
+    pub fn let_go(&mut self, replica: &str, endpoint: Endpoint, faults: &[Fault]) -> Option<Message> {
+        let is_free =
+            |message: &Message| message.replica == replica && message.to == endpoint && !is_blocked(message, faults);
+        let index = self.stuck.iter().position(is_free)?;
+        Some(Message { is_stuck: false, ..self.stuck.remove(index) })
     }
 
     /// Returns the message if it travels, and `None` if it gets stuck.
-    pub fn send(&mut self, key: Key, verb: Verb, message: Message) -> Option<Message> {
+    pub fn send(&mut self, key: Key, verb: Verb, message: Message, faults: &[Fault]) -> Option<Message> {
         self.unanswered.insert(key, (verb, message.clone()));
-        self.pass(message, Direction::Request)
+        self.pass(message, faults)
     }
 
     /// Holds back the reply to a command if its link says so, and then returns the command's verb.
-    pub fn holds_reply(&mut self, key: &Key, reply: &str) -> Option<Verb> {
+    pub fn holds_reply(&mut self, key: &Key, reply: &str, faults: &[Fault]) -> Option<Verb> {
         let (verb, message) = self.unanswered.get(key)?.clone();
-        self.pass(Message { reply: Some(reply.to_owned()), ..message }, Direction::Reply).is_none().then_some(verb)
+        self.pass(Message { reply: Some(reply.to_owned()), ..message }, faults).is_none().then_some(verb)
     }
 
     /// Returns the command that a reply or a timeout belongs to.
@@ -69,14 +58,51 @@ impl Wires {
         &self.stuck
     }
 
-    fn pass(&mut self, message: Message, direction: Direction) -> Option<Message> {
-        if !self.blocks.values().any(|block| *block == (message.replica.clone(), message.to, direction)) {
-            return Some(message);
-        }
+    pub fn is_stuck(&self, replica: &str, to: Endpoint) -> bool {
+        self.stuck.iter().any(|stuck| stuck.replica == replica && stuck.to == to)
+    }
+
+    pub fn stick(&mut self, message: Message) {
         self.stuck.retain(|stuck| !is_same_link(stuck, &message));
         self.stuck.push(Message { is_stuck: true, ..message });
+    }
+
+    fn pass(&mut self, message: Message, faults: &[Fault]) -> Option<Message> {
+        if !is_blocked(&message, faults) {
+            return Some(message);
+        }
+        self.stick(message);
         None
     }
+}
+
+/// The two ends of the link that a fault is on.
+pub fn link_of(fault: &Fault) -> Option<(&str, Endpoint)> {
+    match fault {
+        Fault::Cut { replica, endpoint }
+        | Fault::Delay { replica, endpoint, .. }
+        | Fault::Hold { replica, endpoint, .. }
+        | Fault::LoseReply { replica, endpoint } => Some((replica, *endpoint)),
+        Fault::Pause { .. }
+        | Fault::Kill { .. }
+        | Fault::Restart { .. }
+        | Fault::Clock { .. }
+        | Fault::NodeClock { .. }
+        | Fault::Failover { .. }
+        | Fault::Terminate { .. } => None,
+    }
+}
+
+pub(crate) fn blocks(faults: &[Fault], replica: &str, to: Endpoint, way: Direction) -> bool {
+    let mut on_link = faults.iter().filter(|fault| link_of(fault) == Some((replica, to)));
+    on_link.any(|fault| {
+        matches!(fault, Fault::Cut { .. }) || matches!(fault, Fault::Hold { direction, .. } if *direction == way)
+    })
+}
+
+fn is_blocked(message: &Message, faults: &[Fault]) -> bool {
+    let way = if message.reply.is_some() { Direction::Reply } else { Direction::Request };
+    blocks(faults, &message.replica, message.to, way)
 }
 
 fn is_same_link(one: &Message, other: &Message) -> bool {

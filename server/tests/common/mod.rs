@@ -3,6 +3,7 @@
 // The browser tests include this module too, and use only a part of it.
 #![allow(dead_code)]
 
+pub mod film;
 pub mod learner;
 pub mod served;
 

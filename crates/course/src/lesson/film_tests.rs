@@ -1,13 +1,6 @@
-//! Tests that build the stage's frames from small logs. The server's tests compare the frames of every scene with the
-//! log of a real run.
+//! Tests of what a scene concludes from a run and its film.
 
-use film::turns::{since_reset, turns};
-use film::*;
-use locks::action::Action;
-use locks::event::Source;
-use locks::ids::Gate;
-use locks::machine::TaskState;
-use locks::strategy::Anchor;
+use film::Film;
 
 use crate::lesson::scene::{self, Ending};
 use crate::lesson::test_log::*;
@@ -18,10 +11,6 @@ fn under(strategy: &str) -> Log {
 
 fn film(log: &Log) -> Film {
     Film::of(&log.events).unwrap()
-}
-
-fn changes(log: &Log) -> Vec<Change> {
-    film(log).frames.iter().skip(1).map(|frame| frame.change).collect()
 }
 
 /// Adds an attempt at tick 1 that works and pays without asking anybody.
@@ -40,13 +29,6 @@ fn in_turn(second: EffectAnswer) -> Log {
 }
 
 #[test]
-fn each_visible_change_is_one_frame() {
-    let attempt =
-        [Change::Due, Change::Starts, Change::Sent(Verb::Pay), Change::Replied(Verb::Pay, Answer::Yes), Change::Ends];
-    assert_eq!(changes(&in_turn(EffectAnswer::Accepted)), [attempt, attempt].concat());
-}
-
-#[test]
 fn results_and_endings_count_the_payments_of_a_tick() {
     for (second, words, ending) in [
         (EffectAnswer::Accepted, "paid twice", Ending::Twice),
@@ -60,130 +42,4 @@ fn results_and_endings_count_the_payments_of_a_tick() {
             [ending, Ending::Apart]
         );
     }
-}
-
-#[test]
-fn retries_of_a_waiting_replica_are_not_shown() {
-    let mut log = under("redis-set-nx");
-    log.due(10, "B.1.1", 1);
-    for ms in [200, 400, 600] {
-        log.command(ms, "B.1.1", "acquire", Reply::Redis(Param::Null));
-    }
-    assert_eq!(changes(&log), [Change::Sent(Verb::Acquire), Change::Replied(Verb::Acquire, Answer::No)]);
-}
-
-#[test]
-fn a_late_reading_is_shown_with_the_reply_that_it_confirms() {
-    let mut log = under("pg-lease");
-    log.due(10, "A.1.1", 1).command(15, "A.1.1", "acquire", Reply::Rows { affected: 1, row: Vec::new() });
-    log.granted(20, "A.1.1", &[Endpoint::Postgres]).paying(30, "A.1.1", 1);
-    log.store_reports(300, LockState::Held, Some("A.1.1"));
-    let holds: Vec<bool> = film(&log).frames.iter().map(|frame| frame.store.is_held_by("A")).collect();
-    assert_eq!(holds, [false, false, true, true], "{:?}", changes(&log));
-}
-
-#[test]
-fn a_holder_is_shown_even_if_it_is_read_just_before_its_release() {
-    let mut log = under("pg-lease");
-    let one_row = || Reply::Rows { affected: 1, row: Vec::new() };
-    log.due(10, "A.1.1", 1).command(15, "A.1.1", "acquire", one_row());
-    log.granted(20, "A.1.1", &[Endpoint::Postgres]).paying(30, "A.1.1", 1).command(900, "A.1.1", "release", one_row());
-    log.events.last_mut().unwrap().at_us += 2000;
-    log.store_reports(901, LockState::Held, Some("A.1.1")).store_reports(910, LockState::Free, None);
-    let holds: Vec<bool> = film(&log).frames.iter().map(|frame| frame.store.is_held_by("A")).collect();
-    assert_eq!(holds, [false, false, true, true, true, false], "{:?}", changes(&log));
-}
-
-#[test]
-fn a_late_release_says_whose_lock_it_freed() {
-    for (affected, says) in [(1, "has just freed B’s lock"), (0, "leaves it alone")] {
-        let mut log = under("pg-lease");
-        log.due(10, "A.1.1", 1).granted(20, "A.1.1", &[Endpoint::Postgres]);
-        log.store_reports(20, LockState::Held, Some("A.1.1")).store_reports(3000, LockState::Expired, Some("A.1.1"));
-        log.store_reports(4000, LockState::Held, Some("B.1.1"));
-        log.command(5000, "A.1.1", "release", Reply::Rows { affected, row: Vec::new() });
-        log.events.last_mut().unwrap().at_us += 2000;
-        if affected == 1 {
-            log.store_reports(5010, LockState::Free, None);
-        }
-        let caption = film(&log).frames.pop().unwrap().caption;
-        assert!(caption.contains(says), "{caption}");
-    }
-}
-
-#[test]
-fn a_replica_gives_up_only_if_the_bank_has_not_answered() {
-    for is_settled in [true, false] {
-        let mut log = under("pg-lease");
-        log.due(10, "A.1.1", 1).entered(20, "A.1.1").paying(30, "A.1.1", 1).left(31, "A.1.1");
-        if is_settled {
-            log.settled(33, "A.1.1", 1, EffectAnswer::Accepted);
-        }
-        assert_eq!(changes(&log).contains(&Change::GivesUp), !is_settled);
-    }
-}
-
-#[test]
-fn a_holder_that_is_too_late_to_start_ends_at_its_release() {
-    let mut log = under("redis-set-nx");
-    log.due(10, "A.1.1", 1).command(15, "A.1.1", "acquire", Reply::Redis(Param::Text("OK".into())));
-    log.granted(20, "A.1.1", &[Endpoint::Redis(1)]).task(4000, "A.1.1", TaskState::Skipped).ended(4100);
-    let a = film(&log).frames.pop().unwrap().replicas.remove(0);
-    assert_eq!((a.marker, a.note(Anchor::Check)), (Some(Anchor::Release), Some("false")));
-}
-
-#[test]
-fn runs_side_by_side_wait_for_each_other() {
-    let beat = |replica: &str, moment| Beat { moment, replica: replica.to_owned(), caption: String::new() };
-    let beats =
-        [beat("", Moment::Start), beat("A", Moment::Settled), beat("B", Moment::Settled), beat("", Moment::End)];
-    let (whole, mut alone) = (in_turn(EffectAnswer::Accepted), under("none"));
-    pays(&mut alone, 10, "A.1.1", EffectAnswer::Accepted);
-    let cuts = |alone: &Log| -> Vec<Vec<usize>> {
-        let show = Show::together(vec![film(&whole), film(alone)], &beats);
-        assert_eq!(show.reels[0].frames.len(), show.cuts.last().unwrap().frames[0] + 1, "later frames are withheld");
-        show.cuts.into_iter().map(|cut| cut.frames).collect()
-    };
-    assert_eq!(cuts(&alone), [[0, 0], [4, 4]], "B may still pay in the second run");
-    alone.ended(600);
-    assert_eq!(cuts(&alone), [[0, 0], [4, 4], [9, 4], [10, 5]]);
-}
-
-/// A page may read a log at any moment, and an imported log may lack any event.
-#[test]
-fn every_part_of_a_log_gives_frames_in_order_of_time() {
-    let events = in_turn(EffectAnswer::Accepted).events;
-    for (end, gap) in (1..=events.len()).flat_map(|end| (1..=end).map(move |gap| (end, gap))) {
-        let part = events[..end].iter().enumerate().filter(|(index, _)| *index != gap).map(|(_, event)| event);
-        let frames = Film::of(part).unwrap().frames;
-        assert!(frames.is_sorted_by_key(|frame| frame.time_ms), "up to {end}, without {gap}");
-    }
-    assert_eq!(Film::of(&events[1..]), None);
-}
-
-fn reach(log: &mut Log, attempt: &str, gate: &str) {
-    let gate = gate.parse().unwrap();
-    log.add(1, by(attempt), Kind::GateReached { attempt: id(attempt), gate, text: String::new(), params: Vec::new() });
-}
-
-#[test]
-fn a_turn_leads_to_the_next_command() {
-    let mut log = Log::new("", Setup::default());
-    reach(&mut log, "A.1.1", "send:look");
-    reach(&mut log, "A.1.1", "send:acquire");
-    reach(&mut log, "B.1.1", "done");
-    let [a, b] = &turns(&log.events)[..] else { panic!("two replicas have a tick") };
-    assert_eq!((a.has_moved, &a.until), (true, &Some(Gate::Effect)));
-    assert_eq!(b.action(), None);
-}
-
-#[test]
-fn moves_before_a_reset_do_not_count() {
-    let mut log = Log::new("", Setup::default());
-    reach(&mut log, "B.1.1", "effect");
-    log.add(2, Source::Runner, Kind::StepBegan { step: 3, action: Action::Reset });
-    reach(&mut log, "A.2.1", "send:look");
-    let current = since_reset(&log.events);
-    assert!(matches!(current[0].kind, Kind::Began { .. }));
-    assert_eq!(turns(current).iter().map(|turn| (&*turn.replica, turn.has_moved)).collect::<Vec<_>>(), [("A", false)]);
 }

@@ -1,74 +1,108 @@
-//! Makes frames from what replicas do, and from what stores and the bank answer.
+//! Makes frames from the attempts of the lab's own replicas. A card shows one attempt at a time.
 
 use locks::action::Direction;
-use locks::event::{EffectAnswer, Event, Kind, Reply, StoreCommand};
-use locks::guard::Guard;
-use locks::ids::{AttemptId, CommandId, Endpoint, Gate, Slot};
-use locks::machine::TaskState;
+use locks::event::{EffectAnswer, Event, Kind, LoggedWhy, Why};
+use locks::ids::{AttemptId, Endpoint, Gate};
+use locks::log_model::Attempt;
+use locks::machine::{LockState, Outcome, TaskState};
 use locks::strategy::Anchor;
 
 use super::Director;
-use crate::replicas::bank_reply;
-use crate::{AMOUNT, Answer, AuditRow, Change, Health, Message, Payment, StoreKind, Verb, euros, pills};
+use crate::excerpt::attempt_of;
+use crate::replicas::is_ignored_repeat;
+use crate::{AuditRow, Change, Health, StoreKind, Verb};
 
 impl Director {
     pub(super) fn follow_attempt(&mut self, event: &Event) {
+        let Some(id) = attempt_of(&event.kind) else {
+            // A leader election and a queue's heartbeat go on between the ticks.
+            return event.replica().into_iter().for_each(|name| self.follow_command(name, &event.kind));
+        };
+        let name = &id.replica;
         match &event.kind {
-            Kind::SlotDue { attempt, slot, .. } => self.begin_attempt(attempt, slot),
-            Kind::EffectSettled { attempt, slot, epoch, answer, nth, .. } => {
-                self.settle(&attempt.replica, slot, *epoch, answer, *nth);
-            }
-            Kind::Audited { attempt, slot, outcome, .. } => {
+            Kind::Audited { slot, outcome, .. } => {
                 let Some(tick) = self.tick_of(slot) else { return };
-                self.now.audit.push(AuditRow { replica: attempt.replica.clone(), tick, outcome: *outcome });
-                self.complete_if_about(&attempt.replica);
+                let is_ignored_repeat = self.attempts.get(id).is_some_and(is_ignored_repeat);
+                let outcome = if is_ignored_repeat { Outcome::Executed } else { *outcome };
+                self.now.audit.push(AuditRow { replica: name.clone(), tick, outcome, is_ignored_repeat });
+                self.complete_if_about(name);
             }
-            Kind::LinkPassed { attempt: Some(attempt), command: Some(id), direction: Direction::Request, .. } => {
+            Kind::LinkPassed { command: Some(command), direction: Direction::Request, .. } => {
                 // The log does not say what a reply contains until the replica has read it.
-                if let Some(verb) = self.wires.holds_reply(&(attempt.replica.clone(), Some(*id)), "reply") {
-                    self.join_frame(Change::ReplyStuck(verb), &attempt.replica, None);
+                if let Some(verb) = self.wires.holds_reply(&(name.clone(), Some(*command)), "reply", &self.now.faults) {
+                    self.join_frame(Change::ReplyStuck(verb), name, None);
                 }
             }
-            kind => {
-                let is_shown = |attempt: &&AttemptId| self.attempts.get(&attempt.replica) == Some(attempt);
-                if let Some(attempt) = kind.attempt().filter(is_shown) {
-                    self.follow_replica(&attempt.replica, event);
-                }
+            Kind::LinkPassed { .. } => {}
+            _ if self.take_card(id) => self.follow_card(id, event),
+            Kind::Finished { outcome: Outcome::Skipped, why, .. } => {
+                let change = if *why == LoggedWhy::Known(Why::Missed) { Change::Misses } else { Change::StillBusy };
+                self.join_frame(change, name, None);
             }
+            _ => {}
         }
     }
 
-    /// A card shows one attempt. If a tick fires while the previous attempt goes on, the card stays with that one.
-    fn begin_attempt(&mut self, attempt: &AttemptId, slot: &Slot) {
-        let Some(tick) = self.tick_of(slot) else { return };
-        let replica = self.replica(&attempt.replica);
-        if replica.tick.is_some() && !replica.state().is_final() {
-            return;
+    /// Whether the replica's card shows this attempt. It moves on to a new attempt once its own has finished.
+    fn take_card(&mut self, id: &AttemptId) -> bool {
+        let is_open = |id: &AttemptId| self.attempts.get(id).is_some_and(|attempt| attempt.finished.is_none());
+        match self.shown.get(&id.replica) {
+            Some(shown) if shown == id => return true,
+            Some(shown) if is_open(shown) && shown.incarnation >= id.incarnation => return false,
+            _ => {}
         }
-        replica.begin(tick);
-        self.attempts.insert(attempt.replica.clone(), attempt.clone());
-        self.heard.remove(&attempt.replica);
+        let Some(tick) = self.tick_of_attempt(id).filter(|_| is_open(id)) else { return false };
+        let is_retry = self.is_retry(id);
+        self.replica(&id.replica).begin(tick, is_retry);
+        self.shown.insert(id.replica.clone(), id.clone());
+        self.heard.remove(&id.replica);
+        true
     }
 
-    fn follow_replica(&mut self, name: &str, event: &Event) {
+    /// Whether the tick was tried before without success: by this replica, or by one that has come to grief since.
+    pub(super) fn is_retry(&self, id: &AttemptId) -> bool {
+        let slot = self.attempts.get(id).and_then(|attempt| attempt.slot.as_ref());
+        let has_failed = |other: &AttemptId, attempt: &Attempt| {
+            let is_struck = self.now.replica(&other.replica).is_some_and(|replica| replica.health != Health::Up)
+                || self.processes.of_attempt(other).is_some_and(|process| process.gone.is_some());
+            let has_expired = self.now.store.state() == LockState::Expired;
+            match attempt.outcome() {
+                Some(Outcome::Executed) => false,
+                Some(Outcome::Skipped) => {
+                    other.replica == id.replica || (has_expired && !self.film.scenery.is_on_timers)
+                }
+                Some(_) => !is_ignored_repeat(attempt),
+                None => is_struck || (attempt.granted.is_some() && has_expired),
+            }
+        };
+        self.attempts
+            .iter()
+            .any(|(other, attempt)| other != id && attempt.slot.as_ref() == slot && has_failed(other, attempt))
+    }
+
+    fn follow_card(&mut self, id: &AttemptId, event: &Event) {
+        let name = id.replica.as_str();
+        let tick = self.tick_of_attempt(id);
+        let Some(attempt) = self.attempts.get(id) else { return };
         let Some(replica) = self.now.replicas.iter_mut().find(|replica| replica.name == name) else { return };
         // A quorum lock may hear from its last nodes after the attempt has ended.
         if replica.state().is_final() && matches!(event.kind, Kind::Sent { .. } | Kind::Answered { .. }) {
             return self.wires.forget(name);
         }
-        replica.apply(&event.kind, &self.film.scenery, self.short_commands);
+        replica.tick = tick;
+        replica.apply(&event.kind, attempt, self.film.scenery.of_replica(name), self.short_commands);
+        if self.extras.contains(id) {
+            return self.follow_extra(name, &event.kind);
+        }
         // The bank's answer has had its frame, even if the replica leaves a moment before it reads that answer.
-        let is_answer_stuck =
-            self.wires.stuck().iter().any(|stuck| stuck.replica == name && stuck.to == Endpoint::Bank);
-        let has_arrived =
-            self.now.bank.payments.iter().any(|one| one.replica == name && Some(one.tick) == replica.tick);
-        let is_unanswered = replica.note(Anchor::Pay).is_none() && (is_answer_stuck || !has_arrived);
+        let has_arrived = attempt.effect_sent_us.is_some()
+            && self.now.bank.payments.iter().any(|one| one.replica == name && Some(one.tick) == tick);
+        let is_unanswered =
+            attempt.effect_answer.is_none() && (self.wires.is_stuck(name, Endpoint::Bank) || !has_arrived);
         match &event.kind {
             Kind::Task { to: TaskState::Due, .. } => self.join_frame(Change::Due, name, None),
             Kind::Task { to: TaskState::Running, .. } if self.has_just_heard(name) => self.complete(),
             Kind::Task { to: TaskState::Running, .. } => self.join_frame(Change::Starts, name, None),
-            Kind::Sent { command, .. } => self.send(name, command),
-            Kind::Answered { command, reply, .. } => self.answer(name, *command, reply),
             Kind::Granted { nodes, trusted_until_us, .. } => {
                 self.reader.note_grant(&mut self.now, name, nodes, event.at_us, trusted_until_us.unwrap_or(u64::MAX));
                 self.heard.remove(name);
@@ -84,15 +118,35 @@ impl Director {
                 }
             }
             Kind::Left { .. } if is_unanswered => self.begin_frame(Change::GivesUp, Some(name), None),
+            Kind::MarkedDone { .. } => self.begin_frame(Change::MarksDone, Some(name), None),
+            Kind::Finished { why: LoggedWhy::Known(Why::Missed), .. } => self.join_frame(Change::Misses, name, None),
             Kind::Finished { .. } => match self.last().change {
                 Change::Replied(Verb::Release | Verb::Complete, _) if self.last().who == [name] => self.complete(),
                 _ => self.begin_frame(Change::Ends, Some(name), None),
             },
+            kind => self.follow_command(name, kind),
+        }
+    }
+
+    fn follow_command(&mut self, name: &str, kind: &Kind) {
+        match kind {
+            Kind::Sent { command, .. } => self.send(name, command),
+            Kind::Answered { command, reply, .. } => self.answer(name, *command, reply),
             _ => {}
         }
     }
 
-    fn has_just_heard(&self, name: &str) -> bool {
+    /// In a crowd, the replicas that only skip share their frames.
+    fn follow_extra(&mut self, name: &str, kind: &Kind) {
+        let is_announced = self.last().ticks == self.now.ticks && self.last().change != Change::Due;
+        match kind {
+            Kind::Task { to: TaskState::Due, .. } if !is_announced => self.join_frame(Change::Due, name, None),
+            Kind::Finished { .. } => self.join_frame(Change::Skips, name, None),
+            _ => {}
+        }
+    }
+
+    pub(super) fn has_just_heard(&self, name: &str) -> bool {
         matches!(self.last().change, Change::Replied(..) | Change::TimedOut(_)) && self.last().who == [name]
     }
 
@@ -103,90 +157,16 @@ impl Director {
         }
     }
 
-    fn send(&mut self, name: &str, command: &StoreCommand) {
-        self.reader.note_tokens(name, &command.params);
-        let Some(verb) = command.name.known().and_then(Verb::of) else { return };
-        let text = pills::command(command.name.known(), &command.text, &command.params, self.short_commands);
-        let message = Message { replica: name.to_owned(), to: command.to, command: text, reply: None, is_stuck: false };
-        // A quorum lock repeats its release on the nodes that have not answered.
-        let is_retry =
-            self.has_heard(name, |heard, reply| heard == verb && (reply.to == command.to || verb == Verb::Release));
-        let travelling = self.wires.send((name.to_owned(), Some(command.command)), verb, message);
-        if !is_retry {
-            self.join_frame(Change::Sent(verb), name, travelling);
-        }
-    }
-
-    fn answer(&mut self, name: &str, id: CommandId, reply: &Reply) {
-        let Some((verb, command)) = self.wires.answer(&(name.to_owned(), Some(id))) else { return };
-        let Some((text, answer)) = pills::reply(verb, reply) else {
-            if verb == Verb::Release && !self.now.store.nodes.is_empty() {
-                return;
-            }
-            return self.join_frame(Change::TimedOut(verb), name, None);
-        };
-        // A claim's first look may only insert the row. The look that follows counts as its retry, and so gets no frame.
-        if verb == Verb::Look && answer == Answer::No && self.film.scenery.store == StoreKind::Claim {
-            return self.heard.entry(name.to_owned()).or_default().push((verb, command));
-        }
-        // A quorum lock also releases on nodes that are down.
-        if verb == Verb::Release && answer == Answer::Error && !self.now.store.nodes.is_empty() {
-            return;
-        }
-        let message = Message { reply: Some(text), ..command };
-        if self.has_heard(name, |heard, reply| heard == verb && *reply == message) {
-            return;
-        }
-        self.heard.entry(name.to_owned()).or_default().push((verb, message.clone()));
-        self.join_frame(Change::Replied(verb, answer), name, Some(message));
-    }
-
-    fn has_heard(&self, name: &str, is: impl Fn(Verb, &Message) -> bool) -> bool {
-        self.heard.get(name).is_some_and(|heard| heard.iter().any(|(verb, reply)| is(*verb, reply)))
-    }
-
-    /// Shows the last check before the payment. A claim's check is a command, which has had its own frames.
+    /// Shows the last check before the payment, unless that is a command, which has had its own frames.
     fn check(&mut self, name: &str) {
-        if self.film.scenery.has_line(Anchor::Check) && self.film.scenery.store != StoreKind::Claim {
+        let scenery = self.film.scenery.of_replica(name);
+        if !scenery.has_line(Anchor::Check) || scenery.store == StoreKind::Claim {
+            return;
+        }
+        if self.replica(name).port != Some(Anchor::Check) {
             self.replica(name).marker = Some(Anchor::Check);
             self.begin_frame(Change::Checked, Some(name), None);
             self.replica(name).marker = Some(Anchor::Pay);
         }
-    }
-
-    fn pay(&mut self, name: &str, fencing_token: Option<u64>) {
-        let tick = self.replica(name).tick.unwrap_or_default();
-        let mut command = format!("pay {}", euros(AMOUNT));
-        if let Some(token) = fencing_token.filter(|_| self.film.scenery.is_fenced()) {
-            command += &format!("\ntoken {token}");
-        } else if self.film.scenery.guards.contains(&Guard::UniqueSlot) {
-            command += &format!("\nkey {}", self.now.tick_name(tick));
-        }
-        let message = Message { replica: name.to_owned(), to: Endpoint::Bank, command, reply: None, is_stuck: false };
-        let travelling = self.wires.send((name.to_owned(), None), Verb::Pay, message);
-        self.begin_frame(Change::Sent(Verb::Pay), Some(name), travelling);
-    }
-
-    fn settle(&mut self, name: &str, slot: &Slot, fencing_token: Option<u64>, answer: &EffectAnswer, nth: u32) {
-        let Some(tick) = self.tick_of(slot) else { return };
-        let nth = match answer {
-            EffectAnswer::Rejected(guard) | EffectAnswer::GuardUnreachable(guard) => Err(*guard),
-            EffectAnswer::Accepted | EffectAnswer::Unknown => Ok(nth),
-        };
-        self.now.bank.payments.push(Payment { replica: name.to_owned(), tick, fencing_token, nth });
-        let reply = bank_reply(answer);
-        if self.wires.holds_reply(&(name.to_owned(), None), reply).is_some() {
-            return self.begin_frame(Change::ReplyStuck(Verb::Pay), Some(name), None);
-        }
-        let is_heard = self.replica(name).health != Health::Crashed;
-        let message = is_heard.then(|| Message {
-            replica: name.to_owned(),
-            to: Endpoint::Bank,
-            command: String::new(),
-            reply: Some(reply.to_owned()),
-            is_stuck: false,
-        });
-        let answer = if nth.is_ok() { Answer::Yes } else { Answer::No };
-        self.begin_frame(Change::Replied(Verb::Pay, answer), Some(name), message);
     }
 }

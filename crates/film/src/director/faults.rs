@@ -1,86 +1,151 @@
-//! Makes frames from faults. A link that holds messages back gets no frame until a message is stuck on it.
+//! Makes frames from what is done to a run from outside: faults, processes that come and go, and other steps.
 
+use std::mem::discriminant;
+
+use locks::action::{Action, NodeAction};
 use locks::event::{Fault, ProcessName, ProcessState};
 use locks::ids::Endpoint;
 
 use super::Director;
-use crate::{Change, Health, Node, Replica};
+use crate::{Change, EntryKind, Health, Message, Node};
 
 impl Director {
-    pub(super) fn begin_fault(&mut self, number: u32, fault: &Fault) {
-        self.wires.begin_fault(number, fault);
-        match fault {
-            Fault::Kill { process: ProcessName::Replica(name) } => {
-                let replica = self.replica(name);
-                replica.health = Health::Crashed;
-                replica.is_running = false;
-                replica.next = None;
-                self.wires.forget(name);
-                self.begin_frame(Change::Crashed, Some(name), None);
+    pub(super) fn begin_fault(&mut self, fault: &Fault) {
+        self.now.faults.push(fault.clone());
+        let change = match fault {
+            Fault::Pause { process: ProcessName::Replica(name) } => {
+                self.replica(name).health = Health::Paused { since_ms: self.now.time_ms };
+                self.note_interruption(name, EntryKind::Pause, "paused here");
+                Change::Paused
             }
-            Fault::Kill { process: ProcessName::Store(store) }
-            | Fault::Restart { process: ProcessName::Store(store) } => {
-                match self.node(*store) {
-                    Some(node) => {
-                        let forgot = node.tenant.take().map(|tenant| tenant.replica);
-                        *node = Node { is_down: true, forgot, ..Node::default() };
+            Fault::Kill { process } | Fault::Restart { process } => match process {
+                ProcessName::Replica(name) => {
+                    self.note_interruption(name, EntryKind::Crash, "crashed here");
+                    self.stop(name, Health::Crashed);
+                    Change::Crashed
+                }
+                ProcessName::Store(store) => {
+                    if let Some(node) = self.node(*store) {
+                        *node = Node { forgot: node.tenant.take().map(|tenant| tenant.replica), ..Node::default() };
                     }
-                    None => self.now.store.is_down = true,
+                    Change::StoreDown(*store)
                 }
-                self.begin_frame(Change::StoreDown(*store), None, None);
-            }
-            Fault::Cut { endpoint: Endpoint::PostgresReplica | Endpoint::RedisReplica(_), .. } => {}
-            Fault::Cut { replica, endpoint } => {
-                self.replica(replica).cut_from.push(*endpoint);
-                self.join_frame(Change::Cut, replica, None);
-            }
-            Fault::Failover { .. } => self.begin_frame(Change::FailedOver, None, None),
-            _ => {}
-        }
+            },
+            Fault::Pause { process: ProcessName::Store(_) }
+            | Fault::Cut { .. }
+            | Fault::Delay { .. }
+            | Fault::Hold { .. }
+            | Fault::LoseReply { .. }
+            | Fault::Clock { .. }
+            | Fault::NodeClock { .. }
+            | Fault::Failover { .. }
+            | Fault::Terminate { .. } => Change::FaultBegins,
+        };
+        self.show_fault(change, fault, None);
     }
 
-    pub(super) fn end_fault(&mut self, number: u32, fault: &Fault) {
-        let late = self.wires.end_fault(number);
-        match fault {
+    pub(super) fn end_fault(&mut self, fault: &Fault) {
+        self.now.faults.retain(|other| other != fault);
+        let mut late = None;
+        let change = match fault {
+            // The process reports by itself that it runs again.
+            Fault::Pause { process: ProcessName::Replica(_) }
+            | Fault::Kill { process: ProcessName::Replica(_) }
+            | Fault::Restart { process: ProcessName::Replica(_) } => return,
+            // These have no duration.
+            Fault::NodeClock { .. } | Fault::Terminate { .. } => return,
+            Fault::Pause { process: ProcessName::Store(store) } if self.now.is_down(*store) => return,
             Fault::Kill { process: ProcessName::Store(store) }
-            | Fault::Restart { process: ProcessName::Store(store) } => {
-                match self.node(*store) {
-                    Some(node) => node.is_down = false,
-                    None => self.now.store.is_down = false,
+            | Fault::Restart { process: ProcessName::Store(store) } => Change::StoreBack(*store),
+            Fault::Cut { replica, endpoint } | Fault::Hold { replica, endpoint, .. } => {
+                match self.wires.let_go(replica, *endpoint, &self.now.faults) {
+                    Some(_) if self.is_dropping => Change::Dropped,
+                    Some(message) => {
+                        self.note_arrival(replica);
+                        late = message.reply.is_none().then_some(message);
+                        if late.is_some() { Change::ArrivesLate } else { Change::FaultEnds }
+                    }
+                    None => Change::FaultEnds,
                 }
-                self.begin_frame(Change::StoreBack(*store), None, None);
             }
-            Fault::Cut { endpoint: Endpoint::PostgresReplica | Endpoint::RedisReplica(_), .. } => {}
-            Fault::Cut { replica, endpoint } => {
-                self.replica(replica).cut_from.retain(|other| other != endpoint);
-                self.join_frame(Change::Healed, replica, late);
-            }
-            Fault::Hold { replica, .. } if late.is_some() => self.join_frame(Change::ArrivesLate, replica, late),
-            _ => {}
+            Fault::Pause { .. }
+            | Fault::Delay { .. }
+            | Fault::LoseReply { .. }
+            | Fault::Clock { .. }
+            | Fault::Failover { .. } => Change::FaultEnds,
+        };
+        self.show_fault(change, fault, late);
+    }
+
+    /// The faults that one step puts on several links share a frame.
+    fn show_fault(&mut self, change: Change, fault: &Fault, message: Option<Message>) {
+        // A standby's link has its primary in the place of a replica.
+        let who = fault.replica().filter(|name| self.now.replica(name).is_some());
+        let last = self.last();
+        let is_alike = last.news.first().is_some_and(|other| discriminant(other) == discriminant(fault));
+        let is_shared = is_alike && last.seq > self.step_seq && crate::wires::link_of(fault).is_some();
+        match who {
+            Some(who) if is_shared => self.join_frame(change, who, message),
+            _ => self.begin_frame(change, who, message),
+        }
+        if let [_, .., last] = self.film.frames.as_mut_slice() {
+            last.news.push(fault.clone());
         }
     }
 
-    /// An exit alone changes nothing, because all processes exit when the run ends. Only a kill is a crash.
-    pub(super) fn change_process(&mut self, process: &ProcessName, state: ProcessState) {
-        let ProcessName::Replica(name) = process else { return };
+    pub(super) fn change_process(&mut self, name: &str, state: ProcessState) {
+        let is_new = self.now.replica(name).is_none();
         let since_ms = self.now.time_ms;
         let replica = self.replica(name);
         let change = match (state, replica.health) {
-            (ProcessState::Stopped, Health::Up) => {
-                replica.health = Health::Paused { since_ms };
-                Change::Paused
-            }
+            (ProcessState::Started, _) if is_new => Change::Joined,
+            // The fault has the frame.
+            (ProcessState::Stopped, Health::Up) => return replica.health = Health::Paused { since_ms },
             (ProcessState::Continued, Health::Paused { .. }) => {
                 replica.health = Health::Up;
                 Change::Resumed
             }
-            (ProcessState::Started, Health::Crashed) => {
-                *replica = Replica { name: name.clone(), ..Replica::default() };
+            (ProcessState::Started, Health::Crashed | Health::Exited) => {
+                replica.clear();
+                replica.health = Health::Up;
+                replica.restarted_ms = Some(since_ms);
+                self.shown.remove(name);
                 Change::Restarted
+            }
+            (ProcessState::Gone, Health::Up | Health::Paused { .. }) => {
+                self.stop(name, Health::Exited);
+                Change::Exited
             }
             _ => return,
         };
         self.begin_frame(change, Some(name), None);
+    }
+
+    /// Shows the steps that disturb a run without being logged as a fault.
+    pub(super) fn begin_step(&mut self, action: &Action, at_us: u64) {
+        self.step_seq = self.now.seq;
+        self.is_dropping = matches!(action, Action::Heal { drop: true, .. });
+        match action {
+            Action::Elapse { ms } if self.film.clock.skips_at(at_us) => {
+                self.begin_frame(Change::TimeSkips(*ms), None, None)
+            }
+            Action::Cancel(names) => names.iter().for_each(|name| self.join_frame(Change::Cancelled, name, None)),
+            Action::Drain(drain) => drain.replica.iter().for_each(|name| self.join_frame(Change::Drains, name, None)),
+            Action::Sql(_) => self.begin_frame(Change::Outsider(Endpoint::Postgres), None, None),
+            Action::Redis { node, .. } => self.begin_frame(Change::Outsider(*node), None, None),
+            Action::Node(NodeAction::ScriptFlush(node)) => self.begin_frame(Change::ScriptsLost(*node), None, None),
+            Action::Call(call) => self.call(call),
+            _ => {}
+        }
+    }
+
+    fn stop(&mut self, name: &str, health: Health) {
+        let replica = self.replica(name);
+        replica.health = health;
+        replica.is_running = false;
+        replica.plans_retry = false;
+        replica.next = None;
+        self.wires.forget(name);
     }
 
     /// The node of a quorum lock, or `None` if the lock has a single store.

@@ -4,26 +4,39 @@
 //!
 //! | module | the events that it handles |
 //! |---|---|
-//! | `attempts` | what replicas do, and what stores and the bank answer |
+//! | `attempts` | what the lab's replicas do |
+//! | `messages` | commands and payments, and their answers |
+//! | `programs` | what a user's application or lock does |
 //! | `faults` | pauses, crashes, link faults and failing stores |
 
 mod attempts;
 mod faults;
+mod messages;
+mod programs;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use locks::event::{Event, Kind};
-use locks::ids::{AttemptId, Slot};
-use locks::setup::Setup;
+use locks::action::Action;
+use locks::event::{Event, Kind, LoggedWhy, ProcessName, Why};
+use locks::ids::{AttemptId, LockName, Slot};
+use locks::log_model::{Attempt, Processes};
+use locks::machine::Outcome;
+use locks::outcome::{Summary, TickResult};
+use locks::setup::{Gated, Setup};
 use locks::strategy::Commands;
 
-use crate::order::MAX_LAG_US;
+use crate::clock::{Clock, OPENING_MS};
+use crate::excerpt::{Excerpt, covers};
+use crate::focus::slot_of;
+use crate::order::{MAX_LAG_US, in_order};
 use crate::store::{Shift, StoreReader};
 use crate::wires::Wires;
-use crate::{Change, Film, Frame, Health, Message, Node, Replica, Scenery, StoreKind, Verb, caption};
+use crate::{
+    Cast, Change, Film, Focus, Frame, Health, Message, Node, Replica, Scenery, StoreKind, Tail, Verb, caption,
+};
 
-/// Later changes are left out. The stage is made for a few ticks, and the lab's timeline shows long runs.
-const MAX_FRAMES: usize = 300;
+/// More replicas than this are a crowd, unless a learner may be stepping them.
+const CROWD: usize = 3;
 /// A lease that runs out after this long without a change gets a frame halfway, in which it counts down.
 const LONG_WAIT_MS: i64 = 1000;
 
@@ -32,10 +45,22 @@ pub(crate) struct Director {
     short_commands: Commands,
     /// The picture after the latest event.
     now: Frame,
-    /// When the first tick fired, on the log's clock.
-    origin_us: Option<u64>,
+    focus: Focus,
+    /// `false` during the lead-in, which makes no frames.
+    is_rolling: bool,
+    attempts: BTreeMap<AttemptId, Attempt>,
+    processes: Processes,
     /// The attempt that each replica's card shows.
-    attempts: BTreeMap<String, AttemptId>,
+    shown: BTreeMap<String, AttemptId>,
+    /// The attempts of a crowd that find the lock taken.
+    extras: BTreeSet<AttemptId>,
+    /// The unanswered requests of a user's program, each with the `seq` of its entry in the journal.
+    requests: BTreeMap<programs::RequestId, u64>,
+    highest_tokens: BTreeMap<LockName, Option<u64>>,
+    /// The event with which the latest step began.
+    step_seq: u64,
+    /// Whether that step heals links without delivering what they held back.
+    is_dropping: bool,
     /// The replies that a waiting replica has heard. A retry gets a frame only if its reply is new.
     heard: BTreeMap<String, Vec<(Verb, Message)>>,
     wires: Wires,
@@ -43,93 +68,144 @@ pub(crate) struct Director {
 }
 
 impl Director {
-    pub fn new(setup: &Setup, tick_ms: i64) -> Director {
-        let scenery = Scenery::of(setup);
-        let mut now = Frame { time_ms: tick_ms.saturating_sub(1000), ..Frame::default() };
-        now.replicas = setup.replicas.iter().map(|name| Replica { name: name.clone(), ..Replica::default() }).collect();
+    pub fn direct(excerpt: Excerpt, focus: Focus, clock: Clock, results: &[TickResult]) -> Film {
+        let mut director = Director::new(&excerpt, focus, clock);
+        for event in excerpt.lead_in.iter().chain(&excerpt.events) {
+            director.reader.note_tokens(event);
+        }
+        for (at_us, event) in in_order(excerpt.lead_in) {
+            director.apply(at_us, event);
+        }
+        director.open(excerpt.is_sequel);
+        for (at_us, event) in in_order(excerpt.events) {
+            director.apply(at_us, event);
+        }
+        director.finish(results)
+    }
+
+    fn new(excerpt: &Excerpt, focus: Focus, clock: Clock) -> Director {
+        let setup = &excerpt.setup;
+        let scenery = Scenery::of_job(setup, focus.job(), cast(excerpt));
+        let replicas = setup.replicas.iter().map(|name| Replica { name: name.clone(), ..Replica::default() }).collect();
+        let mut now = Frame { replicas, ..Frame::default() };
         if let StoreKind::Nodes(nodes) = scenery.store {
             now.store.nodes = vec![Node::default(); usize::from(nodes)];
         }
         Director {
-            film: Film { scenery, frames: vec![now.clone()], steps: 0, is_over: false },
+            film: Film { scenery, frames: vec![now.clone()], steps: 0, is_over: false, clock },
             short_commands: setup.info(&setup.strategy).map_or(&[], |info| info.short_commands),
             now,
-            origin_us: None,
+            focus,
+            is_rolling: false,
             attempts: BTreeMap::new(),
+            processes: Processes::default(),
+            shown: BTreeMap::new(),
+            extras: extras(excerpt),
+            requests: BTreeMap::new(),
+            highest_tokens: BTreeMap::new(),
+            step_seq: 0,
+            is_dropping: false,
             heard: BTreeMap::new(),
             wires: Wires::default(),
             reader: StoreReader::default(),
         }
     }
 
+    /// Makes the opening frame from what the lead-in has left.
+    fn open(&mut self, is_sequel: bool) {
+        for replica in self.now.replicas.iter_mut().filter(|replica| !replica.is_running) {
+            replica.restarted_ms = None;
+            replica.journal.job = Tail::default();
+        }
+        let clock = &self.film.clock;
+        let (change, time_ms) = match clock.is_scripted && !is_sequel {
+            true => (Change::Opening, clock.origin_ms.saturating_sub(OPENING_MS)),
+            false => (Change::Waiting, clock.origin_ms),
+        };
+        self.film.frames[0] =
+            Frame { seq: 0, time_ms, change, messages: self.wires.stuck().to_vec(), ..self.now.clone() };
+        self.is_rolling = true;
+    }
+
     /// `at_us` is the time at which the event is shown.
-    pub fn apply(&mut self, at_us: u64, event: &Event) {
+    fn apply(&mut self, at_us: u64, event: &Event) {
+        self.now.seq = event.seq;
+        self.now.time_ms = self.film.clock.ms(at_us);
+        if self.is_rolling && self.film.clock.is_scripted {
+            self.now.time_ms = self.now.time_ms.max(self.film.frames[0].time_ms);
+        }
+        self.note_tick(&event.kind);
+        if let Some(id) = event.kind.attempt() {
+            self.attempts.entry(id.clone()).or_default().apply(event);
+        }
         match &event.kind {
+            Kind::StepBegan { action, .. } => self.begin_step(action, event.at_us),
             Kind::StepEnded { step, .. } => self.film.steps = self.film.steps.max(*step),
             Kind::Ended { .. } => self.film.is_over = true,
-            _ if self.film.frames.len() >= MAX_FRAMES => return,
-            Kind::SlotFired { slot, .. } | Kind::SlotDue { slot, .. } => self.note_tick(slot, at_us),
-            _ => {}
-        }
-        self.now.seq = event.seq;
-        self.now.time_ms = self.clock_ms(at_us);
-        match &event.kind {
-            Kind::FaultBegan { fault, what } => self.begin_fault(*fault, what),
-            Kind::FaultEnded { fault, what } => self.end_fault(*fault, what),
-            Kind::Process { process, state, .. } => self.change_process(process, *state),
+            Kind::Set { .. } if !self.now.ticks.is_empty() => self.begin_frame(Change::SetupChanged, None, None),
+            Kind::FaultBegan { what, .. } => self.begin_fault(what),
+            Kind::FaultEnded { what, .. } => self.end_fault(what),
+            Kind::Process { process: ProcessName::Replica(name), state, .. } => {
+                self.processes.apply(event);
+                self.change_process(name, *state);
+            }
+            Kind::AdapterFailed { name, .. } => self.begin_frame(Change::AdapterFailed, Some(name), None),
             Kind::StoreSays { .. } | Kind::Key { .. } | Kind::Row { .. } => self.read_store(event),
-            _ => self.follow_attempt(event),
+            Kind::EffectSettled { .. } => self.settle(event),
+            _ if self.film.scenery.cast == Cast::Jobs => self.follow_attempt(event),
+            _ => self.follow_program(event),
         }
     }
 
-    pub fn finish(mut self) -> Film {
-        let is_settled = |replica: &Replica| {
-            replica.tick.is_none() || replica.state().is_final() || replica.health == Health::Crashed
-        };
-        self.now.bank.is_owed =
-            self.film.is_over && self.now.replicas.iter().all(is_settled) && self.now.unpaid().next().is_some();
-        // Show where the replicas wait. A change in the store still waits for its reply, unless none will come.
-        if let [_, .., last] = self.film.frames.as_mut_slice() {
+    fn finish(mut self, results: &[TickResult]) -> Film {
+        let is_own = |result: &&TickResult| covers(&self.focus, &result.slot) && self.tick_of(&result.slot).is_some();
+        let results: Vec<&TickResult> = results.iter().filter(is_own).collect();
+        let is_decided = !results.is_empty() && results.iter().all(|result| result.is_over);
+        let is_unpaid = is_decided && results.iter().all(|result| result.payments.is_empty());
+        let is_application = self.film.scenery.cast == Cast::Application;
+        if is_unpaid && (is_application || self.last().ticks != self.now.ticks) {
+            self.begin_frame(Change::GoesBy, None, None);
+        } else if let ([_, .., last], false) = (self.film.frames.as_mut_slice(), is_application) {
+            // Show where the replicas wait. A change in the store still waits for its reply, unless none will come.
             last.replicas.clone_from(&self.now.replicas);
-            if self.film.is_over {
+            if self.film.is_over || !self.wires.is_reply_due() {
                 self.complete();
             }
         }
-        for index in 0..self.film.frames.len() {
-            let before = &self.film.frames[index.saturating_sub(1)];
-            self.film.frames[index].caption = caption::of(&self.film.scenery, before, &self.film.frames[index]);
+        let Film { scenery, frames, .. } = &mut self.film;
+        if let [opening, first, ..] = frames.as_mut_slice() {
+            opening.time_ms = opening.time_ms.min(first.time_ms);
+        }
+        let outcome = Summary::of(results.iter().copied()).map(|summary| summary.outcome);
+        let repeats: Vec<u64> = results.iter().filter_map(|result| Some(result.payments.get(1)?.event)).collect();
+        for index in 0..frames.len() {
+            let shows_repeat = frames[index].bank.payments.iter().any(|payment| repeats.contains(&payment.seq));
+            frames[index].bank.outcome = outcome.filter(|_| shows_repeat || (is_decided && index + 1 == frames.len()));
+            frames[index].caption = caption::of(scenery, &frames[index.saturating_sub(1)], &frames[index]);
         }
         self.film
     }
 
-    fn note_tick(&mut self, slot: &Slot, at_us: u64) {
-        if slot.schedule != self.film.scenery.schedule || self.now.ticks.contains(&slot.fire_ms) {
-            return;
-        }
-        self.now.ticks.push(slot.fire_ms);
-        if self.origin_us.is_none() {
-            self.origin_us = Some(at_us);
-            self.film.frames[0].time_ms = slot.fire_ms.saturating_sub(1000);
+    fn note_tick(&mut self, kind: &Kind) {
+        let Some(slot) = slot_of(kind).filter(|slot| self.tick_of(slot).is_none()) else { return };
+        if covers(&self.focus, slot) || !matches!(kind, Kind::EffectSettled { .. }) {
+            self.now.ticks.push(slot.fire_ms);
         }
     }
 
     fn tick_of(&self, slot: &Slot) -> Option<usize> {
-        self.now.ticks.iter().position(|tick| *tick == slot.fire_ms && slot.schedule == self.film.scenery.schedule)
+        self.now.ticks.iter().position(|tick| *tick == slot.fire_ms)
     }
 
-    /// Converts a time of the log to the run's clock, which stands still until the first tick.
-    fn clock_ms(&self, at_us: u64) -> i64 {
-        match self.origin_us.zip(self.now.ticks.first()) {
-            Some((origin_us, tick_ms)) => tick_ms.saturating_add_unsigned(at_us.saturating_sub(origin_us) / 1000),
-            None => self.now.time_ms,
-        }
+    fn tick_of_attempt(&self, id: &AttemptId) -> Option<usize> {
+        self.tick_of(self.attempts.get(id)?.slot.as_ref()?)
     }
 
     fn read_store(&mut self, event: &Event) {
-        let read_ms = self.clock_ms(event.at_us);
+        let read_ms = self.film.clock.ms(event.at_us);
         let before = self.now.store.clone();
         let Some(shift) = self.reader.apply(&mut self.now, event, read_ms) else { return };
-        let is_recent = (self.now.time_ms - self.last().time_ms).unsigned_abs() <= MAX_LAG_US / 1000;
+        let is_recent = self.now.time_ms.abs_diff(self.last().time_ms) <= MAX_LAG_US / 1000;
         let explains_it = matches!(
             self.last().change,
             Change::Replied(..)
@@ -138,8 +214,13 @@ impl Director {
                 | Change::StoreChanged
                 | Change::StoreDown(_)
                 | Change::StoreBack(_)
-                | Change::FailedOver
+                | Change::FaultEnds
+                | Change::Traffic
+                | Change::TrafficStuck
+                | Change::Returns(..)
         );
+        let is_reply_due =
+            self.wires.is_reply_due() || self.requests.keys().any(|(name, to, ..)| !self.wires.is_stuck(name, *to));
         match shift {
             Shift::LockExpired => {
                 self.let_time_pass();
@@ -147,8 +228,9 @@ impl Director {
                 self.begin_frame(Change::Expired, owner.as_deref(), None);
             }
             Shift::KeyExpired if self.last().change == Change::Expired => self.complete(),
-            Shift::KeyExpired => {}
-            Shift::Other if self.wires.is_reply_due() => {}
+            Shift::Renewed if is_recent && explains_it && !is_reply_due => self.complete(),
+            Shift::KeyExpired | Shift::Renewed => {}
+            Shift::Other if is_reply_due => {}
             Shift::Other if is_recent && explains_it => self.complete(),
             Shift::Other => self.begin_frame(Change::StoreChanged, None, None),
         }
@@ -159,12 +241,13 @@ impl Director {
         let last = self.last();
         let holder = last.store.holder().and_then(|holder| last.replica(&holder.replica));
         let Some(holder) = holder.filter(|holder| holder.health != Health::Up) else { return };
-        if self.now.time_ms - last.time_ms > LONG_WAIT_MS {
+        if self.now.time_ms.saturating_sub(last.time_ms) > LONG_WAIT_MS {
             self.film.frames.push(Frame {
                 time_ms: last.time_ms.midpoint(self.now.time_ms),
                 change: Change::TimePasses,
                 who: vec![holder.name.clone()],
                 messages: self.wires.stuck().to_vec(),
+                news: Vec::new(),
                 ..last.clone()
             });
         }
@@ -176,13 +259,14 @@ impl Director {
 
     /// Adds the current picture as a new frame, with `message` on its way.
     fn begin_frame(&mut self, change: Change, who: Option<&str>, message: Option<Message>) {
-        if self.origin_us.is_none() {
+        if !self.is_rolling {
             return;
         }
         // The replica of the last frame has run on to its next gate since. That belongs to its own frame.
         if let Some(last) = self.film.frames.last_mut()
             && let [subject] = last.who.as_slice()
             && last.change != Change::Due
+            && self.film.scenery.cast == Cast::Jobs
             && who.is_some_and(|who| who != subject)
             && let Some(index) = last.replicas.iter().position(|replica| replica.name == *subject)
         {
@@ -196,7 +280,7 @@ impl Director {
     /// Like `begin_frame`, but joins the last frame if that shows the same change a moment earlier. This way, two
     /// replicas get a tick together, and a command goes to five nodes at once.
     fn join_frame(&mut self, change: Change, who: &str, message: Option<Message>) {
-        let is_recent = self.now.time_ms - self.last().time_ms <= 100;
+        let is_recent = self.now.time_ms.saturating_sub(self.last().time_ms) <= 100;
         let is_same = match (self.last().change, change) {
             (Change::Replied(before, _), Change::Replied(verb, _)) => before == verb && self.last().who == [who],
             (before, change) => before == change,
@@ -222,7 +306,16 @@ impl Director {
         let travelling = last.messages.iter().filter(|message| !message.is_stuck);
         let messages = travelling.chain(self.wires.stuck()).cloned().collect();
         let who = std::mem::take(&mut last.who);
-        *last = Frame { seq: last.seq, time_ms: last.time_ms, change: last.change, who, messages, ..self.now.clone() };
+        let news = std::mem::take(&mut last.news);
+        *last = Frame {
+            seq: last.seq,
+            time_ms: last.time_ms,
+            change: last.change,
+            who,
+            news,
+            messages,
+            ..self.now.clone()
+        };
     }
 
     fn replica(&mut self, name: &str) -> &mut Replica {
@@ -232,4 +325,28 @@ impl Director {
         });
         &mut self.now.replicas[index]
     }
+}
+
+fn cast(excerpt: &Excerpt) -> Cast {
+    let is_call = |event: &&Event| matches!(event.kind, Kind::StepBegan { action: Action::Call(_), .. });
+    let has_ticks = excerpt.events.iter().any(|event| slot_of(&event.kind).is_some());
+    match excerpt.setup.application {
+        Some(_) => Cast::Application,
+        None if !has_ticks && excerpt.events.iter().any(is_call) => Cast::Calls,
+        None => Cast::Jobs,
+    }
+}
+
+fn extras(excerpt: &Excerpt) -> BTreeSet<AttemptId> {
+    let room = if excerpt.setup.gated == Gated::No { CROWD } else { Setup::MAX_LIVE_REPLICAS };
+    let replicas: BTreeSet<&String> =
+        excerpt.events.iter().filter_map(|event| Some(&event.kind.attempt()?.replica)).collect();
+    let turned_away = excerpt.events.iter().filter_map(|event| match &event.kind {
+        Kind::Finished { attempt, outcome: Outcome::Skipped, why: LoggedWhy::Known(why), .. } => {
+            use Why::{AlreadyDone, Busy, NoDueSlot, NoQuorum, NotLeader, QueueEmpty};
+            matches!(why, Busy | NoQuorum | NotLeader | NoDueSlot | QueueEmpty | AlreadyDone).then_some(attempt)
+        }
+        _ => None,
+    });
+    turned_away.filter(|_| replicas.len() > room).cloned().collect()
 }

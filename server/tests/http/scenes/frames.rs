@@ -9,7 +9,8 @@ use locks::strategy::Anchor;
 use crate::common::learner::Learner;
 
 pub fn compare(learner: &Learner, run: &str, reel: &Reel, name: &str) {
-    let log: Vec<Event> = learner.json(&format!("/api/runs/{run}/log"));
+    let mut log: Vec<Event> = learner.json(&format!("/api/runs/{run}/log"));
+    count_ignored_repeats_as_executed(&mut log);
     let frames = &reel.frames;
     assert!(frames.len() > 4, "{name} has only {} frames", frames.len());
     assert_eq!(frames[1].tick_name(0), "02:00", "{name}");
@@ -28,6 +29,17 @@ pub fn compare(learner: &Learner, run: &str, reel: &Reel, name: &str) {
         assert_eq!(Some(replica.state()), logged.map(|(_, state)| state), "{name}: the end of {}", replica.name);
     }
     lock_states(&log, frames, name);
+}
+
+fn count_ignored_repeats_as_executed(log: &mut [Event]) {
+    let mut ignored = Vec::new();
+    for event in log {
+        match &mut event.kind {
+            Kind::EffectAnswered { attempt, answer, .. } if answer.is_ignored_repeat() => ignored.push(attempt.clone()),
+            Kind::Task { attempt, to, .. } if to.is_final() && ignored.contains(attempt) => *to = TaskState::Executed,
+            _ => {}
+        }
+    }
 }
 
 fn task(event: &Event) -> Option<(&AttemptId, TaskState)> {

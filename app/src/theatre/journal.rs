@@ -1,0 +1,70 @@
+//! The body of a card whose replica has no listing: what an application has done, or the calls to a user's lock.
+
+use film::{Cast, Entry, EntryKind, Journal, Replica, Tail, seconds, time_of_day};
+use leptos::prelude::*;
+
+use super::marks::classes;
+use super::stage::Scene;
+use crate::ui::icons::Icon;
+
+/// The row of an application's card at which its job begins: below two blocks, each with a title and three entries.
+pub(super) const JOB_ROW: usize = 8;
+
+pub(super) fn application(scene: Scene, replica: Memo<Replica>) -> AnyView {
+    let block = |title: &'static str, tail: fn(&Journal) -> &Tail| {
+        let rows = move || rows(scene, tail(&replica.read().journal));
+        view! { <div class="st-block"><p class="st-label">{title}</p>{rows}</div> }.into_any()
+    };
+    view! {
+        <div class="st-journal">
+            {block("Last store commands", |journal| &journal.traffic)}
+            {block("Last output", |journal| &journal.output)}
+            {block("Its job", |journal| &journal.job)}
+        </div>
+    }
+    .into_any()
+}
+
+pub(super) fn calls(scene: Scene, replica: Memo<Replica>) -> AnyView {
+    let content = move || {
+        let tail = replica.get().journal.traffic;
+        let remark = match tail.earlier {
+            0 => tail.entries.is_empty().then(|| "No call yet".to_owned()),
+            1 => Some("1 earlier line is in the drawer".to_owned()),
+            count => Some(format!("{count} earlier lines are in the drawer")),
+        };
+        (rows(scene, &tail), remark.map(|text| view! { <p class="st-empty">{text}</p> }))
+    };
+    view! { <div class="st-journal">{content}</div> }.into_any()
+}
+
+fn rows(scene: Scene, tail: &Tail) -> AnyView {
+    tail.entries.iter().map(|entry| row(scene, entry.clone())).collect_view().into_any()
+}
+
+fn row(scene: Scene, Entry { seq, time_ms, kind, text, result, times }: Entry) -> AnyView {
+    let (class, icon) = match kind {
+        EntryKind::Call => ("st-entry is-call", None),
+        EntryKind::Line => ("st-entry is-line", None),
+        EntryKind::Stuck => ("st-entry is-stuck", Some("cut")),
+        EntryKind::Pause => ("st-entry is-pause", Some("snow")),
+        EntryKind::Crash => ("st-entry is-crash", Some("power")),
+    };
+    let time = match (scene.cast(), kind) {
+        (Cast::Calls, EntryKind::Call) => seconds(time_ms),
+        (Cast::Calls, _) => String::new(),
+        _ => time_of_day(time_ms)[5..8].to_owned(),
+    };
+    let title = text.clone();
+    let repeats = (times > 1).then(|| view! { <small>{format!("×{times}")}</small> });
+    view! {
+        <p class=move || classes(class, [("here", icon.is_none() && scene.frame.read().seq == seq)])>
+            <small>{time}</small>
+            {icon.map(|icon| view! { <Icon name=icon /> })}
+            <code title=title>{text}</code>
+            {repeats}
+            {result.map(|text| view! { <span class=classes("st-note", [("old", kind == EntryKind::Call)])>{text}</span> })}
+        </p>
+    }
+    .into_any()
+}

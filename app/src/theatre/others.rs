@@ -1,0 +1,89 @@
+//! The replicas that have no card. A click gives one a card. In a large run they are grouped by what they are doing.
+
+use std::collections::BTreeMap;
+
+use leptos::prelude::*;
+use locks::setup::Setup;
+use wasm_bindgen::JsCast;
+
+use super::marks::{badge, classes};
+use super::replica::standing;
+use super::stage::Scene;
+use crate::ui::icons::Icon;
+use crate::ui::rebuilt;
+
+pub(super) fn row(scene: Scene) -> AnyView {
+    let names = Memo::new(move |_| {
+        let seats = scene.seats.get();
+        let frame = scene.frame.read();
+        let present = frame.present(&scene.scenery.read_value()).into_iter().map(|replica| replica.name.clone());
+        present.filter(|name| !seats.contains(name)).collect::<Vec<_>>()
+    });
+    let is_grouped = move || names.read().len() + scene.seats.read().len() > Setup::MAX_LIVE_REPLICAS;
+    let list = move |is_grouped| match is_grouped {
+        true => groups(scene, names),
+        false => view! { <For each=move || names.get() key=Clone::clone children=move |name| compact(scene, name) /> }
+            .into_any(),
+    };
+    view! {
+        <div class="st-others" role="group" aria-label="Other replicas">
+            <span class="st-label" aria-hidden="true">"Other replicas"</span>
+            {rebuilt(is_grouped, list)}
+            {scene.slots.add.map(|slot| slot.run(()))}
+        </div>
+    }
+    .into_any()
+}
+
+fn compact(scene: Scene, name: String) -> AnyView {
+    let replica = scene.replica(name.clone());
+    let state = Memo::new(move |_| standing(&replica.read(), &scene.frame.read(), scene.cast()));
+    let class = move || {
+        classes("st-card st-other", [("paused", replica.read().is_paused()), ("crashed", !replica.read().is_alive())])
+    };
+    let words =
+        view! { {move || state.get().0.map(|icon| view! { <Icon name=icon /> })}<span>{move || state.get().1}</span> };
+    let button = pin_button(scene, name.clone(), words.into_any());
+    let menu = scene.slots.compact.map(|slot| slot.run(name.clone()));
+    view! { <div class=class data-replica=name>{button}{menu}</div> }.into_any()
+}
+
+fn groups(scene: Scene, names: Memo<Vec<String>>) -> AnyView {
+    let groups = Memo::new(move |_| {
+        let names = names.get();
+        let frame = scene.frame.read();
+        let mut groups: BTreeMap<&'static str, Vec<String>> = BTreeMap::new();
+        for replica in names.iter().filter_map(|name| frame.replica(name)) {
+            groups.entry(standing(replica, &frame, scene.cast()).1).or_default().push(replica.name.clone());
+        }
+        groups
+    });
+    let group = move |word: &'static str| {
+        let members = move || groups.read().get(word).cloned().unwrap_or_default();
+        view! {
+            <details class="st-group" name="replicas">
+                <summary>{move || format!("{} {}", members().len(), word.to_lowercase())}</summary>
+                <div><For each=members key=Clone::clone children=move |name| pin_button(scene, name, ().into_any()) /></div>
+            </details>
+        }
+        .into_any()
+    };
+    view! { <For each=move || groups.get().into_keys() key=|word| *word children=group /> }.into_any()
+}
+
+/// The button disappears when it is pressed, so the focus moves on to the replica's card.
+fn pin_button(scene: Scene, name: String, words: AnyView) -> AnyView {
+    let title = format!("Show {name} on a card");
+    let letter = badge(&name);
+    let pin = move |_| {
+        scene.toggle_pin(&name);
+        let selector = format!(".st-replica[data-replica={name:?}] .st-pin");
+        request_animation_frame(move || {
+            let pin = document().query_selector(&selector).ok().flatten();
+            if let Some(pin) = pin.and_then(|pin| pin.dyn_into::<web_sys::HtmlElement>().ok()) {
+                _ = pin.focus();
+            }
+        });
+    };
+    view! { <button type="button" class="st-seat" title=title on:click=pin>{letter}{words}</button> }.into_any()
+}

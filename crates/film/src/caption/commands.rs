@@ -1,0 +1,245 @@
+//! The captions of commands and payments, and of their answers.
+
+use locks::event::CommandName;
+use locks::machine::LockState;
+use locks::outcome::TickOutcome;
+use locks::strategy::Anchor;
+
+use super::{Context, listed};
+use crate::{Answer, ClaimState, Payment, Refusal, StoreKind, Verb};
+
+impl Context<'_> {
+    pub(super) fn sent(&self, verb: Verb) -> String {
+        let Context { name, store, frame, .. } = self;
+        let stuck = frame.messages.iter().filter(|message| message.is_stuck && message.reply.is_none());
+        let stuck = stuck.filter(|message| message.replica == *name).count();
+        match verb {
+            Verb::Look if frame.who.len() > 1 && self.is_claim() => {
+                format!("{} read the row of this tick.", listed(&frame.who))
+            }
+            _ if frame.who.len() > 1 => format!("{} send the same command to {store}.", listed(&frame.who)),
+            Verb::Upkeep(command) => format!("{name} tries to {}, but the request gets stuck.", purpose(command).0),
+            Verb::Pay if frame.messages.iter().all(|message| message.is_stuck) => {
+                format!("{name} sends the payment, but it gets stuck in the network.")
+            }
+            Verb::Look if self.is_claim() => format!("{name} reads the row of this tick."),
+            Verb::Look => format!("{name} asks {store} whether anybody holds the lock."),
+            Verb::Acquire if self.is_claim() => {
+                format!("{name} tries to claim the tick, unless the version has changed.")
+            }
+            Verb::Acquire if self.is_quorum() && stuck > 0 => {
+                format!("{name} asks all five nodes, but the network holds back {} of the requests.", number(stuck))
+            }
+            Verb::Acquire if self.is_quorum() => format!("{name} asks all five nodes for the lock, and needs three."),
+            Verb::Acquire if stuck > 0 => {
+                format!("{name} asks for the lock, but the request gets stuck in the network.")
+            }
+            Verb::Acquire if self.scenery.has_line(Anchor::Look) && self.scenery.store != StoreKind::Holder => {
+                format!("{name} was told “free”, so it writes its token.")
+            }
+            Verb::Acquire => format!("{name} asks {store} for the lock."),
+            Verb::Rescue => format!("{name} tries to take the claim over from its silent owner."),
+            Verb::MarkSending => format!("{name} notes in the row that the payment is about to leave."),
+            Verb::Pay => match self.replica.fencing_token.filter(|_| self.scenery.is_fenced()) {
+                Some(token) => format!("{name} sends the payment, together with its fencing token {token}."),
+                None if frame.bank.accepted().any(|paid| Some(paid.tick) == self.replica.tick) => {
+                    format!("{name} sends its own payment for the same tick.")
+                }
+                None => format!("{name} sends the payment."),
+            },
+            Verb::Complete => format!("{name} tells {store} that its job has ended."),
+            Verb::Release if self.replica.has_grant => format!("{name} releases the lock."),
+            Verb::Release if self.is_quorum() => format!("{name} has no majority, so it hands back whatever it got."),
+            Verb::Release => format!("{name} stays out, and sends a release in case the lock is its own."),
+        }
+    }
+
+    pub(super) fn replied(&self, verb: Verb, answer: Answer) -> String {
+        let Context { name, store, frame, .. } = self;
+        let claim = frame.store.claims.last().filter(|_| self.is_claim());
+        match (verb, answer, claim) {
+            (Verb::Pay, ..) => frame.bank.payments.last().map(|payment| self.settled(payment)).unwrap_or_default(),
+            (Verb::Acquire, ..) if self.is_quorum() => self.votes(),
+            (Verb::Upkeep(command), Answer::Error, _) => {
+                format!("{name} tries to {}, and gets an error.", purpose(command).0)
+            }
+            (
+                Verb::Upkeep(
+                    command @ (CommandName::Renew | CommandName::Publish | CommandName::Confirm | CommandName::Expire),
+                ),
+                Answer::No,
+                _,
+            ) => format!("{name} tries to {}, but is too late.", purpose(command).0),
+            (Verb::Upkeep(command), ..) => format!("{name} {}.", purpose(command).1),
+            (_, Answer::Error, _) => format!("{name} gets an error instead of an answer."),
+            (Verb::Look, _, Some(claim)) => {
+                format!("{name} reads that the tick is “{}”, at version {}.", claim.state().name(), claim.version)
+            }
+            (Verb::Look, ..) if self.replica.has_grant => self.acquired(answer),
+            (Verb::Look, Answer::No, _) if self.scenery.store != StoreKind::Holder => {
+                format!("There is no key, so {name} concludes that the lock is free.")
+            }
+            (Verb::Look, ..) => match self.rival() {
+                Some(rival) => format!("{name} finds {rival}’s token, so the lock is taken."),
+                None => format!("{name} has read the lock."),
+            },
+            (Verb::Rescue, _, Some(claim)) if claim.state() == ClaimState::Doubtful => {
+                format!("The row said “sending”, so the money may have left, and {name} marks the tick “doubtful”.")
+            }
+            (Verb::Acquire | Verb::Rescue, Answer::No, Some(_)) => {
+                format!("The version has moved on, so {name}’s update matches no row.")
+            }
+            (Verb::Acquire | Verb::Rescue, _, Some(claim)) => {
+                format!("The update goes through, so the tick is {name}’s and the version is now {}.", claim.version)
+            }
+            (Verb::Acquire | Verb::Rescue, ..) => self.acquired(answer),
+            (Verb::MarkSending, Answer::Yes, _) => "The row now says “sending”, whatever happens next.".into(),
+            (Verb::MarkSending, ..) => format!("The claim is no longer {name}’s, so {name} must not pay."),
+            (Verb::Complete, Answer::Yes, Some(_)) => {
+                "The row stays in the table, so nobody runs this tick again.".into()
+            }
+            (Verb::Complete, Answer::No, _) => format!("Somebody else has taken over, so {name} changes nothing."),
+            (Verb::Complete, ..) => format!("{store} has recorded that the job is done."),
+            (Verb::Release, Answer::No, _) if self.scenery.store == StoreKind::Hidden => {
+                format!("{name} is told that the lock was no longer its own.")
+            }
+            (Verb::Release, ..) if self.scenery.store == StoreKind::Hidden => format!("{name}’s release returns."),
+            (Verb::Release, ..) => self.released(),
+        }
+    }
+
+    fn acquired(&self, answer: Answer) -> String {
+        let Context { name, store, frame, .. } = self;
+        let is_leased = frame.store.holder().is_some_and(|holder| holder.until_ms.is_some());
+        let start = if self.replica.is_running { ", and starts the job" } else { "" };
+        match (&frame.store.overwritten, is_leased) {
+            _ if !self.replica.has_grant && answer == Answer::No => match self.rival() {
+                Some(rival) => format!("{rival} holds the lock, so {store} tells {name} no."),
+                None => format!("{store} tells {name} no."),
+            },
+            _ if !self.replica.has_grant && frame.store.is_held_by(name) => {
+                format!("{store} now has {name} as the holder.")
+            }
+            _ if !self.replica.has_grant => format!("{store} has answered, but {name} does not have the lock yet."),
+            (Some(old), _) if frame.store.is_held_by(name) && self.scenery.store == StoreKind::PlainKey => {
+                format!("{store} overwrites {old}’s token and says OK, and {old} never hears of it.", old = old.replica)
+            }
+            _ if self.scenery.store == StoreKind::PlainKey => {
+                format!("{name}’s token is in the key now, so {name} starts the job.")
+            }
+            _ if frame.running() > 1 && self.before.store.state() == LockState::Free => {
+                format!("The lock looks free, so {name} gets it and starts, although the job is already running.")
+            }
+            _ if self.scenery.is_fenced() && self.replica.fencing_token.is_some() => {
+                format!(
+                    "{name} gets the lock with fencing token {}{start}.",
+                    self.replica.fencing_token.unwrap_or_default()
+                )
+            }
+            _ if self.before.store.state() == LockState::Expired => {
+                format!("The old lease is over, so {name} gets a new one{start}.")
+            }
+            (_, true) => format!("{name} gets the lock, with a time limit{start}."),
+            _ => format!("{name} gets the lock{start}."),
+        }
+    }
+
+    fn votes(&self) -> String {
+        let Context { name, frame, .. } = self;
+        let start = if self.replica.is_running { "and starts the job" } else { "so the lock is its own" };
+        let votes = number(frame.store.votes(name));
+        match (1..).zip(&frame.store.nodes).find(|(_, node)| node.has_voted_twice) {
+            Some((node, _)) if self.replica.has_grant => {
+                format!("Node {node} says OK a second time, so now two replicas each count a majority.")
+            }
+            _ if self.replica.has_grant => format!("{name} has {votes} of the five nodes, {start}."),
+            _ => format!("{name} has its key on {votes} of the five nodes."),
+        }
+    }
+
+    fn released(&self) -> String {
+        let Context { name, frame, .. } = self;
+        let has_key_left = frame.store.nodes.iter().any(|node| node.tenant.is_some());
+        match (self.rival(), frame.store.holder()) {
+            (Some(rival), None) if !self.is_quorum() && self.replica.has_grant && frame.store.deleted.is_some() => {
+                format!("The release does not check the owner, so {name} has just freed {rival}’s lock.")
+            }
+            _ if self.is_quorum() && !self.replica.has_grant => {
+                format!("{name} has handed its nodes back, and skips this tick.")
+            }
+            (_, Some(holder)) if holder.replica != *name => {
+                format!("The lock is {}’s now, so {name}’s release leaves it alone.", holder.replica)
+            }
+            (_, Some(_)) => format!("{name} has let go, but the lock stays taken for now."),
+            _ if self.is_quorum() && has_key_left => format!("{name} deletes its own keys wherever it can reach them."),
+            _ if !self.before.store.is_held_by(name) && !self.is_quorum() => {
+                format!("{name} no longer had the lock, so its release changes nothing.")
+            }
+            _ if frame.bank.outcome == Some(TickOutcome::Never) && frame.ticks.len() == 1 => {
+                "The lock is free again, but nobody has paid this tick.".into()
+            }
+            _ if frame.bank.most_per_tick() == 2 && frame.ticks.len() == 1 => {
+                "The lock is free again, and the tick has been paid twice.".into()
+            }
+            _ if !self.replica.state().is_final() => "The lock is free again.".into(),
+            _ => format!("The lock is free again, and {name} is done."),
+        }
+    }
+
+    fn settled(&self, payment: &Payment) -> String {
+        let name = self.name;
+        let token = payment.fencing_token.unwrap_or_default();
+        match payment.nth {
+            Ok(..=1) => format!("The bank accepts {name}’s payment."),
+            Ok(nth @ 3..) => format!("The bank accepts {name}’s payment too, so this tick is now paid {nth} times."),
+            Ok(_) => format!("The bank accepts {name}’s payment too, so this tick is now paid twice."),
+            Err(Refusal::Repeat) => format!("The bank has seen this key before, so it ignores {name}’s repeat."),
+            Err(Refusal::CannotCheck) => {
+                format!("The bank cannot look up the current fencing token, so it refuses {name}’s payment.")
+            }
+            Err(_) if payment.fencing_token.is_none() => {
+                format!("{name} has sent no fencing token, so the bank refuses the payment.")
+            }
+            Err(Refusal::OlderToken) => {
+                let highest = self.frame.bank.highest_token.unwrap_or_default();
+                format!("The bank has already seen token {highest}, so it refuses token {token}.")
+            }
+            Err(Refusal::NotCurrent) => format!("Token {token} is not the current one, so the bank refuses it."),
+        }
+    }
+
+    pub(super) fn timed_out(&self, verb: Verb) -> String {
+        let name = self.name;
+        match verb {
+            Verb::Acquire if self.is_quorum() && self.replica.has_grant => {
+                format!("{name} stops waiting for the rest, because it has its majority.")
+            }
+            Verb::Upkeep(command) => format!("{name} has tried to {}, but hears nothing.", purpose(command).0),
+            Verb::Pay => format!("{name} never hears from the bank, and cannot tell whether it has paid."),
+            _ => format!("{name} has heard nothing from {}, and its call times out.", self.store),
+        }
+    }
+}
+
+fn number(count: usize) -> String {
+    ["none", "one", "two", "three", "four", "all"].get(count).map_or_else(|| count.to_string(), |word| (*word).into())
+}
+
+/// What a command without a line of its own sets out to do, and that it does so.
+fn purpose(command: CommandName) -> (&'static str, &'static str) {
+    match command {
+        CommandName::Renew => ("renew its lease", "renews its lease"),
+        CommandName::Mint => ("draw a fencing token", "draws a fencing token"),
+        CommandName::Publish => ("record its fencing token", "records its fencing token as the current one"),
+        CommandName::Ensure => ("create the job’s entry", "makes sure that the job has its entry"),
+        CommandName::Begin => {
+            ("open a session or transaction", "opens the session or transaction that will hold the lock")
+        }
+        CommandName::Rollback => ("back out", "backs out, and closes what it had opened"),
+        CommandName::Expire => ("give the key an expiry", "gives the key its expiry, in a second command"),
+        CommandName::Confirm => ("confirm its lock", "checks that its session still holds the lock"),
+        CommandName::Reap => ("look for dead workers", "looks for dead workers, to put their jobs back"),
+        CommandName::Wait => ("wait for its turn", "has waited for the replica ahead of it"),
+        _ => ("send a command", "sends a command"),
+    }
+}

@@ -1,0 +1,164 @@
+//! The captions of faults.
+
+use locks::action::Direction;
+use locks::event::{Fault, ProcessName};
+use locks::ids::Endpoint;
+use locks::machine::TaskState;
+use locks::strategy::Anchor;
+
+use super::{Context, capitalized, listed};
+use crate::pills::span;
+use crate::wires::link_of;
+use crate::{Cast, StoreKind, endpoint_title};
+
+impl Context<'_> {
+    pub(super) fn fault_begins(&self, fault: &Fault) -> String {
+        let name = self.name;
+        let (near, far) = self.link_ends();
+        capitalized(&match fault {
+            Fault::Pause { process: ProcessName::Replica(_) } => self.paused(),
+            Fault::Kill { process: ProcessName::Replica(_) } | Fault::Restart { process: ProcessName::Replica(_) } => {
+                self.crashed()
+            }
+            Fault::Pause { process: ProcessName::Store(store) } => {
+                format!("{} freezes, and answers nobody.", self.title(*store))
+            }
+            Fault::Kill { process: ProcessName::Store(store @ Endpoint::Redis(_)) } => {
+                format!("{} crashes, and its keys were only in memory.", self.title(*store))
+            }
+            Fault::Kill { process: ProcessName::Store(store) } => format!("{} crashes.", self.title(*store)),
+            Fault::Restart { process: ProcessName::Store(store) } => {
+                format!("{} restarts, which ends all its connections.", self.title(*store))
+            }
+            Fault::Cut { .. } => format!("The network cuts {near} off from {far}, and neither side is told."),
+            Fault::Delay { ms, jitter_ms: 0, .. } => {
+                format!("Messages between {near} and {far} now take {} longer.", span(*ms))
+            }
+            Fault::Delay { ms, jitter_ms, .. } => {
+                format!(
+                    "Messages between {near} and {far} now take up to {} longer.",
+                    span(ms.saturating_add(*jitter_ms))
+                )
+            }
+            Fault::Hold { endpoint, .. } if endpoint.primary().is_some() => {
+                format!("Messages between {near} and {far} start to get stuck.")
+            }
+            Fault::Hold { direction: Direction::Request, .. } => {
+                format!("Requests from {near} to {far} are about to get stuck.")
+            }
+            Fault::Hold { direction: Direction::Reply, .. } => {
+                format!("Replies from {far} to {near} are about to get stuck.")
+            }
+            Fault::LoseReply { .. } => format!("The next reply from {far} to {near} will get lost."),
+            Fault::Clock { shift_ms, .. } => {
+                let side = if *shift_ms < 0 { "behind" } else { "ahead" };
+                format!("{name}’s clock is now {} {side}.", span(shift_ms.unsigned_abs()))
+            }
+            Fault::NodeClock { node, shift_ms } => {
+                let (side, when) = if *shift_ms < 0 { ("back", "later") } else { ("ahead", "sooner") };
+                let jump = span(shift_ms.unsigned_abs());
+                format!("The clock of {} jumps {jump} {side}, so its keys expire {when}.", self.title(*node))
+            }
+            Fault::Failover { node } => {
+                let lags = self.before.faults.iter().filter_map(link_of).any(|(_, to)| to.primary() == Some(*node));
+                let risk = if lags { ", which may not have seen the latest writes" } else { "" };
+                format!("{} fails over to its standby{risk}.", self.title(*node))
+            }
+            Fault::Terminate { .. } => {
+                format!("Postgres ends {name}’s sessions, and rolls back whatever they had open.")
+            }
+        })
+    }
+
+    pub(super) fn fault_ends(&self, fault: &Fault) -> String {
+        let (near, far) = self.link_ends();
+        capitalized(&match fault {
+            Fault::Kill { process: ProcessName::Store(store @ Endpoint::Redis(_)) } if self.is_quorum() => {
+                format!("{} is back, but empty.", self.title(*store))
+            }
+            Fault::Pause { process } | Fault::Kill { process } | Fault::Restart { process } => match process {
+                ProcessName::Store(store) => format!("{} is back{}.", self.title(*store), self.lock_in(*store)),
+                ProcessName::Replica(name) => format!("{name} is back."),
+            },
+            Fault::Cut { .. } | Fault::Hold { .. } | Fault::Delay { .. } => {
+                format!("The network between {near} and {far} works again.")
+            }
+            Fault::LoseReply { .. } => format!("The reply from {far} never reaches {near}."),
+            Fault::Clock { replica, .. } => format!("{replica}’s clock is right again."),
+            Fault::Failover { node } => format!("The standby has taken over{}.", self.lock_in(*node)),
+            Fault::NodeClock { .. } | Fault::Terminate { .. } => self.fault_begins(fault),
+        })
+    }
+
+    /// The name of a store or of the bank within a sentence.
+    pub(super) fn title(&self, endpoint: Endpoint) -> String {
+        match endpoint {
+            Endpoint::Redis(node) if self.scenery.stores.len() > 1 => format!("node {node}"),
+            Endpoint::Redis(node @ 2..) => format!("Redis node {node}"),
+            _ => endpoint_title(endpoint).to_owned(),
+        }
+    }
+
+    /// Names both ends of the links that the frame's faults are on.
+    fn link_ends(&self) -> (String, String) {
+        let mut ends: Vec<Endpoint> = self.frame.news.iter().filter_map(link_of).map(|(_, to)| to).collect();
+        ends.sort();
+        ends.dedup();
+        if let Some(primary) = ends.first().and_then(|end| end.primary()) {
+            return (self.title(primary), "its standby".to_owned());
+        }
+        let nodes = ends.iter().filter(|end| matches!(end, Endpoint::Redis(_))).count();
+        let title = |end: &Endpoint| match nodes == usize::from(Endpoint::REDIS_NODES) {
+            true => endpoint_title(*end).to_owned(),
+            false => self.title(*end),
+        };
+        let mut titles: Vec<String> = ends.iter().map(title).collect();
+        titles.dedup();
+        (listed(&self.frame.who), listed(&titles))
+    }
+
+    /// What has become of the lock, if it is in this store and the lab can read it.
+    fn lock_in(&self, store: Endpoint) -> String {
+        let is_known =
+            self.scenery.stores == [store] && !matches!(self.scenery.store, StoreKind::Catalog | StoreKind::Hidden);
+        match self.frame.store.holder() {
+            _ if !is_known => String::new(),
+            Some(holder) => format!(", and {} still has the lock", holder.replica),
+            None => ", and nobody has the lock".to_owned(),
+        }
+    }
+
+    fn paused(&self) -> String {
+        let name = self.name;
+        match self.replica.marker {
+            _ if self.scenery.cast != Cast::Jobs || self.replica.state() == TaskState::Skipped => {
+                format!("{name} is paused.")
+            }
+            _ if self.replica.state().is_final() => format!("{name} is paused now, with its job already behind it."),
+            Some(Anchor::Pay) if self.replica.note(Anchor::Pay).is_none() => {
+                format!("Just before the next line, {name}’s whole JVM pauses, as in a long garbage collection.")
+            }
+            Some(Anchor::Pay | Anchor::Release) if self.scenery.has_lock() => {
+                format!("{name} pauses just before it can release the lock.")
+            }
+            Some(Anchor::Work | Anchor::Check) if self.scenery.has_line(Anchor::Check) => {
+                format!("{name}’s whole JVM pauses, with its check still ahead.")
+            }
+            _ => format!("{name}’s whole JVM pauses."),
+        }
+    }
+
+    fn crashed(&self) -> String {
+        let name = self.name;
+        let has_paid =
+            self.frame.bank.accepted().any(|paid| paid.replica == name && Some(paid.tick) == self.replica.tick);
+        match self.replica.marker {
+            _ if self.replica.state() == TaskState::Executed => {
+                format!("{name} crashes, with its job already behind it.")
+            }
+            _ if has_paid => format!("{name} crashes after paying, before it can finish."),
+            Some(Anchor::Pay) => format!("{name} crashes just before it pays."),
+            _ => format!("{name} crashes."),
+        }
+    }
+}

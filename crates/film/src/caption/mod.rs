@@ -1,0 +1,225 @@
+//! Says in one sentence what is new in a frame. The sentence is made from the frame alone, so it cannot promise
+//! anything that the picture does not show.
+//!
+//! This module has the course of an attempt. `commands` has the messages, `faults` the faults, and `programs` the calls
+//! to a user's lock.
+
+mod commands;
+mod faults;
+mod programs;
+
+use locks::machine::{LockState, TaskState};
+use locks::strategy::Anchor;
+
+use crate::{Cast, Change, ClaimState, Frame, Health, Refusal, Replica, Scenery, StoreKind, Verb, seconds, span};
+
+struct Context<'a> {
+    scenery: &'a Scenery,
+    before: &'a Frame,
+    frame: &'a Frame,
+    /// The replica that the change is about. If there are several, the first.
+    replica: &'a Replica,
+    name: &'a str,
+    store: &'a str,
+}
+
+pub(crate) fn of(scenery: &Scenery, before: &Frame, frame: &Frame) -> String {
+    let nobody = Replica::default();
+    let replica = frame.who.first().and_then(|name| frame.replica(name)).unwrap_or(&nobody);
+    let scenery = scenery.of_replica(&replica.name);
+    let context = Context { scenery, before, frame, replica, name: &replica.name, store: &scenery.store_name };
+    context.sentence()
+}
+
+impl Context<'_> {
+    fn sentence(&self) -> String {
+        let Context { name, store, frame, .. } = self;
+        let all = listed(&frame.who);
+        let is_application = self.scenery.cast == Cast::Application;
+        let tick = frame.tick_name(self.replica.tick.unwrap_or(frame.ticks.len().saturating_sub(1)));
+        match frame.change {
+            Change::Waiting if self.scenery.cast == Cast::Calls => "Nobody has asked for the lock yet.".into(),
+            Change::Waiting => "The timers are set for the next tick.".into(),
+            Change::Due if is_application => format!("The tick of {tick} is due."),
+            Change::Starts if is_application && self.replica.is_retry => format!("{name} retries the tick of {tick}."),
+            Change::Starts if is_application => format!("{name} begins its job for the tick of {tick}."),
+            Change::Ends if is_application => format!("{name}’s job ends."),
+            Change::GoesBy => "The tick goes by without a payment.".into(),
+            Change::Opening if frame.replicas.len() == 1 => {
+                "It is one second before the tick, and the timer is set.".into()
+            }
+            Change::Opening => "It is one second before the tick, and every replica has its own timer set.".into(),
+            Change::Due => self.due(&all),
+            Change::Sent(verb) => self.sent(verb),
+            Change::Replied(verb, answer) => self.replied(verb, answer),
+            Change::TimedOut(verb) => self.timed_out(verb),
+            Change::ReplyStuck(Verb::Pay) if frame.bank.payments.last().is_some_and(|last| last.nth.is_err()) => {
+                "The bank takes no money, and its answer gets stuck on the way back.".into()
+            }
+            Change::ReplyStuck(Verb::Pay) => {
+                "The bank has taken the money, but its answer gets stuck on the way back.".into()
+            }
+            Change::ReplyStuck(Verb::Acquire) if frame.store.is_held_by(name) => {
+                format!("{store} gives {name} the lock, but the reply gets stuck on the way back.")
+            }
+            Change::ReplyStuck(_) => "The command has arrived, but the reply gets stuck on the way back.".into(),
+            Change::ArrivesLate if frame.store.is_held_by(name) && !self.before.store.is_held_by(name) => {
+                format!("The old request arrives after all, and {store} gives the lock to {name}.")
+            }
+            Change::ArrivesLate => format!("The request that {name} sent earlier finally arrives."),
+            Change::Starts if frame.who.len() > 1 => format!("{all} start adding up the same invoices."),
+            Change::Starts => format!("{name} starts adding up the invoices."),
+            Change::Checked => self.checked(),
+            Change::GivesUp => self.gives_up(),
+            Change::Ends => self.ends(),
+            Change::MarksDone => format!("{name} marks the tick as done, so nobody needs to retry it."),
+            Change::Skips => format!("{all} {} this tick.", self.verb("skips", "skip")),
+            Change::StillBusy => {
+                format!("{all} {} still busy with the job, and cannot start it again.", self.verb("is", "are"))
+            }
+            Change::Misses => format!("{all} {} up too late for a tick.", self.verb("wakes", "wake")),
+            Change::Resumed => format!("{name} wakes up, with no idea that any time has passed."),
+            Change::Joined => format!("{name} joins the other replicas."),
+            Change::Drains => format!("A deployment asks {all} to finish up and leave."),
+            Change::Exited => format!("{name} has shut down."),
+            Change::Cancelled => format!("The job on {all} is cancelled."),
+            Change::TimeSkips(ms) => format!("The clock moves on by {}.", span(ms)),
+            Change::Restarted => format!("{name} is started again, and remembers nothing."),
+            Change::TimePasses if !self.replica.is_alive() => {
+                format!("{store} cannot tell that {name} is dead, so everybody has to wait.")
+            }
+            Change::TimePasses => format!("{name} is frozen, but the clock is not, and its lease keeps running down."),
+            Change::Expired => self.expired(),
+            Change::StoreChanged => self.store_changed(),
+            Change::Paused | Change::Crashed | Change::StoreDown(_) | Change::FaultBegins => {
+                frame.news.first().map(|fault| self.fault_begins(fault)).unwrap_or_default()
+            }
+            Change::StoreBack(_) | Change::FaultEnds => {
+                frame.news.first().map(|fault| self.fault_ends(fault)).unwrap_or_default()
+            }
+            Change::Dropped => format!("The network works again for {all}, but what was stuck in it is lost."),
+            Change::Outsider(to) => format!("Somebody else sends a command to {}.", self.title(to)),
+            Change::ScriptsLost(node) => format!("The Lua scripts that {} had cached are gone.", self.title(node)),
+            Change::SetupChanged => "The set-up changes. A job that has begun keeps its settings.".into(),
+            Change::Calls(call) => format!("{name} calls {call}()."),
+            Change::Returns(call, answer) => self.returns(call, answer),
+            Change::Traffic | Change::TrafficStuck => self.traffic(),
+            Change::ReportsLoss => format!("The library tells {name} that its lock is lost."),
+            Change::AdapterFailed => format!("{name}’s lock adapter has failed."),
+        }
+    }
+
+    /// Picks the form of a verb that fits the number of the frame's replicas.
+    fn verb(&self, one: &'static str, several: &'static str) -> &'static str {
+        if self.frame.who.len() > 1 { several } else { one }
+    }
+
+    fn is_quorum(&self) -> bool {
+        matches!(self.scenery.store, StoreKind::Nodes(_))
+    }
+
+    fn is_claim(&self) -> bool {
+        self.scenery.store == StoreKind::Claim
+    }
+
+    /// The replica that held the lock before this frame, unless that is the frame's own replica.
+    fn rival(&self) -> Option<&str> {
+        self.before.store.holder().map(|holder| holder.replica.as_str()).filter(|holder| *holder != self.name)
+    }
+
+    fn due(&self, all: &str) -> String {
+        let tick = self.replica.tick.unwrap_or_default();
+        let is_repeat = self.before.replicas.iter().any(|other| other.tick == Some(tick));
+        match tick {
+            _ if self.replica.is_retry => format!("{all} {} the tick.", self.verb("retries", "retry")),
+            _ if is_repeat => format!("Now {all} {} the same tick.", self.verb("gets", "get")),
+            0 => format!("It is {}, and the tick fires on {all}.", self.frame.tick_name(0)),
+            _ => format!("The next tick fires on {all}."),
+        }
+    }
+
+    fn checked(&self) -> String {
+        let Context { name, frame, .. } = self;
+        let holder = frame.store.holder().filter(|holder| holder.replica == *name);
+        match holder.and_then(|holder| holder.left_ms(frame.time_ms)) {
+            Some(ms) => format!("{name} has its total, and checks its lease, which has {} left.", seconds(ms)),
+            None => format!("{name} has its total, and checks that it still has the lock."),
+        }
+    }
+
+    fn gives_up(&self) -> String {
+        let name = self.name;
+        match self.before.replica(name).and_then(|replica| replica.marker) {
+            _ if !self.replica.has_lost_lock => format!("{name} breaks off its job."),
+            Some(Anchor::Pay) if self.frame.store.tenant.as_ref().is_some_and(|tenant| tenant.until_ms.is_some()) => {
+                format!("By now {name}’s lease is as good as over, so it stops waiting for the bank.")
+            }
+            Some(Anchor::Pay) => {
+                format!("{name} can no longer trust its lock, so it stops without an answer from the bank.")
+            }
+            _ if self.scenery.has_line(Anchor::Check) => {
+                format!("{name}’s check fails this time, so {name} does not pay.")
+            }
+            _ => format!("{name} stops without paying."),
+        }
+    }
+
+    fn ends(&self) -> String {
+        let name = self.name;
+        let is_doubtful = self.frame.store.claims.last().is_some_and(|claim| claim.state() == ClaimState::Doubtful);
+        let payment = self.frame.bank.payments.iter().rfind(|payment| payment.replica == name);
+        match self.replica.state() {
+            TaskState::Skipped if self.replica.plans_retry => {
+                format!("{name} skips for now, and will retry unless the tick gets done.")
+            }
+            TaskState::Executed if payment.is_some_and(|payment| payment.nth == Err(Refusal::Repeat)) => {
+                format!("The tick is paid, which is all that {name} wanted.")
+            }
+            TaskState::Skipped if is_doubtful => format!("{name} leaves the tick for a person to look at."),
+            TaskState::Skipped => format!("{name} skips this tick."),
+            TaskState::Executed if payment.is_some_and(|payment| payment.nth.is_ok_and(|nth| nth > 1)) => {
+                format!("{name} records a success as well, and no error appears anywhere.")
+            }
+            TaskState::Executed => format!("{name} writes EXECUTED to the audit table, and is done."),
+            TaskState::Lost => format!("{name} records that it lost the lock."),
+            _ => format!("{name} records a failure."),
+        }
+    }
+
+    fn expired(&self) -> String {
+        let name = self.name;
+        match self.replica.health {
+            _ if self.is_claim() => "The claim’s owner has been silent for too long.".into(),
+            _ if name.is_empty() => "The lease runs out.".into(),
+            Health::Crashed => format!("{name}’s lease runs out, so the lock can be taken again."),
+            _ => format!("{name}’s lease runs out, and {} tells nobody.", self.store),
+        }
+    }
+
+    fn store_changed(&self) -> String {
+        match self.frame.store.holder() {
+            Some(holder) => format!("{} names {} as the holder.", self.store, holder.replica),
+            None if self.frame.store.state() == LockState::Held => format!("In {}, the lock is taken.", self.store),
+            None if self.before.store.holder().is_none() => {
+                format!("The data in {} changes, and nobody holds the lock.", self.store)
+            }
+            None => format!("In {}, nobody holds the lock any more.", self.store),
+        }
+    }
+}
+
+/// The name `etcd` stays in lower case.
+pub(crate) fn capitalized(text: &str) -> String {
+    let mut letters = text.chars();
+    let first = letters.next().filter(|_| !text.starts_with("etcd "));
+    first.map_or_else(|| text.to_owned(), |first| first.to_uppercase().chain(letters).collect())
+}
+
+pub(crate) fn listed(names: &[String]) -> String {
+    match names {
+        [] => String::new(),
+        [one] => one.clone(),
+        [first, second, others @ ..] if others.len() > 3 => format!("{first}, {second} and {} others", others.len()),
+        [others @ .., last] => format!("{} and {last}", others.join(", ")),
+    }
+}

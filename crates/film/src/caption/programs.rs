@@ -1,0 +1,38 @@
+//! The captions of calls to a user's lock, and of the commands that they send.
+
+use locks::event::CommandName;
+
+use super::Context;
+use crate::Answer;
+
+impl Context<'_> {
+    pub(super) fn returns(&self, call: CommandName, answer: Answer) -> String {
+        let name = self.name;
+        let other = self.frame.replicas.iter().find(|other| other.has_grant && other.name != name && other.is_alive());
+        match (call, answer, other) {
+            (_, Answer::Error, _) => format!("{name}’s {call}() fails."),
+            (CommandName::Acquire, Answer::Yes, Some(other)) => {
+                format!("{name} is told that it has the lock, which {} has not released yet.", other.name)
+            }
+            (CommandName::Acquire, Answer::Yes, None) => format!("{name} is told that it has the lock."),
+            (CommandName::Acquire, Answer::No, _) => format!("{name} is told that it cannot have the lock."),
+            (CommandName::Renew, Answer::Yes, _) => format!("{name} is told that it still has the lock."),
+            (_, Answer::Yes, _) => format!("{name}’s {call}() returns without an error."),
+            (_, Answer::No, _) => format!("{name} is told that the lock is no longer its own."),
+        }
+    }
+
+    pub(super) fn traffic(&self) -> String {
+        let Context { name, store, frame, .. } = self;
+        let Some(message) = frame.messages.iter().find(|message| message.replica == *name) else {
+            return format!("{name} talks to {store}.");
+        };
+        let word = message.command.split_whitespace().next().unwrap_or("command");
+        match (&message.reply, self.rival(), &frame.store.deleted) {
+            (None, ..) => format!("{name}’s {word} gets stuck in the network."),
+            (Some(_), ..) if message.is_stuck => format!("{name}’s {word} has arrived, but the reply gets stuck."),
+            (_, Some(rival), Some(_)) => format!("{store} runs {name}’s {word}, and {rival}’s lock is gone."),
+            (Some(reply), ..) => format!("{store} answers {name}’s {word} with “{reply}”."),
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! The clock on the stage. It also counts the time that a run has skipped since the film's first tick.
+
+use locks::action::Action;
+use locks::event::{Event, Kind};
+
+use crate::excerpt::Excerpt;
+use crate::focus::slot_of;
+
+/// How long before its first tick a film opens.
+pub(crate) const OPENING_MS: i64 = 1000;
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Clock {
+    /// A moment of the log: the first tick or call, if there is one.
+    origin_us: u64,
+    /// What the clock reads at that moment.
+    pub origin_ms: i64,
+    /// Whether a script chose the time of the first tick. The clock then waits for that tick.
+    pub is_scripted: bool,
+    /// When time was skipped, and how many milliseconds.
+    skips: Vec<(u64, u64)>,
+}
+
+impl Clock {
+    /// A clock that waits for a tick at `tick_ms`.
+    pub fn before(tick_ms: i64) -> Clock {
+        Clock { origin_us: u64::MAX, origin_ms: tick_ms, is_scripted: true, skips: Vec::new() }
+    }
+
+    /// `wall_ms` is the time of day at `began_us`.
+    pub fn of(excerpt: &Excerpt, began_us: u64, wall_ms: i64) -> Clock {
+        let wall = Clock { origin_us: began_us, origin_ms: wall_ms, ..Clock::default() };
+        let setup = &excerpt.setup;
+        let is_on_timers = setup.application.is_some() || (setup.cron && setup.start_time.is_none());
+        let of_first_move = excerpt.events.iter().find_map(|event| {
+            let (origin_ms, is_scripted) = match (&event.kind, slot_of(&event.kind)) {
+                (Kind::StepBegan { action: Action::Call(_), .. }, _) => (0, false),
+                (_, Some(_)) if is_on_timers => (wall.ms(event.at_us), false),
+                (_, slot) => (slot?.fire_ms, true),
+            };
+            Some(Clock { origin_us: event.at_us, origin_ms, is_scripted, skips: Vec::new() })
+        });
+        let of_script = || {
+            excerpt.events.iter().find_map(|event| match event.kind {
+                Kind::TimeSet { time_ms } => Some(Clock::before(time_ms)),
+                _ => None,
+            })
+        };
+        let skips = skips(excerpt.lead_in.iter().chain(&excerpt.events).copied());
+        Clock { skips, ..of_first_move.or_else(of_script).unwrap_or(wall) }
+    }
+
+    pub fn ms(&self, at_us: u64) -> i64 {
+        let since_ms = self.passed_ms(at_us).saturating_sub(self.passed_ms(self.origin_us));
+        self.origin_ms.saturating_add(since_ms)
+    }
+
+    pub fn skips_at(&self, at_us: u64) -> bool {
+        self.skips.iter().any(|(skip_us, _)| *skip_us == at_us)
+    }
+
+    fn passed_ms(&self, at_us: u64) -> i64 {
+        let skipped = self.skips.iter().filter(|(skip_us, _)| *skip_us <= at_us);
+        skipped.fold((at_us / 1000).cast_signed(), |sum, (_, ms)| sum.saturating_add_unsigned(*ms))
+    }
+}
+
+/// The `elapse` steps that did not fail.
+fn skips<'a>(events: impl Iterator<Item = &'a Event>) -> Vec<(u64, u64)> {
+    let mut skips = Vec::new();
+    for event in events {
+        match &event.kind {
+            Kind::StepBegan { step, action: Action::Elapse { ms } } => skips.push((*step, (event.at_us, *ms))),
+            Kind::StepEnded { step, problem: Some(_) } => _ = skips.pop_if(|(skip, _)| skip == step),
+            _ => {}
+        }
+    }
+    skips.into_iter().map(|(_, skip)| skip).collect()
+}

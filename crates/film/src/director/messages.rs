@@ -1,0 +1,127 @@
+//! Makes frames from commands and payments, and from what the stores and the bank answer.
+
+use locks::event::{CommandName, EffectAnswer, Event, Kind, Reply, StoreCommand};
+use locks::guard::Guard;
+use locks::ids::{CommandId, Endpoint};
+use locks::strategy::own::protocol;
+
+use super::Director;
+use crate::replicas::bank_reply;
+use crate::{AMOUNT, Answer, Cast, Change, Message, Payment, Refusal, StoreKind, Verb, euros, pills};
+
+const RENEW: Verb = Verb::Upkeep(CommandName::Renew);
+
+impl Director {
+    pub(super) fn send(&mut self, name: &str, command: &StoreCommand) {
+        let Some(verb) = command.name.known().and_then(Verb::of) else { return };
+        let text = pills::command(command.name.known(), &command.text, &command.params, self.short_commands);
+        // A quorum lock repeats its release on the nodes that have not answered.
+        let is_repeat =
+            self.has_heard(name, |heard, reply| heard == verb && (reply.to == command.to || verb == Verb::Release));
+        let was_stuck = self.wires.is_stuck(name, command.to);
+        let key = (name.to_owned(), Some(command.command));
+        let travelling = self.wires.send(key, verb, Message::request(name, command.to, text), &self.now.faults);
+        let is_shown = match verb {
+            Verb::Upkeep(_) => travelling.is_none() && !was_stuck,
+            _ => !is_repeat,
+        };
+        if is_shown {
+            self.join_frame(Change::Sent(verb), name, travelling);
+        }
+    }
+
+    pub(super) fn answer(&mut self, name: &str, id: CommandId, reply: &Reply) {
+        if matches!(reply, Reply::Adapter { line, .. } if line == protocol::LOST) {
+            return self.begin_frame(Change::ReportsLoss, Some(name), None);
+        }
+        let Some((verb, command)) = self.wires.answer(&(name.to_owned(), Some(id))) else { return };
+        let (text, answer) = pills::reply(verb, reply).unzip();
+        // A quorum lock also releases and renews on nodes that are down.
+        let is_unheard = matches!(answer, None | Some(Answer::Error));
+        if matches!(verb, Verb::Release | RENEW) && is_unheard && !self.now.store.nodes.is_empty() {
+            return;
+        }
+        let message = Message { reply: text, ..command };
+        if verb == RENEW && answer == Some(Answer::Yes) && self.replica(name).is_running {
+            return self.renew(name, message);
+        }
+        if self.has_heard(name, |heard, reply| heard == verb && reply.to == message.to && reply.reply == message.reply)
+        {
+            return;
+        }
+        self.heard.entry(name.to_owned()).or_default().push((verb, message.clone()));
+        match answer {
+            None => self.join_frame(Change::TimedOut(verb), name, None),
+            // A claim's first look may only insert the row. The look that follows counts as its repeat.
+            Some(Answer::No) if verb == Verb::Look && self.film.scenery.store == StoreKind::Claim => {}
+            Some(answer) => self.join_frame(Change::Replied(verb, answer), name, Some(message)),
+        }
+    }
+
+    /// Renewals with nothing between them share a frame, which shows the latest.
+    fn renew(&mut self, name: &str, message: Message) {
+        let change = Change::Replied(RENEW, Answer::Yes);
+        let is_next_round = self.last().messages.iter().any(|shown| shown.to == message.to);
+        if self.last().shows(change, name) && is_next_round {
+            self.film.frames.pop();
+        }
+        self.join_frame(change, name, Some(message));
+    }
+
+    fn has_heard(&self, name: &str, is: impl Fn(Verb, &Message) -> bool) -> bool {
+        self.heard.get(name).is_some_and(|heard| heard.iter().any(|(verb, reply)| is(*verb, reply)))
+    }
+
+    pub(super) fn pay(&mut self, name: &str, fencing_token: Option<u64>) {
+        let tick = self.replica(name).tick.unwrap_or_default();
+        let scenery = &self.film.scenery;
+        let amount = euros(AMOUNT);
+        let command = match fencing_token {
+            _ if scenery.cast == Cast::Application => "pay".to_owned(),
+            Some(token) if scenery.is_fenced() => format!("pay {amount}\ntoken {token}"),
+            _ if scenery.guards.contains(&Guard::UniqueSlot) => {
+                format!("pay {amount}\nkey {}", self.now.tick_name(tick))
+            }
+            _ => format!("pay {amount}"),
+        };
+        let message = Message::request(name, Endpoint::Bank, command);
+        let travelling = self.wires.send((name.to_owned(), None), Verb::Pay, message, &self.now.faults);
+        self.begin_frame(Change::Sent(Verb::Pay), Some(name), travelling);
+    }
+
+    pub(super) fn settle(&mut self, event: &Event) {
+        let Kind::EffectSettled { attempt, lock, slot, epoch, answer, nth } = &event.kind else { return };
+        let nth = match answer {
+            EffectAnswer::Accepted => Ok(*nth),
+            EffectAnswer::Rejected(Guard::UniqueSlot) => Err(Refusal::Repeat),
+            EffectAnswer::Rejected(Guard::MaxSeen) => Err(Refusal::OlderToken),
+            EffectAnswer::Rejected(Guard::CurrentEpoch) => Err(Refusal::NotCurrent),
+            EffectAnswer::GuardUnreachable(_) => Err(Refusal::CannotCheck),
+            EffectAnswer::Unknown => return,
+        };
+        let highest = self.highest_tokens.entry(lock.clone()).or_default();
+        *highest = epoch.filter(|_| nth.is_ok()).max(*highest);
+        self.now.bank.highest_token = *highest;
+        let Some(tick) = self.tick_of(slot) else { return };
+        let name = &attempt.replica;
+        let time_ms = self.now.time_ms;
+        self.now.bank.payments.push(Payment {
+            seq: event.seq,
+            time_ms,
+            replica: name.clone(),
+            tick,
+            fencing_token: *epoch,
+            nth,
+        });
+        self.note_payment(name, answer);
+        let reply = bank_reply(answer);
+        if self.wires.holds_reply(&(name.clone(), None), reply, &self.now.faults).is_some() {
+            return self.begin_frame(Change::ReplyStuck(Verb::Pay), Some(name), None);
+        }
+        let message =
+            Message { reply: Some(reply.to_owned()), ..Message::request(name, Endpoint::Bank, String::new()) };
+        let message = self.replica(name).is_alive().then_some(message);
+        let answer = if matches!(nth, Ok(_) | Err(Refusal::Repeat)) { Answer::Yes } else { Answer::No };
+        self.begin_frame(Change::Replied(Verb::Pay, answer), Some(name), message);
+    }
+}

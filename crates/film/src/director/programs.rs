@@ -1,0 +1,187 @@
+//! Makes frames and journals from what a user's program does: an application's jobs, and the calls to an own lock.
+
+use locks::action::{Call, Direction, Request};
+use locks::application::Note;
+use locks::event::{CommandName, Event, Kind, Reply, Source};
+use locks::ids::{AttemptId, Endpoint};
+use locks::machine::TaskState;
+use locks::strategy::own::protocol;
+
+use super::Director;
+use crate::pills::{self, span};
+use crate::replicas::bank_reply;
+use crate::wires::blocks;
+use crate::{Answer, Cast, Change, Entry, EntryKind, Message, Verb};
+
+/// How many entries each of the three lists on an application's card has room for.
+const APPLICATION_ROOM: usize = 3;
+const CALLS_ROOM: usize = 9;
+
+/// Identifies a request by its replica, store, connection and number.
+pub(super) type RequestId = (String, Endpoint, u64, u64);
+
+impl Director {
+    pub(super) fn follow_program(&mut self, event: &Event) {
+        let name = event.replica().unwrap_or_default();
+        match (&event.kind, &event.source) {
+            (Kind::AdapterTraffic { connection, nth, direction, text, is_held }, Source::Link { endpoint, .. }) => {
+                let id = (name.to_owned(), *endpoint, *connection, *nth);
+                let is_stuck = *is_held && blocks(&self.now.faults, name, *endpoint, *direction);
+                match direction {
+                    Direction::Request => self.request(id, pills::traffic(text), is_stuck),
+                    Direction::Reply => self.reply(&id, pills::traffic_reply(text), is_stuck),
+                }
+            }
+            (Kind::Application { note: Note::Output { text } }, Source::Replica { .. }) => {
+                let entry = self.entry(EntryKind::Line, pills::clipped(text, pills::ENTRY_CHARS));
+                self.replica(name).journal.output.push(entry, APPLICATION_ROOM);
+            }
+            (Kind::Answered { reply: Reply::Adapter { line, .. }, .. } | Kind::AdapterOutput { text: line }, _)
+                if line == protocol::LOST =>
+            {
+                self.note_traffic(name, EntryKind::Line, "reports the lock as lost".into());
+                self.begin_frame(Change::ReportsLoss, Some(name), None);
+            }
+            (Kind::Answered { name: command, reply, .. }, _) => {
+                command.known().into_iter().for_each(|command| self.end_call(name, command, reply));
+            }
+            (Kind::SlotFired { .. }, _) if self.film.first(|frame| frame.ticks == self.now.ticks).is_none() => {
+                self.begin_frame(Change::Due, None, None);
+            }
+            (kind, _) => kind.attempt().into_iter().for_each(|attempt| self.follow_job(attempt, kind)),
+        }
+    }
+
+    /// A replica of an application can run several jobs at once.
+    fn follow_job(&mut self, id: &AttemptId, kind: &Kind) {
+        let name = &id.replica;
+        let Some(tick) = self.tick_of_attempt(id) else { return };
+        let mut of_process =
+            self.attempts.iter().filter(|(of, _)| of.replica == *name && of.incarnation == id.incarnation);
+        let is_inside = of_process.any(|(_, attempt)| attempt.is_inside());
+        let is_retry = self.is_retry(id);
+        let replica = self.replica(name);
+        replica.tick = Some(tick);
+        replica.is_running = is_inside && replica.is_alive();
+        match kind {
+            Kind::Entered { .. } => {
+                replica.is_retry = is_retry;
+                replica.path = vec![TaskState::Running];
+                self.note_job(name, format!("began tick {}", self.now.tick_name(tick)), is_retry.then_some("retry"));
+                self.begin_frame(Change::Starts, Some(name), None);
+            }
+            Kind::EffectSent { .. } => self.pay(name, None),
+            Kind::Finished { outcome, .. } if replica.is_alive() => {
+                replica.path.extend(outcome.state());
+                match self.has_just_heard(name) {
+                    true => self.complete(),
+                    false => self.begin_frame(Change::Ends, Some(name), None),
+                }
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn note_payment(&mut self, name: &str, answer: &locks::event::EffectAnswer) {
+        if self.film.scenery.cast == Cast::Application {
+            self.note_job(name, "paid".into(), Some(bank_reply(answer)));
+        }
+    }
+
+    pub(super) fn note_interruption(&mut self, name: &str, kind: EntryKind, text: &str) {
+        let entry = self.entry(kind, text.to_owned());
+        match self.film.scenery.cast {
+            Cast::Jobs => {}
+            Cast::Application => self.replica(name).journal.job.push(entry, APPLICATION_ROOM),
+            Cast::Calls => self.replica(name).journal.traffic.push(entry, CALLS_ROOM),
+        }
+    }
+
+    /// Says for how long a message was stuck, now that the link has let go of it.
+    pub(super) fn note_arrival(&mut self, name: &str) {
+        let now_ms = self.now.time_ms;
+        if let Some(entry) = self.replica(name).journal.traffic.latest(|entry| entry.kind == EntryKind::Stuck) {
+            entry.text = format!("stuck for {}", span(now_ms.abs_diff(entry.time_ms)));
+        }
+    }
+
+    pub(super) fn call(&mut self, Call { replica, request, .. }: &Call) {
+        let arguments = match *request {
+            Request::Acquire { lease_ms, wait_ms: 0, .. } | Request::Renew { lease_ms } => {
+                format!("lease {}", span(lease_ms))
+            }
+            Request::Acquire { lease_ms, wait_ms, .. } => format!("{}, wait {}", span(lease_ms), span(wait_ms)),
+            Request::Release | Request::Cancel => String::new(),
+        };
+        // A cancel has no answer of its own: it ends the call above it.
+        let kind = if *request == Request::Cancel { EntryKind::Line } else { EntryKind::Call };
+        self.note_traffic(replica, kind, format!("{}({arguments})", request.name()));
+        self.begin_frame(Change::Calls(request.name()), Some(replica), None);
+    }
+
+    fn end_call(&mut self, name: &str, command: CommandName, reply: &Reply) {
+        let Some(verb) = Verb::of(command) else { return };
+        let (text, answer) = pills::reply(verb, reply).unwrap_or(("no answer".into(), Answer::Error));
+        let replica = self.replica(name);
+        replica.has_grant =
+            verb != Verb::Release && (answer == Answer::Yes || (answer == Answer::Error && replica.has_grant));
+        if let Some(call) = replica.journal.traffic.latest(|entry| entry.kind == EntryKind::Call) {
+            call.result = Some(text);
+        }
+        self.begin_frame(Change::Returns(command, answer), Some(name), None);
+    }
+
+    /// A command that a call repeats while it waits is counted, and not listed again.
+    fn request(&mut self, id: RequestId, text: String, is_stuck: bool) {
+        let name = &id.0;
+        let may_fold = self.film.scenery.cast == Cast::Calls && !is_stuck;
+        let entries = self.replica(name).journal.traffic.entries.iter_mut().rev();
+        let mut of_call = entries.take_while(|entry| may_fold && entry.kind == EntryKind::Line);
+        if let Some(same) = of_call.find(|entry| entry.text == text) {
+            same.times += 1;
+            let seq = same.seq;
+            self.requests.insert(id, seq);
+            return;
+        }
+        if is_stuck {
+            self.note_traffic(name, EntryKind::Stuck, "stuck in the network".into());
+        }
+        self.note_traffic(name, EntryKind::Line, text.clone());
+        if is_stuck {
+            self.wires.stick(Message::request(name, id.1, pills::two_lines(&text)));
+            self.join_frame(Change::TrafficStuck, name, None);
+        }
+        self.requests.insert(id, self.now.seq);
+    }
+
+    /// An application talks to its store all the time, so only the replies to a lock's calls get frames.
+    fn reply(&mut self, id: &RequestId, text: String, is_stuck: bool) {
+        let name = &id.0;
+        let Some(seq) = self.requests.remove(id) else { return };
+        let Some(entry) = self.replica(name).journal.traffic.latest(|entry| entry.seq == seq) else { return };
+        let is_news = entry.result.replace(text.clone()).is_none_or(|before| before != text);
+        let message = Message { reply: Some(text), ..Message::request(name, id.1, pills::two_lines(&entry.text)) };
+        if is_stuck {
+            self.note_traffic(name, EntryKind::Stuck, "the reply is stuck".into());
+            self.wires.stick(message);
+            self.join_frame(Change::TrafficStuck, name, None);
+        } else if is_news && self.film.scenery.cast == Cast::Calls {
+            self.begin_frame(Change::Traffic, Some(name), Some(message));
+        }
+    }
+
+    fn note_job(&mut self, name: &str, text: String, result: Option<&str>) {
+        let entry = Entry { result: result.map(str::to_owned), ..self.entry(EntryKind::Line, text) };
+        self.replica(name).journal.job.push(entry, APPLICATION_ROOM);
+    }
+
+    fn note_traffic(&mut self, name: &str, kind: EntryKind, text: String) {
+        let room = if self.film.scenery.cast == Cast::Calls { CALLS_ROOM } else { APPLICATION_ROOM };
+        let entry = self.entry(kind, text);
+        self.replica(name).journal.traffic.push(entry, room);
+    }
+
+    fn entry(&self, kind: EntryKind, text: String) -> Entry {
+        Entry { seq: self.now.seq, time_ms: self.now.time_ms, kind, text, result: None, times: 1 }
+    }
+}

@@ -1,0 +1,141 @@
+//! Says how a tick came to its outcome. The outcome and the payments are the judge's, and the frames add the causes.
+
+use locks::machine::TaskState;
+use locks::outcome::{Payment, TickOutcome, TickResult};
+
+use crate::caption::listed;
+use crate::pills::span;
+use crate::{Cast, Change, ClaimState, Film, Frame, Refusal, Replica, Verb};
+
+struct Ending<'a> {
+    film: &'a Film,
+    last: &'a Frame,
+    /// `None` if the film does not show the tick.
+    tick: Option<usize>,
+}
+
+impl Film {
+    /// The text of the outcome line.
+    pub fn outcome_sentence(&self, result: &TickResult) -> String {
+        let Some(last) = self.frames.last() else { return String::new() };
+        let tick = last.ticks.iter().position(|ms| *ms == result.slot.fire_ms);
+        let ending = Ending { film: self, last, tick: tick.filter(|_| result.slot.schedule == self.scenery.schedule) };
+        match (result.payments.as_slice(), result.outcome) {
+            ([], None) if result.is_over => "The run ended before this tick was decided.".into(),
+            ([], None) => "Nobody has paid this tick yet.".into(),
+            ([], Some(_)) => ending.never(),
+            ([only], Some(TickOutcome::Late)) => ending.late(only),
+            ([only], _) => ending.once(only),
+            ([first, second], _) => ending.twice(first, second),
+            (all, _) => {
+                let payers = distinct(all.iter().map(|payment| &payment.attempt.replica));
+                format!("The bank accepted {} payments for this tick, from {}.", all.len(), listed(&payers))
+            }
+        }
+    }
+}
+
+impl Ending<'_> {
+    /// The index of the frame in which the bank accepts a payment.
+    fn frame_of(&self, payment: &Payment) -> Option<usize> {
+        self.film.first(|frame| frame.bank.payments.iter().any(|shown| shown.seq == payment.event))
+    }
+
+    fn paid(&self, payment: &Payment) -> String {
+        let name = &payment.attempt.replica;
+        match self.frame_of(payment).and_then(|index| self.film.frames[index].replica(name)) {
+            Some(payer) if payer.is_retry => format!("{name} retried the tick and paid"),
+            _ => format!("{name} paid"),
+        }
+    }
+
+    fn is_of_tick(&self, replica: &Replica) -> bool {
+        self.tick.is_some() && replica.tick == self.tick
+    }
+
+    /// The first thing in these frames that kept a replica from paying.
+    fn setback(&self, frames: &[Frame]) -> Option<String> {
+        frames.iter().find_map(|frame| {
+            let replica = frame.replica(frame.who.first()?).filter(|replica| self.is_of_tick(replica))?;
+            let was_its_turn =
+                !replica.state().is_final() && (replica.has_grant || replica.path.contains(&TaskState::Running));
+            let what = match frame.change {
+                Change::Crashed if was_its_turn => "crashed",
+                Change::Paused if was_its_turn => "was paused",
+                Change::GivesUp => "gave up",
+                Change::TimedOut(Verb::Acquire) if !replica.has_grant => "never heard whether it had the lock",
+                _ => return None,
+            };
+            Some(format!("{} {what}", replica.name))
+        })
+    }
+
+    /// What the bank did with the last payment that it did not accept.
+    fn turned_down(&self) -> Option<String> {
+        let mut own = self.last.bank.payments.iter().rev().filter(|payment| Some(payment.tick) == self.tick);
+        let (name, refusal) = own.find_map(|payment| Some((&payment.replica, payment.nth.err()?)))?;
+        Some(match refusal {
+            Refusal::Repeat => format!("The bank knew the idempotency key, and ignored {name}’s repeat."),
+            Refusal::OlderToken | Refusal::NotCurrent => format!("The bank refused {name}’s fencing token."),
+            Refusal::CannotCheck => format!("The bank could not check {name}’s fencing token, and refused it."),
+        })
+    }
+
+    fn skippers(&self) -> Vec<String> {
+        let has_skipped = |replica: &&Replica| self.is_of_tick(replica) && replica.state() == TaskState::Skipped;
+        distinct(self.last.replicas.iter().filter(has_skipped).map(|replica| &replica.name))
+    }
+
+    fn once(&self, payment: &Payment) -> String {
+        let name = &payment.attempt.replica;
+        let mut others = self.skippers();
+        others.retain(|other| other != name);
+        match self.turned_down() {
+            Some(refusal) => format!("{name} paid. {refusal}"),
+            None if others.is_empty() => format!("{name} paid on time, and nobody paid again."),
+            None => format!("{name} paid, and {} skipped the tick.", listed(&others)),
+        }
+    }
+
+    fn late(&self, payment: &Payment) -> String {
+        let cause = self.setback(&self.film.frames[..self.frame_of(payment).unwrap_or(0)]).map(|cause| cause + ".");
+        let paid = match payment.delay_ms {
+            ..1000 => format!("{}.", self.paid(payment)),
+            ms => format!("{}, {} late.", self.paid(payment), span(ms)),
+        };
+        [cause, Some(paid), self.turned_down()].into_iter().flatten().collect::<Vec<_>>().join(" ")
+    }
+
+    fn twice(&self, first: &Payment, second: &Payment) -> String {
+        let span = self.frame_of(first).zip(self.frame_of(second));
+        let between = span.and_then(|(from, to)| self.film.frames.get(from..to)).unwrap_or_default();
+        let shows = |change, of: &Payment| between.iter().any(|frame| frame.shows(change, &of.attempt.replica));
+        let crash = if shows(Change::Crashed, first) { ", and crashed" } else { "" };
+        let repeat = match shows(Change::Resumed, second) {
+            true => format!("{} woke up and paid, too", second.attempt.replica),
+            false => format!("{} again", self.paid(second)),
+        };
+        format!("{}{crash}. Then {repeat}.", self.paid(first))
+    }
+
+    fn never(&self) -> String {
+        let claim = self.last.store.claims.iter().find(|claim| Some(claim.tick) == self.tick);
+        let has_run = |frame: &Frame| frame.replicas.iter().any(|one| self.is_of_tick(one) && one.is_running);
+        let skippers = self.skippers();
+        match (self.turned_down(), self.setback(&self.film.frames)) {
+            _ if claim.is_some_and(|claim| claim.state() == ClaimState::Doubtful) => {
+                "The row said “sending”, so nobody dared to run the tick again. But no payment had arrived.".into()
+            }
+            (Some(refusal), _) => format!("{refusal} Nobody else paid."),
+            (_, Some(cause)) => format!("{cause}, and nobody paid the tick afterwards."),
+            _ if self.tick.is_none() => "No payment for this tick reached the bank.".into(),
+            _ if self.film.first(has_run).is_some() => "The job ran, but the bank has no payment from it.".into(),
+            _ if skippers.is_empty() || self.film.scenery.cast != Cast::Jobs => "No replica ran this tick.".into(),
+            _ => format!("{} skipped the tick, and nobody ran it.", listed(&skippers)),
+        }
+    }
+}
+
+fn distinct<'a>(names: impl Iterator<Item = &'a String>) -> Vec<String> {
+    names.cloned().collect::<std::collections::BTreeSet<_>>().into_iter().collect()
+}

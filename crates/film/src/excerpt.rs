@@ -1,0 +1,171 @@
+//! Picks the events that a film needs. This only scans the log, so the cost of a film hardly grows with its run.
+
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::mem::discriminant;
+use std::ops::Range;
+
+use locks::action::Action;
+use locks::event::{EffectAnswer, Event, Kind, Param, ProcessName, ProcessState};
+use locks::ids::{AttemptId, Slot};
+use locks::setup::Setup;
+
+use crate::Focus;
+use crate::focus::{era, first_events, job_of, slot_of};
+
+pub(crate) struct Excerpt<'a> {
+    /// The set-up under which the film's last tick fired.
+    pub setup: Setup,
+    /// Earlier events that have left something on the stage. They make the opening frame.
+    pub lead_in: Vec<&'a Event>,
+    pub events: Vec<&'a Event>,
+    /// Whether the film opens after an earlier tick.
+    pub is_sequel: bool,
+}
+
+/// Tells the events of a film from those of other jobs and ticks.
+struct Subject<'a> {
+    focus: &'a Focus,
+    attempts: BTreeSet<&'a AttemptId>,
+    /// How the Redis key of the job's lock ends.
+    key: String,
+    /// The last event that shows the run going on. The processes that exit after it do so because the run ends.
+    alive_seq: u64,
+}
+
+impl<'a> Excerpt<'a> {
+    pub fn of(log: &[&'a Event], focus: &'a Focus) -> Option<Excerpt<'a>> {
+        let first = match focus {
+            Focus::Job(_) => None,
+            Focus::Tick(slot) => log.iter().position(|event| slot_of(&event.kind) == Some(slot)),
+        };
+        let era = era(log, first.unwrap_or(log.len()));
+        let mut ticks = first_events(log, era.clone());
+        ticks.retain(|(_, slot)| slot.schedule == focus.job());
+        let setup = setup_after(&log[..first.or(ticks.last().map(|(index, _)| *index)).unwrap_or(log.len())])?;
+        let mut subject = Subject::new(log, era.clone(), focus, &setup);
+        let window = first.map_or(era.clone(), |first| subject.window(log, era.clone(), first, &ticks));
+        let earlier = &log[era.start..window.start];
+        subject.attempts.extend(unfinished(earlier, focus.job()));
+        let lasting = log[..era.start].iter().copied().filter(|event| outlasts_a_reset(&event.kind));
+        Some(Excerpt {
+            lead_in: lasting.chain(subject.traces(earlier)).collect(),
+            events: log[window].iter().copied().filter(|event| subject.has(event)).collect(),
+            is_sequel: !earlier.is_empty(),
+            setup,
+        })
+    }
+}
+
+impl<'a> Subject<'a> {
+    fn new(log: &[&'a Event], era: Range<usize>, focus: &'a Focus, setup: &Setup) -> Subject<'a> {
+        let own = log[era].iter().filter(|event| slot_of(&event.kind).is_some_and(|slot| covers(focus, slot)));
+        let goes_on = |event: &&&Event| {
+            matches!(
+                event.kind,
+                Kind::StepEnded { .. } | Kind::SlotFired { .. } | Kind::Process { state: ProcessState::Started, .. }
+            )
+        };
+        let own_key = setup.profile(&setup.strategy).and_then(|profile| profile.key_of(focus.job()));
+        Subject {
+            focus,
+            attempts: own.filter_map(|event| event.kind.attempt()).collect(),
+            key: own_key.unwrap_or_else(|| format!("{}{}", Param::KEY, focus.job())),
+            alive_seq: log.iter().rfind(goes_on).map_or(0, |event| event.seq),
+        }
+    }
+
+    /// The events of the tick that begins at the index `first`. A job's first tick also has what came before it.
+    fn window(&self, log: &[&Event], era: Range<usize>, first: usize, ticks: &[(usize, &Slot)]) -> Range<usize> {
+        let start = if ticks.iter().any(|(index, _)| *index < first) { first } else { era.start };
+        let next = ticks.iter().map(|(index, _)| *index).find(|index| *index > first).unwrap_or(era.end);
+        let is_own = |event: &&Event| attempt_of(&event.kind).is_some_and(|attempt| self.attempts.contains(attempt));
+        start..log[next..era.end].iter().rposition(is_own).map_or(next, |offset| next + offset + 1)
+    }
+
+    fn has(&self, event: &Event) -> bool {
+        match (&event.kind, attempt_of(&event.kind), self.focus) {
+            (Kind::Strategy { .. } | Kind::LinkPassed { attempt: None, .. }, ..) => false,
+            // The payments of other ticks raise the highest fencing token that the bank has seen.
+            (Kind::EffectSettled { slot, .. }, ..) => slot.schedule == self.focus.job(),
+            (_, Some(attempt), _) => self.attempts.contains(attempt),
+            (Kind::SlotFired { slot, .. }, ..) => covers(self.focus, slot),
+            (Kind::Key { key, .. }, ..) => key.ends_with(&self.key),
+            (Kind::Process { state: ProcessState::Gone, .. }, ..) => event.seq < self.alive_seq,
+            (kind, _, Focus::Job(name)) => job_of(kind).is_none_or(|job| job.schedule == name),
+            (kind, _, Focus::Tick(slot)) => job_of(kind)
+                .is_none_or(|job| job.schedule == slot.schedule && job.fire_ms.is_none_or(|ms| ms == slot.fire_ms)),
+        }
+    }
+
+    /// Those of the `earlier` events that still show: faults, unfinished attempts, and the latest of each reading.
+    fn traces(&self, earlier: &[&'a Event]) -> Vec<&'a Event> {
+        let mut seen = HashSet::new();
+        let shows = |event: &&'a Event| match &event.kind {
+            kind if attempt_of(kind).is_some_and(|attempt| self.attempts.contains(attempt)) => true,
+            Kind::StoreSays { .. } | Kind::Key { .. } | Kind::EffectSettled { answer: EffectAnswer::Accepted, .. } => {
+                self.has(event) && seen.insert((&event.source, discriminant(&event.kind)))
+            }
+            Kind::AdapterTraffic { .. }
+            | Kind::Application { .. }
+            | Kind::StepBegan { action: Action::Elapse { .. }, .. } => true,
+            kind => outlasts_a_reset(kind),
+        };
+        let mut traces: Vec<&Event> = earlier.iter().rev().copied().filter(shows).collect();
+        traces.reverse();
+        traces
+    }
+}
+
+pub(crate) fn covers(focus: &Focus, slot: &Slot) -> bool {
+    match focus {
+        Focus::Job(name) => slot.schedule == *name,
+        Focus::Tick(tick) => slot == tick,
+    }
+}
+
+/// The attempt that an event of any source is about.
+pub(crate) fn attempt_of(kind: &Kind) -> Option<&AttemptId> {
+    match kind {
+        Kind::Audited { attempt, .. }
+        | Kind::RetryPlanned { attempt, .. }
+        | Kind::RetryDropped { attempt, .. }
+        | Kind::MarkedDone { attempt, .. } => Some(attempt),
+        Kind::LinkPassed { attempt, .. } => attempt.as_ref(),
+        kind => kind.attempt(),
+    }
+}
+
+fn outlasts_a_reset(kind: &Kind) -> bool {
+    matches!(kind, Kind::Process { .. } | Kind::FaultBegan { .. } | Kind::FaultEnded { .. })
+}
+
+/// The attempts at a job that have not finished, and whose replica has not been started again.
+fn unfinished<'a>(events: &[&'a Event], job: &str) -> Vec<&'a AttemptId> {
+    let mut open = BTreeSet::new();
+    let mut incarnations = BTreeMap::new();
+    for event in events {
+        match &event.kind {
+            Kind::SlotDue { attempt, slot, .. } if slot.schedule == job => _ = open.insert(attempt),
+            Kind::Finished { attempt, .. } => _ = open.remove(attempt),
+            Kind::Process { process: ProcessName::Replica(name), incarnation, .. } => {
+                incarnations.insert(name, *incarnation);
+            }
+            _ => {}
+        }
+    }
+    open.into_iter().filter(|id| incarnations.get(&id.replica).is_none_or(|latest| *latest <= id.incarnation)).collect()
+}
+
+fn setup_after(events: &[&Event]) -> Option<Setup> {
+    let Kind::Began { setup: first, .. } = &events.first()?.kind else { return None };
+    let mut current = Setup::clone(first);
+    for event in events {
+        match &event.kind {
+            // Replicas come and go with their processes.
+            Kind::Set { setup, .. } => current = Setup { replicas: current.replicas, ..Setup::clone(setup) },
+            Kind::CatalogChanged { catalog } => current.schedules.clone_from(catalog),
+            _ => {}
+        }
+    }
+    Some(current)
+}

@@ -1,0 +1,125 @@
+//! Which part of a run a film shows, and where in the log its ticks begin.
+
+use std::collections::HashSet;
+use std::ops::Range;
+
+use locks::action::Action;
+use locks::event::{Event, Kind};
+use locks::ids::Slot;
+use locks::judge::Job;
+use locks::outcome::TickResult;
+use serde::{Deserialize, Serialize};
+
+/// A script with more ticks than this opens at one of them.
+const TICKS_OF_A_STORY: usize = 4;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Focus {
+    /// Every tick of this job since the last reset.
+    Job(String),
+    /// One tick, until its last attempt ends or the job's next tick fires, whichever is later.
+    Tick(Slot),
+}
+
+impl Focus {
+    /// Where a stored run opens: at its first worst tick, or at that tick's job if the run is a short script.
+    pub fn opening(log: &[Event], results: &[TickResult]) -> Focus {
+        let log: Vec<&Event> = log.iter().collect();
+        let era = era(&log, log.len());
+        let ticks = first_events(&log, era.clone());
+        let slots: HashSet<&Slot> = ticks.iter().map(|(_, slot)| *slot).collect();
+        let current = results.iter().rev().filter(|result| slots.contains(&result.slot));
+        let Some(worst) = current.max_by_key(|result| (result.outcome, result.notes.len())) else {
+            return Focus::first_job(&log);
+        };
+        let breaks_the_story = |event: &&Event| match &event.kind {
+            Kind::SlotDue { by_timer, .. } => *by_timer && ticks.len() > 1,
+            Kind::Set { change, .. } => change.strategy.is_some(),
+            _ => false,
+        };
+        match ticks.len() > TICKS_OF_A_STORY || log[era].iter().any(breaks_the_story) {
+            true => Focus::Tick(worst.slot.clone()),
+            false => Focus::Job(worst.slot.schedule.clone()),
+        }
+    }
+
+    /// The focus that shows the event `seq`. Stays as close to `current` as it can.
+    pub fn at(log: &[Event], seq: u64, current: &Focus) -> Focus {
+        let log: Vec<&Event> = log.iter().collect();
+        let Some(index) = log.iter().position(|event| event.seq == seq) else { return current.clone() };
+        let kind = &log[index].kind;
+        let of_attempt = kind.attempt().and_then(|attempt| {
+            let own = log[..=index].iter().rev().filter(|event| event.kind.attempt() == Some(attempt));
+            own.filter_map(|event| slot_of(&event.kind)).next()
+        });
+        let own = slot_of(kind).or(of_attempt);
+        let job = own.map(|slot| slot.schedule.as_str()).or(job_of(kind).map(|job| job.schedule));
+        let job = job.unwrap_or(current.job());
+        let era = era(&log, index);
+        if matches!(current, Focus::Job(_)) && era.end == log.len() {
+            return Focus::Job(job.to_owned());
+        }
+        let mut ticks = first_events(&log, era);
+        ticks.retain(|(_, slot)| slot.schedule == job);
+        let latest = ticks.iter().rfind(|(first, _)| *first <= index).or(ticks.first()).map(|(_, slot)| *slot);
+        own.or(latest).map_or_else(|| Focus::Job(job.to_owned()), |slot| Focus::Tick(slot.clone()))
+    }
+
+    pub fn job(&self) -> &str {
+        match self {
+            Focus::Job(name) => name,
+            Focus::Tick(slot) => &slot.schedule,
+        }
+    }
+
+    /// The job that has the first tick, or else the first one in the catalog.
+    pub(crate) fn first_job(log: &[&Event]) -> Focus {
+        let fired = log.iter().find_map(|event| slot_of(&event.kind)).map(|slot| slot.schedule.clone());
+        let listed = || match &log.first()?.kind {
+            Kind::Began { setup, .. } => setup.catalog().into_iter().next().map(|job| job.name),
+            _ => None,
+        };
+        Focus::Job(fired.or_else(listed).unwrap_or_default())
+    }
+}
+
+/// The indices of the events between the two resets around `index`. What a reset itself does is left out.
+pub(crate) fn era(log: &[&Event], index: usize) -> Range<usize> {
+    let is_reset = |event: &&Event| matches!(event.kind, Kind::StepBegan { action: Action::Reset, .. });
+    let end = log[index..].iter().position(is_reset).map_or(log.len(), |offset| index + offset);
+    let start = log[..index].iter().rposition(is_reset).map_or(0, |reset| {
+        let ended = log[reset..end].iter().position(|event| matches!(event.kind, Kind::StepEnded { .. }));
+        ended.map_or(end, |offset| reset + offset)
+    });
+    start..end
+}
+
+/// Each tick within `range`, with the index of its first event.
+pub(crate) fn first_events<'a>(log: &[&'a Event], range: Range<usize>) -> Vec<(usize, &'a Slot)> {
+    let mut seen = HashSet::new();
+    range.filter_map(|index| Some((index, slot_of(&log[index].kind)?))).filter(|(_, slot)| seen.insert(*slot)).collect()
+}
+
+/// The tick that an event names. A later segment of a log may have only the end of an attempt.
+pub(crate) fn slot_of(kind: &Kind) -> Option<&Slot> {
+    match kind {
+        Kind::SlotFired { slot, .. }
+        | Kind::SlotDue { slot, .. }
+        | Kind::SlotTaken { slot, .. }
+        | Kind::EffectSent { slot, .. }
+        | Kind::EffectSettled { slot, .. }
+        | Kind::Finished { slot, .. } => Some(slot),
+        _ => None,
+    }
+}
+
+/// The job whose lock a command or a reading is about.
+pub(crate) fn job_of(kind: &Kind) -> Option<Job<'_>> {
+    match kind {
+        Kind::Sent { lock, .. } | Kind::Answered { lock, .. } | Kind::StoreSays { lock, .. } => {
+            Some(Job::of_lock(lock))
+        }
+        Kind::Row { key, .. } if crate::store::claim_state(kind).is_some() => Some(Job::of_lock(key)),
+        _ => None,
+    }
+}

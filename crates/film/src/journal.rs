@@ -1,0 +1,67 @@
+//! What a card shows in place of a listing, if the replica runs a user's application or only calls a user's lock.
+
+use serde::{Deserialize, Serialize};
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Journal {
+    /// The commands to the store. Under a lock test, also the calls that sent them.
+    pub traffic: Tail,
+    pub output: Tail,
+    pub job: Tail,
+}
+
+/// The latest entries of a list.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tail {
+    pub entries: Vec<Entry>,
+    /// How many entries came before these.
+    pub earlier: usize,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Entry {
+    /// The event that made the entry.
+    pub seq: u64,
+    pub time_ms: i64,
+    pub kind: EntryKind,
+    pub text: String,
+    pub result: Option<String>,
+    /// How often a call has sent this command.
+    pub times: u32,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum EntryKind {
+    Call,
+    Line,
+    Stuck,
+    Pause,
+    Crash,
+}
+
+impl Journal {
+    pub(crate) fn is_empty(&self) -> bool {
+        *self == Journal::default()
+    }
+}
+
+impl Tail {
+    pub fn total(&self) -> usize {
+        self.earlier + self.entries.len()
+    }
+
+    /// Adds an entry, and keeps at most `room` of them.
+    pub(crate) fn push(&mut self, entry: Entry, room: usize) {
+        self.entries.push(entry);
+        if self.entries.len() > room {
+            // The latest call stays, because the commands below it are its own.
+            let latest_call = self.entries.iter().rposition(|entry| entry.kind == EntryKind::Call);
+            self.entries.remove(usize::from(latest_call == Some(0)));
+            self.earlier += 1;
+        }
+    }
+
+    pub(crate) fn latest(&mut self, is: impl Fn(&Entry) -> bool) -> Option<&mut Entry> {
+        self.entries.iter_mut().rfind(|entry| is(entry))
+    }
+}

@@ -1,0 +1,45 @@
+//! Chooses the two replicas that have a card. The others are shown compactly.
+
+use crate::{Cast, Frame, Health, Replica, Scenery};
+
+const SEATS: usize = 2;
+
+impl Frame {
+    /// The replicas that belong to the run. An application's replica that has exited is expected back.
+    pub fn present(&self, scenery: &Scenery) -> Vec<&Replica> {
+        let stays = |replica: &&Replica| replica.health != Health::Exited || scenery.cast == Cast::Application;
+        self.replicas.iter().filter(stays).collect()
+    }
+
+    /// The names on the cards, from left to right: the replicas that were pinned last, then the one that a fault has
+    /// struck, then the holder. A replica that was `seated` before keeps its side.
+    pub fn seats(&self, scenery: &Scenery, pinned: &[String], seated: &[String]) -> Vec<String> {
+        let mut chosen = self.present(scenery);
+        if chosen.len() <= SEATS {
+            return chosen.into_iter().map(|replica| replica.name.clone()).collect();
+        }
+        let victims = self.faults.iter().filter_map(|fault| self.replica(fault.replica()?));
+        let struck = victims.max_by_key(|replica| replica.has_grant).map(|replica| &replica.name);
+        chosen.sort_by_key(|replica| {
+            let name = &replica.name;
+            // On timers, everybody moves at once, and the cards would change with every frame.
+            let moves = !scenery.is_on_timers && self.who == [name.as_str()];
+            let claims = [
+                moves && scenery.cast == Cast::Calls,
+                struck == Some(name),
+                self.store.is_held_by(name),
+                replica.is_running,
+                moves,
+                self.bank.payments.iter().any(|payment| payment.replica == *name),
+                seated.contains(name),
+            ];
+            std::cmp::Reverse((pinned.iter().position(|pin| pin == name), claims))
+        });
+        let mut names: Vec<String> = chosen[..SEATS].iter().map(|replica| replica.name.clone()).collect();
+        names.sort();
+        if seated.first() == names.get(1) || seated.get(1) == names.first() {
+            names.reverse();
+        }
+        names
+    }
+}

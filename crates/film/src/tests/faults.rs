@@ -1,0 +1,78 @@
+//! Faults and skipped time.
+
+use super::*;
+
+fn cut(replica: &str, endpoint: &str) -> serde_json::Value {
+    json!({ "fault_kind": "cut", "replica": replica, "endpoint": endpoint })
+}
+
+#[test]
+fn every_fault_has_a_frame_even_before_the_first_tick() {
+    for (kind, words) in [
+        ("pause", "Postgres freezes"),
+        ("kill", "Postgres crashes"),
+        ("restart", "Postgres restarts"),
+        ("cut", "cuts A off from the bank"),
+        ("delay", "between A and the bank now take 200 ms longer"),
+        ("hold", "Replies from the bank to A"),
+        ("lose_reply", "next reply from the bank to A"),
+        ("clock", "A’s clock is now 2 s behind"),
+        ("node_clock", "its keys expire later"),
+        ("failover", "Redis fails over to its standby."),
+        ("terminate", "ends A’s sessions"),
+    ] {
+        let fault = json!({
+            "fault_kind": kind, "process": { "store": "postgres" }, "replica": "A", "endpoint": "bank", "ms": 200,
+            "jitter_ms": 0, "direction": "reply", "shift_ms": -2000, "node": "redis-1"
+        });
+        let mut log = under("pg-lease");
+        assert_says(log.fault(1, &fault), words);
+        assert_eq!(last(log.holds(10, "A.1.1", 1)).faults.len(), 1, "{kind}");
+        assert_eq!(last(log.heal(20, &fault)).faults, [], "{kind}");
+    }
+}
+
+#[test]
+fn a_standby_that_is_cut_off_may_miss_writes() {
+    let mut log = under("pg-lease");
+    log.fault(1, &cut("postgres", "postgres/replica"));
+    log.fault(2, &json!({ "fault_kind": "failover", "node": "postgres" }));
+    assert_says(&log, "may not have seen the latest writes");
+    assert_eq!(last(&log).replicas.len(), 2);
+}
+
+#[test]
+fn a_heal_delivers_the_stuck_request_unless_it_drops_it() {
+    for (drop, change, messages) in [(false, Change::ArrivesLate, 1), (true, Change::Dropped, 0)] {
+        let mut log = under("redis-set-nx");
+        log.fault(1, &cut("A", "redis-1")).due(10, "A.1.1", 1).command(20, "A.1.1", "acquire", Reply::Unknown);
+        log.step(500, json!({ "heal": { "replica": ["A"], "endpoint": ["redis-1"], "drop": drop } }));
+        let healed = last(log.heal(500, &cut("A", "redis-1")));
+        assert_eq!((healed.change, healed.messages.len()), (change, messages));
+    }
+}
+
+#[test]
+fn skipped_time_moves_the_clock_and_runs_down_the_lease() {
+    let mut log = under("pg-lease");
+    let frame = last(log.holds(10, "A.1.1", 1).step(111, json!({ "elapse": { "ms": 2000 } })));
+    assert_eq!(time_of_day(frame.time_ms), "00:01:02.1");
+    assert_eq!(frame.store.holder().unwrap().left_ms(frame.time_ms), Some(900));
+}
+
+#[test]
+fn a_tick_that_is_handed_on_after_a_crash_is_a_retry() {
+    let mut log = under("pg-lease");
+    log.holds(10, "A.1.1", 1).strike(20, "kill", "A").pays(4207, "B.1.1", 1, EffectAnswer::Accepted).ended(5000);
+    assert_says(&log, "B retries the tick.");
+    assert_eq!(last(&log).bank.outcome, Some(TickOutcome::Late));
+    assert_eq!(film(&log).outcome_sentence(&log.results()[0]), "A crashed. B retried the tick and paid, 4 s late.");
+}
+
+#[test]
+fn a_tick_is_never_paid_only_once_it_is_over() {
+    let mut log = under("pg-lease");
+    assert_eq!(last(log.holds(10, "A.1.1", 1)).bank.outcome, None);
+    assert_eq!(last(log.strike(20, "kill", "A").ended(30)).bank.outcome, Some(TickOutcome::Never));
+    assert_eq!(film(&log).outcome_sentence(&log.results()[0]), "A crashed, and nobody paid the tick afterwards.");
+}

@@ -1,0 +1,40 @@
+//! Tests that make films from small logs. The server's tests compare films with the logs of real runs.
+
+mod attempts;
+mod faults;
+mod log;
+mod parts;
+mod programs;
+
+use locks::event::{EffectAnswer, Param, Reply};
+use locks::guard::Guard;
+use locks::ids::Endpoint;
+use locks::machine::{LockState, Outcome, TaskState};
+use locks::outcome::TickOutcome;
+use locks::strategy::Anchor;
+use log::Log;
+use serde_json::json;
+
+use crate::*;
+
+fn under(strategy: &str) -> Log {
+    Log::new(json!({ "strategy": strategy }))
+}
+
+fn film(log: &Log) -> Film {
+    Film::of(&log.events).unwrap()
+}
+
+fn last(log: &Log) -> Frame {
+    film(log).frames.pop().unwrap()
+}
+
+fn changes(log: &Log) -> Vec<Change> {
+    film(log).frames.iter().skip(1).map(|frame| frame.change).collect()
+}
+
+#[track_caller]
+fn assert_says(log: &Log, words: &str) {
+    let captions: Vec<String> = film(log).frames.into_iter().map(|frame| frame.caption).collect();
+    assert!(captions.iter().any(|caption| caption.contains(words)), "{words:?} is not in {captions:#?}");
+}

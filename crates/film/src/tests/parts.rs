@@ -1,0 +1,82 @@
+//! Runs with many ticks, jobs or replicas, of which the stage shows a part.
+
+use super::log::{JOB, slot};
+use super::*;
+
+fn tick(log: &Log, n: i64) -> Film {
+    Film::focused(&log.events, &Focus::Tick(slot(n)), &log.results()).unwrap()
+}
+
+#[test]
+fn a_long_run_is_whole_and_opens_at_its_worst_tick() {
+    let mut log = under("none");
+    for n in 1..=100_u32 {
+        log.pays(u64::from(n) * 1000, &format!("A.1.{n}"), n.into(), EffectAnswer::Accepted);
+    }
+    log.pays(200_000, "B.1.1", 70, EffectAnswer::Accepted).ended(300_000);
+    assert_eq!(last(&log).bank.payments.len(), 101);
+    assert_eq!(Focus::opening(&log.events, &log.results()), Focus::Tick(slot(70)));
+    assert_eq!([69, 70].map(|n| tick(&log, n).frames.len()), [6, 11]);
+    for event in log.events.iter().filter(|event| matches!(event.kind, Kind::EffectSent { .. })).step_by(20) {
+        let focus = Focus::at(&log.events, event.seq, &Focus::Tick(slot(3)));
+        let film = Film::focused(&log.events, &focus, &[]).unwrap();
+        assert_eq!(film.frames[film.frame_at(&log.events, event.seq)].seq, event.seq);
+    }
+}
+
+#[test]
+fn a_tick_opens_with_what_earlier_ticks_have_left() {
+    let mut log = under("pg-lease");
+    log.holds(10, "A.1.1", 1).strike(20, "pause", "A").due(1000, "B.1.1", 2);
+    let opening = &tick(&log, 2).frames[0];
+    assert!(opening.replicas[0].is_paused() && opening.replicas[0].is_running && opening.store.is_held_by("A"));
+}
+
+#[test]
+fn a_film_leaves_out_other_jobs_and_what_was_undone() {
+    let mut log = under("pg-lease");
+    log.pays(10, "A.1.1", 1, EffectAnswer::Accepted).step(100, json!("reset")).holds(200, "B.2.1", 2);
+    log.add(300, "store postgres", "store_says", json!({ "lock": "mail", "state": "held", "owner": "A.2.1" }));
+    assert!(last(&log).store.is_held_by("B") && last(&log).bank.payments.is_empty());
+    assert_eq!(Focus::at(&log.events, 2, &Focus::Job(JOB.into())), Focus::Tick(slot(1)));
+}
+
+#[test]
+fn each_tick_has_the_listing_of_its_own_set_up() {
+    let mut log = under("none");
+    let nightly = locks::catalog::Schedule::new(JOB, "0 0 2 * * *");
+    let setup =
+        json!({ "strategy": "pg-lease", "schedules": [nightly], "replica": { "B": { "handler": "stubborn" } } });
+    log.due(10, "A.1.1", 1).add(20, "runner", "set", json!({ "change": {}, "setup": setup })).due(30, "B.1.1", 2);
+    assert!(!tick(&log, 1).scenery.has_lock());
+    let scenery = tick(&log, 2).scenery;
+    assert_eq!(scenery.lines[0].text, r#"@Scheduled(cron = "0 0 2 * * *")"#);
+    assert_eq!(["A", "B"].map(|name| scenery.of_replica(name).has_line(Anchor::Check)), [true, false]);
+}
+
+#[test]
+fn cards_go_to_the_pinned_the_struck_and_the_holder() {
+    let mut log = Log::new(json!({ "strategy": "pg-lease", "replicas": ["A", "B", "C", "D", "E"] }));
+    log.holds(10, "C.1.1", 1).strike(20, "pause", "C").strike(30, "kill", "D").holds(4000, "E.1.1", 1);
+    let names = |letters: &str| letters.chars().map(String::from).collect::<Vec<_>>();
+    let seats = |pinned, seated| last(&log).seats(&film(&log).scenery, &names(pinned), &names(seated)).concat();
+    assert_eq!([seats("", ""), seats("", "AC"), seats("B", "CE"), seats("ABD", "")], ["CE", "EC", "CB", "BD"]);
+}
+
+#[test]
+fn a_crowd_skips_in_one_frame() {
+    let mut log = under("redis-set-nx");
+    log.holds(10, "A.1.1", 1);
+    for attempt in (10..59).map(|n| format!("R{n}.1.1")) {
+        log.due(20, &attempt, 1).command(20, &attempt, "acquire", Reply::Redis(Param::Null));
+        log.by(20, &attempt, "finished", json!({ "slot": slot(1), "outcome": "skipped", "why": "busy" }));
+    }
+    assert_eq!(last(&log).caption, "R10, R11 and 47 others skip this tick.");
+}
+
+#[test]
+fn every_strategy_has_a_title() {
+    for info in locks::strategy::ALL {
+        assert!(strategy_title(info.name).is_some(), "{}", info.name);
+    }
+}

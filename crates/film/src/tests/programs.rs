@@ -1,0 +1,45 @@
+//! A user's application, and calls to a user's lock.
+
+use super::*;
+
+fn traffic(log: &mut Log, ms: u64, request: &str, reply: &str) {
+    for (direction, text) in [("request", request), ("reply", reply)] {
+        let fields = json!({ "connection": 1, "nth": ms, "direction": direction, "text": text, "is_held": false });
+        log.add(ms, "link A redis-1", "adapter_traffic", fields);
+    }
+}
+
+fn rows(tail: &Tail) -> Vec<(&str, Option<&str>, u32)> {
+    tail.entries.iter().map(|entry| (entry.text.as_str(), entry.result.as_deref(), entry.times)).collect()
+}
+
+#[test]
+fn a_call_lists_its_commands_and_counts_their_repeats() {
+    let mut log = under("own/mine");
+    let call = json!({ "replica": "A", "op": "acquire", "lease_ms": 2000, "wait_ms": 0, "renew": false });
+    log.step(10, json!({ "call": call }));
+    (20..50).for_each(|ms| traffic(&mut log, ms, "SET mail c17220d8-fec2-4ad2-a7c1 NX", "(nil)"));
+    let reply = Reply::Adapter { line: r#"{"granted": false}"#.into(), valid_until: None };
+    log.add(60, "replica A.1", "answered", json!({ "command": 1, "name": "acquire", "reply": reply, "took_us": 1 }));
+    assert_eq!(
+        rows(&last(&log).replicas[0].journal.traffic),
+        [("acquire(lease 2 s)", Some("busy"), 1), ("SET mail c172 NX", Some("(nil)"), 30)]
+    );
+    assert_eq!(changes(&log).len(), 3);
+    assert_says(&log, "cannot have the lock");
+}
+
+#[test]
+fn an_application_shows_its_job_and_its_last_commands() {
+    let profile = json!({ "store": "redis", "period_s": 60, "is_aligned": true, "recover_s": 5 });
+    let mut log = Log::new(json!({ "strategy": "app/billing", "application": profile }));
+    (1..=20).for_each(|ms| traffic(&mut log, ms, "PING", "PONG"));
+    log.pays(60_000, "A.1.1", 1, EffectAnswer::Accepted).strike(61_000, "kill", "A");
+    let journal = last(&log).replicas.remove(0).journal;
+    assert_eq!((journal.traffic.entries.len(), journal.traffic.total()), (3, 20));
+    assert_eq!(
+        rows(&journal.job),
+        [("began tick 00:01", None, 1), ("paid", Some("accepted"), 1), ("crashed here", None, 1)]
+    );
+    assert!(!format!("{:?}", film(&log).frames).contains('€'));
+}
