@@ -33,13 +33,13 @@ fn events(id: &str) -> Option<Vec<Event>> {
     })
 }
 
-fn stage(id: &str) -> Option<RunState> {
+fn state(id: &str) -> Option<RunState> {
     Some(RunState::of(&events(id)?))
 }
 
 fn run(id: &str, live: bool) -> Html<String> {
     let page = match events(id) {
-        Some(events) => Page::Run(Box::new(RunPage::new(id.to_owned(), events.iter(), live, live))),
+        Some(events) => Page::Run(Box::new(RunPage::new(id.to_owned(), &events, live, live))),
         None => Page::Problem(PageProblem {
             title: "There is no such run".to_owned(),
             detail: "It may have been deleted.".to_owned(),
@@ -51,19 +51,19 @@ fn run(id: &str, live: bool) -> Html<String> {
 
 fn runs() -> Html<String> {
     let lines = ["collision", "paused", "rejected", "dead"].into_iter().filter_map(|id| {
-        let stage = stage(id)?;
+        let state = state(id)?;
         Some(RunLine {
             id: id.to_owned(),
             name: "live".to_owned(),
-            title: stage.title.clone(),
-            strategy: listed(&stage.history),
-            began_ms: stage.wall_ms,
-            events: stage.seq,
+            title: state.title.clone(),
+            strategy: listed(&state.history),
+            began_ms: state.wall_ms,
+            events: state.seq,
             ended: Some(EndReason::Closed),
             outcome: None,
             counted: Some(RunMetrics {
-                overlaps: stage.verdict.overlaps.len() as u32,
-                effects_per_slot: stage.verdict.most_effects(),
+                overlaps: state.verdict.overlaps.len() as u32,
+                effects_per_slot: state.verdict.most_effects(),
             }),
             judged: true,
             tag: None,

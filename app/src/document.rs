@@ -6,7 +6,6 @@ use leptos::prelude::*;
 
 use crate::application::{self, ApplicationPage};
 use crate::homework::{self, HomeworkPage};
-use crate::lab::SimpleLab;
 use crate::lesson::pages::LessonPage;
 use crate::matrix::MatrixPage;
 use crate::run::components::run_view;
@@ -18,9 +17,7 @@ use crate::ui::{frame, missing};
 pub enum Page {
     /// `/`: the start page.
     Start,
-    /// `/lab`: the lab's first view.
-    Lab(Box<SimpleLab>),
-    /// The full lab, and `/runs/{id}`: the view of one run. Boxed because it is much larger than the other variants.
+    /// `/lab` and `/runs/{id}`: the view of one run. Boxed because it is much larger than the other variants.
     Run(Box<RunPage>),
     /// `/lesson` and the pages below it.
     Lesson(LessonPage),
@@ -51,9 +48,8 @@ impl Page {
     fn parts(self) -> (&'static str, &'static str, String) {
         match self {
             Page::Start => ("/", "", crate::home::page().to_html()),
-            Page::Lab(lab) => ("/lab", "Lab", crate::lab::ROOT.render(*lab).to_html()),
-            Page::Run(run) if run.owner && run.live => ("/lab", "Lab", stage("Lab", *run)),
-            Page::Run(run) => ("/runs", "Run", stage("Run", *run)),
+            Page::Run(run) if run.owner && run.live => ("/lab", "Lab", run_view::render(*run)),
+            Page::Run(run) => ("/runs", "Run", run_view::render(*run)),
             Page::Lesson(page @ LessonPage::Systems) => ("/systems", page.title(), page.main().to_html()),
             Page::Lesson(lesson) => ("/lesson", lesson.title(), lesson.main().to_html()),
             Page::Matrix(matrix) => ("/matrix", "Matrix", crate::matrix::ROOT.render(*matrix).to_html()),
@@ -78,15 +74,10 @@ impl Page {
     }
 }
 
-/// Renders the `<main>` element of a run's page.
-fn stage(heading: &str, run: RunPage) -> String {
-    format!("<main id=\"main\"><h1 class=\"sr\">{heading}</h1>{}</main>", run_view::render(run))
-}
-
 /// Render the whole document of a page.
 pub fn document(page: Page) -> String {
     let program = match &page {
-        Page::Start | Page::Lab(_) | Page::Run(_) | Page::Matrix(_) | Page::Runs(_) => PROGRAM.to_owned(),
+        Page::Start | Page::Run(_) | Page::Matrix(_) | Page::Runs(_) => PROGRAM.to_owned(),
         Page::Lesson(lesson) if lesson.is_interactive() => PROGRAM.to_owned(),
         Page::Queue(queue) if queue.fields.is_empty() => format!("{PROGRAM}{RELOAD_WITHOUT_SCRIPTS}"),
         Page::Homework(_) | Page::Queue(_) | Page::Application(Some(_)) => PROGRAM.to_owned(),

@@ -6,8 +6,8 @@
 //! |---|---|
 //! | [`ui`] | what all pages share |
 //! | [`theatre`] | the stage that draws a run as code, state machines and messages |
-//! | [`run`] | the full view of a run, and the pages around it |
-//! | `home`, [`lab`] | the home page, and the lab's first view |
+//! | [`run`] | the lab and the page of a run, and the pages around them |
+//! | `home` | the home page |
 //! | [`matrix`] | the matrix page and the race |
 //! | [`application`] | the page of the user's own application |
 //! | [`homework`] | texts and pages of the homework |
@@ -33,7 +33,6 @@ pub mod application;
 mod document;
 mod home;
 pub mod homework;
-pub mod lab;
 pub mod lesson;
 pub mod matrix;
 pub mod run;
@@ -53,7 +52,6 @@ pub fn hydrate() {
     run::page::queue::ROOT.hydrate();
     run::page::runs::ROOT.hydrate();
     home::ROOT.hydrate();
-    lab::ROOT.hydrate();
 }
 
 #[cfg(feature = "ssr")]

@@ -41,6 +41,7 @@ fn every_transition_is_in_both_pictures_and_in_the_list() {
     for info in locks::strategy::ALL {
         let page = html(&Log::new(Setup { strategy: info.name.into(), ..Setup::live() }).events, SETTLE, "A");
         for (from, on, to) in info.transitions {
+            let [from, on, to] = [*from, *on, *to].map(locks::strategy::label_in_words);
             assert_eq!(page.matches(&format!("<title>{from} → {to}: {on}<")).count(), 2, "{}: {on}", info.name);
             assert_eq!(page.matches(&format!("<b>{from} → {to}</b> {on}<")).count(), 1, "{}: {on}", info.name);
         }
@@ -108,10 +109,10 @@ fn running_attempt_keeps_the_machine_of_its_strategy() {
 }
 
 #[test]
-fn dead_replica_is_shown_as_dead() {
+fn dead_replica_is_shown_as_crashed() {
     let mut log = log();
     log.kill(1500.0, "A");
-    assert!(html(&log.events, SETTLE, "A").contains(">dead<"));
+    assert!(html(&log.events, SETTLE, "A").contains(">crashed<"));
     let trace = Trace::of(&log.events, SETTLE);
     assert_eq!(trace.by_replica["A"].process, Some(locks::event::ProcessState::Gone));
 }

@@ -3,13 +3,10 @@
 
 mod sample;
 
-mod captions;
-mod guard_panel;
-mod lock_card;
 mod machine;
 mod matrix;
+mod menus;
 mod refusals;
 mod state;
 mod steps;
 mod timeline;
-mod topology;

@@ -18,17 +18,17 @@ fn failed_pause(whose: Blame) -> Log {
 #[test]
 fn refused_action_is_not_drawn_and_its_notice_ends_with_the_next_action() {
     let mut log = failed_pause(Blame::Yours);
-    let stage = RunState::of(&log.events);
-    assert_eq!((stage.track.causes.len(), stage.trouble.is_some()), (0, true));
+    let run = RunState::of(&log.events);
+    assert_eq!((run.track.causes.len(), run.trouble.is_some()), (0, true));
     log.pause(200.0, "A");
-    let stage = RunState::of(&log.events);
-    assert_eq!((stage.track.causes.len(), stage.trouble), (1, None));
+    let run = RunState::of(&log.events);
+    assert_eq!((run.track.causes.len(), run.trouble), (1, None));
 }
 
 #[test]
 fn failure_of_the_lab_stays_visible() {
     let mut log = failed_pause(Blame::Lab);
     log.pause(200.0, "A");
-    let stage = RunState::of(&log.events);
-    assert_eq!((stage.track.causes.len(), stage.trouble.is_some()), (2, true));
+    let run = RunState::of(&log.events);
+    assert_eq!((run.track.causes.len(), run.trouble.is_some()), (2, true));
 }

@@ -1,4 +1,4 @@
-//! Tests of the step-by-step panel, in which the learner advances replicas manually.
+//! Tests of what the HTTP API says about a run that is stepped by hand.
 
 use app::run::state::RunState;
 use app::run::steps::{MoveHistory, html};
@@ -24,17 +24,16 @@ fn panel_shows_the_next_step_of_each_replica() {
     log.pause(1002.0, "B");
     let drawn = html(&RunState::of(&log.events), SETTLE, None);
     assert!(drawn.contains("at gate send:acquire") && drawn.contains("SET $1 $2 NX -- $1 = lock, $2 = 7"), "{drawn}");
-    assert!(drawn.contains("stopped") && drawn.contains("Fire a slot: f"));
-    assert_eq!(drawn.matches("btn-s off").count(), 2, "only A can take a step");
-    assert_eq!(drawn.matches("aria-disabled=\"true\"").count(), 2, "also for screen readers");
+    assert!(drawn.contains("stopped") && drawn.contains("Fire the next tick"));
+    assert_eq!(drawn.matches("aria-disabled=\"true\"").count(), 2, "only A can take a step");
 
     log.replica(1003.0, "A", Kind::GatePassed { attempt: a.id, gate });
     let drawn = html(&RunState::of(&log.events), SETTLE, None);
-    assert_eq!(drawn.matches("btn-s off").count(), 3, "no replica waits at a gate");
+    assert_eq!(drawn.matches("aria-disabled=\"true\"").count(), 3, "no replica waits at a gate");
 
     let moves = MoveHistory { moves: 2, address: "/lab/moves?setup=&do=A".to_owned(), taken_back: "B".to_owned() };
     let drawn = html(&RunState::of(&log.events), SETTLE, Some(moves));
     assert!(drawn.contains("Taken back: <code>B</code>. 2 moves.") && drawn.contains("&amp;do=A"), "{drawn}");
     let drawn = html(&RunState::of(&log.events), SETTLE, Some(MoveHistory::default()));
-    assert_eq!(drawn.matches("btn-s off").count(), 4, "no move to take back: {drawn}");
+    assert!(drawn.contains("No moves yet") && !drawn.contains("href"), "{drawn}");
 }

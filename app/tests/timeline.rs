@@ -17,18 +17,18 @@ fn settle_only() -> ShownSchedules {
 }
 
 fn drawn(log: &Log) -> String {
-    let stage = RunState::of(&log.events);
-    let now = stage.at_us;
-    let scale = scale(&stage, &settle_only(), now, ZOOM, WIDTH);
-    let lanes = Lanes::new(&stage, &settle_only());
-    let marks = marks(&stage, &settle_only(), &scale, &lanes, (0.0, scale.x(now)), now);
+    let run = RunState::of(&log.events);
+    let now = run.at_us;
+    let scale = scale(&run, &settle_only(), now, ZOOM, WIDTH);
+    let lanes = Lanes::new(&run, &settle_only());
+    let marks = marks(&run, &settle_only(), &scale, &lanes, (0.0, scale.x(now)), now);
     marks.into_iter().map(|mark| format!("{} {}\n", mark.id, mark.svg)).collect()
 }
 
 #[test]
 fn three_replicas_inside_are_drawn_as_one_overlap() {
-    let stage = RunState::of(&collision().events);
-    let overlap_periods = overlap_periods(&stage, &settle_only());
+    let run = RunState::of(&collision().events);
+    let overlap_periods = overlap_periods(&run, &settle_only());
     assert_eq!(overlap_periods.len(), 4);
     assert!(overlap_periods.iter().all(|overlap| overlap.replicas == ["A", "B", "C"]));
     assert_eq!(overlap_periods[3].until_us, None, "the last overlap has not ended");
@@ -48,12 +48,12 @@ fn labels_of_many_overlaps_do_not_collide() {
             log.finish(at + 101.0, go, TaskState::Releasing, Outcome::Executed, "done");
         }
     }
-    let stage = RunState::of(&log.events);
-    let now = stage.at_us;
-    let lanes = Lanes::new(&stage, &settle_only());
+    let run = RunState::of(&log.events);
+    let now = run.at_us;
+    let lanes = Lanes::new(&run, &settle_only());
     for zoom in [10.0, 30.0, 60.0, 120.0, 300.0, 1200.0] {
-        let scale = scale(&stage, &settle_only(), now, zoom, WIDTH);
-        let marks = marks(&stage, &settle_only(), &scale, &lanes, (0.0, scale.x(now)), now);
+        let scale = scale(&run, &settle_only(), now, zoom, WIDTH);
+        let marks = marks(&run, &settle_only(), &scale, &lanes, (0.0, scale.x(now)), now);
         let chips = marks.iter().filter(|mark| mark.id.starts_with('w')).map(|mark| {
             let number = |name: &str| -> f64 {
                 let rest = mark.svg.split_once(&format!(" {name}=\"")).unwrap().1;
@@ -78,13 +78,13 @@ fn duplicate_effects_have_a_ring_and_a_number() {
 #[test]
 fn section_is_hollow_once_the_store_names_another_holder() {
     let log = paused_holder();
-    let stage = RunState::of(&log.events);
-    let section = stage.track.sections.iter().find(|section| section.epoch == Some(8)).unwrap();
+    let run = RunState::of(&log.events);
+    let section = run.track.sections.iter().find(|section| section.epoch == Some(8)).unwrap();
     assert_eq!(section.denied.len(), 1);
-    let denied_from = section.denied[0].0 - stage.origin_us;
+    let denied_from = section.denied[0].0 - run.origin_us;
     assert_eq!(denied_from, 17_504_000, "the store reported the lock as expired");
     let drawn = drawn(&log);
-    assert!(drawn.contains("class=\"hollow s-a\"") && drawn.contains("store denies"));
+    assert!(drawn.contains("class=\"hollow s-a\"") && drawn.contains("lock is gone"));
     assert!(drawn.contains("class=\"frost\""), "the stopped process");
     assert!(drawn.contains("class=\"lk-exp\""), "expired, not yet free");
 }
@@ -108,25 +108,25 @@ fn store_is_ignored_if_the_strategy_has_no_lock() {
     let mut log = collision();
     let go = sample::SampleAttempt { id: "A.1.6".parse().unwrap(), slot: sample::settle_slot(11) };
     log.store_says(11_360.0, &go, LockState::Free, None);
-    let stage = RunState::of(&log.events);
-    assert!(stage.track.sections.iter().all(|section| section.denied.is_empty()));
+    let run = RunState::of(&log.events);
+    assert!(run.track.sections.iter().all(|section| section.denied.is_empty()));
 }
 
 #[test]
 fn rejected_effect_names_its_guard() {
-    assert!(drawn(&rejected_effect()).contains("rejected by current-epoch"));
+    assert!(drawn(&rejected_effect()).contains("refused for its fencing token"));
 }
 
 #[test]
 fn marks_outside_the_visible_range_are_not_drawn() {
     let log = collision();
-    let stage = RunState::of(&log.events);
-    let now = stage.at_us;
-    let scale = scale(&stage, &settle_only(), now, ZOOM, WIDTH);
-    let lanes = Lanes::new(&stage, &settle_only());
+    let run = RunState::of(&log.events);
+    let now = run.at_us;
+    let scale = scale(&run, &settle_only(), now, ZOOM, WIDTH);
+    let lanes = Lanes::new(&run, &settle_only());
     let end = scale.x(now);
-    let all = marks(&stage, &settle_only(), &scale, &lanes, (0.0, end), now);
-    let few = marks(&stage, &settle_only(), &scale, &lanes, (end - 100.0, end), now);
+    let all = marks(&run, &settle_only(), &scale, &lanes, (0.0, end), now);
+    let few = marks(&run, &settle_only(), &scale, &lanes, (end - 100.0, end), now);
     assert!(few.len() < all.len() / 2);
     assert!(few.iter().all(|mark| all.iter().any(|other| other.id == mark.id)));
 }
@@ -134,14 +134,14 @@ fn marks_outside_the_visible_range_are_not_drawn() {
 #[test]
 fn finished_marks_do_not_change_while_time_passes() {
     let log = collision();
-    let stage = RunState::of(&log.events);
-    let lanes = Lanes::new(&stage, &settle_only());
+    let run = RunState::of(&log.events);
+    let lanes = Lanes::new(&run, &settle_only());
     let at = |now: u64| {
-        let scale = scale(&stage, &settle_only(), now, ZOOM, WIDTH);
-        marks(&stage, &settle_only(), &scale, &lanes, (0.0, 2000.0), now)
+        let scale = scale(&run, &settle_only(), now, ZOOM, WIDTH);
+        marks(&run, &settle_only(), &scale, &lanes, (0.0, 2000.0), now)
     };
-    let (early, late) = (at(stage.at_us), at(stage.at_us + 5_000_000));
-    let open = stage.track.sections.iter().filter(|section| section.span.1.is_none());
+    let (early, late) = (at(run.at_us), at(run.at_us + 5_000_000));
+    let open = run.track.sections.iter().filter(|section| section.span.1.is_none());
     let open: Vec<String> = open.map(|section| format!("s{}", section.seq)).collect();
     let is_closed = |id: &String| id.starts_with(['s', 'e', 'c']) && !open.contains(id);
     let closed: Vec<_> = early.iter().filter(|mark| is_closed(&mark.id)).collect();
@@ -151,10 +151,10 @@ fn finished_marks_do_not_change_while_time_passes() {
 
 #[test]
 fn table_lists_the_marks_of_the_picture_newest_first() {
-    let stage = RunState::of(&paused_holder().events);
-    let rows = table(&stage, &settle_only(), stage.at_us, 60);
-    assert!(rows.iter().any(|row| row.what == "inside, store denies" && row.lane == "A"));
-    assert!(rows.iter().any(|row| row.harm && row.what == "overlap of A, B"));
+    let run = RunState::of(&paused_holder().events);
+    let rows = table(&run, &settle_only(), run.at_us, 60);
+    assert!(rows.iter().any(|row| row.what == "running, but the lock is gone" && row.lane == "A"));
+    assert!(rows.iter().any(|row| row.harm && row.what == "running at once: A, B"));
     assert!(rows.windows(2).all(|pair| pair[0].from.parse::<f64>().unwrap() >= pair[1].from.parse::<f64>().unwrap()));
 }
 
@@ -172,20 +172,20 @@ fn picture_is_well_formed() {
 
 #[test]
 fn rows_and_marks_name_their_schedule_if_all_are_shown() {
-    let stage = RunState::of(&collision().events);
-    let all = ShownSchedules::All(stage.catalog.iter().map(|schedule| schedule.name.clone()).collect());
-    let rows = table(&stage, &all, stage.at_us, 200);
-    assert!(rows.iter().all(|row| stage.catalog.iter().any(|one| row.what.starts_with(&one.name))), "{rows:?}");
-    let scale = scale(&stage, &all, stage.at_us, ZOOM, WIDTH);
-    let end = scale.x(stage.at_us);
-    let drawn = marks(&stage, &all, &scale, &Lanes::new(&stage, &all), (0.0, end), stage.at_us);
-    assert!(drawn.iter().any(|mark| mark.svg.contains("<title>dispatch-orders: B inside")));
+    let run = RunState::of(&collision().events);
+    let all = ShownSchedules::All(run.catalog.iter().map(|schedule| schedule.name.clone()).collect());
+    let rows = table(&run, &all, run.at_us, 200);
+    assert!(rows.iter().all(|row| run.catalog.iter().any(|one| row.what.starts_with(&one.name))), "{rows:?}");
+    let scale = scale(&run, &all, run.at_us, ZOOM, WIDTH);
+    let end = scale.x(run.at_us);
+    let drawn = marks(&run, &all, &scale, &Lanes::new(&run, &all), (0.0, end), run.at_us);
+    assert!(drawn.iter().any(|mark| mark.svg.contains("<title>dispatch-orders: B is running")));
 }
 
 #[test]
 fn wait_without_a_busy_answer_mentions_no_count() {
-    let stage = RunState::of(&paused_holder().events);
-    let rows = table(&stage, &settle_only(), stage.at_us, 200);
+    let run = RunState::of(&paused_holder().events);
+    let rows = table(&run, &settle_only(), run.at_us, 200);
     assert!(rows.iter().any(|row| row.what == "asked for the lock"));
     assert!(rows.iter().all(|row| !row.what.contains("0 ×")));
 }
@@ -193,10 +193,10 @@ fn wait_without_a_busy_answer_mentions_no_count() {
 #[test]
 fn tick_labels_do_not_cover_gaps() {
     let log = collision();
-    let stage = RunState::of(&log.events);
-    let scale = scale(&stage, &settle_only(), stage.at_us, ZOOM, WIDTH);
-    let lanes = Lanes::new(&stage, &settle_only());
-    let background = background(&stage, &scale, &lanes, (0.0, scale.x(stage.at_us)));
+    let run = RunState::of(&log.events);
+    let scale = scale(&run, &settle_only(), run.at_us, ZOOM, WIDTH);
+    let lanes = Lanes::new(&run, &settle_only());
+    let background = background(&run, &scale, &lanes, (0.0, scale.x(run.at_us)));
     let places =
         background.split("class=\"ax\"").filter_map(|before| before.rsplit_once("<text x=\"")?.1.split('"').next());
     let gaps: Vec<_> = scale.segments.iter().filter(|segment| segment.gap).collect();
@@ -211,10 +211,10 @@ fn stale_effect_is_marked_in_picture_and_table() {
     let mut log = paused_holder();
     let a = sample::SampleAttempt { id: "A.1.5".parse().unwrap(), slot: sample::settle_slot(16) };
     log.settled(18_300.0, &a, Some(8), locks::event::EffectAnswer::Accepted, 2);
-    assert!(drawn(&log).contains("2×, stale"));
-    let stage = RunState::of(&log.events);
-    let rows = table(&stage, &settle_only(), stage.at_us, 60);
-    assert!(rows.iter().any(|row| row.harm && row.what.starts_with("stale, accepted")));
+    assert!(drawn(&log).contains("2×, by a former holder"));
+    let run = RunState::of(&log.events);
+    let rows = table(&run, &settle_only(), run.at_us, 60);
+    assert!(rows.iter().any(|row| row.harm && row.what.starts_with("accepted from a former")));
 }
 
 /// A command that was delayed by the network is always drawn across the timeline's lanes. Other commands are drawn only
@@ -250,13 +250,13 @@ fn delayed_message_is_always_drawn_and_a_quick_one_only_if_selected() {
     log.record(sent + 2.0, link(), passed(100));
     assert!(!drawn(&log).contains("acquire from C"), "the message was not delayed");
 
-    let stage = RunState::of(&log.events);
-    let scale = scale(&stage, &settle_only(), stage.at_us, ZOOM, WIDTH);
-    let lanes = Lanes::new(&stage, &settle_only());
+    let run = RunState::of(&log.events);
+    let scale = scale(&run, &settle_only(), run.at_us, ZOOM, WIDTH);
+    let lanes = Lanes::new(&run, &settle_only());
     let sending = log.events.iter().position(|e| e.seq > at && matches!(e.kind, Kind::Sent { .. })).unwrap();
     let picked = Wire::message(&log.events[sending..]);
     assert!(picked.as_ref().is_some_and(|row| row.answer.is_some() && row.replica == "C"));
-    let shown = scheduled(&stage, &settle_only(), &scale, &lanes, stage.at_us, picked.as_ref());
+    let shown = scheduled(&run, &settle_only(), &scale, &lanes, run.at_us, picked.as_ref());
     assert!(shown.contains("acquire from C to postgres"), "{shown}");
     assert_eq!(Wire::message(&log.events[..1]), None, "the first event sends nothing");
 }

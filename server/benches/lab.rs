@@ -7,6 +7,8 @@ mod alive;
 #[path = "lab/arena.rs"]
 mod arena;
 // The browser tests share this module. The benchmark uses only part of it.
+#[path = "lab/by_hand.rs"]
+mod by_hand;
 #[path = "../tests/browser/chrome.rs"]
 #[allow(dead_code)]
 mod chrome;
@@ -76,6 +78,7 @@ async fn main() -> ExitCode {
         table.add("stores", STORES_LIMIT, on_stores(path.clone(), contentions.clone())).await;
         table.add("libraries", STORES_LIMIT, libraries::measure(path.clone())).await;
         table.add("browser", BROWSER_LIMIT, in_browser(path.clone())).await;
+        table.add("by hand", BUSY_LIMIT, by_hand::measure(path.clone())).await;
         table.add("busy browser", BUSY_LIMIT, in_busy_browser(path)).await;
         table.add("wasm", START_LIMIT, wasm::measure()).await;
     };

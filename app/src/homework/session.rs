@@ -5,7 +5,7 @@ use leptos::task::{spawn_local, tick};
 use wasm_bindgen::{JsCast, JsValue};
 
 use super::data::{ExerciseData, Grading, Results, Task};
-use crate::run::components::view_state::Notice;
+use crate::ui::client::http::Notice;
 use crate::ui::client::http::{self, Body};
 use crate::ui::client::{reveal, sleep};
 

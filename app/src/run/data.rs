@@ -3,46 +3,27 @@
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use locks::event::EndReason;
+use locks::outcome::Summary;
 use serde::{Deserialize, Serialize};
 
+use super::heading::Heading;
 use super::state::RunState;
-use super::test_case::StepLine;
 
 /// The data of a run's page: the run's state and the user's permissions.
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct RunPage {
     pub id: String,
     /// The run's state up to and including event number [`RunState::seq`]. The browser receives later events by stream.
-    pub stage: RunState,
+    pub state: RunState,
     /// Whether the run is still in progress. Only live runs have an event stream.
     pub live: bool,
     /// Whether the user may rename the run, and send actions to it while it is live.
     pub owner: bool,
-    /// The event at which the playhead starts, or `None` for the end of the run. The query parameter `at` overrides it.
-    pub at: Option<u64>,
     pub heading: Heading,
-}
-
-/// The content of the panel above the run view.
-#[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
-pub enum Heading {
-    None,
-    /// A notice that the learner's previous run was closed, and that this new run has the same settings.
-    NewLab {
-        previous_run: String,
-    },
-    /// Title, strategies and verdict of a run that has ended.
-    Verdict {
-        /// If the run is part of grading a homework exercise, the slug of that exercise.
-        exercise: Option<String>,
-    },
-    /// The verdict on a run of a user's application.
-    Application(AppResult),
-    /// The steps of one homework test case. The run of a test case has no replicas, so most panels are hidden.
-    Homework {
-        exercise: Option<String>,
-        steps: Vec<StepLine>,
-    },
+    /// A [`Poster`](super::story::Poster) as JSON.
+    pub poster: String,
+    /// Set if the learner's previous run was closed, and this one has taken over its set-up.
+    pub previous_run: Option<String>,
 }
 
 /// The verdict on a run of a user's application, ready to show.
@@ -50,6 +31,10 @@ pub enum Heading {
 pub struct AppResult {
     pub summary: String,
     pub tone: Tone,
+    pub outcome: Option<Summary>,
+    /// What stands beside the outcome.
+    pub details: Vec<String>,
+    pub is_inconclusive: bool,
     pub sentences: String,
     pub remarks: Vec<String>,
 }
@@ -70,53 +55,35 @@ impl AppResult {
             (true, true) => Tone::Good,
             (true, false) => Tone::Bad,
         };
-        let sentences = verdict.sentences.join(" ");
-        AppResult { summary: verdict.summary(), tone, sentences, remarks: verdict.remarks.clone() }
+        AppResult {
+            summary: verdict.summary(),
+            tone,
+            outcome: verdict.outcome.clone(),
+            details: verdict.details(),
+            is_inconclusive: verdict.has(schedulers::verdict::Word::Inconclusive),
+            sentences: verdict.sentences.join(" "),
+            remarks: verdict.remarks.clone(),
+        }
     }
 }
 
 #[cfg(feature = "ssr")]
 impl RunPage {
     /// Compute a page from the whole log of a run.
-    pub fn new<'a>(
-        id: String,
-        events: impl Iterator<Item = &'a locks::event::Event> + Clone,
-        live: bool,
-        owner: bool,
-    ) -> RunPage {
-        let mut stage = RunState::default();
-        events.clone().for_each(|event| stage.push(event));
-        if live {
-            return RunPage { id, stage, live, owner, at: None, heading: Heading::None };
-        }
-        if let Some(history) = schedulers::history::History::of(events.clone()) {
-            let heading = Heading::Application(AppResult::of(&schedulers::verdict::Verdict::of(&history)));
-            return RunPage { id, stage, live, owner, at: opening_of_application(events), heading };
-        }
-        let at = stage.opening(events.clone());
-        let exercise = events.clone().next().and_then(super::test_case::exercise_of);
-        let heading = match super::test_case::steps(events) {
-            Some(steps) => Heading::Homework { exercise, steps },
-            None => Heading::Verdict { exercise },
-        };
-        RunPage { id, stage, live, owner, at, heading }
+    pub fn new(id: String, log: &[locks::event::Event], live: bool, owner: bool) -> RunPage {
+        let state = RunState::of(log);
+        let heading = Heading::of(log, &state);
+        let poster =
+            serde_json::to_string(&super::story::Poster::of(log, &state, &heading.subject)).unwrap_or_default();
+        RunPage { id, state, live, owner, heading, poster, previous_run: None }
     }
-}
-
-/// The event at which the run of an application opens: the first repeat, or else the fault.
-#[cfg(feature = "ssr")]
-fn opening_of_application<'a>(mut events: impl Iterator<Item = &'a locks::event::Event> + Clone) -> Option<u64> {
-    use locks::event::{EffectAnswer, Kind};
-    let is_repeat = |kind: &Kind| matches!(kind, Kind::EffectSettled { answer: EffectAnswer::Accepted, nth: 2.., .. });
-    let repeat = events.clone().find(|event| is_repeat(&event.kind));
-    repeat.or_else(|| events.find(|event| matches!(event.kind, Kind::FaultBegan { .. }))).map(|event| event.seq)
 }
 
 /// One side of a comparison: a run's id and final state.
 #[derive(Clone, Debug)]
 pub struct ComparedRun {
     pub id: String,
-    pub stage: RunState,
+    pub state: RunState,
 }
 
 /// The data of the `/lab/moves` page: the user's moves in a step-by-step run, decoded from the URL.
@@ -207,7 +174,7 @@ pub struct RunMetrics {
 }
 
 /// The id of the element that holds a page's embedded data.
-pub(crate) const EMBEDDED: &str = "stage-data";
+pub(crate) const EMBEDDED: &str = "run-data";
 
 /// Serialize a run into a `<script>` element, which [`embedded`] reads in the browser. The type `text/plain` prevents
 /// execution.

@@ -3,19 +3,21 @@
 //! | module | what it holds |
 //! |---|---|
 //! | [`state`] | the state of a run, and its texts and pictures; pure, tested without a browser |
+//! | [`story`] | which part of a run the stage shows, and how that part has ended; pure |
+//! | [`heading`] | what kind of run it is, and the facts above its stage |
 //! | [`machine`] | a strategy's state machine as a picture, with the replicas' positions |
 //! | [`steps`] | the next step of each replica, in a run that is stepped by hand |
-//! | [`picture`] | still pictures of finished runs |
 //! | `test_case` | a homework test case that ran in the grader's sandbox |
 //! | [`data`] | the data that the pages are rendered from |
-//! | `components` | the components of the stage |
-//! | `page` | the start page, the list of runs, the comparison, the help and the queue for a lab |
+//! | `components` | the lab and the page of a run: everything around the stage |
+//! | `page` | the list of runs, the comparison, the help and the queue for a lab |
 
 pub(crate) mod components;
 pub mod data;
+pub mod heading;
 pub mod machine;
 pub(crate) mod page;
-pub mod picture;
 pub mod state;
 pub mod steps;
+pub mod story;
 pub mod test_case;

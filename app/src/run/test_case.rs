@@ -1,23 +1,17 @@
-//! Formats a homework test case that ran in the grader's sandbox. The step list, the Wire tab and the table rows all
-//! use the same terms. They never shorten values, because a failure often depends on one character of a token.
+//! The steps of a homework test case that ran in the grader's sandbox. Values are never shortened, because a failure
+//! often depends on one character of a token.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 #[cfg(feature = "ssr")]
-use locks::event::{Event, Kind, RunKind};
-use locks::event::{Param, Reply};
-use locks::ids::Endpoint;
+use locks::event::{Event, Kind, Param, Reply};
 use serde::{Deserialize, Serialize};
 
-use super::state::RunState;
-use super::state::view::rows::{self, Sheet, WireLine};
 #[cfg(feature = "ssr")]
 use super::state::view::sessions;
-use super::state::wire::{WireReply, WireRow};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct StepLine {
-    /// The sequence number of the step's last event. At that event, the inspector shows the step's reply and the
-    /// changes that the step made.
+    /// The sequence number of the step's last event.
     pub seq: u64,
     /// The replica that performed this step. `None` if the grader performed it.
     pub replica: Option<String>,
@@ -52,47 +46,7 @@ pub fn steps<'a>(events: impl Iterator<Item = &'a Event> + Clone) -> Option<Vec<
     Some(lines.collect())
 }
 
-/// If the run is part of grading a homework exercise, returns that exercise's slug. `first` is the run's first event.
 #[cfg(feature = "ssr")]
-pub(crate) fn exercise_of(first: &Event) -> Option<String> {
-    let Kind::Began { tag: Some(tag), .. } = &first.kind else { return None };
-    RunKind::Homework.subject(Some(tag))?.split('/').next().map(str::to_owned)
-}
-
-/// The latest `max` commands, newest first. Parameters have the names that the exercise uses.
-pub(crate) fn wire(stage: &RunState, now_us: u64, max: usize) -> Vec<WireLine> {
-    let mut lines = rows::wire(stage, None, now_us, max);
-    for (line, row) in lines.iter_mut().zip(stage.wire.rows.iter().rev()) {
-        line.params = parameters(row);
-        if let Some((WireReply::Store(reply), _)) = &row.answer {
-            line.result = reply_text(&row.text, reply);
-        }
-    }
-    lines
-}
-
-/// The tables and Redis keys of the grader's sandbox. Empty tables, such as the unused audit table, are left out.
-pub(crate) fn sheets(stage: &RunState) -> Vec<Sheet> {
-    let mut sheets = rows::sheets(stage, None);
-    sheets.retain(|sheet| !sheet.rows.is_empty());
-    let key_rows = sheets.iter_mut().filter(|sheet| sheet.table == "keys").flat_map(|sheet| &mut sheet.rows);
-    for ((_, cells), key) in key_rows.zip(stage.tables.keys.values().flat_map(|keys| keys.values())) {
-        if let [_, value, ..] = cells.as_mut_slice() {
-            value.text.clone_from(&key.value);
-        }
-    }
-    sheets
-}
-
-fn parameters(row: &WireRow) -> String {
-    let named = row.params.iter().enumerate().map(|(index, param)| match (row.to, index) {
-        (Endpoint::Redis(_), 0) => format!("KEYS[1] = '{}'", value(param)),
-        (Endpoint::Redis(_), _) => format!("ARGV[{index}] = '{}'", value(param)),
-        _ => format!("${} = '{}'", index + 1, value(param)),
-    });
-    named.collect::<Vec<_>>().join(", ")
-}
-
 fn reply_text(command: &str, reply: &Reply) -> String {
     let values = |row: &[Param]| row.iter().map(value).collect::<Vec<_>>().join(", ");
     match reply {
@@ -112,6 +66,7 @@ fn reply_text(command: &str, reply: &Reply) -> String {
 }
 
 /// Formats a parameter value. The grader's sandbox logs only strings, integers and nulls.
+#[cfg(feature = "ssr")]
 fn value(param: &Param) -> String {
     match param {
         Param::Text(text) => text.clone(),

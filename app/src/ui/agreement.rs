@@ -4,8 +4,6 @@ use leptos::prelude::*;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Agreement {
-    /// One of the values is not known yet.
-    Open,
     Agrees,
     Differs,
 }
@@ -24,7 +22,6 @@ pub(crate) fn AgreementSign(
     is_harm: bool,
 ) -> impl IntoView {
     let (class, label, path) = match agreement {
-        Agreement::Open => ("joint open", "not known yet", "M3.4 3.4A1.7 1.7 0 1 1 5.8 5c-.5.3-.8.6-.8 1.2M5 8.2v.05"),
         Agreement::Agrees => ("joint", "agrees with", "M1.5 3.6h7M1.5 6.4h7"),
         Agreement::Differs => {
             (if is_harm { "joint ne harm" } else { "joint ne" }, "disagrees with", "M1.5 3.6h7M1.5 6.4h7M7 .8 3 9.2")

@@ -80,9 +80,9 @@ pub(crate) fn html(extension: &str, text: &str) -> String {
     }
 }
 
-/// Returns a replica's command as escaped, highlighted HTML. White space is collapsed, so that it fits on one line.
+/// Returns a replica's command as escaped, highlighted HTML.
 pub(crate) fn command(text: &str) -> String {
-    COMMAND.html(&text.split_whitespace().collect::<Vec<_>>().join(" "))
+    COMMAND.html(text.trim())
 }
 
 impl Syntax {
@@ -146,8 +146,8 @@ mod tests {
     }
 
     #[test]
-    fn command_is_one_line_without_comments() {
+    fn command_keeps_its_lines_and_has_no_comments() {
         let expected = r#"<span class="kw">DEL</span> a--b <span class="str">'&lt;c</span>"#;
-        assert_eq!(super::command(" DEL\n   a--b '<c"), expected);
+        assert_eq!(super::command(" DEL\n a--b '<c"), expected.replace(" a--b", "\n a--b"));
     }
 }

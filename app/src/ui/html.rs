@@ -1,8 +1,6 @@
-//! A small writer for markup, which escapes text by default. Pictures that are redrawn at frame rate (timeline and map)
+//! A small writer for markup, which escapes text by default. Pictures that are redrawn at frame rate (the timeline)
 //! are written as strings, because Leptos views need almost three times as long (14 ms instead of 5 ms for 200 shapes).
 //! Use components for everything else.
-
-use super::hue;
 
 /// Markup under construction. [`Html::close`] closes the element that was opened last.
 ///
@@ -87,25 +85,6 @@ impl Html {
         self.class(tag, class).text(text).close()
     }
 
-    /// Add an icon. `name` is the id of its SVG `<symbol>`, without the prefix `i-`.
-    pub fn icon(&mut self, name: &str, small: bool) -> &mut Html {
-        self.class("svg", if small { "ic ic-s" } else { "ic" }).attr("aria-hidden", "true");
-        self.open("use").attr("href", &format!("#i-{name}")).close().close()
-    }
-
-    /// Add a replica's badge with its colour and letter. If `name` is `None`, only the badge's outline is drawn.
-    pub fn badge(&mut self, name: Option<&str>, size: Size) -> &mut Html {
-        let size = match size {
-            Size::Small => " rep-s",
-            Size::Normal => "",
-            Size::Large => " rep-l",
-        };
-        match name {
-            Some(name) => self.element("span", &format!("rep {}{size}", hue(name)), name),
-            None => self.element("span", &format!("rep ghost{size}"), "–"),
-        }
-    }
-
     /// Return the markup, after closing all open elements.
     pub fn finish(mut self) -> String {
         while !self.open.is_empty() {
@@ -138,17 +117,6 @@ fn escape(text: &str, out: &mut String) {
     }
 }
 
-/// Size of a badge.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Size {
-    /// For a badge in text and tables.
-    Small,
-    /// For a badge that stands alone.
-    Normal,
-    /// For the badge of a replica's card.
-    Large,
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -163,7 +131,7 @@ mod tests {
     #[test]
     fn finish_closes_open_elements() {
         let mut html = Html::new();
-        html.class("ul", "").class("li", "x").badge(Some("A"), Size::Small);
-        assert_eq!(html.finish(), "<ul><li class=\"x\"><span class=\"rep a rep-s\">A</span></li></ul>");
+        html.class("ul", "").class("li", "x").text("A");
+        assert_eq!(html.finish(), "<ul><li class=\"x\">A</li></ul>");
     }
 }

@@ -5,13 +5,13 @@
 //! | `root` | renders an interactive part of a page with its data, and hydrates it |
 //! | `client` | requests, timers and other services of the browser |
 //! | `frame`, `missing`, `problem` | the top bar and the error pages; server only |
-//! | `icons`, `badge`, `agreement`, `import`, `lab_words` | small components |
+//! | `icons`, `badge`, `agreement`, `import` | small components |
 //! | [`outcome`] | the chip that shows how a tick was paid |
 //! | [`html`] | writes markup as a string, for pictures that are redrawn at frame rate |
 //! | `markup`, `highlight` | Markdown and source code as HTML |
 //! | [`words`] | times, names and changes as text |
 
-pub(crate) mod agreement;
+pub mod agreement;
 pub(crate) mod badge;
 pub(crate) mod client;
 #[cfg(feature = "ssr")]
@@ -20,7 +20,6 @@ pub(crate) mod highlight;
 pub mod html;
 pub(crate) mod icons;
 pub(crate) mod import;
-pub(crate) mod lab_words;
 #[cfg(feature = "ssr")]
 pub mod markup;
 #[cfg(feature = "ssr")]

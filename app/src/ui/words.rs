@@ -1,8 +1,8 @@
 //! Formats times, numbers, names and changes for the page, so that units and separators are the same everywhere.
 
-use locks::event::{Blame, EndReason};
+use locks::event::{Blame, EffectAnswer, EndReason};
 use locks::guard::Guard;
-use locks::setup::{Handler, SetupChange};
+use locks::setup::SetupChange;
 
 /// Format as milliseconds with thousands separators: `519 ms`, `1,628 ms`.
 pub fn ms(us: u64) -> String {
@@ -75,26 +75,32 @@ pub fn guards(guards: &[Guard]) -> String {
     }
 }
 
-/// Help text that says how this kind of job handler behaves while it works or when it loses the lock.
-pub fn handler_text(handler: Handler) -> &'static str {
-    match handler {
-        Handler::Cooperative => "stops working when it learns that it has lost the lock",
-        Handler::Stubborn => "keeps working and sends its effect even after it has lost the lock",
-        Handler::Blocking => "blocks the thread that manages the lock, so nothing can renew the lease or stop the work",
-        Handler::BlockingStubborn => {
-            "blocks the thread that renews the lease, and then sends its effect without a check"
-        }
+/// The titles of the bank's checks.
+pub fn checks(guards: &[Guard]) -> String {
+    match guards {
+        [] => film::guard_title(None).to_owned(),
+        _ => guards.iter().map(|guard| film::guard_title(Some(*guard))).collect::<Vec<_>>().join(", "),
     }
 }
 
-/// Help text that says which effects a guard rejects.
+/// What the bank did with a payment.
+pub fn answer(answer: &EffectAnswer) -> String {
+    match answer {
+        EffectAnswer::Accepted => "accepted",
+        _ if answer.is_ignored_repeat() => "repeat ignored",
+        EffectAnswer::Rejected(_) => "refused for its fencing token",
+        EffectAnswer::GuardUnreachable(_) => "refused: the bank’s check got no answer",
+        EffectAnswer::Unknown => "no answer in time",
+    }
+    .to_owned()
+}
+
+/// Help text that says which payments a check of the bank stops.
 pub fn guard_text(guard: Guard) -> &'static str {
     match guard {
-        Guard::MaxSeen => "rejects an effect whose epoch is lower than the highest one accepted for the lock",
-        Guard::CurrentEpoch => {
-            "accepts only effects with the lock's current epoch, and none if that epoch cannot be read"
-        }
-        Guard::UniqueSlot => "rejects the second effect of a slot, from any replica",
+        Guard::MaxSeen => "The bank refuses a payment whose fencing token is lower than one that it has accepted",
+        Guard::CurrentEpoch => "The bank asks the store for the lock’s fencing token, and accepts no other",
+        Guard::UniqueSlot => "The bank ignores a second payment for the same tick, from any replica",
     }
 }
 
@@ -104,7 +110,7 @@ pub const RENEW: &str =
 
 /// Help text for the `lock_at_least_ms` setting.
 pub const KEEP: &str = "The lock stays taken for at least this long, even if the job ends sooner, so a \
-                        replica whose timer is a little late skips the slot";
+                        replica whose timer is a little late skips the tick";
 
 /// Summarise a change of the set-up in a few words.
 pub fn change(change: &SetupChange) -> String {
@@ -113,7 +119,7 @@ pub fn change(change: &SetupChange) -> String {
         parts.push(strategy.to_string());
     }
     if let Some(list) = &change.guard {
-        parts.push(format!("guard {}", guards(list)));
+        parts.push(checks(list));
     }
     if let Some(how) = change.handler {
         parts.push(how.name().to_owned());

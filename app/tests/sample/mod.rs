@@ -195,34 +195,6 @@ impl Log {
         }
     }
 
-    /// Log a scenario's call of an adapter, and its answer if it has one.
-    pub fn call(&mut self, at_ms: f64, replica: &str, op: &str, answer: Option<&str>) {
-        self.commands += 1;
-        let id = CommandId(self.commands);
-        let command = StoreCommand {
-            command: id,
-            name: op.to_owned().into(),
-            to: Endpoint::Redis(1),
-            session: format!("{SETTLE}/adapter"),
-            text: format!(r#"{{"op":"{op}"}}"#),
-            params: Vec::new(),
-            timeout_ms: 0,
-            binding: None,
-        };
-        self.replica(at_ms, replica, Kind::Sent { attempt: None, lock: SETTLE.to_owned(), command });
-        let Some(line) = answer else { return };
-        let reply = Reply::Adapter { line: line.to_owned(), valid_until: None };
-        let answered = Kind::Answered {
-            attempt: None,
-            lock: SETTLE.to_owned(),
-            command: id,
-            name: op.to_owned().into(),
-            reply,
-            took_us: 0,
-        };
-        self.replica(at_ms, replica, answered);
-    }
-
     pub fn store_says(&mut self, at_ms: f64, go: &SampleAttempt, state: LockState, held: Option<(&str, u64, i64)>) {
         let lock = go.slot.schedule.clone();
         let kind = Kind::StoreSays {

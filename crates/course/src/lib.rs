@@ -4,9 +4,7 @@
 //! | module | content |
 //! |---|---|
 //! | [`lesson`] | the steps of the lesson: their text, tasks and scenes |
-//! | [`lab`] | the strategies and faults of the lab's first view |
 //! | [`homework`] | the exercises, and the results of grading |
 
 pub mod homework;
-pub mod lab;
 pub mod lesson;

@@ -12,19 +12,19 @@ use crate::visit::Visit;
 const REPEATS: usize = 7;
 const LIMIT: Duration = Duration::from_millis(300);
 
-/// A script that records when the cluster diagram is first rendered. Only the hydrated page draws that diagram.
+/// A script that records when the hydrated page has loaded its log.
 const TIMING_SCRIPT: &str = "
     const alive = new MessageChannel();
     alive.port1.onmessage = () => { window.alive = performance.now(); };
     const look = () => {
-      if (document.querySelector('.map .sto')) alive.port2.postMessage(true); else requestAnimationFrame(look);
+      if (document.querySelector('.lab[data-ready]')) alive.port2.postMessage(true); else requestAnimationFrame(look);
     };
     requestAnimationFrame(look);";
 
 /// Measures page loads for a run that has already started. The time to start a run is measured by the `arena`
 /// benchmark.
 pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
-    let (chrome, lab) = (&visit.chrome, format!("{}/lab?view=full", visit.serve.url));
+    let (chrome, lab) = (&visit.chrome, format!("{}/lab", visit.serve.url));
     chrome.before_each_page(TIMING_SCRIPT).await;
     let mut took = Samples::default();
     for time in 0..=REPEATS {

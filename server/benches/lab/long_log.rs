@@ -26,7 +26,7 @@ const TIMING_SCRIPT: &str = "
     opened.port1.onmessage = () => { window.opened = performance.now(); };
     const look = () => {
       const words = document.querySelector('.tl-h')?.textContent;
-      if (document.querySelector('.map .sto') && words?.includes('ahead')) opened.port2.postMessage(true);
+      if (document.querySelector('.lab[data-ready]') && words?.includes('ahead')) opened.port2.postMessage(true);
       else requestAnimationFrame(look);
     };
     requestAnimationFrame(look);";
@@ -63,8 +63,7 @@ pub async fn measure(visit: &Visit) -> Result<Vec<Figure>, Failure> {
     let mut opened = Samples::default();
     for _ in 0..REPEATS {
         visit.chrome.client.goto("about:blank").await?;
-        // Open the run at an early event, because otherwise the page does not load the whole log.
-        visit.chrome.client.goto(&format!("{}/runs/{}?at=100", visit.serve.url, visit.run)).await?;
+        visit.chrome.client.goto(&format!("{}/runs/{}?at=100&tab=timeline", visit.serve.url, visit.run)).await?;
         visit.chrome.until("the run opens", "return window.opened > 0").await;
         let ms = visit.chrome.script("return window.opened").await;
         opened.push(Duration::from_secs_f64(ms.as_f64().ok_or("the page gave no time")? / 1000.0));

@@ -1,5 +1,6 @@
 //! Measures the latency from an event in a store to its display in the browser. The time covers the store observer, the
-//! event log, the event stream and rendering. It ends with the frame that shows the event's sequence number.
+//! event log, the event stream and rendering. It ends with the frame in which the buttons and the strip of ticks know
+//! the event. The stage shows it later, at a pace that can be followed.
 
 use std::time::Duration;
 
@@ -20,12 +21,12 @@ const LIMIT: Duration = Duration::from_millis(100);
 /// A script that records when the page has rendered each new event. It posts a message from its animation callback,
 /// which runs after the page's own callback. The browser delivers that message once the frame is rendered.
 const WATCH: &str = "
-    const number = document.querySelector('#tab-log .n'), rendered = new MessageChannel();
+    const lab = document.querySelector('.lab'), rendered = new MessageChannel();
     const shown = window.shown = [];
     let last = 0;
     rendered.port1.onmessage = ({ data }) => shown.push([data, performance.now()]);
     const look = () => {
-      const now = Number(number.textContent.replace(/\\D/g, ''));
+      const now = Number(lab.dataset.seq);
       if (now !== last) rendered.port2.postMessage(last = now);
       requestAnimationFrame(look);
     };
@@ -57,7 +58,7 @@ pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
         limit: Some("100 ms"),
         over: slowest >= LIMIT,
         how: format!(
-            "from the store event's own time to the end of the frame that shows it (its layout and paint \
+            "from the store event's own time to the end of the frame that has applied it (its layout and paint \
              included, the compositor not), on `/lab` in headless Chromium; {} events in {} s of three replicas \
              under `pg-lease`, three schedules each second; median {}, longest {}, clocks known to ± {}",
             took.count(),

@@ -14,9 +14,6 @@ use crate::serve::Serve;
 /// How long a script in the page may take.
 const SCRIPT_LIMIT: Duration = Duration::from_secs(10);
 
-/// A script that returns true once the hydrated page shows an event's sequence number.
-const SHOWS_EVENTS: &str = "return document.querySelector('#tab-log .n')?.textContent > ''";
-
 pub struct Visit {
     pub serve: Serve,
     pub chrome: Chrome,
@@ -36,22 +33,21 @@ impl Visit {
         let visit = Visit::begin(data, Chrome::traced(1440, 900, categories).await).await?;
         visit.act(r#"{"set":{"strategy":"redlock","every_s":5}}"#).await?;
         visit.act(r#"{"add":["D","E","F","G","H","I"]}"#).await?;
-        let nine = "return document.querySelectorAll('article.card').length === 9";
+        let nine = "return document.querySelectorAll('[data-menu*=Replica]').length === 9";
         visit.chrome.until("nine replicas", nine).await;
         Ok(visit)
     }
 
     async fn begin(data: &Path, chrome: Chrome) -> Result<Visit, Failure> {
         let serve = Serve::start(data).await?;
-        chrome.client.goto(&format!("{}/lab?view=full", serve.url)).await?;
-        chrome.until("the page shows events", SHOWS_EVENTS).await;
-        // Read the run id from the export link in the scenario tab, then switch back to the first tab.
-        let export = "return document.querySelector('#tab-panel a[href$=\"/export\"]')?.getAttribute('href')";
-        chrome.script("document.getElementById('tab-scenario').click()").await;
-        chrome.until("the scenario's tab", export).await;
-        let run = chrome.script(export).await;
-        let run = run.as_str().and_then(|href| href.split('/').nth(3)).ok_or("the page has no run id")?.to_owned();
-        chrome.script("document.getElementById('tab-wire').click()").await;
+        // A request that does not ask for HTML starts the session with three replicas and three jobs on timers.
+        chrome.client.goto(&format!("{}/runs", serve.url)).await?;
+        chrome.client.execute_async("fetch('/lab').then(() => arguments[0](true))", Vec::new()).await?;
+        chrome.client.goto(&format!("{}/lab", serve.url)).await?;
+        let run = chrome
+            .value("the lab", "return hydrated() && document.querySelector('.run-id').href.split('/').pop()")
+            .await;
+        let run = run.as_str().ok_or("the page has no run id")?.to_owned();
         Ok(Visit { serve, chrome, run })
     }
 
@@ -89,7 +85,7 @@ impl Visit {
 
     /// The number of the latest event that the page shows.
     pub async fn last_seq(&self) -> Result<u64, Failure> {
-        let shown = "return Number(document.querySelector('#tab-log .n').textContent.replace(/\\D/g, ''))";
+        let shown = "return Number(document.querySelector('.lab').dataset.seq)";
         self.chrome.script(shown).await.as_u64().ok_or_else(|| "the page shows no event number".into())
     }
 

@@ -1,32 +1,44 @@
-//! The lab's two views. A browser gets the simple one until its learner asks for more, and a cookie remembers that.
-//! Other clients always get the full lab, because scripts read the id of their live session from it.
+//! The lab's page, and the forms that start it again without scripts.
+//!
+//! A browser's lab opens by hand, with the tick due. Other clients get three replicas on timers, because scripts read
+//! the id of such a session from the page.
+
+use std::sync::Arc;
+use std::time::Duration;
 
 use app::Page;
-use app::lab::{FaultButton, SimpleLab};
 use app::theatre::screening::{RunStatus, Screening};
-use axum::extract::{Query, State};
-use axum::http::{HeaderMap, HeaderValue, header};
+use axum::extract::State;
+use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Form, Json, Router};
-use course::lab::{self, FAULTS, STRATEGIES};
-use film::{Picture, Show};
-use locks::setup::Setup;
+use film::{Film, LESSON_STRATEGIES, Show};
+use locks::incident::Incident;
+use locks::setup::{Gated, Setup, SetupChange};
 use serde::Deserialize;
+use serde_json::{Value, json};
 
 use super::App;
-use super::learner::{COOKIE_AGE_S, Learner};
+use super::learner::Learner;
 use super::lesson::wants_json;
-use super::pages::{full_lab, not_opened, problem, show};
+use super::pages::{not_opened, problem, run_page, show};
 use super::problem::ApiError;
 use super::rate::rate_limited;
-use crate::live::{OpenError, Script};
-use crate::tutor::playback::Recording;
+use crate::live::{OpenError, Start, Ticks};
 
-const FULL_COOKIE: &str = "aegis_lab=full";
 const TICK_PATH: &str = "/lab/tick";
-/// The strategy that the simple view opens with.
-const FIRST_STRATEGY: &str = "pg-lease";
+
+/// The names that `/lab/tick` has for some incidents besides their own, each with an icon.
+const FAULTS: [(&str, &str, Incident); 4] = [
+    ("pause-at-effect", "snow", Incident::LongPause),
+    ("race-before", "power", Incident::CrashBeforePaying),
+    ("race-after", "power", Incident::CrashAfterPaying),
+    ("lost-reply", "cut", Incident::LostReply),
+];
+
+/// How long to wait for a live session to start. After that, the learner sees the waiting page instead of an error.
+const START_LIMIT: Duration = Duration::from_secs(25);
 
 /// The rate limit for ticks. Each of them starts new stores and replicas.
 const BURST: u32 = 20;
@@ -34,117 +46,124 @@ const INTERVAL_MS: u64 = 500;
 
 pub fn router() -> Router<App> {
     Router::new()
-        .route("/lab", get(page))
-        .route("/api/lab/tick", get(async |State(app), learner| Json(simple_lab(&app, &learner))))
-        .merge(rate_limited(Router::new().route(TICK_PATH, post(fire)), BURST, INTERVAL_MS))
+        .route("/lab", get(page).post(change))
+        .route("/api/lab/tick", get(async |State(app), learner| Json(tick_json(&app, &learner, None))))
+        .merge(rate_limited(Router::new().route(TICK_PATH, post(play)), BURST, INTERVAL_MS))
 }
 
-#[derive(Clone, Copy, PartialEq, Deserialize)]
-#[serde(rename_all = "snake_case")]
-enum View {
-    Simple,
-    Full,
+fn is_browser(headers: &HeaderMap) -> bool {
+    headers.get_all(header::ACCEPT).iter().any(|value| value.to_str().is_ok_and(|text| text.contains("text/html")))
+}
+
+/// Show the learner's live session, and start one if there is none.
+async fn page(State(app): State<App>, learner: Learner, headers: HeaderMap) -> Response {
+    let open = async {
+        if is_browser(&headers) {
+            app.sessions.open_by_hand(&learner.0).await
+        } else {
+            app.sessions.open(&learner.0).await
+        }
+    };
+    let live = match tokio::time::timeout(START_LIMIT, open).await.unwrap_or(Err(OpenError::InLine { position: 0 })) {
+        Ok(live) => live,
+        Err(error) => return not_opened(&app, error, "/lab", &[]),
+    };
+    run_page(&app, live.id(), &learner).await.map_or_else(problem, |mut page| {
+        page.previous_run = app.sessions.take_suspended(&learner.0);
+        show(Page::Run(page))
+    })
 }
 
 #[derive(Deserialize)]
 struct Choice {
-    view: Option<View>,
-}
-
-async fn page(State(app): State<App>, Query(choice): Query<Choice>, learner: Learner, headers: HeaderMap) -> Response {
-    let mut response = match choice.view.unwrap_or_else(|| usual_view(&app, &learner, &headers)) {
-        View::Simple => show(Page::Lab(Box::new(simple_lab(&app, &learner)))),
-        View::Full => full_lab(&app, &learner).await,
-    };
-    let age_s = choice.view.map(|view| if view == View::Full { COOKIE_AGE_S } else { 0 });
-    let cookie = age_s.map(|age_s| format!("{FULL_COOKIE}; Path=/; Max-Age={age_s}; HttpOnly; SameSite=Lax"));
-    if let Some(Ok(cookie)) = cookie.map(HeaderValue::try_from) {
-        response.headers_mut().append(header::SET_COOKIE, cookie);
-    }
-    response
-}
-
-/// The simple view cannot show a session of the full lab, a catalog, or locks from the command line.
-fn usual_view(app: &App, learner: &Learner, headers: &HeaderMap) -> View {
-    let has =
-        |name, part| headers.get_all(name).iter().any(|value| value.to_str().is_ok_and(|text| text.contains(part)));
-    let has_full_session = app.sessions.find(&learner.0).is_some_and(|live| live.script().is_none());
-    let is_customized = app.sessions.initial_setup() != Setup::live() || !engine::own::all(&app.lab).is_empty();
-    let is_full = has(header::COOKIE, FULL_COOKIE) || !has(header::ACCEPT, "text/html");
-    if is_full || has_full_session || is_customized { View::Full } else { View::Simple }
-}
-
-#[derive(Deserialize)]
-struct Tick {
-    strategy: String,
-    /// Empty for a tick without a fault.
+    strategy: Option<String>,
+    /// Whether the lab runs by hand.
+    gated: Option<bool>,
+    /// The name of an incident.
     #[serde(default)]
     fault: String,
 }
 
-/// Replaces the learner's lab session by one that plays a tick. The previous session is saved as a run.
-async fn fire(State(app): State<App>, learner: Learner, headers: HeaderMap, Form(tick): Form<Tick>) -> Response {
-    let refuse = |error: ApiError| if wants_json(&headers) { error.into_response() } else { problem(error) };
-    let Some(scenario) = lab::tick(&tick.strategy, Some(&*tick.fault).filter(|fault| !fault.is_empty())) else {
-        return refuse(ApiError::Bad("The lab has no such fault for this strategy. Choose a lock first.".to_owned()));
-    };
-    // Use a separate task, so that the script begins even if the client disconnects.
-    let (sessions, owner, fault) = (app.sessions.clone(), learner.0.clone(), tick.fault.clone());
-    let begun = tokio::spawn(async move {
-        let live = sessions.replace(&owner, scenario.setup).await?;
-        live.begin_with(&fault, scenario.steps.into_iter().map(|step| step.action).collect());
-        Ok(())
-    });
-    match (begun.await.unwrap_or_else(|error| Err(OpenError::Lab(error.to_string()))), wants_json(&headers)) {
-        (Ok(()), true) => Json(simple_lab(&app, &learner)).into_response(),
-        (Ok(()), false) => Redirect::to("/lab?view=simple").into_response(),
-        (Err(OpenError::InLine { position }), true) => Json(before(tick, RunStatus::InLine(position))).into_response(),
-        (Err(error), true) => refuse(error.into()),
-        (Err(error), false) => {
-            not_opened(&app, error, TICK_PATH, &[("strategy", &tick.strategy), ("fault", &tick.fault)])
-        }
+impl Choice {
+    async fn start(&self, app: &App, learner: &Learner, incident: Option<Incident>) -> Result<(), OpenError> {
+        let set = SetupChange { strategy: self.strategy.as_deref().map(Into::into), ..SetupChange::default() };
+        let ticks = self.gated.map(|gated| if gated { Ticks::ByHand } else { Ticks::OnTimers });
+        app.sessions.start(&learner.0, Start { set, ticks, incident, ..Start::default() }).await.map(drop)
+    }
+
+    /// Leads to the lab. A learner who must wait for one posts this choice to `path` again.
+    fn answer(&self, app: &App, path: &str, started: Result<(), OpenError>) -> Response {
+        let Err(error) = started else { return Redirect::to("/lab").into_response() };
+        let gated = self.gated.map(|gated| ("gated", if gated { "true" } else { "false" }));
+        let strategy = self.strategy.as_deref().map(|name| ("strategy", name));
+        let fields: Vec<_> = [gated, strategy, Some(("fault", &*self.fault))].into_iter().flatten().collect();
+        not_opened(app, error, path, &fields)
     }
 }
 
-/// The tick with which the learner's session began, or the stage before any tick.
-fn simple_lab(app: &App, learner: &Learner) -> SimpleLab {
-    let played = app.sessions.find(&learner.0).and_then(|live| {
+/// Starts the lab again with another lock, or by hand, or on timers. The old session is saved as a run.
+async fn change(State(app): State<App>, learner: Learner, headers: HeaderMap, Form(choice): Form<Choice>) -> Response {
+    let started = match choice.gated {
+        Some(gated) if !is_browser(&headers) => set_gated(&app, &learner, gated).await,
+        _ => choice.start(&app, &learner, None).await,
+    };
+    choice.answer(&app, "/lab", started)
+}
+
+/// Gives a script a session in which no tick has fired. It keeps the lock, the schedules, the bank and the handler.
+async fn set_gated(app: &App, learner: &Learner, gated: bool) -> Result<(), OpenError> {
+    let mut setup = app.sessions.initial_setup();
+    if let Some(live) = app.sessions.find(&learner.0) {
+        let now = live.setup();
+        if (now.gated != Gated::No) == gated {
+            return Ok(());
+        }
+        let Setup { strategy, guard, handler, sink, schedules, .. } = now;
+        setup = Setup { strategy, guard, handler, sink, schedules, ..setup };
+    }
+    if gated {
+        let Setup { gated, lease_ms, store_timeout_ms, node_timeout_ms, .. } = Setup::by_hand();
+        setup = Setup { gated, cron: false, lease_ms, store_timeout_ms, node_timeout_ms, ..setup };
+    }
+    app.sessions.replace(&learner.0, setup).await.map(drop)
+}
+
+/// Starts the lab again, and plays an incident. Without a fault, both replicas wake together.
+async fn play(State(app): State<App>, learner: Learner, headers: HeaderMap, Form(choice): Form<Choice>) -> Response {
+    let alias = FAULTS.iter().find(|(name, ..)| *name == choice.fault).map(|(.., incident)| *incident);
+    let plain = choice.fault.is_empty().then_some(Incident::WakeTogether);
+    let Some(incident) = Incident::named(&choice.fault).or(alias).or(plain) else {
+        let known = Incident::ALL.map(Incident::name).join(", ");
+        let error = ApiError::Bad(format!("The lab has no such fault. Choose one of {known}."));
+        return if wants_json(&headers) { error.into_response() } else { problem(error) };
+    };
+    match choice.start(&app, &learner, Some(incident)).await {
+        started if !wants_json(&headers) => choice.answer(&app, TICK_PATH, started),
+        Ok(()) => Json(tick_json(&app, &learner, None)).into_response(),
+        Err(OpenError::InLine { position }) => Json(tick_json(&app, &learner, Some(position))).into_response(),
+        Err(error) => ApiError::from(error).into_response(),
+    }
+}
+
+/// The frames of the incident with which the learner's session began, or the stage before any tick.
+fn tick_json(app: &App, learner: &Learner, position_in_line: Option<usize>) -> Value {
+    let log = app.sessions.find(&learner.0).map(|live| {
         // Reset the session's idle timeout.
         drop(live.watch());
-        played(live.script()?)
+        live.log().after(0)
     });
-    played.unwrap_or_else(|| before(Tick { strategy: FIRST_STRATEGY.into(), fault: String::new() }, RunStatus::Ended))
-}
-
-fn played(Script { name, log, length }: Script) -> Option<SimpleLab> {
-    let Recording { film, record, .. } = match length {
-        Some(length) => {
-            Recording::of_events(log.after(0).iter().take(length).map(|event| &**event), None, Picture::Stages)?
-        }
-        None => Recording::of(&log, None, Picture::Stages)?,
+    let events = log.iter().flatten().map(Arc::as_ref);
+    let run = app::run::state::RunState::of(events.clone());
+    let film = run.incident.and_then(|_| Film::of(events)).unwrap_or_else(|| Film::before(&Setup::by_hand(), 0));
+    let status = match (position_in_line, run.trouble) {
+        (Some(position), _) => RunStatus::InLine(position),
+        (_, Some((_, problem))) => RunStatus::Failed(problem.text),
+        _ if run.incident.is_none() || run.verdict.ticks.first().is_some_and(|tick| tick.is_over) => RunStatus::Ended,
+        _ => RunStatus::Playing,
     };
-    let status = match (record.failed_step, length) {
-        (Some((_, why)), _) => RunStatus::Failed(format!("The script could not go on: {why}. Fire the tick again.")),
-        (None, Some(_)) => RunStatus::Ended,
-        (None, None) => RunStatus::Playing,
-    };
-    let tick = Tick { strategy: film.scenery.strategy.clone(), fault: name };
-    Some(page_data(tick, Screening { run: record.run, show: Show::of(film), status }))
-}
-
-fn before(tick: Tick, status: RunStatus) -> SimpleLab {
-    let setup = lab::tick(&tick.strategy, None).map(|scenario| scenario.setup).unwrap_or_default();
-    let Recording { film, status, .. } = Recording::before(&setup, status);
-    page_data(tick, Screening { run: String::new(), show: Show::of(film), status })
-}
-
-fn page_data(Tick { strategy, fault }: Tick, screening: Screening) -> SimpleLab {
-    let faults = FAULTS.iter().map(|fault| FaultButton {
-        name: fault.stage.to_owned(),
-        icon: fault.icon.to_owned(),
-        title: fault.title.to_owned(),
-        detail: fault.detail.to_owned(),
-    });
-    let strategies = STRATEGIES.map(|(name, title)| (name.to_owned(), title.to_owned())).into();
-    SimpleLab { strategies, faults: faults.collect(), strategy, fault, screening }
+    let fault = FAULTS.iter().find(|(.., incident)| run.incident == Some(*incident)).map_or("", |(name, ..)| name);
+    let faults = FAULTS.map(|(name, icon, incident)| json!({ "name": name, "icon": icon, "title": incident.title(), "detail": incident.detail() }));
+    let strategy = film.scenery.strategy.clone();
+    let screening = Screening { run: run.run, show: Show::of(film), status };
+    json!({ "strategies": LESSON_STRATEGIES, "faults": faults, "strategy": strategy, "fault": fault, "screening": screening })
 }

@@ -8,7 +8,7 @@
 //! | `GET /runs/compare?run={id}&run={id}` | two runs side by side |
 //! | `/lesson...`, `/api/lesson...` | the guided lesson, see `lesson` |
 //! | `/homework...`, `/api/homework...` | exercises, see `homework` |
-//! | `GET /lab?view=simple`, `?view=full` | choose a view of the lab, see `lab` |
+//! | `GET /lab?tab=commands`, also on `/runs/{id}` | open the drawer on a tab |
 //! | `POST /lab/tick`, `GET /api/lab/tick` | play a tick in a new live session; that tick's frames |
 //! | `POST /lab` | start a new live session; with `gated=true` the learner steps through it |
 //! | `GET /lab/moves?setup=S&do=M`, `POST /lab/moves` | show a list of moves; play it in a new live session |

@@ -1,8 +1,6 @@
 //! Handlers of the main pages. They load the data and choose the status. `app` renders the HTML.
 
-use std::time::Duration;
-
-use app::run::data::{ComparedRun, Heading, MovesPage, QueuePage, RunPage};
+use app::run::data::{ComparedRun, MovesPage, QueuePage, RunPage};
 use app::run::state::RunState;
 use app::ui::problem::PageProblem;
 use app::{Page, document};
@@ -13,8 +11,8 @@ use axum::routing::{MethodRouter, get, post};
 use axum::{Form, Json, Router};
 use engine::run::decisions;
 use locks::action::Action;
-use locks::event::{Blame, Kind};
-use locks::setup::{Gated, Setup};
+use locks::event::{Blame, Event, Kind};
+use locks::setup::Setup;
 use serde::Deserialize;
 
 use super::App;
@@ -25,20 +23,9 @@ use super::problem::ApiError;
 use super::runs::{is_owner, named_events};
 use crate::live::OpenError;
 
-/// The lock's lease duration in a step-by-step session. It is long, so that it does not expire while the learner
-/// thinks.
-const STEPPING_LEASE_MS: u64 = 600_000;
-
-/// The store timeout of a step-by-step session. It is long, so that a slow store does not change the result.
-const STEPPING_TIMEOUT_MS: u64 = 2_000;
-
-/// How long to wait for a live session to start. After that, the learner sees the waiting page instead of an error.
-const START_LIMIT: Duration = Duration::from_secs(25);
-
 pub fn router() -> Router<App> {
     Router::new()
         .route("/", get(async || show(Page::Start)))
-        .route("/lab", post(change_session))
         .route("/lab/moves", get(moves).post(play_moves))
         .route("/runs", get(runs))
         .route("/runs/compare", get(compare))
@@ -53,21 +40,6 @@ pub fn fallback(app: &App) -> MethodRouter {
     get(async || answer(StatusCode::NOT_FOUND, Page::Missing)).with_state(app.clone())
 }
 
-/// Show the learner's live session, and start one if there is none.
-pub(super) async fn full_lab(app: &App, learner: &Learner) -> Response {
-    let opened = tokio::time::timeout(START_LIMIT, app.sessions.open(&learner.0)).await;
-    let live = match opened.unwrap_or(Err(OpenError::InLine { position: 0 })) {
-        Ok(live) => live,
-        Err(error) => return not_opened(app, error, "/lab", &[]),
-    };
-    run_page(app, live.id(), learner).await.map_or_else(problem, |mut page| {
-        if let Some(previous_run) = app.sessions.take_suspended(&learner.0) {
-            page.heading = Heading::NewLab { previous_run };
-        }
-        show(Page::Run(page))
-    })
-}
-
 /// Responds when a live session could not be opened. If the session limit is reached, shows a waiting page that retries
 /// once a session is available. Otherwise shows the error.
 pub(super) fn not_opened(app: &App, error: OpenError, path: &str, fields: &[(&str, &str)]) -> Response {
@@ -78,43 +50,6 @@ pub(super) fn not_opened(app: &App, error: OpenError, path: &str, fields: &[(&st
 
 async fn wait_in_queue(State(app): State<App>, learner: Learner) -> Json<usize> {
     Json(app.sessions.wait_in_queue(&learner.0))
-}
-
-#[derive(Deserialize)]
-struct SessionForm {
-    /// Whether the session runs step by step: every replica stops at each gate until the learner lets it
-    /// continue.
-    gated: bool,
-}
-
-/// Switches between a session that runs continuously and one that the learner steps through. The new session keeps the
-/// lock strategy, the cron schedules and the settings `guard`, `handler` and `sink`. The old session is saved as a run.
-async fn change_session(State(app): State<App>, learner: Learner, Form(form): Form<SessionForm>) -> Response {
-    match set_gated(&app, &learner, form.gated).await {
-        Ok(()) => Redirect::to("/lab").into_response(),
-        Err(error) => not_opened(&app, error, "/lab", &[("gated", &form.gated.to_string())]),
-    }
-}
-
-async fn set_gated(app: &App, learner: &Learner, gated: bool) -> Result<(), OpenError> {
-    let mut setup = app.sessions.initial_setup();
-    if let Some(live) = app.sessions.find(&learner.0) {
-        let now = live.setup();
-        if (now.gated != Gated::No) == gated && live.script().is_none() {
-            return Ok(());
-        }
-        let Setup { strategy, guard, handler, sink, schedules, .. } = now;
-        // The job of a scripted tick fires only at night.
-        let schedules = if live.script().is_some() { setup.schedules.clone() } else { schedules };
-        setup = Setup { strategy, guard, handler, sink, schedules, ..setup };
-    }
-    if gated {
-        setup = Setup { gated: Gated::Yes(Vec::new()), cron: false, lease_ms: STEPPING_LEASE_MS, ..setup };
-        setup.store_timeout_ms = STEPPING_TIMEOUT_MS;
-        setup.node_timeout_ms = STEPPING_TIMEOUT_MS;
-    }
-    app.sessions.replace(&learner.0, setup).await?;
-    Ok(())
 }
 
 /// The URL parameters that describe a step-by-step session: its set-up and the learner's decisions (moves).
@@ -215,8 +150,16 @@ async fn compare(State(app): State<App>, Query(query): Query<Vec<(String, String
 }
 
 async fn compared(app: &App, id: &str) -> Result<ComparedRun, ApiError> {
-    let stage = RunState::of(named_events(app, id).await?.iter().map(|event| &**event));
-    Ok(ComparedRun { id: id.to_owned(), stage })
+    let mut state = RunState::of(named_events(app, id).await?.iter().map(|event| &**event));
+    name_after_faults(&mut state);
+    Ok(ComparedRun { id: id.to_owned(), state })
+}
+
+/// Gives an untitled lab run the title that it has in the list of runs.
+fn name_after_faults(state: &mut RunState) {
+    if state.title == engine::run::script::UNTITLED {
+        state.title = state.whole_verdict().disturbances_in_words();
+    }
 }
 
 async fn runs(State(app): State<App>, learner: Learner) -> Response {
@@ -234,10 +177,18 @@ fn answer(status: StatusCode, page: Page) -> Response {
     (status, [(header::CONTENT_SECURITY_POLICY, PAGE_POLICY)], Html(document(page))).into_response()
 }
 
-async fn run_page(app: &App, id: String, learner: &Learner) -> Result<Box<RunPage>, ApiError> {
+pub(super) async fn run_page(app: &App, id: String, learner: &Learner) -> Result<Box<RunPage>, ApiError> {
     let (events, owner) = (named_events(app, &id).await?, is_owner(app, &id, learner).await?);
     let is_live = !events.last().is_some_and(|event| matches!(event.kind, Kind::Ended { .. }));
-    Ok(Box::new(RunPage::new(id, events.iter().map(|event| &**event), is_live, owner)))
+    let page = move || {
+        let log: Vec<Event> = events.iter().map(|event| Event::clone(event)).collect();
+        let mut page = RunPage::new(id, &log, is_live, owner);
+        if !is_live {
+            name_after_faults(&mut page.state);
+        }
+        Box::new(page)
+    };
+    tokio::task::spawn_blocking(page).await.map_err(ApiError::lab)
 }
 
 /// Show an error as a page.

@@ -139,8 +139,8 @@ async fn steps(
 ) -> Result<Html<String>, ApiError> {
     let log = find_log(&app, &id).await?;
     let events = log.page(0, usize::try_from(position.at).unwrap_or(usize::MAX));
-    let stage = RunState::of(events.iter().map(Arc::as_ref));
-    Ok(Html(app::run::steps::html(&stage, &position.schedule, move_history(&app, &id).await)))
+    let state = RunState::of(events.iter().map(Arc::as_ref));
+    Ok(Html(app::run::steps::html(&state, &position.schedule, move_history(&app, &id).await)))
 }
 
 /// Returns the undo history of a live run, or `null` if the run has ended.

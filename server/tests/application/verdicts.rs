@@ -2,7 +2,6 @@
 
 use app::run::data::RunPage;
 use engine::run::export::Export;
-use locks::event::Kind;
 use serde_json::Value;
 
 use super::{Folder, assert_says};
@@ -100,9 +99,10 @@ fn page_begins_with_the_last_test_and_a_run_opens_at_its_fault() {
     drop(lab);
 
     let events = Export::read(folder.read(&format!("matrix/{stem}.json")).as_bytes()).unwrap().events;
-    let page = RunPage::new(String::new(), events.iter().map(|event| &**event), false, false);
-    let opening = events.iter().find(|event| Some(event.seq) == page.at).unwrap();
-    assert!(matches!(opening.kind, Kind::FaultBegan { .. }), "{opening:?}");
+    let log: Vec<_> = events.iter().map(|event| (**event).clone()).collect();
+    let page = app::document(app::Page::Run(Box::new(RunPage::new(String::new(), &log, false, false))));
+    let (_, outcome_line) = page.split_once("lab-said").unwrap();
+    assert_says(outcome_line.split("</div>").next().unwrap(), &["Never paid"]);
 
     folder.edit("aegis.toml", "period_s = 4", "period_s = 5");
     let lab = Served::spawn(&mut folder.command("serve --port 0 --app aegis.toml"), folder.0);

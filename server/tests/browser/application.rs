@@ -18,7 +18,7 @@ async fn a_fault_is_run_and_its_run_shows_the_output() {
     let chrome = Chrome::open(1440, 900).await;
     chrome.client.goto(&format!("{}/app", lab.url)).await.unwrap();
     chrome.client.find(Locator::Css("[value=healthy]")).await.unwrap().click().await.unwrap();
-    chrome.until_within(LIMIT, "the result", "return document.querySelector('.app-word')?.textContent == 'once'").await;
+    chrome.until_within(LIMIT, "the result", "return document.querySelector('.oc')?.textContent == 'Paid once'").await;
     assert_fits_and_is_accessible(&chrome).await;
 
     chrome.client.find(Locator::LinkText("Open the run")).await.unwrap().click().await.unwrap();

@@ -19,36 +19,8 @@ pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// JavaScript helpers that are prepended to the scripts that tests run in a page.
 const HELPERS: &str = "
-    const card = name => [...document.querySelectorAll('article.card')].find(c => c.ariaLabel === `Replica ${name}`);
-    const state = name => card(name)?.querySelector('.state-w').textContent;
-    const belief = name => card(name)?.querySelector('.truth .val').textContent;
-    const names = () => [...document.querySelectorAll('article.card')].map(c => c.ariaLabel.split(' ')[1]);
-    const holder = () => names().find(name => state(name) === 'Running');
-    const tally = word => {
-      const figure = [...document.querySelectorAll('.tally > div')].find(d => d.textContent.includes(word));
-      return figure && parseInt(figure.querySelector('dd').textContent, 10);
-    };
-    const executed = () => [...document.querySelectorAll('.rk > div')]
-      .filter(sheet => sheet.querySelector('h3').textContent.includes('audit'))
-      .flatMap(sheet => [...sheet.querySelectorAll('tbody tr')])
-      .filter(row => /executed/i.test(row.textContent))
-      .map(row => row.textContent.match(/\\d\\d:\\d\\d:\\d\\d/)?.[0]);
-    const target = to => document.querySelector(`.map [data-to='${to}']`) ?? document.querySelector(`[data-to='${to}']`);
-    const named = to => target(to)?.getAttribute('aria-label') ?? '';
-    const caused = text => [...document.querySelectorAll('.tl text, .tl title')].some(t => t.textContent.includes(text));
-    const text = item => item.querySelector('span')?.textContent;
-    const point = to => {
-      const element = target(to), path = element?.querySelector('path');
-      const area = element.getBoundingClientRect();
-      const of = part => {
-        if (!path) return [area.left + area.width * part, area.top + area.height / 2];
-        const at = path.getPointAtLength(path.getTotalLength() * part), box = path.ownerSVGElement.getBoundingClientRect();
-        return [box.left + at.x, box.top + at.y];
-      };
-      const is_free = ([x, y]) => element.contains(document.elementFromPoint(x, y));
-      return [.5, .4, .6, .3, .7, .2, .8, .1, .9].map(of).map(p => p.map(Math.round)).find(is_free) ?? null;
-    };
-    const hydrated = () => document.querySelector('.map .sto') !== null;
+    const card = name => document.querySelector(`[data-replica='${name}']`);
+    const hydrated = () => document.querySelector('.lab[data-ready]') !== null;
 ";
 
 pub struct Chrome {

@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use crate::chrome::Chrome;
 
+pub const ESCAPE: char = '\u{e00c}';
 const TAB: char = '\u{e004}';
 const ENTER: char = '\u{e007}';
 const SHIFT: char = '\u{e008}';
@@ -65,6 +66,18 @@ impl InputDevice {
                 chrome.key(ENTER).await;
             }
         }
+    }
+
+    /// Chooses an entry of the open menu.
+    pub async fn choose_entry(self, chrome: &Chrome, label: &str) {
+        let entries = "[...document.querySelectorAll('[role=menuitem]')]";
+        let entry = format!("{entries}.find(entry => entry.querySelector('span')?.textContent === {label:?})");
+        let element = chrome.element(&entry).await;
+        if self == InputDevice::Mouse {
+            return element.click().await.expect(label);
+        }
+        let index = chrome.script(&format!("return {entries}.indexOf({entry})")).await.as_u64().expect(label);
+        chrome.keys(&format!("{}{ENTER}", DOWN.to_string().repeat(index as usize))).await;
     }
 
     /// Choose one answer of a question: a radio button.

@@ -57,8 +57,8 @@ async fn table_exercise_fails_then_passes() {
         .await;
     chrome.press("Open at event #").await;
     chrome.until("the run", "return location.pathname.startsWith('/runs/') && hydrated()").await;
-    let both = "return document.querySelector('.caption.harm') !== null
-        && document.querySelector('.run-h h2').textContent.includes('from the model checker')";
+    let both = "return document.querySelector('.st').textContent.includes('Both running')
+        && document.querySelector('.run-title h1').textContent.includes('from the model checker')";
     chrome.until("both inside", both).await;
     chrome.save_screenshot("homework-keep-run").await;
     chrome.client.back().await.unwrap();
@@ -172,8 +172,6 @@ async fn exercise_on_a_real_store_fails_then_passes() {
         .until("the run", "return location.pathname.startsWith('/runs/') && location.search.startsWith('?at=')")
         .await;
     chrome.until("the run's sessions", SESSIONS).await;
-    let in_full = "return document.querySelector('td.cmd')?.textContent.includes(`KEYS[1] = 'lock:settle'`)";
-    chrome.until("the parameters as the exercise names them", in_full).await;
     chrome.save_screenshot("homework-release-run").await;
     chrome.client.back().await.unwrap();
     chrome.until("the editor again", LIVE).await;
@@ -229,7 +227,7 @@ async fn all_other_exercises_fail_then_pass() {
 }
 
 /// Opens the run of a failed homework submission, in which database sessions act instead of replicas. Checks that the
-/// page lists what each session did, highlights the violation, and moves the timeline there.
+/// page lists what each session did and highlights the violation.
 async fn check_run_of_sessions(chrome: &Chrome) {
     chrome.press("Open at event #").await;
     chrome.until("the run", SESSIONS).await;
@@ -238,17 +236,9 @@ async fn check_run_of_sessions(chrome: &Chrome) {
     let steps =
         "return [...document.querySelectorAll('#sessions tbody tr')].map(row => row.cells[1].textContent).join()";
     assert_eq!(chrome.script(steps).await, "A,B", "the session of each step");
-    let drawn = "return [...document.querySelectorAll('.stage > .caption, .stage > .col')]
-        .filter(part => getComputedStyle(part).display !== 'none').length";
-    assert_eq!(chrome.script(drawn).await, 0, "the stage is hidden");
-    let sent = "return document.querySelectorAll('#stage td.cmd').length === 2";
-    chrome.until("the commands of A and B", sent).await;
+    assert_eq!(chrome.script("return document.querySelector('main button') === null").await, true, "only the table");
     assert_eq!(chrome.overflow(1440).await, 0, "wider than the screen");
     chrome.save_screenshot("homework-run-of-sessions").await;
-    // Clicking a row's number in the table moves the timeline to that row's event.
-    let before = "document.querySelector('#sessions [data-seq]').click();
-        return document.querySelectorAll('#stage td.cmd').length === 1";
-    chrome.until("only the command of the first step", before).await;
     chrome.press("Back to the exercise").await;
     chrome.until("the editor again", LIVE).await;
 }
@@ -275,9 +265,8 @@ async fn exercise_works_without_scripts() {
     chrome.close().await;
 }
 
-/// A script that returns true once a run page lists the run's database sessions and their commands.
-const SESSIONS: &str = "return location.pathname.startsWith('/runs/') && document.getElementById('sessions') !== null
-    && document.querySelector('#stage td.cmd') !== null";
+/// A script that returns true once a run page lists the run's database sessions.
+const SESSIONS: &str = "return location.pathname.startsWith('/runs/') && document.getElementById('sessions') !== null";
 
 /// A script that returns true once the editor is hydrated.
 const LIVE: &str = "return document.querySelector('.editor.live .paint .ln') !== null";

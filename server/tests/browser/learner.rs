@@ -21,7 +21,7 @@ const CLIPPED: &str =
 /// A learner with their own browser.
 pub struct Learner {
     chrome: Chrome,
-    device: InputDevice,
+    pub device: InputDevice,
     size: (u32, u32),
 }
 

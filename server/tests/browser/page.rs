@@ -3,9 +3,11 @@
 use std::time::Instant;
 
 use fantoccini::Locator;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::chrome::{Chrome, DEFAULT_TIMEOUT};
+use crate::common::served::Served;
+use crate::learner::Learner;
 
 impl Chrome {
     /// Press the link or button that contains this text.
@@ -17,48 +19,20 @@ impl Chrome {
         found.click().await.unwrap();
     }
 
-    /// Selects a value in the set-up dropdown with this label, and waits until the run has applied it.
-    pub async fn choose(&self, label: &str, value: &str) {
-        let path = format!("//label[span='{label}']/select");
-        let select = self.client.wait().for_element(Locator::XPath(&path)).await.expect(label);
-        select.select_by_value(value).await.expect(value);
-        let logged = if label == "Guard" { json!([value]) } else { json!(value) };
-        self.until_set(&label.to_lowercase(), &logged).await;
-        let shown = format!("{} return select.value === '{value}'", select_of(label));
-        self.until(&format!("{label} shows {value}"), &shown).await;
+    pub async fn to_lab(&self, lab: &Served) {
+        self.client.goto(&format!("{}/lab", lab.url)).await.unwrap();
+        self.until_ready().await;
     }
 
-    /// Types a number into the set-up field with this label.
-    pub async fn enter(&self, label: &str, value: u64) {
-        let path = format!("//label[span='{label}']//input");
-        let input = self.client.wait().for_element(Locator::XPath(&path)).await.expect(label);
-        input.click().await.unwrap();
-        input.send_keys(&format!("\u{e009}a\u{e000}{value}\n")).await.unwrap();
+    /// Waits until the page has its log, and the lab is neither starting nor undoing a move.
+    pub async fn until_ready(&self) {
+        self.until("the run's page is ready", "return hydrated()").await;
     }
 
-    /// Choose an entry of a replica's menu. Uses the keyboard, because in a narrow window the cards move whenever the
-    /// caption wraps, and a click can miss.
-    pub async fn to_replica(&self, name: &str, entry: &str) {
-        let menu = self.client.wait().for_element(Locator::Id(&format!("menu-{name}"))).await.expect(name);
-        menu.send_keys("\n").await.unwrap();
-        let path = format!("//*[@role='menu']//button[contains(., '{entry}')]");
-        let item = self.client.wait().for_element(Locator::XPath(&path)).await.expect(entry);
-        item.send_keys("\n").await.unwrap();
-    }
-
-    /// Open a tab of the inspector.
-    pub async fn tab(&self, name: &str) {
-        let path = format!("//*[@role='tab'][contains(., '{name}')]");
-        self.client.wait().for_element(Locator::XPath(&path)).await.expect(name).click().await.unwrap();
-    }
-
-    /// Waits until all replicas have applied this value of a setting. Returns the number of the event that says so.
-    pub async fn until_set(&self, key: &str, value: &Value) -> u64 {
-        self.find_in_log(&format!("{key} = {value}"), |log| {
-            let set = log.iter().rposition(|event| event["kind"] == "set" && event["change"][key] == *value)?;
-            log[set..].iter().find(|event| event["kind"] == "step_ended")?["seq"].as_u64()
-        })
-        .await
+    /// Sends an action to the run on the page, as a script would.
+    pub async fn send_action(&self, action: &str) {
+        let run = self.script("return document.querySelector('.run-id').pathname").await;
+        self.fetched(&format!("/api{}/actions", run.as_str().unwrap()), "POST", action).await;
     }
 
     /// Reads the log until `find` returns something.
@@ -89,9 +63,22 @@ impl Chrome {
     }
 }
 
-fn select_of(label: &str) -> String {
-    format!(
-        "const select = [...document.querySelectorAll('label.field')]
-            .find(field => field.querySelector('span').textContent === '{label}').querySelector('select');"
-    )
+impl Learner {
+    /// Presses Step on a replica's card for each of these moves, once the button names it.
+    pub async fn make_moves(&self, replica: &str, moves: &[&str]) {
+        let button = format!("[data-ready] [data-step={replica}]:not([aria-disabled])");
+        for name in moves {
+            self.reads(&button, name).await;
+            self.press_by(&button).await;
+        }
+    }
+
+    /// Opens the menu of a target, such as `Replica(A)`, and follows the entries with these labels.
+    pub async fn choose_in(&self, target: &str, path: &[&str]) {
+        self.press_by(&format!("[data-menu='Of({target})']")).await;
+        for label in path {
+            self.device.choose_entry(self, label).await;
+        }
+        self.until_ready().await;
+    }
 }

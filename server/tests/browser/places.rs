@@ -28,7 +28,7 @@ pub struct TestPage {
 
 const HEADING: &str = "return document.querySelector('main h1') !== null";
 const EDITOR: &str = "return document.querySelector('.editor.live .paint .ln') !== null";
-const STAGE: &str = "return document.querySelector('.tl svg') !== null && hydrated()";
+const STAGE: &str = "return hydrated()";
 
 /// Creates sample data (stored runs, a measured matrix cell and submissions), and returns the list of all pages.
 pub async fn places(chrome: &Chrome, lab: &Served) -> Vec<TestPage> {
@@ -45,11 +45,11 @@ pub async fn places(chrome: &Chrome, lab: &Served) -> Vec<TestPage> {
             first: "document.getElementById('help-b').click()",
             ..place("help", "/".to_owned(), "return document.getElementById('help') !== null")
         },
-        place("simple-lab", "/lab?view=simple".to_owned(), HEADING),
-        place("lab", "/lab?view=full".to_owned(), STAGE),
+        place("drawer", format!("/runs/{a}?tab=timeline"), STAGE),
+        place("lab", "/lab".to_owned(), STAGE),
         TestPage {
-            first: "document.querySelector('[id^=menu-]').click()",
-            ..place("menu", "/lab?view=full".to_owned(), STAGE)
+            first: "document.querySelector('[data-menu=Setup]').click()",
+            ..place("menu", "/lab".to_owned(), STAGE)
         },
         place("moves", format!("/lab/moves?do={MOVES}"), HEADING),
         place("matrix", "/matrix".to_owned(), HEADING),

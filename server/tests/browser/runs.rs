@@ -26,7 +26,7 @@ async fn import_opens_the_run_or_says_why_it_failed() {
     // The same file can be chosen again after it was corrected.
     std::fs::copy(RECORDED, &file).unwrap();
     choose_file(&chrome, &file).await;
-    chrome.client.wait().for_element(Locator::Css(".tl")).await.expect("the imported run should open");
+    chrome.client.wait().for_element(Locator::Css(".lab[data-ready]")).await.expect("the imported run should open");
     chrome.close().await;
 }
 

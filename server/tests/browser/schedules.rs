@@ -9,7 +9,7 @@ use crate::learner::Learner;
 async fn learner_edits_the_catalog_and_sees_an_outdated_replica() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Mouse, 1440, 1500).await;
-    one.client.goto(&format!("{}/lab?view=full", lab.url)).await.unwrap();
+    one.client.goto(&format!("{}/lab", lab.url)).await.unwrap();
     one.until(
         "the tab opens",
         "document.querySelector('#tab-schedules').click(); return document.querySelector('#crontab')",
@@ -51,8 +51,7 @@ async fn learner_edits_the_catalog_and_sees_an_outdated_replica() {
     click("#schedule-form .btn-main").await;
     one.reads("#fire-times", "Type an expression").await;
 
-    let run = one.script("return document.querySelector('a[href^=\"/runs/\"].run-id').pathname").await;
-    one.fetched(&format!("/api{}/actions", run.as_str().unwrap()), "POST", r#"{"pause":"B"}"#).await;
+    one.send_action(r#"{"pause":"B"}"#).await;
     click("[aria-label='Delete mail']").await;
     click("[aria-label='Really delete mail']").await;
     one.reads("[data-schedule=mail]", "mail (deleted)").await;

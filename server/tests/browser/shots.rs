@@ -38,37 +38,22 @@ async fn every_page_in_both_themes_and_sizes() {
     chrome.close().await;
 }
 
-/// Takes screenshots of the live lab with a collision, a lease, a paused holder, and nine replicas.
+/// Takes screenshots of the lab at its start, after an incident, with the drawer, and with nine replicas on timers.
 async fn shoot_lab(chrome: &Chrome, lab: &Served) {
-    chrome.client.goto(&format!("{}/lab?view=full", lab.url)).await.unwrap();
-    chrome.until_within(EVENT_LIMIT, "an overlap", "return hydrated() && tally('overlap') > 0").await;
-    chrome.shoot("lab-collision").await;
-
-    chrome.choose("Strategy", "pg-lease").await;
+    chrome.to_lab(lab).await;
+    chrome.shoot("lab-start").await;
+    chrome.press("Long pause").await;
     chrome
-        .until_within(EVENT_LIMIT, "a replica is inside", "return holder() !== undefined && tally('overlap') === 0")
+        .until_within(EVENT_LIMIT, "the outcome", "return document.querySelector('.lab-said .oc-twice') !== null")
         .await;
-    chrome.shoot("lab-lease").await;
+    chrome.shoot("lab-end").await;
+    chrome.press("Commands").await;
+    chrome.shoot("lab-drawer").await;
 
-    chrome.choose("Handler", "stubborn").await;
-    chrome.enter("Work", 4000).await;
-    let works = "const name = holder(); return name && belief(name).includes('holds') && name";
-    let holder = chrome.value_within(EVENT_LIMIT, "a replica that works", works).await;
-    let holder = holder.as_str().expect("a replica should hold the lock").to_owned();
-    chrome.to_replica(&holder, "Pause").await;
-    let denied = format!("return card('{holder}').querySelector('.tr.cut.harm, .tr.cut') !== null");
-    chrome.until_within(EVENT_LIMIT, "the store denies that the holder has the lock", &denied).await;
-    let both = "return names().filter(name => state(name) === 'Running').length > 1 && tally('overlap') > 0";
-    chrome.until_within(EVENT_LIMIT, "another replica is inside", both).await;
-    chrome.shoot("lab-paused").await;
-    chrome.to_replica(&holder, "Continue").await;
-
-    let more: Vec<&str> = vec!["D", "E", "F", "G", "H", "I"];
-    let run = chrome.script("return document.querySelector('.run-id').getAttribute('href').split('/').pop()").await;
-    let path = format!("/api/runs/{}/actions", run.as_str().expect("the page should name its run"));
-    chrome.fetched(&path, "POST", &json!({ "set": { "strategy": "redlock", "work_ms": 400 } }).to_string()).await;
-    chrome.fetched(&path, "POST", &json!({ "add": more }).to_string()).await;
-    chrome.until_within(LONG, "nine replicas", "return names().length === 9 && holder() !== undefined").await;
+    let nine = json!({ "set": { "strategy": "redlock" }, "replicas": 9, "ticks": "on_timers" });
+    chrome.fetched("/api/lab/start", "POST", &nine.to_string()).await;
+    chrome.to_lab(lab).await;
+    chrome.until_within(LONG, "three ticks", "return document.querySelectorAll('.lab-tick .oc').length >= 3").await;
     chrome.shoot("lab-nine").await;
 }
 

@@ -12,7 +12,7 @@ async fn seven_tabs_of_the_lab_all_work() {
     let chrome = Chrome::open_with_reduced_motion(1440, 900).await;
     // A hidden tab closes its event stream, so give each tab its own window to keep it visible.
     chrome.before_each_page("addEventListener('visibilitychange', () => { window.wasHidden = true; });").await;
-    let address = format!("{}/lab?view=full", lab.url);
+    let address = format!("{}/lab", lab.url);
     let mut tabs = vec![chrome.client.window().await.unwrap()];
     while tabs.len() < TABS {
         tabs.push(chrome.client.new_window(false).await.unwrap().handle);
@@ -24,12 +24,12 @@ async fn seven_tabs_of_the_lab_all_work() {
     }
     // Act in the last tab, which would be starved if every tab kept a connection open. Then check that all tabs update.
     let last = tabs[TABS - 1].clone();
-    for (entry, condition) in [("Pause", "return "), ("Continue", "return !")] {
+    for (entry, condition) in [("Pause", "return "), ("Resume", "return !")] {
         chrome.client.switch_to_window(last.clone()).await.unwrap();
-        chrome.to_replica("A", entry).await;
+        chrome.press(entry).await;
         for tab in &tabs {
             chrome.client.switch_to_window(tab.clone()).await.unwrap();
-            let is_shown = format!("{condition}card('A').classList.contains('stopped')");
+            let is_shown = format!("{condition}card('A').textContent.includes('Resume')");
             chrome.until("every tab shows the action", &is_shown).await;
             let is_connected = "return !document.body.textContent.includes('connection to the lab')";
             chrome.until("no tab has lost the connection", is_connected).await;

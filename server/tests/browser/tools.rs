@@ -1,4 +1,4 @@
-//! Browser tests of the waiting page that appears when all labs are in use, and of a run's tool bar.
+//! Browser tests of the waiting page that appears when all labs are in use, and of “This run” and the search.
 
 use std::time::Duration;
 
@@ -18,20 +18,19 @@ async fn visitor_waits_for_a_lab_and_keeps_a_named_run() {
     let chrome = Chrome::open_with_reduced_motion(1440, 900).await;
     let first = Learner::new(&lab);
     let first_run = first.live_run();
-    chrome.client.goto(&format!("{}/lab?view=full", lab.url)).await.unwrap();
+    chrome.client.goto(&format!("{}/lab", lab.url)).await.unwrap();
     shows(&chrome, "You are number 1 in the line").await;
     first.press(&format!("/runs/{first_run}/end"), "");
-    chrome.client.wait().for_element(Locator::Css(".map .sto")).await.expect("the lab should open by itself");
+    chrome.client.wait().for_element(Locator::Css(".lab[data-ready]")).await.expect("the lab should open by itself");
 
-    let run = chrome.script("return document.querySelector('.run-id').getAttribute('href')").await;
-    let run = run.as_str().unwrap();
-    chrome.fetched(&format!("/api{run}/actions"), "POST", r#"{"set":{"cron":false,"work_ms":2000}}"#).await;
+    chrome.press("On timers").await;
+    chrome.until_ready().await;
+    chrome.send_action(r#"{"set":{"cron":false,"work_ms":2000}}"#).await;
     chrome.press("Go on").await;
     chrome.until("the timers run", "return !document.body.innerText.includes('This run is paused')").await;
-    chrome.press("Pause the holder").await;
-    shows(&chrome, "Choose a strategy to see").await;
-    chrome.press("Fire the same slot again").await;
-    shows(&chrome, "Fired slot").await;
+    chrome.press("Pause the next holder").await;
+    shows(&chrome, "Resume").await;
+    chrome.press("This run").await;
     type_into(&chrome, "run-name", "Friday night\n").await;
     shows(&chrome, "The name is saved").await;
 
@@ -40,11 +39,14 @@ async fn visitor_waits_for_a_lab_and_keeps_a_named_run() {
         chrome.value("the link to the event", "return document.querySelectorAll('.share-link input')[1]?.value").await;
     assert_eq!(chrome.accessibility_problems(None).await, Vec::<String>::new());
     chrome.client.goto(link.as_str().unwrap()).await.unwrap();
+    chrome.until_ready().await;
+    chrome.press("Timeline").await;
     let is_at_event = "const at = new URLSearchParams(location.search).get('at');
         return document.querySelector('.headt').textContent.startsWith(`#${at} `)";
     chrome.until("the playhead is at the event", is_at_event).await;
-    chrome.press("End run").await;
-    chrome.client.wait().for_element(Locator::Css(".run-h .tally")).await.expect("the stored run should open");
+    chrome.press("This run").await;
+    chrome.client.find(Locator::Css(".pop form button")).await.unwrap().click().await.unwrap();
+    chrome.client.wait().for_element(Locator::Css(".run-facts")).await.expect("the stored run should open");
 
     let mut cell: Value = serde_json::from_str(include_str!("../../../app/src/home/collision.json")).unwrap();
     cell["events"][0]["tag"] = json!("matrix/two-at-once/none/none");
@@ -69,23 +71,22 @@ async fn visitor_waits_for_a_lab_and_keeps_a_named_run() {
 async fn search_follows_the_setup_and_links_to_the_real_run() {
     let lab = Served::start();
     let chrome = Chrome::open_with_reduced_motion(1440, 900).await;
-    chrome.client.goto(&format!("{}/lab?view=full", lab.url)).await.unwrap();
-    chrome.client.wait().for_element(Locator::Css(".map .sto")).await.expect("the lab should open");
+    chrome.client.goto(&format!("{}/lab", lab.url)).await.unwrap();
+    chrome.client.wait().for_element(Locator::Css(".lab[data-ready]")).await.expect("the lab should open");
+    chrome.press("No lock").await;
     let says = async |harm: &str, text: &str| {
         let script = format!("return document.getElementById('search-{harm}').innerText.includes({text:?})");
         chrome.until_within(Duration::from_secs(120), text, &script).await;
     };
     chrome.press("How can this break?").await;
-    says("double", "B gets the slot, does the work, makes a second payment").await;
+    says("double", "makes a second payment").await;
     says("two-holders", "Confirmed on real stores. The run's log shows 2 payments").await;
     says("lost", "could not cause this failure in up to 8 moves").await;
     assert_eq!(chrome.accessibility_problems(None).await, Vec::<String>::new());
     let link = chrome.value("the link to the run", "return document.querySelector('#search-double a').href").await;
 
-    chrome.script("document.querySelector('dialog[open]').close()").await;
-    chrome.choose("Guard", "unique-slot").await;
-    let has_guard = "return document.querySelector('.runbar').textContent.includes('guard unique-slot')";
-    chrome.until("the run has the guard", has_guard).await;
+    chrome.press("No check").await;
+    chrome.press("Idempotency key").await;
     chrome.press("How can this break?").await;
     says("double", "could not cause this failure in up to 8 moves").await;
     says("lost", "could not cause this failure in up to 8 moves").await;

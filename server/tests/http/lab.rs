@@ -1,68 +1,58 @@
-//! The lab's first view, and the way between it and the full lab.
+//! The lab's page and its forms, as a browser without scripts and a script see them.
 
-use app::lab::SimpleLab;
-use app::theatre::screening::RunStatus;
-use course::lab::{FAULTS, STRATEGIES};
-use film::Frame;
+use serde_json::{Value, json};
 
-use super::scenes::frames;
-use crate::common::learner::{Learner, form};
+use crate::common::learner::{FORM, Learner, form};
 use crate::common::served::{Answer, Served};
 use crate::common::until_some;
 
-fn in_browser(learner: &Learner, path: &str, cookie: &str) -> Answer {
-    let (host, cookie) = (format!("localhost:{}", learner.lab.port), format!("{}; {cookie}", learner.cookie));
-    learner.lab.ask("GET", path, &[("Host", &host), ("Cookie", &cookie), ("Accept", "text/html")], "")
+fn in_browser(learner: &Learner, method: &str, path: &str, body: &str) -> Answer {
+    let host = format!("localhost:{}", learner.lab.port);
+    let headers = [("Host", &*host), ("Cookie", &learner.cookie), ("Accept", "text/html"), ("Content-Type", FORM)];
+    learner.lab.ask(method, path, &headers, body)
 }
 
-/// Plays a tick, and returns its run and its last frame.
-fn tick(learner: &Learner, strategy: &str, fault: &str) -> (String, Frame) {
-    let answer = learner.press("/lab/tick", &form(&[("strategy", strategy), ("fault", fault)]));
-    assert_eq!(answer.status, 303, "{}", answer.body);
-    let lab = until_some("the tick", || {
-        Some(learner.json::<SimpleLab>("/api/lab/tick")).filter(|lab| lab.screening.status != RunStatus::Playing)
-    });
-    assert_eq!((&*lab.strategy, &*lab.fault, &lab.screening.status), (strategy, fault, &RunStatus::Ended));
-    let reel = &lab.screening.show.reels[0];
-    (lab.screening.run.clone(), reel.frames.last().unwrap().clone())
+fn setup(learner: &Learner) -> Value {
+    learner.json::<Value>(&format!("/api/runs/{}/log?limit=1", learner.live_run()))[0]["setup"].take()
 }
 
 #[test]
-fn more_leads_to_the_full_lab_with_the_same_run_and_is_remembered() {
+fn lab_opens_by_hand_and_timers_change_nothing_else() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    let is_simple = |answer: &Answer| answer.body.contains("Now break something");
-    assert!(is_simple(&in_browser(&learner, "/lab", "")));
-    assert!(lab.get("/metrics").body.contains("aegis_live_sessions 0\n"), "looking starts nothing");
-    for body in ["strategy=none&fault=race-after", "strategy=etcd-lease", "strategy=redlock&fault=luck"] {
+    let pages = ["/lab", "/lab?view=simple", "/lab?view=full"].map(|path| in_browser(&learner, "GET", path, "").body);
+    let run = learner.live_run();
+    assert!(pages.iter().all(|page| page.contains("data-step=\"A\"") && page.contains(&run)));
+    assert!(!lab.get(&format!("/runs/{run}")).body.contains("data-step"), "a guest only watches");
+
+    let mut expected = setup(&learner);
+    assert_eq!((&expected["strategy"], &expected["retry"]), (&json!("pg-lease"), &json!(true)));
+    assert_eq!(in_browser(&learner, "POST", "/lab", "gated=false").status, 303);
+    expected["gated"] = json!("no");
+    expected["cron"] = json!(true);
+    assert_eq!(setup(&learner), expected);
+    assert_eq!(setup(&Learner::new(&lab))["replicas"], json!(["A", "B", "C"]), "a script gets its usual session");
+}
+
+#[test]
+fn incident_ends_with_its_outcome() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    for body in ["strategy=none&fault=lost-reply", "strategy=luck", "strategy=redlock&fault=luck"] {
         assert_eq!(learner.press("/lab/tick", body).status, 422, "{body}");
     }
-
-    let (run, last) = tick(&learner, "none", "");
-    assert_eq!(last.bank.most_per_tick(), 2);
-    frames::compare(&learner, &run, &learner.json::<SimpleLab>("/api/lab/tick").screening.show.reels[0], "no lock");
-    assert!(in_browser(&learner, "/lab", "").body.contains("Paid twice"));
-    let full = in_browser(&learner, "/lab?view=full", "");
-    assert!(!is_simple(&full) && full.body.contains(&format!("/runs/{run}")));
-    let cookie = full.header("set-cookie").unwrap().split(';').next().unwrap();
-    assert!(!is_simple(&in_browser(&learner, "/lab", cookie)));
-    let simple = in_browser(&learner, "/lab?view=simple", cookie);
-    assert!(is_simple(&simple) && simple.header("set-cookie").unwrap().contains("Max-Age=0"));
-
-    assert_eq!(learner.press("/lab", "gated=false").status, 303);
-    let free = in_browser(&learner, "/lab", "");
-    assert!(!is_simple(&free) && !free.body.contains("0 0 2 * * *"), "a lab that runs freely has its usual jobs");
-}
-
-#[test]
-#[ignore = "takes two minutes: scripts/test --all runs it"]
-fn every_button_does_what_it_says() {
-    let lab = Served::start();
-    let learner = Learner::new(&lab);
-    for (strategy, _) in &STRATEGIES[1..] {
-        assert_eq!(tick(&learner, strategy, "").1.bank.most_per_tick(), 1, "{strategy}");
-        let payments = FAULTS.each_ref().map(|fault| tick(&learner, strategy, fault.stage).1.bank.most_per_tick());
-        // After a lost reply, a claim reads its row again and finds that it is its own.
-        assert_eq!(payments, if *strategy == "pg-claim" { [1, 0, 1, 1] } else { [2, 1, 2, 0] }, "{strategy}");
+    for (strategy, fault, outcome) in [
+        ("none", "", "Paid twice"),
+        ("pg-claim", "race-before", "Never paid"),
+        ("redis-set-nx", "lost-reply", "Paid late"),
+    ] {
+        assert_eq!(learner.press("/lab/tick", &form(&[("strategy", strategy), ("fault", fault)])).status, 303);
+        let tick = until_some(outcome, || {
+            Some(learner.json::<Value>("/api/lab/tick")).filter(|tick| tick["screening"]["status"] != "Playing")
+        });
+        assert_eq!([&tick["strategy"], &tick["fault"], &tick["screening"]["status"]], [strategy, fault, "Ended"]);
+        let page = learner.page("/lab");
+        let line = page.split_once("lab-said").unwrap().1.split("</div>").next().unwrap();
+        assert!(line.contains(outcome), "{strategy}: {line}");
     }
 }

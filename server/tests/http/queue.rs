@@ -36,7 +36,7 @@ fn sixteen_visitors_get_a_lab_or_a_place_in_the_queue() {
     assert_eq!(at(0).press(&format!("/runs/{}/end", at(0).live_run()), "").status, 303);
     assert!(at(2).press("/lab", "gated=true").body.contains("You are number 1 in"), "the lab is kept for the first");
     assert_eq!(position(at(0)), 14);
-    assert!(at(1).page("/lab").contains("Pause the holder"));
+    assert!(at(1).page("/lab").contains("Pause the next holder"));
 }
 
 #[test]

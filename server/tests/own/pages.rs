@@ -18,7 +18,7 @@ fn recorded_run_opens_where_the_program_is_missing() {
     let lab = Served::spawn(&mut folder.command("serve --port 0"), folder.0);
     let learner = Learner::new(&lab);
     let page = learner.page(lab.get(path).header("location").unwrap());
-    assert!(page.contains("own/x") && page.contains("→ adapter") && !page.contains("<b>test lock"));
+    assert!(page.contains("cell=own/x/") && page.contains("The stage") && !page.contains("<b>test lock"));
     assert_eq!(learner.ask("POST", "/api/runs/import", "application/json", &export).status, 201);
     assert_eq!(lab.get("/matrix/recorded/..%2Fmatrix%2Fcrash-behind-effect--own.x--none").status, 404);
 
@@ -36,8 +36,8 @@ fn page_claims_nothing_about_a_lock_that_the_lab_cannot_read() {
     let lab = Served::spawn(&mut folder.command("serve --port 0"), folder.0);
     let link = lab.get("/matrix/recorded/pause-past-lease--own.x--none");
     let page = Learner::new(&lab).page(link.header("location").unwrap());
-    assert!(page.contains("cannot read this lock") && page.contains("accepts: 2 is current"));
-    assert!(!page.contains("· store agrees") && !page.contains("No lock is used"));
+    assert!(page.contains("Paid twice") && page.contains("by a former holder"));
+    assert!(!page.contains("Lock state") && !page.contains("No lock"));
 }
 
 #[tokio::test]

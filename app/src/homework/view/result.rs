@@ -85,7 +85,7 @@ fn report(session: Session, report: Report) -> AnyView {
 
 fn failure(Counterexample { expected, observed, evidence, .. }: Counterexample) -> AnyView {
     let evidence = match evidence {
-        Evidence::Steps(steps) => view! { <StepTable steps links_events=false /> }.into_any(),
+        Evidence::Steps(steps) => view! { <StepTable steps names_rule=false /> }.into_any(),
         Evidence::Trace(html) => view! { <div inner_html=html></div> }.into_any(),
         Evidence::Text(text) if text.is_empty() => ().into_any(),
         Evidence::Text(text) => {

@@ -2,17 +2,16 @@
 
 use leptos::prelude::*;
 
-use crate::run::data::{AppResult, Tone};
-use crate::ui::icons::Icon;
+use crate::run::data::AppResult;
+use crate::ui::outcome::{self, Chip};
 
 #[component]
 pub(crate) fn AppSummary(result: AppResult) -> impl IntoView {
-    let (class, icon) = match result.tone {
-        Tone::Good => ("app-word", "check"),
-        Tone::Bad => ("app-word viol", "oct"),
-        Tone::Open => ("app-word ink2", "minus"),
-    };
-    view! { <b class=class><Icon name=icon small=true />{result.summary}</b> }.into_any()
+    match result.outcome {
+        Some(summary) => outcome::with_details(&summary, &result.details),
+        None if result.is_inconclusive => Chip::Inconclusive.view(),
+        None => view! { <span class="ink2">{result.summary}</span> }.into_any(),
+    }
 }
 
 #[component]

@@ -1,49 +1,93 @@
-//! The caption bar: a one-sentence summary of the run's state, next to the six metrics of the run's verdict.
+//! The line below the stage. Its caption becomes the outcome line when the tick is over.
 
 use leptos::prelude::*;
 
-use super::figures::Figures;
-use super::view_state::view_state;
-use crate::run::state::view::caption::{self, StrategyNote};
-use crate::ui::icons::Icon;
+use super::button::{button, face, when};
+use super::view_state::{ViewState, view_state};
+use crate::run::state::menu::Start;
+use crate::run::story::{Conclusion, Ending};
+use crate::theatre::controls::scrubber;
+use crate::theatre::player::Pace;
+use crate::ui::outcome::{self, Chip};
 
 #[component]
-pub(crate) fn CaptionBar() -> impl IntoView {
+pub(super) fn CaptionLine() -> impl IntoView {
     let state = view_state();
-    let caption = Memo::new(move |_| {
-        let (schedule, now) = (state.schedule.get(), state.now.get());
-        state.with(|stage| caption::caption(stage, &schedule, now))
+    let player = state.player;
+    let ending = Memo::new(move |_| {
+        let breach = state.subject.read_value().first_breach().and_then(|breach| state.frame_of(breach.seq));
+        let is_reached = player.is_at_end() || breach == Some(player.at.get());
+        state.ending.get().filter(|_| is_reached && state.busy_text().is_none())
     });
-    let chip = Memo::new(move |_| caption.read().chip);
-    let note = Memo::new(move |_| state.with(caption::strategy_note));
-    // The counters beside the caption cover all schedules, so the caption says which one it is about.
-    let has_several = Memo::new(move |_| state.with(|stage| stage.catalog.len() > 1));
-    let subject =
-        move || has_several.get().then(|| view! { <code class="about">{format!("{}: ", state.schedule.get())}</code> });
-    let class = move || if chip.get().is_some() { "caption harm wide" } else { "caption wide" };
+    let text = Memo::new(move |_| {
+        let sentence = state.busy_text().map(str::to_owned).or_else(|| ending.get()?.sentence);
+        sentence.unwrap_or_else(|| player.caption() + invitation(state))
+    });
+    let result = Memo::new(move |_| ending.get().map(|ending| ending.result));
+    // A screen reader hears what the learner's own move has caused, and is not interrupted during playback.
+    let is_read_out = move || player.pace.get() == Pace::Paused || (state.is_by_hand.get() && !state.is_replaying());
+    let time = move || player.frame(0).map(|frame| film::time_of_day(frame.time_ms));
+    let has_time = move || state.tab.get().is_some() && state.setup.read().replicas.len() <= 2;
     view! {
-        <section class=class aria-label="Current situation">
-            <div class="said">
-                {move || chip.get().map(|word| view! { <span class="viol-chip"><Icon name="oct" />{word}</span> })}
-                <p>{subject}<b>{move || caption.read().what.clone()}</b>{move || format!(" {}", caption.read().why)}</p>
-                {move || note.get().map(|note| view! { <StrategyLine note /> })}
+        <div class="lab-line">
+            <div class="lab-said oc-big" aria-atomic="true" aria-live=move || if is_read_out() { "polite" } else { "off" }>
+                {move || result.get().map(chip)}
+                <p>{text}</p>
             </div>
-            <Figures />
-        </section>
+            <div class="lab-tools with-scripts">
+                {when(has_time, move || view! { <span class="lab-time hide-s">{time}</span> }.into_any())}
+                {when(move || !state.is_live() || state.is_behind(), move || scrubber(player, Signal::stored(true)))}
+                {when(move || state.is_live() && state.is_by_hand.get(), move || by_hand(state, ending))}
+                {when(move || state.is_live() && !state.is_by_hand.get(), move || on_timers(state))}
+            </div>
+        </div>
     }
     .into_any()
 }
 
-#[component]
-fn StrategyLine(note: StrategyNote) -> impl IntoView {
-    view! {
-        <p class="how" title=note.text>
-            {note.outlasts_lease.then(|| view! { <b>"The work outlasts the lease, and the lease is not renewed. "</b> })}
-            <code>{note.name}</code>
-            ": "
-            {note.is_broken.then(|| view! { <b>"broken on purpose. "</b> })}
-            {note.text}
-        </p>
+fn invitation(state: ViewState) -> &'static str {
+    let is_untouched =
+        state.with_live(|run| run.is_gated() && run.incident.is_none() && run.steps <= 1 && !run.slots.is_empty());
+    if state.owner && is_untouched { " Step one of them, or play an incident." } else { "" }
+}
+
+fn chip(result: Conclusion) -> AnyView {
+    match result {
+        Conclusion::Paid(summary) => outcome::summary(&summary),
+        Conclusion::Inconclusive => Chip::Inconclusive.view(),
+        Conclusion::PromiseBroken => Chip::PromiseBroken.view(),
+        Conclusion::NoFinding => Chip::NoFinding.view(),
     }
-    .into_any()
+}
+
+fn by_hand(state: ViewState, ending: Memo<Option<Ending>>) -> AnyView {
+    let is_over = move || ending.read().is_some();
+    let replay = move || {
+        button(
+            "btn-quiet lab-replay",
+            move || if state.is_behind() { face("last", "Skip to the end") } else { face("play", "Replay") },
+            move || if state.is_behind() { state.follow() } else { state.player.rewind(Pace::Reading) },
+        )
+    };
+    let replay = when(move || is_over() || state.is_behind(), replay);
+    if !state.owner {
+        return replay;
+    }
+    let has_moves = move || state.moves.read().moves > 0;
+    let undo = button("lab-undo", move || face("undo", "Undo").enabled_if(has_moves()), move || state.undo());
+    let again = button("btn-quiet hide-s", || face("", "Start again"), move || state.start(Start::with(|_| ())));
+    let has_no_tick =
+        move || state.with_live(|run| run.incident.is_none() && !run.slots.contains_key(&*state.schedule.read()));
+    let next = move || button("btn-main", || face("", "Next tick"), move || state.next_tick());
+    (replay, undo, again, when(move || is_over() || has_no_tick(), next)).into_any()
+}
+
+fn on_timers(state: ViewState) -> AnyView {
+    let pause = move || button("", || face("snow", "Pause the next holder"), move || state.act_on_job("pause-holder"));
+    let hold = button(
+        "lab-hold",
+        move || if state.is_behind() { face("last", "Back to live") } else { face("pause", "Hold the picture") },
+        move || if state.is_behind() { state.follow() } else { state.toggle_picture() },
+    );
+    (when(move || state.owner && !state.is_behind(), pause), hold).into_any()
 }

@@ -1,122 +1,114 @@
-//! The animation loop of the run view. Each frame applies newly streamed events and advances the displayed time. Event
+//! The animation loop of a run's page. Each frame applies newly streamed events and advances the timeline's time. Event
 //! times come from the server's monotonic clock. The page estimates the offset between that clock and its own, using
 //! the events that arrived with the least delay.
 
-use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use leptos::prelude::*;
-use wasm_bindgen::prelude::*;
 
+use super::drawer::Tab;
 use super::stream::Listener;
-use super::view_state::{Playhead, Stream, ViewState};
+use super::view_state::{Playhead, ViewState};
 use crate::ui::client::{performance_ms, prefers_reduced_motion};
 
-/// Minimum time between two updates of the displayed texts and numbers.
+/// Minimum time between two updates of the timeline's texts and numbers.
 const TEXT_INTERVAL_MS: f64 = 100.0;
 /// Minimum time between two updates if the reader prefers reduced motion.
 const REDUCED_MOTION_INTERVAL_MS: f64 = 500.0;
+/// Minimum time between two films of a run on timers.
+const FILM_INTERVAL_MS: f64 = 200.0;
+/// Minimum time between two batches of events, for each replica.
+const BATCH_MS_PER_REPLICA: f64 = 5.0;
 /// Playback fast-forwards through idle periods that are longer than this.
 const MAX_IDLE_MS: f64 = 500.0;
 
-/// The animation frame callback. It lives in a shared cell so that it can reschedule itself.
-type Tick = Rc<RefCell<Option<Closure<dyn FnMut()>>>>;
-
+/// Times in milliseconds are on the page's clock.
 struct FrameLoop {
     state: ViewState,
-    listener: Option<Listener>,
-    /// The offset between the server's clock and the browser's clock (server minus browser), in microseconds.
-    offset: Cell<f64>,
-    last_frame: Cell<f64>,
-    last_slide: Cell<f64>,
-    gone: Cell<bool>,
+    listener: StoredValue<Option<Listener>, LocalStorage>,
+    /// The server's clock minus the browser's clock.
+    offset_us: f64,
+    frame_ms: f64,
+    batch_ms: f64,
+    film_ms: f64,
+    text_ms: f64,
 }
 
-/// Start the animation loop of a run view. The loop ends when the view is removed from the page.
-pub(crate) fn drive(state: ViewState) {
-    let now = performance_ms();
-    let live = state.stream.get_untracked() != Stream::None;
-    let frame_loop = Rc::new(FrameLoop {
-        state,
-        listener: live.then(|| Listener::new(state.id.get_value(), state.stream, Rc::new(move || state.last_seq()))),
-        offset: Cell::new(state.last_us() as f64 - now * 1000.0),
-        last_frame: Cell::new(now),
-        last_slide: Cell::new(0.0),
-        gone: Cell::new(false),
-    });
-
-    let for_visibility = frame_loop.clone();
-    let visibility = Closure::<dyn FnMut()>::new(move || {
-        if let Some(listener) = &for_visibility.listener {
-            listener.open_or_close();
+/// Listens to the run that the page shows, and starts the animation loop. Call this in the browser only.
+pub(super) fn drive(state: ViewState) {
+    let listener = StoredValue::new_local(None::<Listener>);
+    // Starting again ends the run, and the browser would try to reconnect to it.
+    let live_run = Memo::new(move |_| (state.is_live() && !state.is_starting()).then(|| state.id.get()));
+    Effect::new(move |_| {
+        let new = live_run.get().map(|id| Listener::new(id, state.stream, Rc::new(move || state.last_seq())));
+        if let Some(old) = std::mem::replace(&mut *listener.write_value(), new) {
+            old.close();
         }
     });
-    _ = document().add_event_listener_with_callback("visibilitychange", visibility.as_ref().unchecked_ref());
-    visibility.forget();
-
-    let tick = Tick::default();
-    let next = tick.clone();
-    *tick.borrow_mut() = Some(Closure::new(move || {
-        frame_loop.frame();
-        if frame_loop.gone.get() {
-            // Stop requesting frames. The loop's memory is freed with the page.
-            return;
-        }
-        request_frame(&next);
-    }));
-    request_frame(&tick);
-}
-
-fn request_frame(tick: &Tick) {
-    if let Some(tick) = tick.borrow().as_ref() {
-        _ = window().request_animation_frame(tick.as_ref().unchecked_ref());
-    }
+    let visibility = window_event_listener_untyped("visibilitychange", move |_| {
+        listener.read_value().iter().for_each(Listener::open_or_close);
+    });
+    on_cleanup(move || visibility.remove());
+    let frame_ms = performance_ms();
+    let offset_us = state.last_us() as f64 - frame_ms * 1000.0;
+    FrameLoop { state, listener, offset_us, frame_ms, batch_ms: 0.0, film_ms: 0.0, text_ms: 0.0 }.run();
 }
 
 impl FrameLoop {
-    fn frame(&self) {
-        // If the signal has been disposed of, the run view was removed from the page, so stop the loop.
-        if self.state.head.try_get_untracked().is_none() {
-            self.gone.set(true);
-            if let Some(listener) = &self.listener {
-                listener.close();
-            }
-            return;
-        }
-        let now = performance_ms();
-        let passed = (now - self.last_frame.replace(now)).min(250.0);
-        if let Some(listener) = &self.listener {
-            let events = listener.take();
-            if let Some(latest) = events.iter().map(|event| event.at_us).max() {
-                self.offset.set(self.offset.get().max(latest as f64 - now * 1000.0));
-            }
-            self.state.extend(events);
-            if self.state.stream.get_untracked() == Stream::None {
-                listener.close();
-            }
-        }
-        let at_us = match self.state.head.get_untracked() {
-            Playhead::End if self.state.stream.get_untracked() != Stream::None => Some(self.follow_present(now)),
-            Playhead::At(_) if self.state.playing.get_untracked() => self.advance_playback(passed),
-            Playhead::End | Playhead::At(_) => None,
-        };
-        // When playback is stopped, only new events trigger a redraw.
-        let due_ms = match at_us {
-            Some(_) if prefers_reduced_motion() => REDUCED_MOTION_INTERVAL_MS,
-            Some(_) => TEXT_INTERVAL_MS,
-            None => f64::INFINITY,
-        };
-        self.state.draw_next(at_us.unwrap_or_default(), now, due_ms);
+    fn run(mut self) {
+        request_animation_frame(move || {
+            let now = performance_ms();
+            untrack(|| {
+                self.receive(now);
+                self.move_timeline(now);
+            });
+            self.frame_ms = now;
+            self.run();
+        });
     }
 
-    /// Advance the displayed time to the live run's current time, and return the new value.
-    fn follow_present(&self, now: f64) -> u64 {
-        let at_us = ((now * 1000.0 + self.offset.get()) as u64).max(self.state.last_us());
-        if !prefers_reduced_motion() || now - self.last_slide.get() >= REDUCED_MOTION_INTERVAL_MS {
-            self.last_slide.set(now);
-            self.state.frame_now.set(at_us);
+    fn receive(&mut self, now: f64) {
+        let state = self.state;
+        if state.is_busy() || !state.log_complete.get() {
+            return;
         }
-        at_us
+        if now - self.batch_ms >= BATCH_MS_PER_REPLICA * state.peek(|run| run.replicas.len()) as f64 {
+            let events = self.listener.read_value().as_ref().map(Listener::take).unwrap_or_default();
+            if let Some(latest) = events.iter().map(|event| event.at_us).max() {
+                self.offset_us = self.offset_us.max(latest as f64 - now * 1000.0);
+                self.batch_ms = now;
+                state.extend(events);
+                // On timers, the film gets an animation frame of its own.
+                if !state.is_by_hand.get() && now - self.film_ms < 2.0 * FILM_INTERVAL_MS {
+                    return;
+                }
+            }
+        }
+        if state.is_film_outdated() && (state.is_by_hand.get() || now - self.film_ms >= FILM_INTERVAL_MS) {
+            self.film_ms = now;
+            state.roll();
+        }
+    }
+
+    fn move_timeline(&mut self, now: f64) {
+        let state = self.state;
+        let at_us = match state.head.get() {
+            Playhead::At(_) if state.playing.get() => self.advance_playback((now - self.frame_ms).min(250.0)),
+            Playhead::At(_) => None,
+            Playhead::End if state.tab.get() != Some(Tab::Timeline) => None,
+            Playhead::End if state.is_by_hand.get() || !state.is_live() => Some(state.last_us()),
+            Playhead::End => Some(((now * 1000.0 + self.offset_us) as u64).max(state.last_us())),
+        };
+        let Some(at_us) = at_us.filter(|at_us| *at_us != state.now.get()) else { return };
+        let is_calm = prefers_reduced_motion();
+        let is_due = now - self.text_ms >= if is_calm { REDUCED_MOTION_INTERVAL_MS } else { TEXT_INTERVAL_MS };
+        if is_due {
+            self.text_ms = now;
+            state.now.set(at_us);
+        }
+        if is_due || !is_calm {
+            state.frame_now.set(at_us);
+        }
     }
 
     /// Advance the playhead, fast-forwarding through idle periods. Returns the new time, or `None` at the end of the

@@ -10,7 +10,7 @@ pub(crate) fn EventLink(seq: u64) -> impl IntoView {
     let state = use_context::<ViewState>();
     let show = move |_| {
         if let Some(state) = state {
-            state.show_event(seq);
+            state.seek(seq);
         }
     };
     view! {

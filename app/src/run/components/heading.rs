@@ -1,84 +1,43 @@
-//! The panel above the run view. It shows a stored run's verdict, the steps of a homework test case, or a notice that
-//! the learner's previous run was closed and a new one was started.
+//! What stands above and below the stage of a run that the reader cannot change.
 
 use leptos::prelude::*;
 
 use super::app_result::{AppSentences, AppSummary};
-use super::figures::Tally;
-use super::step_table::StepTable;
-use super::view_state::view_state;
-use crate::run::data::{AppResult, Heading};
-use crate::run::state::setup_period;
-use crate::run::state::view::figures::whole_figures;
-use crate::run::test_case::StepLine;
+use super::menu::{Menu, picker};
+use super::view_state::ViewState;
+use crate::run::heading::{Heading, Subject};
+use crate::ui::icons::Icon;
+use crate::ui::with_code;
 
-#[component]
-pub(super) fn RunHeading(heading: Heading) -> impl IntoView {
-    let content = match heading {
-        Heading::None => return ().into_any(),
-        Heading::NewLab { previous_run } => view! { <NewLab previous_run /> }.into_any(),
-        Heading::Verdict { exercise } => view! { {exercise.map(back_link)} <WholeVerdict /> }.into_any(),
-        Heading::Application(result) => view! { <ApplicationVerdict result /> }.into_any(),
-        Heading::Homework { exercise, steps } => view! { <HomeworkSteps exercise steps /> }.into_any(),
+pub(super) fn title(heading: &Heading, title: AnyView) -> AnyView {
+    let (href, text) = heading.back.clone();
+    view! { <div class="run-title"><a href=href><Icon name="right" />{text}</a><h1>{title}</h1></div> }.into_any()
+}
+
+pub(super) fn header(state: ViewState, heading: &Heading) -> AnyView {
+    let facts = heading.facts.iter().cloned().map(|(name, value)| view! { <div><dt>{name}</dt><dd>{value}</dd></div> });
+    view! {
+        <header class="run-head">
+            {title(heading, state.title.into_any())}
+            <dl class="run-facts">{facts.collect_view()}</dl>
+            {picker(state, Menu::ThisRun, "btn lab-pick with-scripts", "This run".into_any())}
+        </header>
+    }
+    .into_any()
+}
+
+/// The verdict on an application's whole run, and what helps against a finding.
+pub(super) fn findings(heading: Heading) -> AnyView {
+    let row = |title: &'static str, content: AnyView| {
+        view! { <div class="run-finding"><h2 class="lab-kicker">{title}</h2>{content}</div> }
     };
-    view! { <section class="panel run-h wide" aria-label="This run">{content}</section> }.into_any()
-}
-
-#[component]
-fn NewLab(previous_run: String) -> impl IntoView {
-    view! {
-        <h2>"A new run has started with the same set-up"</h2>
-        <span>
-            "The stores were reset and all faults were cleared. Your previous run is stored:  "
-            <a href=format!("/runs/{previous_run}")>"watch it"</a>
-            "."
-        </span>
-    }
-    .into_any()
-}
-
-#[component]
-fn WholeVerdict() -> impl IntoView {
-    let state = view_state();
-    let (strategies, figures) = state.peek(|stage| (setup_period::listed(&stage.history), whole_figures(stage)));
-    let tally = state.peek(|stage| !stage.has_only_calls()).then(|| {
-        view! { <span class="muted">"the whole run"</span> <Tally label="Verdict of the whole run" figures /> }
-    });
-    view! {
-        <h2>{state.title}</h2>
-        <code>{strategies}</code>
-        <a class="btn btn-s" href=format!("/runs/compare?run={}", state.id.get_value())>"Compare with …"</a>
-        <span class="grow"></span>
-        {tally}
-    }
-    .into_any()
-}
-
-#[component]
-fn ApplicationVerdict(result: AppResult) -> impl IntoView {
-    let state = view_state();
-    view! {
-        <h2>{state.title}</h2>
-        <code>{state.peek(|stage| stage.setup.strategy.to_string())}</code>
-        <span class="grow"></span>
-        <AppSummary result=result.clone() />
-        <AppSentences result />
-    }
-    .into_any()
-}
-
-#[component]
-fn HomeworkSteps(exercise: Option<String>, steps: Vec<StepLine>) -> impl IntoView {
-    Effect::new(|_| crate::ui::client::reveal("#sessions .fail"));
-    view! {
-        {exercise.map(back_link)}
-        <h2 class="sess">{view_state().peek(|stage| stage.title.clone())}</h2>
-        <p class="ink2">"Click an event number to see the commands and rows after that step."</p>
-        <StepTable steps links_events=true />
-    }
-    .into_any()
-}
-
-fn back_link(exercise: String) -> AnyView {
-    view! { <a class="btn btn-s" href=format!("/homework/{exercise}")>"← Back to the exercise"</a> }.into_any()
+    let verdict = match heading.subject {
+        Subject::Application { result, .. } => Some(row(
+            "The whole run",
+            view! { <AppSummary result=result.clone() /><div><AppSentences result /></div> }.into_any(),
+        )),
+        _ => None,
+    };
+    let advice = heading.advice.map(|advice| row("What helps", view! { <p>{with_code(&advice)}</p> }.into_any()));
+    (verdict, advice).into_any()
 }

@@ -2,7 +2,7 @@
 //! diagram, a vertical diagram and a list.
 
 use leptos::prelude::*;
-use locks::strategy::{self, Info};
+use locks::strategy::{self, Info, label_in_words};
 
 use super::event_link::EventLink;
 use crate::run::machine::{Arrow, Drawing, Orientation, Positions, Row, StateBox};
@@ -54,7 +54,7 @@ fn ReplicaBar(positions: Memo<Positions>, selected: RwSignal<Option<String>>) ->
         view! {
             <button class="btn btn-s who-b" aria-pressed=pressed on:click=move |_| selected.set(Some(replica.get_value()))>
                 <Badge name />
-                <span>{move || positions.read().status(&replica.read_value())}</span>
+                <span>{move || label_in_words(&positions.read().status(&replica.read_value()))}</span>
             </button>
         }
     };
@@ -98,7 +98,7 @@ fn TransitionArrow(arrow: Arrow, positions: Memo<Positions>) -> impl IntoView {
             <path d=arrow.line.clone() class="sm-p"></path>
             <path d=arrow.line class="sm-l took"></path>
             <path d=arrow.head class="sm-h"></path>
-            <title>{format!("{from} → {to}: {on}")}</title>
+            <title>{label_in_words(&format!("{from} → {to}: {on}"))}</title>
         </g>
     }
     .into_any()
@@ -119,7 +119,7 @@ fn State(state: StateBox, positions: Memo<Positions>) -> impl IntoView {
     view! {
         <g class=move || positions.read().state_class(key) transform=format!("translate({x:.1} {y:.1})")>
             <rect width=width height=height rx="5"></rect>
-            <text x=width / 2.0 y="13" text-anchor="middle">{name}</text>
+            <text x=width / 2.0 y="13" text-anchor="middle">{label_in_words(name)}</text>
             {badges}
         </g>
     }
@@ -149,7 +149,7 @@ fn TransitionItem(transition: Row, positions: Memo<Positions>) -> impl IntoView 
     view! {
         <li class=move || positions.read().transition_class(from, to)>
             <span class="n num">{link}{times}</span>
-            <span><b>{format!("{from} → {to}")}</b>{format!(" {on}")}</span>
+            <span><b>{label_in_words(&format!("{from} → {to}"))}</b>{format!(" {}", label_in_words(on))}</span>
         </li>
     }
     .into_any()

@@ -1,194 +1,222 @@
-//! The menu of a replica, a link or a store: a popover at the place where it was opened, or a bottom sheet on a phone.
-//! The entries come from [`crate::run::state::menu`] and do not change while the menu is open, so that nothing moves under
-//! the pointer. The menu always acts on the live run, and says so if the page shows an earlier moment.
+//! The one open menu: a popover beside its button, or a sheet at the bottom of a phone's screen. It is either a list
+//! from [`crate::run::state::menu`] or a panel. A list does not change while it is open, so that nothing moves under
+//! the pointer.
 
 use leptos::ev::KeyboardEvent;
-use leptos::html;
 use leptos::prelude::*;
 use wasm_bindgen::JsCast;
-use web_sys::HtmlElement;
+use web_sys::{Element, HtmlElement};
 
-use super::map::focus;
-use super::view_state::{ViewState, view_state};
-use crate::run::state::menu::{Entry, EntryKind, Target, entries};
-use crate::ui::badge::Badge;
+use super::tools::search::Searches;
+use super::view_state::ViewState;
+use super::{setup, tools};
+use crate::run::state::menu::{Entry, EntryKind, Target};
 use crate::ui::icons::Icon;
-use crate::ui::words;
+use crate::ui::{rebuilt, with_code};
 
-/// Width of the popover, including its distance from the window's edge.
-const POPOVER_WIDTH: f64 = 320.0;
+/// The distance that a popover keeps from its button and from the window's edge, in pixels.
+const GAP: f64 = 6.0;
+const FOCUSABLE: &str = ".pop :is(button, a, input, summary, pre)";
 
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct OpenMenu {
-    pub target: Target,
-    /// The selector of the element that gets the focus when the menu closes.
-    pub back: String,
-    /// The position in the window at which the menu was opened.
-    pub place: (f64, f64),
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Menu {
+    Of(Target),
+    Setup,
+    ThisRun,
+    Share,
+    RegressionTest,
+    Search,
 }
 
-/// Returns the menu entries for `target`, based on the run's latest state regardless of the playhead.
-pub(crate) fn live_entries(state: ViewState, target: &Target) -> Vec<Entry> {
-    untrack(|| state.with_live(|stage| entries(stage, target)))
+impl Menu {
+    /// The attribute `data-menu` of the button that opens this menu.
+    fn key(&self) -> String {
+        format!("{self:?}").replace('"', "")
+    }
+
+    /// The visible button that leads to this menu. Some menus are reached through others.
+    fn button(&self) -> Option<HtmlElement> {
+        let buttons = [self, &Menu::ThisRun, &Menu::Setup].map(|menu| format!("[data-menu='{}']", menu.key()));
+        buttons.iter().find_map(|selector| visible(selector).pop())
+    }
 }
 
-#[component]
-pub(crate) fn Menu() -> impl IntoView {
-    let state = view_state();
-    (move || state.menu.get().map(|opened| view! { <Popover opened /> })).into_any()
-}
-
-#[component]
-fn Popover(opened: OpenMenu) -> impl IntoView {
-    let state = view_state();
-    let OpenMenu { target, place, .. } = opened;
-    let label = format!("Actions for {}", target.words());
-    // A stack of open menus, each as (title, entries), with the root menu at the bottom. Only the top one is visible.
-    let lists = RwSignal::new(vec![(None::<String>, live_entries(state, &target))]);
-    let popover = NodeRef::<html::Div>::new();
-    let close = move || {
-        if let Some(opened) = state.menu.try_update(Option::take).flatten() {
-            focus(&opened.back);
+/// A button that opens and closes a menu.
+pub(super) fn opener(state: ViewState, menu: Menu, class: &'static str, content: AnyView) -> AnyView {
+    let key = menu.key();
+    let kind = if matches!(menu, Menu::Of(_)) { "menu" } else { "dialog" };
+    let menu = StoredValue::new(menu);
+    let is_open = move || state.menu.read().as_ref() == Some(&*menu.read_value());
+    let toggle = move |_| {
+        if let Menu::Of(Target::Replica(name)) = menu.get_value() {
+            state.selected.set(Some(name));
         }
+        state.menu.set((!is_open()).then(|| menu.get_value()));
     };
-    let back = move || {
-        if lists.read_untracked().len() > 1 {
-            lists.update(|lists| drop(lists.pop()));
-        } else {
-            close();
-        }
+    view! {
+        <button type="button" class=class data-menu=key aria-haspopup=kind aria-expanded=move || is_open().to_string() on:click=toggle>
+            {content}
+        </button>
+    }
+    .into_any()
+}
+
+/// An [`opener`] that looks like a drop-down list.
+pub(super) fn picker(state: ViewState, menu: Menu, class: &'static str, text: AnyView) -> AnyView {
+    opener(state, menu, class, view! { <span>{text}</span><Icon name="down" /> }.into_any())
+}
+
+/// A row of a panel that leads to another panel.
+pub(super) fn link_to(state: ViewState, menu: Menu, label: &'static str) -> AnyView {
+    view! { <button class="pop-row" on:click=move |_| state.menu.set(Some(menu.clone()))>{label}<Icon name="right" /></button> }.into_any()
+}
+
+pub(super) fn close(state: ViewState) {
+    if let Some(button) = state.menu.get_untracked().and_then(|menu| menu.button()) {
+        _ = button.focus();
+    }
+    state.menu.set(None);
+}
+
+pub(super) fn open_menu(state: ViewState) -> AnyView {
+    let searches = Searches::default();
+    rebuilt(move || state.menu.get(), move |menu| menu.map(|menu| popover(state, menu, searches)).into_any())
+}
+
+fn popover(state: ViewState, menu: Menu, searches: Searches) -> AnyView {
+    let (class, title, content) = match &menu {
+        Menu::Of(target) => ("pop", state.peek(|run| target.title(run)), list(state, target)),
+        Menu::Setup => ("pop", "Set-up".into(), setup::panel(state)),
+        Menu::ThisRun => ("pop", "This run".into(), tools::this_run(state)),
+        Menu::Share => ("pop pop-wide", "Share this run".into(), tools::share::panel(state)),
+        Menu::RegressionTest => ("pop pop-wide", "Regression test".into(), tools::regression::panel(state)),
+        Menu::Search => ("pop pop-wide", "The shortest ways to break this set-up".into(), searches.panel(state)),
     };
-    let choose = Callback::new(move |entry: Entry| match entry.kind {
-        EntryKind::Action(action) => {
-            state.act(action);
-            close();
+    let outside = window_event_listener(leptos::ev::pointerdown, move |event| {
+        if matches!(event_target::<Element>(&event).closest(".pop, .veil, [data-menu]"), Ok(None)) {
+            close(state);
         }
-        EntryKind::Submenu(entries) => lists.update(|lists| lists.push((Some(entry.label), entries))),
-        EntryKind::Unavailable => {}
     });
-    let visible_list = move || {
-        let (title, entries) = lists.read().last().cloned().unwrap_or_default();
-        // Position the popover in an effect, because its height is known only after rendering.
-        Effect::new(move |_| {
-            if let Some(popover) = popover.get() {
-                move_to(&popover, place);
-                focus(".pop [role=menuitem]");
-            }
-        });
-        view! {
-            <div role="none">
-                {title.map(|title| view! { <BackItem title back=Callback::new(move |()| back()) /> })}
-                {entries.into_iter().map(|entry| view! { <MenuItem entry choose /> }).collect_view()}
-            </div>
+    on_cleanup(move || outside.remove());
+    let is_list = matches!(menu, Menu::Of(_));
+    let pop = NodeRef::<leptos::html::Div>::new();
+    Effect::new(move |_| {
+        let Some(pop) = pop.get() else { return };
+        if let Some(button) = menu.button() {
+            place(&pop, &button);
         }
-    };
+        if !is_list {
+            _ = pop.focus();
+        }
+    });
     let on_key = move |event: KeyboardEvent| {
         match event.key().as_str() {
-            "ArrowDown" => step(1),
-            "ArrowUp" => step(-1),
-            "Home" => focus(".pop [role=menuitem]"),
-            "ArrowRight" => press_focused(),
-            "ArrowLeft" | "Backspace" => back(),
-            "Escape" if lists.read_untracked().len() > 1 => back(),
-            "Escape" | "Tab" => close(),
+            "Escape" => close(state),
+            "Tab" if is_list => close(state),
+            "Tab" => move_focus(if event.shift_key() { -1 } else { 1 }),
+            "ArrowDown" if is_list => move_focus(1),
+            "ArrowUp" if is_list => move_focus(-1),
             _ => return,
         }
         event.prevent_default();
-        event.stop_propagation();
     };
     view! {
-        <div class="veil" on:click=move |_| close()></div>
-        <div class="pop" role="menu" aria-label=label node_ref=popover on:keydown=on_key>
-            <MenuHeader target />
-            {visible_list}
+        <div class="veil" on:click=move |_| close(state)></div>
+        <div class=class role="dialog" aria-labelledby="pop-title" tabindex="-1" node_ref=pop on:keydown=on_key>
+            <h2 class="lab-kicker" id="pop-title">{title}</h2>
+            {content}
         </div>
     }
     .into_any()
 }
 
-#[component]
-fn MenuHeader(target: Target) -> impl IntoView {
-    let state = view_state();
-    let replica = match &target {
-        // Only replicas have a badge. Stores are recognized by the hyphen in their name, as in `redis-1`.
-        Target::Replica(name) | Target::Link(name, _) if !name.contains('-') => Some(name.clone()),
-        _ => None,
+fn list(state: ViewState, target: &Target) -> AnyView {
+    let root = StoredValue::new(state.peek(|run| target.entries(run, &state.schedule.get_untracked())));
+    // The submenus that are open, each with its title. Only the last one is visible.
+    let path = RwSignal::new(Vec::<(String, Vec<Entry>)>::new());
+    let back = move || drop(path.write().pop());
+    let choose = Callback::new(move |entry: Entry| {
+        match entry.kind {
+            EntryKind::Action(action) => state.act(action),
+            EntryKind::Start(start) => state.start(*start),
+            EntryKind::FireAgain => state.act_on_job("fire-again"),
+            EntryKind::Submenu(entries) => return path.write().push((entry.label, entries)),
+            EntryKind::Unavailable | EntryKind::Divider => return,
+        }
+        close(state);
+    });
+    let items = move |_| {
+        let (title, entries) = path.get().pop().unzip();
+        let title = title.map(|title| {
+            view! { <button class="pop-row pop-back" role="menuitem" on:click=move |_| back()><Icon name="right" />{title}</button><hr /> }
+        });
+        Effect::new(|_| _ = visible(FOCUSABLE).first().map(HtmlElement::focus));
+        (title, entries.unwrap_or_else(|| root.get_value()).into_iter().map(|entry| item(entry, choose)).collect_view())
+            .into_any()
     };
-    let ahead = move || words::short(state.with_live(|stage| stage.at_us).saturating_sub(state.now.get()));
-    view! {
-        <p class="pop-h">
-            {replica.map(|name| view! { <Badge name /> })}
-            <span class="b ink">{target.words()}</span>
-            <span class="grow"></span>
-            {move || (!state.is_at_end()).then(|| format!("acts on the live run, +{}", ahead()))}
-        </p>
-    }
-    .into_any()
+    let on_key = move |event: KeyboardEvent| {
+        let focused: HtmlElement = event_target(&event);
+        match event.key().as_str() {
+            "ArrowRight" if focused.has_attribute("aria-haspopup") => focused.click(),
+            "ArrowLeft" | "Backspace" => back(),
+            _ => {}
+        }
+    };
+    view! { <div role="menu" aria-labelledby="pop-title" on:keydown=on_key>{rebuilt(move || path.read().len(), items)}</div> }.into_any()
 }
 
-/// The first item of a submenu. It returns to the parent menu.
-#[component]
-fn BackItem(title: String, back: Callback<()>) -> impl IntoView {
-    view! {
-        <button role="menuitem" tabindex="-1" on:click=move |_| back.run(())>
-            <Icon name="prev" />
-            <span class="b">{title}</span>
-        </button>
-        <hr />
+fn item(entry: Entry, choose: Callback<Entry>) -> AnyView {
+    let Entry { label, how, kind } = entry.clone();
+    if kind == EntryKind::Divider {
+        return view! { <hr /> }.into_any();
     }
-    .into_any()
-}
-
-#[component]
-fn MenuItem(entry: Entry, choose: Callback<Entry>) -> impl IntoView {
-    let Entry { label, how, key, icon, kind } = entry.clone();
     let has_submenu = matches!(kind, EntryKind::Submenu(_));
     view! {
         <button
+            class="pop-row"
             role="menuitem"
-            tabindex="-1"
             aria-haspopup=has_submenu.then_some("menu")
             aria-disabled=(kind == EntryKind::Unavailable).then_some("true")
             on:click=move |_| choose.run(entry.clone())
         >
-            <Icon name=icon />
-            <span>{label}</span>
-            <span class="what">{how}</span>
-            {has_submenu.then(|| view! { <Icon name="right" /> })}
-            {(!has_submenu && !key.is_empty()).then(|| view! { <kbd>{key}</kbd> })}
+            <span>{with_code(&label)}</span>
+            {if has_submenu { view! { <Icon name="right" /> }.into_any() } else { view! { <small>{with_code(&how)}</small> }.into_any() }}
         </button>
     }
     .into_any()
 }
 
-/// Moves the popover close to a position, but keeps it within the window.
-fn move_to(pop: &HtmlElement, (x, y): (f64, f64)) {
-    let size = |side: Result<wasm_bindgen::JsValue, _>| side.ok().and_then(|side| side.as_f64()).unwrap_or_default();
-    let (wide, high) = (size(window().inner_width()), size(window().inner_height()));
-    let left = x.min(wide - POPOVER_WIDTH).max(8.0);
-    let tall = f64::from(pop.offset_height());
-    let top = if y + 8.0 + tall > high { (y - tall - 8.0).max(8.0) } else { y + 8.0 };
-    _ = pop.style().set_property("left", &format!("{}px", left as i32));
-    _ = pop.style().set_property("top", &format!("{}px", top as i32));
-}
-
-fn items() -> Vec<HtmlElement> {
-    let Ok(found) = document().query_selector_all(".pop [role=menuitem]") else { return Vec::new() };
-    (0..found.length()).filter_map(|at| found.item(at)?.dyn_into().ok()).collect()
-}
-
-fn step(by: i32) {
-    let items = items();
-    let active = document().active_element();
-    let at = items.iter().position(|item| Some(item.as_ref()) == active.as_ref()).map_or(-1, |at| at as i32);
-    if !items.is_empty() {
-        _ = items[(at + by).rem_euclid(items.len() as i32) as usize].focus();
+/// Puts the popover below its button, or above it if it does not fit there. It grows away from the button.
+fn place(pop: &HtmlElement, button: &HtmlElement) {
+    let Some(page) = document().document_element() else { return };
+    let area = button.get_bounding_client_rect();
+    let width = f64::from(pop.offset_width());
+    let height = f64::from(page.client_height());
+    let set = |name: &str, pixels: f64| _ = pop.style().set_property(name, &format!("{pixels:.0}px"));
+    let fits_right = area.left() + width + GAP <= f64::from(page.client_width());
+    set("--left", if fits_right { area.left() } else { (area.right() - width).max(GAP) });
+    let below = height - area.bottom() - 2.0 * GAP;
+    if below >= f64::from(pop.offset_height()).min(area.top()) {
+        set("--top", area.bottom() + GAP);
+        set("--room", below);
+    } else {
+        set("--bottom", height - area.top() + GAP);
+        set("--room", area.top() - 2.0 * GAP);
     }
 }
 
-/// Opens the submenu of the focused entry, if it has one.
-fn press_focused() {
-    if let Some(item) = document().active_element().filter(|item| item.has_attribute("aria-haspopup")) {
-        item.unchecked_ref::<HtmlElement>().click();
+pub(super) fn visible(selector: &str) -> Vec<HtmlElement> {
+    let Ok(found) = document().query_selector_all(selector) else { return Vec::new() };
+    let elements = (0..found.length()).filter_map(|at| found.item(at)?.dyn_into::<HtmlElement>().ok());
+    elements.filter(|element| element.offset_width() > 0).collect()
+}
+
+fn move_focus(by: isize) {
+    let items = visible(FOCUSABLE);
+    let active = document().active_element();
+    let at = items.iter().position(|item| Some(item.as_ref()) == active.as_ref());
+    let to = at.map_or(by.min(0), |at| at as isize + by);
+    if let Some(to) = to.checked_rem_euclid(items.len() as isize) {
+        _ = items[to as usize].focus();
     }
 }

@@ -1,32 +1,37 @@
-//! The interactive components, one per file. They display what [`super::state::view`] computes, and call methods of
-//! [`view_state::ViewState`] when the reader clicks something.
+//! The lab and the page of a run. The components show what [`super::state`] and [`super::story`] compute, and call
+//! methods of [`view_state::ViewState`] when the reader clicks something.
+//!
+//! | module, from the top of the page | what it holds |
+//! |---|---|
+//! | `run_view` | the page |
+//! | `setup`, `heading` | the set-up: controls in the lab, and facts for any other run |
+//! | `strip` | the tabs of the jobs, and the strip of ticks or promises |
+//! | `controls` | the buttons on the stage |
+//! | `caption` | the caption, the outcome line, and the buttons beside them |
+//! | `incidents` | the row below the stage |
+//! | `drawer`, `timeline`, `transport`, `machine` | the drawer and its tabs |
+//! | `menu`, `tools`, `notice` | what opens above the page |
+//! | `view_state`, `drive`, `stream`, `keys` | the shared state, and what changes it |
 
-pub(crate) mod announce;
 pub(crate) mod app_result;
-pub(crate) mod caption;
-pub(crate) mod card;
-pub(crate) mod draw_schedule;
+mod button;
+mod caption;
+mod controls;
+mod drawer;
 mod drive;
-pub(crate) mod event_link;
-mod figures;
-mod guards;
+mod event_link;
 mod heading;
-pub(crate) mod inspector;
-pub(crate) mod keys;
-pub(crate) mod lock;
+mod incidents;
+mod keys;
 pub(crate) mod machine;
-mod map;
-pub(crate) mod menu;
-mod moves;
-pub(crate) mod notice;
-pub(crate) mod run_bar;
+mod menu;
+mod notice;
 pub(crate) mod run_view;
+mod setup;
 pub(crate) mod step_table;
-pub(crate) mod steps;
-pub mod stream;
-mod task_machine;
-pub(crate) mod timeline;
+mod stream;
+mod strip;
+pub(super) mod timeline;
 mod tools;
-pub(crate) mod transport;
-pub(crate) mod view_state;
-mod witnesses;
+mod transport;
+mod view_state;

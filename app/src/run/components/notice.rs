@@ -10,12 +10,14 @@ use crate::ui::icons::Icon;
 use crate::ui::words;
 
 #[component]
-pub(crate) fn Notices() -> impl IntoView {
+pub(crate) fn Notices(previous_run: Option<String>) -> impl IntoView {
+    let previous_run = RwSignal::new(previous_run);
     let state = view_state();
     let was_live = state.stream.get_untracked() != Stream::None;
     let closed_seq = RwSignal::new(0_u64);
-    let trouble = Memo::new(move |_| state.with_live(|stage| stage.trouble.clone()));
-    let ended = Memo::new(move |_| state.with_live(|stage| stage.ended));
+    Effect::watch(move || state.id.track(), move |_, _, _| closed_seq.set(0), false);
+    let trouble = Memo::new(move |_| state.with_live(|run| run.trouble.clone()));
+    let ended = Memo::new(move |_| state.with_live(|run| run.ended));
     view! {
         <div class="notices">
             <PauseNotice />
@@ -24,15 +26,11 @@ pub(crate) fn Notices() -> impl IntoView {
                     .get()
                     .map(|Notice { title, detail }| message("oct", title, detail, Some(Box::new(move || state.notice.set(None)))))
             }}
-            {move || {
-                state.confirmation
-                    .get()
-                    .map(|did| message("clock", did, "Press End to see the effect.".to_owned(), Some(Box::new(move || state.confirmation.set(None)))))
-            }}
+            {move || previous_run.get().map(|id| new_lab(&id, previous_run))}
             {move || {
                 trouble
                     .get()
-                    .filter(|(seq, _)| *seq > closed_seq.get())
+                    .filter(|(seq, _)| *seq > closed_seq.get() && state.notice.read().is_none())
                     .map(|(seq, problem)| {
                         let title = words::whose(problem.whose).to_owned();
                         message("oct", title, problem.text, Some(Box::new(move || closed_seq.set(seq))))
@@ -52,8 +50,20 @@ pub(crate) fn Notices() -> impl IntoView {
     .into_any()
 }
 
+fn new_lab(id: &str, previous_run: RwSignal<Option<String>>) -> AnyView {
+    view! {
+        <div class="msg-b" role="status">
+            <Icon name="clock" />
+            <p class="b">"A new run has started with the same set-up"</p>
+            <p>"Your previous run is stored: "<a href=format!("/runs/{id}")>"watch it"</a>"."</p>
+            <button class="btn btn-s" on:click=move |_| previous_run.set(None)>"Close"</button>
+        </div>
+    }
+    .into_any()
+}
+
 fn end_notice(state: ViewState, why: EndReason) -> Option<AnyView> {
-    let latest = format!("/runs/{}/latest", state.id.get_value());
+    let latest = format!("/runs/{}/latest", state.id.get_untracked());
     let (title, detail, next) = match (why, state.owner) {
         (EndReason::Segment, owner) => (
             "This run reached the maximum number of events and was saved",
@@ -77,8 +87,9 @@ fn end_notice(state: ViewState, why: EndReason) -> Option<AnyView> {
 #[component]
 fn PauseNotice() -> impl IntoView {
     let state = view_state();
-    let is_paused =
-        Memo::new(move |_| state.with_live(|stage| !stage.setup.cron && !stage.is_gated() && stage.ended.is_none()));
+    let is_paused = Memo::new(move |_| {
+        state.with_live(|run| run.is_lab && !run.setup.cron && !run.is_gated() && run.ended.is_none())
+    });
     let go_on = move |_| state.act(json!({ "set": { "cron": true } }));
     view! {
         <Show when=move || is_paused.get()>

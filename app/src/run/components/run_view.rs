@@ -1,40 +1,29 @@
-//! The top-level view of one run, live or stored: all panels, the settings bar, notices and the context menu.
+//! The page of one run. For the owner of a live run, this is the lab.
 
 use leptos::prelude::*;
 
-use super::announce::Announce;
-use super::caption::CaptionBar;
-use super::card::Cards;
-use super::drive::drive;
-use super::heading::RunHeading;
-use super::inspector::Inspector;
-use super::keys;
-use super::lock::LockColumn;
-use super::menu::Menu;
+use super::caption::CaptionLine;
+use super::drawer::Drawer;
 use super::notice::Notices;
-use super::run_bar::RunBar;
-use super::steps::Steps;
-use super::timeline::TimelinePanel;
-use super::tools::ToolBar;
 use super::view_state::ViewState;
-use crate::run::data::{Heading, RunPage};
-use crate::ui::client;
-use crate::ui::lab_words::lab_words;
+use super::{controls, drive, heading, incidents, keys, menu, setup, strip, tools};
+use crate::run::data::RunPage;
+use crate::theatre::stage::Stage;
 
 /// The id of the element that the browser hydrates.
-const ROOT: &str = "stage";
+const ROOT: &str = "run";
 
 /// Render a run to HTML, followed by the serialized data that the browser needs for hydration.
 #[cfg(feature = "ssr")]
 pub(crate) fn render(page: RunPage) -> String {
+    use super::step_table::StepTable;
+    if let crate::run::heading::Subject::Steps(steps) = page.heading.subject.clone() {
+        let title = heading::title(&page.heading, page.state.title.into_any());
+        let table = view! { <div class="panel run-steps"><StepTable steps names_rule=true /></div> };
+        return view! { <main id="main" class="plain">{title}{table}</main> }.to_html();
+    }
     let data = crate::run::data::embed(&page);
-    let class = match page.heading {
-        Heading::Homework { .. } => "root told",
-        Heading::Application(_) => "root of-app",
-        _ => "root",
-    };
-    let stage = run_view(page).to_html();
-    format!("<div id=\"{ROOT}\" class=\"{class}\">{stage}</div>{data}")
+    format!("<main id=\"main\"><div id=\"{ROOT}\">{}</div>{data}</main>", run_view(page).to_html())
 }
 
 /// Hydrate the run view, if this page has one.
@@ -50,44 +39,57 @@ pub fn hydrate() {
     }
 }
 
-fn run_view(page: RunPage) -> AnyView {
-    let (at, heading) = (page.at, page.heading.clone());
-    let is_sandbox = matches!(heading, Heading::Homework { .. });
-    let has_lock = !page.stage.is_of_application();
-    let can_rename = page.owner;
-    let steps = page.owner && page.live && page.stage.is_gated();
-    let state = ViewState::new(page);
+fn run_view(mut page: RunPage) -> AnyView {
+    let Ok(poster) = serde_json::from_str(&page.poster) else { return "This run cannot be drawn.".into_any() };
+    let heading = page.heading.clone();
+    let previous_run = page.previous_run.take();
+    let state = ViewState::new(page, poster);
     provide_context(state);
-    Effect::new(move |_| {
-        drive(state);
-        keys::listen(state);
-        let is_known = |name: &String| state.peek(|stage| stage.catalog.iter().any(|schedule| schedule.name == *name));
-        if let Some(schedule) = client::query_parameter("schedule").filter(is_known) {
-            state.schedule.set(schedule);
-        }
-        // `?at=` in the URL overrides the initial event that the server chose.
-        if let Some(seq) = client::query_parameter("at").and_then(|seq| seq.parse().ok()).or(at) {
-            state.seek(seq);
-        }
-    });
+    Effect::new(move |_| untrack(|| connect(state)));
+    let breach = heading.subject.first_breach().map(|breach| (breach.promise, breach.seq));
+    let (above, below) = match state.owner {
+        true => (setup::bar(state), incidents::incidents(state)),
+        false => (heading::header(state, &heading), heading::findings(heading)),
+    };
+    let is_ready = move || state.log_complete.get() && !state.is_busy();
     view! {
-        {has_lock.then(|| view! { <RunBar /> })}
-        {(!is_sandbox).then(|| view! { <ToolBar can_rename /> })}
-        <div class="stage">
-            <Notices />
-            <RunHeading heading />
-            {lab_words(|word| has_lock || ["slot", "inside", "effect", "sink"].contains(&word))}
-            <CaptionBar />
-            {steps.then(|| view! { <Steps /> })}
-            <div class="col">
-                <Cards />
-            </div>
-            {has_lock.then(|| view! { <LockColumn /> })}
-            <TimelinePanel />
-            <Inspector is_sandbox />
+        <div class="lab" data-ready=is_ready data-seq=move || state.with_live(|run| run.seq)>
+            {above}
+            <section class="panel theatre" class:lab-waits=move || state.busy_text().is_some() aria-label="The run">
+                {strip::job_tabs(state)}
+                {strip::strip(state)}
+                <Stage player=state.player fills=true slots=controls::slots(state) breach />
+                <CaptionLine />
+            </section>
+            {below}
+            <Drawer />
+            {without_scripts(state)}
+            <Notices previous_run />
+            {menu::open_menu(state)}
         </div>
-        <Menu />
-        <Announce />
+    }
+    .into_any()
+}
+
+/// Brings the page to life in the browser.
+fn connect(state: ViewState) {
+    state.load();
+    state.player.start();
+    drive::drive(state);
+    keys::listen(state);
+    Effect::new(move |_| state.let_head_follow());
+    let steps = Memo::new(move |_| state.with_live(|run| run.steps));
+    Effect::watch(move || steps.get(), move |_, _, _| state.count_moves(), false);
+}
+
+/// Scripts read the id of their session from the first link to a run, so this one is always in the page.
+fn without_scripts(state: ViewState) -> AnyView {
+    view! {
+        <div class="row without-scripts">
+            <a class="btn run-id" href=move || format!("/runs/{}", state.id.get())>"Update the picture"</a>
+            <a class="btn" href=format!("/runs/compare?run={}", state.id.get_untracked())>"Compare with …"</a>
+            {state.owner.then(|| tools::end(state))}
+        </div>
     }
     .into_any()
 }

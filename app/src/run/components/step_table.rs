@@ -3,7 +3,6 @@
 
 use leptos::prelude::*;
 
-use crate::run::components::event_link::EventLink;
 use crate::run::test_case::StepLine;
 use crate::ui::badge::Badge;
 use crate::ui::icons::Icon;
@@ -15,24 +14,24 @@ const MAX_CHANGES: usize = 4;
 #[component]
 pub(crate) fn StepTable(
     steps: Vec<StepLine>,
-    /// Whether event numbers are links that move the playhead. True only on the run's page.
-    links_events: bool,
+    /// Whether the failing step says which rule it broke. True only on the run's page.
+    names_rule: bool,
 ) -> impl IntoView {
     let heads = ["event", "who", "step", "reply", "changes"].map(|head| view! { <th>{head}</th> });
     view! {
         <div class="scroll-x sess-t" tabindex="0" role="group" aria-label="The steps">
             <table class="rows tr-t" id="sessions">
                 <thead><tr>{heads}</tr></thead>
-                <tbody>{steps.into_iter().map(|step| row(step, links_events)).collect_view()}</tbody>
+                <tbody>{steps.into_iter().map(|step| row(step, names_rule)).collect_view()}</tbody>
             </table>
         </div>
     }
     .into_any()
 }
 
-fn row(step: StepLine, links_events: bool) -> AnyView {
+fn row(step: StepLine, names_rule: bool) -> AnyView {
     let StepLine { seq, replica, action, replies, mut changes, violation } = step;
-    let event = if links_events { view! { <EventLink seq /> }.into_any() } else { format!("#{seq}").into_any() };
+    let event = format!("#{seq}");
     let who = match replica {
         Some(name) => view! { <Badge name /> }.into_any(),
         None => view! { <span class="ink2">"grader"</span> }.into_any(),
@@ -44,7 +43,7 @@ fn row(step: StepLine, links_events: bool) -> AnyView {
     let class = if violation.is_some() { "fail" } else { "" };
     // On the exercise's page, the violation is explained above the table, so the row only marks the step.
     let violation =
-        violation.map(|why| with_code(if links_events { &why } else { "The grader found the mistake here." }));
+        violation.map(|why| with_code(if names_rule { &why } else { "The grader found the mistake here." }));
     let violation = violation.map(|why| view! { <p class="viol"><Icon name="oct" small=true /><span>{why}</span></p> });
     view! {
         <tr class=class>

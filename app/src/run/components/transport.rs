@@ -2,13 +2,13 @@
 
 use leptos::prelude::*;
 
-use super::view_state::{Part, Playhead, Stream, ViewState, view_state_of};
+use super::view_state::{Playhead, Stream, ViewState, view_state};
 use crate::ui::icons::Icon;
 use crate::ui::words;
 
 #[component]
 pub(crate) fn Transport() -> impl IntoView {
-    let state = view_state_of(Part::Timeline);
+    let state = view_state();
     let plays = move || match state.head.get() {
         Playhead::End => state.stream.get() != Stream::None,
         Playhead::At(_) => state.playing.get(),
@@ -75,7 +75,7 @@ pub(crate) fn Transport() -> impl IntoView {
 /// Shows how far the playhead is behind the end of the run. A click moves the playhead to the end.
 #[component]
 pub(crate) fn PlayheadPosition() -> impl IntoView {
-    let state = view_state_of(Part::Timeline);
+    let state = view_state();
     let position = move || position_text(state);
     view! {
         <button
@@ -99,7 +99,7 @@ fn position_text(state: ViewState) -> String {
         (Playhead::End, false) => "At the end".to_owned(),
         (Playhead::At(_), live) => {
             let now = state.now.get();
-            let ahead_us = state.with_live(|stage| stage.at_us).saturating_sub(now);
+            let ahead_us = state.with_live(|run| run.at_us).saturating_sub(now);
             let ahead = words::short(ahead_us);
             match live {
                 true => format!("Live is {ahead} ahead"),

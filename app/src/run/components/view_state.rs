@@ -1,325 +1,248 @@
-//! The UI state shared by all components of a run's page: run data, playhead and selection. `live` holds the run's
-//! latest state. When the user rewinds, the earlier state is rebuilt from the log and displayed instead.
+//! The state that all components of a run's page share.
+//!
+//! The stage moves from frame to frame, and the drawer from event to event. Each follows the other.
+//!
+//! | module | what it holds |
+//! |---|---|
+//! | `projector` | makes the film from the log, and chooses the frame on the stage |
+//! | `playhead` | chooses the event that the drawer shows |
+//! | `requests` | loads the log, and sends the learner's moves in order |
 
+use std::collections::VecDeque;
+
+use film::{Film, Focus};
 use leptos::prelude::*;
 use locks::event::Event;
-use locks::packed::unpack_text;
-use serde_json::Value;
+use locks::outcome::TickResult;
+use locks::setup::Setup;
 
-pub(crate) use super::draw_schedule::Part;
-use super::draw_schedule::{DrawSchedule, PartClock};
-use super::menu::OpenMenu;
-pub(crate) use super::stream::Stream;
+use super::drawer::Tab;
+use super::menu::Menu;
+pub(super) use super::stream::Stream;
 use crate::run::data::RunPage;
+use crate::run::heading::Subject;
 use crate::run::state::RunState;
 use crate::run::state::history::History;
-use crate::run::state::view::confirmation;
 use crate::run::state::view::timeline::ShownSchedules;
+use crate::run::steps::MoveHistory;
+use crate::run::story::{Ending, Poster};
+use crate::theatre::player::{Pace, Player};
 pub(crate) use crate::ui::client::http::Notice;
-use crate::ui::client::http::{Body, send};
 
 mod playhead;
+mod projector;
+mod requests;
 #[cfg(test)]
 mod tests;
+
+use requests::Request;
 
 /// Initial scale of the timeline, in pixels per second.
 const DEFAULT_ZOOM: f64 = 420.0;
 /// The lowest zoom of the timeline. At this zoom, one minute fits on a phone's screen.
 const MIN_ZOOM: f64 = 3.0;
-/// Number of events per request when the log is fetched.
-const EVENTS_PER_REQUEST: u64 = 5000;
 
-/// The position of the playhead, the cursor that selects which moment of the run is displayed.
+/// The moment of the run that the drawer shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Playhead {
+pub(super) enum Playhead {
     /// The playhead is at the run's latest event, and follows new events as they arrive.
     End,
     /// At the event with this number.
     At(u64),
 }
 
-/// The UI state shared by all components of a run's page. It holds only handles, so it is `Copy`.
+/// Holds only handles, so it is `Copy`.
 #[derive(Clone, Copy)]
-pub(crate) struct ViewState {
-    pub id: StoredValue<String>,
+pub(super) struct ViewState {
+    /// Changes when the lab starts again.
+    pub id: RwSignal<String>,
     pub title: RwSignal<String>,
     /// Whether the user may send actions to the run.
     pub owner: bool,
+    pub can_rename: bool,
+    pub subject: StoredValue<Subject>,
     /// The run's state after its latest event. Finished runs use this field too.
-    live: StoredValue<RunState>,
+    live: RwSignal<RunState>,
     /// The run's state at the playhead. `None` while the playhead is at the end of the run.
-    scrubbed: StoredValue<Option<RunState>>,
-    draws: DrawSchedule,
-    /// Counts the redraws of one panel (a `Part`). Views subscribe to it, so they update only with their own panel.
-    frame: RwSignal<u64>,
-    /// The displayed time, in microseconds on the run's clock. Each panel has its own copy, which is updated about ten
-    /// times a second.
-    pub now: RwSignal<u64>,
-    /// The displayed time, updated on every animation frame for smooth motion.
-    pub frame_now: RwSignal<u64>,
+    scrubbed: RwSignal<Option<RunState>>,
+    history: StoredValue<History>,
+    /// Whether the whole log is in memory.
+    pub log_complete: RwSignal<bool>,
+    pub stream: RwSignal<Stream>,
+
+    pub player: Player,
+    pub focus: RwSignal<Focus>,
+    /// The name of the job on the stage.
+    pub schedule: Memo<String>,
+    film: RwSignal<Option<Film>>,
+    /// The last event that the film knows.
+    filmed_seq: StoredValue<u64>,
+    /// The frame that belongs to the playhead.
+    frame_of_head: StoredValue<Option<usize>>,
+    pub ending: RwSignal<Option<Ending>>,
+
+    /// `None` while the drawer is closed.
+    pub tab: RwSignal<Option<Tab>>,
     pub head: RwSignal<Playhead>,
-    /// Whether playback is running.
+    /// The time on the timeline, in microseconds on the run's clock. It is updated about ten times a second.
+    pub now: RwSignal<u64>,
+    /// The same time, updated on every animation frame for smooth motion.
+    pub frame_now: RwSignal<u64>,
+    /// Whether the timeline plays the log in its own time.
     pub playing: RwSignal<bool>,
     /// Playback speed, where 1 is real time.
     pub speed: RwSignal<f64>,
-    pub stream: RwSignal<Stream>,
-    /// The name of the selected cron schedule. The replica cards, the lock panel and the network map show only this
-    /// one.
-    pub schedule: RwSignal<String>,
-    /// Whether the timeline shows all cron schedules, and not only the selected one.
+    /// Whether the drawer shows all jobs, and not only the one on the stage.
     pub all_schedules: RwSignal<bool>,
     /// Scale of the timeline, in pixels per second.
     pub zoom: RwSignal<f64>,
     /// How far the reader has scrolled the timeline back, in pixels.
     pub pan: RwSignal<f64>,
+
     /// The replica that keyboard shortcuts act on.
     pub selected: RwSignal<Option<String>>,
-    pub menu: RwSignal<Option<OpenMenu>>,
+    pub menu: RwSignal<Option<Menu>>,
     /// The notice to show, such as the reason why the last action was rejected.
     pub notice: RwSignal<Option<Notice>>,
-    /// A message that confirms the last action. Set only if the user has rewound and so cannot see the action's result.
-    pub confirmation: RwSignal<Option<String>>,
-    /// Counts rejected actions. Form controls subscribe to this counter and revert their value when it changes.
-    pub refused: RwSignal<u32>,
-    /// The part of the log that has been fetched so far.
-    history: StoredValue<History>,
-    /// Buffers streamed events until the earlier part of the log has been fetched.
-    tail: StoredValue<Vec<Event>>,
-    /// Whether the whole log is in memory.
-    pub log_complete: RwSignal<bool>,
-    fetching_log: StoredValue<bool>,
-    /// A pending seek, which runs once the log has been fetched. A newer seek replaces it.
-    pending_seek: StoredValue<Option<Box<dyn FnOnce() + Send + Sync>>>,
+    /// The first request is under way, and the others wait for it.
+    requests: RwSignal<VecDeque<Request>>,
+    /// The run's set-up, with the choices that are still on their way to the server.
+    pub setup: Memo<Setup>,
+    pub is_by_hand: Memo<bool>,
+    pub moves: RwSignal<MoveHistory>,
 }
 
 impl ViewState {
-    /// Create the initial state from the run data embedded in the page.
-    pub(crate) fn new(page: RunPage) -> ViewState {
-        let mut stage = page.stage;
-        stage.judge();
-        let schedule = stage.catalog.first().map(|schedule| schedule.name.clone()).unwrap_or_default();
-        let draws = DrawSchedule::new(stage.at_us);
-        let PartClock { frame, now, .. } = draws.part(Part::Cards);
+    pub(super) fn new(page: RunPage, poster: Poster) -> ViewState {
+        let mut run = page.state;
+        run.judge();
+        let at_us = run.at_us;
+        let title = RwSignal::new(run.title.clone());
+        let live = RwSignal::new(run);
+        let focus = RwSignal::new(poster.focus);
+        let requests = RwSignal::new(VecDeque::new());
         ViewState {
-            id: StoredValue::new(page.id),
-            title: RwSignal::new(stage.title.clone()),
+            id: RwSignal::new(page.id),
+            title,
             owner: page.owner && page.live,
-            draws,
-            frame,
-            now,
-            frame_now: RwSignal::new(stage.at_us),
-            live: StoredValue::new(stage),
-            scrubbed: StoredValue::new(None),
+            can_rename: page.owner,
+            subject: StoredValue::new(page.heading.subject),
+            live,
+            scrubbed: RwSignal::new(None),
+            history: StoredValue::default(),
+            log_complete: RwSignal::new(false),
+            stream: RwSignal::new(if page.live { Stream::Open } else { Stream::None }),
+            player: Player::new(poster.show, if page.live { Pace::Live } else { Pace::Paused }),
+            focus,
+            schedule: Memo::new(move |_| focus.read().job().to_owned()),
+            film: RwSignal::new(None),
+            filmed_seq: StoredValue::new(0),
+            frame_of_head: StoredValue::new(None),
+            ending: RwSignal::new(poster.ending),
+            tab: RwSignal::new(None),
             head: RwSignal::new(Playhead::End),
+            now: RwSignal::new(at_us),
+            frame_now: RwSignal::new(at_us),
             playing: RwSignal::new(false),
             speed: RwSignal::new(1.0),
-            stream: RwSignal::new(if page.live { Stream::Open } else { Stream::None }),
-            schedule: RwSignal::new(schedule),
             all_schedules: RwSignal::new(false),
             zoom: RwSignal::new(DEFAULT_ZOOM),
             pan: RwSignal::new(0.0),
             selected: RwSignal::new(None),
             menu: RwSignal::new(None),
             notice: RwSignal::new(None),
-            confirmation: RwSignal::new(None),
-            refused: RwSignal::new(0),
-            history: StoredValue::new(History::default()),
-            tail: StoredValue::new(Vec::new()),
-            log_complete: RwSignal::new(false),
-            fetching_log: StoredValue::new(false),
-            pending_seek: StoredValue::new(None),
+            requests,
+            setup: Memo::new(move |_| requests::chosen_setup(&live.read(), &requests.read())),
+            is_by_hand: Memo::new(move |_| live.read().is_gated()),
+            moves: RwSignal::default(),
         }
     }
 
-    /// Returns a handle to the same state for one panel (`part`). Views that use the handle update only when that panel
-    /// is redrawn.
-    pub(crate) fn for_part(self, part: Part) -> ViewState {
-        let PartClock { frame, now, .. } = self.draws.part(part);
-        ViewState { frame, now, ..self }
-    }
-
-    /// Redraw the next few out-of-date panels, in round-robin order. Called once per animation frame.
-    pub(crate) fn draw_next(self, at_us: u64, page_ms: f64, max_age_ms: f64) {
-        let replicas = self.live.with_value(|stage| stage.replicas.len());
-        self.draws.draw_next(replicas, at_us, page_ms, max_age_ms);
-    }
-
     /// Read the run's state at the playhead, and subscribe the caller to changes.
-    pub(crate) fn with<R>(self, read: impl FnOnce(&RunState) -> R) -> R {
-        self.frame.track();
-        self.peek(read)
-    }
-
-    /// Like [`ViewState::with`], but does not subscribe the caller to changes.
-    pub(crate) fn peek<R>(self, read: impl FnOnce(&RunState) -> R) -> R {
-        let scrubbed = self.scrubbed.read_value();
-        match scrubbed.as_ref() {
-            Some(stage) => read(stage),
-            None => self.live.with_value(read),
+    pub(super) fn with<R>(self, read: impl FnOnce(&RunState) -> R) -> R {
+        match self.scrubbed.read().as_ref() {
+            Some(run) => read(run),
+            None => self.with_live(read),
         }
     }
 
     /// Like [`ViewState::with`], but reads the run's latest state regardless of the playhead.
-    pub(crate) fn with_live<R>(self, read: impl FnOnce(&RunState) -> R) -> R {
-        self.frame.track();
-        self.live.with_value(read)
+    pub(super) fn with_live<R>(self, read: impl FnOnce(&RunState) -> R) -> R {
+        read(&self.live.read())
     }
 
-    /// Read the run's state for the settings bar. The owner of a live run gets the latest state, because edits apply
-    /// there. Everyone else gets the state at the playhead.
-    pub(crate) fn with_setup<R>(self, read: impl FnOnce(&RunState) -> R) -> R {
+    /// Like [`ViewState::with_live`], but does not subscribe the caller to changes.
+    pub(super) fn peek<R>(self, read: impl FnOnce(&RunState) -> R) -> R {
+        read(&self.live.read_untracked())
+    }
+
+    /// The owner of a live run gets the latest state, because edits apply there. Everyone else gets the state at the
+    /// playhead.
+    pub(super) fn with_setup<R>(self, read: impl FnOnce(&RunState) -> R) -> R {
         if self.owner { self.with_live(read) } else { self.with(read) }
     }
 
+    pub(super) fn with_ticks<R>(self, read: impl FnOnce(&[TickResult]) -> R) -> R {
+        read(self.subject.read_value().ticks(&self.live.read()))
+    }
+
     /// Read the events that have been fetched so far.
-    pub(crate) fn with_log<R>(self, read: impl FnOnce(&[Event]) -> R) -> R {
-        self.frame.track();
+    pub(super) fn with_log<R>(self, read: impl FnOnce(&[Event]) -> R) -> R {
+        self.live.track();
         self.log_complete.track();
-        self.history.with_value(|history| read(history.events()))
+        read(self.history.read_value().events())
+    }
+
+    pub(super) fn state_at(self, seq: u64) -> RunState {
+        self.history.read_value().at(seq)
     }
 
     /// Multiply the timeline's zoom by the factor `by`. A factor of 0 restores the default zoom.
-    pub(crate) fn zoom_by(self, by: f64) {
+    pub(super) fn zoom_by(self, by: f64) {
         self.zoom.update(|zoom| *zoom = if by > 0.0 { (*zoom * by).clamp(MIN_ZOOM, 20_000.0) } else { DEFAULT_ZOOM });
     }
 
     /// The cron schedules that the timeline shows.
-    pub(crate) fn shown_schedules(self) -> ShownSchedules {
+    pub(super) fn shown_schedules(self) -> ShownSchedules {
         if self.all_schedules.get() {
-            ShownSchedules::All(self.with(|stage| stage.catalog.iter().map(|schedule| schedule.name.clone()).collect()))
+            ShownSchedules::All(self.with(|run| run.catalog.iter().map(|schedule| schedule.name.clone()).collect()))
         } else {
             ShownSchedules::One(self.schedule.get())
         }
     }
 
-    pub(crate) fn is_at_end(self) -> bool {
-        self.head.get() == Playhead::End
+    pub(super) fn is_live(self) -> bool {
+        self.stream.get() != Stream::None
     }
 
-    /// Apply the events that the stream delivered.
-    pub(crate) fn extend(self, events: Vec<Event>) {
-        if events.is_empty() {
-            return;
+    /// Appends events to the log. Those that it has already are ignored.
+    pub(super) fn extend(self, events: Vec<Event>) {
+        if events.last().is_some_and(|event| event.seq > self.last_seq()) {
+            self.live.write().extend(&events);
+            if self.peek(|run| run.ended.is_some()) {
+                self.stream.set(Stream::None);
+            }
         }
-        let ended = self.live.try_update_value(|stage| {
-            stage.extend(&events);
-            stage.ended.is_some()
-        });
-        if self.log_complete.get_untracked() {
-            self.history.update_value(|history| events.into_iter().for_each(|event| history.push(event)));
-        } else {
-            self.tail.update_value(|tail| tail.extend(events));
-        }
-        if ended == Some(true) {
-            self.stream.set(Stream::None);
-        }
-        self.draws.mark_stale();
+        self.history.update_value(|history| events.into_iter().for_each(|event| history.push(event)));
     }
 
     /// The number of the last event of the run.
-    pub(crate) fn last_seq(self) -> u64 {
-        self.live.with_value(|stage| stage.seq)
+    pub(super) fn last_seq(self) -> u64 {
+        self.peek(|run| run.seq)
     }
 
     /// The time of the last event of the run.
-    pub(crate) fn last_us(self) -> u64 {
-        self.live.with_value(|stage| stage.at_us)
+    pub(super) fn last_us(self) -> u64 {
+        self.peek(|run| run.at_us)
     }
 
-    /// Send an action to the run. Its results arrive on the event stream. A refusal is shown as a notice.
-    pub(crate) fn act(self, action: Value) {
-        if self.owner {
-            let path = format!("/api/runs/{}/actions", self.id.get_value());
-            leptos::task::spawn_local(async move {
-                let notice = send("POST", &path, Body::Json(&action.to_string())).await.err();
-                match notice {
-                    None => self.confirm(&action),
-                    Some(_) => self.refused.update(|n| *n += 1),
-                }
-                self.notice.set(notice);
-            });
-        }
-    }
-
-    /// Show a confirmation for `action` if the user has rewound and so cannot see the result.
-    fn confirm(self, action: &Value) {
-        let ahead = self.last_us().saturating_sub(self.now.get_untracked());
-        let elsewhere = self.head.get_untracked() != Playhead::End;
-        self.confirmation.set(elsewhere.then(|| confirmation::confirmation_text(action, ahead)));
-    }
-
-    /// Start fetching the whole log, unless it is already loaded or loading.
-    pub(crate) fn fetch_log(self) {
-        if !self.log_complete.get_untracked() && !self.fetching_log.get_value() {
-            self.fetching_log.set_value(true);
-            leptos::task::spawn_local(async move {
-                match self.fetch_log_pages().await {
-                    Ok(()) => self.finish_log(),
-                    Err(notice) => {
-                        self.fetching_log.set_value(false);
-                        self.notice.set(Some(notice));
-                    }
-                }
-            });
-        }
-    }
-
-    /// Fetch the run's event log in batches, until the fetch catches up with the events received from the live stream.
-    async fn fetch_log_pages(self) -> Result<(), Notice> {
-        let id = self.id.get_value();
-        let mut after = 0;
-        loop {
-            let path = format!("/api/runs/{id}/log?after={after}&limit={EVENTS_PER_REQUEST}&packed=true");
-            let events = unpack_text::<Vec<Event>>(&send("GET", &path, Body::Empty).await?).map_err(|_| Notice {
-                title: "The log cannot be read".to_owned(),
-                detail: "This page may come from an older version of the server. Reload the page.".to_owned(),
-            })?;
-            let empty = events.is_empty();
-            let have = self.push_log_page(events);
-            if empty || have >= self.last_seq() || have <= after {
-                return Ok(());
-            }
-            after = have;
-        }
-    }
-
-    fn after_fetching_log(self, move_playhead: impl FnOnce() + Send + Sync + 'static) {
-        self.pending_seek.set_value(Some(Box::new(move_playhead)));
-        self.fetch_log();
-    }
-
-    /// Append a fetched batch of events to the log. Returns the number of events in memory.
-    fn push_log_page(self, events: Vec<Event>) -> u64 {
-        self.history
-            .try_update_value(|history| {
-                events.into_iter().for_each(|event| history.push(event));
-                history.len()
-            })
-            .unwrap_or(0)
-    }
-
-    /// Called once the fetch has caught up with the stream. Appends the buffered stream events, then runs any pending
-    /// seek.
-    fn finish_log(self) {
-        let tail = self.tail.try_update_value(std::mem::take).unwrap_or_default();
-        self.history.update_value(|history| tail.into_iter().for_each(|event| history.push(event)));
-        self.fetching_log.set_value(false);
-        self.log_complete.set(self.history.with_value(History::len) >= self.last_seq());
-        self.draws.mark_stale();
-        let pending_seek = self.pending_seek.write_value().take();
-        if let Some(pending_seek) = pending_seek.filter(|_| self.log_complete.get_untracked()) {
-            pending_seek();
-        }
+    /// The address of one of the run's routes in the API.
+    pub(super) fn api(self, route: &str) -> String {
+        format!("/api/runs/{}/{route}", self.id.get_untracked())
     }
 }
 
 /// Returns the `ViewState` from the Leptos context.
-pub(crate) fn view_state() -> ViewState {
+pub(super) fn view_state() -> ViewState {
     expect_context()
-}
-
-/// Returns the `ViewState` from the Leptos context, tied to the panel `part`. Views that use the returned handle update
-/// only when that panel is redrawn.
-pub(crate) fn view_state_of(part: Part) -> ViewState {
-    view_state().for_part(part)
 }

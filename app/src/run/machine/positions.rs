@@ -90,8 +90,8 @@ impl Positions {
             key => key,
         };
         let status = match self.trace.by_replica.get(replica).and_then(|replica_trace| replica_trace.process) {
-            Some(ProcessState::Gone) => "dead".to_owned(),
-            Some(ProcessState::Stopped) => format!("{state}, stopped"),
+            Some(ProcessState::Gone) => "crashed".to_owned(),
+            Some(ProcessState::Stopped) => format!("{state}, paused"),
             _ => state.to_owned(),
         };
         if self.uses_this_machine(replica) {
@@ -104,7 +104,7 @@ impl Positions {
     /// Returns the legend text, which says which replica and job occurrence the highlighted path belongs to.
     pub fn legend(&self) -> String {
         match self.path() {
-            Some(path) => format!("The path of {} for slot {}.", self.selected, words::clock(path.slot.fire_ms)),
+            Some(path) => format!("The path of {} for tick {}.", self.selected, words::clock(path.slot.fire_ms)),
             None => "No job has been triggered on this replica yet.".to_owned(),
         }
     }

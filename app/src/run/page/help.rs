@@ -2,29 +2,28 @@
 
 use leptos::prelude::*;
 use locks::guard::Guard;
-use locks::setup::Handler;
 
 use crate::run::state::view::figures;
 use crate::ui::icons::Icon;
 use crate::ui::words;
 
 const KEYS: [(&str, &str); 20] = [
-    ("f", "fire a slot: run the selected job on all replicas"),
-    ("1 … 9", "select a replica; in a step-by-step run, let it take one step; in the lesson, answer a question"),
-    ("z", "in a step-by-step run: undo the last step"),
+    ("f", "next tick"),
+    ("1 … 9", "select a replica, and step it if the lab runs by hand; in the lesson, answer a question"),
+    ("z", "undo the last move"),
     ("p", "pause the selected replica (SIGSTOP)"),
-    ("c", "continue the selected replica (SIGCONT)"),
-    ("k", "kill the selected replica (SIGKILL)"),
+    ("c", "resume the selected replica (SIGCONT)"),
+    ("k", "crash the selected replica (SIGKILL)"),
     ("s", "start the selected replica again"),
-    ("x", "cancel the selected replica's attempt"),
+    ("x", "cancel the selected replica's job"),
     ("r", "remove the selected replica"),
-    ("← →", "one event back or forward"),
+    ("← →", "one change back or forward; one event while the drawer is open"),
     ("Home", "go to the start of the run"),
     ("End", "go to the end of the run, and follow new events"),
     ("Space", "play or stop the picture"),
     ("+ −", "zoom the timeline"),
     ("← ↑ → ↓", "on the matrix: move between cells"),
-    ("c n", "on the matrix: predict “covered” (c) or “not covered” (n)"),
+    ("1 2 3 4", "on the matrix: guess once, late, twice or never"),
     ("Ctrl ↵", "in homework: grade your answer"),
     ("Esc Tab", "in homework: leave the editor (Tab alone indents)"),
     ("t", "switch between light and dark"),
@@ -35,15 +34,15 @@ const KEYS: [(&str, &str); 20] = [
 const MARKS: [(&str, &str); 7] = [
     (
         r#"<rect y="1" width="26" height="10" rx="2.5" class="f-a"/><rect y="1" width="26" height="10" rx="2.5" fill="url(#ha)"/>"#,
-        "a replica is inside its critical section, and the store names it as the holder",
+        "a replica is running the job, and the store names it as the holder",
     ),
     (
         r#"<rect x=".75" y="1.75" width="24.5" height="8.5" rx="2" class="hollow s-a"/><rect x=".75" y="1.75" width="24.5" height="8.5" rx="2" fill="url(#oa)"/>"#,
-        "a replica is inside its critical section, but the store does not name it as the holder",
+        "a replica is running the job, but the store does not name it as the holder",
     ),
     (
         r#"<rect y="2" width="26" height="8" class="frost"/><rect y="2" width="26" height="8" fill="url(#fr)"/>"#,
-        "the process is stopped",
+        "the replica is paused",
     ),
     (
         r#"<path d="M1 6H25" class="wait s-b"/><circle cx="8" cy="6" r="3" class="busy s-b"/><circle cx="20" cy="6" r="3" class="busy s-b"/>"#,
@@ -55,26 +54,20 @@ const MARKS: [(&str, &str); 7] = [
     ),
     (
         r#"<path d="M8 1l5 5-5 5-5-5z" class="f-b s-b"/><path d="M20 1l5 5-5 5-5-5z" class="hollow s-a"/><path d="M17.500 8.500l5-5" class="open s-a"/>"#,
-        "a job’s effect that its receiver accepted (filled) or rejected (hollow)",
+        "a payment that the bank accepted (filled) or did not accept (hollow)",
     ),
     (
         r#"<rect y="1" width="26" height="10" class="viol-f"/><rect y="1" width="26" height="10" fill="url(#vi)"/>"#,
-        "a violation: two replicas are in the critical section at once",
+        "a violation: two replicas are running the job at once",
     ),
 ];
 
 /// Returns the definitions that the help dialog gives for settings and metrics.
-fn terms() -> impl Iterator<Item = (String, &'static str)> {
-    let handlers = Handler::ALL.map(|handler| (format!("handler {}", handler.name()), words::handler_text(handler)));
-    let guards = Guard::ALL.map(|guard| (format!("guard {guard}"), words::guard_text(guard)));
-    let figures = [
-        ("renew", words::RENEW),
-        ("keep locks at least", words::KEEP),
-        ("takeover", figures::TAKEOVER),
-        ("missed", figures::MISSED),
-    ];
-    let figures = figures.map(|(term, text)| (term.to_owned(), text));
-    handlers.into_iter().chain(guards).chain(figures)
+fn terms() -> impl Iterator<Item = (&'static str, &'static str)> {
+    let checks = Guard::ALL.map(|guard| (film::guard_title(Some(guard)), words::guard_text(guard)));
+    let others =
+        [("Renew the lease", words::RENEW), ("Keep the lock at least", words::KEEP), ("Takeover", figures::TAKEOVER)];
+    checks.into_iter().chain(others)
 }
 
 /// Renders the help dialog. `frame.js` opens and closes it.
@@ -104,8 +97,7 @@ fn MarksAndTerms() -> impl IntoView {
     view! {
         <div class="help-m">
             <p class="ink2">
-                "Bars show what a replica believes, blocks show who holds the lock in the store, and diamonds show a \
-                 job’s effects. A circle with =, ≠ or ? shows whether the two sides agree."
+                "On the timeline, bars show who is running the job, blocks show who holds the lock, and diamonds are payments."
             </p>
             <ul class="swatches">{marks}</ul>
             <p><a href="/lesson/glossary">"The glossary explains all other words."</a></p>

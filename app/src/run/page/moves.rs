@@ -15,7 +15,7 @@ pub(crate) fn page(MovesPage { setup, moves, lines }: MovesPage) -> AnyView {
         <main id="main" class="plain moves">
             <h1>"A list of moves"</h1>
             <p class="ink2">
-                "These moves were recorded in a step-by-step run. Play them to repeat that run on real stores, \
+                "These moves were made by hand in the lab. Play them to repeat that run on real stores, \
                  then continue it yourself."
             </p>
             <PlayForm setup moves />

@@ -3,6 +3,7 @@
 use locks::action::{Action, Drain};
 use locks::event::{Blame, CommandName, Event, Kind, ProcessName, ProcessState, Source};
 use locks::ids::{AttemptId, Endpoint, Slot};
+use locks::incident::Incident;
 use locks::log_model::{LockReading, Moment};
 use locks::setup::{Setup, StrategyName};
 use locks::strategy::LockAt;
@@ -10,7 +11,7 @@ use locks::strategy::LockAt;
 use super::replica::{AttemptView, Process, Replica};
 use super::setup_period::SetupPeriod;
 use super::track::{Cause, CauseKind};
-use super::{RunState, caller, track};
+use super::{RunState, track};
 
 impl RunState {
     /// Apply the next event. Events that were already applied are ignored, so a stream may repeat some of them.
@@ -29,7 +30,6 @@ impl RunState {
             Source::Link { replica, endpoint } => {
                 self.wire.push_link_event(event);
                 self.wire.push_adapter_event(event, replica, *endpoint, &self.catalog);
-                self.topology.push_link_event(event, replica, *endpoint);
             }
         }
     }
@@ -38,11 +38,13 @@ impl RunState {
         let at = event.at_us;
         self.topology.push_of_runner(event);
         match &event.kind {
-            Kind::Began { run, title, wall_ms, setup, catalog, .. } => {
+            Kind::Began { run, name, tag, title, wall_ms, setup, catalog, .. } => {
                 self.run.clone_from(run);
                 self.title.clone_from(title);
                 self.origin_us = at;
-                (self.strategy_us, self.guard_us, self.store_us) = (at, at, at);
+                self.store_us = at;
+                self.incident = Incident::named(name);
+                self.is_lab = tag.is_none() && (name == "live" || self.incident.is_some());
                 self.history = vec![SetupPeriod::new(at, setup)];
                 self.wall_ms = *wall_ms;
                 self.setup = Setup::clone(setup);
@@ -53,14 +55,20 @@ impl RunState {
             }
             Kind::Set { setup, .. } => {
                 if self.history.last().is_none_or(|last| !last.has_setup(setup)) {
-                    self.guard_seq = event.seq;
                     self.begin_setup_period(at, setup);
                 }
                 self.setup = Setup::clone(setup);
             }
             Kind::CatalogChanged { catalog } => self.catalog.clone_from(catalog),
             Kind::StepBegan { step, action } => {
-                (self.steps, self.step_seq) = (*step, event.seq);
+                (self.steps, self.step_seq) = (self.steps.max(*step), event.seq);
+                if self.is_lab && self.is_gated() && *action == Action::Reset {
+                    self.undone_seq = event.seq;
+                    self.undone_us = at;
+                    self.track = Default::default();
+                    self.wire = Default::default();
+                    self.tables.audit.clear();
+                }
                 if let Action::Remove(names) | Action::Drain(Drain { replica: names, .. }) = action {
                     for name in names {
                         if let Some(replica) = self.replicas.get_mut(name) {
@@ -73,8 +81,8 @@ impl RunState {
                 }
             }
             Kind::SlotFired { slot, .. } => self.note_slot(event, slot),
-            Kind::Process { process: ProcessName::Replica(name), pid, incarnation, state } => {
-                self.push_process(event, name, *pid, *incarnation, *state);
+            Kind::Process { process: ProcessName::Replica(name), state, .. } => {
+                self.push_process(event, name, *state);
             }
             Kind::StepEnded { problem: Some(problem), .. } => {
                 // A refused action has changed nothing, so remove it from the timeline.
@@ -97,24 +105,24 @@ impl RunState {
         }
     }
 
-    fn push_process(&mut self, event: &Event, name: &str, pid: u32, incarnation: u32, state: ProcessState) {
+    fn push_process(&mut self, event: &Event, name: &str, state: ProcessState) {
         let at = event.at_us;
         let replica = self.replicas.entry(name.to_owned()).or_default();
         match state {
             ProcessState::Started => {
-                *replica = Replica { pid, incarnation, since_us: at, ..Replica::default() };
+                *replica = Replica::default();
                 self.track.end_stop(name, at);
             }
             ProcessState::Stopped => {
-                replica.set_process(Process::Stopped, at);
+                replica.process = Process::Stopped;
                 self.track.begin_stop(name, at, false);
             }
             ProcessState::Continued => {
-                replica.set_process(Process::Running, at);
+                replica.process = Process::Running;
                 self.track.end_stop(name, at);
             }
             ProcessState::Gone => {
-                replica.set_process(Process::Dead, at);
+                replica.process = Process::Dead;
                 replica.end_attempts(Moment::of(event));
                 let leaving = replica.leaving;
                 self.track.end_stop(name, at);
@@ -156,19 +164,18 @@ impl RunState {
                 matches!(event.kind, Kind::Sent { .. } | Kind::EffectSent { .. }).then(|| attempt.machine.clone());
         }
         if let Some(replica) = self.replicas.get_mut(name) {
-            caller::apply(&mut replica.caller, event);
+            replica.track_retries(&event.kind);
         }
         self.wire.push_replica_event(event, name, incarnation, machine);
-        self.topology.push_replica_event(event, name, incarnation);
         match &event.kind {
             Kind::CatalogBound { catalog } => {
                 self.replicas.entry(name.to_owned()).or_default().catalog = Some(catalog.clone())
             }
             Kind::Ready => {
                 let replica = self.replicas.entry(name.to_owned()).or_default();
-                replica.ready = true;
+
                 if replica.process == Process::Starting {
-                    replica.set_process(Process::Running, at);
+                    replica.process = Process::Running;
                 }
             }
             Kind::SlotDue { attempt, slot, lock, .. } => {
@@ -229,7 +236,10 @@ impl RunState {
                     is_hidden,
                 });
             }
-            Kind::EffectSent { attempt: id, slot, epoch, .. } => self.track.send_effect(id, slot, *epoch, at),
+            Kind::EffectSent { attempt: id, slot, epoch, .. } => {
+                let delay_ms = self.topology.link(name, Endpoint::Bank).delay_ms;
+                self.track.send_effect(id, slot, *epoch, at, delay_ms);
+            }
             Kind::EffectAnswered { attempt: id, .. } => self.track.end_effect(id),
             Kind::Left { attempt: id, .. } => self.track.end_section(id, at),
             Kind::Trouble { problem } => self.trouble = Some((event.seq, problem.clone())),
@@ -254,9 +264,6 @@ impl RunState {
 
     fn push_of_sink(&mut self, event: &Event) {
         if let Kind::EffectSettled { attempt, lock, slot, epoch, answer, nth } = &event.kind {
-            if self.is_of_application() {
-                self.topology.deliver_effect(attempt, event.at_us);
-            }
             self.track.settle_effect(track::Effect {
                 seq: event.seq,
                 attempt: attempt.clone(),
@@ -274,15 +281,11 @@ impl RunState {
     /// Records a change of strategy or guard.
     fn begin_setup_period(&mut self, at_us: u64, setup: &Setup) {
         let at_of = |name: &StrategyName| setup.info(name).map(|info| info.lock_at);
-        if self.setup.strategy != setup.strategy {
-            self.strategy_us = at_us;
-        }
         if at_of(&self.setup.strategy) != at_of(&setup.strategy) {
             self.store_us = at_us;
             self.locks.clear();
             self.track.move_locks(at_us);
         }
-        self.guard_us = at_us;
         self.history.push(SetupPeriod::new(at_us, setup));
     }
 

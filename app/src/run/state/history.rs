@@ -1,8 +1,7 @@
 //! An in-memory log that supports fast seeking. The run's state is checkpointed every 1,000 events. A seek replays
 //! events from the preceding checkpoint.
 
-use locks::event::{Event, Kind};
-use locks::judge::Job;
+use locks::event::Event;
 
 use super::RunState;
 
@@ -47,26 +46,11 @@ impl History {
     /// Rebuild the run's state as of event `seq`.
     pub fn at(&self, seq: u64) -> RunState {
         let seq = seq.min(self.len());
-        let mut stage =
+        let mut run =
             self.checkpoints.get((seq.saturating_sub(1) / CHECKPOINT_INTERVAL) as usize).cloned().unwrap_or_default();
-        let from = stage.seq as usize;
-        stage.extend(self.events.get(from..seq as usize).unwrap_or_default());
-        stage
-    }
-
-    /// Returns the name of the cron schedule that event `seq` belongs to, if any.
-    pub fn schedule_of(&self, seq: u64) -> Option<&str> {
-        let schedule = match &self.events.get(seq.checked_sub(1)? as usize)?.kind {
-            Kind::EffectSent { slot, .. } | Kind::EffectSettled { slot, .. } => &slot.schedule,
-            Kind::Sent { lock, .. }
-            | Kind::Answered { lock, .. }
-            | Kind::Granted { lock, .. }
-            | Kind::Entered { lock, .. } => Job::of_lock(lock).schedule,
-            _ => return None,
-        };
-        // The catalog does not list deleted schedules, so also search the schedules that have fired.
-        let names = self.end.catalog.iter().map(|known| &known.name).chain(self.end.slots.keys());
-        names.map(String::as_str).find(|name| *name == schedule)
+        let from = run.seq as usize;
+        run.extend(self.events.get(from..seq as usize).unwrap_or_default());
+        run
     }
 
     /// The number of the last event that happened at or before a time.

@@ -7,12 +7,11 @@
 //! |---|---|
 //! | `fold` | applies events: which event changes which part |
 //! | [`replica`] | each replica's process, and what it believes |
-//! | [`caller`] | what a replica knows from a scenario's `call` steps |
 //! | [`setup_period`] | the strategies and guards that the run had |
 //! | [`lock`] | locks as the stores report them |
 //! | [`track`] | the intervals and points of the timeline |
 //! | [`wire`] | commands and effects with their answers |
-//! | [`topology`] | network links, stores, and messages in flight |
+//! | [`topology`] | the faults of wires and stores |
 //! | [`tables`] | rows and keys as the stores report them |
 //! | [`menu`] | the actions that a replica, a network link or a store offers |
 //! | [`history`] | a log in memory, with checkpoints for fast seeking |
@@ -21,13 +20,13 @@ use std::collections::BTreeMap;
 
 use borsh::{BorshDeserialize, BorshSerialize};
 
-use locks::event::{EffectAnswer, EndReason, Event, Kind, Problem, Schedule};
-use locks::ids::{LockName, Slot};
+use locks::event::{EndReason, Event, Problem, Schedule};
+use locks::ids::{Endpoint, LockName, Slot};
+use locks::incident::Incident;
 use locks::judge::{Finding, Judge, Verdict};
-use locks::setup::{Gated, Setup, StrategyName};
-use locks::strategy::{Info, LockAt};
+use locks::setup::{Gated, Setup};
+use locks::strategy::Info;
 
-pub mod caller;
 mod fold;
 pub mod history;
 pub mod lock;
@@ -41,7 +40,7 @@ pub mod view;
 pub mod wire;
 
 use lock::Lock;
-use replica::{AttemptView, Replica};
+use replica::Replica;
 use setup_period::SetupPeriod;
 use tables::Tables;
 use topology::Topology;
@@ -53,6 +52,10 @@ use wire::Wire;
 pub struct RunState {
     pub run: String,
     pub title: String,
+    /// Whether a learner drove the run in the lab.
+    pub is_lab: bool,
+    /// The incident with which the run began.
+    pub incident: Option<Incident>,
     /// When the run began.
     pub origin_us: u64,
     /// When the run began by the wall clock, in milliseconds since the Unix epoch.
@@ -62,12 +65,9 @@ pub struct RunState {
     /// The latest time of any event.
     pub at_us: u64,
     pub setup: Setup,
-    /// When the strategy was last changed.
-    pub strategy_us: u64,
-    /// When the strategy or the guard was last changed.
-    pub guard_us: u64,
-    /// The sequence number of the last strategy or guard change, or 0 if neither has changed.
-    pub guard_seq: u64,
+    /// The event and the time of the last Undo, or 0. An Undo resets the lab and repeats the earlier moves.
+    pub undone_seq: u64,
+    undone_us: u64,
     /// When a strategy change last moved the locks to another store, table or key.
     pub store_us: u64,
     /// The strategies and guards so far, in order. The last entry is the current one.
@@ -83,10 +83,10 @@ pub struct RunState {
     pub tables: Tables,
     pub topology: Topology,
     judge: Judge,
-    /// The violations and metrics since the last change of strategy or guard. Only updated by [`RunState::judge`].
+    /// The violations and metrics since the last Undo. Only updated by [`RunState::judge`].
     #[borsh(skip)]
     pub verdict: Verdict,
-    /// The stale effects of the whole run, including those before the last change of strategy or guard. Only updated by
+    /// The stale effects of the whole run, including those that were undone. Only updated by
     /// [`RunState::judge`].
     #[borsh(skip)]
     stale: Vec<Finding>,
@@ -103,9 +103,9 @@ pub struct RunState {
 impl RunState {
     /// Compute a run's state from all of its events.
     pub fn of<'a>(events: impl IntoIterator<Item = &'a Event>) -> RunState {
-        let mut stage = RunState::default();
-        stage.extend(events);
-        stage
+        let mut run = RunState::default();
+        run.extend(events);
+        run
     }
 
     /// Apply the next events, then recompute the verdict so that it includes them.
@@ -116,43 +116,16 @@ impl RunState {
 
     /// Update the verdict. This is not done for each event, because the cost grows with the number of attempts.
     pub fn judge(&mut self) {
-        self.verdict = self.judge.verdict_since(self.strategy_us, self.guard_us);
+        self.verdict = match (self.ended, self.undone_us) {
+            (Some(_), 0) => self.judge.verdict(),
+            (_, since_us) => self.judge.verdict_since(since_us, since_us),
+        };
         self.stale = self.judge.stale_effects();
     }
 
-    /// The verdict on the whole run, not only since the last change of strategy or guard.
+    /// The verdict on the whole run, including what was undone.
     pub fn whole_verdict(&self) -> Verdict {
         self.judge.verdict()
-    }
-
-    /// Picks the event at which the page of a finished run opens: the first violation, or else the first critical
-    /// section. For an overlap, this is the last event before the overlap ends. Returns `None` to open at the end of
-    /// the run, for example if the only violation is a missed slot.
-    pub fn opening<'a>(&self, events: impl IntoIterator<Item = &'a Event>) -> Option<u64> {
-        let verdict = self.whole_verdict();
-        let certain = |found: &&Finding| found.certain;
-        let overlap =
-            verdict.overlaps.iter().find(certain).map(|found| (found.events.iter().max().copied(), found.until_us));
-        let late = [&verdict.stale_effects, &verdict.foreign_releases].into_iter().flatten().filter(certain);
-        let late = late.filter_map(|found| found.events.iter().max().copied()).min();
-        let (mut overlapping, mut duplicate, mut entered) = (None, None, None);
-        for event in events {
-            if let Some((began, until_us)) = overlap
-                && Some(event.seq) >= began
-                && event.at_us < until_us
-            {
-                overlapping = Some(event.seq);
-            }
-            match &event.kind {
-                Kind::EffectSettled { answer: EffectAnswer::Accepted, nth: 2.., .. } => {
-                    duplicate = duplicate.or(Some(event.seq));
-                }
-                Kind::Entered { .. } => entered = entered.or(Some(event.seq)),
-                _ => {}
-            }
-        }
-        let entered = entered.filter(|_| verdict.missed_slots.is_empty());
-        [overlapping, late, duplicate].into_iter().flatten().min().or(entered)
     }
 
     /// Whether this event reports a stale effect.
@@ -160,41 +133,9 @@ impl RunState {
         self.stale.iter().any(|found| found.certain && found.events.contains(&seq))
     }
 
-    /// Returns the strategy that was active when `attempt` began, or `None` if the strategy has not changed since.
-    pub fn begun_under(&self, attempt: &AttemptView) -> Option<&StrategyName> {
-        if attempt.began_us >= self.strategy_us {
-            return None;
-        }
-        let setup_period = self.history.iter().rev().find(|setup_period| setup_period.from_us <= attempt.began_us);
-        setup_period.map(|setup_period| &setup_period.strategy)
-    }
-
-    /// Whether the lock states that the current store reports apply to `attempt`. They do not if the attempt began
-    /// before a strategy change that moved the locks elsewhere.
-    pub fn concerns(&self, attempt: &AttemptView) -> bool {
-        attempt.began_us >= self.store_us
-    }
-
     /// The description of the strategy, or `None` if this build does not contain it.
     pub fn strategy(&self) -> Option<Info> {
         self.setup.info(&self.setup.strategy)
-    }
-
-    /// Whether the log shows who holds the lock. False if the strategy has no lock, or if it is a user-supplied lock
-    /// whose key the lab does not know.
-    pub fn shows_the_lock(&self) -> bool {
-        self.uses_store() && self.strategy().is_none_or(|info| info.lock_at != LockAt::Hidden)
-    }
-
-    /// Whether there is a lock, but the lab cannot read it in the store.
-    pub fn hides_the_lock(&self) -> bool {
-        self.uses_store() && !self.shows_the_lock()
-    }
-
-    /// The note that the UI shows instead of the lock's holder when [`RunState::shows_the_lock`] is false.
-    pub fn no_lock_note(&self) -> String {
-        let strategy = &self.setup.strategy;
-        if self.uses_store() { "not readable".to_owned() } else { format!("{strategy} asks no store") }
     }
 
     /// Whether the strategy uses a store.
@@ -202,10 +143,9 @@ impl RunState {
         self.strategy().is_none_or(|info| !info.uses.is_empty())
     }
 
-    /// Whether the scenario calls the lock directly and runs no job, so that the verdict has nothing to count.
-    pub fn has_only_calls(&self) -> bool {
-        let replicas = || self.replicas.values();
-        replicas().any(|replica| replica.caller.is_some()) && replicas().all(|replica| replica.attempts.is_empty())
+    /// The stores in the middle of the stage. Without a lock that is Postgres, which has the schedules.
+    pub fn lock_stores(&self) -> &'static [Endpoint] {
+        self.strategy().map(|info| info.uses).filter(|stores| !stores.is_empty()).unwrap_or(&[Endpoint::Postgres])
     }
 
     /// Whether copies of a user's application ran in place of the lab's replicas.

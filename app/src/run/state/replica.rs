@@ -3,18 +3,15 @@
 //! Only the latest attempt of each cron schedule is kept, because this state is copied into every page and every
 //! checkpoint. A kill counts as the end of the attempt's critical section.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 
 use borsh::{BorshDeserialize, BorshSerialize};
 
+use locks::action::NextMove;
 use locks::event::{Event, Kind, Param, Reply, Schedule};
-use locks::ids::{AttemptId, Gate, LockName, Slot, Token};
-use locks::judge::Job;
+use locks::ids::{AttemptId, Gate, LockName, Slot};
 use locks::log_model::{Attempt, Moment};
-use locks::machine::TaskState;
-
-use super::caller::Caller;
 
 /// The state of a process.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
@@ -30,28 +27,35 @@ pub enum Process {
 
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct Replica {
-    /// Counts how many times the replica's process has been started.
-    pub incarnation: u32,
-    pub pid: u32,
     pub process: Process,
-    /// When the process entered its current state, in microseconds.
-    pub since_us: u64,
-    /// Whether the replica has connected to its stores and set its timers.
-    pub ready: bool,
     /// The cron schedules for which the replica has set timers. `None` if the log has not reported them.
     pub catalog: Option<Vec<Schedule>>,
     /// Whether the replica is being removed from the run.
     pub leaving: bool,
     /// The replica's latest attempt for each cron schedule, by the schedule's name.
     pub attempts: BTreeMap<String, AttemptView>,
-    /// `None` unless a scenario calls the replica's lock directly.
-    pub caller: Option<Caller>,
+    /// The slots that the replica plans to retry.
+    retries: BTreeSet<Slot>,
 }
 
 impl Replica {
-    pub(super) fn set_process(&mut self, process: Process, at_us: u64) {
-        self.process = process;
-        self.since_us = at_us;
+    /// What a click on Step does once the process runs. `None` if the replica has nothing left to do.
+    pub fn next_move(&self) -> Option<NextMove> {
+        let open = self.attempts.values().filter(|attempt| attempt.finished.is_none() || attempt.gate.is_some());
+        let attempt = open.min_by_key(|attempt| (attempt.finished.is_some(), attempt.began_us))?;
+        NextMove::of(attempt, attempt.gate.as_ref(), !self.retries.is_empty()).filter(|_| self.process != Process::Dead)
+    }
+
+    pub fn can_step(&self) -> bool {
+        self.process == Process::Running && self.next_move().is_some()
+    }
+
+    pub(super) fn track_retries(&mut self, kind: &Kind) {
+        match kind {
+            Kind::RetryPlanned { slot, .. } => _ = self.retries.insert(slot.clone()),
+            Kind::RetryDropped { slot, .. } | Kind::SlotDue { slot, .. } => _ = self.retries.remove(slot),
+            _ => {}
+        }
     }
 
     /// Ends all open critical sections. Called when the replica's process is killed.
@@ -59,7 +63,6 @@ impl Replica {
         for attempt in self.attempts.values_mut() {
             if attempt.is_inside() {
                 attempt.attempt.left = Some(at);
-                "killed".clone_into(&mut attempt.why);
             }
             attempt.gate = None;
         }
@@ -81,11 +84,6 @@ pub struct AttemptView {
     /// The lock that the attempt competes for.
     pub lock: LockName,
     pub began_us: u64,
-    pub state: TaskState,
-    /// All states so far, in order. The last one is the present state.
-    pub path: Vec<TaskState>,
-    /// When the attempt entered its current state.
-    pub since_us: u64,
     /// The current state in the strategy's state machine. Empty before the first transition.
     pub machine: String,
     /// The number of acquire rounds in this attempt. Requests sent to several nodes at once are one round.
@@ -101,9 +99,6 @@ pub struct AttemptView {
     pub gate: Option<Gate>,
     /// The command or effect that the attempt will send when it continues from its gate.
     pub next_command: String,
-    pub token: Option<Token>,
-    /// The reason for the outcome, or before that for leaving the critical section, in a few words.
-    pub why: String,
 }
 
 impl Deref for AttemptView {
@@ -122,9 +117,6 @@ impl AttemptView {
             slot,
             lock,
             began_us: at_us,
-            state: TaskState::Due,
-            path: vec![TaskState::Scheduled, TaskState::Due],
-            since_us: at_us,
             machine: String::new(),
             asked: 0,
             busy: 0,
@@ -133,44 +125,19 @@ impl AttemptView {
             place: None,
             gate: None,
             next_command: String::new(),
-            token: None,
-            why: String::new(),
         }
-    }
-
-    /// Whether this attempt had been granted the lock when the store was read at `read_us`. If not, the read is too
-    /// old to show that the attempt has lost the lock. If the strategy has no lock, entering the critical section
-    /// counts as the grant.
-    pub fn had_grant_at(&self, read_us: u64) -> bool {
-        read_us >= self.granted_us().or(self.entered_us()).unwrap_or(self.since_us)
-    }
-
-    /// Whether both attempts work on the same job, even under different lock names. The verdict uses the same rule to
-    /// detect overlapping critical sections.
-    pub fn collides(&self, other: &AttemptView) -> bool {
-        Job::of_lock(&self.lock).collides(Job::of_lock(&other.lock))
     }
 
     pub(super) fn apply(&mut self, event: &Event) {
         self.attempt.apply(event);
         match &event.kind {
             Kind::SlotTaken { slot, lock, .. } => (self.slot, self.lock) = (slot.clone(), lock.clone()),
-            Kind::Task { to, .. } => self.move_to(*to, event.at_us),
             Kind::Strategy { to, .. } => self.machine.clone_from(to),
             Kind::GateReached { gate, text, params, .. } => {
                 self.gate = Some(gate.clone());
                 self.next_command = super::view::rows::command(text, params);
             }
             Kind::GatePassed { .. } => self.gate = None,
-            Kind::Granted { token, .. } => self.token = Some(token.clone()),
-            // Show the task as running now, although the replica reports `Running` only in its next event. This is
-            // needed because clicking an overlap moves the playhead to this `Entered` event.
-            Kind::Entered { .. } => self.move_to(TaskState::Running, event.at_us),
-            Kind::Left { why, .. } => self.why = why.to_string(),
-            Kind::Finished { outcome, why, .. } => {
-                self.why = why.to_string();
-                self.move_to(outcome.state().unwrap_or(self.state), event.at_us);
-            }
             _ => {}
         }
     }
@@ -215,14 +182,6 @@ impl AttemptView {
         let outvoted = std::mem::take(&mut self.is_busy);
         self.busy -= u32::from(outvoted);
         outvoted
-    }
-
-    fn move_to(&mut self, state: TaskState, at_us: u64) {
-        if self.state != state {
-            self.state = state;
-            self.path.push(state);
-            self.since_us = at_us;
-        }
     }
 }
 

@@ -56,3 +56,29 @@ pub fn listed(setup_periods: &[SetupPeriod]) -> String {
     }
     texts.join(", then ")
 }
+
+/// Replaces the identifiers in a text of [`listed`] by their titles. Stored runs have only that text.
+pub fn with_titles(listed: &str) -> String {
+    let title = |name: &str| match name.strip_prefix("guard ") {
+        Some(guard) => film::guard_title(guard.parse().ok()).to_owned(),
+        None => name.parse().map_or_else(|_| film::lock_title(&name.into()), |guard| words::checks(&[guard])),
+    };
+    let period = |text: &str| text.split(", ").map(title).collect::<Vec<_>>().join(", ");
+    listed.split(", then ").map(period).collect::<Vec<_>>().join(", then ")
+}
+
+/// Like [`listed`], but with titles.
+pub fn titled(setup_periods: &[SetupPeriod]) -> String {
+    with_titles(&listed(setup_periods))
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_stored_set_up_is_shown_with_titles() {
+        assert_eq!(
+            super::with_titles("none, then pg-lease, guard max-seen, unique-slot, then guard none"),
+            "No lock, then Database lease, Highest fencing token, Idempotency key, then No check"
+        );
+    }
+}

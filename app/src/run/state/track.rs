@@ -11,7 +11,13 @@ use locks::ids::{AttemptId, LockName, Slot};
 use locks::log_model::LockReading;
 use locks::machine::LockState;
 
-use super::lock::HoldEnd;
+/// How a holder's ownership of a lock ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub enum HoldEnd {
+    /// The holder released the lock, or another client took or removed it.
+    Released,
+    Expired,
+}
 
 /// The maximum number of timeline items kept of each kind.
 const MAX_MARKS: usize = 480;
@@ -89,6 +95,8 @@ pub struct InFlightEffect {
     pub epoch: Option<u64>,
     /// When the effect was sent, in microseconds.
     pub sent_us: u64,
+    /// The delay that the wire to the bank had at that time.
+    pub delay_ms: u64,
     /// Whether the sink has already accepted or rejected the effect, although the sender has no reply yet.
     pub settled: bool,
 }
@@ -226,10 +234,10 @@ impl Track {
         }
     }
 
-    pub(super) fn send_effect(&mut self, id: &AttemptId, slot: &Slot, epoch: Option<u64>, at_us: u64) {
+    pub(super) fn send_effect(&mut self, id: &AttemptId, slot: &Slot, epoch: Option<u64>, at_us: u64, delay_ms: u64) {
         push(
             &mut self.flights,
-            InFlightEffect { attempt: id.clone(), slot: slot.clone(), epoch, sent_us: at_us, settled: false },
+            InFlightEffect { attempt: id.clone(), slot: slot.clone(), epoch, sent_us: at_us, delay_ms, settled: false },
         );
     }
 

@@ -1,4 +1,4 @@
-//! Records store commands and effects with their replies, for the inspector's Wire tab.
+//! Records store commands and effects with their replies, for the Commands tab.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::collections::VecDeque;
@@ -145,7 +145,7 @@ impl Wire {
                 let to = if *sink == SinkName::Bank { Endpoint::Bank } else { Endpoint::Postgres };
                 self.push(WireRow {
                     to,
-                    name: "effect".to_owned(),
+                    name: "pay".to_owned(),
                     text: text.clone(),
                     ..row(&slot.schedule, Some(attempt))
                 });

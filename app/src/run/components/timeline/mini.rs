@@ -2,24 +2,24 @@
 
 use leptos::prelude::*;
 
-use crate::run::components::view_state::{Part, view_state_of};
+use crate::run::components::view_state::view_state;
 use crate::run::state::view::timeline;
 use crate::ui::words;
 
 #[component]
 pub(super) fn Mini() -> impl IntoView {
-    let state = view_state_of(Part::Timeline);
+    let state = view_state();
     // While a replica is in its critical section, its bar grows even without events. So the strip is redrawn once a
     // second.
     let second = Memo::new(move |_| state.now.get() / 1_000_000);
     let mini = Memo::new(move |_| {
         let shown = state.shown_schedules();
-        let end = state.with_live(|stage| stage.at_us).max(second.get() * 1_000_000);
-        state.with_live(|stage| timeline::mini(stage, &shown, end))
+        let end = state.with_live(|run| run.at_us).max(second.get() * 1_000_000);
+        state.with_live(|run| timeline::mini(run, &shown, end))
     });
     let span = move || {
         let (_, from, to) = mini.get();
-        let origin = state.with_live(|stage| stage.origin_us);
+        let origin = state.with_live(|run| run.origin_us);
         let to = words::short(to.saturating_sub(origin));
         if from <= origin { format!("0–{to}") } else { format!("…–{to}") }
     };
@@ -34,7 +34,6 @@ pub(super) fn Mini() -> impl IntoView {
         let bounds = strip.get_bounding_client_rect();
         let part = ((f64::from(event.client_x()) - bounds.left()) / bounds.width().max(1.0)).clamp(0.0, 1.0);
         let (_, from, to) = mini.get_untracked();
-        state.playing.set(false);
         state.seek_us(from + (part * (to - from) as f64) as u64);
     };
     view! {

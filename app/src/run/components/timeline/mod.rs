@@ -4,8 +4,13 @@
 
 use leptos::prelude::*;
 
+use super::button::when;
+use super::event_link::EventLink;
 use super::transport::{PlayheadPosition, Transport, pressed};
-use super::view_state::{Part, view_state_of};
+use super::view_state::{ViewState, view_state};
+use crate::run::state::view::figures::{self, Figure};
+use crate::run::state::view::timeline::Lanes;
+use crate::ui::hue;
 use crate::ui::icons::Icon;
 use mini::Mini;
 use picture::Picture;
@@ -41,16 +46,16 @@ impl View {
 
 #[component]
 pub(crate) fn TimelinePanel() -> impl IntoView {
-    let state = view_state_of(Part::Timeline);
+    let state = view_state();
     let view = View { width: RwSignal::new(WIDTH), pan: state.pan, table: RwSignal::new(false) };
+    let has_jobs = move || state.with_live(|run| run.slots.len() > 1);
     let show_minute = move |_| {
         view.pan.set(0.0);
         state.zoom.set(view.head().max(60.0) / 60.0);
     };
     view! {
-        <section class="panel wide tl-p" aria-label="Timeline">
+        <div class="tl-p">
             <header class="tl-h">
-                <h2>"Timeline"</h2>
                 <Transport />
                 <span class="seg seg-s" role="group" aria-label="Zoom">
                     <button aria-label="Zoom out (−)" on:click=move |_| state.zoom_by(1.0 / 1.5)>
@@ -64,10 +69,11 @@ pub(crate) fn TimelinePanel() -> impl IntoView {
                         <Icon name="plus" small=true />
                     </button>
                 </span>
-                <Schedules />
+                {when(has_jobs, move || all_jobs(state))}
+                {state.peek(|run| !run.is_of_application()).then(|| counters(state))}
                 <span class="grow"></span>
                 <button
-                    class="btn btn-quiet btn-s hide-s"
+                    class="btn btn-quiet btn-s"
                     aria-pressed=move || pressed(view.table.get())
                     on:click=move |_| view.table.update(|table| *table = !*table)
                 >
@@ -79,53 +85,39 @@ pub(crate) fn TimelinePanel() -> impl IntoView {
                 <Table />
             </Show>
             <Mini />
-        </section>
+        </div>
     }
     .into_any()
 }
 
-/// The buttons that select which cron schedule is displayed.
-#[component]
-fn Schedules() -> impl IntoView {
-    let state = view_state_of(Part::Timeline);
-    let names = Memo::new(move |_| state.with(crate::run::state::view::catalog::names));
-    // Select another cron schedule when the selected one is deleted.
-    Effect::new(move |_| {
-        let names = names.get();
-        if !names.contains(&state.schedule.get_untracked())
-            && let Some(first) = names.first()
-        {
-            state.schedule.set(first.clone());
-        }
+/// The counters that the outcome does not cover.
+fn counters(state: ViewState) -> AnyView {
+    let counters = Memo::new(move |_| state.with(figures::of_lock));
+    let counter = move |Figure { value, name, title, harm, event }| {
+        view! { <span class:bad=harm title=title><b>{value}</b>" "{name}" "{event.map(|seq| view! { <EventLink seq /> })}</span> }
+    };
+    (move || counters.get().into_iter().map(counter).collect_view()).into_any()
+}
+
+fn all_jobs(state: ViewState) -> AnyView {
+    let toggle = move |_| state.all_schedules.update(|all| *all = !*all);
+    view! { <button class="btn btn-s" aria-pressed=move || pressed(state.all_schedules.get()) on:click=toggle>"All jobs"</button> }.into_any()
+}
+
+/// The labels to the left of a timeline. Screen readers get the timeline as a table instead.
+pub(crate) fn lane_names(lanes: &Lanes) -> AnyView {
+    let replicas = lanes.replicas.iter().map(|(name, _)| {
+        view! { <div class="ln-rep"><span class=format!("rep {}", hue(name))>{name.clone()}</span></div> }
     });
     view! {
-        <Show when=move || { names.read().len() > 1 }>
-            <span class="seg seg-s scheds" role="group" aria-label="Schedule">
-                {move || {
-                    names
-                        .get()
-                        .into_iter()
-                        .map(|name| {
-                            let (is, to) = (name.clone(), name.clone());
-                            view! {
-                                <button
-                                    aria-pressed=move || pressed(!state.all_schedules.get() && *state.schedule.read() == is)
-                                    on:click=move |_| {
-                                        state.all_schedules.set(false);
-                                        state.schedule.set(to.clone());
-                                    }
-                                >
-                                    {name}
-                                </button>
-                            }
-                        })
-                        .collect_view()
-                }}
-                <button aria-pressed=move || pressed(state.all_schedules.get()) on:click=move |_| state.all_schedules.set(true)>
-                    "all"
-                </button>
-            </span>
-        </Show>
+        <div class="tl-lanes" aria-hidden="true">
+            <div class="ln-axis"></div>
+            <div class="ln-you">"you"</div>
+            {replicas.collect_view()}
+            <div class="ln-store nm">"lock"</div>
+            <div class="ln-sink nm">"bank"</div>
+            <div class="ln-judge">"judge"</div>
+        </div>
     }
     .into_any()
 }

@@ -5,22 +5,22 @@ use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 
 use super::View;
-use crate::run::components::view_state::{Part, Playhead, view_state_of};
+use crate::run::components::view_state::{Playhead, view_state};
 use crate::run::state::view::timeline::{self, Lanes, Mark};
 use crate::run::state::wire::Wire;
-use crate::ui::{client, hue, words};
+use crate::ui::{client, words};
 
 #[component]
 pub(super) fn Picture(view: View) -> impl IntoView {
-    let state = view_state_of(Part::Timeline);
+    let state = view_state();
     let lanes = Memo::new(move |_| {
         let shown = state.shown_schedules();
-        state.with(|stage| Lanes::new(stage, &shown))
+        state.with(|run| Lanes::new(run, &shown))
     });
     let scale = Memo::new(move |_| {
         let (shown, now) = (state.shown_schedules(), state.now.get());
         let (zoom, width) = (state.zoom.get(), view.width.get());
-        state.with(|stage| timeline::scale(stage, &shown, now, zoom, width))
+        state.with(|run| timeline::scale(run, &shown, now, zoom, width))
     });
     // Draw the visible range plus a margin on each side. The range moves in steps of half the viewport, so most frames
     // only translate the SVG.
@@ -32,10 +32,10 @@ pub(super) fn Picture(view: View) -> impl IntoView {
         (left, left + width + 3.0 * step)
     });
     let background =
-        Memo::new(move |_| state.with(|stage| timeline::background(stage, &scale.read(), &lanes.read(), window.get())));
+        Memo::new(move |_| state.with(|run| timeline::background(run, &scale.read(), &lanes.read(), window.get())));
     let marks = Memo::new(move |_| {
         let (shown, now) = (state.shown_schedules(), state.now.get());
-        state.with(|stage| timeline::marks(stage, &shown, &scale.read(), &lanes.read(), window.get(), now))
+        state.with(|run| timeline::marks(run, &shown, &scale.read(), &lanes.read(), window.get(), now))
     });
     let scheduled = Memo::new(move |_| {
         let (shown, now) = (state.shown_schedules(), state.now.get());
@@ -43,7 +43,7 @@ pub(super) fn Picture(view: View) -> impl IntoView {
             Playhead::At(seq) => state.with_log(|events| Wire::message(events.get(seq.saturating_sub(1) as usize..)?)),
             Playhead::End => None,
         };
-        state.with(|stage| timeline::scheduled(stage, &shown, &scale.read(), &lanes.read(), now, picked.as_ref()))
+        state.with(|run| timeline::scheduled(run, &shown, &scale.read(), &lanes.read(), now, picked.as_ref()))
     });
     let shift = move || {
         let at = scale.read().x(state.frame_now.get());
@@ -51,8 +51,8 @@ pub(super) fn Picture(view: View) -> impl IntoView {
     };
     let height = move || lanes.read().height;
     let flag = move || {
-        let seq = state.with(|stage| stage.seq);
-        let at = state.now.get().saturating_sub(state.with(|stage| stage.origin_us));
+        let seq = state.with(|run| run.seq);
+        let at = state.now.get().saturating_sub(state.with(|run| run.origin_us));
         match state.head.get() {
             Playhead::At(_) => format!("#{seq} · {} s", words::seconds(at)),
             Playhead::End => format!("{} s", words::seconds(at / 100_000 * 100_000).trim_end_matches("00")),
@@ -73,7 +73,6 @@ pub(super) fn Picture(view: View) -> impl IntoView {
     let seek_to = move |event: &web_sys::PointerEvent| {
         if let Some(scroll) = scroll.get_untracked() {
             let x = f64::from(event.client_x()) - scroll.get_bounding_client_rect().left();
-            state.playing.set(false);
             state.seek_us(time_at(x));
         }
     };
@@ -87,7 +86,7 @@ pub(super) fn Picture(view: View) -> impl IntoView {
     };
     view! {
         <div class=move || if state.all_schedules.get() { "tl tl-all" } else { "tl" }>
-            <LaneNames lanes />
+            {move || super::lane_names(&lanes.read())}
             <div
                 class="tl-scroll"
                 tabindex="0"
@@ -158,32 +157,8 @@ pub(super) fn Picture(view: View) -> impl IntoView {
 /// A note in the timeline's store row. It explains that the row is empty because the strategy uses no store.
 #[component]
 fn NoStoreNote(lanes: Memo<Lanes>) -> impl IntoView {
-    let state = view_state_of(Part::Timeline);
-    let note = move || {
-        state.with(|stage| (!stage.uses_store()).then(|| format!("not asked: {} asks no store", stage.setup.strategy)))
-    };
+    let state = view_state();
+    let note = move || state.with(|run| (!run.uses_store()).then_some("no lock"));
     let y = move || lanes.with(|lanes| lanes.store + lanes.store_height / 2.0 + 4.0);
     view! { <text x="8" y=y class="t t-s">{note}</text> }.into_any()
-}
-
-#[component]
-fn LaneNames(lanes: Memo<Lanes>) -> impl IntoView {
-    let state = view_state_of(Part::Timeline);
-    let replicas = move || lanes.read().replicas.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>();
-    let replica_lane = |name: String| {
-        let class = format!("rep {}", hue(&name));
-        view! { <div class="ln-rep"><span class=class>{name}</span><span class="wide-only">"believes"</span></div> }
-    };
-    let sink = move || state.with(|stage| stage.setup.sink.to_string());
-    view! {
-        <div class="tl-lanes" aria-hidden="true">
-            <div class="ln-axis"></div>
-            <div class="ln-you">"you"</div>
-            <For each=replicas key=String::clone children=replica_lane />
-            <div class="ln-store"><span class="nm">"store"</span><span class="wide-only">"says"</span></div>
-            <div class="ln-sink"><span class="nm">{sink}</span><span class="wide-only">"took"</span></div>
-            <div class="ln-judge">"judge"</div>
-        </div>
-    }
-    .into_any()
 }

@@ -2,17 +2,17 @@
 
 use leptos::prelude::*;
 
-use crate::run::components::view_state::{Part, view_state_of};
+use crate::run::components::view_state::view_state;
 use crate::run::state::view::timeline::{self, TableRow};
 use crate::ui::badge::Badge;
 use crate::ui::icons::Icon;
 
 #[component]
 pub(super) fn Table() -> impl IntoView {
-    let state = view_state_of(Part::Timeline);
+    let state = view_state();
     let rows = Memo::new(move |_| {
         let (shown, now) = (state.shown_schedules(), state.now.get());
-        state.with(|stage| timeline::table(stage, &shown, now, 60))
+        state.with(|run| timeline::table(run, &shown, now, 60))
     });
     view! {
         <div class="scroll-x tl-table" tabindex="0" role="group" aria-label="Timeline as a table, newest first">

@@ -1,95 +1,59 @@
-//! The toolbar below the set-up: one-click faults, the run's name, and buttons to save or share the run.
+//! The panel "This run", and the panels that it leads to: `share`, `regression` and `search`.
 
-use leptos::html;
 use leptos::prelude::*;
 
-use super::view_state::{Stream, view_state};
+use super::menu::{Menu, link_to};
+use super::view_state::ViewState;
 use crate::run::data::MAX_NAME_CHARS;
-use crate::run::state::RunState;
+use crate::run::heading::Subject;
 use crate::ui::client::http::{self, Body};
-use crate::ui::icons::Icon;
 
-mod regression;
-mod search;
-mod share;
-mod shortcuts;
+pub(super) mod regression;
+pub(super) mod search;
+pub(super) mod share;
 
-use regression::SaveTest;
-use search::Search;
-use share::Share;
-use shortcuts::Shortcuts;
-
-#[component]
-pub(super) fn ToolBar(can_rename: bool) -> impl IntoView {
-    let state = view_state();
-    let status = RwSignal::new(None);
-    let has_shortcuts = state.owner && !state.peek(RunState::is_gated);
-    let has_strategy = !state.peek(RunState::is_of_application);
-    let guest_note = move || {
-        (!state.owner && state.stream.get() != Stream::None)
-            .then(|| format!("You are watching the run “{}” live. Only its owner can change it.", state.title.get()))
-    };
-    let end = state.owner.then(|| {
-        view! {
-            <form method="post" action=format!("/runs/{}/end", state.id.get_value())>
-                <button class="btn btn-s" title="Saves this run and stops its processes">"End run"</button>
-            </form>
-            <a class="btn btn-s" href="/lab?view=simple">"Simple view"</a>
-        }
-    });
+pub(super) fn this_run(state: ViewState) -> AnyView {
+    let has_strategy = !matches!(*state.subject.read_value(), Subject::Application { .. });
     view! {
-        <section class="run-tools" aria-label="Tools for this run">
-            {has_shortcuts.then(|| view! { <Shortcuts status /> })}
-            <p class="tools-status ink2" role="status">{move || status.get().or_else(guest_note)}</p>
-            {can_rename.then(|| view! { <RunName status /> })}
-            {has_strategy.then(|| view! { <Search /> })}
-            <Share />
-            {has_strategy.then(|| view! { <SaveTest /> })}
-            {end}
-        </section>
+        {state.can_rename.then(|| name(state))}
+        {link_to(state, Menu::Share, "Share")}
+        {has_strategy.then(|| link_to(state, Menu::RegressionTest, "Save as a regression test"))}
+        {(has_strategy && !state.owner).then(|| link_to(state, Menu::Search, "How can this break?"))}
+        <a class="pop-row" href=move || format!("/runs/compare?run={}", state.id.get())>"Compare with …"</a>
+        {state.owner.then(|| view! { <hr />{end(state)} })}
     }
     .into_any()
 }
 
-#[component]
-fn RunName(status: RwSignal<Option<String>>) -> impl IntoView {
-    let state = view_state();
+pub(super) fn end(state: ViewState) -> AnyView {
+    view! {
+        <form method="post" action=move || format!("/runs/{}/end", state.id.get())>
+            <button class="pop-row"><span>"End the run"</span><small>"it stays in Runs"</small></button>
+        </form>
+    }
+    .into_any()
+}
+
+fn name(state: ViewState) -> AnyView {
+    let status = RwSignal::new(None);
     let rename = move |event: web_sys::Event| {
         let input: web_sys::HtmlInputElement = event_target(&event);
         leptos::task::spawn_local(async move {
             let name = input.value();
-            let error =
-                http::send("PUT", &format!("/api/runs/{}/name", state.id.get_value()), Body::Text(&name)).await.err();
+            let error = http::send("PUT", &state.api("name"), Body::Text(&name)).await.err();
             match error {
                 None => state.title.set(name),
                 Some(_) => input.set_value(&state.title.read_untracked()),
             }
-            status.set(error.is_none().then(|| "The name is saved.".to_owned()));
+            status.try_set(error.is_none().then_some("The name is saved."));
             state.notice.set(error);
         });
     };
-    let name = state.title.get_untracked();
     view! {
-        <label class="field with-scripts">
-            <span>"Name"</span>
-            <input class="pick" id="run-name" maxlength=MAX_NAME_CHARS autocomplete="off" value=name on:change=rename />
-        </label>
-    }
-    .into_any()
-}
-
-#[component]
-fn Modal(title: &'static str, dialog: NodeRef<html::Dialog>, children: Children) -> impl IntoView {
-    let close = move |_| _ = dialog.get_untracked().map(|dialog| dialog.close());
-    view! {
-        <dialog class="help" aria-label=title node_ref=dialog>
-            <header class="panel-h">
-                <h2>{title}</h2>
-                <span class="grow"></span>
-                <button class="btn btn-quiet btn-s btn-ic" aria-label="Close" on:click=close><Icon name="x" /></button>
-            </header>
-            <div class="tools-dialog">{children()}</div>
-        </dialog>
+        <div class="pop-row">
+            <input id="run-name" aria-label="Name" maxlength=MAX_NAME_CHARS autocomplete="off" prop:value=state.title on:change=rename />
+            <small role="status">{status}</small>
+        </div>
     }
     .into_any()
 }

@@ -1,42 +1,92 @@
-//! The dialog "How can this break?". It requests one model checker search per kind of violation, one after another, and
-//! caches the results until the run's settings change.
+//! The panel "How can this break?". It requests one search per kind of harm, one after another, and keeps the results
+//! until the set-up changes.
 
-use leptos::html;
 use leptos::prelude::*;
 use locks::harm::Harm;
+use locks::outcome::{Summary, TickNote, TickOutcome};
 use locks::setup::Setup;
 use serde_json::json;
 
-use super::Modal;
-use crate::run::components::view_state::{Notice, view_state};
+use crate::run::components::button::{button, face};
+use crate::run::components::view_state::{Notice, ViewState};
 use crate::run::data::{RealRun, SearchReport};
 use crate::ui::client::http::{self, Body};
-use crate::ui::words;
+use crate::ui::icons::Icon;
+use crate::ui::outcome;
 
-/// The search results received so far, one per kind of violation, in the order of [`Harm::ALL`].
-type Answers = RwSignal<Vec<Result<SearchReport, Notice>>>;
+#[derive(Clone, Copy, Default)]
+pub(in super::super) struct Searches {
+    /// The body of the latest requests.
+    question: StoredValue<String>,
+    /// Counts the questions, so that answers to an earlier one are dropped.
+    round: StoredValue<u32>,
+    /// The results so far, in the order of [`Harm::ALL`].
+    answers: RwSignal<Vec<Result<SearchReport, Notice>>>,
+}
 
-#[component]
-pub(super) fn Search() -> impl IntoView {
-    let state = view_state();
-    let (dialog, searched) = (NodeRef::<html::Dialog>::new(), RwSignal::new(None::<Setup>));
-    let open = move |_| {
-        let mut setup = untrack(|| state.with_setup(|stage| stage.setup.clone()));
-        let schedule = setup.schedules.iter().find(|schedule| schedule.name == *state.schedule.read_untracked());
-        setup.work_ms = schedule.and_then(|schedule| schedule.work_ms).unwrap_or(setup.work_ms);
-        if searched.with_untracked(|last| last.as_ref().map(request_body)) != Some(request_body(&setup)) {
-            searched.set(Some(setup));
+impl Searches {
+    pub(in super::super) fn panel(self, state: ViewState) -> AnyView {
+        let mut setup = if state.owner { state.setup.get() } else { state.with(|run| run.setup.clone()) };
+        if setup.strategy.own().is_some() {
+            return no_model(&setup);
         }
-        _ = dialog.get_untracked().map(|dialog| dialog.show_modal());
-    };
-    let content = move || {
-        searched.get().map(|setup| if setup.strategy.own().is_some() { no_model(&setup) } else { results(&setup) })
-    };
-    view! {
-        <button class="btn btn-s with-scripts" on:click=open>"How can this break?"</button>
-        <Modal title="How can this break?" dialog>{content}</Modal>
+        let schedule = setup.schedules.iter().find(|schedule| schedule.name == *state.schedule.read());
+        setup.work_ms = schedule.and_then(|schedule| schedule.work_ms).unwrap_or(setup.work_ms);
+        if self.question.get_value() != request_body(&setup) {
+            self.question.set_value(request_body(&setup));
+            self.ask();
+        }
+        let scope = move || self.answers.read().iter().flatten().next().map(|report| items(&report.scope));
+        let again = move || face("redo", "Search again").enabled_if(self.answers.read().len() == Harm::ALL.len());
+        view! {
+            {Harm::ALL.into_iter().enumerate().map(|(index, harm)| self.row(harm, index)).collect_view()}
+            <details><summary>"What was searched"</summary><ul class="ink2">{scope}</ul></details>
+            <p class="row">
+                <span class="grow">"The "<a href="/matrix">"matrix"</a>" tests more kinds of faults."</span>
+                {button("btn-quiet", again, move || self.ask())}
+            </p>
+        }
+        .into_any()
     }
-    .into_any()
+
+    fn ask(self) {
+        let round = self.round.get_value() + 1;
+        self.round.set_value(round);
+        self.answers.set(Vec::new());
+        leptos::task::spawn_local(async move {
+            for harm in Harm::ALL {
+                let path = format!("/api/search/{}", harm.name());
+                let answer = http::json("POST", &path, Body::Json(&self.question.get_value())).await;
+                if self.round.get_value() != round {
+                    break;
+                }
+                self.answers.write().push(answer);
+            }
+        });
+    }
+
+    fn row(self, harm: Harm, index: usize) -> AnyView {
+        // The memo keeps this search's result from rerendering when later results arrive. A rerender would lose the
+        // keyboard focus.
+        let turn = Memo::new(move |_| self.answers.read().len().cmp(&index));
+        let content = move || {
+            let is_next = turn.get().is_eq();
+            let text = match self.answers.with_untracked(|answers| answers.get(index).cloned()) {
+                Some(Ok(answer)) => return report(harm, answer),
+                Some(Err(why)) => format!("{}. {}", why.title, why.detail),
+                None if is_next => "Searching for a way, and trying it on real stores …".to_owned(),
+                None => "Not searched yet.".to_owned(),
+            };
+            view! { <p class="muted">{text}</p> }.into_any()
+        };
+        let (outcome, note) = match harm {
+            Harm::Double => (TickOutcome::Twice, None),
+            Harm::TwoHolders => (TickOutcome::Twice, Some(TickNote::BothRan)),
+            Harm::Lost => (TickOutcome::Never, None),
+        };
+        let goal = outcome::summary(&Summary { outcome, notes: note.into_iter().collect(), count: 1, ticks: 1 });
+        view! { <div class="search-part" id=format!("search-{}", harm.name()) aria-live="polite" aria-atomic="true">{goal}{content}</div> }.into_any()
+    }
 }
 
 fn request_body(setup: &Setup) -> String {
@@ -45,6 +95,7 @@ fn request_body(setup: &Setup) -> String {
         "guard": setup.guard,
         "sink": setup.sink,
         "handler": setup.handler,
+        "retry": setup.retry,
         "renew": setup.renew,
         "clock": setup.clock,
         "lease_ms": setup.lease_ms,
@@ -66,91 +117,17 @@ fn no_model(setup: &Setup) -> AnyView {
     .into_any()
 }
 
-fn ask(body: String, answers: Answers) {
-    leptos::task::spawn_local(async move {
-        for harm in Harm::ALL {
-            let answer = http::json("POST", &format!("/api/search/{}", harm.name()), Body::Json(&body)).await;
-            // Stop searching if the `answers` signal has been disposed, which happens when the set-up changes.
-            if answers.try_update(|answers| answers.push(answer)).is_none() {
-                break;
-            }
-        }
-    });
-}
-
-fn results(setup: &Setup) -> AnyView {
-    let (body, answers) = (request_body(setup), Answers::new(Vec::new()));
-    ask(body.clone(), answers);
-    let is_busy = move || answers.read().len() < Harm::ALL.len();
-    let again = move |_| {
-        if !untrack(is_busy) {
-            answers.set(Vec::new());
-            ask(body.clone(), answers);
-        }
-    };
-    let Setup { strategy, sink, lease_ms, work_ms, .. } = setup;
-    let (guard, handler) = (words::guards(&setup.guard), setup.handler.name());
-    let renewal = if setup.renew { " with renewal" } else { "" };
-    let settings = format!(
-        "Strategy {strategy}, guard {guard}, sink {sink}, handler {handler}, lease {lease_ms} ms{renewal}, work {work_ms} ms."
-    );
-    let scope = move || answers.with(|answers| answers.iter().flatten().next().map(|report| items(&report.scope)));
-    view! {
-        <p>{settings}</p>
-        {Harm::ALL.into_iter().enumerate().map(|(index, harm)| part(harm, index, answers)).collect_view()}
-        <section class="search-part">
-            <h3>"What the search covers"</h3>
-            <ul class="ink2">{scope}</ul>
-            <div class="search-verdict">
-                <p>"The "<a href="/matrix">"failure matrix"</a>" tests more kinds of faults."</p>
-                <button class="btn btn-s" aria-disabled=move || is_busy().then_some("true") on:click=again>
-                    "Search again"
-                </button>
-            </div>
-        </section>
-    }
-    .into_any()
-}
-
-fn part(harm: Harm, index: usize, answers: Answers) -> AnyView {
-    // The memo keeps this search's result from rerendering when later results arrive. A rerender would lose the
-    // keyboard focus.
-    let turn = Memo::new(move |_| answers.read().len().cmp(&index));
-    let content = move || {
-        let is_next = turn.get().is_eq();
-        let text = match answers.with_untracked(|answers| answers.get(index).cloned()) {
-            Some(Ok(answer)) => return report(harm, answer),
-            Some(Err(why)) => format!("{}. {}", why.title, why.detail),
-            None if is_next => "Searching for a counterexample, then replaying it on real stores …".to_owned(),
-            None => "Not searched yet.".to_owned(),
-        };
-        view! { <p class="ink2">{text}</p> }.into_any()
-    };
-    view! {
-        <section class="search-part" id=format!("search-{}", harm.name()) aria-live="polite" aria-atomic="true">
-            <h3>{harm.title()}</h3>
-            {content}
-        </section>
-    }
-    .into_any()
-}
-
 fn report(harm: Harm, SearchReport { summary, moves, real_run, .. }: SearchReport) -> AnyView {
     let Some(RealRun { id, confirms, verdict }) = real_run else {
-        return view! { <p>{summary}" This does not prove safety. See the search's limits below."</p> }.into_any();
+        return view! { <p>{summary}" This does not prove safety. See what was searched."</p> }.into_any();
     };
     let result =
         if confirms { "Confirmed on real stores. " } else { "The real run did not confirm the model's result. " };
     let link = id.map(|id| {
-        let label = format!("Open the real run for “{violation}” in a new tab", violation = harm.title());
-        view! { <a class="btn btn-s" href=format!("/runs/{id}") target="_blank" aria-label=label>"Open the real run"</a> }
+        let label = format!("Play “{}” in a new tab", harm.title());
+        view! { <a class="btn" href=format!("/runs/{id}?play") target="_blank" aria-label=label><Icon name="play" />"Play"</a> }
     });
-    view! {
-        <p class="ink2">{summary}</p>
-        <ol>{items(&moves)}</ol>
-        <div class="search-verdict"><p><strong>{result}</strong>{verdict}</p>{link}</div>
-    }
-    .into_any()
+    view! { <div><ol>{items(&moves)}</ol><small><b>{result}</b>{verdict}</small></div>{link} }.into_any()
 }
 
 fn items(texts: &[String]) -> Vec<AnyView> {

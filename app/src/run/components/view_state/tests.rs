@@ -1,98 +1,77 @@
-//! Checks that the displayed metrics agree with the run's one-sentence summary after every event, and that each metric
-//! links to the right event.
+//! Checks that the stage and the drawer show the same moment.
 
 #[path = "../../../../tests/sample/mod.rs"]
 mod sample;
 
-use locks::event::EffectAnswer;
-use locks::guard::Guard;
-use locks::setup::{Setup, SetupChange};
+use locks::action::Action;
+use locks::outcome::TickOutcome;
 
 use super::*;
-use crate::run::state::view::caption::{Caption, caption};
-use crate::run::state::view::figures::{Figure, figures};
+use crate::run::story::Conclusion;
 use sample::{Log, SETTLE};
 
-// The position of each metric in the list that `figures` returns.
-const OVERLAPS: usize = 0;
-const EFFECTS: usize = 1;
-const STALE: usize = 2;
-
-/// Returns the state of a page that has loaded `events`.
-fn open(events: &[Event]) -> ViewState {
-    let state = ViewState::new(RunPage::new(String::new(), events.iter(), true, true));
-    state.push_log_page(events.to_vec());
-    state.finish_log();
-    state
-}
-
-fn shown(state: ViewState) -> (Caption, Vec<Figure>) {
-    state.peek(|stage| (caption(stage, &state.schedule.get_untracked(), stage.at_us), figures(stage)))
-}
-
-/// Seeks to the event that a metric links to, and asserts that the metric is unchanged. Returns the caption at that
-/// event.
-fn follow_link(log: &Log, figure: usize) -> Caption {
+/// Runs `test` on a lab whose first tick was paid twice.
+fn with_lab(setup: Setup, test: impl FnOnce(ViewState, Log)) {
+    let mut log = Log::new(setup);
+    log.none_slot(1000.0, SETTLE, &["A", "B"]);
     Owner::new().with(|| {
-        let state = open(&log.events);
-        let before = shown(state).1.remove(figure);
-        state.show_event(before.event.expect("the figure should have a link"));
-        let (caption, after) = shown(state);
-        assert_eq!(after[figure].value, before.value, "{}", before.name);
-        caption
-    })
+        let page = RunPage::new(String::new(), &log.events, true, true);
+        let state = ViewState::new(page.clone(), serde_json::from_str(&page.poster).unwrap());
+        state.log_complete.set(true);
+        receive(state, &log);
+        test(state, log);
+    });
+}
+
+fn receive(state: ViewState, log: &Log) {
+    state.extend(log.events.clone());
+    state.roll();
+}
+
+fn outcome(state: ViewState) -> Option<TickOutcome> {
+    let Conclusion::Paid(summary) = state.ending.get()?.result else { return None };
+    Some(summary.outcome)
 }
 
 #[test]
-fn figures_count_a_violation_as_soon_as_the_caption_names_it() {
-    let mut log = Log::new(Setup::live());
-    log.none_slot(1000.0, SETTLE, &["A", "B"]);
-    Owner::new().with(|| {
-        let state = open(&log.events[..1]);
-        let mut checked = Vec::new();
-        for event in &log.events[1..] {
-            state.extend(vec![event.clone()]);
-            let (caption, figures) = shown(state);
-            let Some(chip) = caption.chip else { continue };
-            let figure = if chip == "Overlap" { OVERLAPS } else { EFFECTS };
-            assert!(figures[figure].harm, "event {}: {caption:?}, but {:?}", event.seq, figures[figure]);
-            checked.push(figure);
-        }
-        checked.dedup();
-        assert_eq!(checked, [OVERLAPS, EFFECTS]);
+fn stage_follows_new_ticks_unless_the_picture_is_held() {
+    with_lab(Setup::live(), |state, mut log| {
+        log.none_slot(6000.0, SETTLE, &["A"]);
+        receive(state, &log);
+        assert_eq!(state.focus.get(), Focus::Tick(sample::settle_slot(6)));
+        state.toggle_picture();
+        log.none_slot(11_000.0, SETTLE, &["A"]);
+        receive(state, &log);
+        assert_eq!(state.focus.get(), Focus::Tick(sample::settle_slot(6)));
+        state.follow();
+        assert_eq!(state.focus.get(), Focus::Tick(sample::settle_slot(11)));
     });
 }
 
 #[test]
-fn link_shows_the_latest_overlap_in_its_schedule() {
-    let mut log = Log::new(Setup::live());
-    log.none_slot(1000.0, SETTLE, &["A", "B"]);
-    log.none_slot(3000.0, "dispatch-orders", &["B", "C"]);
-    assert_eq!(follow_link(&log, OVERLAPS).what, "B and C are both inside.");
+fn stage_and_drawer_lead_each_other() {
+    with_lab(Setup::live(), |state, mut log| {
+        let seq = state.peek(|run| run.track.effects[1].seq) + 1;
+        log.none_slot(6000.0, SETTLE, &["A"]);
+        receive(state, &log);
+        state.seek(seq);
+        state.let_head_follow();
+        assert_eq!(state.head.get(), Playhead::At(seq));
+        assert_eq!(state.player.frame(0).unwrap().bank.payments.len(), 2);
+        state.player.seek(1);
+        state.let_head_follow();
+        assert!(state.with(|run| run.track.effects.is_empty()));
+    });
 }
 
 #[test]
-fn link_shows_the_slot_with_the_most_effects() {
-    let mut log = Log::new(Setup::live());
-    log.none_slot(1000.0, SETTLE, &["A", "B", "C"]);
-    log.none_slot(6000.0, SETTLE, &["A", "B"]);
-    assert!(follow_link(&log, EFFECTS).why.starts_with("A, B and C each posted it"));
-}
-
-#[test]
-fn links_include_events_that_arrived_late() {
-    let mut log = Log::new(Setup { strategy: "pg-lease".into(), ..Setup::live() });
-    let [a, b] = ["A", "B"].map(|name| log.due(1000.0, name, SETTLE));
-    log.settled(3100.0, &a, Some(1), EffectAnswer::Accepted, 1);
-    log.acquire(3000.0, &b, Some(2));
-    log.acquire(1002.0, &a, Some(1));
-    assert_eq!(follow_link(&log, STALE).chip, Some("Stale effect"));
-    assert_eq!(follow_link(&log, OVERLAPS).chip, Some("Overlap"));
-}
-
-#[test]
-fn link_stays_within_the_period_that_the_figure_counts() {
-    let mut log = sample::collision();
-    log.set(11_400.0, SetupChange { guard: Some(vec![Guard::UniqueSlot]), ..SetupChange::default() });
-    assert_eq!(follow_link(&log, OVERLAPS).chip, Some("Overlap"));
+fn undo_takes_back_the_outcome_and_the_commands() {
+    with_lab(Setup::default(), |state, mut log| {
+        assert_eq!(outcome(state), Some(TickOutcome::Twice));
+        log.step(3000.0, Action::Reset);
+        log.due(4000.0, "A", SETTLE);
+        receive(state, &log);
+        assert_eq!(outcome(state), None);
+        assert_eq!(state.peek(|run| crate::run::state::view::rows::wire(run, None)), []);
+    });
 }

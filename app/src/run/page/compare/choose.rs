@@ -27,7 +27,7 @@ pub(crate) fn page(first: &ComparedRun, stored: &[RunLine]) -> AnyView {
             <h1>"Compare with which run?"</h1>
             <p>
                 "The first run is " {run_link(first)} ", "
-                <code>{setup_period::listed(&first.stage.history)}</code> "."
+                <code>{setup_period::listed(&first.state.history)}</code> "."
             </p>
             {list}
         </main>

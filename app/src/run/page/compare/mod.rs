@@ -42,14 +42,14 @@ fn compare_href(first: &str, second: &str) -> String {
     format!("/runs/compare?run={first}&run={second}")
 }
 
-fn run_link(ComparedRun { id, stage }: &ComparedRun) -> AnyView {
-    view! { <a href=format!("/runs/{id}")>{stage.title.clone()}</a> " " <code class="muted">{short_id(id)}</code> }
+fn run_link(ComparedRun { id, state }: &ComparedRun) -> AnyView {
+    view! { <a href=format!("/runs/{id}")>{state.title.clone()}</a> " " <code class="muted">{short_id(id)}</code> }
         .into_any()
 }
 
 /// Returns a sentence that says in what the two runs differ.
 fn summary(runs: &[ComparedRun; 2]) -> String {
-    let [a, b] = runs.each_ref().map(|run| &run.stage);
+    let [a, b] = runs.each_ref().map(|run| &run.state);
     let [first, second] = [a, b].map(|run| run.whole_verdict());
     let settings = setup_differences(&a.setup, &b.setup).len();
     let parts = [
@@ -68,7 +68,7 @@ fn summary(runs: &[ComparedRun; 2]) -> String {
 }
 
 fn figure_pairs(runs: &[ComparedRun; 2]) -> impl Iterator<Item = (Figure, Figure)> {
-    let [a, b] = runs.each_ref().map(|run| whole_figures(&run.stage));
+    let [a, b] = runs.each_ref().map(|run| whole_figures(&run.state));
     a.into_iter().zip(b)
 }
 
@@ -138,7 +138,7 @@ mod tests {
         let mut recorded: Recorded = serde_json::from_str(include_str!("../../../home/collision.json")).unwrap();
         let Kind::Began { setup, .. } = &mut recorded.events[0].kind else { panic!("the first event is not `Began`") };
         change(setup);
-        ComparedRun { id: id.repeat(16), stage: RunState::of(&recorded.events) }
+        ComparedRun { id: id.repeat(16), state: RunState::of(&recorded.events) }
     }
 
     /// An imported log can contain arbitrary timestamps, and a huge time span must not inflate the page.
@@ -150,7 +150,7 @@ mod tests {
         for (event, nth) in recorded.events.iter_mut().zip(0..) {
             event.at_us = nth * apart;
         }
-        let long = || ComparedRun { id: "a1".repeat(16), stage: RunState::of(&recorded.events) };
+        let long = || ComparedRun { id: "a1".repeat(16), state: RunState::of(&recorded.events) };
         let size = page([long(), run("b2", |_| ())]).len();
         assert!(size < 1_000_000, "{size} bytes");
     }
@@ -161,7 +161,7 @@ mod tests {
         let what = Fault::Failover { node: Endpoint::Postgres };
         recorded.events.last_mut().unwrap().kind = Kind::FaultBegan { fault: 1, what };
         let page =
-            page([run("a1", |_| ()), ComparedRun { id: "b2".repeat(16), stage: RunState::of(&recorded.events) }]);
+            page([run("a1", |_| ()), ComparedRun { id: "b2".repeat(16), state: RunState::of(&recorded.events) }]);
         for part in ["The runs differ in their faults.", "No fault", "The store fails over", "Paid twice"] {
             assert!(page.contains(part), "{part} is not in {page}");
         }

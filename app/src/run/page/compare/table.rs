@@ -11,18 +11,18 @@ use crate::ui::icons::Icon;
 use crate::ui::{outcome, with_code, words};
 
 pub(super) fn table(runs: &[ComparedRun; 2]) -> AnyView {
-    let of_both = |value: fn(&RunState) -> String| runs.each_ref().map(|run| value(&run.stage));
+    let of_both = |value: fn(&RunState) -> String| runs.each_ref().map(|run| value(&run.state));
     let mut rows = vec![
         group_heading("Set-up"),
-        setup_row("lock and bank’s check", of_both(|stage| setup_period::listed(&stage.history))),
+        setup_row("lock and bank’s check", of_both(|state| setup_period::listed(&state.history))),
         setup_row("faults", of_both(|run| run.whole_verdict().disturbances_in_words())),
     ];
-    let differences = setup_differences(&runs[0].stage.setup, &runs[1].stage.setup);
+    let differences = setup_differences(&runs[0].state.setup, &runs[1].state.setup);
     rows.extend(differences.into_iter().map(|(name, values)| setup_row(&format!("`{name}`"), values)));
     rows.extend([
-        plain_row("replicas at the end", of_both(|stage| stage.replicas.len().to_string())),
-        plain_row("duration", of_both(|stage| words::short(stage.at_us.saturating_sub(stage.origin_us)))),
-        plain_row("events", of_both(|stage| words::grouped(stage.seq))),
+        plain_row("replicas at the end", of_both(|state| state.replicas.len().to_string())),
+        plain_row("duration", of_both(|state| words::short(state.at_us.saturating_sub(state.origin_us)))),
+        plain_row("events", of_both(|state| words::grouped(state.seq))),
         group_heading("Verdict of the whole run"),
         outcome_row(runs),
     ]);
@@ -44,7 +44,7 @@ pub(super) fn table(runs: &[ComparedRun; 2]) -> AnyView {
 }
 
 fn outcome_row(runs: &[ComparedRun; 2]) -> AnyView {
-    let summaries = runs.each_ref().map(|run| run.stage.whole_verdict().summary());
+    let summaries = runs.each_ref().map(|run| run.state.whole_verdict().summary());
     let agreement = Agreement::between(&summaries[0], &summaries[1]);
     row(
         "outcome",
@@ -54,7 +54,7 @@ fn outcome_row(runs: &[ComparedRun; 2]) -> AnyView {
 }
 
 fn column_heading(run: &ComparedRun) -> AnyView {
-    let note = format!("{} UTC, {}", words::date(run.stage.wall_ms), run.stage.ended.map_or("live", words::ended));
+    let note = format!("{} UTC, {}", words::date(run.state.wall_ms), run.state.ended.map_or("live", words::ended));
     view! { <th scope="col">{run_link(run)}<span class="muted">{note}</span></th> }.into_any()
 }
 

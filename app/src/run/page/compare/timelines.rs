@@ -3,11 +3,9 @@
 
 use leptos::prelude::*;
 
+use crate::run::components::timeline::lane_names;
 use crate::run::data::ComparedRun;
-use crate::run::picture::Timeline;
-use crate::run::picture::timeline::{active_period, shown_schedules, timeline_on_scale, without_shutdown};
-use crate::run::picture::view::{LaneNames, SvgPicture};
-use crate::run::state::view::timeline::{Scale, busy};
+use crate::run::state::view::timeline::{self, Lanes, Scale, ShownSchedules, busy};
 use crate::run::state::{RunState, setup_period};
 
 /// The intended width of the longer timeline, in pixels.
@@ -24,38 +22,41 @@ const MAX_GAP: f64 = 140.0;
 const MAX_WIDTH: f64 = 100_000.0;
 
 pub(super) fn timelines(runs: [ComparedRun; 2]) -> Vec<AnyView> {
-    let runs = runs.map(|ComparedRun { id, stage }| {
-        let mut stage = without_shutdown(stage);
-        let (first_us, end_us) = active_period(&stage);
-        stage.origin_us = first_us;
-        (ComparedRun { id, stage }, end_us)
+    let runs = runs.map(|ComparedRun { id, state }| {
+        let mut state = without_shutdown(state);
+        let (first_us, end_us) = active_period(&state);
+        state.origin_us = first_us;
+        (ComparedRun { id, state }, end_us)
     });
-    let longest_s = runs.iter().map(|(run, end_us)| (end_us - run.stage.origin_us) as f64 / 1e6).fold(0.1, f64::max);
+    let longest_s = runs.iter().map(|(run, end_us)| (end_us - run.state.origin_us) as f64 / 1e6).fold(0.1, f64::max);
     let px_per_s = ((TARGET_WIDTH - SPACE_BEFORE - SPACE_AFTER) / longest_s).clamp(MIN_PX_PER_S, MAX_PX_PER_S);
-    let widths = runs.iter().map(|(run, end_us)| scale(&run.stage, *end_us, px_per_s).x(*end_us));
+    let widths = runs.iter().map(|(run, end_us)| scale(&run.state, *end_us, px_per_s).x(*end_us));
     let px_per_s = px_per_s * MAX_WIDTH / widths.fold(MAX_WIDTH, f64::max);
     runs.into_iter().map(|(run, end_us)| view! { <TimelinePanel run end_us px_per_s /> }.into_any()).collect()
 }
 
-fn scale(stage: &RunState, end_us: u64, px_per_s: f64) -> Scale {
+fn scale(state: &RunState, end_us: u64, px_per_s: f64) -> Scale {
     // Start the axis at time 0. A later start would cut off the padding before the first activity.
-    Scale::new(&busy(stage, &shown_schedules(stage), end_us), 0, end_us, px_per_s, MAX_GAP)
+    Scale::new(&busy(state, &shown_schedules(state), end_us), 0, end_us, px_per_s, MAX_GAP)
 }
 
 #[component]
 fn TimelinePanel(run: ComparedRun, end_us: u64, px_per_s: f64) -> impl IntoView {
-    let stage = &run.stage;
-    let scale = scale(stage, end_us, px_per_s);
+    let state = &run.state;
+    let scale = scale(state, end_us, px_per_s);
     let width = (scale.x(end_us) + SPACE_AFTER).round();
-    let label = format!("{}, under {}", stage.title, setup_period::listed(&stage.history));
-    let Timeline { replicas, has_nodes, sink, picture } = timeline_on_scale(stage, &scale, end_us, width, label);
+    let label = format!("{}, under {}", state.title, setup_period::listed(&state.history));
+    let shown = shown_schedules(state);
+    let lanes = Lanes::new(state, &shown);
+    let mut svg = timeline::background(state, &scale, &lanes, (0.0, width));
+    svg.extend(timeline::marks(state, &shown, &scale, &lanes, (0.0, width), end_us).into_iter().map(|mark| mark.svg));
     view! {
-        <section class="panel cmp-l" aria-label=format!("Timeline of {}", stage.title)>
+        <section class="panel cmp-l" aria-label=format!("Timeline of {}", state.title)>
             {heading(&run)}
-            <div class=if shown_schedules(stage).is_all() { "tl tl-all" } else { "tl" }>
-                <LaneNames replicas has_nodes sink />
+            <div class=if shown.is_all() { "tl tl-all" } else { "tl" }>
+                {lane_names(&lanes)}
                 <div class="tl-scroll ltr" tabindex="0" role="group" aria-label="Timeline, scrolls sideways">
-                    <SvgPicture picture />
+                    <svg width=width height=lanes.height role="img" aria-label=label inner_html=svg></svg>
                 </div>
             </div>
         </section>
@@ -66,11 +67,32 @@ fn TimelinePanel(run: ComparedRun, end_us: u64, px_per_s: f64) -> impl IntoView 
 fn heading(run: &ComparedRun) -> AnyView {
     view! {
         <header class="tl-h">
-            <h2>{run.stage.title.clone()}</h2>
-            <code>{setup_period::listed(&run.stage.history)}</code>
+            <h2>{run.state.title.clone()}</h2>
+            <code>{setup_period::listed(&run.state.history)}</code>
             <span class="grow"></span>
             <a class="btn btn-s" href=format!("/runs/{}", run.id)>"Open the run"</a>
         </header>
     }
     .into_any()
+}
+
+/// Returns the cron schedules to draw in a static timeline: all that fired at least once.
+fn shown_schedules(state: &RunState) -> ShownSchedules {
+    let mut names: Vec<String> = state.slots.keys().cloned().collect();
+    if names.len() > 1 { ShownSchedules::All(names) } else { ShownSchedules::One(names.pop().unwrap_or_default()) }
+}
+
+/// The times of the first and the last activity.
+fn active_period(state: &RunState) -> (u64, u64) {
+    let busy = busy(state, &shown_schedules(state), state.at_us);
+    let from = busy.iter().map(|(from, _)| *from).min().unwrap_or(state.origin_us);
+    let to = busy.iter().map(|(_, to)| *to).max().unwrap_or(state.at_us);
+    (from, to.max(from + 1))
+}
+
+/// Removes the process exits after the run's last activity. They belong to the normal shutdown and are not faults.
+fn without_shutdown(mut state: RunState) -> RunState {
+    let (_, end) = active_period(&state);
+    state.track.downtimes.retain(|stop| stop.span.0 <= end);
+    state
 }

@@ -14,10 +14,10 @@ pub struct Binding {
 }
 
 /// The names of the catalog's schedules, followed by deleted schedules for which a replica still has a timer.
-pub fn names(stage: &RunState) -> Vec<String> {
-    let alive = stage.replicas.values().filter(|replica| replica.process != Process::Dead);
+pub fn names(run: &RunState) -> Vec<String> {
+    let alive = run.replicas.values().filter(|replica| replica.process != Process::Dead);
     let mut names = Vec::new();
-    for schedule in stage.catalog.iter().chain(alive.flat_map(|replica| replica.catalog.iter().flatten())) {
+    for schedule in run.catalog.iter().chain(alive.flat_map(|replica| replica.catalog.iter().flatten())) {
         if !names.contains(&schedule.name) {
             names.push(schedule.name.clone());
         }
@@ -29,9 +29,9 @@ pub fn find<'a>(catalog: &'a [Schedule], name: &str) -> Option<&'a Schedule> {
     catalog.iter().find(|schedule| schedule.name == name)
 }
 
-pub fn bindings(stage: &RunState, name: &str) -> Vec<Binding> {
-    let current = find(&stage.catalog, name);
-    let bindings = stage.replicas.iter().map(|(replica, state)| {
+pub fn bindings(run: &RunState, name: &str) -> Vec<Binding> {
+    let current = find(&run.catalog, name);
+    let bindings = run.replicas.iter().map(|(replica, state)| {
         let (text, is_outdated) = match state.catalog.as_deref().map(|catalog| find(catalog, name)) {
             _ if state.process == Process::Dead => ("down".to_owned(), false),
             None => ("not reported".to_owned(), false),

@@ -1,20 +1,17 @@
-//! The six counters that summarise a verdict. In a live run they restart when the strategy or guard changes, so that
-//! the user sees what the change did.
+//! The six counters of a verdict, for the timeline and for the comparison of two runs.
 
 use locks::judge::{Finding, Verdict};
 
-use super::listed;
 use crate::run::state::RunState;
 use crate::ui::words;
 
 /// Tooltip of the "overlaps" counter.
-const OVERLAPS: &str = "Pairs of replicas that were in the critical section at the same time. A replica counts as \
-     inside until its exit is logged";
+const OVERLAPS: &str = "Pairs of replicas that were running the job at the same time";
 
-/// Tooltip of the "effects per slot" counter.
+/// Tooltip of the "payments per tick" counter.
 const EFFECTS: &str = "The most payments that the bank has accepted for one tick. It should be 1";
 
-/// Tooltip of the "stale effects" counter.
+/// Tooltip of the "payments by a former holder" counter.
 const STALE: &str = "Payments that were accepted from a former holder, after another replica had got the lock";
 
 /// Tooltip of the "foreign releases" counter.
@@ -23,11 +20,11 @@ const FOREIGN: &str = "Commands that released or extended a lock which another r
 /// Tooltip of the "takeover" time.
 pub const TAKEOVER: &str = "Time from the latest fault that hit a lock holder until another replica got the lock";
 
-/// Tooltip of the "missed" counter.
-pub const MISSED: &str = "Slots that were due, but whose job never took effect and no longer can";
+/// Tooltip of the "never paid" counter.
+pub const MISSED: &str = "Ticks that were never paid, and that nobody will try again";
 
-/// Tooltip of the "missed" counter while a slot is pending.
-const PENDING_TOOLTIP: &str = "A slot is due but has no accepted effect yet, so it may still be missed";
+/// Tooltip of the "never paid" counter while a slot is pending.
+const PENDING_TOOLTIP: &str = "A tick is not paid yet, but a replica may still pay it";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Figure {
@@ -42,19 +39,20 @@ pub struct Figure {
     pub event: Option<u64>,
 }
 
-/// Compute the verdict's counters since the last change of strategy or guard.
-pub fn figures(stage: &RunState) -> Vec<Figure> {
-    figures_of(stage, &stage.verdict, stage.guard_seq)
+/// The counters that are about the lock and not about payments: foreign releases, and the takeover.
+pub fn of_lock(run: &RunState) -> [Figure; 2] {
+    let [.., foreign, takeover, _] = figures_of(run, &run.verdict, run.undone_seq);
+    [foreign, takeover]
 }
 
 /// Compute the verdict's counters for the whole run.
-pub fn whole_figures(stage: &RunState) -> Vec<Figure> {
-    figures_of(stage, &stage.whole_verdict(), 0)
+pub fn whole_figures(run: &RunState) -> Vec<Figure> {
+    figures_of(run, &run.whole_verdict(), 0).into()
 }
 
 /// Builds the verdict's counters. Each counter links to the event that proves its latest violation. Counting began at
 /// event `first_seq`, so no link points to an earlier event.
-fn figures_of(stage: &RunState, verdict: &Verdict, first_seq: u64) -> Vec<Figure> {
+fn figures_of(run: &RunState, verdict: &Verdict, first_seq: u64) -> [Figure; 6] {
     let count = |found: &[Finding]| found.iter().filter(|found| found.certain).count() as u64;
     let figure = |n: u64, one: &'static str, many: &'static str, allowed: u64, event: Option<u64>| Figure {
         value: words::grouped(n),
@@ -70,14 +68,17 @@ fn figures_of(stage: &RunState, verdict: &Verdict, first_seq: u64) -> Vec<Figure
         figure(count(found), one, many, 0, proofs.max().copied())
     };
     let takeover = verdict.takeover_ms.last().copied().flatten();
-    let duplicate = worst_duplicate(stage, verdict);
-    vec![
+    let duplicate = worst_duplicate(run, verdict);
+    [
         Figure { title: OVERLAPS, ..found("overlap", "overlaps", &verdict.overlaps) },
         Figure {
             title: EFFECTS,
-            ..figure(u64::from(verdict.most_effects()), "effect per slot", "effects per slot", 1, duplicate)
+            ..figure(u64::from(verdict.most_effects()), "payment per tick", "payments per tick", 1, duplicate)
         },
-        Figure { title: STALE, ..found("stale effect", "stale effects", &verdict.stale_effects) },
+        Figure {
+            title: STALE,
+            ..found("payment by a former holder", "payments by a former holder", &verdict.stale_effects)
+        },
         Figure { title: FOREIGN, ..found("foreign release", "foreign releases", &verdict.foreign_releases) },
         Figure {
             value: takeover.map_or_else(|| "–".to_owned(), |ms| words::short(ms * 1000)),
@@ -98,54 +99,12 @@ fn missed(verdict: &Verdict) -> Figure {
         _ if verdict.has_unlisted_slots => (format!("at least {}", words::grouped(count)), MISSED),
         _ => (words::grouped(count), MISSED),
     };
-    Figure { value, name: "missed", title, harm: count > 0, event: None }
+    Figure { value, name: "never paid", title, harm: count > 0, event: None }
 }
 
 /// Finds the slots with the most accepted effects, and returns the sequence number of the latest of those effects.
-fn worst_duplicate(stage: &RunState, verdict: &Verdict) -> Option<u64> {
+fn worst_duplicate(run: &RunState, verdict: &Verdict) -> Option<u64> {
     let most = verdict.most_effects();
-    let mut effects = stage.judge.accepted_effects().iter();
+    let mut effects = run.judge.accepted_effects().iter();
     effects.rfind(|effect| verdict.effects_per_slot.get(&effect.slot) == Some(&most)).map(|effect| effect.at.seq)
-}
-
-/// Returns the status text about pending slots. A live run always shows this text, so that the layout does not jump
-/// when no slot is pending.
-pub fn pending(stage: &RunState) -> Option<String> {
-    stage.ended.is_none().then(|| match stage.verdict.open_slots.as_slice() {
-        [] => "no slot pending".to_owned(),
-        [slot] => format!("slot {} not settled yet", words::clock(slot.fire_ms)),
-        more => format!("{} slots not settled yet", more.len()),
-    })
-}
-
-/// Report how many slots have duplicate effects since the last change of strategy or guard. `None` if no slot has.
-pub fn duplicates(stage: &RunState) -> Option<String> {
-    let slots = stage.verdict.effects_per_slot.iter().filter(|(_, effects)| **effects > 1);
-    let mut schedules: Vec<&str> = slots.map(|(slot, _)| slot.schedule.as_str()).collect();
-    let slots = match schedules.len() {
-        0 => return None,
-        1 => "1 slot".to_owned(),
-        count => format!("{count} slots"),
-    };
-    schedules.dedup();
-    let is_fenced =
-        stage.setup.guard.contains(&locks::guard::Guard::CurrentEpoch) && stage.verdict.stale_effects.is_empty();
-    let remedy = if is_fenced { " (repeats need unique-slot)" } else { "" };
-    Some(format!("{} settled {slots} of {} more than once{remedy}", stage.setup.sink, listed(&schedules)))
-}
-
-/// Describes which cron schedules and which period the verdict's counters cover. `None` in the simple case: one
-/// schedule, and the whole run.
-pub fn scope(stage: &RunState) -> Option<String> {
-    let mut parts = Vec::new();
-    if stage.catalog.len() > 1 {
-        parts.push("all schedules so far".to_owned());
-    }
-    if stage.guard_us > stage.origin_us {
-        parts.push(format!("since {}", stage.setup.strategy));
-        if !stage.setup.guard.is_empty() {
-            parts.push(format!("guard {}", words::guards(&stage.setup.guard)));
-        }
-    }
-    (!parts.is_empty()).then(|| parts.join(", "))
 }

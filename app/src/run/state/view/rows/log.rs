@@ -1,9 +1,9 @@
-//! Formats events for the inspector's log.
+//! Formats events for the drawer's log.
 
 use locks::application::Note;
 use locks::event::{Event, Kind, LoggedName, ProcessState, Source};
 
-use super::wire::{answer_words, result};
+use super::wire::result;
 use crate::run::state::view::epoch_words;
 use crate::run::state::wire::WireReply;
 use crate::ui::words;
@@ -55,11 +55,11 @@ fn describe(kind: &Kind) -> (&'static str, String) {
             None => ("step ended", step.to_string()),
             Some(problem) => ("step failed", format!("{step}: {}", problem.text)),
         },
-        Kind::SlotFired { slot: fired, to, .. } => ("slot fired", format!("{} to {}", slot(fired), to.join(", "))),
+        Kind::SlotFired { slot: fired, to, .. } => ("tick fired", format!("{} to {}", slot(fired), to.join(", "))),
         Kind::Process { process, pid, state, .. } => {
             let state = match state {
                 ProcessState::Started => "process started",
-                ProcessState::Stopped => "process stopped",
+                ProcessState::Stopped => "process paused",
                 ProcessState::Continued => "process continued",
                 ProcessState::Gone => "process gone",
             };
@@ -73,8 +73,8 @@ fn describe(kind: &Kind) -> (&'static str, String) {
         Kind::CatalogBound { catalog } => ("catalog bound", format!("{} schedules", catalog.len())),
         Kind::TimeSet { time_ms } => ("time set", format!("{} UTC", words::clock(*time_ms))),
         Kind::SlotsUnlisted { first } => (
-            "slots not listed",
-            format!("too many missed slots of {}, from {} UTC on", first.schedule, words::clock(first.fire_ms)),
+            "ticks not listed",
+            format!("too many missed ticks of {}, from {} UTC on", first.schedule, words::clock(first.fire_ms)),
         ),
         Kind::Ready => ("ready", String::new()),
         Kind::ClockSet { shift_ms, elapsed_ms } => ("clocks set", format!("{shift_ms:+} ms, {elapsed_ms} ms elapsed")),
@@ -82,13 +82,14 @@ fn describe(kind: &Kind) -> (&'static str, String) {
         Kind::SessionClosed { endpoint, session, why } => ("session closed", format!("{session} to {endpoint}: {why}")),
         Kind::SlotDue { attempt, slot: due, by_timer, .. } => {
             let by = if *by_timer { "by its timer" } else { "fired" };
-            ("slot due", format!("{}, attempt {attempt}, {by}", slot(due)))
+            ("tick due", format!("{}, attempt {attempt}, {by}", slot(due)))
         }
-        Kind::SlotTaken { attempt, slot: taken, .. } => ("slot taken", format!("{}, attempt {attempt}", slot(taken))),
+        Kind::SlotTaken { attempt, slot: taken, .. } => ("tick taken", format!("{}, attempt {attempt}", slot(taken))),
         Kind::Task { attempt, from, to } => ("task moved", format!("{attempt}: {} → {}", from.name(), to.name())),
         Kind::Strategy { schedule, from, on, to, timer_ms, .. } => {
             let timer = timer_ms.map_or(String::new(), |ms| format!(", for at most {ms} ms"));
-            ("strategy moved", format!("{schedule}: {from} → {to} on {on}{timer}"))
+            let change = locks::strategy::label_in_words(&format!("{from} → {to} on {on}"));
+            ("strategy moved", format!("{schedule}: {change}{timer}"))
         }
         Kind::GateReached { attempt, gate, .. } => ("gate reached", format!("{attempt}: {gate}")),
         Kind::GatePassed { attempt, gate } => ("gate passed", format!("{attempt}: {gate}")),
@@ -96,9 +97,9 @@ fn describe(kind: &Kind) -> (&'static str, String) {
             ("sent to store", text.clone())
         }
         Kind::AdapterTraffic { text, .. } => ("store replied", text.clone()),
-        Kind::RetryPlanned { slot, .. } => ("retry_planned", format!("will retry {slot}")),
-        Kind::RetryDropped { slot, .. } => ("retry_dropped", format!("no longer retries {slot}")),
-        Kind::MarkedDone { slot, .. } => ("marked_done", format!("{slot} is done")),
+        Kind::RetryPlanned { slot, .. } => ("retry planned", format!("will retry {slot}")),
+        Kind::RetryDropped { slot, .. } => ("retry dropped", format!("no longer retries {slot}")),
+        Kind::MarkedDone { slot, .. } => ("marked done", format!("{slot} is done")),
         Kind::Application { note: Note::Output { text } } => ("output", text.clone()),
         Kind::Application { note } => ("application", note.to_string()),
         Kind::AdapterOutput { text } => ("adapter wrote", text.clone()),
@@ -112,21 +113,21 @@ fn describe(kind: &Kind) -> (&'static str, String) {
             ("command answered", format!("{name}: {reply}, {}", words::fine_ms(*took_us)))
         }
         Kind::Granted { epoch, token, .. } => {
-            ("granted", format!("token {}{}", words::token(&token.0), epoch_words(*epoch)))
+            ("got the lock", format!("token {}{}", words::token(&token.0), epoch_words(*epoch)))
         }
-        Kind::Extended { attempt, .. } => ("grant extended", attempt.to_string()),
-        Kind::Entered { attempt, epoch, .. } => ("section entered", format!("{attempt}{}", epoch_words(*epoch))),
+        Kind::Extended { attempt, .. } => ("lease renewed", attempt.to_string()),
+        Kind::Entered { attempt, epoch, .. } => ("job began", format!("{attempt}{}", epoch_words(*epoch))),
         Kind::StopAsked { attempt } => ("stop requested", attempt.to_string()),
         Kind::WorkEnded { attempt, how } => ("work ended", format!("{attempt}: {how:?}")),
         Kind::EffectSent { slot: of, sink, epoch, .. } => {
-            ("effect sent", format!("{} to {sink}{}", slot(of), epoch_words(*epoch)))
+            ("payment sent", format!("{} to {sink}{}", slot(of), epoch_words(*epoch)))
         }
         Kind::EffectAnswered { answer, took_us, .. } => {
-            ("effect answered", format!("{}, {}", answer_words(answer), words::fine_ms(*took_us)))
+            ("payment answered", format!("{}, {}", words::answer(answer), words::fine_ms(*took_us)))
         }
-        Kind::Left { attempt, why, .. } => ("section left", format!("{attempt}: {why}")),
+        Kind::Left { attempt, why, .. } => ("job ended", format!("{attempt}: {}", reason(why))),
         Kind::Finished { slot: of, outcome, why, .. } => {
-            ("finished", format!("{} {}: {why}", slot(of), outcome.name()))
+            ("finished", format!("{} {}: {}", slot(of), outcome.name(), reason(why)))
         }
         Kind::LinkPassed { name, direction, kept_us, .. } => {
             let what = name.as_ref().map_or("message", LoggedName::as_str);
@@ -149,7 +150,11 @@ fn describe(kind: &Kind) -> (&'static str, String) {
             ("audit row", format!("{} {} by {attempt}", slot(of), outcome.name().to_ascii_uppercase()))
         }
         Kind::EffectSettled { attempt, slot: of, answer, nth, .. } => {
-            ("effect settled", format!("{} from {attempt}: {}, {nth}×", slot(of), answer_words(answer)))
+            ("payment settled", format!("{} from {attempt}: {}, {nth}×", slot(of), words::answer(answer)))
         }
     }
+}
+
+fn reason(why: &locks::event::LoggedWhy) -> String {
+    locks::strategy::label_in_words(&why.to_string())
 }

@@ -1,4 +1,4 @@
-//! The contents of the inspector: commands, tables, keys and events. All values come straight from the event log.
+//! The contents of the drawer: commands, tables, keys and events. All values come straight from the event log.
 
 mod log;
 mod sheets;

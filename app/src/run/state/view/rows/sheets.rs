@@ -1,10 +1,9 @@
-//! Formats the reported database rows, Redis keys and side effects as tables for the inspector.
+//! Formats the reported database rows, Redis keys and side effects as tables for the drawer.
 
 use locks::event::EffectAnswer;
 use locks::machine::Outcome;
 use serde_json::Value;
 
-use super::wire::answer_words;
 use crate::run::state::RunState;
 use crate::ui::words;
 
@@ -44,12 +43,12 @@ pub struct Sheet {
 }
 
 /// List all reported tables and Redis keys. `schedule`, if set, filters the audit rows and the sink's effects.
-pub fn sheets(stage: &RunState, schedule: Option<&str>) -> Vec<Sheet> {
+pub fn sheets(run: &RunState, schedule: Option<&str>) -> Vec<Sheet> {
     let mut out = Vec::new();
-    for (node, keys) in stage.tables.keys.iter().filter(|(_, keys)| !keys.is_empty()) {
+    for (node, keys) in run.tables.keys.iter().filter(|(_, keys)| !keys.is_empty()) {
         let rows = keys.iter().map(|(key, read)| {
             let pttl = if read.pttl_ms < 0 { "none".to_owned() } else { words::ms(read.pttl_ms as u64 * 1000) };
-            (read.seq == stage.seq, vec![text_cell(key), text_cell(words::token(&read.value)), number_cell(pttl)])
+            (read.seq == run.seq, vec![text_cell(key), text_cell(words::token(&read.value)), number_cell(pttl)])
         });
         out.push(Sheet {
             store: node.to_string(),
@@ -58,10 +57,10 @@ pub fn sheets(stage: &RunState, schedule: Option<&str>) -> Vec<Sheet> {
             rows: rows.collect(),
         });
     }
-    // Skip tables that are shown elsewhere: `audit` (below), `schedules` (in the timeline) and `waiting` (in the lock's
-    // panel).
+    // Skip tables that are shown elsewhere: `audit` (below), `schedules` (in the timeline) and `waiting` (on the
+    // stage).
     let is_shown = |table: &&String| !matches!(table.as_str(), "audit" | "schedules" | locks::event::WAITING);
-    for (table, rows) in stage.tables.rows.iter().filter(|(table, _)| is_shown(table)) {
+    for (table, rows) in run.tables.rows.iter().filter(|(table, _)| is_shown(table)) {
         let mut heads: Vec<(String, bool)> = Vec::new();
         for row in rows {
             for (name, value) in &row.cells {
@@ -77,13 +76,13 @@ pub fn sheets(stage: &RunState, schedule: Option<&str>) -> Vec<Sheet> {
                 number: *right,
                 ..SheetCellData::default()
             });
-            (row.seq == stage.seq, cells.collect())
+            (row.seq == run.seq, cells.collect())
         };
         let lines = rows.iter().rev().map(line).collect();
         out.push(Sheet { store: "postgres".to_owned(), table: table.clone(), heads, rows: lines });
     }
-    out.push(audit(stage, schedule));
-    out.push(settlements(stage, schedule));
+    out.push(audit(run, schedule));
+    out.push(settlements(run, schedule));
     out
 }
 
@@ -103,8 +102,8 @@ fn value_words(value: &Value) -> String {
     }
 }
 
-fn audit(stage: &RunState, schedule: Option<&str>) -> Sheet {
-    let audit = &stage.tables.audit;
+fn audit(run: &RunState, schedule: Option<&str>) -> Sheet {
+    let audit = &run.tables.audit;
     let rows =
         audit.iter().rev().filter(|row| schedule.is_none_or(|schedule| row.slot.schedule == schedule)).map(|row| {
             let twice = row.outcome == Outcome::Executed
@@ -122,9 +121,9 @@ fn audit(stage: &RunState, schedule: Option<&str>) -> Sheet {
                 number_cell(row.epoch.map_or("–".to_owned(), |epoch| epoch.to_string())),
                 outcome,
             ];
-            (row.seq == stage.seq, cells)
+            (row.seq == run.seq, cells)
         });
-    let heads = [("slot", false), ("schedule", false), ("replica", false), ("epoch", true), ("outcome", false)];
+    let heads = [("tick", false), ("job", false), ("replica", false), ("fencing token", true), ("outcome", false)];
     Sheet {
         store: "postgres".to_owned(),
         table: "audit, newest first".to_owned(),
@@ -133,12 +132,12 @@ fn audit(stage: &RunState, schedule: Option<&str>) -> Sheet {
     }
 }
 
-fn settlements(stage: &RunState, schedule: Option<&str>) -> Sheet {
-    let effects = stage.track.effects.iter().rev();
+fn settlements(run: &RunState, schedule: Option<&str>) -> Sheet {
+    let effects = run.track.effects.iter().rev();
     let rows = effects.filter(|effect| schedule.is_none_or(|schedule| effect.slot.schedule == schedule)).take(24).map(
         |effect| {
             let is_duplicate = effect.nth > 1 && effect.answer == EffectAnswer::Accepted;
-            let result = answer_words(&effect.answer);
+            let result = words::answer(&effect.answer);
             let result = if is_duplicate { format!("{result}, {}×", effect.nth) } else { result };
             let cells = vec![
                 text_cell(words::clock(effect.slot.fire_ms)),
@@ -147,13 +146,13 @@ fn settlements(stage: &RunState, schedule: Option<&str>) -> Sheet {
                 number_cell(effect.epoch.map_or("–".to_owned(), |epoch| epoch.to_string())),
                 SheetCellData { text: result, harm: is_duplicate, ..SheetCellData::default() },
             ];
-            (effect.seq == stage.seq, cells)
+            (effect.seq == run.seq, cells)
         },
     );
-    let heads = [("slot", false), ("schedule", false), ("replica", false), ("epoch", true), ("result", false)];
+    let heads = [("tick", false), ("job", false), ("replica", false), ("fencing token", true), ("result", false)];
     Sheet {
-        store: stage.setup.sink.to_string(),
-        table: "settlements, newest first".to_owned(),
+        store: run.setup.sink.to_string(),
+        table: "payments, newest first".to_owned(),
         heads: heads.map(|(head, right)| (head.to_owned(), right)).to_vec(),
         rows: rows.collect(),
     }

@@ -1,18 +1,19 @@
-//! Formats store commands, effects and their replies for the inspector's Wire tab.
+//! Formats store commands, effects and their replies for the Commands tab.
 
-use locks::event::{EffectAnswer, Param, Reply};
+use locks::event::{Param, Reply};
 
 use crate::run::state::RunState;
 use crate::run::state::wire::{Route, WireReply, WireRow};
 use crate::ui::words;
 
-/// One row of the Wire tab: a request and its reply.
+/// One row of the Commands tab: a request and its reply.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct WireLine {
     /// The `seq` of the event that logged the request.
     pub seq: u64,
-    /// Seconds since the start of the run.
-    pub at: String,
+    pub at_us: u64,
+    /// What the command is for, such as `acquire`.
+    pub purpose: String,
     /// The replica that sent the command.
     pub replica: String,
     /// The store or sink that received the command.
@@ -25,45 +26,46 @@ pub struct WireLine {
     pub result: String,
     /// Whether the reply is pending.
     pub open: bool,
-    /// The round-trip time, or the time waited so far if the reply is pending.
+    /// The round-trip time. Empty if the reply is pending.
     pub latency: String,
     /// The state of the lock strategy's state machine when the command was sent.
     pub machine: String,
     /// How the attempt's `TaskState` changed after the command, as `from → to`. Empty if it did not change.
     pub task: String,
-    /// Whether the row shows the event at the current playback position.
-    pub current: bool,
 }
 
-/// The latest `max` rows for the Wire tab, newest first.
-pub fn wire(stage: &RunState, schedule: Option<&str>, now_us: u64, max: usize) -> Vec<WireLine> {
+/// The latest commands, oldest first.
+pub fn wire(run: &RunState, schedule: Option<&str>) -> Vec<WireLine> {
     let is_wanted =
         |row: &&WireRow| schedule.is_none_or(|schedule| row.about.is_empty() || schedule_of(row) == schedule);
-    stage.wire.rows.iter().rev().filter(is_wanted).take(max).map(|row| wire_line(stage, row, now_us)).collect()
+    run.wire.rows.iter().filter(is_wanted).map(wire_line).collect()
 }
 
 fn schedule_of(row: &WireRow) -> &str {
     row.about.split('@').next().unwrap_or(&row.about)
 }
 
-fn wire_line(stage: &RunState, row: &WireRow, now_us: u64) -> WireLine {
-    let took = row.answer.as_ref().map_or(now_us.saturating_sub(row.at_us), |(_, took)| *took);
+fn wire_line(row: &WireRow) -> WireLine {
     WireLine {
         seq: row.seq,
-        at: words::seconds(row.at_us.saturating_sub(stage.origin_us)),
+        at_us: row.at_us,
+        purpose: row.name.clone(),
         replica: row.replica.clone(),
-        to: if row.route == Route::ReplicaToAdapter { "adapter".to_owned() } else { row.to.to_string() },
+        to: if row.route == Route::ReplicaToAdapter {
+            "adapter".to_owned()
+        } else {
+            film::endpoint_title(row.to).to_string()
+        },
         text: row.text.clone(),
         params: params(&row.params),
         result: row.answer.as_ref().map_or_else(|| "unanswered".to_owned(), |(what, _)| result(what)),
         open: row.answer.is_none(),
-        latency: words::fine_ms(took),
-        machine: row.machine.clone(),
+        latency: row.answer.as_ref().map(|(_, took)| words::fine_ms(*took)).unwrap_or_default(),
+        machine: locks::strategy::label_in_words(&row.machine),
         task: match row.task {
             Some((from, to)) => format!("{} → {}", from.name(), to.name()),
             None => String::new(),
         },
-        current: row.seq == stage.seq,
     }
 }
 
@@ -83,7 +85,8 @@ fn param_words(param: &Param) -> String {
     match param {
         Param::Null => "null".to_owned(),
         Param::Int(n) => n.to_string(),
-        Param::Text(text) => words::token(text),
+        Param::Text(text) if text.bytes().all(|byte| byte.is_ascii_hexdigit()) => words::token(text),
+        Param::Text(text) => text.clone(),
         Param::Key(lock) => format!("{}{lock}", Param::KEY),
         Param::Bool(is) => is.to_string(),
         Param::Time(us) => words::clock(us.div_euclid(1000)),
@@ -94,10 +97,13 @@ fn param_words(param: &Param) -> String {
 /// Format the reply of a store or sink.
 pub fn result(what: &WireReply) -> String {
     match what {
-        WireReply::Sink(answer) => answer_words(answer),
+        WireReply::Sink(answer) => words::answer(answer),
         WireReply::Store(Reply::Rows { affected: 1, row }) if row.is_empty() => "1 row".to_owned(),
         WireReply::Store(Reply::Rows { affected, row }) if row.is_empty() => format!("{affected} rows"),
-        WireReply::Store(Reply::Rows { row, .. }) => row.iter().map(param_words).collect::<Vec<_>>().join(", "),
+        WireReply::Store(Reply::Rows { affected, row }) => {
+            let rows = if *affected > 1 { format!("{affected} rows") } else { "1 row".to_owned() };
+            format!("{rows} ({})", row.iter().map(param_words).collect::<Vec<_>>().join(", "))
+        }
         WireReply::Store(Reply::Redis(Param::Null)) => "(nil)".to_owned(),
         WireReply::Store(Reply::Redis(param)) => param_words(param),
         WireReply::Store(Reply::Adapter { line, .. }) => line.clone(),
@@ -105,14 +111,5 @@ pub fn result(what: &WireReply) -> String {
         WireReply::Store(Reply::Refused { code, message }) => format!("refused {code}: {message}"),
         WireReply::Store(Reply::NotSent) => "not sent".to_owned(),
         WireReply::Store(Reply::Unknown) => "no answer in time".to_owned(),
-    }
-}
-
-pub(super) fn answer_words(answer: &EffectAnswer) -> String {
-    match answer {
-        EffectAnswer::Accepted => "accepted".to_owned(),
-        EffectAnswer::Rejected(guard) => format!("rejected by {guard}"),
-        EffectAnswer::GuardUnreachable(guard) => format!("rejected: {guard} got no answer"),
-        EffectAnswer::Unknown => "no answer in time".to_owned(),
     }
 }

@@ -15,7 +15,7 @@ use crate::ui::{hue, words};
 const HALF_LABEL_WIDTH: f64 = 20.0;
 
 /// Draw the timeline's background for the visible range: the axis, the lanes and the collapsed idle periods.
-pub fn background(stage: &RunState, scale: &Scale, lanes: &Lanes, window: (f64, f64)) -> String {
+pub fn background(run: &RunState, scale: &Scale, lanes: &Lanes, window: (f64, f64)) -> String {
     let mut svg = String::new();
     let (left, right) = window;
     let height = lanes.height;
@@ -30,14 +30,14 @@ pub fn background(stage: &RunState, scale: &Scale, lanes: &Lanes, window: (f64, 
             gap(&mut svg, segment.x, height, words::about(segment.to_us - segment.from_us));
             continue;
         }
-        let since = |us: u64| us.saturating_sub(stage.origin_us);
+        let since = |us: u64| us.saturating_sub(run.origin_us);
         let until = since(scale.at(x_to));
         // Start from the first visible tick.
         let from = since(scale.at(left.max(segment.x)).max(segment.from_us));
         let mut at = from.div_ceil(tick) * tick;
         let mut first = true;
         while at <= until {
-            let x = scale.x(at + stage.origin_us);
+            let x = scale.x(at + run.origin_us);
             // Omit the tick's label if it would extend into a collapsed idle gap.
             let inside = (x > segment.x + HALF_LABEL_WIDTH || i == 0) && (x < x_to - HALF_LABEL_WIDTH || is_open);
             if !inside {
@@ -63,7 +63,7 @@ pub fn background(stage: &RunState, scale: &Scale, lanes: &Lanes, window: (f64, 
         line(y - 0.5);
     }
     let middle = lanes.store + lanes.store_height / 2.0;
-    if stage.shows_the_lock() {
+    if run.uses_store() && run.strategy().is_none_or(|info| info.lock_at != locks::strategy::LockAt::Hidden) {
         _ = write!(svg, r#"<path d="M{left:.0} {middle:.1}H{right:.0}" class="lk-free"/>"#);
     }
     svg
@@ -92,7 +92,7 @@ fn gap(svg: &mut String, x: f64, height: f64, length: String) {
 /// Draw upcoming events to the right of the playhead: the expiry of the lease, and the arrival of delayed effects. Also
 /// draw the full round trip of `picked`, the request at the playhead.
 pub fn scheduled(
-    stage: &RunState,
+    run: &RunState,
     shown: &ShownSchedules,
     scale: &Scale,
     lanes: &Lanes,
@@ -103,14 +103,14 @@ pub fn scheduled(
     if shown.is_all() {
         return svg;
     }
-    for packet in &stage.topology.packets {
-        let due = packet.sent_us + packet.delay_ms * 1000;
-        let is_expected = packet.attempt.is_some() && packet.command.is_none() && due > now_us;
-        let Some(lane) = lanes.of(&packet.replica).filter(|_| is_expected && packet.passed_us.is_none()) else {
+    for flight in &run.track.flights {
+        let due = flight.sent_us + flight.delay_ms * 1000;
+        let is_expected = !flight.settled && due > now_us;
+        let Some(lane) = lanes.of(&flight.attempt.replica).filter(|_| is_expected) else {
             continue;
         };
-        let (from, to, y) = (scale.x(packet.sent_us), scale.x(due), lanes.sink + 14.0);
-        let hue = hue(&packet.replica);
+        let (from, to, y) = (scale.x(flight.sent_us), scale.x(due), lanes.sink + 14.0);
+        let hue = hue(&flight.attempt.replica);
         _ = write!(
             svg,
             r#"<path d="M{from:.1} {:.1}L{to:.1} {y:.1}" class="msg s-{hue}"/><path d="M{to:.1} {:.1}l6.5 6.5-6.5 6.5-6.5-6.5z" class="ghost s-{hue}"/><text x="{:.1}" y="{:.1}" class="t t-halo">{}{}, +{}</text>"#,
@@ -118,17 +118,13 @@ pub fn scheduled(
             y - 6.5,
             to + 11.0,
             y + 4.0,
-            escaped(&packet.replica),
-            epoch_words(packet.epoch),
+            escaped(&flight.attempt.replica),
+            epoch_words(flight.epoch),
             words::ms(due - now_us)
         );
     }
-    let open = stage
-        .track
-        .holds
-        .iter()
-        .rev()
-        .find(|hold| hold.span.1.is_none() && shown.row(schedule_of(&hold.lock)).is_some());
+    let open =
+        run.track.holds.iter().rev().find(|hold| hold.span.1.is_none() && shown.row(schedule_of(&hold.lock)).is_some());
     if let Some(expires) = open.and_then(|hold| hold.expires_us).filter(|expires| *expires > now_us) {
         let (from, to) = (scale.x(now_us), scale.x(expires));
         let (top, bottom) = (lanes.store + 6.5, lanes.store + 21.5);

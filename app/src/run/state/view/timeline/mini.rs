@@ -11,15 +11,15 @@ const WIDTH: f64 = 1000.0;
 const HEIGHT: f64 = 21.0;
 
 /// Render the overview strip of the run. Returns its SVG, its start time and its end time.
-pub fn mini(stage: &RunState, shown: &ShownSchedules, now_us: u64) -> (String, u64, u64) {
-    let first = stage.track.sections.first().map_or(stage.origin_us, |section| section.span.0.min(now_us));
-    let from = if stage.track.sections.len() < 300 { stage.origin_us } else { first };
+pub fn mini(run: &RunState, shown: &ShownSchedules, now_us: u64) -> (String, u64, u64) {
+    let first = run.track.sections.first().map_or(run.origin_us, |section| section.span.0.min(now_us));
+    let from = if run.track.sections.len() < 300 { run.origin_us } else { first };
     let whole = now_us.saturating_sub(from).max(1) as f64;
     let x = |us: u64| us.saturating_sub(from) as f64 / whole * WIDTH;
-    let names: Vec<&String> = stage.replicas.keys().collect();
+    let names: Vec<&String> = run.replicas.keys().collect();
     let step = ((HEIGHT - 2.0) / names.len().max(1) as f64).min(6.0);
     let mut svg = String::new();
-    for section in sections(stage, shown) {
+    for section in sections(run, shown) {
         let Some(lane) = names.iter().position(|name| **name == section.attempt.replica) else { continue };
         let (a, b) = (x(section.span.0), x(section.span.1.unwrap_or(now_us)));
         _ = write!(
@@ -31,7 +31,7 @@ pub fn mini(stage: &RunState, shown: &ShownSchedules, now_us: u64) -> (String, u
             hue(&section.attempt.replica)
         );
     }
-    for overlap in overlap_periods(stage, shown) {
+    for overlap in overlap_periods(run, shown) {
         let (a, b) = (x(overlap.from_us), x(overlap.until_us.unwrap_or(now_us)));
         _ = write!(
             svg,

@@ -16,7 +16,6 @@ mod mini;
 mod overlap;
 mod scale;
 mod table;
-mod vocabulary;
 
 pub use background::{background, scheduled};
 pub use marks::{Mark, marks};
@@ -24,7 +23,6 @@ pub use mini::mini;
 pub use overlap::{Overlap, overlap_periods};
 pub use scale::{Scale, Segment};
 pub use table::{TableRow, table};
-pub use vocabulary::Vocabulary;
 
 /// Height of the axis, in pixels.
 pub const AXIS_HEIGHT: f64 = 18.0;
@@ -88,33 +86,22 @@ pub struct Lanes {
     pub judge: f64,
     /// Height of the whole picture.
     pub height: f64,
-    /// The words with which the lanes' marks are labelled.
-    pub words: &'static Vocabulary,
 }
 
 impl Lanes {
-    pub fn new(stage: &RunState, shown: &ShownSchedules) -> Lanes {
+    pub fn new(run: &RunState, shown: &ShownSchedules) -> Lanes {
         let replica_height = if shown.is_all() { REPLICA_HEIGHT_ALL } else { REPLICA_HEIGHT };
         let store_height = if shown.is_all() { STORE_HEIGHT_ALL } else { STORE_HEIGHT };
         let mut y = AXIS_HEIGHT + CAUSES_HEIGHT;
         let mut replicas = Vec::new();
-        for name in stage.replicas.keys() {
+        for name in run.replicas.keys() {
             replicas.push((name.clone(), y));
             y += replica_height;
         }
         let store = y;
         let sink = store + store_height;
         let judge = sink + STORE_HEIGHT;
-        Lanes {
-            replicas,
-            replica_height,
-            store,
-            store_height,
-            sink,
-            judge,
-            height: judge + JUDGE,
-            words: Vocabulary::LAB,
-        }
+        Lanes { replicas, replica_height, store, store_height, sink, judge, height: judge + JUDGE }
     }
 
     fn of(&self, replica: &str) -> Option<f64> {
@@ -123,8 +110,8 @@ impl Lanes {
 }
 
 /// The periods in which the shown schedules were active. The timeline can collapse the idle gaps between them.
-pub fn busy(stage: &RunState, shown: &ShownSchedules, now_us: u64) -> Vec<(u64, u64)> {
-    let track = &stage.track;
+pub fn busy(run: &RunState, shown: &ShownSchedules, now_us: u64) -> Vec<(u64, u64)> {
+    let track = &run.track;
     let until = |span: Span| (span.0, span.1.unwrap_or(now_us).max(span.0));
     let mut busy = Vec::new();
     let seen = |schedule: &str| shown.row(schedule).is_some();
@@ -141,16 +128,16 @@ pub fn busy(stage: &RunState, shown: &ShownSchedules, now_us: u64) -> Vec<(u64, 
 }
 
 /// The scale of the timeline at the time `now_us`, for a view of this width.
-pub fn scale(stage: &RunState, shown: &ShownSchedules, now_us: u64, px_per_s: f64, width: f64) -> Scale {
-    Scale::new(&busy(stage, shown, now_us), stage.origin_us, now_us, px_per_s, width / 10.0)
+pub fn scale(run: &RunState, shown: &ShownSchedules, now_us: u64, px_per_s: f64, width: f64) -> Scale {
+    Scale::new(&busy(run, shown, now_us), run.origin_us, now_us, px_per_s, width / 10.0)
 }
 
 /// Critical sections of the shown schedules, in order of their start.
-fn sections<'a>(stage: &'a RunState, shown: &'a ShownSchedules) -> impl Iterator<Item = &'a Section> {
-    stage.track.sections.iter().filter(|section| shown.row(&section.schedule).is_some())
+fn sections<'a>(run: &'a RunState, shown: &'a ShownSchedules) -> impl Iterator<Item = &'a Section> {
+    run.track.sections.iter().filter(|section| shown.row(&section.schedule).is_some())
 }
 
 /// Map each slot (one firing of a schedule) to the `seq` of its latest side effect.
-fn last_of_slot(stage: &RunState) -> BTreeMap<&locks::ids::Slot, u64> {
-    stage.track.effects.iter().map(|effect| (&effect.slot, effect.seq)).collect()
+fn last_of_slot(run: &RunState) -> BTreeMap<&locks::ids::Slot, u64> {
+    run.track.effects.iter().map(|effect| (&effect.slot, effect.seq)).collect()
 }

@@ -20,8 +20,8 @@ pub struct Overlap {
 }
 
 /// All overlaps, in order of their start.
-pub fn overlap_periods(stage: &RunState, shown: &ShownSchedules) -> Vec<Overlap> {
-    let all: Vec<_> = sections(stage, shown).collect();
+pub fn overlap_periods(run: &RunState, shown: &ShownSchedules) -> Vec<Overlap> {
+    let all: Vec<_> = sections(run, shown).collect();
     let collide = |a: &str, b: &str| Job::of_lock(a).collides(Job::of_lock(b));
     let mut out: Vec<Overlap> = Vec::new();
     for (i, late) in all.iter().enumerate() {

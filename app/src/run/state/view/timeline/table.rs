@@ -26,12 +26,12 @@ pub struct TableRow {
 }
 
 /// The latest `max` marks, newest first.
-pub fn table(stage: &RunState, shown: &ShownSchedules, now_us: u64, max: usize) -> Vec<TableRow> {
+pub fn table(run: &RunState, shown: &ShownSchedules, now_us: u64, max: usize) -> Vec<TableRow> {
     let mut rows: Vec<(u64, TableRow)> = Vec::new();
     let mut add = |lane: &str, replica: Option<&str>, span: Span, what: String, harm: bool| {
         let until = span.1.unwrap_or(now_us);
         let point = span.1 == Some(span.0);
-        let at = |us: u64| words::seconds(us.saturating_sub(stage.origin_us));
+        let at = |us: u64| words::seconds(us.saturating_sub(run.origin_us));
         rows.push((
             span.0,
             TableRow {
@@ -45,56 +45,55 @@ pub fn table(stage: &RunState, shown: &ShownSchedules, now_us: u64, max: usize) 
             },
         ));
     };
-    for section in sections(stage, shown) {
+    for section in sections(run, shown) {
         add(
             &section.attempt.replica,
             Some(&section.attempt.replica),
             section.span,
-            shown.prefix(&section.schedule) + &marks::section_words(section, super::Vocabulary::LAB),
+            shown.prefix(&section.schedule) + &marks::section_words(section),
             false,
         );
         for denied in &section.denied {
             let name = &section.attempt.replica;
-            add(name, Some(name), *denied, shown.prefix(&section.schedule) + "inside, store denies", false);
+            add(name, Some(name), *denied, shown.prefix(&section.schedule) + "running, but the lock is gone", false);
         }
     }
-    for stop in &stage.track.downtimes {
-        let what = if stop.dead { "dead" } else { "stopped" };
+    for stop in &run.track.downtimes {
+        let what = if stop.dead { "crashed" } else { "paused" };
         add(&stop.replica, Some(&stop.replica), stop.span, what.to_owned(), false);
     }
-    for wait in stage.track.waits.iter().filter(|wait| shown.row(&wait.schedule).is_some()) {
+    for wait in run.track.waits.iter().filter(|wait| shown.row(&wait.schedule).is_some()) {
         let name = &wait.attempt.replica;
         add(name, Some(name), wait.span, shown.prefix(&wait.schedule) + &marks::wait_words(wait), false);
     }
-    for hold in stage.track.holds.iter().filter(|hold| shown.row(schedule_of(&hold.lock)).is_some()) {
+    for hold in run.track.holds.iter().filter(|hold| shown.row(schedule_of(&hold.lock)).is_some()) {
         let owner = hold.owner.as_ref().map_or("unknown", |owner| owner.replica.as_str());
-        let epoch = hold.epoch.map(|epoch| format!(", epoch {epoch}")).unwrap_or_default();
+        let epoch = hold.epoch.map(|epoch| format!(", fencing token {epoch}")).unwrap_or_default();
         add("store", None, hold.span, format!("{}{owner} holds{epoch}", shown.prefix(schedule_of(&hold.lock))), false);
     }
-    for effect in stage.track.effects.iter().filter(|effect| shown.row(&effect.slot.schedule).is_some()) {
+    for effect in run.track.effects.iter().filter(|effect| shown.row(&effect.slot.schedule).is_some()) {
         let (what, harm) = match &effect.answer {
             EffectAnswer::Accepted => {
-                let stale = stage.is_stale(effect.seq);
-                let word = if stale { "stale, accepted" } else { "accepted" };
-                (format!("{word}, {}× for its slot", effect.nth), effect.nth > 1 || stale)
+                let stale = run.is_stale(effect.seq);
+                let word = if stale { "accepted from a former holder" } else { "accepted" };
+                (format!("{word}, {}× for its tick", effect.nth), effect.nth > 1 || stale)
             }
-            EffectAnswer::Rejected(guard) => (format!("rejected by {guard}"), false),
-            EffectAnswer::GuardUnreachable(guard) => (format!("rejected, {guard} got no answer"), false),
-            EffectAnswer::Unknown => ("unanswered".to_owned(), false),
+            other => (words::answer(other), false),
         };
         let what = shown.prefix(&effect.slot.schedule) + &what;
         let span = (effect.at_us, Some(effect.at_us));
-        add(&stage.setup.sink.to_string(), Some(&effect.attempt.replica), span, what, harm);
+        add(&run.setup.sink.to_string(), Some(&effect.attempt.replica), span, what, harm);
     }
-    for overlap in overlap_periods(stage, shown) {
-        let what = format!("{}overlap of {}", shown.prefix(schedule_of(&overlap.lock)), overlap.replicas.join(", "));
+    for overlap in overlap_periods(run, shown) {
+        let what =
+            format!("{}running at once: {}", shown.prefix(schedule_of(&overlap.lock)), overlap.replicas.join(", "));
         add("judge", None, (overlap.from_us, overlap.until_us), what, true);
     }
     for cause in
-        stage.track.causes.iter().filter(|cause| cause.schedule.as_deref().is_none_or(|s| shown.row(s).is_some()))
+        run.track.causes.iter().filter(|cause| cause.schedule.as_deref().is_none_or(|s| shown.row(s).is_some()))
     {
         let what = match &cause.schedule {
-            Some(schedule) => format!("{}slot {}", shown.prefix(schedule), cause.text),
+            Some(schedule) => format!("{}tick {}", shown.prefix(schedule), cause.text),
             None => cause.text.clone(),
         };
         add("you", None, (cause.at_us, Some(cause.at_us)), what, false);

@@ -9,7 +9,7 @@ use crate::ui::html::escaped;
 impl MarkWriter<'_> {
     pub(super) fn causes(&mut self) {
         let seen: Vec<_> = self
-            .stage
+            .run
             .track
             .causes
             .iter()
@@ -20,7 +20,7 @@ impl MarkWriter<'_> {
         for (i, (x, cause)) in seen.iter().enumerate() {
             let next = seen.get(i + 1).map_or(f64::INFINITY, |(next, _)| *next);
             let (text, icon) = match cause.kind {
-                CauseKind::Slot => (format!("{} {}", self.lanes.words.slot, cause.text), "clock"),
+                CauseKind::Slot => (format!("tick {}", cause.text), "clock"),
                 CauseKind::Set => (cause.text.clone(), "sliders"),
                 CauseKind::Pause => (cause.text.clone(), "pause"),
                 CauseKind::Go => (cause.text.clone(), "play"),

@@ -18,7 +18,7 @@ struct PlacedOverlap {
 
 impl MarkWriter<'_> {
     pub(super) fn overlap_periods(&mut self) {
-        let placed: Vec<PlacedOverlap> = overlap_periods(self.stage, self.shown)
+        let placed: Vec<PlacedOverlap> = overlap_periods(self.run, self.shown)
             .into_iter()
             .filter_map(|overlap| {
                 let (from, to, open) = self.visible_span((overlap.from_us, overlap.until_us))?;
@@ -64,7 +64,7 @@ impl MarkWriter<'_> {
 
     fn duration_text(&self, overlap: &Overlap) -> String {
         let until = overlap.until_us.unwrap_or(self.now_us);
-        format!("overlap {}", words::ms(until.saturating_sub(overlap.from_us)))
+        format!("both running {}", words::ms(until.saturating_sub(overlap.from_us)))
     }
 
     /// Draw an overlap's label inside its stripes, or else to their left or right. The label must fit between the
@@ -75,11 +75,7 @@ impl MarkWriter<'_> {
         let (from, to, open, w) = (*from, *to, *open, to - from);
         // Put the label of an ongoing overlap at the overlap's start. Omit the duration, because updating it would
         // force a redraw on every frame.
-        let text = if open {
-            format!("{} {}", overlap.replicas.len(), self.lanes.words.inside)
-        } else {
-            self.duration_text(overlap)
-        };
+        let text = if open { format!("{} running", overlap.replicas.len()) } else { self.duration_text(overlap) };
         let chip = text_width(&text) + 28.0;
         let left = from - chip - 4.0;
         let places: Vec<f64> = if open || w > 700.0 {

@@ -14,9 +14,9 @@ const LATE_US: u64 = 50_000;
 
 impl MarkWriter<'_> {
     pub(super) fn messages(&mut self) {
-        let stage = self.stage;
+        let run = self.run;
         let late = |row: &&WireRow| row.command.is_some() && row.kept_us >= LATE_US;
-        for row in stage.wire.rows.iter().filter(late) {
+        for row in run.wire.rows.iter().filter(late) {
             if self.shown.row(schedule_of(&row.about)).is_some()
                 && let Some(svg) = message(row, self.scale, self.lanes)
             {

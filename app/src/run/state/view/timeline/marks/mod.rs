@@ -39,7 +39,7 @@ fn repeated_positions(from: f64, to: f64, window: (f64, f64)) -> impl Iterator<I
 }
 
 struct MarkWriter<'a> {
-    stage: &'a RunState,
+    run: &'a RunState,
     shown: &'a ShownSchedules,
     scale: &'a Scale,
     lanes: &'a Lanes,
@@ -51,14 +51,14 @@ struct MarkWriter<'a> {
 /// Draw all shapes in the timeline's visible range. Ongoing periods extend beyond `now_us`, and the caller clips them
 /// at that time.
 pub fn marks(
-    stage: &RunState,
+    run: &RunState,
     shown: &ShownSchedules,
     scale: &Scale,
     lanes: &Lanes,
     window: (f64, f64),
     now_us: u64,
 ) -> Vec<Mark> {
-    let mut writer = MarkWriter { stage, shown, scale, lanes, window, now_us, marks: Vec::new() };
+    let mut writer = MarkWriter { run, shown, scale, lanes, window, now_us, marks: Vec::new() };
     writer.causes();
     writer.overlap_periods();
     writer.sections();

@@ -6,14 +6,13 @@ use std::fmt::Write;
 use super::super::{schedule_of, sections};
 use super::{MarkWriter, repeated_positions, text_width};
 use crate::run::state::track::{Section, Wait};
-use crate::run::state::view::timeline::Vocabulary;
 use crate::ui::html::escaped;
 use crate::ui::{hue, words};
 
 impl MarkWriter<'_> {
     pub(super) fn sections(&mut self) {
-        let stage = self.stage;
-        for section in sections(stage, self.shown) {
+        let run = self.run;
+        for section in sections(run, self.shown) {
             let Some((from, to, _)) = self.visible_span(section.span) else { continue };
             let Some((y, h)) = self.bar(&section.attempt.replica, &section.schedule) else { continue };
             let hue = hue(&section.attempt.replica);
@@ -35,29 +34,21 @@ impl MarkWriter<'_> {
             if h > 10.0 {
                 for (from, to, denied) in labels {
                     let to = to.min(self.scale.x(self.now_us));
-                    label(
-                        &mut svg,
-                        labels_of(section, denied, self.lanes.words),
-                        hue,
-                        (from, to),
-                        y,
-                        denied,
-                        self.window,
-                    );
+                    label(&mut svg, labels_of(section, denied), hue, (from, to), y, denied, self.window);
                 }
             }
             _ = write!(
                 svg,
                 "<title>{}</title>",
-                escaped(&(self.shown.prefix(&section.schedule) + &section_words(section, self.lanes.words)))
+                escaped(&(self.shown.prefix(&section.schedule) + &section_words(section)))
             );
             self.add(2, format!("s{}", section.seq), svg);
         }
     }
 
     pub(super) fn downtimes(&mut self) {
-        let stage = self.stage;
-        for stop in &stage.track.downtimes {
+        let run = self.run;
+        for stop in &run.track.downtimes {
             let Some((from, to, open)) = self.visible_span(stop.span) else { continue };
             let Some(lane) = self.lanes.of(&stop.replica) else { continue };
             let y = lane + self.lanes.replica_height - 12.0;
@@ -66,9 +57,9 @@ impl MarkWriter<'_> {
                 r#"<rect x="{from:.1}" y="{y:.1}" width="{w:.1}" height="9" class="frost"/><rect x="{from:.1}" y="{y:.1}" width="{w:.1}" height="9" fill="url(#fr)"/>"#
             );
             let text = match (stop.dead, stop.span.1) {
-                (true, _) => "dead (SIGKILL)".to_owned(),
-                (false, None) => "stopped (SIGSTOP)".to_owned(),
-                (false, Some(until)) => format!("stopped {}", words::ms(until.saturating_sub(stop.span.0))),
+                (true, _) => "crashed (SIGKILL)".to_owned(),
+                (false, None) => "paused (SIGSTOP)".to_owned(),
+                (false, Some(until)) => format!("paused {}", words::ms(until.saturating_sub(stop.span.0))),
             };
             let room = text_width(&text) * 0.92 + 10.0;
             if open || w > room + 24.0 {
@@ -87,8 +78,8 @@ impl MarkWriter<'_> {
     }
 
     pub(super) fn waits(&mut self) {
-        let stage = self.stage;
-        for wait in stage.track.waits.iter().filter(|wait| self.shown.row(&wait.schedule).is_some()) {
+        let run = self.run;
+        for wait in run.track.waits.iter().filter(|wait| self.shown.row(&wait.schedule).is_some()) {
             let Some((from, to, _)) = self.visible_span(wait.span) else { continue };
             let Some((y, h)) = self.bar(&wait.attempt.replica, &wait.schedule) else { continue };
             let hue = hue(&wait.attempt.replica);
@@ -118,7 +109,7 @@ impl MarkWriter<'_> {
                 }
                 // If the label does not fit on the line, draw it after the line's end. Do that only if the wait ended
                 // without the lock, because otherwise the critical section's bar takes that space.
-                let granted = stage.track.sections.iter().any(|section| section.attempt == wait.attempt);
+                let granted = run.track.sections.iter().any(|section| section.attempt == wait.attempt);
                 if wide || (wait.span.1.is_some() && !granted) {
                     _ = write!(svg, r#"<text x="{x:.1}" y="{:.1}" class="t t-s t-halo">{text}</text>"#, y + 4.0);
                 }
@@ -136,8 +127,8 @@ impl MarkWriter<'_> {
 
     /// Draw a line for each pending command, starting when the command was sent.
     pub(super) fn unanswered(&mut self) {
-        let stage = self.stage;
-        let open = stage.wire.rows.iter().filter(|row| row.answer.is_none() && row.command.is_some());
+        let run = self.run;
+        let open = run.wire.rows.iter().filter(|row| row.answer.is_none() && row.command.is_some());
         let now_us = self.now_us;
         for row in open.filter(|row| now_us.saturating_sub(row.at_us) > 60_000) {
             let Some((from, to, _)) = self.visible_span((row.at_us, None)) else { continue };
@@ -179,13 +170,12 @@ fn hollow(svg: &mut String, hue: char, from: f64, to: f64, y: f64, h: f64) {
 }
 
 /// The texts that can label a part of a critical section, from the longest to the shortest.
-fn labels_of(section: &Section, is_denied: bool, words: &Vocabulary) -> Vec<String> {
-    let Vocabulary { inside, denied, .. } = words;
+fn labels_of(section: &Section, is_denied: bool) -> Vec<String> {
     let store = if section.elsewhere || section.is_hidden { "store not asked" } else { "store agrees" };
-    match (is_denied, section.epoch.map(|epoch| format!("{} {epoch}", words.epoch))) {
-        (true, _) => vec![format!("{inside} · {denied}"), (*denied).to_owned(), "denied".to_owned()],
-        (false, Some(epoch)) => vec![format!("{inside} · {epoch} · {store}"), format!("{inside} · {epoch}"), epoch],
-        (false, None) => vec![(*inside).to_owned()],
+    match (is_denied, section.epoch.map(|epoch| format!("fencing token {epoch}"))) {
+        (true, _) => ["running · lock is gone", "lock is gone", "gone"].map(str::to_owned).into(),
+        (false, Some(epoch)) => vec![format!("running · {epoch} · {store}"), format!("running · {epoch}"), epoch],
+        (false, None) => vec!["running".to_owned()],
     }
 }
 
@@ -213,14 +203,13 @@ pub(in super::super) fn wait_words(wait: &Wait) -> String {
     }
 }
 
-pub(in super::super) fn section_words(section: &Section, words: &Vocabulary) -> String {
-    let epoch = section.epoch.map(|epoch| format!(", believes {} {epoch}", words.epoch)).unwrap_or_default();
+pub(in super::super) fn section_words(section: &Section) -> String {
+    let epoch = section.epoch.map(|epoch| format!(" with fencing token {epoch}")).unwrap_or_default();
     let denied = if section.denied.is_empty() {
         ""
     } else {
         "; for part of this time, the store did not list this replica as the lock's holder"
     };
-    let elsewhere =
-        if section.elsewhere { "; this critical section began under the previous lock strategy" } else { "" };
-    format!("{} {}{epoch}{denied}{elsewhere}", section.attempt.replica, words.inside)
+    let elsewhere = if section.elsewhere { "; this job began under the previous lock" } else { "" };
+    format!("{} is running{epoch}{denied}{elsewhere}", section.attempt.replica)
 }

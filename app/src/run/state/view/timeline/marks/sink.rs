@@ -12,11 +12,11 @@ use crate::ui::{hue, words};
 
 impl MarkWriter<'_> {
     pub(super) fn effects(&mut self) {
-        let stage = self.stage;
-        let last = last_of_slot(stage);
+        let run = self.run;
+        let last = last_of_slot(run);
         let y = self.lanes.sink + 14.0;
         let effects: Vec<_> =
-            stage.track.effects.iter().filter(|effect| self.shown.row(&effect.slot.schedule).is_some()).collect();
+            run.track.effects.iter().filter(|effect| self.shown.row(&effect.slot.schedule).is_some()).collect();
         let mut free = f64::NEG_INFINITY;
         for (i, effect) in effects.iter().enumerate() {
             let exact = self.scale.x(effect.at_us);
@@ -28,7 +28,7 @@ impl MarkWriter<'_> {
             let x = exact.max(free);
             let hue = hue(&effect.attempt.replica);
             let mut svg = String::new();
-            let stale = stage.is_stale(effect.seq);
+            let stale = run.is_stale(effect.seq);
             let flew = effect.sent_us.map_or(0, |sent| effect.at_us.saturating_sub(sent));
             if let (Some(sent), Some(lane)) = (effect.sent_us, self.lanes.of(&effect.attempt.replica))
                 && (stale || flew > 250_000)
@@ -59,12 +59,10 @@ impl MarkWriter<'_> {
             }
             let is_last = last.get(&effect.slot) == Some(&effect.seq);
             let label = match (&effect.answer, is_duplicate, stale) {
-                (EffectAnswer::Rejected(guard) | EffectAnswer::GuardUnreachable(guard), ..) => {
-                    format!("rejected by {guard}")
-                }
-                (_, true, true) => format!("{}×, {}", effect.nth, self.lanes.words.stale),
+                (EffectAnswer::Rejected(_) | EffectAnswer::GuardUnreachable(_), ..) => words::answer(&effect.answer),
+                (_, true, true) => format!("{}×, by a former holder", effect.nth),
                 (_, true, false) => format!("{}×", effect.nth),
-                (_, false, true) => format!("accepted, {}", self.lanes.words.stale),
+                (_, false, true) => "by a former holder".to_owned(),
                 _ => "accepted".to_owned(),
             };
             let room = effects.get(i + 1).map_or(f64::INFINITY, |next| self.scale.x(next.at_us) - x);
@@ -80,12 +78,11 @@ impl MarkWriter<'_> {
             }
             _ = write!(
                 svg,
-                "<title>{}{}: {} from {}, {} {}</title>",
+                "<title>{}{}: {} from {}, tick {}</title>",
                 escaped(&self.shown.prefix(&effect.slot.schedule)),
-                stage.setup.sink,
+                run.setup.sink,
                 escaped(&label),
                 escaped(&effect.attempt.replica),
-                self.lanes.words.slot,
                 words::clock(effect.slot.fire_ms)
             );
             self.add(5, format!("e{}", effect.seq), svg);

@@ -7,15 +7,15 @@ use locks::machine::LockState;
 
 use super::super::schedule_of;
 use super::{MarkWriter, repeated_positions, text_width};
-use crate::run::state::lock::HoldEnd;
+use crate::run::state::track::HoldEnd;
 use crate::ui::html::escaped;
 use crate::ui::hue;
 
 impl MarkWriter<'_> {
     pub(super) fn holds(&mut self) {
-        let stage = self.stage;
+        let run = self.run;
         let holds: Vec<_> =
-            stage.track.holds.iter().filter(|hold| self.shown.row(schedule_of(&hold.lock)).is_some()).collect();
+            run.track.holds.iter().filter(|hold| self.shown.row(schedule_of(&hold.lock)).is_some()).collect();
         for (i, hold) in holds.iter().enumerate() {
             let row = self.shown.row(schedule_of(&hold.lock)).unwrap_or(0);
             let (y, h) = if self.shown.is_all() {
@@ -32,7 +32,7 @@ impl MarkWriter<'_> {
                 y + h - 0.5
             );
             let text = match (name, hold.epoch) {
-                (Some(name), Some(epoch)) => format!("{name} · {} {epoch}", self.lanes.words.epoch),
+                (Some(name), Some(epoch)) => format!("{name} · fencing token {epoch}"),
                 (Some(name), None) => name.to_owned(),
                 (None, _) => "unknown".to_owned(),
             };
@@ -60,7 +60,7 @@ impl MarkWriter<'_> {
             {
                 let next = holds[i + 1..].iter().find(|next| next.lock == hold.lock).map(|next| next.span.0);
                 let x = self.scale.x(end);
-                let expired = stage.locks.get(&hold.lock).is_some_and(|lock| lock.state == LockState::Expired);
+                let expired = run.locks.get(&hold.lock).is_some_and(|lock| lock.state == LockState::Expired);
                 let until = match next {
                     Some(next) => self.scale.x(next),
                     None if expired => self.window.1 + 400.0,

@@ -1,0 +1,62 @@
+//! The buttons of the lab. One that has nothing to do keeps its place and the keyboard focus.
+
+use leptos::prelude::*;
+
+/// How a button looks at present.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) struct Face {
+    /// Empty for a button without an icon.
+    icon: &'static str,
+    label: &'static str,
+    is_enabled: bool,
+}
+
+pub(super) fn face(icon: &'static str, label: &'static str) -> Face {
+    Face { icon, label, is_enabled: true }
+}
+
+impl Face {
+    pub(super) fn enabled_if(self, is_enabled: bool) -> Face {
+        Face { is_enabled, ..self }
+    }
+}
+
+pub(super) fn button(
+    class: &'static str,
+    face: impl Fn() -> Face + Send + Sync + 'static,
+    press: impl Fn() + Send + Sync + 'static,
+) -> AnyView {
+    draw(class, Memo::new(move |_| face()), Callback::new(move |()| untrack(&press)))
+}
+
+fn draw(class: &'static str, face: Memo<Face>, press: Callback<()>) -> AnyView {
+    let has_icon = !face.get_untracked().icon.is_empty();
+    let icon = has_icon.then(
+        || view! { <svg class="ic" aria-hidden="true"><use href=move || format!("#i-{}", face.get().icon) /></svg> },
+    );
+    view! {
+        <button
+            type="button"
+            class=format!("btn {class}")
+            aria-disabled=move || (!face.get().is_enabled).then_some("true")
+            on:click=move |_| if face.get_untracked().is_enabled { press.run(()) }
+        >
+            {icon}<span>{move || face.get().label}</span>
+        </button>
+    }
+    .into_any()
+}
+
+/// Builds a view while a condition holds.
+pub(super) fn when(
+    is_shown: impl Fn() -> bool + Send + Sync + 'static,
+    build: impl Fn() -> AnyView + Send + Sync + 'static,
+) -> AnyView {
+    let is_shown = Memo::new(move |_| is_shown());
+    let build = Callback::new(move |()| untrack(&build));
+    shown_while(is_shown, build)
+}
+
+fn shown_while(is_shown: Memo<bool>, build: Callback<(), AnyView>) -> AnyView {
+    (move || is_shown.get().then(|| build.run(()))).into_any()
+}

@@ -1,0 +1,160 @@
+//! The Commands tab: what the replicas sent, between the faults of the run, and the whole text of the selected command.
+
+use leptos::prelude::*;
+
+use super::Tab;
+use crate::run::components::button::{button, face, when};
+use crate::run::components::view_state::{Playhead, ViewState, view_state};
+use crate::run::state::RunState;
+use crate::run::state::view::rows::{self, WireLine};
+use crate::ui::badge::Badge;
+use crate::ui::{client, highlight, rebuilt};
+
+/// A page of a long run reaches this many events beyond the playhead.
+const LOOK_AHEAD: u64 = 60;
+/// A row shows this many characters of its command.
+const PREVIEW_CHARS: usize = 60;
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+enum Row {
+    Command(Box<WireLine>),
+    Move { seq: u64, at_us: u64, text: String },
+}
+
+/// The rows between two events.
+#[derive(Clone, PartialEq)]
+struct Page {
+    rows: Vec<Row>,
+    /// 0 if no command is older.
+    from: u64,
+    until: u64,
+    job: Option<String>,
+}
+
+impl Page {
+    fn of(run: &RunState, job: Option<String>) -> Page {
+        let has_older = run.wire.total as usize > run.wire.rows.len();
+        let from = run.wire.rows.front().map(|row| row.seq).filter(|_| has_older).unwrap_or(0);
+        let moves = run.track.causes.iter().filter(|cause| cause.schedule.is_none() && cause.seq > from);
+        let who = if run.is_lab { "You" } else { "The script" };
+        let moves =
+            moves.map(|cause| Row::Move { seq: cause.seq, at_us: cause.at_us, text: format!("{who}: {}", cause.text) });
+        let mut rows: Vec<Row> =
+            rows::wire(run, job.as_deref()).into_iter().map(Box::new).map(Row::Command).chain(moves).collect();
+        rows.sort_by_key(|row| row.moment().0);
+        Page { rows, from, until: run.seq, job }
+    }
+
+    /// The latest command up to an event, or else the first one.
+    fn command_at(&self, seq: u64) -> Option<WireLine> {
+        let mut lines =
+            self.rows.iter().filter_map(|row| if let Row::Command(line) = row { Some(&**line) } else { None });
+        lines.clone().rfind(|line| line.seq <= seq).or(lines.next()).cloned()
+    }
+}
+
+impl Row {
+    /// The row's event and time.
+    fn moment(&self) -> (u64, u64) {
+        match self {
+            Row::Command(line) => (line.seq, line.at_us),
+            Row::Move { seq, at_us, .. } => (*seq, *at_us),
+        }
+    }
+}
+
+#[component]
+pub(super) fn Commands() -> impl IntoView {
+    let state = view_state();
+    // The page stays while the playhead moves within it, so that selecting a row moves no other row.
+    let page = Memo::new(move |before: Option<&Page>| {
+        let job = (!state.all_schedules.get()).then(|| state.schedule.get());
+        let Playhead::At(seq) = state.head.get() else { return state.with_live(|run| Page::of(run, job)) };
+        let fits = |page: &Page| page.job == job && (page.from..=page.until).contains(&seq);
+        let kept =
+            before.cloned().filter(fits).or_else(|| Some(state.peek(|run| Page::of(run, job.clone()))).filter(fits));
+        kept.unwrap_or_else(|| Page::of(&state.state_at(seq + LOOK_AHEAD), job))
+    });
+    let selected = Memo::new(move |_| page.read().command_at(state.with(|run| run.seq)));
+    let selected_seq = Memo::new(move |_| selected.read().as_ref().map(|line| line.seq));
+    Effect::watch(move || selected_seq.get(), |_, _, _| request_animation_frame(scroll_to_selected), true);
+    let earlier =
+        move || button("btn-quiet", || face("up", "Earlier commands"), move || state.seek(page.get().from - 1));
+    let later =
+        move || button("btn-quiet", || face("down", "Later commands"), move || state.seek(page.get().until + 1));
+    let heads = ["time", "from", "to", "purpose", "command", "reply", "took"].map(|head| view! { <th>{head}</th> });
+    let has_earlier = move || page.read().from > 0;
+    let has_later = move || page.read().until < state.with_live(|run| run.seq);
+    view! {
+        <div class="commands">
+            <div class="commands-list">
+                {when(has_earlier, earlier)}
+                <table>
+                    <thead><tr>{heads}</tr></thead>
+                    <tbody><For each=move || page.get().rows key=Row::clone children=move |one| row(state, one, selected_seq) /></tbody>
+                </table>
+                {when(has_later, later)}
+            </div>
+            <div class="commands-text" tabindex="0" role="group" aria-label="The selected command">
+                {rebuilt(move || selected.get(), move |line| details(state, line))}
+            </div>
+        </div>
+    }
+    .into_any()
+}
+
+/// Scrolls the list, and leaves the page where it is.
+fn scroll_to_selected() {
+    let find = |selector| document().query_selector(selector).ok().flatten();
+    let Some((list, row)) = find(".commands-list").zip(find(".commands [aria-current]")) else { return };
+    let room = list.get_bounding_client_rect();
+    let row = row.get_bounding_client_rect();
+    let hidden_above = (room.top() + row.height() - row.top()).max(0.0);
+    list.scroll_by_with_x_and_y(0.0, (row.bottom() - room.bottom()).max(0.0) - hidden_above);
+}
+
+fn row(state: ViewState, row: Row, selected: Memo<Option<u64>>) -> AnyView {
+    let (seq, at_us) = row.moment();
+    let cells = match row {
+        Row::Move { text, .. } => view! { <td colspan="6"><i>{text}</i></td> }.into_any(),
+        Row::Command(line) => {
+            let WireLine { replica, to, purpose, text, result, latency, .. } = *line;
+            let preview: String = text.chars().take(PREVIEW_CHARS).collect();
+            view! { <td><Badge name=replica /></td><td>{to}</td><td>{purpose}</td><td><code>{preview}</code></td><td class="b">{result}</td><td>{latency}</td> }.into_any()
+        }
+    };
+    view! {
+        <tr aria-current=move || (selected.get() == Some(seq)).then_some("true") on:click=move |_| state.seek(seq)>
+            <td><button class="link" title="Show this moment" data-seq=seq>{move || state.clock_at(at_us)}</button></td>
+            {cells}
+        </tr>
+    }
+    .into_any()
+}
+
+fn details(state: ViewState, line: Option<WireLine>) -> AnyView {
+    let Some(WireLine { seq, replica, purpose, text, params, result, machine, task, .. }) = line else {
+        let advice = if state.owner && state.is_by_hand.get() {
+            " Step a replica, and its real command appears here."
+        } else {
+            ""
+        };
+        return view! { <p class="empty">"No replica has sent a command yet."{advice}</p> }.into_any();
+    };
+    let code = highlight::command(&text);
+    let name = replica.clone();
+    let show_state = move |_| {
+        state.selected.set(Some(replica.clone()));
+        state.seek(seq);
+        state.tab.set(Some(Tab::Machine));
+    };
+    let machine = (!machine.is_empty())
+        .then(|| view! { " · sent in the state "<button class="link" on:click=show_state>{machine}</button> });
+    let copy = button("btn-quiet lab-page", || face("copy", "Copy"), move || client::copy_to_clipboard(&text));
+    view! {
+        <p class="row"><Badge name /><b>{purpose}</b><code class="muted grow">{params}</code>{copy}</p>
+        <pre inner_html=code></pre>
+        <p class="muted">"Reply: "<b>{result}</b>{machine}{(!task.is_empty()).then(|| format!(" · {task}"))}</p>
+    }
+    .into_any()
+}

@@ -1,0 +1,69 @@
+//! The Scenario tab. It shows the run so far as a scenario file that the user can copy, save and rerun.
+
+use leptos::prelude::*;
+
+use crate::run::components::view_state::{Stream, view_state};
+use crate::ui::client;
+use crate::ui::client::http::{Body, send};
+use crate::ui::icons::Icon;
+
+#[component]
+pub(super) fn Scenario() -> impl IntoView {
+    let state = view_state();
+    let text = RwSignal::new(String::new());
+    let copied = RwSignal::new(false);
+    let steps = Memo::new(move |_| state.with_live(|run| run.steps));
+    let path = format!("/api/runs/{}/scenario", state.id.get_untracked());
+    let (source, file) = (path.clone(), path);
+    // Fetch the scenario again after each action.
+    Effect::new(move |_| {
+        steps.track();
+        let source = source.clone();
+        leptos::task::spawn_local(async move {
+            match send("GET", &source, Body::Empty).await {
+                // Use `try_set`: the user may have left this tab during the request, which disposes of the
+                // signal.
+                Ok(toml) => _ = text.try_set(toml),
+                Err(notice) => state.notice.set(Some(notice)),
+            }
+        });
+    });
+    let export = format!("/api/runs/{}/export", state.id.get_untracked());
+    // A strategy comparison replays the run's scenario. While the run is live, only its owner may start one.
+    let can_race = state.owner || state.stream.get_untracked() == Stream::None;
+    let race = move || {
+        steps.track();
+        let guard = state.with_live(|run| run.setup.guard.first().map(ToString::to_string));
+        format!("/matrix?guard={}&race={}#race", guard.as_deref().unwrap_or("none"), state.id.get_untracked())
+    };
+    view! {
+        <div class="tab-bar">
+            <button
+                class="btn btn-s"
+                on:click=move |_| {
+                    client::copy_to_clipboard(&text.read_untracked());
+                    copied.set(true);
+                }
+            >
+                <Icon name="copy" />
+                {move || if copied.get() { "Copied" } else { "Copy" }}
+            </button>
+            <a class="btn btn-s" href=file rel="external" download="live.toml">
+                <Icon name="file" />
+                "Save as a file"
+            </a>
+            <a class="btn btn-s" href=export rel="external" download="run.json">
+                "Export the run"
+            </a>
+            {can_race.then(|| view! { <a class="btn btn-s" href=race rel="external">"Run under every lock"</a> })}
+            <span class="muted hide-s">
+                "Repeat this run with "
+                <code>"aegis run live.toml"</code>
+            </span>
+        </div>
+        <pre class="code toml" tabindex="0">
+            {text}
+        </pre>
+    }
+    .into_any()
+}

@@ -1,0 +1,57 @@
+//! The tab with the rows of the lock, audit and settlement tables, and the keys of each Redis node.
+
+use leptos::prelude::*;
+
+use crate::run::components::view_state::view_state;
+use crate::run::state::view::rows::{self, Sheet, SheetCellData};
+use crate::ui::badge::Badge;
+use crate::ui::icons::Icon;
+
+#[component]
+pub(super) fn Sheets() -> impl IntoView {
+    let state = view_state();
+    let sheets = Memo::new(move |_| {
+        let schedule = (!state.all_schedules.get()).then(|| state.schedule.get());
+        state.with(|run| rows::sheets(run, schedule.as_deref()))
+    });
+    view! {
+        <div class="rk">
+            <For each=move || sheets.get() key=Sheet::clone children=|sheet| view! { <SheetTable sheet /> } />
+        </div>
+        {move || sheets.read().is_empty().then(|| view! { <p class="empty">"The store is empty at this event."</p> })}
+        <p class="foot">
+            "These are the newest rows of each table. Rows written by the current event are highlighted. \
+             All values were read from the store."
+        </p>
+    }
+    .into_any()
+}
+
+#[component]
+fn SheetTable(sheet: Sheet) -> impl IntoView {
+    let is_empty = sheet.rows.is_empty();
+    let heads = sheet.heads.into_iter().map(|(name, is_number)| view! { <th class:r=is_number>{name}</th> });
+    let rows = sheet.rows.into_iter().map(|(is_new, cells)| {
+        view! { <tr class:chg=is_new>{cells.into_iter().map(|cell| view! { <SheetCell cell /> }).collect_view()}</tr> }
+    });
+    view! {
+        <div>
+            <h3>{sheet.store}" "<span>{sheet.table}</span></h3>
+            <table class="rows">
+                <thead><tr>{heads.collect_view()}</tr></thead>
+                <tbody>{rows.collect_view()}</tbody>
+            </table>
+            {is_empty.then(|| view! { <p class="empty">"No row yet."</p> })}
+        </div>
+    }
+    .into_any()
+}
+
+#[component]
+fn SheetCell(cell: SheetCellData) -> impl IntoView {
+    match cell.replica {
+        Some(name) => view! { <td><Badge name /></td> }.into_any(),
+        None if cell.harm => view! { <td class="bad b"><Icon name="oct" small=true />{cell.text}</td> }.into_any(),
+        None => view! { <td class=cell.number.then_some("r num")>{cell.text}</td> }.into_any(),
+    }
+}

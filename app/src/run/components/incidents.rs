@@ -1,0 +1,41 @@
+//! The row below the lab's stage: the incidents, and "How can this break?". Without scripts it is a plain form.
+
+use leptos::prelude::*;
+use locks::incident::Incident;
+
+use super::menu::{Menu, opener, picker};
+use super::view_state::ViewState;
+use crate::run::state::menu::{Start, Target};
+use crate::ui::icons::Icon;
+
+pub(super) fn incidents(state: ViewState) -> AnyView {
+    let pill = move |incident: Incident| {
+        let play = move |event: web_sys::MouseEvent| {
+            event.prevent_default();
+            state.start(Start::Incident(incident));
+        };
+        view! {
+            <button
+                class="btn lab-pill lab-wide"
+                name="fault"
+                value=incident.name()
+                title=incident.detail()
+                disabled=move || !state.setup.read().allows(incident)
+                aria-current=move || state.with_live(|run| run.incident == Some(incident)).then_some("true")
+                on:click=play
+            >
+                {incident.title()}
+            </button>
+        }
+        .into_any()
+    };
+    view! {
+        <form class="lab-below" method="post" action="/lab/tick" aria-label="Incidents">
+            <span class="lab-kicker lab-wide">"Play an incident"</span>
+            {Incident::ALL.map(pill)}
+            {picker(state, Menu::Of(Target::Incidents), "btn lab-pick lab-narrow", "Play an incident".into_any())}
+            {opener(state, Menu::Search, "btn lab-search with-scripts", view! { <Icon name="find" />"How can this break?" }.into_any())}
+        </form>
+    }
+    .into_any()
+}

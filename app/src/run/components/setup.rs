@@ -1,0 +1,226 @@
+//! The lab's set-up: the bar above the stage, and the panel behind its button. Each change starts the lab again.
+
+use std::ops::RangeInclusive;
+
+use film::{LESSON_STRATEGIES, lock_title};
+use leptos::prelude::*;
+use locks::setup::{Gated, Handler, Setup, SetupChange};
+
+use super::button::{button, face};
+use super::menu::{Menu, link_to, opener, picker};
+use super::view_state::{Notice, ViewState};
+use crate::run::state::menu::setup::Ticks;
+use crate::run::state::menu::{Start, Target};
+use crate::ui::icons::Icon;
+use crate::ui::words;
+
+pub(super) fn bar(state: ViewState) -> AnyView {
+    let lock = (move || lock_title(&state.setup.read().strategy)).into_any();
+    let check = (move || words::checks(&state.setup.read().guard)).into_any();
+    view! {
+        <h1 class="sr">"The lab"</h1>
+        <section class="lab-setup" aria-label="Set-up">
+            {field("lab-wide", "Lock", locks(state))}
+            {field("lab-narrow grow", "Lock", picker(state, Menu::Of(Target::AllLocks), "btn lab-pick", lock))}
+            {field("lab-check", "Bank’s check", picker(state, Menu::Of(Target::Checks), "btn lab-pick", check))}
+            {retry(state)}
+            {opener(state, Menu::Setup, "btn lab-tune", view! { <Icon name="sliders" /><span>"Set-up"</span> }.into_any())}
+            {field("lab-ticks hide-s", "Ticks", ticks(state))}
+            {picker(state, Menu::ThisRun, "btn lab-pick hide-s", "This run".into_any())}
+        </section>
+    }
+    .into_any()
+}
+
+fn field(class: &str, label: &'static str, control: AnyView) -> AnyView {
+    view! { <div class=format!("lab-field {class}") role="group" aria-label=label><span>{label}</span>{control}</div> }
+        .into_any()
+}
+
+/// One button of a form that also works without scripts. `field` is its name and value there.
+fn segment(
+    state: ViewState,
+    title: &'static str,
+    field: [&'static str; 2],
+    start: Start,
+    is_chosen: Signal<bool>,
+) -> AnyView {
+    let choose = move |event: web_sys::MouseEvent| {
+        event.prevent_default();
+        if !is_chosen.get() {
+            state.start(start.clone());
+        }
+    };
+    let [name, value] = field;
+    view! { <button name=name value=value aria-pressed=move || is_chosen.get().to_string() on:click=choose>{title}</button> }.into_any()
+}
+
+fn locks(state: ViewState) -> AnyView {
+    let is_chosen = move |name: &str| state.setup.read().strategy == name.into();
+    let first = LESSON_STRATEGIES.map(|(name, title)| {
+        segment(state, title, ["strategy", name], Start::lock(name), Signal::derive(move || is_chosen(name)))
+    });
+    let is_other = move || !LESSON_STRATEGIES.iter().any(|(name, _)| is_chosen(name));
+    let title = move || if is_other() { lock_title(&state.setup.read().strategy) } else { "More".to_owned() };
+    view! {
+        <form class="seg" class:lab-other=is_other method="post" action="/lab">
+            {first}{picker(state, Menu::Of(Target::MoreLocks), "lab-pick", title.into_any())}
+        </form>
+    }
+    .into_any()
+}
+
+fn ticks(state: ViewState) -> AnyView {
+    let is_on_timers = move || state.setup.read().gated == Gated::No;
+    view! {
+        <form class="seg" method="post" action="/lab">
+            {segment(state, "By hand", ["gated", "true"], Start::Ticks(Ticks::ByHand), Signal::derive(move || !is_on_timers()))}
+            {segment(state, "On timers", ["gated", "false"], Start::Ticks(Ticks::OnTimers), Signal::derive(is_on_timers))}
+        </form>
+    }
+    .into_any()
+}
+
+fn retry(state: ViewState) -> AnyView {
+    let is_fixed = move || state.setup.read().retries_by_itself();
+    let is_on = move || is_fixed() || state.setup.read().retry;
+    let note = move || match (is_fixed(), is_on()) {
+        (true, _) => "this lock always retries",
+        (_, true) => "another replica retries",
+        (_, false) => "nobody tries again",
+    };
+    view! {
+        <div class="lab-field">
+            <span id="retry-label">"Retry"<span class="hide-s">" an unfinished tick"</span></span>
+            <button
+                class="btn lab-retry"
+                role="switch"
+                aria-labelledby="retry-label"
+                aria-checked=move || is_on().to_string()
+                aria-disabled=move || is_fixed().then_some("true")
+                on:click=move |_| if !is_fixed() { state.start(Start::with(|set| set.retry = Some(!is_on()))) }
+            >
+                <i class="lab-toggle"></i>{move || if is_on() { "On" } else { "Off" }}<small>{note}</small>
+            </button>
+        </div>
+    }
+    .into_any()
+}
+
+pub(super) fn panel(state: ViewState) -> AnyView {
+    let can_keep = state.peek(|run| run.strategy().is_some_and(|info| info.can_keep_lock()));
+    let keep = || {
+        seconds(
+            state,
+            "Keep the lock at least",
+            0..=600_000,
+            |setup| setup.lock_at_least_ms,
+            |set, ms| set.lock_at_least_ms = Some(ms),
+        )
+    };
+    let line = || view! { <hr /> }.into_any();
+    let again = move |_| {
+        state.start(Start::with(|_| ()));
+        super::menu::close(state);
+    };
+    let on_phones = view! {
+        <div class="show-s">
+            <hr />
+            <div class="pop-row">"Ticks"{ticks(state)}</div>
+            <button class="pop-row" on:click=again>"Start again"</button>
+            {link_to(state, Menu::ThisRun, "This run")}
+        </div>
+    };
+    vec![
+        replicas(state),
+        seconds(state, "The job takes", 0..=900_000, |setup| setup.work_ms, |set, ms| set.work_ms = Some(ms)),
+        seconds(
+            state,
+            "On timers, a tick every",
+            1000..=60_000,
+            |setup| setup.every_s * 1000,
+            |set, ms| set.every_s = Some(ms / 1000),
+        ),
+        line(),
+        seconds(state, "Lease", 100..=600_000, |setup| setup.lease_ms, |set, ms| set.lease_ms = Some(ms)),
+        can_keep.then(keep).into_any(),
+        switch(state, "Renew the lease", |setup| setup.renew, |setup, set| set.renew = Some(!setup.renew)),
+        line(),
+        switch(
+            state,
+            "The job checks its lease",
+            |setup| !setup.handler.is_stubborn(),
+            |setup, set| set.handler = handler(!setup.handler.is_stubborn(), setup.handler.blocks()),
+        ),
+        switch(
+            state,
+            "The job blocks renewals",
+            |setup| setup.handler.blocks(),
+            |setup, set| set.handler = handler(setup.handler.is_stubborn(), !setup.handler.blocks()),
+        ),
+        on_phones.into_any(),
+    ]
+    .into_any()
+}
+
+fn handler(is_stubborn: bool, blocks: bool) -> Option<Handler> {
+    Handler::ALL.into_iter().find(|handler| handler.is_stubborn() == is_stubborn && handler.blocks() == blocks)
+}
+
+fn replicas(state: ViewState) -> AnyView {
+    let count = move || state.setup.read().replicas.len();
+    let fewer = button(
+        "lab-page",
+        move || face("minus", "Fewer replicas").enabled_if(count() > 1),
+        move || state.start(Start::Replicas(count() - 1)),
+    );
+    let more = button(
+        "lab-page",
+        move || face("plus", "More replicas").enabled_if(count() < Setup::MAX_LIVE_REPLICAS),
+        move || state.start(Start::Replicas(count() + 1)),
+    );
+    view! { <div class="pop-row">"Replicas"<span class="row">{fewer}<output>{count}</output>{more}</span></div> }
+        .into_any()
+}
+
+fn switch(
+    state: ViewState,
+    label: &'static str,
+    is_on: fn(&Setup) -> bool,
+    flip: fn(&Setup, &mut SetupChange),
+) -> AnyView {
+    let flip = move |_| state.start(Start::with(|set| flip(&state.setup.get(), set)));
+    view! {
+        <button class="pop-row" role="switch" aria-checked=move || is_on(&state.setup.read()).to_string() on:click=flip>
+            {label}<i class="lab-toggle"></i>
+        </button>
+    }
+    .into_any()
+}
+
+/// A field in seconds for a setting in milliseconds.
+fn seconds(
+    state: ViewState,
+    label: &'static str,
+    range: RangeInclusive<u64>,
+    read: fn(&Setup) -> u64,
+    write: fn(&mut SetupChange, u64),
+) -> AnyView {
+    let text = |ms: u64| (ms as f64 / 1000.0).to_string();
+    let value = Memo::new(move |_| text(read(&state.setup.read())));
+    let change = move |event: web_sys::Event| {
+        let input: web_sys::HtmlInputElement = event_target(&event);
+        let ms = (input.value_as_number() * 1000.0).round();
+        if ms >= 0.0 && range.contains(&(ms as u64)) {
+            state.start(Start::with(|set| write(set, ms as u64)));
+        } else {
+            let detail = format!("Enter a time from {} to {} seconds.", text(*range.start()), text(*range.end()));
+            state.notice.set(Some(Notice { title: format!("“{label}” was not changed"), detail }));
+        }
+        input.set_value(&text(read(&state.setup.read())));
+    };
+    view! {
+        <label class="pop-row">{label}<span class="row"><input type="number" step="any" prop:value=value on:change=change />"s"</span></label>
+    }
+    .into_any()
+}

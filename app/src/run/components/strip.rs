@@ -1,0 +1,171 @@
+//! Above the stage: a tab for each job, and the strip of that job's ticks or of a lock's promises.
+
+use film::Focus;
+use leptos::prelude::*;
+use locks::ids::Slot;
+use locks::outcome::{Summary, TickResult};
+use locks::promise::Promise;
+
+use super::button::{button, face, when};
+use super::view_state::ViewState;
+use crate::run::heading::{Breach, Subject};
+use crate::run::state::view::catalog;
+use crate::run::story::final_outcome;
+use crate::ui::outcome::{self, Chip};
+use crate::ui::words;
+
+/// How many ticks the strip shows at a time.
+const TICKS: usize = 8;
+const DAY_MS: i64 = 86_400_000;
+
+pub(super) fn job_tabs(state: ViewState) -> AnyView {
+    let jobs = Memo::new(move |_| {
+        state.with_live(|run| {
+            if run.is_lab && run.ended.is_none() { catalog::names(run) } else { run.slots.keys().cloned().collect() }
+        })
+    });
+    // The strip cannot show all ticks of a long run, so even a single job gets a tab with their summary.
+    let is_long = state.peek(|run| run.ended.is_some() && !run.is_of_application() && run.verdict.ticks.len() > TICKS);
+    let tab = move |job: String| {
+        let job = StoredValue::new(job);
+        let counts = move |tick: &&TickResult| tick.slot.schedule == *job.read_value();
+        let summary = Memo::new(move |_| state.with_ticks(|ticks| Summary::of(ticks.iter().filter(counts))));
+        let is_shown = move || (*state.schedule.read() == *job.read_value()).to_string();
+        view! {
+            <button aria-pressed=is_shown on:click=move |_| state.show_job(&job.get_value())>
+                <span>{job.get_value()}</span>{move || summary.get().map(|all| outcome::summary(&Summary { notes: Default::default(), ..all }))}
+            </button>
+        }
+    };
+    when(
+        move || jobs.read().len() > 1 || is_long,
+        move || {
+            view! { <div class="lab-tabs lab-jobs" role="group" aria-label="Jobs"><For each=move || jobs.get() key=String::clone children=tab /></div> }.into_any()
+        },
+    )
+}
+
+pub(super) fn strip(state: ViewState) -> AnyView {
+    if let Subject::Calls(breaches) = &*state.subject.read_value() {
+        return promises(state, breaches);
+    }
+    let slots = Memo::new(move |_| {
+        let job = state.schedule.read();
+        state.with_ticks(|ticks| {
+            ticks.iter().map(|tick| &tick.slot).filter(|slot| slot.schedule == *job).cloned().collect::<Vec<_>>()
+        })
+    });
+    when(move || slots.read().len() > 1 || (state.is_live() && !state.is_by_hand.get()), move || ticks(state, slots))
+}
+
+fn ticks(state: ViewState, slots: Memo<Vec<Slot>>) -> AnyView {
+    let current = Memo::new(move |_| match state.focus.get() {
+        Focus::Tick(slot) => Some(slot.fire_ms),
+        Focus::Job(_) => state.player.frame(0)?.ticks.last().copied(),
+    });
+    let last_start = move || slots.read().len().saturating_sub(TICKS);
+    let index = Memo::new(move |_| slots.read().iter().position(|slot| Some(slot.fire_ms) == current.get()));
+    let centred =
+        move || index.get().map_or(usize::MAX, |index| index.saturating_sub(TICKS / 2)).min(untrack(last_start));
+    let start = RwSignal::new(untrack(centred));
+    Effect::new(move |_| {
+        state.schedule.track();
+        let from = start.get_untracked();
+        if index.get().is_none_or(|index| !(from..from + TICKS).contains(&index)) {
+            start.set(centred());
+        }
+        request_animation_frame(scroll_to_current);
+    });
+    let spans_days = move || {
+        slots.with(|slots| {
+            slots.first().zip(slots.last()).is_some_and(|(first, last)| last.fire_ms - first.fire_ms >= DAY_MS / 2)
+        })
+    };
+    let cell = move |slot: Slot| {
+        let fire_ms = slot.fire_ms;
+        let slot = StoredValue::new(slot);
+        let outcome = Memo::new(move |_| {
+            state.with_ticks(|ticks| {
+                let tick = ticks.iter().rfind(|tick| tick.slot == *slot.read_value())?;
+                if state.is_live() {
+                    final_outcome(tick).map(Chip::Tick)
+                } else {
+                    Some(tick.outcome.map_or(Chip::Inconclusive, Chip::Tick))
+                }
+            })
+        });
+        let is_struck =
+            matches!(*state.subject.read_value(), Subject::Application { struck_ms, .. } if struck_ms == Some(fire_ms));
+        let time =
+            move || if spans_days() { words::date(fire_ms) } else { words::clock(fire_ms - fire_ms.rem_euclid(1000)) };
+        view! {
+            <button class="lab-tick" aria-pressed=move || (current.get() == Some(fire_ms)).to_string() on:click=move |_| state.replay_tick(slot.get_value())>
+                <span>{time}{is_struck.then(|| view! { <b>" · the fault"</b> })}</span>
+                {move || outcome.get().map_or_else(|| view! { <em>"Running"</em> }.into_any(), Chip::view)}
+            </button>
+        }
+    };
+    let earlier = move || {
+        button(
+            "btn-quiet lab-page",
+            move || face("prev", "Earlier ticks").enabled_if(start.get() > 0),
+            move || start.set(start.get().saturating_sub(TICKS)),
+        )
+    };
+    let later = move || {
+        button(
+            "btn-quiet lab-page",
+            move || face("next", "Later ticks").enabled_if(start.get() < last_start()),
+            move || start.set(last_start().min(start.get() + TICKS)),
+        )
+    };
+    let next = move || button("btn-quiet", || face("", "Next tick"), move || state.next_tick());
+    let has_pages = move || last_start() > 0;
+    let shown =
+        move || slots.read().iter().skip(start.get().min(last_start())).take(TICKS).cloned().collect::<Vec<_>>();
+    view! {
+        <div class="lab-strip" role="group" aria-label="Ticks">
+            <span class="lab-kicker">"Ticks"</span>
+            {when(has_pages, earlier)}
+            <div><For each=shown key=Slot::clone children=cell /></div>
+            {when(has_pages, later)}
+            {when(move || state.owner && !state.is_by_hand.get(), next)}
+        </div>
+    }
+    .into_any()
+}
+
+/// A narrow strip scrolls sideways. This leaves the page where it is.
+fn scroll_to_current() {
+    let Ok(Some(cell)) = document().query_selector(".lab-tick[aria-pressed=true]") else { return };
+    if let Some(row) = cell.parent_element() {
+        row.scroll_by_with_x_and_y(
+            cell.get_bounding_client_rect().right() - row.get_bounding_client_rect().right(),
+            0.0,
+        );
+    }
+}
+
+fn promises(state: ViewState, breaches: &[Breach]) -> AnyView {
+    let cell = |promise: Promise| {
+        match breaches.iter().position(|breach| breach.promise == promise) {
+        Some(index) => {
+            let seq = breaches[index].seq;
+            view! {
+                <button class="lab-tick" title=promise.meaning() aria-pressed=(index == 0).to_string() on:click=move |_| state.seek(seq)>
+                    <span>{promise.title()}</span>{Chip::PromiseBroken.view()}
+                </button>
+            }
+            .into_any()
+        }
+        None => view! { <p class="lab-tick" title=promise.meaning()><span>{promise.title()}</span>{Chip::NoFinding.view()}</p> }.into_any(),
+    }
+    };
+    view! {
+        <div class="lab-strip">
+            <span class="lab-kicker">"Promises"</span>
+            <div role="group" aria-label="Promises in this run" tabindex="0">{Promise::ALL.map(cell)}</div>
+        </div>
+    }
+    .into_any()
+}

@@ -1,0 +1,143 @@
+//! Makes the film of the job or tick in focus, and chooses the frame on the stage. At [`Pace::Live`] the stage follows
+//! the present. At any other pace it stays with its tick, and the drawer follows the stage.
+
+use film::{Film, Focus, Show};
+use leptos::prelude::*;
+use locks::ids::Slot;
+
+use super::{Playhead, ViewState};
+use crate::run::state::view::catalog;
+use crate::run::story::{self, Ending};
+use crate::theatre::player::Pace;
+
+impl ViewState {
+    /// Brings the film up to date with the log. Returns whether the focus has changed.
+    pub(super) fn project(self, focus: Focus) -> bool {
+        let is_new = focus != *self.focus.read_untracked();
+        if !self.log_complete.get_untracked() || (!is_new && !self.is_film_outdated()) {
+            return false;
+        }
+        let run = self.live.read_untracked();
+        let subject = self.subject.read_value();
+        self.filmed_seq.set_value(run.seq);
+        let Some(film) = Film::focused(self.history.read_value().events(), &focus, subject.ticks(&run)) else {
+            return false;
+        };
+        self.ending.set(Ending::of(&film, &focus, &run, &subject));
+        self.player.update(Show::of(film.clone()));
+        self.film.set(Some(film));
+        if is_new {
+            self.frame_of_head.set_value(None);
+            self.focus.set(focus);
+        }
+        is_new
+    }
+
+    pub(crate) fn is_film_outdated(self) -> bool {
+        self.filmed_seq.get_value() != self.last_seq()
+    }
+
+    /// Adds the frames of new events.
+    pub(crate) fn roll(self) {
+        if self.player.pace.get_untracked() != Pace::Live {
+            self.project(self.focus.get_untracked());
+        } else if self.project(self.present()) {
+            self.player.rewind(Pace::Live);
+        }
+    }
+
+    /// The present of the job on the stage, or of the first job if that one was deleted.
+    fn present(self) -> Focus {
+        let job = self.schedule.get_untracked();
+        self.peek(|run| {
+            let jobs = catalog::names(run);
+            story::present(run, jobs.first().filter(|_| run.ended.is_none() && !jobs.contains(&job)).unwrap_or(&job))
+        })
+    }
+
+    /// Goes to the end of the run, and stays there.
+    pub(crate) fn follow(self) {
+        self.project(self.present());
+        self.player.jump(usize::MAX);
+        self.player.pace.set(Pace::Live);
+        self.playing.set(false);
+        self.pan.set(0.0);
+        self.place_head(Playhead::End);
+    }
+
+    /// Shows the present of a job, or its worst tick if the run is over.
+    pub(crate) fn show_job(self, job: &str) {
+        self.project(self.peek(|run| story::present(run, job)));
+        self.follow();
+        let worst = self.peek(|run| {
+            let ticks = run.verdict.ticks.iter().filter(|tick| run.ended.is_some() && tick.slot.schedule == job);
+            ticks.max_by_key(|tick| tick.outcome).map(|tick| tick.slot.clone())
+        });
+        if let Some(slot) = worst {
+            self.project(Focus::Tick(slot));
+            self.player.seek(usize::MAX);
+        }
+    }
+
+    pub(crate) fn replay_tick(self, slot: Slot) {
+        self.playing.set(false);
+        self.project(Focus::Tick(slot));
+        self.player.rewind(Pace::Quick);
+    }
+
+    /// Puts the frame that shows an event on the stage.
+    pub(super) fn show_frame_of(self, seq: u64) {
+        let focus = Focus::at(self.history.read_value().events(), seq, &self.focus.read_untracked());
+        self.project(focus);
+        let frame = self.frame_of(seq);
+        self.frame_of_head.set_value(frame);
+        if frame != Some(self.player.at.get_untracked()) || self.player.pace.get_untracked() != Pace::Paused {
+            self.player.seek(frame.unwrap_or_default());
+        }
+    }
+
+    pub(crate) fn frame_of(self, seq: u64) -> Option<usize> {
+        self.film.read_untracked().as_ref().map(|film| film.frame_at(self.history.read_value().events(), seq))
+    }
+
+    /// Moves the playhead to the frame on the stage, unless the playhead has chosen that frame. Run this in an effect.
+    pub(crate) fn let_head_follow(self) {
+        let at = self.player.at.get();
+        let film = self.film.read();
+        let Some(film) = film.as_ref() else { return };
+        if self.player.pace.get() == Pace::Live || self.frame_of_head.get_value() == Some(at) {
+            return;
+        }
+        let is_at_present = at + 1 == film.frames.len() && matches!(*self.focus.read(), Focus::Job(_));
+        let seq = film.frames.iter().skip(at).map(|frame| frame.seq).find(|seq| *seq > 0);
+        self.playing.set(false);
+        self.place_head(seq.filter(|_| !is_at_present).map_or(Playhead::End, Playhead::At));
+        self.frame_of_head.set_value((!is_at_present).then_some(at));
+    }
+
+    /// Whether the stage has left the present of a live run.
+    pub(crate) fn is_behind(self) -> bool {
+        let is_caught_up =
+            self.is_by_hand.get() && self.player.is_at_end() && matches!(*self.focus.read(), Focus::Job(_));
+        self.player.pace.get() != Pace::Live && !is_caught_up
+    }
+
+    /// Whether an incident or a replay is still being shown.
+    pub(crate) fn is_replaying(self) -> bool {
+        matches!(self.player.pace.get(), Pace::Quick | Pace::Reading) && !self.player.is_at_end()
+    }
+
+    /// Holds the picture, or lets it move again. The run goes on either way.
+    pub(crate) fn toggle_picture(self) {
+        match (self.is_live() && !self.is_by_hand.get(), self.player.pace.get()) {
+            (true, Pace::Live) => self.player.pace.set(Pace::Paused),
+            (true, _) if self.player.is_at_end() => self.follow(),
+            _ => self.player.toggle(Pace::Reading, true),
+        }
+    }
+
+    /// What the stage's clock showed at a time of the log.
+    pub(crate) fn clock_at(self, at_us: u64) -> String {
+        self.film.read().as_ref().map(|film| film::time_of_day(film.time_ms(at_us))).unwrap_or_default()
+    }
+}

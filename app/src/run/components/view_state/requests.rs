@@ -1,0 +1,208 @@
+//! Loads the log, and sends the learner's moves. Loading, starting again and Undo replace what the page knows, so
+//! later clicks wait for them in order. No click is dropped, and none reaches a run that it was not meant for.
+
+use std::collections::VecDeque;
+
+use leptos::prelude::*;
+use leptos::task::spawn_local;
+use locks::event::Event;
+use locks::packed::unpack_text;
+use locks::setup::Setup;
+use serde_json::{Value, json};
+
+use super::{Notice, Stream, ViewState};
+use crate::run::state::RunState;
+use crate::run::state::history::History;
+use crate::run::state::menu::Start;
+use crate::theatre::player::Pace;
+use crate::ui::client::http::{self, Body};
+use crate::ui::client::query_parameter;
+
+/// The most events that the server sends in one answer.
+const EVENTS_PER_REQUEST: usize = 5000;
+
+#[derive(Clone)]
+pub(super) enum Request {
+    Load,
+    Start(Box<Start>),
+    Undo,
+    /// A route of the run, and the body to post.
+    Move(&'static str, Value),
+}
+
+pub(super) fn chosen_setup(run: &RunState, requests: &VecDeque<Request>) -> Setup {
+    let mut setup = Setup { replicas: run.replicas.keys().cloned().collect(), ..run.setup.clone() };
+    for request in requests {
+        if let Request::Start(start) = request {
+            start.preview(&mut setup);
+        }
+    }
+    setup
+}
+
+impl ViewState {
+    pub(crate) fn load(self) {
+        self.request(Request::Load);
+    }
+
+    pub(crate) fn start(self, start: Start) {
+        self.request(Request::Start(Box::new(start)));
+    }
+
+    pub(crate) fn undo(self) {
+        if self.moves.read_untracked().moves > 0 {
+            self.moves.write().moves -= 1;
+            self.request(Request::Undo);
+        }
+    }
+
+    /// Send an action to the run. Its results arrive on the event stream. A refusal is shown as a notice.
+    pub(crate) fn act(self, action: Value) {
+        if self.owner {
+            self.request(Request::Move("actions", action));
+        }
+    }
+
+    /// Posts to a route that acts on the job on the stage.
+    pub(crate) fn act_on_job(self, route: &'static str) {
+        self.request(Request::Move(route, json!({ "schedule": self.schedule.get_untracked() })));
+    }
+
+    pub(crate) fn next_tick(self) {
+        self.act(json!({ "fire": { "schedule": self.schedule.get_untracked() } }));
+    }
+
+    pub(crate) fn is_busy(self) -> bool {
+        !self.requests.read().is_empty()
+    }
+
+    pub(crate) fn is_starting(self) -> bool {
+        matches!(self.requests.read().front(), Some(Request::Start(_)))
+    }
+
+    /// What the learner is waiting for.
+    pub(crate) fn busy_text(self) -> Option<&'static str> {
+        match self.requests.read().front()? {
+            Request::Start(_) => Some("Starting the replicas …"),
+            Request::Undo => Some("Taking that move back …"),
+            Request::Load | Request::Move(..) => None,
+        }
+    }
+
+    fn request(self, request: Request) {
+        let is_idle = self.requests.read_untracked().is_empty();
+        self.notice.set(None);
+        if is_idle && matches!(request, Request::Move(..)) {
+            return spawn_local(self.send(request));
+        }
+        self.requests.write().push_back(request);
+        if is_idle {
+            spawn_local(async move {
+                while let Some(request) = self.requests.with_untracked(|requests| requests.front().cloned()) {
+                    self.send(request).await;
+                    self.requests.write().pop_front();
+                }
+            });
+        }
+    }
+
+    async fn send(self, request: Request) {
+        let result = match request {
+            Request::Load => self.catch_up().await.map(|()| self.open()),
+            Request::Start(start) => self.start_again(&start).await,
+            Request::Undo => self.take_back().await,
+            Request::Move(route, body) => {
+                self.follow();
+                http::send("POST", &self.api(route), Body::Json(&body.to_string())).await.map(drop)
+            }
+        };
+        if let Err(notice) = result {
+            self.notice.set(Some(notice));
+        }
+        self.count_moves();
+    }
+
+    /// Goes to the moment that the page's address names.
+    fn open(self) {
+        self.project(self.focus.get_untracked());
+        self.player.jump(usize::MAX);
+        let is_known = |name: &String| self.peek(|run| run.catalog.iter().any(|job| job.name == *name));
+        if let Some(job) = query_parameter("schedule").filter(is_known) {
+            self.show_job(&job);
+        }
+        let breach = self.subject.read_value().first_breach().map(|breach| breach.seq);
+        if let Some(seq) = query_parameter("at").and_then(|seq| seq.parse().ok()).or(breach) {
+            self.seek(seq);
+        } else if query_parameter("play").is_some() {
+            self.player.rewind(Pace::Reading);
+        }
+    }
+
+    async fn take_back(self) -> Result<(), Notice> {
+        http::send("POST", &self.api("back"), Body::Empty).await?;
+        self.catch_up().await?;
+        self.follow();
+        Ok(())
+    }
+
+    async fn start_again(self, start: &Start) -> Result<(), Notice> {
+        let answer: Value = http::json("POST", "/api/lab/start", Body::Json(&json!(start).to_string())).await?;
+        let id = answer["run"].as_str().unwrap_or_default();
+        let events = events_after(id, 0).await?;
+        self.id.set(id.to_owned());
+        self.live.set(RunState::default());
+        self.history.set_value(History::default());
+        self.filmed_seq.set_value(0);
+        self.moves.write().moves = 0;
+        self.stream.set(Stream::Open);
+        self.log_complete.set(true);
+        self.extend(events);
+        self.title.set(self.peek(|run| run.title.clone()));
+        self.follow();
+        if matches!(start, Start::Incident(_)) {
+            self.player.rewind(Pace::Quick);
+        }
+        // The address may name the previous run, or one of its events.
+        _ = window()
+            .history()
+            .and_then(|history| history.replace_state_with_url(&wasm_bindgen::JsValue::NULL, "", Some("/lab")));
+        Ok(())
+    }
+
+    /// Fetches the events that the page does not have yet.
+    async fn catch_up(self) -> Result<(), Notice> {
+        loop {
+            let events = events_after(&self.id.get_untracked(), self.history.with_value(History::len)).await?;
+            let is_last = events.len() < EVENTS_PER_REQUEST;
+            self.extend(events);
+            if is_last {
+                self.log_complete.set(true);
+                return Ok(());
+            }
+        }
+    }
+
+    /// Asks the server which moves can be undone, because the log does not say that.
+    pub(crate) fn count_moves(self) {
+        if !self.owner || !self.is_by_hand.get_untracked() {
+            return;
+        }
+        let moment = move || (self.id.get_untracked(), self.peek(|run| run.steps));
+        let asked_at = moment();
+        spawn_local(async move {
+            // A failure needs no notice: the event stream reports a lost connection.
+            let answer = http::json::<Option<_>>("GET", &self.api("moves"), Body::Empty).await;
+            if let Some(moves) = answer.ok().filter(|_| moment() == asked_at) {
+                self.moves.set(moves.unwrap_or_default());
+            }
+        });
+    }
+}
+
+async fn events_after(id: &str, after: u64) -> Result<Vec<Event>, Notice> {
+    let path = format!("/api/runs/{id}/log?after={after}&limit={EVENTS_PER_REQUEST}&packed=true");
+    unpack_text(&http::send("GET", &path, Body::Empty).await?).map_err(|_| Notice {
+        title: "The log cannot be read".to_owned(),
+        detail: "This page may come from an older version of the server. Reload the page.".to_owned(),
+    })
+}

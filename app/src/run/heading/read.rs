@@ -1,0 +1,114 @@
+//! Reads the heading of a run from its log.
+
+use locks::event::{Event, Kind, RunKind};
+use promises::transcript::Transcript;
+use schedulers::history::History;
+use schedulers::verdict::Verdict;
+
+use super::{Breach, Heading, Subject};
+use crate::run::data::AppResult;
+use crate::run::state::RunState;
+use crate::run::test_case;
+use crate::ui::words;
+
+impl Heading {
+    pub fn of(log: &[Event], run: &RunState) -> Heading {
+        let back = log.first().and_then(origin).unwrap_or_else(|| pair("/runs", "All runs"));
+        let plain = Heading { back, facts: Vec::new(), subject: Subject::Jobs, advice: None };
+        if let Some(history) = History::of(log) {
+            return plain.of_application(log, run, &history);
+        }
+        if let Some(steps) = test_case::steps(log.iter()) {
+            return Heading { subject: Subject::Steps(steps), ..plain };
+        }
+        match run.slots.is_empty().then(|| Transcript::of(log)).filter(Transcript::has_calls) {
+            Some(transcript) => plain.of_calls(run, &transcript),
+            None => Heading { facts: facts_of_jobs(log, run), ..plain },
+        }
+    }
+
+    fn of_application(self, log: &[Event], run: &RunState, history: &History) -> Heading {
+        let verdict = Verdict::of(history);
+        let check = if verdict.sends_idempotency_key { "Idempotency key" } else { "None: no key was sent" };
+        let facts = vec![
+            pair("Application", run.setup.strategy.variant.as_deref().unwrap_or_default()),
+            pair("Lock", "Your application’s"),
+            pair("Bank’s check", check),
+            pair("Retry", "Up to your application"),
+            pair("Ticks", &format!("Every {} s", history.profile.period_s)),
+        ];
+        let fault = log.iter().find(|event| matches!(event.kind, Kind::FaultBegan { .. }));
+        let fault_ms =
+            fault.map(|event| run.wall_ms.saturating_add_unsigned(event.at_us.saturating_sub(run.origin_us) / 1000));
+        let struck_ms = verdict.ticks.iter().map(|tick| tick.slot.fire_ms).rfind(|ms| Some(*ms) <= fault_ms);
+        let advice = schedulers::advice::remedy(history.trial, &verdict);
+        let subject = Subject::Application { result: AppResult::of(&verdict), ticks: verdict.ticks, struck_ms };
+        Heading { facts, subject, advice, ..self }
+    }
+
+    fn of_calls(self, run: &RunState, transcript: &Transcript) -> Heading {
+        let first = promises::judge::first_breach(transcript);
+        let advice = first.as_ref().map(|breach| breach.remedy());
+        let breaches = first.into_iter().chain(promises::judge::breaches(transcript)).map(|breach| {
+            let mut sentence = breach.consequence() + ".";
+            sentence.get_mut(..1).into_iter().for_each(str::make_ascii_uppercase);
+            Breach { promise: breach.symptom.promise(), seq: breach.seq, sentence }
+        });
+        let lease = words::about(run.setup.lease_ms.saturating_mul(1000));
+        let facts = vec![pair("Lock", &film::lock_title(&run.setup.strategy)), pair("Lease", &lease)];
+        Heading { facts, subject: Subject::Calls(breaches.collect()), advice, ..self }
+    }
+}
+
+fn facts_of_jobs(log: &[Event], run: &RunState) -> Vec<(String, String)> {
+    let in_turn = |mut titles: Vec<String>| {
+        titles.dedup();
+        titles.join(", then ")
+    };
+    let retry = match scripted_retry(log) {
+        _ if run.setup.retries_by_itself() => "On: the queue retries".to_owned(),
+        _ if run.setup.retry => "On: another replica retries".to_owned(),
+        Some(replica) => format!("{replica} retries"),
+        None => "Off".to_owned(),
+    };
+    vec![
+        pair("Lock", &in_turn(run.history.iter().map(|period| film::lock_title(&period.strategy)).collect())),
+        pair("Bank’s check", &in_turn(run.history.iter().map(|period| words::checks(&period.guard)).collect())),
+        pair("Retry", &retry),
+    ]
+}
+
+/// The first replica that got a tick for the second time.
+fn scripted_retry(log: &[Event]) -> Option<&str> {
+    let mut seen = std::collections::BTreeSet::new();
+    log.iter().find_map(|event| match &event.kind {
+        Kind::SlotDue { attempt, slot, .. } if !seen.insert((&attempt.replica, slot)) => Some(attempt.replica.as_str()),
+        _ => None,
+    })
+}
+
+/// The page that started the run whose first event this is.
+fn origin(first: &Event) -> Option<(String, String)> {
+    let Kind::Began { tag, setup, .. } = &first.kind else { return None };
+    let kind = RunKind::of(tag.as_deref())?;
+    let part = kind.subject(tag.as_deref())?.split('/').next()?;
+    let check = locks::guard::guard_name(setup.guard.first().copied());
+    Some(match kind {
+        RunKind::Lesson if part.parse::<u8>().is_ok() => {
+            (format!("/lesson/{part}"), format!("Step {part} of the lesson"))
+        }
+        RunKind::Lesson => pair("/lesson/guide", "Your own job"),
+        RunKind::Homework => pair(&format!("/homework/{part}"), "Back to the exercise"),
+        RunKind::Matrix => {
+            let is_off = !setup.retry && locks::incident::Incident::named(part).is_some();
+            let retry = if is_off { "&retry=off" } else { "" };
+            pair(&format!("/matrix?guard={check}{retry}&cell={}/{part}", setup.strategy), "This cell of the matrix")
+        }
+        RunKind::Race => pair(&format!("/matrix?guard={check}&race={part}"), "The race"),
+        RunKind::Search => pair("/lab", "Back to the lab"),
+    })
+}
+
+fn pair(first: &str, second: &str) -> (String, String) {
+    (first.to_owned(), second.to_owned())
+}

@@ -1,0 +1,99 @@
+//! The choices that start the lab again: locks, the bank's checks and incidents.
+
+use film::{LESSON_STRATEGIES, lock_title};
+use locks::guard::Guard;
+use locks::incident::Incident;
+use locks::setup::{Gated, Setup, SetupChange};
+use locks::strategy;
+use serde::Serialize;
+
+use super::{DIVIDER, Entry, EntryKind, entry, stores_title, submenu};
+use crate::ui::words;
+
+/// The body of `POST /api/lab/start`. Everything else stays as the learner chose it.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Start {
+    Set(SetupChange),
+    Replicas(usize),
+    Ticks(Ticks),
+    Incident(Incident),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Ticks {
+    ByHand,
+    OnTimers,
+}
+
+impl Start {
+    pub fn with(change: impl FnOnce(&mut SetupChange)) -> Start {
+        let mut set = SetupChange::default();
+        change(&mut set);
+        Start::Set(set)
+    }
+
+    pub fn lock(name: &str) -> Start {
+        Start::with(|set| set.strategy = Some(name.into()))
+    }
+
+    /// Changes a set-up as the server will, so that the controls can show a choice at once.
+    pub fn preview(&self, setup: &mut Setup) {
+        match self {
+            Start::Set(change) => setup.apply(change),
+            Start::Replicas(count) => setup.replicas.resize(*count, String::new()),
+            Start::Ticks(Ticks::OnTimers) => setup.gated = Gated::No,
+            Start::Ticks(Ticks::ByHand) | Start::Incident(_) => setup.gated = Gated::Yes(Vec::new()),
+        }
+    }
+}
+
+fn choice(label: &str, how: &str, start: Start) -> Entry {
+    entry(label, how, EntryKind::Start(Box::new(start)))
+}
+
+pub(super) fn all_locks(setup: &Setup) -> Vec<Entry> {
+    let first = LESSON_STRATEGIES.map(|(name, title)| choice(title, "", Start::lock(name)));
+    first.into_iter().chain([DIVIDER, submenu("More locks", more_locks(setup))]).collect()
+}
+
+pub(super) fn more_locks(setup: &Setup) -> Vec<Entry> {
+    let title = |info: &strategy::Info| lock_title(&info.name.into());
+    let others = strategy::ALL.iter().filter(|info| LESSON_STRATEGIES.iter().all(|(name, _)| *name != info.name));
+    let mut list: Vec<Entry> =
+        others.map(|info| choice(&title(info), &stores_title(info.uses), Start::lock(info.name))).collect();
+    if let Some(info) = strategy::info(&setup.strategy.strategy).filter(|info| !info.variants.is_empty()) {
+        let variants = info.variants.iter().map(|variant| {
+            let label = format!("`{}`{}", variant.name, if variant.broken { " (broken on purpose)" } else { "" });
+            choice(&label, variant.text, Start::lock(&format!("{}/{}", info.name, variant.name)))
+        });
+        list.extend([DIVIDER, submenu(&format!("Variants of {}", title(info)), variants)]);
+    }
+    if !setup.own_locks.is_empty() {
+        let own =
+            setup.own_locks.iter().map(|(name, lock)| choice(name, &lock.title, Start::lock(&format!("own/{name}"))));
+        list.push(submenu("Your own locks", own));
+    }
+    list
+}
+
+pub(super) fn checks() -> Vec<Entry> {
+    let check = |guards: &[Guard], how| {
+        choice(&words::checks(guards), how, Start::with(|set| set.guard = Some(guards.to_vec())))
+    };
+    vec![
+        check(&[], "takes every payment"),
+        check(&[Guard::UniqueSlot], "one payment per tick"),
+        check(&[Guard::MaxSeen], "refuses older ones"),
+        check(&[Guard::CurrentEpoch], "asks the store"),
+    ]
+}
+
+pub(super) fn incidents(setup: &Setup) -> Vec<Entry> {
+    let offer = |incident: Incident| match setup.allows(incident) {
+        true => choice(incident.title(), "", Start::Incident(incident)),
+        false => entry(incident.title(), "not with this lock", EntryKind::Unavailable),
+    };
+    Incident::ALL.map(offer).into()
+}

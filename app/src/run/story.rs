@@ -1,0 +1,118 @@
+//! Which part of a run the stage shows, and how that part has ended.
+
+use film::{Film, Focus, Show};
+use locks::event::EndReason;
+use locks::outcome::{Summary, TickNote, TickOutcome, TickResult};
+use serde::{Deserialize, Serialize};
+
+use super::heading::Subject;
+use super::state::RunState;
+
+/// The frame at which a page opens. The browser makes the other frames once it has the log.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Poster {
+    pub focus: Focus,
+    pub show: Show,
+    pub ending: Option<Ending>,
+}
+
+/// The outcome line.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Ending {
+    pub result: Conclusion,
+    /// `None` if the last frame's caption has newer news.
+    pub sentence: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum Conclusion {
+    Paid(Summary),
+    Inconclusive,
+    PromiseBroken,
+    NoFinding,
+}
+
+#[cfg(feature = "ssr")]
+impl Poster {
+    pub fn of(log: &[locks::event::Event], run: &RunState, subject: &Subject) -> Poster {
+        let ticks = subject.ticks(run);
+        let focus = match run.catalog.first().filter(|_| run.ended.is_none()) {
+            Some(job) => present(run, &job.name),
+            None => Focus::opening(log, ticks),
+        };
+        let mut film = Film::focused(log, &focus, ticks).unwrap_or_else(|| Film::before(&run.setup, run.wall_ms));
+        let ending = Ending::of(&film, &focus, run, subject);
+        let at = subject.first_breach().map_or(film.frames.len() - 1, |breach| film.frame_at(log, breach.seq));
+        film.frames = vec![film.frames.swap_remove(at)];
+        Poster { focus, show: Show::of(film), ending }
+    }
+}
+
+/// What the stage shows of a job at the end of the log: its whole story by hand, and its latest tick on timers.
+pub fn present(run: &RunState, job: &str) -> Focus {
+    match run.slots.get(job) {
+        Some(slot) if !run.is_gated() => Focus::Tick(slot.clone()),
+        _ => Focus::Job(job.to_owned()),
+    }
+}
+
+/// The outcome of a tick, once it can no longer change.
+pub fn final_outcome(tick: &TickResult) -> Option<TickOutcome> {
+    // A bank that has ignored one repeat ignores the others too.
+    let is_settled = tick.is_over || tick.notes.contains(&TickNote::RepeatIgnored);
+    tick.outcome.filter(|outcome| is_settled || *outcome == TickOutcome::Twice)
+}
+
+impl Ending {
+    /// `None` while the outcome is open.
+    pub fn of(film: &Film, focus: &Focus, run: &RunState, subject: &Subject) -> Option<Ending> {
+        if let Some(breach) = subject.first_breach() {
+            return Some(Ending { result: Conclusion::PromiseBroken, sentence: Some(breach.sentence.clone()) });
+        }
+        let inconclusive = |why: &str| Ending { result: Conclusion::Inconclusive, sentence: Some(why.to_owned()) };
+        if matches!(run.ended, Some(EndReason::Inconclusive | EndReason::LabFailed)) {
+            return Some(inconclusive(run.trouble.as_ref().map_or("The run broke off.", |(_, problem)| &problem.text)));
+        }
+        if matches!(subject, Subject::Calls(_)) {
+            return run.ended.map(|_| Ending { result: Conclusion::NoFinding, sentence: None });
+        }
+        let is_shown = |tick: &&TickResult| match focus {
+            Focus::Job(name) => tick.slot.schedule == *name,
+            Focus::Tick(slot) => tick.slot == *slot,
+        };
+        let ticks: Vec<&TickResult> = subject.ticks(run).iter().filter(is_shown).collect();
+        if run.ended.is_none() {
+            let tick = *ticks.last().filter(|tick| final_outcome(tick).is_some())?;
+            let sentence = (!has_later_move(film, run)).then(|| film.outcome_sentence(tick));
+            return Some(Ending { result: Conclusion::Paid(Summary::of([tick])?), sentence });
+        }
+        let worst = *ticks.iter().max_by_key(|tick| tick.outcome)?;
+        Some(match Summary::of(ticks) {
+            Some(summary) => Ending { result: Conclusion::Paid(summary), sentence: Some(film.outcome_sentence(worst)) },
+            None => inconclusive("The run ended while a replica could still have paid the tick."),
+        })
+    }
+}
+
+/// Whether the learner has caused a fault since the film's ticks were over.
+fn has_later_move(film: &Film, run: &RunState) -> bool {
+    let over = film.frames.iter().rev().take_while(|frame| frame.bank.outcome.is_some()).last();
+    run.is_gated() && over.zip(run.track.causes.last()).is_some_and(|(frame, cause)| cause.seq > frame.seq)
+}
+
+#[cfg(test)]
+mod tests {
+    use locks::ids::Slot;
+
+    use super::*;
+
+    #[test]
+    fn an_ignored_repeat_shows_the_outcome_before_the_replicas_release() {
+        let slot = Slot { schedule: "job".to_owned(), fire_ms: 0 };
+        let outcome = Some(TickOutcome::Late);
+        let mut tick = TickResult { slot, outcome, notes: [].into(), payments: Vec::new(), is_over: false };
+        assert_eq!(final_outcome(&tick), None);
+        tick.notes.insert(TickNote::RepeatIgnored);
+        assert_eq!(final_outcome(&tick), outcome);
+    }
+}

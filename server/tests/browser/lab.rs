@@ -1,0 +1,125 @@
+//! The lab as a newcomer uses it: by hand, with incidents, and on timers.
+
+use crate::common::served::Served;
+use crate::device::{ESCAPE, InputDevice};
+use crate::learner::Learner;
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn newcomer_by_mouse() {
+    newcomer(InputDevice::Mouse, 1440, 900).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn newcomer_by_keyboard() {
+    newcomer(InputDevice::Keyboard, 1440, 900).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn newcomer_on_a_phone() {
+    newcomer(InputDevice::Mouse, 390, 844).await;
+}
+
+/// Makes a lease pay twice, stops that with a key, finds the SQL, and shares the run.
+async fn newcomer(device: InputDevice, width: u32, height: u32) {
+    let lab = Served::start();
+    let one = Learner::open(device, width, height).await;
+    one.to_lab(&lab).await;
+    pause_past_the_lease(&one).await;
+    one.reads(".lab-said", "Paid twice").await;
+    one.reads(".lab-said", "by a former holder").await;
+    one.inspect("lab-twice", true).await;
+
+    one.choose_in("Checks", &["Idempotency key"]).await;
+    pause_past_the_lease(&one).await;
+    one.reads(".lab-said", "Paid late").await;
+    one.reads(".lab-said", "repeat ignored").await;
+
+    if device == InputDevice::Keyboard {
+        one.press_by("#tab-timeline").await;
+        one.key(fantoccini::key::Key::Right.into()).await;
+    } else {
+        one.press_by("#tab-commands").await;
+    }
+    one.script("document.querySelector('.commands-list').scrollTop = 0").await;
+    one.press_by(".commands tbody button").await;
+    one.reads(".commands pre", "insert into locks").await;
+    one.reads(".st-bank", "No payment yet").await;
+    one.inspect("lab-commands", true).await;
+
+    if width < height {
+        one.press("Set-up").await;
+    }
+    one.press("This run").await;
+    one.press("Share").await;
+    let link = one.value("the link", "return document.querySelector('.share-link input').value").await;
+    one.inspect("lab-share", true).await;
+    one.client.delete_all_cookies().await.unwrap();
+    one.client.goto(&format!("{}?tab=commands", link.as_str().unwrap())).await.unwrap();
+    one.reads("[data-ready] .run-facts", "Idempotency key").await;
+    one.reads(".lab-said", "Paid late").await;
+    one.reads(".commands", "repeat ignored").await;
+    one.close().await;
+}
+
+async fn pause_past_the_lease(one: &Learner) {
+    one.make_moves("A", &["acquire", "run"]).await;
+    one.make_moves("B", &["acquire"]).await;
+    one.reads("[data-step=B]", "retry").await;
+    one.press_by("[data-replica=A] .lab-pause").await;
+    one.reads("[data-replica=A] header", "Paused").await;
+    one.press("Let the lease run out").await;
+    one.make_moves("B", &["retry", "run", "pay", "release"]).await;
+    one.press("Resume").await;
+    one.make_moves("A", &["pay", "release"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn incident_uses_the_lock_that_was_just_clicked_and_can_be_undone() {
+    let lab = Served::start();
+    let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
+    one.to_lab(&lab).await;
+    one.script("for (const name of ['redlock', 'pg-claim', 'crash-before-paying']) document.querySelector(`[value=${name}]`).click()").await;
+    one.reads(".lab-said", "Never paid").await;
+    assert_eq!(one.log().await[0]["setup"]["strategy"], "pg-claim");
+    while one.script("return card('A').querySelector('.lab-crash').textContent").await == "Start" {
+        one.press_by(".lab-undo:not([aria-disabled])").await;
+        one.until_ready().await;
+    }
+    one.choose_in("Replica(A)", &["Run to the end"]).await;
+    one.reads(".lab-said", "Paid once").await;
+    one.press("Next tick").await;
+    one.reads(".lab-tick + .lab-tick", "Running").await;
+    one.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn timers_fill_the_strip_and_a_tick_can_be_replayed() {
+    let lab = Served::start();
+    let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
+    one.to_lab(&lab).await;
+    one.press("Set-up").await;
+    one.write(".pop label:nth-of-type(3) input", "0\n").await;
+    one.reads(".notices", "from 0.1 to 600 seconds").await;
+    one.write(".pop label:nth-of-type(2) input", "2\n").await;
+    one.press("More replicas").await;
+    one.key(ESCAPE).await;
+    one.press("No lock").await;
+    one.press("On timers").await;
+    one.reads(".lab-tick + .lab-tick", "Paid twice").await;
+    one.sees(".lab:not(:has([data-step], .lab-undo, #tab-panel))").await;
+    one.press("Hold the picture").await;
+    one.press_by(".lab-tick").await;
+    one.reads(".lab:has(.lab-tick:first-child[aria-pressed=true]) .lab-said", "Paid twice").await;
+    one.inspect("lab-timers", true).await;
+    one.press("Back to live").await;
+    one.sees(".lab-tick:last-child[aria-pressed=true]").await;
+    one.press("Timeline").await;
+    one.press("As a table").await;
+    one.reads(".tl-table", "running at once").await;
+    one.close().await;
+}
