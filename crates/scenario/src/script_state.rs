@@ -256,7 +256,7 @@ impl ScriptState {
                     .map(|(name, _)| name.clone())
                     .collect();
                 if up.is_empty() {
-                    self.add_problem(&fire.schedule, "cannot fire a slot, as no replica is running".to_owned(), "");
+                    self.add_problem(&fire.schedule, "cannot fire a tick, as no replica is running".to_owned(), "");
                 }
                 up
             }
@@ -293,7 +293,7 @@ impl ScriptState {
                 Some(Status::Running) if !self.has_slot.contains(name) && self.setup.start_time.is_none() => {
                     self.add_problem(
                         name,
-                        format!("replica `{name}` cannot advance, because no slot was fired for it"),
+                        format!("replica `{name}` cannot advance, because no tick was fired for it"),
                         "`fire` first",
                     );
                 }
@@ -303,9 +303,10 @@ impl ScriptState {
     }
 
     fn check_fired(&mut self) {
-        if self.fired.is_empty() {
+        // On a scripted clock, the replicas' timers fire.
+        if self.fired.is_empty() && self.setup.start_time.is_none() {
             let what =
-                "this step checks the lock of the most recently fired slot, but no slot was fired yet".to_owned();
+                "this step checks the lock of the most recently fired tick, but no tick was fired yet".to_owned();
             self.add_problem("lock", what, "`fire` first");
         }
     }
@@ -318,7 +319,7 @@ impl ScriptState {
         }
         if role.is != Role::Idle && self.fired.is_empty() && self.setup.start_time.is_none() {
             let wanted_role = role.is.name();
-            let what = format!("no replica can have the role `{wanted_role}` yet, because no slot has been fired");
+            let what = format!("no replica can have the role `{wanted_role}` yet, because no tick has been fired");
             self.add_problem("is", what, "`fire` first");
         }
         match self.status(&role.replica) {

@@ -206,6 +206,11 @@ impl RunState {
     fn push_of_replica(&mut self, event: &Event) {
         let Source::Replica { name, incarnation } = &event.source else { return };
         match &event.kind {
+            // A `time` step fires through the replicas' timers.
+            Kind::SlotDue { lock, by_timer: true, .. } if self.setup.start_time.is_some() => {
+                self.latest_lock = Some(lock.clone());
+                self.locks.entry(lock.clone()).or_default();
+            }
             Kind::SlotDue { lock, .. } | Kind::SlotTaken { lock, .. } | Kind::Sent { lock, .. } => {
                 self.locks.entry(lock.clone()).or_default();
             }

@@ -318,7 +318,7 @@ fn impossible_steps_are_refused() {
         allowed: `start` it first
     "#);
     assert_snapshot!(steps(&["kill = \"A\"", "start = \"A\"", advance]), @r#"
-    bad.toml:12:23: replica `A` cannot advance, because no slot was fired for it
+    bad.toml:12:23: replica `A` cannot advance, because no tick was fired for it
         allowed: `fire` first
     "#);
     assert_snapshot!(steps(&["heal = { replica = \"A\", endpoint = \"postgres\" }"]), @r#"bad.toml:8:36: the link of `A` to postgres is not cut"#);
@@ -339,11 +339,11 @@ fn impossible_steps_are_refused() {
         allowed: `gated = ["renew"]` in `[setup]`
     "#);
     assert_snapshot!(script("", &["wait = { lock = \"free\" }"]), @r#"
-    bad.toml:6:10: this step checks the lock of the most recently fired slot, but no slot was fired yet
+    bad.toml:6:10: this step checks the lock of the most recently fired tick, but no tick was fired yet
         allowed: `fire` first
     "#);
     assert_snapshot!(script("", &[advance]), @r#"
-    bad.toml:6:23: replica `A` cannot advance, because no slot was fired for it
+    bad.toml:6:23: replica `A` cannot advance, because no tick was fired for it
         allowed: `fire` first
     "#);
     assert_snapshot!(script("gated = false", &[FIRE, advance]), @r#"
