@@ -32,6 +32,19 @@ pub struct Checked {
     pub first_event: Option<u64>,
 }
 
+impl Checked {
+    /// What was checked, in the words of the pages. `what` keeps its keys, because readers of the JSON report rely on
+    /// them.
+    pub fn title(&self) -> &str {
+        match self.what.as_str() {
+            "effects per slot" => "payments per tick",
+            "stale effects" => "payments by a former holder",
+            "missed slots" => "ticks never paid",
+            key => key,
+        }
+    }
+}
+
 impl Expect {
     /// Check all expectations against a finished run. `verdict` must be the final verdict of `events`.
     pub fn check(&self, verdict: &Verdict, events: &[Event]) -> Vec<Checked> {
@@ -519,7 +532,7 @@ mod tests {
         let checked = check_events(&expected("B", "lost"), &events);
         assert_eq!(
             checked.observed,
-            "0; nearest is event 1: 0.000 s into the run, B finished the slot s (1970-01-01 00:00:00.001 UTC) as \
+            "0; nearest is event 1: 0.000 s into the run, B finished the tick s (1970-01-01 00:00:00.001 UTC) as \
              skipped; it has outcome = \"skipped\""
         );
         let none = check_events(&expected("B", "lost"), &[]);

@@ -49,7 +49,7 @@ fn clause(event: &Event) -> String {
         Kind::StepBegan { step, action } => format!("step {step} began: {}", to_toml_inline(action)),
         Kind::StepEnded { step, problem: None } => format!("step {step} ended"),
         Kind::StepEnded { step, problem: Some(problem) } => format!("step {step} failed: {}", problem.text),
-        Kind::SlotFired { slot, to, .. } => format!("the slot {slot} was fired for {}", to.join(", ")),
+        Kind::SlotFired { slot, to, .. } => format!("the tick {slot} was fired for {}", to.join(", ")),
         Kind::Process { process, state, .. } => format!("the process of {process} {}", process_change(*state)),
         Kind::FaultBegan { what, .. } => format!("a fault began: {what}"),
         Kind::FaultEnded { what, .. } => format!("a fault ended: {what}"),
@@ -59,7 +59,7 @@ fn clause(event: &Event) -> String {
         Kind::Ready => format!("{who} was ready"),
         Kind::CatalogBound { .. } => format!("{who} read the schedules and set its timers"),
         Kind::TimeSet { time_ms } => format!("{who} set its scripted clock to {}", time(*time_ms)),
-        Kind::SlotsUnlisted { first } => format!("{who} missed more slots than it logs, from {first} on"),
+        Kind::SlotsUnlisted { first } => format!("{who} missed more ticks than it logs, from {first} on"),
         Kind::ClockSet { shift_ms, elapsed_ms } => {
             format!("{who} shifted its wall clock by {shift_ms} ms, and its lease clock by {elapsed_ms} ms")
         }
@@ -67,8 +67,8 @@ fn clause(event: &Event) -> String {
         Kind::SessionClosed { endpoint, session, why } => {
             format!("{who}'s session {session} to {endpoint} was closed{}", because(why))
         }
-        Kind::SlotDue { slot, .. } => format!("the slot {slot} became due at {who}"),
-        Kind::SlotTaken { slot, .. } => format!("{who} took the slot {slot} from the queue"),
+        Kind::SlotDue { slot, .. } => format!("the tick {slot} became due at {who}"),
+        Kind::SlotTaken { slot, .. } => format!("{who} took the tick {slot} from the queue"),
         Kind::Task { from, to, .. } => format!("{who}'s task went from {} to {}", from.name(), to.name()),
         Kind::Strategy { from, on, to, .. } => format!("{who}'s strategy went from {from} to {to} ({on})"),
         Kind::GateReached { gate, .. } => format!("{who} reached the gate {gate}"),
@@ -85,12 +85,12 @@ fn clause(event: &Event) -> String {
         Kind::WorkEnded { how: WorkEnd::Stopped, .. } => format!("{who}'s handler stopped early"),
         Kind::WorkEnded { how: WorkEnd::Failed, .. } => format!("{who}'s handler failed"),
         Kind::EffectSent { slot, sink, epoch, .. } => {
-            format!("{who} sent its effect for the slot {slot} to the {sink}{}", with_epoch(*epoch))
+            format!("{who} sent its payment for the tick {slot} to the {sink}{}", with_epoch(*epoch))
         }
-        Kind::EffectAnswered { answer, .. } => format!("{who} noted that its effect {}", fate(answer)),
+        Kind::EffectAnswered { answer, .. } => format!("{who} noted that its payment {}", fate(answer)),
         Kind::Left { lock, why, .. } => format!("{who} left the critical section of {lock}{}", because(why)),
         Kind::Finished { slot, outcome, why, .. } => {
-            format!("{who} finished the slot {slot} as {}{}", outcome.name(), because(why))
+            format!("{who} finished the tick {slot} as {}{}", outcome.name(), because(why))
         }
         Kind::LinkPassed { direction, name, .. } => {
             let of = name.as_ref().map_or(String::new(), |name| format!(" of `{name}`"));
@@ -112,13 +112,13 @@ fn clause(event: &Event) -> String {
         Kind::Key { key, value: Some(_), .. } => format!("{who} had the key {key}"),
         Kind::Key { key, value: None, .. } => format!("{who} did not have the key {key}"),
         Kind::Audited { attempt, slot, outcome, .. } => {
-            format!("the audit table recorded the slot {slot} as {} by {}", outcome.name(), attempt.replica)
+            format!("the audit table recorded the tick {slot} as {} by {}", outcome.name(), attempt.replica)
         }
         Kind::EffectSettled { attempt, slot, answer: EffectAnswer::Accepted, nth: nth @ 2.., .. } => {
-            format!("{who} accepted {}'s effect for the slot {slot}, which then had {nth} effects", attempt.replica)
+            format!("{who} accepted {}'s payment for the tick {slot}, which then had {nth} payments", attempt.replica)
         }
         Kind::EffectSettled { attempt, slot, answer, .. } => {
-            format!("{}'s effect for the slot {slot} reached {who} and {}", attempt.replica, fate(answer))
+            format!("{}'s payment for the tick {slot} reached {who} and {}", attempt.replica, fate(answer))
         }
     }
 }
@@ -129,7 +129,7 @@ fn because(why: &LoggedWhy) -> String {
 }
 
 fn with_epoch(epoch: Option<u64>) -> String {
-    epoch.map_or(String::new(), |epoch| format!(" with epoch {epoch}"))
+    epoch.map_or(String::new(), |epoch| format!(" with fencing token {epoch}"))
 }
 
 fn process_change(state: ProcessState) -> &'static str {
@@ -151,8 +151,11 @@ fn message(direction: Direction) -> &'static str {
 fn fate(answer: &EffectAnswer) -> String {
     match answer {
         EffectAnswer::Accepted => "was accepted".to_owned(),
-        EffectAnswer::Rejected(guard) => format!("was rejected by the guard {guard}"),
-        EffectAnswer::GuardUnreachable(guard) => format!("was rejected, as the guard {guard} could not read the epoch"),
+        _ if answer.is_ignored_repeat() => "was ignored as a repeat".to_owned(),
+        EffectAnswer::Rejected(guard) => format!("was rejected by the bank's check {guard}"),
+        EffectAnswer::GuardUnreachable(guard) => {
+            format!("was rejected, as the bank's check {guard} could not read the fencing token")
+        }
         EffectAnswer::Unknown => "got no answer".to_owned(),
     }
 }
@@ -192,8 +195,8 @@ mod tests {
         let event = Event { seq: 9, at_us: 8_050_900, until_us: None, source: Source::Sink(SinkName::Bank), kind };
         assert_eq!(
             sentence(&event, &first),
-            "1.050 s into the run, the bank accepted B's effect for the slot mail (2027-01-01 00:00:00.250 UTC), \
-             which then had 2 effects"
+            "1.050 s into the run, the bank accepted B's payment for the tick mail (2027-01-01 00:00:00.250 UTC), \
+             which then had 2 payments"
         );
     }
 

@@ -144,7 +144,7 @@ fn cron(node: &Node, problems: &mut Problems) -> Option<bool> {
     }
     let every_s = interval_s(text);
     let allowed = format!(
-        "`cron = true`, `every_s = {}` and `gated = false` to start slots by timer; or remove `cron` and start slots \
+        "`cron = true`, `every_s = {}` and `gated = false` to start ticks by timer; or remove `cron` and start ticks \
          with `fire` steps",
         every_s.unwrap_or(5)
     );

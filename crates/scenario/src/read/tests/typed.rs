@@ -64,7 +64,7 @@ fn unambiguous_typing_mistakes_are_corrected() {
 fn a_cron_expression_is_refused_with_its_interval() {
     assert_snapshot!(script("cron = \"*/5 * * * *\"", &[FIRE]), @"
     bad.toml:4:8: `cron` in `[setup]` must be `true` or `false`; a cron expression belongs in `[[schedule]]`
-        allowed: `cron = true`, `every_s = 300` and `gated = false` to start slots by timer; or remove `cron` and start slots with `fire` steps
+        allowed: `cron = true`, `every_s = 300` and `gated = false` to start ticks by timer; or remove `cron` and start ticks with `fire` steps
     ");
     for (cron, every_s) in
         [("0 * * * *", 3600), ("*/10 * * * * *", 10), ("@hourly", 3600), ("0 9 * * 1-5", 5), ("* * * * *", 60)]
