@@ -8,11 +8,12 @@ COPY . .
 RUN scripts/build --release
 
 FROM debian:bookworm-slim
+# Existing volumes open only with Postgres 15, so a newer Debian must still install that version.
 # The slim image lacks a folder for manual pages that the installation of Java may need.
 RUN mkdir -p /usr/share/man/man1 \
     && apt-get update \
     && apt-get install -y --no-install-recommends \
-        ca-certificates curl etcd-server postgresql python3 python3-pip redis-server zookeeper \
+        ca-certificates curl etcd-server postgresql-15 python3 python3-pip redis-server zookeeper \
     && rm -rf /var/lib/apt/lists/* /var/lib/postgresql/* \
     && useradd --system --create-home aegis \
     && install --directory --owner aegis /data

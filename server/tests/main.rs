@@ -11,6 +11,7 @@ mod compatibility;
 mod contributing;
 mod control;
 mod coordinators;
+mod data_folder;
 mod doctor;
 mod footprint;
 mod homework;

@@ -1,6 +1,6 @@
 //! The data folder. Each running lab has its own subfolder, which it keeps locked while it runs. A subfolder that is
 //! not locked was left by a crashed lab: the next lab kills the processes that still run there, then removes it.
-//! Folders of other running labs are never touched.
+//! Folders of other running labs are never touched, and neither are folders that no lab has created.
 //!
 //! | in the data folder | content |
 //! |---|---|
@@ -17,7 +17,7 @@ use crate::arena::embedded::POSTGRES;
 use crate::arena::{shared, standby};
 use crate::error::LabError;
 use crate::stores::user::check_reachable;
-use crate::stores::{memory, sockets};
+use crate::stores::{has_generated_name, memory, sockets};
 use crate::warden::{User, processes};
 
 /// How long to wait for another lab's folder lock. The slowest operation under such a lock is creating a Postgres
@@ -90,12 +90,6 @@ impl DataDir {
         self.root.join("control")
     }
 
-    /// The major version of Postgres that created the control plane's cluster, if the cluster exists.
-    pub fn control_version(&self) -> Option<u32> {
-        let version = fs::read_to_string(self.control().join("cluster/data/PG_VERSION")).ok()?;
-        version.trim().parse().ok()
-    }
-
     /// Creates a folder with mode 0700. If stores run as another user, the mode is 0755, so that they can enter it.
     pub fn make(&self, path: &Path) -> Result<(), LabError> {
         use std::os::unix::fs::DirBuilderExt;
@@ -134,6 +128,10 @@ impl DataDir {
         let labs = self.labs();
         let entries = fs::read_dir(&labs).map_err(|error| LabError::DataDir { path: labs.clone(), error })?;
         for folder in entries.filter_map(Result::ok).map(|entry| entry.path()).filter(|path| path.is_dir()) {
+            if !has_generated_name(&folder, "", 8) || !folder.join(LOCK).is_file() {
+                tracing::warn!(folder = %folder.display(), "this is not the folder of a lab, so it is left alone");
+                continue;
+            }
             let Some(_lock) = try_lock(&folder)? else { continue };
             let killed = kill_left_over(&folder, Vec::new()).await;
             if let Some(shared) = shared

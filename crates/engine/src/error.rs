@@ -26,6 +26,13 @@ pub enum LabError {
          database of its own (AEGIS_DATABASE_URL)"
     )]
     ControlBusy { path: PathBuf },
+    /// The lab's own database may hold learners' data, but lacks a part.
+    #[error(
+        "the database with your progress cannot be opened, because {path} cannot be read: {error}. Nothing was \
+         changed. Check who owns it, restore it from a backup, or start without your progress in another folder \
+         (--data-dir)"
+    )]
+    ControlDamaged { path: PathBuf, error: io::Error },
     /// The configured stores do not support the operation. For example, a shared store cannot be killed.
     #[error("not applicable here: {0}")]
     NotApplicable(&'static str),

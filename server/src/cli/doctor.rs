@@ -17,6 +17,7 @@ use engine::stores::user::store_user;
 use engine::warden::open_files;
 use locks::ids::Endpoint;
 
+use crate::control::cluster_folder::ClusterFolder;
 use crate::control::place::{Place, check_database};
 use crate::http::origin::{AllowedHosts, host_name};
 use crate::site::Site;
@@ -189,7 +190,9 @@ async fn check_control(config: &LabConfig, data: Option<&DataDir>) -> Result<Str
     match &place {
         Place::Database { variable, url } => check_database(variable, url).await?,
         Place::Private { .. } => {
-            if let Some(major) = data.and_then(DataDir::control_version) {
+            if let Some(data) = data
+                && let Some(major) = ClusterFolder::of(data).version()?
+            {
                 let postgres = Postgres::find_major(major)?.postgres;
                 return Ok(format!("{place}. The private Postgres is opened with {postgres}"));
             }

@@ -1,23 +1,25 @@
 //! The control plane's private Postgres: one cluster in the data folder, with the default durability of Postgres. If it
 //! crashes, it is restarted.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use engine::data_dir::{DataDir, kill_left_over, try_lock};
 use engine::error::LabError;
 use engine::stores::cluster::{Cluster, DATABASE, LAB_LOGINS, PostgresLauncher, shut_down};
+use engine::stores::private_folder;
 use engine::stores::programs::Postgres;
 use engine::stores::sockets::{self, Sockets};
-use engine::stores::{at, private_folder};
 use engine::warden::limits::ResourceLimits;
 use engine::warden::{Process, User, Warden};
 use sqlx::postgres::PgConnectOptions;
-use sqlx::{AssertSqlSafe, ConnectOptions, Connection};
+use sqlx::{AssertSqlSafe, ConnectOptions, Connection, PgConnection};
 use tokio::sync::watch;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
+
+use super::cluster_folder::ClusterFolder;
 
 /// The control plane's Postgres settings. All durability settings keep their defaults.
 const SETTINGS: &str = "\
@@ -39,6 +41,9 @@ datestyle = 'iso, mdy'
 
 /// How long a shutdown with its checkpoint may take. After that the cluster is killed, and recovers at the next start.
 const SHUTDOWN_LIMIT: Duration = Duration::from_secs(10);
+
+/// The SQLSTATE of a login with a wrong password.
+const INVALID_PASSWORD: &str = "28P01";
 
 /// What is needed to start the lab's own Postgres, which stores learners and finished runs.
 pub(crate) struct EmbeddedConfig<'a> {
@@ -107,48 +112,33 @@ impl Embedded {
         let folder = config.data_dir.control();
         config.data_dir.make(&folder)?;
         let lock = try_lock(&folder)?.ok_or_else(|| LabError::ControlBusy { path: folder.clone() })?;
-        let root = folder.join("cluster");
-        let data = root.join("data");
-        let version = fs::read_to_string(data.join("PG_VERSION")).ok().and_then(|text| text.trim().parse().ok());
-        let postgres = match version {
-            None => Postgres::find()?,
-            Some(major) => Postgres::find_major(major)?,
-        };
+        let files = ClusterFolder::of(config.data_dir);
+        let version = files.version()?;
+        let postgres = version.map_or_else(Postgres::find, Postgres::find_major)?;
         // Postgres processes of a crashed lab may still use the cluster. No file lists them, so find them by their
         // working directory, and kill them.
         kill_left_over(&folder, vec![postgres.postgres.path.clone()]).await;
-        if root.exists() {
-            sockets::remove_left_over(&root);
+        sockets::remove_left_over(&files.root);
+        if version.is_none() {
+            files.move_aside()?;
+            private_folder(&files.root, config.user)?;
         }
-        let password_file = root.join("password");
-        let finished = version.is_some() && password_file.exists();
-        if !finished {
-            if root.exists() {
-                at(&root, fs::remove_dir_all(&root))?;
-            }
-            private_folder(&root, config.user)?;
-        }
-        let sockets = Sockets::for_folder(&root, config.user)?;
-        let password = match finished {
-            true => at(&password_file, fs::read_to_string(&password_file))?,
-            false => format!("{:032x}", rand::random::<u128>()),
+        let sockets = Sockets::for_folder(&files.root, config.user)?;
+        let mut cluster = Cluster {
+            data: files.data(),
+            sockets: sockets.folder().to_owned(),
+            log: files.root.join("log"),
+            password: files.password().unwrap_or_else(new_password),
         };
-        let log = root.join("log");
-        let cluster = Cluster { data, sockets: sockets.folder().to_owned(), log, password };
         let limits = ResourceLimits::default();
         let launcher = PostgresLauncher { warden: config.warden.clone(), postgres, user: config.user.cloned(), limits };
         cluster.remove_stale_lock_files()?;
-        if !finished {
+        if version.is_none() {
             cluster.init(&launcher, SETTINGS, LAB_LOGINS).await?;
         }
-        let process = cluster.start(&launcher).await?;
-        if !finished {
-            let mut connection = cluster.superuser("postgres").connect().await?;
-            sqlx::query(AssertSqlSafe(format!("create database {DATABASE}"))).execute(&mut connection).await?;
-            connection.close().await?;
-            // Write the password file last. A cluster without this file counts as incomplete and is recreated.
-            at(&password_file, engine::stores::write_secret(&password_file, &cluster.password))?;
-        }
+        let (process, connection) = start_and_log_in(&mut cluster, &launcher).await?;
+        create_database_if_missing(connection).await?;
+        files.save_password(&cluster.password)?;
         let (process, stopping) = (watch::Sender::new(process), CancellationToken::new());
         let supervisor = Arc::new(Supervisor { cluster, launcher, process, stopping });
         tokio::spawn({
@@ -171,4 +161,36 @@ impl Embedded {
         // Unlock the folder now, so that another server can open the cluster before `self` is dropped.
         self.lock.lock().unwrap_or_else(PoisonError::into_inner).take();
     }
+}
+
+fn new_password() -> String {
+    format!("{:032x}", rand::random::<u128>())
+}
+
+/// Starts the cluster and connects to it. If it refuses the password, it gets a new one.
+async fn start_and_log_in(
+    cluster: &mut Cluster,
+    launcher: &PostgresLauncher,
+) -> Result<(Process, PgConnection), LabError> {
+    let process = cluster.start(launcher).await?;
+    match cluster.superuser("postgres").connect().await {
+        Err(sqlx::Error::Database(error)) if error.code().as_deref() == Some(INVALID_PASSWORD) => {}
+        connected => return Ok((process, connected?)),
+    }
+    shut_down(&process, SHUTDOWN_LIMIT).await?;
+    cluster.password = new_password();
+    cluster.set_password(launcher).await?;
+    tracing::warn!(
+        "the database's password file was missing or wrong, so a new password was set; all progress is kept"
+    );
+    let process = cluster.start(launcher).await?;
+    Ok((process, cluster.superuser("postgres").connect().await?))
+}
+
+async fn create_database_if_missing(mut connection: PgConnection) -> sqlx::Result<()> {
+    let find = sqlx::query("select 1 from pg_database where datname = $1").bind(DATABASE);
+    if find.fetch_optional(&mut connection).await?.is_none() {
+        sqlx::query(AssertSqlSafe(format!("create database {DATABASE}"))).execute(&mut connection).await?;
+    }
+    connection.close().await
 }

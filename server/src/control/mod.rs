@@ -5,7 +5,7 @@
 //! | module | content |
 //! |---|---|
 //! | [`archive`] | saves, lists and opens finished runs |
-//! | `cluster` | the private Postgres |
+//! | `cluster`, `cluster_folder` | the private Postgres, and its files |
 //! | [`homework`] | drafts and submissions |
 //! | [`learners`] | learners and progress |
 //! | [`lesson`] | answers and proofs of the lesson |
@@ -26,6 +26,7 @@ macro_rules! from_row {
 
 pub mod archive;
 mod cluster;
+pub(crate) mod cluster_folder;
 pub mod homework;
 pub mod homework_file;
 pub mod learners;

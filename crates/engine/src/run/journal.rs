@@ -96,12 +96,15 @@ pub struct InterruptedRun {
     /// The log. Its last event is `ended`.
     pub events: Vec<Arc<Event>>,
     path: PathBuf,
+    /// Whether `events` has every complete line of the file.
+    is_whole: bool,
 }
 
 impl InterruptedRun {
-    /// Deletes the file. Call this when the run is stored in the database.
+    /// Deletes the file, or renames it if a part could not be read. Call this when the run is stored in the database.
     pub fn discard(self) {
-        if let Err(error) = fs::remove_file(&self.path) {
+        let discarded = if self.is_whole { fs::remove_file(&self.path) } else { set_aside(&self.path) };
+        if let Err(error) = discarded {
             tracing::warn!(path = %self.path.display(), %error, "cannot delete a saved run's temporary log file");
         }
     }
@@ -119,30 +122,33 @@ pub fn read_interrupted(folder: &Path) -> io::Result<Vec<InterruptedRun>> {
         if path.extension().is_none_or(|extension| extension != "jsonl") {
             continue;
         }
-        match parse_and_end(&fs::read(&path)?) {
-            Some((owner, events)) => found.push(InterruptedRun { owner, events, path }),
-            None => {
-                tracing::warn!(path = %path.display(), "cannot read the run in this file; renaming it to *.unreadable");
-                fs::rename(&path, path.with_extension("unreadable"))?;
-            }
+        match parse_and_end(&fs::read(&path)?, &path) {
+            Some(run) => found.push(run),
+            None => set_aside(&path)?,
         }
     }
     Ok(found)
 }
 
+fn set_aside(path: &Path) -> io::Result<()> {
+    tracing::warn!(path = %path.display(), "cannot read the whole run in this file; renaming it to *.unreadable");
+    fs::rename(path, path.with_extension("unreadable"))
+}
+
 /// Parses a journal file up to its first damaged line, and appends an `ended` event if there is none.
-fn parse_and_end(text: &[u8]) -> Option<(String, Vec<Arc<Event>>)> {
+fn parse_and_end(text: &[u8], path: &Path) -> Option<InterruptedRun> {
     let mut lines = text.split_inclusive(|byte| *byte == b'\n').filter(|line| line.ends_with(b"\n"));
     let header: Header = serde_json::from_slice(lines.next()?).ok()?;
     let mut events: Vec<Arc<Event>> = Vec::new();
-    for line in lines {
+    for line in lines.clone() {
         match serde_json::from_slice::<Event>(line) {
             Ok(event) if event.seq == events.len() as u64 + 1 => events.push(Arc::new(event)),
             _ => break,
         }
     }
+    let is_whole = events.len() == lines.count();
     end_copy(&mut events, EndReason::Interrupted);
-    (!events.is_empty()).then_some((header.owner, events))
+    (!events.is_empty()).then(|| InterruptedRun { owner: header.owner, events, path: path.to_owned(), is_whole })
 }
 
 #[cfg(test)]
@@ -176,7 +182,7 @@ mod tests {
         assert_eq!((run.owner.as_str(), run.events.len()), ("learner", 11));
         assert_eq!(run.events[10].kind, Kind::Ended { why: EndReason::Interrupted });
         run.discard();
-        assert!(read_interrupted(folder.path()).unwrap().is_empty());
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
     }
 
     #[test]

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
+use tokio::io::AsyncWriteExt;
 
 use super::programs::Postgres;
 use super::{START_LIMIT, StoreError, at, environment, log_file, log_tail, private_folder};
@@ -104,16 +105,9 @@ impl Cluster {
                 errors: log_file(&self.log)?,
             })
             .await?;
-        let exit = tokio::time::timeout(INITDB_LIMIT, spawned.process.exited()).await;
+        let finished = self.finished("initdb", &spawned.process).await;
         at(&password, fs::remove_file(&password))?;
-        match exit {
-            Ok(exit) if exit.success() => {}
-            Ok(exit) => return Err(self.died("initdb", exit.to_string())),
-            Err(_) => {
-                spawned.process.kill().await?;
-                return Err(self.silent("initdb", INITDB_LIMIT));
-            }
-        }
+        finished?;
         let hba = format!(
             "# Who may log in, and how. Sockets only.\n\
              {logins}\n\
@@ -147,12 +141,42 @@ impl Cluster {
             errors: log_file(&self.log)?,
         };
         let process = launcher.warden.spawn(spawn).await?.process;
+        self.finished(PROGRAM, &process).await
+    }
+
+    /// Makes `password` the superuser's password. This uses the single-user mode of Postgres, which asks for no login,
+    /// so the cluster must not be running.
+    pub async fn set_password(&self, launcher: &PostgresLauncher) -> Result<(), StoreError> {
+        const WHAT: &str = "Postgres in single-user mode";
+        let data = self.data.display().to_string();
+        let spawn = Spawn {
+            program: launcher.postgres.postgres.path.clone(),
+            args: ["--single", "-D", &data, "-c", "exit_on_error=on", "template1"].map(str::to_owned).into(),
+            env: environment(),
+            folder: self.sockets.clone(),
+            user: launcher.user.clone(),
+            limits: launcher.limits,
+            io: Io::Pipes,
+            errors: log_file(&self.log)?,
+        };
+        let spawned = launcher.warden.spawn(spawn).await?;
+        let (input, _output) = spawned.pipes.unzip();
+        if let Some(mut input) = input {
+            let statement = format!("alter role {SUPERUSER} password '{}'\n", self.password.replace('\'', "''"));
+            // This fails only if Postgres has exited, which is reported below with its log.
+            _ = input.write_all(statement.as_bytes()).await;
+        }
+        self.finished(WHAT, &spawned.process).await
+    }
+
+    /// Waits until a tool that works on the cluster has ended with success.
+    async fn finished(&self, what: &str, process: &Process) -> Result<(), StoreError> {
         match tokio::time::timeout(INITDB_LIMIT, process.exited()).await {
             Ok(exit) if exit.success() => Ok(()),
-            Ok(exit) => Err(self.died(PROGRAM, exit.to_string())),
+            Ok(exit) => Err(self.died(what, exit.to_string())),
             Err(_) => {
                 process.kill().await?;
-                Err(self.silent(PROGRAM, INITDB_LIMIT))
+                Err(self.silent(what, INITDB_LIMIT))
             }
         }
     }

@@ -33,7 +33,9 @@ pub(super) fn postgres_major(major: u32) -> String {
             "Install it: sudo apt-get install postgresql-{major} (if apt-get does not find it, first run: sudo apt-get \
              install postgresql-common && sudo /usr/share/postgresql-common/pgdg/apt.postgresql.org.sh)."
         ),
-        false => "Install this version too: https://www.postgresql.org/download/.".to_owned(),
+        false => "Install this version too. Arch has its previous version in the package postgresql-old-upgrade, and \
+                  Fedora in postgresql-upgrade; for others, see https://www.postgresql.org/download/."
+            .to_owned(),
     }
 }
 

@@ -47,6 +47,12 @@ pub enum StoreError {
         /// Installation instructions for the missing program.
         install: String,
     },
+    #[error(
+        "your progress was stored by Postgres {major}, which is not installed, and only that version can open it. \
+         Nothing is lost. {install} To move the data to a newer version afterwards, see \"Upgrade Postgres\" in \
+         docs/installation.md. To start without it, choose an empty folder with --data-dir"
+    )]
+    MissingMajor { major: u32, install: String },
     #[error("{program} is {found}, but the lab needs {needed} or newer. {install}")]
     TooOld {
         /// The program's path.
@@ -105,6 +111,13 @@ pub enum StoreError {
 /// Adds the path to the error of a file operation.
 pub fn at<T>(path: &Path, result: io::Result<T>) -> Result<T, StoreError> {
     result.map_err(|error| StoreError::File { path: path.to_owned(), error })
+}
+
+/// Whether the last part of `path` is `prefix` and so many hexadecimal digits. The lab names its temporary folders like
+/// this. It must remove no others, because `--data-dir` may name a folder that also has the user's own files.
+pub(crate) fn has_generated_name(path: &Path, prefix: &str, digits: usize) -> bool {
+    let id = path.file_name().and_then(|name| name.to_str()?.strip_prefix(prefix));
+    id.is_some_and(|id| id.len() == digits && id.bytes().all(|byte| byte.is_ascii_hexdigit()))
 }
 
 /// Creates a folder that only the store user can access.

@@ -48,23 +48,19 @@ pub struct Postgres {
 }
 
 impl Postgres {
-    /// Finds the newest Postgres.
+    /// Finds the newest Postgres that can create a cluster.
     pub fn find() -> Result<Postgres, StoreError> {
-        Postgres::newest(all_postgres())
+        Postgres::newest(all_postgres().into_iter().filter(|one| one.initdb.is_file()).collect())
     }
 
-    /// Finds a Postgres of exactly this major version. A cluster only opens with the version that created it.
+    /// Finds a Postgres of exactly this major version. A cluster only opens with the version that created it. Its
+    /// `initdb` need not exist, because a package that is meant for upgrades may leave that out.
     pub fn find_major(major: u32) -> Result<Postgres, StoreError> {
         let mut all = all_postgres();
         all.retain(|one| one.postgres.version.0 == major);
-        all.into_iter().next().ok_or_else(|| StoreError::Missing {
-            program: "postgres",
-            install: format!(
-                "The learners' data was created by Postgres {major}, and only that version can open it. {install} \
-                 Or choose an empty folder with --data-dir",
-                install = install::postgres_major(major)
-            ),
-        })
+        all.into_iter()
+            .next()
+            .ok_or_else(|| StoreError::MissingMajor { major, install: install::postgres_major(major) })
     }
 
     /// Returns the first Postgres if it is new enough. `all` must be sorted, newest first.
@@ -78,24 +74,30 @@ impl Postgres {
 }
 
 /// Where packages install Postgres. Each entry is a parent folder and the name prefix of its versioned subfolders.
-const PACKAGE_FOLDERS: [(&str, &str); 5] = [
-    ("/usr/lib/postgresql", ""),
-    ("/usr", "pgsql-"),
-    ("/opt/homebrew/opt", "postgresql"),
-    ("/usr/local/opt", "postgresql"),
-    ("/Applications/Postgres.app/Contents/Versions", ""),
+const PACKAGE_FOLDERS: [(&str, &str); 7] = [
+    ("usr/lib/postgresql", ""),
+    ("usr", "pgsql-"),
+    // The previous major version on Arch and on Fedora.
+    ("opt", "pgsql-"),
+    ("usr/lib64/pgsql", "postgresql-"),
+    ("opt/homebrew/opt", "postgresql"),
+    ("usr/local/opt", "postgresql"),
+    ("Applications/Postgres.app/Contents/Versions", ""),
 ];
 
 /// All Postgres installations, newest first. For equal versions, the one in `PATH` comes first.
 fn all_postgres() -> Vec<Postgres> {
-    let packaged = PACKAGE_FOLDERS
+    postgres_among(search_path().into_iter().chain(package_folders(Path::new("/"))))
+}
+
+fn package_folders(root: &Path) -> impl Iterator<Item = PathBuf> {
+    PACKAGE_FOLDERS
         .iter()
-        .filter_map(|&(parent, begin)| Some((fs::read_dir(parent).ok()?, begin)))
+        .filter_map(|&(parent, begin)| Some((fs::read_dir(root.join(parent)).ok()?, begin)))
         .flat_map(|(entries, begin)| {
             entries.filter_map(Result::ok).filter(move |entry| entry.file_name().to_string_lossy().starts_with(begin))
         })
-        .map(|entry| entry.path().join("bin"));
-    postgres_among(search_path().into_iter().chain(packaged))
+        .map(|entry| entry.path().join("bin"))
 }
 
 fn postgres_among(folders: impl Iterator<Item = PathBuf>) -> Vec<Postgres> {
@@ -119,8 +121,7 @@ fn is_new(path: &Path, seen: &mut HashSet<PathBuf>) -> bool {
 fn postgres_in(folder: &Path) -> Option<Postgres> {
     let postgres = version_of(&folder.join("postgres"))?;
     let real = fs::canonicalize(&postgres.path).ok()?;
-    let initdb =
-        [real.parent()?, folder].into_iter().map(|folder| folder.join("initdb")).find(|path| path.is_file())?;
+    let initdb = Some(real.with_file_name("initdb")).filter(|path| path.is_file()).unwrap_or(folder.join("initdb"));
     Some(Postgres { postgres, initdb })
 }
 
@@ -220,7 +221,7 @@ mod tests {
     /// Creates programs that only print their version.
     fn install(folder: &Path, programs: &[(&str, &str)]) -> PathBuf {
         use std::os::unix::fs::PermissionsExt;
-        fs::create_dir(folder).unwrap();
+        fs::create_dir_all(folder).unwrap();
         for (name, version) in programs {
             let path = folder.join(name);
             fs::write(&path, format!("#!/bin/sh\necho '{version}'\n")).unwrap();
@@ -249,5 +250,14 @@ mod tests {
         let redis = [("6.0", "redis-server", "Redis server v=6.0.16"), ("8", "valkey-server", "Valkey server v=8.1.1")]
             .map(|(folder, name, text)| install(&top.path().join(folder), &[(name, text)]));
         assert_eq!(newest_redis(redis_among(redis.into_iter())).unwrap().version, (8, 1));
+    }
+
+    #[test]
+    fn previous_version_is_found_on_arch_and_fedora() {
+        let root = tempfile::tempdir().unwrap();
+        install(&root.path().join("opt/pgsql-17/bin"), &[("postgres", "postgres 17.6"), ("initdb", "")]);
+        install(&root.path().join("usr/lib64/pgsql/postgresql-16/bin"), &[("postgres", "postgres 16.9")]);
+        let all = postgres_among(package_folders(root.path()));
+        assert_eq!(all.iter().map(|one| one.postgres.version.0).collect::<Vec<_>>(), [17, 16]);
     }
 }

@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::{MAX_SOCKET_PATH, StoreError, at, private_folder};
+use super::{MAX_SOCKET_PATH, StoreError, at, has_generated_name, private_folder};
 use crate::warden::User;
 
 /// The length of the longest socket file name. Postgres's `.lock` file does not count, because it is not a socket.
@@ -63,8 +63,7 @@ const PATH_FILE: &str = "sockets";
 pub fn remove_left_over(beside: &Path) {
     let Ok(text) = fs::read_to_string(beside.join(PATH_FILE)) else { return };
     let folder = PathBuf::from(text);
-    let ours = folder.file_name().and_then(|name| name.to_str()).is_some_and(|name| name.starts_with("aegis-"));
-    if ours && folder.is_absolute() {
+    if has_generated_name(&folder, "aegis-", 8) && folder.is_absolute() {
         let _ = fs::remove_dir_all(folder);
     }
 }
@@ -109,5 +108,15 @@ mod tests {
         std::mem::forget(apart);
         remove_left_over(&deep);
         assert!(!folder.exists());
+    }
+
+    #[test]
+    fn a_folder_with_a_similar_name_is_no_leftover() {
+        let top = tempfile::tempdir().unwrap();
+        let folder = top.path().join("aegis-data");
+        fs::create_dir(&folder).unwrap();
+        fs::write(top.path().join(PATH_FILE), folder.to_str().unwrap()).unwrap();
+        remove_left_over(top.path());
+        assert!(folder.exists());
     }
 }

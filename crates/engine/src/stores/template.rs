@@ -17,7 +17,7 @@ use sqlx::postgres::{PgConnectOptions, PgPoolOptions};
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection, PgPool};
 
 use super::cluster::{Cluster, DATABASE, LAB_LOGINS, PostgresLauncher, shut_down};
-use super::{StoreError, at, private_folder, write_secret};
+use super::{StoreError, at, has_generated_name, private_folder, write_secret};
 use crate::bank;
 use crate::warden::User;
 
@@ -134,8 +134,10 @@ impl Template {
         let password = format!("{:032x}", rand::random::<u128>());
         // Build the template under a temporary name and rename it at the end, so an incomplete one is never used.
         let unfinished = folder.join(format!("{key}.new"));
-        if unfinished.exists() {
-            at(&unfinished, fs::remove_dir_all(&unfinished))?;
+        let finished = folder.join(key);
+        // A finished template is in the way if it has lost its password. Templates hold nothing of a learner.
+        for old in [&unfinished, &finished].into_iter().filter(|old| old.exists()) {
+            at(old, fs::remove_dir_all(old))?;
         }
         private_folder(&unfinished, launcher.user.as_ref())?;
         let cluster = Cluster {
@@ -151,7 +153,6 @@ impl Template {
         filled?;
         let file = unfinished.join("password");
         at(&file, write_secret(&file, &password))?;
-        let finished = folder.join(key);
         at(&finished, fs::rename(&unfinished, &finished))?;
         Ok(password)
     }
@@ -179,8 +180,8 @@ fn open_lock(template: &Path) -> io::Result<File> {
 /// `folder`, which guarantees that no template is being built. Failures are only logged.
 fn remove_unused(folder: &Path, kind: &str, key: &str) {
     let of_kind = |path: &PathBuf| {
-        let name = path.file_name().and_then(|name| name.to_str());
-        name.and_then(|name| name.strip_prefix(kind)).is_some_and(|rest| rest.starts_with('-'))
+        path.extension().is_none_or(|extension| extension == "new")
+            && has_generated_name(&path.with_extension(""), &format!("{kind}-"), 16)
     };
     let entries = fs::read_dir(folder).into_iter().flatten().filter_map(Result::ok).map(|entry| entry.path());
     for other in entries.filter(|path| path.is_dir() && !path.ends_with(key) && of_kind(path)) {
@@ -271,22 +272,25 @@ mod tests {
 
     #[test]
     fn unused_templates_are_removed() {
+        const MINE: &str = "arena-000000000000000a";
+        const USED: &str = "arena-000000000000000b";
+        const OTHER_KIND: &str = "homework-000000000000000a";
         let folder = tempfile::tempdir().unwrap();
-        for name in ["arena-mine", "arena-old", "arena-used", "arena-mine.new", "homework-other"] {
+        for name in [MINE, "arena-000000000000000c", USED, &format!("{MINE}.new"), OTHER_KIND] {
             fs::create_dir_all(folder.path().join(name).join("cluster")).unwrap();
         }
         fs::write(folder.path().join("lock"), "").unwrap();
-        let used = open_lock(&folder.path().join("arena-used")).unwrap();
+        let used = open_lock(&folder.path().join(USED)).unwrap();
         used.lock_shared().unwrap();
         let left = || {
-            remove_unused(folder.path(), "arena", "arena-mine");
+            remove_unused(folder.path(), "arena", MINE);
             let mut left: Vec<_> =
                 fs::read_dir(folder.path()).unwrap().map(|entry| entry.unwrap().file_name()).collect();
             left.sort();
             left
         };
-        assert_eq!(left(), ["arena-mine", "arena-used", "homework-other", "lock"]);
+        assert_eq!(left(), [MINE, USED, OTHER_KIND, "lock"]);
         drop(used);
-        assert_eq!(left(), ["arena-mine", "homework-other", "lock"]);
+        assert_eq!(left(), [MINE, OTHER_KIND, "lock"]);
     }
 }
