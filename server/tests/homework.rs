@@ -203,3 +203,21 @@ async fn a_failed_random_series_is_reduced_to_the_steps_that_matter() {
     }
     lab.close().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lua_error_keeps_its_reason() {
+    let data = data_dir();
+    let lab = lab(data.path()).await;
+    let exercise = course::homework::EXERCISES.into_iter().find(|exercise| exercise.slug == "release").unwrap();
+    for (script, reason) in [
+        ("return redis.call('HGET', KEYS[1], 'a')", "allowed: GET, SET"),
+        ("return redis.pcall('HGET', KEYS[1], 'a')", "allowed: GET, SET"),
+        ("return redis.call('GET', 'other')", " key"),
+        ("error('my script: no token')", "my script: no token"),
+    ] {
+        let graded = grade(&lab, exercise, script.as_bytes()).await;
+        let Graded::YourError(mistake) = graded else { panic!("{script}: {graded:?}") };
+        assert!(mistake.message.contains(reason) && !mistake.message.contains("on @user_script"), "{mistake:?}");
+    }
+    lab.close().await;
+}

@@ -329,7 +329,7 @@ fn mistake(words: &str, first_line: u32) -> Mistake {
         let (_, message) = rest.split_once(": @user_script:")?.1.split_once(": ")?;
         Some(format!("{code} {message}"))
     });
-    let message = old.as_deref().unwrap_or(words).split(" script: ").next().unwrap_or(words);
+    let message = without_place(old.as_deref().unwrap_or(words));
     let is_refused =
         ["can't run this command", "no permissions to run"].iter().any(|refused| message.contains(refused));
     let message = if is_refused { format!("{message} (allowed: {})", commands()) } else { message.to_owned() };
@@ -340,6 +340,15 @@ fn mistake(words: &str, first_line: u32) -> Mistake {
         line: line.map(|line| line + first_line - 1),
         code: words.split(' ').next().map(truncated),
         ..Mistake::default()
+    }
+}
+
+/// Removes the ending ` script: HASH, on @user_script:1.`, in which Valkey has no hash. An error that the script returns
+/// has no such ending, and the reason itself may contain ` script: `.
+fn without_place(words: &str) -> &str {
+    match words.rsplit_once(" script: ") {
+        Some((reason, place)) if place.contains("on @user_script:") => reason,
+        _ => words,
     }
 }
 
@@ -384,5 +393,13 @@ mod tests {
         assert_eq!((found.line, &*found.message), (Some(2), "ERR user_script:2: attempt to call a nil value"));
         let found = mistake("ERR The user executing the script can't run this command or subcommand script: ab, on", 1);
         assert!(found.message.contains("allowed: GET, SET"), "{}", found.message);
+    }
+
+    #[test]
+    fn errors_of_redis_8_and_valkey_keep_their_reason() {
+        let reason = "ERR ACL failure in script: No permissions to access a key";
+        for place in [" script: 2c72deee, on @user_script:1.", " script: on @user_script:1.", ""] {
+            assert_eq!(mistake(&format!("{reason}{place}"), 1).message, reason);
+        }
     }
 }
