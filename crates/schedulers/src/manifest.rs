@@ -5,6 +5,7 @@ use std::num::NonZeroU16;
 
 use locks::application::{Profile, Store};
 use scenario::Problem;
+use scenario::cron::foreign::is_kubernetes;
 use scenario::read::node::{Node, Table, Value};
 use scenario::read::problems::Problems;
 use scenario::read::values;
@@ -24,6 +25,9 @@ const BUILT_IN: [&str; 2] = ["cd", "source"];
 /// Programs that run no application unless they get an argument.
 const LAUNCHERS: [&str; 10] = ["bash", "go", "java", "node", "npm", "pnpm", "python", "python3", "sh", "yarn"];
 
+const KUBERNETES: &str = "this is a Kubernetes manifest, which Aegis does not read. It starts your program itself, \
+    without a cluster: write an aegis.toml with `aegis app example FOLDER`, and put the container's command into `run`";
+
 /// A program and its arguments.
 pub type Command = Vec<String>;
 
@@ -40,6 +44,10 @@ impl Manifest {
     pub fn parse(text: &str) -> Result<Manifest, Vec<Problem>> {
         let mut problems = Problems::default();
         let root = Node::of_toml(text, &mut problems);
+        if !problems.is_empty() && is_kubernetes(text) {
+            problems = Problems::default();
+            problems.add(&(0..0), KUBERNETES, "");
+        }
         let manifest = if problems.is_empty() { read(&root, &mut problems) } else { None };
         manifest.filter(|_| problems.is_empty()).ok_or_else(|| problems.in_text(text))
     }

@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 use locks::catalog::{CatalogError, Dialect, Imported, MAX_SCHEDULES, Schedule};
 
 use super::InvalidSchedule;
-use super::foreign::Foreign;
+use super::foreign::{Foreign, is_kubernetes};
 use super::job_name::{self, USERS, unquoted};
 use super::timetable::Timetable;
-use super::words::is_field;
-use super::zone::Zone;
+use super::words::{is_field, is_interval_offset, zone_after_fields};
+use super::zone::{self, Zone};
 
 pub const MAX_BYTES: usize = 64 * 1024;
 /// The import stops after this many skipped lines, because the file is probably not a crontab.
@@ -26,6 +26,11 @@ pub const HASH_KEY: &str = "command_hash";
 /// The hash of each imported schedule's command, by the schedule's name.
 pub type Hashes = BTreeMap<String, String>;
 
+/// Refuses a file that is known to be something else, and whose lines would each get a misleading message.
+pub fn check_format(text: &str) -> Result<(), InvalidSchedule> {
+    if is_kubernetes(text) { Err(InvalidSchedule::Foreign(Foreign::Kubernetes)) } else { Ok(()) }
+}
+
 /// Parses a crontab. Its lines use `time_zone` until `CRON_TZ` sets another zone. `existing` lists the schedules that
 /// are already in the catalog.
 pub fn read(text: &str, time_zone: &str, existing: &[Schedule]) -> Imported {
@@ -34,6 +39,9 @@ pub fn read(text: &str, time_zone: &str, existing: &[Schedule]) -> Imported {
 
 /// Like [`read`], but skips the jobs that `hashes` shows to be in the catalog, and adds the hashes of the others.
 pub fn read_new(text: &str, time_zone: &str, existing: &[Schedule], hashes: &mut Hashes) -> Imported {
+    if let Err(error) = check_format(text) {
+        return Imported { schedules: Vec::new(), skipped: vec![(1, error.to_string())], notes: Vec::new() };
+    }
     let mut reader = Reader {
         time_zone,
         existing,
@@ -41,7 +49,7 @@ pub fn read_new(text: &str, time_zone: &str, existing: &[Schedule], hashes: &mut
         unmatched: existing.iter().collect(),
         variables: BTreeMap::new(),
         schedules: Vec::new(),
-        note: None,
+        notes: Vec::new(),
     };
     let mut skipped = Vec::new();
     let mut notes = Vec::new();
@@ -58,8 +66,8 @@ pub fn read_new(text: &str, time_zone: &str, existing: &[Schedule], hashes: &mut
             break;
         }
         skipped.extend(reader.line(line.trim()).err().map(|reason| (number, reason)));
-        let note = reader.note.take().or_else(|| debian_note.take_if(|_| reader.cron_tz().is_some()));
-        notes.extend(note.map(|note| (number, note)));
+        let about_debian = debian_note.take_if(|_| reader.cron_tz().is_some());
+        notes.extend(reader.notes.drain(..).chain(about_debian).map(|note| (number, note)));
     }
     Imported { schedules: reader.schedules, skipped, notes }
 }
@@ -72,8 +80,8 @@ struct Reader<'a> {
     unmatched: Vec<&'a Schedule>,
     variables: BTreeMap<String, String>,
     schedules: Vec<Schedule>,
-    /// A warning about the line that was just imported.
-    note: Option<String>,
+    /// Warnings about the line that was just imported.
+    notes: Vec<String>,
 }
 
 impl Reader<'_> {
@@ -110,7 +118,14 @@ impl Reader<'_> {
     }
 
     fn job(&mut self, words: &[&str]) -> Result<(), String> {
+        if let Some(zone) = zone_after_fields(words).filter(|word| !zone::is_variable(word)) {
+            return Err(format!(
+                "`{zone}` looks like a time zone, but cron would take it for the command; name the zone with CRON_TZ= \
+                 on a line of its own above the job"
+            ));
+        }
         let fields = match words {
+            [first, _, offset, ..] if first.eq_ignore_ascii_case("@every") && is_interval_offset(offset) => 3,
             [first, _, ..] if first.eq_ignore_ascii_case("@every") => 2,
             [first, ..] if first.starts_with('@') => 1,
             // A space after a comma, as in `1, 2`, splits one field into two. Pass the extra word to the cron parser
@@ -142,14 +157,16 @@ impl Reader<'_> {
         }
         let name = job_name::of(command, &self.variables);
         let hash = self.hash(command);
+        let has_same_times = |old: &Schedule| old.cron == cron && old.time_zone == zone;
         let looks_alike = |old: &Schedule| {
             let has_name = old
                 .name
                 .strip_prefix(&name)
                 .is_some_and(|suffix| matches!(suffix.trim_end_matches(char::is_numeric), "-") || suffix.is_empty());
-            has_name && old.cron == cron && old.time_zone == zone
+            has_name && has_same_times(old)
         };
-        let is_same_job = |old: &&Schedule| looks_alike(old) && self.hashes.get(&old.name) == Some(&hash);
+        // The name does not count, because the user or an earlier release may have chosen another one.
+        let is_same_job = |old: &&Schedule| has_same_times(old) && self.hashes.get(&old.name) == Some(&hash);
         if let Some(at) = self.unmatched.iter().position(is_same_job) {
             return Err(format!("this job already exists as the schedule {}", self.unmatched.remove(at).name));
         }
@@ -157,13 +174,19 @@ impl Reader<'_> {
             return Err(CatalogError::TooMany.to_string());
         }
         let new_name = self.unused_name(&name);
-        self.note = self.unmatched.iter().find(|old| looks_alike(old)).map(|old| {
+        self.notes.extend(self.unmatched.iter().find(|old| looks_alike(old)).map(|old| {
             format!(
                 "imported as {new_name}, with the same program and times as the schedule {}; if both are the same \
                  job, delete one",
                 old.name
             )
-        });
+        }));
+        if command.iter().any(|word| zone::is_variable(word)) {
+            self.notes.push(format!(
+                "the time zone in this line only affects the command, so {new_name} fires in {zone}; to change that, \
+                 put CRON_TZ= on a line of its own above the job"
+            ));
+        }
         self.schedules.push(Schedule { time_zone: zone, ..Schedule::new(&new_name, &cron) });
         self.hashes.insert(new_name, hash);
         Ok(())

@@ -34,6 +34,11 @@ pub enum InvalidSchedule {
     #[error("this looks like a crontab line with its command; leave the command out and write only `{0}`")]
     HasCommand(String),
     #[error(
+        "`{0}` looks like a time zone, which is not part of the expression; move it to the schedule's time zone \
+         (--time-zone on the command line, `time_zone` in a file)"
+    )]
+    HasZone(String),
+    #[error(
         "this expression never fires, because month `{month}` has no day `{day}`; use `L` for the last day of a month"
     )]
     Never { day: String, month: String },

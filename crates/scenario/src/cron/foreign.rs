@@ -1,9 +1,10 @@
-//! Recognises the schedules of AWS, Jenkins and systemd, so that a refusal can name them.
+//! Recognises the schedules of AWS, Jenkins, Kubernetes and systemd, so that a refusal can name them.
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Foreign {
     Aws,
     Jenkins,
+    Kubernetes,
     Systemd,
 }
 
@@ -27,6 +28,7 @@ impl Foreign {
         match self {
             Foreign::Aws => "the form of AWS EventBridge",
             Foreign::Jenkins => "the form of Jenkins",
+            Foreign::Kubernetes => "a Kubernetes manifest",
             Foreign::Systemd => "the form of a systemd timer",
         }
     }
@@ -40,9 +42,24 @@ impl Foreign {
             Foreign::Jenkins => {
                 "`H` stands for a number that Jenkins derives from the job's name, so write that number"
             }
+            Foreign::Kubernetes => {
+                "copy a CronJob's `schedule` and `timeZone` into the form for a new schedule, or into `aegis schedule \
+                 add FILE NAME --cron '...' --time-zone ZONE`. When the clocks change, Kubernetes can skip or repeat a \
+                 job that Aegis fires once"
+            }
             Foreign::Systemd => "write its times as a cron expression: minute, hour, day, month and weekday",
         }
     }
+}
+
+/// Whether a file is a Kubernetes manifest, in YAML or JSON. A Helm template counts too.
+pub fn is_kubernetes(text: &str) -> bool {
+    let text = text.trim_start_matches('\u{feff}').trim_start();
+    let separators: &[char] = if text.starts_with('{') { &['\n', '{', ','] } else { &['\n'] };
+    let keys = || {
+        text.split(separators).filter_map(|entry| Some(entry.split_once(':')?.0.trim_matches([' ', '\t', '-', '"'])))
+    };
+    ["apiVersion", "kind"].iter().all(|wanted| keys().any(|key| key == *wanted))
 }
 
 /// AWS has no seconds and ends with the year, so its `?` is one field further left than that of Quartz.

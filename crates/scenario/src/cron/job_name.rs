@@ -12,8 +12,8 @@ pub(super) const USERS: [&str; 4] = ["root", "www-data", "postgres", "nobody"];
 const PREPARATIONS: &str = ". [ [[ cd chdir command-v done echo elif exit export fi for hash if mkdir mountpoint pgrep \
     pidof set sleep source test true type ulimit umask until which while";
 /// Shells, interpreters and other programs that run the command that follows them.
-const WRAPPERS: &str = "bash bundle chronic command dash env flock ionice java nice node nohup npm npx perl php pipenv \
-    pnpm poetry python ruby runuser setsid sh su sudo timeout uv yarn zsh";
+const WRAPPERS: &str = "bash bundle chronic command cronic dash env flock ionice java lockf lockrun nice node nohup \
+    npm npx perl php pipenv pnpm poetry python ruby run-one runuser setlock setsid sh su sudo timeout uv yarn zsh";
 /// Further words that stand before a job's name: keywords of the shell, and the commands of task runners.
 const FILLERS: &str = "artisan console do else exec manage.py rails rake run runner then time";
 /// Options whose value does not name the job, each with the wrapper that it belongs to.
@@ -28,7 +28,7 @@ const OPTIONS: [(&str, &str); 8] = [
     ("runner", "-e --environment"),
 ];
 /// Wrappers whose first argument is a lock file or a user.
-const WITH_OPERAND: &str = "flock su";
+const WITH_OPERAND: &str = "flock lockf setlock su";
 
 pub(super) fn of(command: &[&str], variables: &BTreeMap<String, String>) -> String {
     let command = without_user(command).join(" ").replace("command -v", "command-v");
@@ -75,11 +75,24 @@ fn program<'a>(command: &'a str, variables: &'a BTreeMap<String, String>) -> Opt
         } else if is_wrapper(file) || has(FILLERS, file) {
             wrapper = file;
             expects_operand = has(WITH_OPERAND, file);
-        } else if file.starts_with(|c: char| c.is_ascii_alphabetic()) && !file.ends_with(".lock") {
-            return Some(file);
+        } else if file.starts_with(|c: char| c.is_ascii_alphabetic()) && !is_lock_file(file) {
+            let is_program = |word: &&str| word.contains('/') && !word.contains(['=', ':']) && !is_lock_file(word);
+            let wrapped =
+                words.filter(is_program).map(|word| file_name(word, variables)).find(|file| !is_wrapper(file));
+            return wrapped.filter(|_| is_own_wrapper(file)).or(Some(file));
         }
     }
     None
+}
+
+/// Whether a script's name says that it runs another one, as `run-with-lockfile.sh` and `cron_wrapper` do.
+fn is_own_wrapper(file: &str) -> bool {
+    let words: Vec<&str> = file.split(['-', '_', '.']).collect();
+    matches!(words[..], ["with", ..] | ["run", "with" | "locked" | "once", ..]) || words.contains(&"wrapper")
+}
+
+fn is_lock_file(path: &str) -> bool {
+    path.contains("/lock/") || [".lock", ".lck", ".pid"].iter().any(|ending| unquoted(path).ends_with(ending))
 }
 
 /// Ignores a version, as in `python3.12`.

@@ -4,7 +4,7 @@
 pub mod crontab;
 mod error;
 mod expression;
-mod foreign;
+pub mod foreign;
 pub mod interval;
 mod java;
 mod job_name;

@@ -8,10 +8,10 @@ use locks::catalog::{Dialect, Schedule};
 
 use super::error::MAX_BYTES;
 use super::expression::Expression;
-use super::foreign::Foreign;
+use super::foreign::{Foreign, is_kubernetes};
 use super::interval::Interval;
 use super::java::{Pattern, quartz, spring};
-use super::words::check_typing;
+use super::words::{check_typing, zone_after_fields};
 use super::zone::{self, Occurrence, Zone};
 use super::{InvalidCatalog, InvalidSchedule};
 
@@ -47,6 +47,9 @@ enum ClockChange {
 impl Rule {
     fn parse(text: &str, dialect: Dialect) -> Result<Rule, InvalidSchedule> {
         let words: Vec<&str> = text.split_whitespace().collect();
+        if let Some(zone) = zone_after_fields(&words) {
+            return Err(InvalidSchedule::HasZone(zone.to_owned()));
+        }
         check_typing(&words)?;
         let lower_case = words.join(" ").to_lowercase();
         match dialect {
@@ -86,6 +89,9 @@ impl Timetable {
     }
 
     pub fn in_dialect(cron: &str, time_zone: &str, dialect: Dialect) -> Result<Timetable, InvalidSchedule> {
+        if is_kubernetes(cron) {
+            return Err(InvalidSchedule::Foreign(Foreign::Kubernetes));
+        }
         if cron.len() > MAX_BYTES {
             return Err(InvalidSchedule::TooLong);
         }

@@ -1,6 +1,6 @@
 //! The words of an expression that all dialects share: names of days and months, nicknames, and typing mistakes.
 
-use super::InvalidSchedule;
+use super::{InvalidSchedule, zone};
 
 pub(super) const WEEKDAYS: [&str; 7] = ["sunday", "monday", "tuesday", "wednesday", "thursday", "friday", "saturday"];
 pub(super) const MONTHS: [&str; 12] = [
@@ -48,6 +48,26 @@ pub(super) fn check_typing(words: &[&str]) -> Result<(), InvalidSchedule> {
         Some(word) => Err(InvalidSchedule::SpaceInList((*word).to_owned())),
         None => Ok(()),
     }
+}
+
+/// The time zone that follows the fields, as in `0 22 * * * Europe/Zagreb`. It is refused rather than used, because a
+/// mistyped weekday such as `WET` would turn six fields into another schedule of five.
+pub(super) fn zone_after_fields<'a>(words: &[&'a str]) -> Option<&'a str> {
+    let fields = match words {
+        [first, _, offset, ..] if first.eq_ignore_ascii_case("@every") && is_interval_offset(offset) => 3,
+        [first, ..] if first.eq_ignore_ascii_case("@every") => 2,
+        [first, ..] if first.starts_with('@') => 1,
+        // After a day of the month, `+1` means "and Monday".
+        [_, _, _, day, _, weekday, ..] if *day != "*" && weekday.len() == 2 && weekday.starts_with('+') => 6,
+        _ => 5,
+    };
+    let mut rest = words.iter().skip(fields).map(|word| word.trim_matches(['(', ')', '[', ']', '"', '\'']));
+    rest.find(|word| zone::is_meant(word) || !(is_field(word) || *word == "in")).filter(|word| zone::is_meant(word))
+}
+
+/// Whether the word after `@every 45s` is meant as its offset, such as `+15s`, and not as that of a zone.
+pub(super) fn is_interval_offset(word: &str) -> bool {
+    word.starts_with('+') && (word.len() < "+0200".len() || word.ends_with(char::is_alphabetic))
 }
 
 /// Whether a word looks like a field, as opposed to the start of a command. The field need not be valid: if a mistyped

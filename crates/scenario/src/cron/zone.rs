@@ -134,6 +134,26 @@ pub(crate) fn split_prefix(cron: &str) -> Result<(Option<Zone>, &str), InvalidSc
     }
 }
 
+/// Whether a word sets a time zone, as in `TZ=Asia/Tokyo`.
+pub(super) fn is_variable(word: &str) -> bool {
+    word.split_once('=').is_some_and(|(key, _)| key.eq_ignore_ascii_case("CRON_TZ") || key.eq_ignore_ascii_case("TZ"))
+}
+
+/// Whether a word is meant as a time zone, even a misspelt one, rather than as a command or a user.
+pub(super) fn is_meant(word: &str) -> bool {
+    let lower_case = word.to_ascii_lowercase();
+    let is_capitalised = word.starts_with(|c: char| c.is_ascii_uppercase());
+    let mut names = TZ_VARIANTS.iter().map(|zone| zone.name());
+    let is_name = match word.find('/') {
+        Some(slash) if is_capitalised => !word.contains('.') && names.any(|name| name.starts_with(&word[..=slash])),
+        Some(_) => names.any(|name| name.eq_ignore_ascii_case(word)),
+        None if is_capitalised => names.any(|name| name.rsplit('/').next() == Some(word)),
+        None => word.len() == 3 && names.any(|name| name.eq_ignore_ascii_case(word)),
+    };
+    let is_abbreviation = (3..=4).contains(&word.len()) && (word.ends_with("ST") || word.ends_with("DT"));
+    is_name || is_abbreviation || is_variable(word) || offset(&lower_case).is_some()
+}
+
 /// Reads `+8`, `+0530` or `-03:30`, alone or after `gmt` or `utc`.
 fn offset(name: &str) -> Option<FixedOffset> {
     const MAX_MINUTES: u16 = 18 * 60;

@@ -9,6 +9,8 @@ use toml::de::{DeTable, DeValue};
 use super::hints::{hint, list};
 use super::problems::Problems;
 use super::{syntax, typed};
+use crate::cron::InvalidSchedule;
+use crate::cron::foreign::{Foreign, is_kubernetes};
 
 /// A value with its position in the text, in bytes.
 #[derive(Debug)]
@@ -43,7 +45,11 @@ impl Node {
     pub fn of_toml(text: &str, problems: &mut Problems) -> Node {
         let text = typed::normalize(text);
         let (table, errors) = DeTable::parse_recoverable(&text);
-        syntax::explain(&text, errors.iter().map(|error| error.span().unwrap_or(0..0)).collect(), problems);
+        if !errors.is_empty() && is_kubernetes(&text) {
+            problems.add(&(0..0), InvalidSchedule::Foreign(Foreign::Kubernetes).to_string(), "");
+        } else {
+            syntax::explain(&text, errors.iter().map(|error| error.span().unwrap_or(0..0)).collect(), problems);
+        }
         Node { span: table.span(), value: of_table(table.get_ref()) }
     }
 

@@ -7,7 +7,7 @@ use proptest::test_runner::RngSeed;
 use super::timetable::{Timetable, parse_time};
 use super::zone::Zone;
 use crate::Scenario;
-use crate::cron::{crontab, to_toml};
+use crate::cron::{InvalidSchedule, crontab, to_toml};
 use crate::read::schedule::parse;
 
 fn in_berlin(cron: &str, from: &str, count: usize) -> Vec<String> {
@@ -104,6 +104,11 @@ fn job_is_named_after_the_program_that_does_the_work() {
         ("flock -w 10 /run/lock/pay /srv/payout", "payout"),
         ("find . -name '*.tmp' -delete", "find"),
         ("logrotate /etc/logrotate.conf", "logrotate"),
+        ("with-lock /run/lock/a /usr/bin/php /srv/mail.php", "mail"),
+        ("/opt/backup-wrapper.sh full > /var/log/out", "backup-wrapper"),
+        ("backup.sh --lock /run/a.lock /srv/data", "backup"),
+        ("israel /usr/bin/report UTC", "report"),
+        ("etc/rotate", "rotate"),
         ("sat-solver", "sat-solver"),
         ("/opt/mon", "mon"),
     ] {
@@ -166,6 +171,56 @@ fn full_names_and_a_zone_prefix_are_read() {
     let in_tokyo = Schedule { time_zone: "Asia/Tokyo".to_owned(), ..Schedule::new("a", "@daily") };
     assert_eq!(catalog("").unwrap(), [in_tokyo]);
     assert!(catalog("time_zone = 'Europe/Berlin'").is_err());
+}
+
+#[test]
+fn zone_after_the_fields_is_named_in_every_dialect_and_in_a_crontab() {
+    for fields in ["0 22 * * *", "0 0 22 ? * MON", "0 0 22 * * ? 2030", "@daily", "@every 1h", "@every 1h +5m"] {
+        for zone in ["Europe/Zagreb", "europe/zagreb", "(Europe/Zagrb)", "in Zagreb", "utc", "CEST", "GMT+2", "+02:00"]
+        {
+            let cron = format!("{fields} {zone}");
+            for dialect in Dialect::ALL {
+                let error = Timetable::in_dialect(&cron, "UTC", dialect).err();
+                assert!(matches!(error, Some(InvalidSchedule::HasZone(_))), "{cron}: {error:?}");
+            }
+            let skipped = crontab::read(&format!("{cron} backup.sh"), "UTC", &[]).skipped;
+            assert!(matches!(&skipped[..], [(1, why)] if why.contains("CRON_TZ")), "{cron}: {skipped:?}");
+        }
+    }
+    for cron in ["0 22 * * * +2", "0 22 * * * TZ=Europe/Zagreb"] {
+        assert!(matches!(Timetable::new(cron, "UTC"), Err(InvalidSchedule::HasZone(_))), "{cron}");
+    }
+    assert!(Timetable::new("0 0 9 1 * +1", "UTC").is_ok());
+}
+
+#[test]
+fn zone_of_a_command_gets_a_warning() {
+    let imported = crontab::read("0 22 * * * TZ=Europe/Zagreb backup.sh", "UTC", &[]);
+    assert_eq!(imported.schedules, [Schedule::new("backup", "0 22 * * *")]);
+    assert!(matches!(&imported.notes[..], [(1, note)] if note.contains("fires in UTC")), "{imported:?}");
+}
+
+#[test]
+fn imported_interval_keeps_its_offset() {
+    assert_eq!(crontab::read("@every 45s +15s poll", "UTC", &[]).schedules, [Schedule::new("poll", "@every 45s +15s")]);
+}
+
+#[test]
+fn job_is_recognised_under_another_name() {
+    let mut hashes = crontab::Hashes::new();
+    crontab::read_new("@daily backup", "UTC", &[], &mut hashes);
+    let mut renamed = [("old".to_owned(), hashes["backup"].clone())].into();
+    assert_eq!(
+        crontab::read_new("@daily backup", "UTC", &[Schedule::new("old", "@daily")], &mut renamed).schedules,
+        []
+    );
+}
+
+#[test]
+fn manifest_is_refused_once_but_a_job_may_mention_one() {
+    let skipped = crontab::read("apiVersion: batch/v1\r\nkind: CronJob\r\nspec:\r\n", "UTC", &[]).skipped;
+    assert!(matches!(&skipped[..], [(1, why)] if why.contains("Kubernetes")), "{skipped:?}");
+    assert_eq!(crontab::read(r#"@daily post '{"apiVersion":"v1","kind":"Pod"}'"#, "UTC", &[]).skipped, []);
 }
 
 #[test]
