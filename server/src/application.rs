@@ -57,7 +57,9 @@ pub fn describe(application: &Application) -> String {
 
 /// The name under which `aegis app test` records a run, without its extension.
 pub fn stem(application: &Application, trial: Trial) -> String {
-    format!("{}--app.{}", trial.name(), application.name)
+    // The name is part of an address, and must differ between applications.
+    let ascii = |c: char| if c.is_ascii() { c.to_string() } else { format!("{:x}", u32::from(c)) };
+    format!("{}--app.{}", trial.name(), application.name.chars().map(ascii).collect::<String>())
 }
 
 /// Reads the recorded run of a fault, unless the application had other settings then.

@@ -1,5 +1,6 @@
 //! Decodes text files as editors save them: UTF-8 with or without a byte order mark, or UTF-16, which Windows calls
-//! "Unicode". Anything else is refused, because older encodings cannot be told apart.
+//! "Unicode". Anything else is refused, because older encodings cannot be told apart. Also makes a user's text safe
+//! to print.
 
 use std::borrow::Cow;
 
@@ -25,9 +26,28 @@ pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, String> {
     }
 }
 
-/// Truncates untrusted text to `max_chars`, and replaces control characters, which a terminal would interpret.
+/// Whether a terminal would interpret the character, or XML forbids it.
+pub fn is_unprintable(c: char) -> bool {
+    c.is_control() || matches!(c, '\u{fffe}' | '\u{ffff}')
+}
+
+/// Writes unprintable characters as `\u001b`, except line ends and tabs. JSON has the same escapes, so a JSON text keeps
+/// its meaning.
+pub fn printable(text: &str) -> String {
+    let mut shown = String::with_capacity(text.len());
+    for c in text.replace("\r\n", "\n").chars() {
+        if is_unprintable(c) && !matches!(c, '\n' | '\t') {
+            shown += &format!("\\u{:04x}", u32::from(c));
+        } else {
+            shown.push(c);
+        }
+    }
+    shown
+}
+
+/// Truncates untrusted text to `max_chars`, and replaces each unprintable character with a space.
 pub fn shortened(text: &str, max_chars: usize) -> String {
-    let mut chars = text.chars().map(|c| if c.is_control() { ' ' } else { c });
+    let mut chars = text.chars().map(|c| if is_unprintable(c) { ' ' } else { c });
     let start: String = chars.by_ref().take(max_chars).collect();
     if chars.next().is_some() { start + "…" } else { start }
 }
@@ -113,5 +133,13 @@ mod tests {
         assert_eq!(why, "line 3 is not valid UTF-8 (byte 0xfc); save the file as UTF-8");
         assert!(decode(b"\x89PNG\r\n\x1a\n\0").unwrap_err().contains("binary file"));
         assert!(decode(b"\xff\xfea\0b").unwrap_err().contains("UTF-16"));
+    }
+
+    #[test]
+    fn printable_text_keeps_its_layout_and_json_its_meaning() {
+        assert_eq!(printable("é\t夜\r\n\u{1b}[m\r\u{ffff}"), "é\t夜\n\\u001b[m\\u000d\\uffff");
+        let all: String = ('\0'..='\u{10000}').collect();
+        let json = printable(&serde_json::to_string(&all).unwrap());
+        assert!(!json.contains(is_unprintable) && serde_json::from_str::<String>(&json).unwrap() == all);
     }
 }

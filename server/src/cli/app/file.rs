@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use engine::application::Application;
+use engine::text::is_unprintable;
 use scenario::Problem;
 use schedulers::manifest::{self, Command, Manifest};
 
@@ -31,7 +32,9 @@ pub fn read(path: &Path, replicas: u8) -> Result<Application, String> {
 
 /// An application is named after its folder.
 fn name_of(folder: &Path) -> String {
-    let name = folder.file_name().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
-    let words: Vec<&str> = name.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty()).collect();
+    let name = folder.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
+    // Outside ASCII, more than letters must stay: an accent can be a character of its own.
+    let is_gap = |c: char| c.is_ascii_punctuation() || c.is_whitespace() || is_unprintable(c);
+    let words: Vec<&str> = name.split(is_gap).filter(|word| !word.is_empty()).collect();
     if words.is_empty() { "mine".to_owned() } else { words.join("-").chars().take(30).collect() }
 }

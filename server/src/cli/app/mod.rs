@@ -55,7 +55,7 @@ pub enum Command {
 pub fn main(command: Command) -> ExitCode {
     match command {
         Command::Example { name, folder } => {
-            let written = write_example(name.as_deref().unwrap_or(examples::DEFAULT), &folder);
+            let written = write_example(name.as_deref(), &folder);
             ExitCode::from(written.map(output::line).map_err(output::error).map_or(EXIT_USAGE, |()| EXIT_OK))
         }
         Command::Check { file, lab } => {
@@ -74,10 +74,26 @@ pub fn main(command: Command) -> ExitCode {
 }
 
 /// Returns what to do next.
-fn write_example(name: &str, folder: &Path) -> Result<String, String> {
-    examples::find(&[examples::gallery(), examples::recipes()].concat(), name)?.install(folder)?;
+fn write_example(name: Option<&str>, folder: &Path) -> Result<String, String> {
+    let all = [examples::gallery(), examples::recipes()].concat();
+    let example = examples::find(&all, name.unwrap_or(examples::DEFAULT))?;
+    example.install(folder)?;
     let quoted = quoted(folder);
-    Ok(format!("The example is in {quoted}. Try it:\n    aegis app check {quoted}\n    aegis app test {quoted}"))
+    let mut text = format!(
+        "The {} example is in {quoted}. Try it:\n    aegis app check {quoted}\n    aegis app test {quoted}",
+        example.name
+    );
+    if name.is_none()
+        && let Ok(meant) = examples::find(&all, &folder.file_name().unwrap_or_default().to_string_lossy())
+        && meant.name != example.name
+    {
+        text += &format!(
+            "\n\nA single argument names the folder. To get the {0} example, name both it and a new folder:\n    \
+             aegis app example {0} my-{0}",
+            meant.name
+        );
+    }
+    Ok(text)
 }
 
 fn quoted(path: &Path) -> String {
