@@ -39,4 +39,5 @@ mod scripts;
 mod shared_connections;
 mod shared_stores;
 mod stored;
+mod user_input;
 mod warden;

@@ -1,20 +1,22 @@
 //! Prints the command line's output: results to standard output, errors to standard error. All other modules call these
-//! functions or use `tracing`.
+//! functions or use `tracing`. Any text may quote a user's input, so all of it is made [`printable`] here.
 #![allow(clippy::print_stdout, clippy::print_stderr)]
 
 use std::fmt::Display;
 use std::io::Write;
 
+use crate::text::printable;
+
 /// Prints a line to standard output. Ignores write errors, such as a broken pipe.
 pub fn line(text: impl Display) {
     let mut out = std::io::stdout().lock();
-    let _ = writeln!(out, "{text}");
+    let _ = writeln!(out, "{}", printable(&text.to_string()));
     let _ = out.flush();
 }
 
 /// Prints a message to standard error, prefixed with `aegis:`.
 pub fn error(text: impl Display) {
-    let _ = writeln!(std::io::stderr().lock(), "aegis: {text}");
+    let _ = writeln!(std::io::stderr().lock(), "aegis: {}", printable(&text.to_string()));
 }
 
 /// Formats rows as a Markdown table, aligned so that it can also be read in a terminal. The first row is the header.

@@ -31,6 +31,11 @@ pub(super) enum Verdict {
     Skipped,
 }
 
+/// `shortened` also replaces the characters that XML does not allow even when escaped.
+fn xml_text(text: &str) -> String {
+    escape(&shortened(text, 2000)).into_owned()
+}
+
 pub(super) fn suite(cases: &[Case]) -> String {
     let count = |verdict| cases.iter().filter(|case| case.verdict == verdict).count();
     let [failures, errors, skipped] = [Verdict::Failure, Verdict::Error, Verdict::Skipped].map(count);
@@ -46,8 +51,8 @@ pub(super) fn suite(cases: &[Case]) -> String {
             Verdict::Error => "error",
             Verdict::Skipped => "skipped",
         };
-        // `shortened` also replaces control characters, which XML does not allow even when escaped.
-        let lines: Vec<String> = lines.iter().map(|line| escape(&shortened(line, 2000)).into_owned()).collect();
+        let [class, name] = [class, name].map(|text| xml_text(text));
+        let lines: Vec<String> = lines.iter().map(|line| xml_text(line)).collect();
         let first = lines.first().filter(|_| *verdict != Verdict::Passed);
         let message = first.map(|line| format!(" message=\"{line}\"")).unwrap_or_default();
         xml += &format!("\n  <testcase classname=\"{class}\" name=\"{name}\">");

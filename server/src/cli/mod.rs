@@ -23,9 +23,13 @@ mod serve;
 use std::io::IsTerminal;
 use std::process::ExitCode;
 
-use clap::{Parser, Subcommand};
+use clap::builder::Styles;
+use clap::{CommandFactory, Parser, Subcommand};
+use engine::text::printable;
 use engine::{adapter, output, replica, warden};
 use tracing_subscriber::EnvFilter;
+use tracing_subscriber::field::MakeExt;
+use tracing_subscriber::fmt::format::debug_fn;
 
 use self::command::{EXIT_OK, EXIT_USAGE};
 use self::log_repeats::WithoutRepeats;
@@ -92,8 +96,16 @@ pub fn main() -> ExitCode {
     };
     let colours = std::io::stderr().is_terminal();
     let log = tracing_subscriber::fmt().with_env_filter(filter).with_ansi(colours).with_writer(std::io::stderr);
-    log.map_event_format(WithoutRepeats::new).init();
-    match Cli::parse().command {
+    let fields = debug_fn(|writer, field, value| {
+        let value = printable(&format!("{value:?}"));
+        if field.name() == "message" { write!(writer, "{value}") } else { write!(writer, "{field}={value}") }
+    });
+    log.fmt_fields(fields.delimited(" ")).map_event_format(WithoutRepeats::new).init();
+    let cli = match Cli::try_parse() {
+        Ok(cli) => cli,
+        Err(error) => return print_usage(&error),
+    };
+    match cli.command {
         Command::Serve(args) => serve::main(args),
         Command::Run(args) => run::main(args, grader::run_scenario),
         Command::Schedule(command) => schedule::main(command),
@@ -111,6 +123,19 @@ pub fn main() -> ExitCode {
         Command::Warden => warden::child::main(),
         Command::Replica => replica::main(),
     }
+}
+
+/// Prints clap's help or error. Clap quotes arguments as they are, between its own colour codes, so a text with
+/// unprintable characters is printed without colours.
+fn print_usage(error: &clap::Error) -> ExitCode {
+    let plain = Cli::command().styles(Styles::plain()).try_get_matches().err();
+    let plain = plain.map(|error| error.render().ansi().to_string()).unwrap_or_default();
+    if printable(&plain) == plain {
+        _ = error.print();
+    } else {
+        output::error(plain.trim_end());
+    }
+    ExitCode::from(if error.use_stderr() { EXIT_USAGE } else { EXIT_OK })
 }
 
 /// Compares `docs/command-line.md` with the definitions above.
