@@ -62,10 +62,97 @@ impl Trial {
 
     /// Says how locks usually avoid the bug.
     pub fn remedy(&self, breach: &Breach) -> String {
-        let strike = self.strike();
-        let in_culprit = strike.filter(|strike| strike.moment.part() == Some(breach.part));
+        breach.remedy_after(self.strike())
+    }
+}
+
+impl Moment {
+    fn part(self) -> Option<Part> {
+        match self {
+            Moment::FirstAcquire | Moment::Acquire | Moment::Wait | Moment::GiveUp | Moment::Waiting => {
+                Some(Part::Acquire)
+            }
+            Moment::Renew | Moment::LaterRenew | Moment::OwnRenewal => Some(Part::Renew),
+            Moment::Release => Some(Part::Release),
+            Moment::Holding => None,
+        }
+    }
+
+    fn words(self) -> &'static str {
+        match self {
+            Moment::FirstAcquire => "A's first acquire",
+            Moment::Acquire => "A's acquire",
+            Moment::Renew => "A's renew",
+            Moment::LaterRenew => "A's fourth renew",
+            Moment::OwnRenewal => "A's own renewals",
+            Moment::Release => "A's release",
+            Moment::Wait | Moment::GiveUp | Moment::Waiting => "A's wait for the lock",
+            Moment::Holding => "A's hold",
+        }
+    }
+}
+
+impl Strike {
+    /// Whether the fault falls between two requests of one call.
+    fn splits_call(&self) -> bool {
+        let is_loop = matches!(self.moment, Moment::Wait | Moment::GiveUp | Moment::OwnRenewal);
+        let comes_after = self.fault.holds() == Direction::Reply;
+        self.place
+            .as_ref()
+            .is_some_and(|place| !is_loop && if comes_after { place.nth < place.of } else { place.nth > 1 })
+    }
+
+    fn cancels(&self) -> bool {
+        matches!(self.fault, Fault::CancelBefore | Fault::CancelAfter)
+    }
+
+    fn story(&self, rival: Rival) -> String {
+        let Some(Place { nth, command, .. }) = &self.place else { return self.quiet_story(rival).to_owned() };
+        let nodes = if self.is_subset { format!(" on {} of the five nodes", self.links.len()) } else { String::new() };
+        let request = format!("request {nth} of {} (`{command}`){nodes}", self.moment.words());
+        let is_stuck = rival == Rival::Stuck;
+        let rival = if rival == Rival::Got { "got" } else { "asked for" };
+        match (self.fault, self.moment) {
+            (Fault::LateRequest | Fault::PasserBy, _) if is_stuck => format!("{request} was held up"),
+            (Fault::SlowReply, _) if is_stuck => format!("the reply to {request} was held up"),
+            (Fault::Kill, _) => format!("A was killed after {request}"),
+            (Fault::LateRequest, Moment::Wait | Moment::GiveUp) => format!("{request} arrived after B had released"),
+            (Fault::LateRequest, _) => format!("{request} arrived after B had {rival} the lock"),
+            (Fault::PasserBy, _) => format!("{request} arrived after B had come and gone"),
+            (Fault::SlowReply, Moment::OwnRenewal) => format!("the reply to {request} came during A's release"),
+            (Fault::SlowReply, _) => format!("the reply to {request} came after B had {rival} the lock"),
+            (Fault::LostReply, _) => format!("the connection was reset after {request}"),
+            (Fault::LostReplyAndRetry, _) => format!("A tried again after the reply to {request} was lost"),
+            (Fault::LostRequest, _) => format!("the connection was reset before {request} arrived"),
+            (Fault::ScriptsForgotten, _) => format!("Redis forgot its scripts before {request}"),
+            (Fault::CancelBefore, _) => format!("the call was cancelled before {request} arrived"),
+            (Fault::CancelAfter, _) => format!("the call was cancelled after {request}"),
+        }
+    }
+
+    fn quiet_story(&self, rival: Rival) -> &'static str {
+        match (self.fault, self.moment) {
+            _ if rival == Rival::Stuck => "A was cut off",
+            (_, Moment::Waiting) => "A was cut off for a lease while it waited",
+            (Fault::Kill, _) => "A was killed after it had held the lock for a while",
+            (Fault::LateRequest, _) => "A was cut off until its lease was over",
+            (Fault::PasserBy, _) => "A was cut off until B had come and gone",
+            (Fault::ScriptsForgotten, _) => "Redis forgot its scripts while A held the lock",
+            _ => "A's connection was reset while it held the lock",
+        }
+    }
+}
+
+impl Breach {
+    /// Like [`Trial::remedy`], for a log whose trial is not known.
+    pub fn remedy(&self) -> String {
+        self.remedy_after(None)
+    }
+
+    fn remedy_after(&self, strike: Option<&Strike>) -> String {
+        let in_culprit = strike.filter(|strike| strike.moment.part() == Some(self.part));
         let is_split = in_culprit.is_some_and(Strike::splits_call);
-        let remedy = match (breach.symptom, breach.part) {
+        let remedy = match (self.symptom, self.part) {
             (Symptom::TwoHolders | Symptom::RenewsLostLock, _) if strike.is_some_and(|strike| strike.is_subset) => {
                 "Count the nodes that said yes, and go on only with more than half of all nodes: three of five."
             }
@@ -148,94 +235,15 @@ impl Trial {
             }
         };
         let is_about_atomicity = matches!(
-            breach.symptom,
+            self.symptom,
             Symptom::TwoHolders | Symptom::FreesOthersLock | Symptom::RenewsLostLock | Symptom::DoesNotExpire
         );
         match in_culprit.and_then(|strike| strike.place.as_ref()).filter(|_| is_split && is_about_atomicity) {
-            Some(Place { of, .. }) => format!("The {} takes {of} requests. {remedy}", breach.part.name()),
+            Some(Place { of, .. }) => format!("The {} takes {of} requests. {remedy}", self.part.name()),
             None => remedy.to_owned(),
         }
     }
-}
 
-impl Moment {
-    fn part(self) -> Option<Part> {
-        match self {
-            Moment::FirstAcquire | Moment::Acquire | Moment::Wait | Moment::GiveUp | Moment::Waiting => {
-                Some(Part::Acquire)
-            }
-            Moment::Renew | Moment::LaterRenew | Moment::OwnRenewal => Some(Part::Renew),
-            Moment::Release => Some(Part::Release),
-            Moment::Holding => None,
-        }
-    }
-
-    fn words(self) -> &'static str {
-        match self {
-            Moment::FirstAcquire => "A's first acquire",
-            Moment::Acquire => "A's acquire",
-            Moment::Renew => "A's renew",
-            Moment::LaterRenew => "A's fourth renew",
-            Moment::OwnRenewal => "A's own renewals",
-            Moment::Release => "A's release",
-            Moment::Wait | Moment::GiveUp | Moment::Waiting => "A's wait for the lock",
-            Moment::Holding => "A's hold",
-        }
-    }
-}
-
-impl Strike {
-    /// Whether the fault falls between two requests of one call.
-    fn splits_call(&self) -> bool {
-        let is_loop = matches!(self.moment, Moment::Wait | Moment::GiveUp | Moment::OwnRenewal);
-        let comes_after = self.fault.holds() == Direction::Reply;
-        self.place
-            .as_ref()
-            .is_some_and(|place| !is_loop && if comes_after { place.nth < place.of } else { place.nth > 1 })
-    }
-
-    fn cancels(&self) -> bool {
-        matches!(self.fault, Fault::CancelBefore | Fault::CancelAfter)
-    }
-
-    fn story(&self, rival: Rival) -> String {
-        let Some(Place { nth, command, .. }) = &self.place else { return self.quiet_story(rival).to_owned() };
-        let nodes = if self.is_subset { format!(" on {} of the five nodes", self.links.len()) } else { String::new() };
-        let request = format!("request {nth} of {} (`{command}`){nodes}", self.moment.words());
-        let is_stuck = rival == Rival::Stuck;
-        let rival = if rival == Rival::Got { "got" } else { "asked for" };
-        match (self.fault, self.moment) {
-            (Fault::LateRequest | Fault::PasserBy, _) if is_stuck => format!("{request} was held up"),
-            (Fault::SlowReply, _) if is_stuck => format!("the reply to {request} was held up"),
-            (Fault::Kill, _) => format!("A was killed after {request}"),
-            (Fault::LateRequest, Moment::Wait | Moment::GiveUp) => format!("{request} arrived after B had released"),
-            (Fault::LateRequest, _) => format!("{request} arrived after B had {rival} the lock"),
-            (Fault::PasserBy, _) => format!("{request} arrived after B had come and gone"),
-            (Fault::SlowReply, Moment::OwnRenewal) => format!("the reply to {request} came during A's release"),
-            (Fault::SlowReply, _) => format!("the reply to {request} came after B had {rival} the lock"),
-            (Fault::LostReply, _) => format!("the connection was reset after {request}"),
-            (Fault::LostReplyAndRetry, _) => format!("A tried again after the reply to {request} was lost"),
-            (Fault::LostRequest, _) => format!("the connection was reset before {request} arrived"),
-            (Fault::ScriptsForgotten, _) => format!("Redis forgot its scripts before {request}"),
-            (Fault::CancelBefore, _) => format!("the call was cancelled before {request} arrived"),
-            (Fault::CancelAfter, _) => format!("the call was cancelled after {request}"),
-        }
-    }
-
-    fn quiet_story(&self, rival: Rival) -> &'static str {
-        match (self.fault, self.moment) {
-            _ if rival == Rival::Stuck => "A was cut off",
-            (_, Moment::Waiting) => "A was cut off for a lease while it waited",
-            (Fault::Kill, _) => "A was killed after it had held the lock for a while",
-            (Fault::LateRequest, _) => "A was cut off until its lease was over",
-            (Fault::PasserBy, _) => "A was cut off until B had come and gone",
-            (Fault::ScriptsForgotten, _) => "Redis forgot its scripts while A held the lock",
-            _ => "A's connection was reset while it held the lock",
-        }
-    }
-}
-
-impl Breach {
     /// What went wrong, as the second half of a sentence.
     pub fn consequence(&self) -> String {
         let Breach { replica, other, .. } = self;
