@@ -122,7 +122,7 @@ fn scenario(path: &Path, file: &str) -> Result<Scenario, String> {
     } else {
         text::decode(&bytes).map_err(|why| format!("{file}: {why}"))?.into_owned()
     };
-    if text.trim_start().starts_with('{') {
+    if text.trim_start().starts_with('{') && !scenario::cron::foreign::is_kubernetes(&text) {
         return Err(format!(
             "{file}: this is JSON, perhaps a recorded run, but scenarios are TOML (see aegis format). Recorded runs \
              can be imported on the lab's page /runs"
