@@ -45,7 +45,7 @@ use crate::run::log::new_run_id;
 
 #[derive(Clone, Debug)]
 pub struct Application {
-    /// A name that is safe in URLs and file names.
+    /// The name that users see. Of ASCII, it has only letters, digits and `-`.
     pub name: String,
     pub profile: Profile,
     pub setup: Option<Program>,
