@@ -54,7 +54,7 @@ fn moves(lines: &[TraceLine]) -> AnyView {
         }
         .into_any()
     });
-    let heads = ["move", "tick", "what happens", "A", "store's row", "B"].map(|head| view! { <th>{head}</th> });
+    let heads = ["move", "second", "what happens", "A", "store's row", "B"].map(|head| view! { <th>{head}</th> });
     view! {
         <div class="scroll-x" tabindex="0" role="group" aria-label="The moves">
             <table class="rows tr-t" id="h-moves"><thead><tr>{heads}</tr></thead><tbody>{rows.collect_view()}</tbody></table>
@@ -96,7 +96,7 @@ fn picture(trace: &Trace, lines: &[TraceLine]) -> String {
     for (from, to, tick) in runs(states().map(|state| state.now)) {
         let x = from * COLUMN_WIDTH;
         let room = (to - from) * COLUMN_WIDTH;
-        let text = if room > 40 { format!("tick {tick}") } else { tick.to_string() };
+        let text = if room > 40 { format!("{tick} s") } else { tick.to_string() };
         _ = write!(
             svg,
             r#"<path d="M{x}.5 0V{high}" class="axl"/><text x="{}" y="12" class="ax">{text}</text>"#,

@@ -37,7 +37,8 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
         Outcome::Held | Outcome::Failed if stale_effects(&verdict) == 0 => {}
         Outcome::Held | Outcome::Failed => {
             return Graded::LabFailed {
-                why: "the guard `current-epoch` accepted a stale write. This is a bug in the lab, not in your answer"
+                why: "the bank's check `current-epoch` accepted a former holder's payment. This is a bug in the lab, \
+                    not in your answer"
                     .to_owned(),
             };
         }
@@ -47,11 +48,11 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
     if !reason.is_right {
         return Graded::Failed(Box::new(Failure {
             schedule: "3".to_owned(),
-            title: "your moves from part 1, repeated with the guard `current-epoch` enabled".to_owned(),
+            title: "your moves from part 1, repeated with a bank that checks the fencing token".to_owned(),
             reason: "another reason".to_owned(),
             why: format!(
-                "The guard prevented the stale effect, but not for the reason you chose. Your answer `{}` is wrong \
-                 because {}",
+                "The bank rejected the former holder's payment, but not for the reason you chose. Your answer `{}` is \
+                 wrong because {}",
                 reason.name, reason.explanation
             ),
             expected: "Your answer names the reason why the bank rejects replica A's payment.".to_owned(),
@@ -85,7 +86,7 @@ async fn play(lab: &Lab, scenario: &Scenario, part: &str, progress: &Progress) -
 fn with_guard(answer: &BreakAnswer) -> Scenario {
     let mut scenario = answer.parts[0].0.clone();
     scenario.name = "homework-break-part3".to_owned();
-    scenario.title = "Break it: part 1 again, with the guard current-epoch enabled".to_owned();
+    scenario.title = "Break it: part 1 again, with a bank that checks the fencing token".to_owned();
     scenario.setup.guard = vec![Guard::CurrentEpoch];
     scenario.expect = scenario::Expect::default();
     scenario
@@ -100,8 +101,8 @@ fn missed_goal(part: &Part, scenario: &Scenario, finished: Finished) -> Option<G
             title: format!("your moves, under {}", part.strategy),
             reason: reason.to_owned(),
             why: why.to_owned(),
-            expected: "The bank accepts two effects (payments) for the slot. One is stale: it arrives after another \
-                 replica got the lock."
+            expected: "The tick is paid twice. One payment is from a former holder: it arrives after another replica \
+                got the lock."
                 .to_owned(),
             observed,
             steps: scenario.to_toml(),
@@ -114,10 +115,10 @@ fn missed_goal(part: &Part, scenario: &Scenario, finished: Finished) -> Option<G
         Outcome::Held => None,
         Outcome::Failed => {
             let reason = match verdict.most_effects() {
-                0 | 1 => ("one effect", "The job's effect (a payment) was accepted at most once."),
+                0 | 1 => ("one effect", "The tick was paid at most once."),
                 _ => (
                     "nothing stale",
-                    "The bank accepted two payments for the slot, but neither came from a stale lock holder.",
+                    "The bank accepted two payments for the tick, but neither came from a former holder.",
                 ),
             };
             Some(failed(reason, observed(&verdict)))
@@ -141,7 +142,7 @@ fn stale_effects(verdict: &Verdict) -> usize {
 
 fn observed(verdict: &Verdict) -> String {
     format!(
-        "Payments that the bank accepted for the slot: {}. Stale payments among them: {}. Outcomes by replica: {}.",
+        "Payments that the bank accepted for the tick: {}. From a former holder: {}. Outcomes by replica: {}.",
         verdict.most_effects(),
         stale_effects(verdict),
         outcomes(verdict)

@@ -134,10 +134,10 @@ fn missing_store(story: &Story, choice: &Choice) -> Option<Violation> {
         return violation("This story's system has no Postgres.", "A lock in Redis.", observed);
     }
     if let Some(guard) = choice.guard.filter(|guard| !story.has_postgres && guard.needs_epoch()) {
-        let observed = format!("Guard `{guard}` needs epochs (fencing tokens), which only Postgres generates.");
+        let observed = format!("The bank's check `{guard}` needs fencing tokens, which only Postgres generates.");
         return violation(
             "This story's system has no Postgres.",
-            "A guard that works without epochs, or no guard.",
+            "A check that works without fencing tokens, or none.",
             observed,
         );
     }
@@ -166,19 +166,24 @@ fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
         && let Some(stale) = verdict.stale_effects.iter().find(|found| found.certain)
     {
         let at = stale.events.last().copied().unwrap_or(end);
-        let why = "A stale effect was accepted.";
-        return violation("stale effect", why, "No stale effect is accepted.", stale.text.clone(), at);
+        let why = "The bank accepted a former holder's payment.";
+        return violation(
+            "stale effect",
+            why,
+            "The bank accepts no payment from a former holder.",
+            stale.text.clone(),
+            at,
+        );
     }
     if story.forbids_duplicates && verdict.most_effects() > 1 {
-        let observed = format!("{} accepted effects of one slot.", verdict.most_effects());
-        let why = "The job took effect more than once for the same slot.";
-        return violation("two effects", why, "The job takes effect once per slot.", observed, end);
+        let observed = format!("The bank accepted {} payments for one tick.", verdict.most_effects());
+        let why = "A tick was paid twice.";
+        return violation("two effects", why, "Each tick is paid once.", observed, end);
     }
     if story.needs_concurrent_slots && !verdict.missed_slots.is_empty() {
-        let expected = "Three replicas work in parallel and finish all 60 slots within 2 s.";
-        let observed = "B could not start the next slot while A was working. Without parallelism, \
-            60 slots of 50 ms take at \
-             least 3 s.";
+        let expected = "Three replicas work in parallel and finish all 60 ticks within 2 s.";
+        let observed = "B could not start the next tick while A was working. Without parallelism, 60 ticks of 50 ms \
+            take at least 3 s.";
         return violation(
             "too slow",
             "Your lock lets only one job run at a time, but the jobs must run in parallel.",
@@ -188,8 +193,8 @@ fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
         );
     }
     if story.needs_every_slot && !verdict.missed_slots.is_empty() {
-        let observed = "The job never took effect for one of the slots.".to_owned();
-        return violation(MISSED, "A slot was missed.", "The job takes effect for every slot.", observed, end);
+        let observed = "The bank has no payment for one of the ticks.".to_owned();
+        return violation(MISSED, "A tick was never paid.", "Every tick is paid.", observed, end);
     }
     if let Some(max_ms) = story.max_takeover_ms {
         let limit = format!("Another replica gets the lock within {max_ms} ms.");
@@ -205,8 +210,8 @@ fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
     if let Some(max) = story.max_redis_commands {
         let count = redis_commands(events);
         if count > max {
-            let limit = format!("At most {max} commands to Redis per slot.");
-            let observed = format!("A sent {count} commands for its slot.");
+            let limit = format!("At most {max} commands to Redis per tick.");
+            let observed = format!("A sent {count} commands for its tick.");
             return violation("load", "The lock needs too many commands.", &limit, observed, end);
         }
     }

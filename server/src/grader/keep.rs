@@ -26,10 +26,8 @@ pub(super) fn grade(text: &str) -> Graded {
     if let (Graded::Failed(failure), Ok(table)) = (&mut graded, Table::read(text))
         && let search::Outcome::Violation(_, trace) = search(&table)
     {
-        let title = format!(
-            "Exercise “Keep it, or let go”: {} (a counterexample from the model checker; 1 tick = 1 s)",
-            failure.title
-        );
+        let title =
+            format!("Exercise “Keep it, or let go”: {} (a counterexample from the model checker)", failure.title);
         failure.evidence = Log::of(&table, &trace, title, &failure.schedule, &failure.why);
         // Point at the violation, which is the second to last event. Sequence numbers start at 1.
         failure.at = failure.evidence.len() as u64 - 1;
@@ -194,7 +192,7 @@ impl Log {
             name: what.into(),
             to: Endpoint::Postgres,
             session: format!("{SCHEDULE}/lock"),
-            text: format!("{what}, for {LEASE} ticks"),
+            text: format!("{what}, for {LEASE} seconds"),
             params: Vec::new(),
             timeout_ms: 0,
             binding: None,

@@ -130,17 +130,15 @@ async fn play(lab: &Lab, lock: &Arc<OwnLock>, fault: &'static faults::Fault, num
 fn failure(fault: &faults::Fault, number: u32, TrialResult { figures, scenario, events, .. }: TrialResult) -> Failure {
     let verdict = judged(&events);
     let finding = verdict.overlaps.iter().chain(&verdict.stale_effects).find(|finding| finding.certain);
-    let counts =
-        format!("Missed slots: {}. Most effects of one slot: {}.", figures.missed_slots, figures.effects_per_slot);
-    let mut observed = vec![finding.map_or(counts, |finding| format!("{}.", finding.text))];
+    let outcome = verdict.summary().map_or("No tick ended.".to_owned(), |summary| format!("The outcome: {summary}."));
+    let mut observed = vec![finding.map_or(outcome, |finding| format!("{}.", finding.text))];
     observed.extend(figures.adapter_failures);
     Failure {
         schedule: number.to_string(),
         title: fault.title.to_owned(),
         reason: fault.name.to_owned(),
         why: figures.advice.map(|advice| advice.cost).unwrap_or_default(),
-        expected: "Only one replica runs the job at a time, and each scheduled run takes effect exactly once."
-            .to_owned(),
+        expected: "Only one replica runs the job at a time, and each tick is paid exactly once.".to_owned(),
         observed: observed.join(" "),
         steps: scenario.to_toml(),
         evidence: events.iter().map(|event| (**event).clone()).collect(),

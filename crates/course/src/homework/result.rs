@@ -69,12 +69,23 @@ impl Failure {
             "expired never taken" => "did not take an expired lease",
             "another lock decided" => "looked at another lock's row",
             "let go without trouble" => "gave up the lock although nothing failed",
-            "stale accepted" => "accepted a stale write",
-            "stale accepted before the newer wrote" => "accepted a stale write before the new holder's first one",
+            "stale accepted" => "accepted a former holder's write",
+            "stale accepted before the newer wrote" => {
+                "accepted a former holder's write before the new holder's first one"
+            }
             "live nodes given up" => "did not wait for slow nodes",
             "nothing left" => "a dead node uses up the lease",
             "nobody came" => "the scenario got stuck",
             "not there" => "needs a store that the system does not have",
+            "free slot not claimed" => "did not claim a free tick",
+            "rescued a slot without a claim" => "rescued a tick without a claim",
+            "accepted an epoch that was never granted" => "accepted a fencing token that was never granted",
+            "same epoch twice after waiting" => "same fencing token twice after waiting",
+            "epoch not increased" => "fencing token not increased",
+            "one effect" => "not paid twice",
+            "two effects" => "paid twice",
+            "stale effect" => "paid by a former holder",
+            "nothing stale" => "not paid by a former holder",
             key => key,
         }
     }
@@ -189,7 +200,7 @@ mod tests {
             "expected": "", "observed": "", "steps": "", "at": 0,
         });
         let failure: Failure = serde_json::from_value(stored.clone()).unwrap();
-        assert_eq!(failure.headline(), "accepted a stale write before the new holder's first one");
+        assert_eq!(failure.headline(), "accepted a former holder's write before the new holder's first one");
         assert_eq!(serde_json::to_value(failure).unwrap(), stored);
     }
 

@@ -88,10 +88,10 @@ pub struct Settings {
     /// How long the job works, in milliseconds. `default` uses the run's setting.
     #[arg(long, value_name = "MS")]
     work_ms: Option<String>,
-    /// Which missed firings to catch up on: `first`, `latest`, `all`, or `skip` (none).
+    /// Which missed ticks to catch up on: `first`, `latest`, `all`, or `skip` (none).
     #[arg(long, value_name = "RULE")]
     misfire: Option<String>,
-    /// A firing that is this many milliseconds late is never caught up on. `default` removes the limit.
+    /// A tick that is this many milliseconds late is never caught up on. `default` removes the limit.
     #[arg(long, value_name = "MS")]
     misfire_grace_ms: Option<String>,
 }
@@ -145,7 +145,7 @@ fn next(schedule: &Schedule, from_ms: Option<i64>, count: u16) -> Result<u8, Str
 
 fn list(file: &CatalogFile) -> u8 {
     let now_ms = chrono::Utc::now().timestamp_millis();
-    let mut rows = vec![["name", "cron", "time zone", "work", "missed slots", "next"].map(str::to_owned).to_vec()];
+    let mut rows = vec![["name", "cron", "time zone", "work", "missed ticks", "next"].map(str::to_owned).to_vec()];
     for schedule in &file.schedules {
         let next = match Timetable::of(schedule) {
             _ if schedule.paused => "paused".to_owned(),

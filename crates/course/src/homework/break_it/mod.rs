@@ -20,7 +20,7 @@ pub const EXERCISE: Exercise = Exercise {
         "Stop replica A after its last check of the lease, and before it sends its payment to the bank.",
         "B needs three of the five Redis nodes, so A's key may remain on at most two. Every other node that has the \
          key must lose it. Hold back some of A's requests, so that fewer nodes get the key.",
-        "The guard current-epoch compares the epoch of each payment with a stored epoch. Where is that epoch stored, \
+        "In part 3, the bank compares the fencing token of each payment with a stored one. Where is that one stored, \
          and what happens to it when B acquires the lock?",
     ],
 };

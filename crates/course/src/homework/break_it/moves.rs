@@ -24,7 +24,7 @@ const REASONS: [Reason; 5] = [
     Reason {
         name: "lock-row",
         is_right: true,
-        explanation: "the bank compares A's epoch with the epoch in the lock's row, which changed when B got the lock",
+        explanation: "the bank compares A's fencing token with the one in the lock's row, which changed when B got the lock",
     },
     Reason { name: "renewal", is_right: false, explanation: "A waits at a gate, so it does not renew its lease" },
     Reason {
@@ -35,14 +35,14 @@ const REASONS: [Reason; 5] = [
     Reason {
         name: "written",
         is_right: false,
-        explanation: "you chose the description of the guard `max-seen`, which accepts a former holder's write if it \
-                      arrives before the new holder's",
+        explanation: "you chose the description of the check `max-seen`, which accepts a former holder's write if it \
+            arrives before the new holder's",
     },
     Reason {
         name: "once",
         is_right: false,
-        explanation: "the guard allows duplicates, because a later lock holder has the current epoch and can pay for \
-                      the same slot again",
+        explanation: "the bank's check allows duplicates, because a later lock holder has the current fencing token \
+            and can pay for the same tick again",
     },
 ];
 

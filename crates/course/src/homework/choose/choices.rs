@@ -27,7 +27,7 @@ impl Choice {
     pub fn words(&self) -> String {
         let guard = self.guard.map_or_else(|| "none".to_owned(), |guard| guard.to_string());
         let renewed = if self.renew { ", renewed" } else { "" };
-        format!("{}, guard {guard}, a lease of {} ms{renewed}", self.strategy, self.lease_ms)
+        format!("{}, the bank's check {guard}, a lease of {} ms{renewed}", self.strategy, self.lease_ms)
     }
 }
 
@@ -94,7 +94,7 @@ fn guard(node: &Node, problems: &mut Problems) -> Option<Option<Guard>> {
     };
     if found.is_none() {
         let allowed = "`\"none\"`, `\"max-seen\"`, `\"current-epoch\"`, `\"unique-slot\"`";
-        problems.add(&node.span, "`guard` must name the check that the receiver runs on each write", allowed);
+        problems.add(&node.span, "`guard` must name the check that the bank runs on each payment", allowed);
     }
     found
 }

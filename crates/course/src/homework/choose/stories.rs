@@ -84,7 +84,7 @@ pub const STORIES: [Story; 6] = [
     },
     Story {
         name: "story5",
-        title: "many small slots",
+        title: "many small ticks",
         scenarios: &[SLOT_BESIDE_SLOT, BOTH_CLAIM],
         forbids_duplicates: true,
         needs_concurrent_slots: true,

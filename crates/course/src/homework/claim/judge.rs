@@ -129,7 +129,7 @@ impl Model {
         let available = available.unwrap_or_else(|| self.available(answer.sent_us, answer.answered_us));
         let ids = available.earliest.iter().map(i64::to_string).collect::<Vec<_>>().join(" or ");
         let expected = match available.earliest.is_empty() {
-            true => "the statement returns no row, because no due slot is free".to_owned(),
+            true => "the statement returns no row, because no due tick is free".to_owned(),
             false => format!("the statement returns one row, with the id {ids}"),
         };
         // A statement writes its token into each row that it claims, so the token identifies its slots.
@@ -138,7 +138,7 @@ impl Model {
         };
         let claimed = answer.rows.len().max(self.changes.iter().filter(has_token).count());
         if claimed > 1 {
-            return Err(Violation::new("several", expected, format!("one statement claimed {claimed} slots")));
+            return Err(Violation::new("several", expected, format!("one statement claimed {claimed} ticks")));
         }
         let Some(row) = answer.rows.first() else {
             return match available.earliest.is_empty() || available.is_optional {
@@ -155,7 +155,7 @@ impl Model {
                 Some(slot) if slot.fire_us > answer.answered_us => "not due",
                 Some(_) => "order",
             };
-            return Err(Violation::new(rule, expected, format!("slot {id}")));
+            return Err(Violation::new(rule, expected, format!("tick {id}")));
         }
         let claim = (id, replica.clone(), token.clone());
         match self.open.get_mut(&by) {
@@ -179,8 +179,8 @@ impl Model {
                 Some(at) => drop(self.unconfirmed.remove(at)),
                 None => {
                     let (id, state, by, token) = found;
-                    let observed = format!("slot {id}: state {state}, claimed_by {by}, token {token}");
-                    let expected = self.unconfirmed.first().map_or("no slot is changed".to_owned(), in_words);
+                    let observed = format!("tick {id}: state {state}, claimed_by {by}, token {token}");
+                    let expected = self.unconfirmed.first().map_or("no tick is changed".to_owned(), in_words);
                     return Err(Violation::new("written", expected, observed));
                 }
             }
@@ -193,7 +193,7 @@ impl Model {
 }
 
 fn in_words((id, by, token): &Claim) -> String {
-    format!("slot {id}: state claimed, claimed_by {by}, token {token}")
+    format!("tick {id}: state claimed, claimed_by {by}, token {token}")
 }
 
 fn slot(row: &RowMap) -> Option<(i64, Slot)> {

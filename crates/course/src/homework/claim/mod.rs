@@ -13,13 +13,13 @@ use super::sql::{SqlExercise, Tables};
 pub const EXERCISE: Exercise = Exercise {
     number: 4,
     slug: "claim",
-    title: "Claim one slot",
+    title: "Claim one tick",
     language: Language::Sql,
     starter: include_str!("starter.sql"),
     model: include_str!("model.sql"),
     text: include_str!("text.md"),
     hints: [
-        "A has claimed a slot, but has not committed yet. What does B's statement do now, and what does it do after A \
+        "A has claimed a tick, but has not committed yet. What does B's statement do now, and what does it do after A \
          commits?",
         "FOR UPDATE SKIP LOCKED skips rows that another transaction has locked.",
         "Pick the row in a CTE, which runs only once: select id ... order by fire_at limit 1 for update skip locked. \

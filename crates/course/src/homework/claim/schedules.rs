@@ -95,7 +95,7 @@ pub fn schedules() -> Vec<Schedule> {
     let mut all = vec![
         Schedule::new(
             "1",
-            "A claims three slots, and the last one became due only 5 ms ago",
+            "A claims three ticks, and the last one became due only 5 ms ago",
             vec![
                 insert_slots(&[(9, -90, "done"), (8, -30, "due"), (7, -20, "due")]),
                 submit("A", 1),
@@ -118,22 +118,22 @@ pub fn schedules() -> Vec<Schedule> {
         ),
         Schedule::new(
             "3",
-            "B claims a slot before A commits its claim",
+            "B claims a tick before A commits its claim",
             while_a_is_open(CaseStep::Commit(learner("A"))),
         ),
         Schedule::new(
             "4",
-            "A's claim is rolled back, and C gets A's slot",
+            "A's claim is rolled back, and C gets A's tick",
             while_a_is_open(CaseStep::Rollback(learner("A"))),
         ),
         Schedule::new(
             "5",
-            "only future and claimed slots",
+            "only future and claimed ticks",
             vec![insert_slots(&[(1, -50, "claimed"), (2, -40, "done"), (3, 3600, "due")]), submit("A", 1)],
         ),
         Schedule::new(
             "6",
-            "A holds two of three slots, B takes the third, and none is left for C",
+            "A holds two of three ticks, B takes the third, and none is left for C",
             vec![
                 three(),
                 CaseStep::Begin(learner("A")),
@@ -166,15 +166,15 @@ pub fn schedules() -> Vec<Schedule> {
         all.push(Schedule::new(format!("8-{}", number + 1), format!("plans without {}", off.join(" and ")), steps));
     }
     all.extend([
-        Schedule::new("9-1", "two thousand slots", vec![insert_many(1, 2000), submit("A", 1), submit("B", 1)]),
+        Schedule::new("9-1", "two thousand ticks", vec![insert_many(1, 2000), submit("A", 1), submit("B", 1)]),
         Schedule::new(
             "9-2",
-            "two thousand slots, with statistics",
+            "two thousand ticks, with statistics",
             vec![insert_many(1, 2000), analyze(), submit("A", 1), submit("B", 1)],
         ),
         Schedule::new(
             "10",
-            "A and B both select a slot before either updates its row",
+            "A and B both select a tick before either updates its row",
             vec![
                 three(),
                 CaseStep::Send("A", claim_args("A", 1), Some("write")),
@@ -187,7 +187,7 @@ pub fn schedules() -> Vec<Schedule> {
         ),
         Schedule::new(
             "11",
-            "A claims after B has read the slots and before B has picked one",
+            "A claims after B has read the ticks and before B has picked one",
             vec![
                 three(),
                 install_look_gate("slot"),
@@ -199,7 +199,7 @@ pub fn schedules() -> Vec<Schedule> {
         ),
         Schedule::new(
             "12",
-            "two jobs have due slots, and one due slot has the same fire time as a finished slot",
+            "two jobs have due ticks, and one due tick has the same fire time as a finished tick",
             vec![
                 CaseStep::Sql(
                     "insert into slot select id, schedule, now() - in_s * interval '1 s', state, null, null from (values \
@@ -216,7 +216,7 @@ pub fn schedules() -> Vec<Schedule> {
     all.extend([
         Schedule::new(
             "18",
-            "a slot is claimed and given back after B has read it and before B has picked it",
+            "a tick is claimed and given back after B has read it and before B has picked it",
             vec![
                 three(),
                 install_look_gate("slot"),
@@ -244,7 +244,7 @@ fn about_order() -> [Schedule; 6] {
     [
         Schedule::new(
             "13",
-            "C has locked all but the last two of two thousand slots",
+            "C has locked all but the last two of two thousand ticks",
             vec![
                 insert_many(1, 2000),
                 CaseStep::Begin(grader("C")),
@@ -259,7 +259,7 @@ fn about_order() -> [Schedule; 6] {
         ),
         Schedule::new(
             "14",
-            "one slot became due 5 ms ago; others are due in 600 ms, 2 s and 10 min",
+            "one tick became due 5 ms ago; others are due in 600 ms, 2 s and 10 min",
             vec![
                 align_to_tenth(),
                 insert_due(
@@ -278,7 +278,7 @@ fn about_order() -> [Schedule; 6] {
         ),
         Schedule::new(
             "15",
-            "five slots of one second",
+            "five ticks of one second",
             vec![
                 insert_due(
                     "date_trunc('second', now()) - interval '1 min'",
@@ -298,7 +298,7 @@ fn about_order() -> [Schedule; 6] {
         ),
         Schedule::new(
             "16",
-            "two due slots have the same fire time",
+            "two due ticks have the same fire time",
             vec![
                 insert_due(
                     "now()",

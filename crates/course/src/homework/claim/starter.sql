@@ -1,5 +1,5 @@
 -- $1: your replica's name (text). $2: your token (text).
--- Claim the earliest slot that is due and free, and return its id.
+-- Claim the earliest tick that is due and free, and return its id.
 -- If there is none, return no row. Never wait, never fail.
 update slot
 set state = 'claimed', claimed_by = $1, token = $2

@@ -23,7 +23,7 @@ struct Entry {
 impl Entry {
     fn words(&self) -> String {
         let Entry { id, lock, slot, epoch, cents, replica } = self;
-        format!("entry {id}: lock {lock}, slot {slot}, epoch {epoch}, {cents} cents, replica {replica}")
+        format!("entry {id}: lock {lock}, tick {slot}, fencing token {epoch}, {cents} cents, replica {replica}")
     }
 }
 
@@ -64,7 +64,7 @@ impl SqlJudge for Model {
                 return Err(Violation::new(
                     "slipped",
                     "replica B cannot take over the lock until A's write is committed or rolled back",
-                    "replica B took over the lock after A's write passed the epoch check, but before it committed",
+                    "replica B took over the lock after A's write passed your check, but before it committed",
                 ));
             }
             _ => {}
@@ -85,10 +85,10 @@ impl Model {
         // newest epoch.
         let is_holder = newest.is_some_and(|(_, holder)| holder == replica);
         let is = match newest {
-            Some((newest, _)) => format!("whose newest epoch is {newest}"),
+            Some((newest, _)) => format!("whose newest fencing token is {newest}"),
             None => "which was never granted".to_owned(),
         };
-        let what = format!("{replica}'s write with epoch {epoch} to {lock}, {is}");
+        let what = format!("{replica}'s write with fencing token {epoch} to {lock}, {is}");
         match (is_current, answer.rows.as_slice()) {
             (false, []) => Ok(()),
             (true, []) if !is_holder => Ok(()),

@@ -13,7 +13,7 @@ use super::sql::{SqlExercise, Tables};
 pub const EXERCISE: Exercise = Exercise {
     number: 5,
     slug: "fence",
-    title: "Stop the stale writer",
+    title: "Stop the former holder",
     language: Language::Sql,
     starter: include_str!("starter.sql"),
     model: include_str!("model.sql"),
@@ -21,8 +21,8 @@ pub const EXERCISE: Exercise = Exercise {
     hints: [
         "The ledger shows only the holders that have already written to it. Where can you see a newer holder that has \
          not written yet?",
-        "The write's epoch must equal the epoch in the lock's row. Also consider that another replica may take the \
-         lock over between your check and your commit.",
+        "The write's fencing token must equal `epoch` in the lock's row. Also consider that another replica may take \
+         the lock over between your check and your commit.",
         "insert ... select ... from lock where name = $1 and epoch = $3 for share: the row stays locked until commit.",
     ],
 };

@@ -5,24 +5,24 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ("4", "accepted") => (
             "stale accepted before the newer wrote",
             "Your statement accepted A's write after B had taken over the lock. B had not written yet, so the ledger \
-             alone cannot show that A's epoch is outdated.",
+             alone cannot show that A's fencing token is outdated.",
         ),
         ("6", "accepted") => (
             "accepted the same replica's older grant",
-            "A acquired the lock twice, and your statement accepted a write with the epoch of the first grant. Compare \
-             epochs, not holder names.",
+            "A acquired the lock twice, and your statement accepted a write with the fencing token of the first grant. \
+             Compare fencing tokens, not holder names.",
         ),
         ("13", "written") => (
             "not written",
-            "The ledger entry differs from the write. Store the lock's name and the slot exactly as they are given.",
+            "The ledger entry differs from the write. Store the lock's name and the tick exactly as they are given.",
         ),
         ("7" | "13", _) => (
             "mixed up two locks",
-            "Each lock has its own epochs. Check the epoch of the lock that this write belongs to.",
+            "Each lock has its own fencing tokens. Check that of the lock that this write belongs to.",
         ),
         ("8", "accepted") => (
             "accepted an epoch that was never granted",
-            "The write's epoch is larger than the lock's newest epoch, so it was never granted to any replica.",
+            "The write's fencing token is larger than the lock's newest, so it was never granted to any replica.",
         ),
         ("9", "accepted") => (
             "accepted for a lock nobody took",
@@ -30,8 +30,8 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ),
         ("2", "rejected") => (
             "own second write rejected",
-            "A holder may write more than once while it has the lock. Accept a write that has the same epoch as the \
-             previous one.",
+            "A holder may write more than once while it has the lock. Accept a write that has the same fencing token \
+             as the previous one.",
         ),
         ("11", "rejected") => (
             "rejected for an undone takeover",
@@ -40,23 +40,23 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ),
         ("11", "accepted") => (
             "compared before it waited",
-            "B's takeover was committed while your statement waited for the lock's row. An epoch read before that \
-             wait, or in another sub-select, is outdated. Compare the epoch in the same SELECT that locks the row.",
+            "B's takeover was committed while your statement waited for the lock's row. A fencing token read before \
+             that wait, or in another sub-select, is outdated. Compare it in the same SELECT that locks the row.",
         ),
         (_, "accepted") => (
             "stale accepted",
-            "The write carries an epoch that is not the lock's newest. Another holder has acquired the lock in the \
-             meantime.",
+            "The write carries a fencing token that is not the lock's newest. Another holder has acquired the lock in \
+             the meantime.",
         ),
         (_, "rejected") => (
             "current write rejected",
-            "The write carries the lock's newest epoch, so it must be accepted. Even after its lease has expired, a \
-             replica stays the newest holder until another one takes the lock.",
+            "The write carries the lock's newest fencing token, so it must be accepted. Even after its lease has \
+             expired, a replica stays the newest holder until another one takes the lock.",
         ),
         (_, "slipped") => (
             "takeover slipped between check and commit",
-            "Your epoch check passed, but another replica took over the lock before A committed its write. Keep the \
-             row that you check locked until the transaction ends.",
+            "The fencing token passed your check, but another replica took over the lock before A committed its write. \
+             Keep the row that you check locked until the transaction ends.",
         ),
         (_, "written") => ("not written", "The statement's result does not match what it wrote to the ledger."),
         _ => (

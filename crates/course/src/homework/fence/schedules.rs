@@ -63,12 +63,12 @@ pub fn schedules() -> Vec<Schedule> {
         ),
         Schedule::new(
             "6",
-            "A acquires the lock twice, then writes with the older epoch",
+            "A acquires the lock twice, then writes with the older fencing token",
             vec![grant("settle", 1, "A"), grant("settle", 3, "A"), write("A", "s1", 1), write("A", "s2", 3)],
         ),
         Schedule::new(
             "7",
-            "epochs of different locks are independent",
+            "fencing tokens of different locks are independent",
             vec![
                 grant("settle", 5, "A"),
                 grant("dispatch", 2, "B"),
@@ -81,7 +81,7 @@ pub fn schedules() -> Vec<Schedule> {
         ),
         Schedule::new(
             "7-2",
-            "two different locks use the same slot name",
+            "two different locks use the same tick name",
             vec![
                 grant("settle", 5, "A"),
                 grant("dispatch", 2, "B"),
@@ -93,12 +93,12 @@ pub fn schedules() -> Vec<Schedule> {
         ),
         Schedule::new(
             "8",
-            "A writes with an epoch that was never granted",
+            "A writes with a fencing token that was never granted",
             vec![grant("settle", 2, "A"), write("A", "s1", 7)],
         ),
         Schedule::new(
             "8-2",
-            "A writes with epochs 2^53 and 2^53 + 1, which are equal as floats",
+            "A writes with fencing tokens 2^53 and 2^53 + 1, which are equal as floats",
             vec![grant("settle", (1 << 53) + 1, "A"), write("A", "s1", 1 << 53), write("A", "s2", (1 << 53) + 1)],
         ),
         Schedule::new("9", "a lock that was never granted", vec![write("A", "s1", 1)]),

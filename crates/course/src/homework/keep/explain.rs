@@ -37,12 +37,12 @@ pub fn trace_lines(trace: &Trace, table: &Table) -> Vec<TraceLine> {
 fn what_happens(by: Move, before: &State, state: &State) -> String {
     let is_asking = before.a == Phase::Asking;
     match by {
-        Move::Tick => format!("time passes to tick {}", state.now),
+        Move::Tick => format!("time passes to second {}", state.now),
         Move::Reaches(StoreReply::Ok) if is_asking => {
-            format!("A's request reaches the store: the lock is granted until tick {}", state.expires)
+            format!("A's request reaches the store: the lock is granted until second {}", state.expires)
         }
         Move::Reaches(StoreReply::Ok) => {
-            format!("A's renewal reaches the store: the lease is extended until tick {}", state.expires)
+            format!("A's renewal reaches the store: the lease is extended until second {}", state.expires)
         }
         Move::Reaches(StoreReply::Zero) => {
             "A's renewal reaches the store, which answers that A no longer holds the lock".to_owned()
@@ -75,7 +75,7 @@ fn a_continues(before: &State, state: &State) -> String {
         Phase::Stopped => ": it stops".to_owned(),
         _ if before.a == Phase::Asking => String::new(),
         Phase::Holding if state.deadline != before.deadline => {
-            format!(": it continues in Holding, with its deadline moved to tick {}", state.deadline)
+            format!(": it continues in Holding, with its deadline moved to second {}", state.deadline)
         }
         phase => format!(": it continues in {phase:?}"),
     }
@@ -90,7 +90,7 @@ fn what_a_does(state: &State, table: &Table) -> String {
         Phase::Renewing => table.renewing_deadline != Ignore,
     };
     match has_deadline && !state.is_deadline_over {
-        true => format!("{:?}, until tick {}", state.a, state.deadline),
+        true => format!("{:?}, until second {}", state.a, state.deadline),
         false => format!("{:?}, without a deadline", state.a),
     }
 }
@@ -98,9 +98,9 @@ fn what_a_does(state: &State, table: &Table) -> String {
 fn row(state: &State) -> String {
     match state.row {
         Row::Empty => "free".to_owned(),
-        Row::HeldByA if state.now < state.expires => format!("A, until tick {}", state.expires),
+        Row::HeldByA if state.now < state.expires => format!("A, until second {}", state.expires),
         Row::HeldByA => "A, expired".to_owned(),
-        Row::Deleted => format!("deleted; B waits until tick {}", state.expires),
+        Row::Deleted => format!("deleted; B waits until second {}", state.expires),
         Row::HeldByB => "B".to_owned(),
     }
 }
@@ -119,12 +119,12 @@ pub(super) fn failure(violation: Violation, trace: &Trace, table: &Table) -> Fai
             };
             let believed = match (table.base, last.deadline > last.expires) {
                 (Base::Answered, true) => {
-                    format!(" A counts its lease from the reply's arrival, so it works until tick {}.", last.deadline)
+                    format!(" A counts its lease from the reply's arrival, so it works until second {}.", last.deadline)
                 }
                 _ => String::new(),
             };
             let observed = format!(
-                "At tick {} B is in the critical section, and A is still in state {:?}.{believed}",
+                "At second {} B is in the critical section, and A is still in state {:?}.{believed}",
                 last.now, last.a
             );
             ("both inside", "A and B are in the critical section at the same time.", expected.to_owned(), observed)
@@ -135,17 +135,19 @@ pub(super) fn failure(violation: Violation, trace: &Trace, table: &Table) -> Fai
             "A replica must stop immediately when its renewal returns `zero`, which means that it has lost the lock."
                 .to_owned(),
             format!(
-                "At tick {} the store told A that it had lost the lock (`zero`), but A is still in state {:?}.",
+                "At second {} the store told A that it had lost the lock (`zero`), but A is still in state {:?}.",
                 last.now, last.a
             ),
         ),
         Violation::NeedlessRelease => (
             "let go without trouble",
-            "A gave up the lock needlessly: the store answered every call within one tick.",
-            format!("If nothing fails, A must still be in the critical section at tick {MAX_FAULT_FREE_TICK}."),
+            "A gave up the lock needlessly: the store answered every call within one second.",
+            format!("If nothing fails, A must still be in the critical section at second {MAX_FAULT_FREE_TICK}."),
             match trace.iter().any(|(_, state)| state.is_a_inside()) {
-                true => format!("A stopped at tick {}.", last.now),
-                false => format!("A never entered the critical section: its deadline had passed at tick {}.", last.now),
+                true => format!("A stopped at second {}.", last.now),
+                false => {
+                    format!("A never entered the critical section: its deadline had passed at second {}.", last.now)
+                }
             },
         ),
     };
@@ -167,14 +169,14 @@ pub(super) fn failure(violation: Violation, trace: &Trace, table: &Table) -> Fai
 impl TraceLine {
     fn numbered(&self, n: usize) -> String {
         let b = if self.is_b_inside { "; B inside" } else { "" };
-        format!("{n:>2}. tick {:>2}: {} | A: {}; row: {}{b}", self.tick, self.what, self.a, self.row)
+        format!("{n:>2}. second {:>2}: {} | A: {}; row: {}{b}", self.tick, self.what, self.a, self.row)
     }
 }
 
 /// Tells the learner how many states were explored. Shown when a submission passes.
 pub(super) fn explored(states: u32) -> String {
     format!(
-        "All {states} states were explored: every order of events up to tick {MAX_TICK}, and every run without \
-         failures up to tick {MAX_FAULT_FREE_TICK}, with a lease of 6 ticks and at most two calls in flight."
+        "All {states} states were explored: every order of events up to second {MAX_TICK}, and every run without \
+         failures up to second {MAX_FAULT_FREE_TICK}, with a lease of 6 seconds and at most two calls in flight."
     )
 }

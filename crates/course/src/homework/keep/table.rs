@@ -125,7 +125,7 @@ fn ticks(table: &mut Entries, key: &'static str, min: u8, problems: &mut Problem
         _ => None,
     };
     if found.is_none() {
-        problems.add(&node.span, format!("`{key}` must be a number of ticks"), format!("{min} to {MAX_TICKS}"));
+        problems.add(&node.span, format!("`{key}` must be a number of seconds"), format!("{min} to {MAX_TICKS}"));
     }
     found
 }

@@ -62,7 +62,7 @@ fn right_answers_always_pass_with_the_same_result() {
 fn a_passed_answer_says_what_was_explored() {
     let Graded::Passed { schedules, details: Some(details), .. } = grade(EXERCISE.model) else { panic!() };
     assert!(schedules > 1000, "{schedules}");
-    assert!(details.contains(&schedules.to_string()) && details.contains("tick 14"), "{details}");
+    assert!(details.contains(&schedules.to_string()) && details.contains("second 14"), "{details}");
 }
 
 #[test]

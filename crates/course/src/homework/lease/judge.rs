@@ -107,7 +107,7 @@ impl Model {
             Some(_) => format!("the lease of {lock} has expired"),
         };
         let granted =
-            format!("the statement returns one row with the columns token and epoch, in this order ({state})");
+            format!("the statement returns one row with the columns `token` and `epoch`, in this order ({state})");
         match answer.rows.as_slice() {
             [] if is_expired => {
                 let rule = if expiry.is_none() { "no row" } else { "expired" };
@@ -124,7 +124,7 @@ impl Model {
                     // returned a row.
                     let has_written = self.open.contains_key(&by) || !self.changes.is_empty();
                     let rule = if has_written { "taken" } else { "answer" };
-                    let observed = format!("a row for {holder}: token {returned}, epoch {epoch}");
+                    let observed = format!("a row for {holder}: token {returned}, fencing token {epoch}");
                     return Err(Violation::new(
                         rule,
                         format!("the statement returns no row, because {state}"),
@@ -137,8 +137,8 @@ impl Model {
                 // Epochs must increase. A lock's first grant has no earlier epoch, so it may use any number.
                 let newest = self.epochs.get(lock).copied().max(own.map(|grant| grant.epoch));
                 if let Some(newest) = newest.filter(|newest| epoch <= *newest) {
-                    let expected = format!("an epoch above {newest}");
-                    return Err(Violation::new("epoch", expected, format!("epoch {epoch}")));
+                    let expected = format!("a fencing token above {newest}");
+                    return Err(Violation::new("epoch", expected, format!("fencing token {epoch}")));
                 }
                 let expires_us = (
                     answer.sent_us + lease_ms * 1000 - ROUNDING_US,
@@ -175,8 +175,12 @@ impl Model {
             let grant = self.unconfirmed.remove(at);
             let held = (of("holder"), epoch);
             if held != (grant.holder.clone(), grant.epoch) {
-                let expected = format!("holder {}, epoch {}", grant.holder, grant.epoch);
-                return Err(Violation::new("written", expected, format!("holder {}, epoch {}", held.0, held.1)));
+                let expected = format!("holder {}, fencing token {}", grant.holder, grant.epoch);
+                return Err(Violation::new(
+                    "written",
+                    expected,
+                    format!("holder {}, fencing token {}", held.0, held.1),
+                ));
             }
             let (earliest, latest) = grant.expires_us;
             if !(earliest..=latest).contains(&expires_us) {

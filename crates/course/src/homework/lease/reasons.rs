@@ -5,9 +5,9 @@ pub fn reason(broken: &BrokenRule) -> Reason {
     match (broken.kind(), broken.rule) {
         (_, "answer") => (
             "answer",
-            "If your statement grants the lease, it must return one row with token and epoch. If the lease is already \
-             held, the statement must return no row and change nothing. The caller has no other way to know whether it \
-             holds the lease.",
+            "If your statement grants the lease, it must return one row with `token` and `epoch`. If the lease is \
+             already held, the statement must return no row and change nothing. The caller has no other way to know \
+             whether it holds the lease.",
         ),
         (_, "written") => ("not written", "The statement's result does not match what it wrote to the lease's row."),
         (_, "other") => (
@@ -16,13 +16,13 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ),
         ("13", "epoch") if uses(&["select"]) => (
             "same epoch twice after waiting",
-            "B got the same epoch as A. After B had waited for A's transaction, Postgres read the locked row again. It \
-             did not rerun your sub-select, so B computed its epoch from the old value.",
+            "B got the same fencing token as A. After B had waited for A's transaction, Postgres read the locked row \
+             again. It did not rerun your sub-select, so B computed its fencing token from the old value.",
         ),
         (_, "epoch") => (
             "epoch not increased",
-            "Each grant needs a larger epoch than every earlier grant of the same lock. Otherwise the writes of an \
-             old holder cannot be recognised.",
+            "Each grant needs a larger fencing token than every earlier grant of the same lock. Otherwise the writes \
+             of an old holder cannot be recognised.",
         ),
         ("5" | "6", _) if uses(&["$5"]) => (
             "application clock",

@@ -59,7 +59,7 @@ pub fn schedules() -> Vec<Schedule> {
         ),
         Schedule::new(
             "3",
-            "A takes over two expired leases with epoch 7: one expired 1 s ago, the other 1 ms ago",
+            "A takes over two expired leases with fencing token 7: one expired 1 s ago, the other 1 ms ago",
             vec![
                 align_to_tenth(),
                 insert_lease("settle", 7, -1000),
@@ -70,7 +70,7 @@ pub fn schedules() -> Vec<Schedule> {
         ),
         Schedule::new(
             "4",
-            "an expired row of epoch 2^53 + 1",
+            "an expired row with fencing token 2^53 + 1",
             vec![insert_lease("settle", (1 << 53) + 1, -1000), take("A", 1, LEASE_MS)],
         ),
         Schedule::new(

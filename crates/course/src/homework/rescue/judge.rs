@@ -66,7 +66,7 @@ impl Model {
             if !id.is_some_and(|id| returned.insert(id)) {
                 return Err(Violation::new(
                     "answer",
-                    "the statement returns the id of each slot that it freed, one row per slot",
+                    "the statement returns the id of each tick that it freed, one row per tick",
                     row_in_words(row),
                 ));
             }
@@ -75,7 +75,7 @@ impl Model {
             let heartbeat = DateTime::parse_from_rfc3339(&column(slot, "heartbeat_at"));
             let silent_ms = heartbeat.map_or(0, |at| answer.answered_us / 1000 - at.timestamp_millis());
             let silence = format!(
-                "the slot's last heartbeat is {} s old, and the limit is {} s",
+                "the tick's last heartbeat is {} s old, and the limit is {} s",
                 silent_ms / 1000,
                 limit_ms / 1000
             );
@@ -86,7 +86,7 @@ impl Model {
                 (false, true, true) => ("missed", format!("is rescued: {silence}"), "was not returned"),
                 _ => continue,
             };
-            return Err(Violation::new(rule, format!("slot {id} {expected}"), format!("slot {id} {observed}")));
+            return Err(Violation::new(rule, format!("tick {id} {expected}"), format!("tick {id} {observed}")));
         }
         self.locked.get_mut(&by).unwrap_or(&mut self.rescued).extend(returned);
         Ok(())
@@ -96,14 +96,14 @@ impl Model {
     fn check_changes(&mut self) -> Result<(), Violation> {
         for id in std::mem::take(&mut self.rescued) {
             self.slots.extend(self.changed.remove_entry(&id));
-            let expected = format!("slot {id}: state due, claimed_by null, token null");
+            let expected = format!("tick {id}: state due, claimed_by null, token null");
             let observed = self.slots.get(&id).map(describe).unwrap_or_default();
             if observed != expected {
                 return Err(Violation::new("written", expected, observed));
             }
         }
         match self.changed.first_key_value() {
-            Some((id, row)) => Err(Violation::new("written", format!("slot {id} is not changed"), describe(row))),
+            Some((id, row)) => Err(Violation::new("written", format!("tick {id} is not changed"), describe(row))),
             None => Ok(()),
         }
     }
@@ -111,5 +111,5 @@ impl Model {
 
 fn describe(slot: &RowMap) -> String {
     let [id, state, worker, token] = ["id", "state", "claimed_by", "token"].map(|name| column(slot, name));
-    format!("slot {id}: state {state}, claimed_by {worker}, token {token}")
+    format!("tick {id}: state {state}, claimed_by {worker}, token {token}")
 }

@@ -22,7 +22,7 @@ pub const EXERCISE: Exercise = Exercise {
         "Which column shows whether a worker is dead or only slow? And whose clock wrote that column?",
         "A worker may be updating its row right now. Skip locked rows, and check the heartbeat in the same select \
          that locks the row.",
-        "In a CTE, select the claimed slots with heartbeat_at < clock_timestamp() - $1 * interval '1 ms' for update \
+        "In a CTE, select the claimed ticks with heartbeat_at < clock_timestamp() - $1 * interval '1 ms' for update \
          skip locked. Then update these rows.",
     ],
 };
@@ -68,17 +68,17 @@ fn reason(broken: &BrokenRule) -> Reason {
         ),
         (_, "alive") => (
             "rescued live work",
-            "Your statement requeued the slot of a live worker, whose last heartbeat is recent. The slot would now run \
+            "Your statement requeued the tick of a live worker, whose last heartbeat is recent. The tick would now run \
              twice.",
         ),
         (_, "unclaimed") => (
             "rescued a slot without a claim",
-            "Your statement may requeue only claimed slots. A finished slot also has an old heartbeat, but it must \
-             not run again.",
+            "Your statement may requeue only claimed ticks. A finished tick also has an old heartbeat, but it must not \
+             run again.",
         ),
         (_, "missed") => (
             "dead claim left",
-            "Your statement did not requeue a dead worker's slot, or did not return the slot's id. That slot would \
+            "Your statement did not requeue a dead worker's tick, or did not return the tick's id. That tick would \
              never run.",
         ),
         (_, "waited") => (
@@ -88,12 +88,12 @@ fn reason(broken: &BrokenRule) -> Reason {
         ),
         (_, "written") => (
             "not written",
-            "For each slot that you return, set `state` to 'due' and clear `claimed_by` and `token`. Change no other \
-             slot. If the token stays, the old worker could come back and still finish the slot.",
+            "For each tick that you return, set `state` to 'due' and clear `claimed_by` and `token`. Change no other \
+             tick. If the token stays, the old worker could come back and still finish the tick.",
         ),
         _ => (
             "answer",
-            "Return one row for each slot that this statement rescued, with the slot's id in the first column.",
+            "Return one row for each tick that this statement rescued, with the tick's id in the first column.",
         ),
     }
 }

@@ -63,7 +63,7 @@ pub(super) fn schedules() -> Vec<Schedule> {
     let mut all = vec![
         Schedule::new("1", "a worker has died", vec![dead(1), rescue()]),
         Schedule::new("2", "a worker is slow, but sends heartbeats", vec![alive(1), rescue()]),
-        Schedule::new("3", "a slot was finished long ago", vec![slot(1, "done", 31), rescue()]),
+        Schedule::new("3", "a tick was finished long ago", vec![slot(1, "done", 31), rescue()]),
         Schedule::new("4", "several dead claims, rescued twice", vec![dead(1), alive(2), dead(3), rescue(), rescue()]),
         Schedule::new("5", "the replica that runs your statement has a clock that is 10 minutes ahead", with_clock(10)),
         Schedule::new(
@@ -73,7 +73,7 @@ pub(super) fn schedules() -> Vec<Schedule> {
         ),
         Schedule::new("6", "a heartbeat is not committed yet", open_heartbeat(CaseStep::Commit(worker))),
         Schedule::new("6-2", "a worker dies during a heartbeat", open_heartbeat(CaseStep::Rollback(worker))),
-        Schedule::new("7", "two replicas rescue abandoned slots at the same time", two_rescuers.concat()),
+        Schedule::new("7", "two replicas rescue abandoned ticks at the same time", two_rescuers.concat()),
         Schedule::new("8", "a heartbeat arrives while your statement runs", after_read(HEARTBEAT)),
         Schedule::new("8-2", "the worker finishes while your statement runs", after_read(FINISH)),
         Schedule::new("9", "a dead claim's row is edited while your statement runs", after_read(EDIT)),
