@@ -152,3 +152,37 @@ fn log_is_harmless() {
     let log = String::from_utf8(output.stderr).unwrap();
     assert_harmless(log.lines().find(|line| line.contains("0123abcd")).unwrap());
 }
+
+#[test]
+fn lock_of_a_tick_that_a_time_step_fired_can_be_awaited() {
+    let scenario = r#"
+name = "pod-dies-day-is-lost"
+title = "A daily job is lost with its pod"
+step = [
+  { time = "2027-05-03T02:00:00Z" },
+  { advance = { replica = "A", until = "effect" } },
+  { advance = { replica = ["B", "C"], until = "done" } },
+  { assert = { lock = "held" } },
+  { kill = "A" },
+  { wait = { lock = "expired", limit_ms = 10000 } },
+  { time = "2027-05-04T02:00:00Z" },
+  { advance = { replica = "B", until = "effect" } },
+  { advance = { replica = "C", until = "done" } },
+  { advance = { replica = "B", until = "done" } },
+]
+[setup]
+strategy = "pg-lease"
+replicas = ["A", "B", "C"]
+lease_ms = 4000
+store_timeout_ms = 2000
+start_time = "2027-05-03T01:59:00Z"
+[[schedule]]
+name = "daily"
+cron = "0 0 2 * * *"
+dialect = "spring"
+[expect]
+missed_slots = 1
+effects_per_slot = 1
+"#;
+    aegis(&folder_with(&[("day.toml", scenario)]), 0, "run day.toml");
+}
