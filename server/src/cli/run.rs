@@ -36,7 +36,7 @@ pub struct Args {
     /// Run under this strategy instead of the file's (`strategy/mutant` for a broken variant); may be repeated.
     #[arg(long)]
     strategy: Vec<String>,
-    /// Run under this guard instead of the file's (none, max-seen, current-epoch, unique-slot); may be repeated.
+    /// The bank's check, instead of the file's (none, max-seen, current-epoch, unique-slot); may be repeated.
     #[arg(long)]
     guard: Vec<String>,
     /// Print one JSON object per run.

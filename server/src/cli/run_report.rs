@@ -44,7 +44,7 @@ fn write_text(out: &mut String, file: &str, run: &Finished) -> fmt::Result {
     }
     for check in &run.checks {
         let mark = if check.holds { "ok  " } else { "FAIL" };
-        writeln!(out, "    {mark} {}: wanted {}, observed {}", check.what, check.expected, check.observed)?;
+        writeln!(out, "    {mark} {}: wanted {}, observed {}", check.title(), check.expected, check.observed)?;
         if let Some((event, first)) = breaking_event(run, check).zip(run.events.first()) {
             writeln!(out, "         first broken by event {}: {}", event.seq, sentence(event, first))?;
         }

@@ -135,7 +135,10 @@ impl Tutor {
                 tracing::error!(%error, "cannot store the result of a learner's scenario");
             }
         }
-        let checks = finished.checks.into_iter().map(|check| (check.what, check.expected, check.observed, check.holds));
+        let checks = finished
+            .checks
+            .into_iter()
+            .map(|check| (check.title().to_owned(), check.expected, check.observed, check.holds));
         let state = OwnState::Over { exit, outcome, checks: checks.collect(), run: stored };
         self.0.note_own(learner, OwnRun { state, ..run });
     }
