@@ -58,8 +58,8 @@ const LAB: Way = Way {
 const OWN_LOCK: Way = Way {
     icon: "term",
     title: "Test your own lock",
-    text: "The lock that you run in production can go through the same faults. You’ll see which of them it covers, and \
-           which it doesn’t.",
+    text: "The lock that you run in production can go through the same faults. You’ll see when it pays a tick once, \
+           twice or never.",
     href: "/homework/own-lock",
     button: "See how",
 };
@@ -79,7 +79,7 @@ pub(crate) fn page() -> AnyView {
                     </p>
                     <p class="hide-s">
                         "Aegis starts real replicas, Postgres and Redis on your machine, and breaks them in front of \
-                         you. That way you know which failure your lock covers before production shows you."
+                         you. That way you know what each failure does to your job before production shows you."
                     </p>
                     <a class="btn btn-main btn-l show-s" href=LESSON.href>{LESSON.button}</a>
                 </div>

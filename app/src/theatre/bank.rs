@@ -25,7 +25,9 @@ pub(super) fn bank(scene: Scene) -> AnyView {
         let is_wrong = outcome.get().is_some_and(|outcome| !outcome.is_good());
         classes("st-card st-bank", [("wrong", is_wrong), ("look", scene.is_looked_at(Part::Bank))])
     };
-    let owed = move || euros(AMOUNT * scene.frame.read().ticks.len().max(1) as u64);
+    // On timers the stage follows one tick, although an older one may still be on a card.
+    let is_on_timers = scene.scenery.read_value().is_on_timers;
+    let owed = move || euros(AMOUNT * if is_on_timers { 1 } else { scene.frame.read().ticks.len().max(1) as u64 });
     let has_euros = scene.cast() == Cast::Jobs;
     let aside = move || match (outcome.get(), bank.read().accepted().count()) {
         (Some(outcome), _) => Chip::Tick(outcome).view(),
@@ -35,7 +37,7 @@ pub(super) fn bank(scene: Scene) -> AnyView {
     };
     let guards = scene.scenery.with_value(|scenery| scenery.guards.clone());
     let checks = guards.into_iter().filter(|_| has_euros).map(|guard| {
-        let check = Memo::new(move |_| check(guard, &scene.frame.read()));
+        let check = Memo::new(move |_| check(guard, &scene.frame.read(), is_on_timers));
         view! { <p class="st-check">{move || check.get().0}<b>{move || check.get().1}</b></p> }.into_any()
     });
     let earlier = move || bank.read().payments.len().saturating_sub(ROWS);
@@ -58,11 +60,15 @@ pub(super) fn bank(scene: Scene) -> AnyView {
 }
 
 /// What the bank goes by when it applies a check, as a label and a value.
-fn check(guard: Guard, frame: &Frame) -> (&'static str, String) {
+fn check(guard: Guard, frame: &Frame, is_on_timers: bool) -> (&'static str, String) {
     let token = |token: Option<u64>| token.map_or_else(|| "none yet".to_owned(), |token| token.to_string());
     match guard {
         Guard::MaxSeen => ("Highest token seen", token(frame.bank.highest_token)),
         Guard::CurrentEpoch => ("Current token in the store", token(frame.store.fencing_token)),
+        Guard::UniqueSlot if is_on_timers => {
+            let is_paid = frame.bank.accepted().any(|payment| payment.tick + 1 == frame.ticks.len());
+            ("This tick’s key", if is_paid { "already paid" } else { "not seen yet" }.to_owned())
+        }
         Guard::UniqueSlot => {
             let keys: Vec<String> = frame.bank.accepted().map(|payment| frame.tick_name(payment.tick)).collect();
             (

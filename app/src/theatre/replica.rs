@@ -81,7 +81,7 @@ pub(super) fn standing(replica: &Replica, frame: &Frame, cast: Cast) -> (Option<
         (Health::Crashed, _) => (Some("power"), "Crashed"),
         (Health::Exited, _) => (Some("power"), "Shut down"),
         _ if frame.faults.iter().any(is_cut) => (Some("cut"), "Cut off"),
-        (_, Cast::Jobs) => (None, replica.state().name()),
+        (_, Cast::Jobs) => (None, shown_state(replica).name()),
         (_, Cast::Application) if replica.is_running => (None, "Running"),
         (_, Cast::Calls) if replica.has_grant => (None, "Got the lock"),
         (_, Cast::Application) => (None, "Idle"),
@@ -133,10 +133,18 @@ fn clock_shift(replica: &Replica, frame: &Frame) -> Option<AnyView> {
     })
 }
 
+/// A job without a lock has nothing to release.
+fn shown_state(replica: &Replica) -> TaskState {
+    match replica.state() {
+        TaskState::Releasing if !replica.path.contains(&TaskState::Acquiring) => TaskState::Running,
+        state => state,
+    }
+}
+
 /// The task state in a word and a row of dots, for a card that is too small for the state machine.
 fn progress(replica: &Replica, has_lock: bool) -> AnyView {
     use TaskState::{Acquiring, Due, Releasing, Running, Scheduled};
-    let state = replica.state();
+    let state = shown_state(replica);
     let steps: &[TaskState] =
         if has_lock { &[Scheduled, Due, Acquiring, Running, Releasing] } else { &[Scheduled, Due, Running] };
     let dots =

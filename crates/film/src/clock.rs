@@ -1,5 +1,7 @@
 //! The clock on the stage. It also counts the time that a run has skipped since the film's first tick.
 
+use std::ops::RangeInclusive;
+
 use locks::action::Action;
 use locks::event::{Event, Kind};
 
@@ -55,8 +57,8 @@ impl Clock {
         self.origin_ms.saturating_add(since_ms)
     }
 
-    pub fn skips_at(&self, at_us: u64) -> bool {
-        self.skips.iter().any(|(skip_us, _)| *skip_us == at_us)
+    pub fn skips_within(&self, times_us: RangeInclusive<u64>) -> bool {
+        self.skips.iter().any(|(skip_us, _)| times_us.contains(skip_us))
     }
 
     fn passed_ms(&self, at_us: u64) -> i64 {

@@ -82,7 +82,12 @@ impl Ending<'_> {
     }
 
     fn skippers(&self) -> Vec<String> {
-        let has_skipped = |replica: &&Replica| self.is_of_tick(replica) && replica.state() == TaskState::Skipped;
+        let has_skipped = |replica: &&Replica| {
+            let row = self.last.audit.iter().rfind(|row| row.replica == replica.name && Some(row.tick) == self.tick);
+            let state =
+                if self.is_of_tick(replica) { Some(replica.state()) } else { row.and_then(|row| row.outcome.state()) };
+            state == Some(TaskState::Skipped)
+        };
         distinct(self.last.replicas.iter().filter(has_skipped).map(|replica| &replica.name))
     }
 
@@ -129,6 +134,7 @@ impl Ending<'_> {
             (Some(refusal), _) => format!("{refusal} Nobody else paid."),
             (_, Some(cause)) => format!("{cause}, and nobody paid the tick afterwards."),
             _ if self.tick.is_none() => "No payment for this tick reached the bank.".into(),
+            _ if has_run(self.last) => "The run ended in the middle of the job, before anybody had paid.".into(),
             _ if self.film.first(has_run).is_some() => "The job ran, but the bank has no payment from it.".into(),
             _ if skippers.is_empty() || self.film.scenery.cast != Cast::Jobs => "No replica ran this tick.".into(),
             _ => format!("{} skipped the tick, and nobody ran it.", listed(&skippers)),

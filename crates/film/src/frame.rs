@@ -314,11 +314,6 @@ impl Frame {
     pub fn is_frozen(&self, store: Endpoint) -> bool {
         self.faults.contains(&Fault::Pause { process: ProcessName::Store(store) })
     }
-
-    /// The ticks for which the bank has accepted no payment.
-    pub fn unpaid(&self) -> impl Iterator<Item = usize> {
-        (0..self.ticks.len()).filter(|tick| self.bank.accepted().all(|payment| payment.tick != *tick))
-    }
 }
 
 impl Verb {
@@ -350,10 +345,10 @@ impl Verb {
         Some(match self {
             Verb::Look => Anchor::Look,
             Verb::Acquire | Verb::Rescue => Anchor::Acquire,
-            Verb::MarkSending | Verb::Upkeep(CommandName::Confirm) => Anchor::Check,
+            Verb::MarkSending => Anchor::Check,
             Verb::Pay => Anchor::Pay,
             Verb::Complete | Verb::Release => Anchor::Release,
-            Verb::Upkeep(CommandName::Renew | CommandName::Reap) => return None,
+            Verb::Upkeep(CommandName::Renew | CommandName::Confirm | CommandName::Reap) => return None,
             Verb::Upkeep(_) => Anchor::Acquire,
         })
     }

@@ -103,10 +103,17 @@ impl Film {
 
     /// The index of the frame that the event `seq` began, or else of the one that was shown when it happened.
     pub fn frame_at(&self, log: &[Event], seq: u64) -> usize {
-        let at_us = |seq: u64| log.binary_search_by_key(&seq, |event| event.seq).ok().map(|index| log[index].at_us);
-        let then_us = at_us(seq).unwrap_or(u64::MAX);
-        let own = self.frames.iter().position(|frame| frame.seq == seq);
-        own.or_else(|| self.frames.iter().rposition(|frame| at_us(frame.seq) <= Some(then_us))).unwrap_or(0)
+        let event = |seq: u64| log.binary_search_by_key(&seq, |event| event.seq).ok().map(|index| &log[index]);
+        let time_us = |seq: u64| event(seq).map(|event| event.until_us.unwrap_or(event.at_us));
+        let own = match event(seq).map(|event| &event.kind) {
+            // Several faults can share a frame.
+            Some(Kind::FaultBegan { what, .. }) => {
+                self.frames.iter().rposition(|frame| frame.seq <= seq && frame.news.contains(what))
+            }
+            _ => self.first(|frame| frame.seq == seq),
+        };
+        let then_us = time_us(seq).unwrap_or(u64::MAX);
+        own.or_else(|| self.frames.iter().rposition(|frame| time_us(frame.seq) <= Some(then_us))).unwrap_or(0)
     }
 
     /// The index of the frame in which the tick with this planned time fires.

@@ -8,13 +8,15 @@ use std::collections::HashMap;
 use std::mem::discriminant;
 
 use locks::event::{CommandName, Event, Kind, ProcessState, Source};
-use locks::machine::LockState;
+use locks::machine::{LockState, TaskState};
 
 use crate::ClaimState;
 use crate::store::claim_state;
 
 /// The longest expected lag between a replica learning of a change and the observer logging it.
 pub(crate) const MAX_LAG_US: u64 = 500_000;
+/// Timers that fire within this time of each other fire together.
+const TIMER_SPREAD_US: u64 = 100_000;
 
 /// Pairs each event with its display time, and sorts the events by that time.
 pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(u64, &'a Event)> {
@@ -22,6 +24,7 @@ pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(
     let time = |event: &Event| event.until_us.filter(|_| is_reading(event) || is_exit(event)).unwrap_or(event.at_us);
     let mut timed: Vec<(u64, &Event)> = events.into_iter().map(|event| (time(event), event)).collect();
     timed.sort_by_key(|(at_us, event)| (*at_us, event.seq));
+    fire_together(&mut timed);
     let confirmed_grants = confirmed_grants(&timed);
     // Iterate backwards, so that no observation is displayed later than the next one of the same store and event kind.
     // The map holds the display time of that next observation.
@@ -48,6 +51,39 @@ pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(
         }
     }
     timed
+}
+
+/// Shows the replicas that get a tick together at one time, although one may act before the other has logged the tick.
+/// Nothing moves in front of an earlier event of its own replica.
+fn fire_together(timed: &mut [(u64, &Event)]) {
+    let mut fired_us = HashMap::new();
+    let mut first_timer_us = HashMap::new();
+    let mut due_us = HashMap::new();
+    let mut latest_us = HashMap::new();
+    for (at_us, event) in timed.iter_mut() {
+        let event = *event;
+        let shared_us = match &event.kind {
+            Kind::SlotFired { slot, to, .. } => {
+                fired_us.extend(to.iter().map(|replica| ((slot, replica), *at_us)));
+                None
+            }
+            Kind::SlotDue { slot, by_timer: true, .. } => {
+                Some(*first_timer_us.entry(slot).or_insert(*at_us)).filter(|us| *at_us - us <= TIMER_SPREAD_US)
+            }
+            Kind::SlotDue { slot, attempt, .. } => {
+                fired_us.remove(&(slot, &attempt.replica)).filter(|us| *at_us - us <= MAX_LAG_US)
+            }
+            Kind::Task { to: TaskState::Due, attempt, .. } => due_us.remove(attempt),
+            _ => None,
+        };
+        let latest_us = latest_us.entry(event.replica()).or_insert(0);
+        *at_us = shared_us.unwrap_or(*at_us).max(*latest_us);
+        *latest_us = *at_us;
+        if let Kind::SlotDue { attempt, .. } = &event.kind {
+            due_us.insert(attempt, *at_us);
+        }
+    }
+    timed.sort_by_key(|(at_us, _)| *at_us);
 }
 
 /// Finds the grant that the first reading of each holder confirms, by the reading's `seq`. Both name the attempt, so they
@@ -87,7 +123,7 @@ fn undisturbed_send(timed: &[(u64, &Event)]) -> Option<usize> {
     };
     let index = before.iter().rposition(|(_, event)| matters(event))?;
     let (sent_us, event) = before[index];
-    let is_send = matches!(&event.kind, Kind::EffectSent { attempt: sender, .. } if sender == attempt);
+    let is_send = matches!(&event.kind, Kind::EffectSent { attempt: sender, within: None, .. } if sender == attempt);
     (is_send && settled_us - sent_us <= MAX_LAG_US).then_some(index)
 }
 
@@ -109,21 +145,26 @@ fn is_reading(event: &Event) -> bool {
 /// change. `recent` yields the events before `reading`, newest first.
 fn reply_for_reading<'a>(reading: &Event, mut recent: impl Iterator<Item = &'a Event>) -> Option<&'a Event> {
     match (&reading.kind, &reading.source) {
-// A lock that a script's call took belongs to no attempt, and has no grant in the log.
-(Kind::StoreSays { state: LockState::Held, owner: Some(owner), .. }, _) if owner.n == 0 => {
-latest_reply(recent.filter(|event| event.replica() == Some(&owner.replica)), &[CommandName::Acquire])
-}
+        // The log has no grant if the reply was lost, or if a script's call took the lock.
         (Kind::StoreSays { state: LockState::Held, owner: Some(owner), .. }, _) => {
-            recent.find(|event| matches!(&event.kind, Kind::Granted { attempt, .. } if attempt == owner))
+            let own: Vec<&Event> = recent.filter(|event| event.replica() == Some(&owner.replica)).collect();
+            let grant =
+                own.iter().find(|event| matches!(&event.kind, Kind::Granted { attempt, .. } if attempt == owner));
+            grant.copied().or_else(|| latest_reply(own.into_iter(), &[CommandName::Acquire]))
         }
-        (Kind::Key { value: Some(value), .. }, Source::Store(node)) => recent.find(|event| {
-            matches!(&event.kind, Kind::Granted { token, nodes, .. } if token.to_string() == *value && nodes.contains(node))
+        (Kind::Key { value: Some(value), .. }, Source::Store(node)) => recent.find(|event| match &event.kind {
+            Kind::Granted { token, nodes, .. } => token.0 == *value && nodes.contains(node),
+            _ => false,
         }),
-        (Kind::StoreSays { state: LockState::Free, .. }, _) => latest_reply(recent, &[CommandName::Release, CommandName::Complete, CommandName::Rescue]),
+        (Kind::StoreSays { state: LockState::Free, .. }, _) => {
+            latest_reply(recent, &[CommandName::Release, CommandName::Complete, CommandName::Rescue])
+        }
         (Kind::Key { value: None, .. }, _) => latest_reply(recent, &[CommandName::Release]),
         (row, _) => match claim_state(row)? {
             ClaimState::Due => latest_reply(recent, &[CommandName::Look, CommandName::Release]),
-            ClaimState::Claimed | ClaimState::Doubtful => latest_reply(recent, &[CommandName::Acquire, CommandName::Rescue]),
+            ClaimState::Claimed | ClaimState::Doubtful => {
+                latest_reply(recent, &[CommandName::Acquire, CommandName::Rescue])
+            }
             ClaimState::Sending => latest_reply(recent, &[CommandName::Key]),
             ClaimState::Done | ClaimState::Failed => latest_reply(recent, &[CommandName::Complete]),
         },

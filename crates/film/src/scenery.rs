@@ -25,6 +25,8 @@ pub struct Scenery {
     /// The stores that keep the lock.
     pub stores: Vec<Endpoint>,
     pub has_lease: bool,
+    /// Whether the lock stays taken for a while after a quick job.
+    pub keeps_lock: bool,
     pub guards: Vec<Guard>,
     pub cast: Cast,
     pub is_on_timers: bool,
@@ -110,14 +112,15 @@ impl Scenery {
             strategy: setup.strategy.to_string(),
             lines: lines(job, setup.every_s, body, checks, &setup.guard),
             schedule: job.name.clone(),
-            cron: if job.follows_every_s() { format!("@every {}s", setup.every_s) } else { job.cron.clone() },
+            cron: expression(job, setup.every_s),
             replicas: setup.replicas.clone(),
             store,
             store_name: crate::endpoint_title(stores.first().copied().unwrap_or(Endpoint::Postgres)).into(),
             stores: stores.to_vec(),
             has_lease: info.is_some_and(|info| info.has_lease),
             cast,
-            is_on_timers: setup.cron,
+            is_on_timers: setup.cron && setup.start_time.is_none(),
+            keeps_lock: setup.lock_at_least_ms > 0,
             exceptions: Vec::new(),
             guards: setup.guard.clone(),
         }
@@ -150,9 +153,8 @@ impl Scenery {
 
 /// Puts the annotation and the signature before `body`. Without `checks`, the payment is unconditional.
 fn lines(job: &Schedule, every_s: u64, body: listing::Listing, checks: bool, guards: &[Guard]) -> Vec<Line> {
-    let cron = &job.cron;
+    let cron = expression(job, every_s);
     let annotation = match (cron.strip_prefix("@every "), job.time_zone.as_str()) {
-        _ if job.follows_every_s() => format!("@Scheduled(fixedRate = {})", every_s.saturating_mul(1000)),
         (Some(period), _) => format!("@Scheduled(fixedRateString = \"{period}\")"),
         (None, "UTC") => format!("@Scheduled(cron = \"{cron}\")"),
         (None, zone) => format!("@Scheduled(cron = \"{cron}\", zone = \"{zone}\")"),
@@ -173,6 +175,16 @@ fn payment(guards: &[Guard]) -> String {
     let fence = if guards.iter().any(|guard| guard.needs_epoch()) { ", fence" } else { "" };
     let key = if guards.contains(&Guard::UniqueSlot) { ", key" } else { "" };
     format!("pay(total{fence}{key})")
+}
+
+/// The job's schedule. A built-in one follows the clock, so it is written as a cron expression if one fits.
+fn expression(job: &Schedule, every_s: u64) -> String {
+    match every_s {
+        _ if !job.follows_every_s() => job.cron.clone(),
+        1..60 if 60 % every_s == 0 => format!("*/{every_s} * * * * *"),
+        60..3600 if every_s.is_multiple_of(60) && 3600 % every_s == 0 => format!("0 */{} * * * *", every_s / 60),
+        _ => format!("@every {every_s}s"),
+    }
 }
 
 /// A job's name in camel case.

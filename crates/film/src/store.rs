@@ -7,10 +7,13 @@ use locks::ids::{AttemptId, Endpoint};
 use locks::machine::LockState;
 use serde::Deserialize;
 
+use crate::clock::Clock;
 use crate::{Claim, ClaimState, Frame, Node, Store, Tenant, pills};
 
 /// A key that disappears this close to the end of its lease has expired, and was not deleted.
 const EXPIRY_MARGIN_MS: i64 = 100;
+/// How long a skip of time may take to reach the stores.
+const SKIP_LAG_US: u64 = 2_000_000;
 
 /// What a reading has changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,7 +31,7 @@ pub(crate) struct StoreReader {
     /// The replica that sent each token.
     senders: BTreeMap<String, String>,
     /// The nodes of each replica's grant, and the time until which the replica trusts it.
-    grants: BTreeMap<String, (Vec<Endpoint>, u64)>,
+    grants: BTreeMap<String, (Vec<Endpoint>, i64)>,
     /// The lock that the card shows. Some strategies have one for each tick.
     lock: String,
 }
@@ -46,19 +49,20 @@ impl StoreReader {
     }
 
     /// Marks the nodes that a new grant shares with a grant that its replica still trusts.
-    pub fn note_grant(&mut self, frame: &mut Frame, replica: &str, nodes: &[Endpoint], at_us: u64, until_us: u64) {
-        self.grants.retain(|name, (_, until_us)| {
-            name != replica && *until_us > at_us && frame.replica(name).is_some_and(|other| other.is_running)
+    pub fn note_grant(&mut self, frame: &mut Frame, replica: &str, nodes: &[Endpoint], until_ms: i64) {
+        self.grants.retain(|name, (_, until_ms)| {
+            name != replica && *until_ms > frame.time_ms && frame.replica(name).is_some_and(|other| other.is_running)
         });
         for (number, node) in (1..).zip(&mut frame.store.nodes) {
             let has_voted = |nodes: &[Endpoint]| nodes.contains(&Endpoint::Redis(number));
             node.has_voted_twice = has_voted(nodes) && self.grants.values().any(|(nodes, _)| has_voted(nodes));
         }
-        self.grants.insert(replica.to_owned(), (nodes.to_vec(), until_us));
+        self.grants.insert(replica.to_owned(), (nodes.to_vec(), until_ms));
     }
 
-    /// Applies a reading that was made at `read_ms`. Returns `None` if nothing visible has changed.
-    pub fn apply(&mut self, frame: &mut Frame, event: &Event, read_ms: i64) -> Option<Shift> {
+    /// Applies a reading. Returns `None` if nothing visible has changed.
+    pub fn apply(&mut self, frame: &mut Frame, event: &Event, clock: &Clock) -> Option<Shift> {
+        let read_ms = clock.ms(event.at_us);
         match (&event.kind, &event.source) {
             (Kind::StoreSays { lock, state, token, owner, epoch, ttl_ms }, _) => {
                 if *lock != self.lock && *state != LockState::Held && frame.store.holder().is_some() {
@@ -72,7 +76,12 @@ impl StoreReader {
                     since_ms: read_ms,
                     until_ms: ttl_ms.map(|ms| read_ms.saturating_add(ms)),
                 });
-                read_lock(&mut frame.store, *state, tenant, read_ms)
+                // A skip of time deletes the keys whose lease it ends, so they are read as free.
+                let until_us = event.until_us.unwrap_or(event.at_us);
+                let is_skipped = clock.skips_within(until_us.saturating_sub(SKIP_LAG_US)..=until_us)
+                    && frame.store.holder().is_some_and(|holder| holder.left_ms(clock.ms(until_us)) == Some(0));
+                let state = if is_skipped && *state == LockState::Free { LockState::Expired } else { *state };
+                read_lock(&mut frame.store, state, tenant, read_ms)
             }
             (Kind::Key { value, pttl_ms, .. }, Source::Store(Endpoint::Redis(number))) => {
                 let tenant = value.as_ref().and_then(|token| {

@@ -69,7 +69,10 @@ impl Context<'_> {
                 ),
                 Answer::No,
                 _,
-            ) => format!("{name} tries to {}, but is too late.", purpose(command).0),
+            ) => format!("{name} tries to {}, but {store} says no.", purpose(command).0),
+            (Verb::Upkeep(command), ..) if frame.running() > self.before.running() => {
+                format!("{name} {}, and starts the job.", purpose(command).1)
+            }
             (Verb::Upkeep(command), ..) => format!("{name} {}.", purpose(command).1),
             (_, Answer::Error, _) => format!("{name} gets an error instead of an answer."),
             (Verb::Look, _, Some(claim)) => {
@@ -104,7 +107,7 @@ impl Context<'_> {
                 format!("{name} is told that the lock was no longer its own.")
             }
             (Verb::Release, ..) if self.scenery.store == StoreKind::Hidden => format!("{name}’s release returns."),
-            (Verb::Release, ..) => self.released(),
+            (Verb::Release, ..) => self.released(answer),
         }
     }
 
@@ -147,7 +150,9 @@ impl Context<'_> {
     fn votes(&self) -> String {
         let Context { name, frame, .. } = self;
         let start = if self.replica.is_running { "and starts the job" } else { "so the lock is its own" };
-        let votes = number(frame.store.votes(name));
+        // The lab may read a node only after that node has answered.
+        let grants = frame.messages.iter().filter(|one| one.replica == *name && one.reply.as_deref() == Some("OK"));
+        let votes = number(frame.store.votes(name).max(grants.count()));
         match (1..).zip(&frame.store.nodes).find(|(_, node)| node.has_voted_twice) {
             Some((node, _)) if self.replica.has_grant => {
                 format!("Node {node} says OK a second time, so now two replicas each count a majority.")
@@ -157,12 +162,17 @@ impl Context<'_> {
         }
     }
 
-    fn released(&self) -> String {
+    fn released(&self, answer: Answer) -> String {
         let Context { name, frame, .. } = self;
         let has_key_left = frame.store.nodes.iter().any(|node| node.tenant.is_some());
         match (self.rival(), frame.store.holder()) {
-            (Some(rival), None) if !self.is_quorum() && self.replica.has_grant && frame.store.deleted.is_some() => {
-                format!("The release does not check the owner, so {name} has just freed {rival}’s lock.")
+            (Some(rival), None)
+                if !self.is_quorum()
+                    && answer == Answer::Yes
+                    && self.scenery.store != StoreKind::Holder
+                    && frame.store.deleted.is_some() =>
+            {
+                format!("The release cannot tell whose lock it is, so {name} has just freed {rival}’s lock.")
             }
             _ if self.is_quorum() && !self.replica.has_grant => {
                 format!("{name} has handed its nodes back, and skips this tick.")
@@ -170,9 +180,15 @@ impl Context<'_> {
             (_, Some(holder)) if holder.replica != *name => {
                 format!("The lock is {}’s now, so {name}’s release leaves it alone.", holder.replica)
             }
-            (_, Some(_)) => format!("{name} has let go, but the lock stays taken for now."),
+            (_, Some(_)) if self.scenery.keeps_lock => {
+                format!("{name} is done, but the lock is kept for its minimum time.")
+            }
+            (_, Some(_)) | (Some(_), None) => format!("{} has answered {name}’s release.", self.store),
             _ if self.is_quorum() && has_key_left => format!("{name} deletes its own keys wherever it can reach them."),
-            _ if !self.before.store.is_held_by(name) && !self.is_quorum() => {
+            _ if !self.before.store.is_held_by(name)
+                && answer == Answer::No
+                && self.scenery.store != StoreKind::Holder =>
+            {
                 format!("{name} no longer had the lock, so its release changes nothing.")
             }
             _ if frame.bank.outcome == Some(TickOutcome::Never) && frame.ticks.len() == 1 => {
@@ -216,7 +232,7 @@ impl Context<'_> {
             }
             Verb::Upkeep(command) => format!("{name} has tried to {}, but hears nothing.", purpose(command).0),
             Verb::Pay => format!("{name} never hears from the bank, and cannot tell whether it has paid."),
-            _ => format!("{name} has heard nothing from {}, and its call times out.", self.store),
+            _ => format!("{name} hears nothing from {}, and cannot tell what became of its command.", self.store),
         }
     }
 }
@@ -237,7 +253,7 @@ fn purpose(command: CommandName) -> (&'static str, &'static str) {
         }
         CommandName::Rollback => ("back out", "backs out, and closes what it had opened"),
         CommandName::Expire => ("give the key an expiry", "gives the key its expiry, in a second command"),
-        CommandName::Confirm => ("confirm its lock", "checks that its session still holds the lock"),
+        CommandName::Confirm => ("confirm its lock", "has the store confirm its lock"),
         CommandName::Reap => ("look for dead workers", "looks for dead workers, to put their jobs back"),
         CommandName::Wait => ("wait for its turn", "has waited for the replica ahead of it"),
         _ => ("send a command", "sends a command"),

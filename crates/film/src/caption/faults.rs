@@ -80,7 +80,12 @@ impl Context<'_> {
                 ProcessName::Store(store) => format!("{} is back{}.", self.title(*store), self.lock_in(*store)),
                 ProcessName::Replica(name) => format!("{name} is back."),
             },
-            Fault::Cut { .. } | Fault::Hold { .. } | Fault::Delay { .. } => {
+            Fault::Hold { direction, .. } => {
+                let what = if *direction == Direction::Reply { "replies" } else { "requests" };
+                format!("The network no longer holds back {what} between {near} and {far}.")
+            }
+            Fault::Delay { .. } => format!("The delay between {near} and {far} ends."),
+            Fault::Cut { .. } => {
                 format!("The network between {near} and {far} works again.")
             }
             Fault::LoseReply { .. } => format!("The reply from {far} never reaches {near}."),

@@ -8,6 +8,7 @@ mod commands;
 mod faults;
 mod programs;
 
+use locks::ids::Endpoint;
 use locks::machine::{LockState, TaskState};
 use locks::strategy::Anchor;
 
@@ -27,7 +28,10 @@ pub(crate) fn of(scenery: &Scenery, before: &Frame, frame: &Frame) -> String {
     let nobody = Replica::default();
     let replica = frame.who.first().and_then(|name| frame.replica(name)).unwrap_or(&nobody);
     let scenery = scenery.of_replica(&replica.name);
-    let context = Context { scenery, before, frame, replica, name: &replica.name, store: &scenery.store_name };
+    // After a change of the set-up, a command may go to another store than the one on the stage.
+    let command = frame.messages.iter().find(|message| message.replica == replica.name && message.to != Endpoint::Bank);
+    let store = command.map_or(scenery.store_name.as_str(), |message| crate::endpoint_title(message.to));
+    let context = Context { scenery, before, frame, replica, name: &replica.name, store };
     context.sentence()
 }
 
@@ -191,6 +195,7 @@ impl Context<'_> {
         match self.replica.health {
             _ if self.is_claim() => "The claim’s owner has been silent for too long.".into(),
             _ if name.is_empty() => "The lease runs out.".into(),
+            _ if self.is_quorum() => format!("{name}’s key has expired on so many nodes that its majority is gone."),
             Health::Crashed => format!("{name}’s lease runs out, so the lock can be taken again."),
             _ => format!("{name}’s lease runs out, and {} tells nobody.", self.store),
         }
@@ -198,6 +203,11 @@ impl Context<'_> {
 
     fn store_changed(&self) -> String {
         match self.frame.store.holder() {
+            Some(holder) if self.is_quorum() => format!(
+                "{}’s key is now on {} of the 5 nodes.",
+                holder.replica,
+                self.frame.store.votes(&holder.replica)
+            ),
             Some(holder) => format!("{} names {} as the holder.", self.store, holder.replica),
             None if self.frame.store.state() == LockState::Held => format!("In {}, the lock is taken.", self.store),
             None if self.before.store.holder().is_none() => {

@@ -101,10 +101,14 @@ impl Director {
             attempt.effect_answer.is_none() && (self.wires.is_stuck(name, Endpoint::Bank) || !has_arrived);
         match &event.kind {
             Kind::Task { to: TaskState::Due, .. } => self.join_frame(Change::Due, name, None),
-            Kind::Task { to: TaskState::Running, .. } if self.has_just_heard(name) => self.complete(),
+            Kind::Task { to: TaskState::Running, .. } if self.has_just_heard(name) && self.is_same_move() => {
+                self.complete()
+            }
             Kind::Task { to: TaskState::Running, .. } => self.join_frame(Change::Starts, name, None),
             Kind::Granted { nodes, trusted_until_us, .. } => {
-                self.reader.note_grant(&mut self.now, name, nodes, event.at_us, trusted_until_us.unwrap_or(u64::MAX));
+                let trusted_ms = trusted_until_us.unwrap_or(u64::MAX).saturating_sub(event.at_us) / 1000;
+                let until_ms = self.now.time_ms.saturating_add_unsigned(trusted_ms);
+                self.reader.note_grant(&mut self.now, name, nodes, until_ms);
                 self.heard.remove(name);
                 self.complete_if_about(name);
             }
@@ -146,6 +150,11 @@ impl Director {
         }
     }
 
+    /// Whether the last frame belongs to the move that is going on. Each move by hand gets a frame of its own.
+    fn is_same_move(&self) -> bool {
+        self.last().seq > self.step_seq || self.is_last_recent()
+    }
+
     pub(super) fn has_just_heard(&self, name: &str) -> bool {
         matches!(self.last().change, Change::Replied(..) | Change::TimedOut(_)) && self.last().who == [name]
     }
@@ -157,13 +166,10 @@ impl Director {
         }
     }
 
-    /// Shows the last check before the payment, unless that is a command, which has had its own frames.
+    /// Shows the last check before the payment. A claim's check is a command, which has had its own frames.
     fn check(&mut self, name: &str) {
         let scenery = self.film.scenery.of_replica(name);
-        if !scenery.has_line(Anchor::Check) || scenery.store == StoreKind::Claim {
-            return;
-        }
-        if self.replica(name).port != Some(Anchor::Check) {
+        if scenery.has_line(Anchor::Check) && scenery.store != StoreKind::Claim {
             self.replica(name).marker = Some(Anchor::Check);
             self.begin_frame(Change::Checked, Some(name), None);
             self.replica(name).marker = Some(Anchor::Pay);

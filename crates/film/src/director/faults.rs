@@ -52,6 +52,8 @@ impl Director {
             Fault::Pause { process: ProcessName::Replica(_) }
             | Fault::Kill { process: ProcessName::Replica(_) }
             | Fault::Restart { process: ProcessName::Replica(_) } => return,
+            // The replica may notice the loss before the link reports it.
+            Fault::LoseReply { .. } if matches!(self.last().change, Change::TimedOut(_)) => return self.complete(),
             // These have no duration.
             Fault::NodeClock { .. } | Fault::Terminate { .. } => return,
             Fault::Pause { process: ProcessName::Store(store) } if self.now.is_down(*store) => return,
@@ -126,7 +128,7 @@ impl Director {
         self.step_seq = self.now.seq;
         self.is_dropping = matches!(action, Action::Heal { drop: true, .. });
         match action {
-            Action::Elapse { ms } if self.film.clock.skips_at(at_us) => {
+            Action::Elapse { ms } if self.film.clock.skips_within(at_us..=at_us) => {
                 self.begin_frame(Change::TimeSkips(*ms), None, None)
             }
             Action::Cancel(names) => names.iter().for_each(|name| self.join_frame(Change::Cancelled, name, None)),

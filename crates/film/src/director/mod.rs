@@ -202,10 +202,9 @@ impl Director {
     }
 
     fn read_store(&mut self, event: &Event) {
-        let read_ms = self.film.clock.ms(event.at_us);
         let before = self.now.store.clone();
-        let Some(shift) = self.reader.apply(&mut self.now, event, read_ms) else { return };
-        let is_recent = self.now.time_ms.abs_diff(self.last().time_ms) <= MAX_LAG_US / 1000;
+        let Some(shift) = self.reader.apply(&mut self.now, event, &self.film.clock) else { return };
+        let is_recent = self.is_last_recent();
         let explains_it = matches!(
             self.last().change,
             Change::Replied(..)
@@ -251,6 +250,10 @@ impl Director {
                 ..last.clone()
             });
         }
+    }
+
+    fn is_last_recent(&self) -> bool {
+        self.now.time_ms.abs_diff(self.last().time_ms) <= MAX_LAG_US / 1000
     }
 
     fn last(&self) -> &Frame {

@@ -113,6 +113,7 @@ impl Director {
             Request::Acquire { lease_ms, wait_ms, .. } => format!("{}, wait {}", span(lease_ms), span(wait_ms)),
             Request::Release | Request::Cancel => String::new(),
         };
+        self.replica(replica).has_grant &= *request != Request::Release;
         // A cancel has no answer of its own: it ends the call above it.
         let kind = if *request == Request::Cancel { EntryKind::Line } else { EntryKind::Call };
         self.note_traffic(replica, kind, format!("{}({arguments})", request.name()));

@@ -58,6 +58,8 @@ fn skipped_time_moves_the_clock_and_runs_down_the_lease() {
     let frame = last(log.holds(10, "A.1.1", 1).step(111, json!({ "elapse": { "ms": 2000 } })));
     assert_eq!(time_of_day(frame.time_ms), "00:01:02.1");
     assert_eq!(frame.store.holder().unwrap().left_ms(frame.time_ms), Some(900));
+    log.step(200, json!({ "elapse": { "ms": 1000 } })).store_reports(210, LockState::Free, None);
+    assert_eq!(last(&log).change, Change::Expired);
 }
 
 #[test]
@@ -75,4 +77,25 @@ fn a_tick_is_never_paid_only_once_it_is_over() {
     assert_eq!(last(log.holds(10, "A.1.1", 1)).bank.outcome, None);
     assert_eq!(last(log.strike(20, "kill", "A").ended(30)).bank.outcome, Some(TickOutcome::Never));
     assert_eq!(film(&log).outcome_sentence(&log.results()[0]), "A crashed, and nobody paid the tick afterwards.");
+}
+
+#[test]
+fn a_node_votes_twice_only_within_the_first_lease() {
+    for (skipped_ms, is_twice) in [(1000, true), (3000, false)] {
+        let mut log = under("redlock");
+        let grant = json!({ "token": "", "nodes": ["redis-1"], "trusted_until_us": 3_000_000 });
+        log.due(10, "A.1.1", 1).by(10, "A.1.1", "granted", grant).entered(10, "A.1.1");
+        log.step(20, json!({ "elapse": { "ms": skipped_ms } }));
+        log.due(30, "B.1.1", 1).granted(30, "B.1.1", &[Endpoint::Redis(1)]);
+        assert_eq!(last(&log).store.nodes[0].has_voted_twice, is_twice);
+    }
+}
+
+#[test]
+fn a_lock_whose_reply_was_lost_is_held_when_the_call_fails() {
+    let mut log = under("redis-set-nx");
+    log.due(10, "A.1.1", 1).command(20, "A.1.1", "acquire", Reply::Unknown);
+    log.events.last_mut().unwrap().at_us += 2000;
+    log.due(30, "B.1.1", 1).command(30, "B.1.1", "acquire", Reply::Redis(Param::Null));
+    assert_says(log.store_reports(90, LockState::Held, Some("A.1.1")), "A holds the lock, so Redis tells B no.");
 }
