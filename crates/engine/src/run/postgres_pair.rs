@@ -23,6 +23,7 @@ const LIMIT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 const IS_REPLICATING: &str = "select from pg_stat_replication where state = 'streaming' and sync_state = 'sync'";
+const HAS_CAUGHT_UP: &str = "select from pg_stat_replication where flush_lsn >= pg_current_wal_flush_lsn()";
 const PROMOTE: &str = "select pg_promote()";
 
 /// Starts the standby if a strategy in the set-up uses synchronous replication.
@@ -45,8 +46,17 @@ pub async fn ready(env: &Environment) -> Result<(), ActError> {
     let port = env.links.add_replication(STANDBY, env.stores.private(PRIMARY)?.upstream()).map_err(ActError::lab)?;
     standby.start(port).await.map_err(ActError::arena)?;
     env.stores.record_start(STANDBY).await;
+    wait_for_row(env, IS_REPLICATING).await
+}
+
+/// Waits until the standby has all that was committed so far.
+pub(super) async fn wait_for_standby(env: &Environment) -> Result<(), ActError> {
+    wait_for_row(env, HAS_CAUGHT_UP).await
+}
+
+async fn wait_for_row(env: &Environment, query: &str) -> Result<(), ActError> {
     let follows = async {
-        while env.observer.execute(IS_REPLICATING).await? == 0 {
+        while env.observer.execute(query).await? == 0 {
             sleep(POLL_INTERVAL).await;
         }
         Ok(())

@@ -31,6 +31,11 @@ pub async fn ready(env: &Environment, node: u8) -> Result<(), ActError> {
     env.arena.start_replica(node).await.map_err(ActError::arena)?;
     env.stores.record_start(Endpoint::RedisReplica(node)).await;
     follow(env, node).await?;
+    wait_for_standby(env, node).await
+}
+
+/// Waits until the node's standby has all that was written so far.
+pub(super) async fn wait_for_standby(env: &Environment, node: u8) -> Result<(), ActError> {
     let deadline = Instant::now() + COPY_LIMIT;
     while !(has_copied(env, node).await? && is_acknowledged(env, node).await?) {
         if Instant::now() > deadline {

@@ -8,7 +8,7 @@ use crate::protocol::done_marks::DoneMarks;
 use crate::run::aliases::Aliases;
 use crate::run::environment::Environment;
 use crate::run::error::ActError;
-use crate::run::{coordinators, keys, outsider};
+use crate::run::{coordinators, keys, outsider, postgres_pair, redis_pair};
 
 /// Generates the statements that empty the tables of strategies and sinks. Strategy tables use `delete`, so that
 /// triggers report each removed row. `audit` and `ledger` are truncated.
@@ -42,6 +42,7 @@ pub(super) async fn run(env: &Environment) -> Result<(), ActError> {
     };
     empty_stores(env).await?;
     env.start_replicas(&setup).await?;
+    wait_for_standbys(env).await?;
     env.observer.read_now().await
 }
 
@@ -62,6 +63,18 @@ async fn repair_stores(env: &Environment) -> Result<(), ActError> {
             env.links.set_upstream(endpoint, upstream);
         }
         env.links.clear_faults(&endpoint.to_string(), link);
+    }
+    Ok(())
+}
+
+/// Waits until the standbys are empty too. Otherwise a failover could bring back a lock from before the reset.
+async fn wait_for_standbys(env: &Environment) -> Result<(), ActError> {
+    for store in env.state_watch.look(|state| state.stores.clone()).into_keys() {
+        match store {
+            Endpoint::PostgresReplica => postgres_pair::wait_for_standby(env).await?,
+            Endpoint::RedisReplica(node) => redis_pair::wait_for_standby(env, node).await?,
+            _ => {}
+        }
     }
     Ok(())
 }
