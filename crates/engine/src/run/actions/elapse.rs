@@ -1,6 +1,7 @@
 //! `elapse`: skips time. All expiry times in the stores move earlier, and the lease clocks of all replicas move ahead
 //! by the same amount. A learner who steps through a run can thus make a long lease expire without waiting.
 
+use locks::event::ProcessState;
 use locks::ids::Endpoint;
 
 use crate::run::environment::Environment;
@@ -24,14 +25,14 @@ select format('update %I set %s', c.table_name,
 pub(super) async fn run(env: &Environment, ms: u64) -> Result<(), ActError> {
     // Check all stores first, so that time is skipped in all of them or in none.
     let coordinators = coordinators::used_by(&env.state().setup);
-    for endpoint in Endpoint::of_replicas().chain(coordinators) {
+    for endpoint in Endpoint::of_replicas().chain(coordinators).filter(|store| !is_dead_node(env, *store)) {
         env.stores.check_runs(endpoint)?;
     }
     let shift_ms = i64::try_from(ms).map_err(ActError::lab)?;
     env.state().elapsed_ms += ms;
     shift_rows(env, shift_ms).await?;
-    for node in env.arena.started_nodes() {
-        keys::shift_expiries(env, Endpoint::Redis(node), shift_ms).await?;
+    for node in env.arena.started_nodes().into_iter().map(Endpoint::Redis).filter(|node| !is_dead_node(env, *node)) {
+        keys::shift_expiries(env, node, shift_ms).await?;
     }
     coordinators::elapse(env, ms).await?;
     for name in env.replicas.names() {
@@ -40,6 +41,11 @@ pub(super) async fn run(env: &Environment, ms: u64) -> Result<(), ActError> {
         }
     }
     env.observer.read_now().await
+}
+
+/// A killed Redis node has lost its keys, so it has no expiries to move.
+fn is_dead_node(env: &Environment, store: Endpoint) -> bool {
+    matches!(store, Endpoint::Redis(_)) && env.stores.state(store) == Some(ProcessState::Gone)
 }
 
 async fn shift_rows(env: &Environment, shift_ms: i64) -> Result<(), ActError> {
