@@ -20,7 +20,7 @@ use locks::setup::Setup;
 pub use self::limits::Limits;
 use self::queue::WaitingQueue;
 use self::session::Purpose;
-pub use self::session::{DecisionSummary, LiveSession, REPORT_DELAY, Script, WatchGuard};
+pub use self::session::{DecisionSummary, LiveSession, REPORT_DELAY, WatchGuard};
 pub use self::start::{Start, Ticks};
 use crate::control::archive::RunArchive;
 use engine::lab::Lab;

@@ -16,7 +16,7 @@ use engine::run::runner::script_hash;
 use engine::run::undo::StepRunner;
 use engine::run::{actions, script};
 use locks::action::Action;
-use locks::event::{EndReason, Kind};
+use locks::event::{EndReason, Kind, Problem};
 use locks::incident::Incident;
 use locks::setup::{Gated, Setup, SetupChange};
 use scenario::Scenario;
@@ -57,7 +57,6 @@ pub struct LiveSession {
     history: tokio::sync::Mutex<History>,
     /// A summary of `history` that can be read while a running action holds the `history` mutex.
     summary: Mutex<DecisionSummary>,
-    script: Mutex<Option<Script>>,
     activity: Mutex<Activity>,
     /// The ids of the earlier log segments.
     full_segments: Mutex<Vec<RunId>>,
@@ -66,15 +65,6 @@ pub struct LiveSession {
     /// Writes the current log segment to disk.
     journal: Mutex<Option<Journal>>,
     pub(super) shared: Weak<Shared>,
-}
-
-/// A script with which a lab session began.
-#[derive(Clone)]
-pub struct Script {
-    pub name: String,
-    pub log: Arc<Log>,
-    /// How many events the log had when the script ended. `None` while it plays.
-    pub length: Option<usize>,
 }
 
 /// The learner's actions in this session, kept for undo and replay.
@@ -151,7 +141,6 @@ impl LiveSession {
             first_setup,
             history: tokio::sync::Mutex::new(history),
             summary,
-            script: Mutex::default(),
             activity: Mutex::new(Activity::now()),
             full_segments: Mutex::default(),
             ending: CancellationToken::new(),
@@ -216,14 +205,23 @@ impl LiveSession {
 
     /// Plays a new session's script as the learner would, one move at a time, so that each can be undone. Stops if a
     /// move fails, which is logged, or at the first undo.
-    pub(super) async fn play_singly(self: Arc<Self>, script: Vec<Action>) -> Result<(), ActError> {
+    pub(super) async fn play_singly(self: Arc<Self>, script: Vec<Action>) {
+        if let Err(error) = self.make_moves(script).await
+            && self.history.lock().await.undo_count == 0
+            && !self.is_over()
+        {
+            let problem = Problem { whose: error.whose(), text: format!("the incident could not go on: {error}") };
+            self.env.recorder.note(Kind::Trouble { problem });
+        }
+    }
+
+    async fn make_moves(&self, script: Vec<Action>) -> Result<(), ActError> {
         for action in script {
             let Action::Step { replica, until } = action else {
                 self.act_in_script(action, Some(0)).await?;
                 continue;
             };
-            // If the replica cannot move, the step is tried all the same, so that the log says why.
-            while actions::has_move(&self.env, &replica, until).await.unwrap_or(true) {
+            while actions::has_move(&self.env, &replica, until).await? {
                 self.act_in_script(Action::Step { replica: replica.clone(), until: None }, Some(0)).await?;
                 if until.is_none() {
                     break;
@@ -270,32 +268,11 @@ impl LiveSession {
         }
     }
 
-    /// Plays the actions in the background, and remembers them as the session's [`Script`].
-    pub fn begin_with(self: &Arc<Self>, name: &str, actions: Vec<Action>) {
-        let script = Script { name: name.to_owned(), log: self.log(), length: None };
-        self.set_script(script.clone());
-        let live = self.clone();
-        tokio::spawn(async move {
-            live.play(actions).await;
-            live.settle().await;
-            live.set_script(Script { length: Some(script.log.after(0).len()), ..script });
-        });
-    }
-
     /// Waits until the log has what replicas and stores report about the latest action.
     pub async fn settle(&self) {
         // If the stores cannot be read, the log simply ends with their previous state.
         _ = self.ending.run_until_cancelled(self.env.observer.read_now()).await;
         sleep(REPORT_DELAY).await;
-    }
-
-    pub fn script(&self) -> Option<Script> {
-        self.script.lock().unwrap_or_else(PoisonError::into_inner).clone()
-    }
-
-    /// A poisoned mutex is safe to use here, because the script is replaced in one assignment.
-    fn set_script(&self, script: Script) {
-        *self.script.lock().unwrap_or_else(PoisonError::into_inner) = Some(script);
     }
 
     /// Executes an action. If the action is part of a script, `script` holds the `undo_count` from when that script
@@ -400,9 +377,8 @@ impl LiveSession {
     }
 
     /// Like [`LiveSession::close`], but remembers the set-up, so that the owner's next lab session starts with it.
-    /// The set-up of a script is not worth keeping.
     pub async fn suspend(&self) {
-        if let Some(shared) = self.shared.upgrade().filter(|_| self.tag.is_none() && self.script().is_none()) {
+        if let Some(shared) = self.shared.upgrade().filter(|_| self.tag.is_none()) {
             let setup = self.chosen_setup();
             let previous = (self.id(), Setup { cron: setup.gated == Gated::No, ..setup });
             shared.suspended().insert(self.owner.clone(), previous);
