@@ -250,9 +250,10 @@ fn outcome(stopped: Option<ActError>, events: &[Arc<Event>], checks: &[Checked])
         (None, Some(error)) => Outcome::BadScenario(error.to_string()),
         (None, None) if failed => Outcome::Failed,
         (None, None) => match undecided {
-            Some(check) => {
-                Outcome::Inconclusive(format!("the log does not show whether this expectation holds: {}", check.what))
-            }
+            Some(check) => Outcome::Inconclusive(format!(
+                "the log does not show whether this expectation holds: {}",
+                check.title()
+            )),
             None => Outcome::Held,
         },
     }

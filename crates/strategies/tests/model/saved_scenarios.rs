@@ -43,7 +43,7 @@ fn matches_saved_scenario<S: Checkable>(lab: Lab<S>, invariant: fn() -> Invarian
 fn pause_past_lease_of_redis_set_nx_is_saved() {
     let header = ScenarioHeader {
         name: "model-redis-set-nx-pause",
-        title: "A is paused after its last check until its lease has expired, and its effect arrives while B is inside",
+        title: "A is paused after its last check until its lease has expired, and its payment arrives while B is inside",
         setup: setup("redis-set-nx"),
     };
     matches_saved_scenario(redis_set_nx::paused(), no_stale_effect_during_overlap, header);
