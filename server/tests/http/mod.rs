@@ -1,6 +1,7 @@
 //! Tests of the HTTP server with real stores.
 
 mod back;
+mod by_hand;
 mod catalog;
 mod class;
 mod end;
@@ -10,6 +11,7 @@ mod lab;
 mod lesson;
 mod live;
 mod matrix;
+mod one_outcome;
 mod origin;
 mod pages;
 mod queue;

@@ -21,6 +21,9 @@ fn real_runs_confirm_the_counterexamples_and_are_stored() {
         ("two-holders", json!({ "strategy": "pg-lease" }), 2),
         ("double", json!({ "strategy": "pg-skip-locked/reads-before-lock", "sink": "ledger" }), 2),
         ("double", json!({ "strategy": "redis-queue" }), 2),
+        ("double", json!({ "strategy": "k8s-lease", "retry": true }), 2),
+        // The one payment is that of the next tick.
+        ("lost", json!({ "strategy": "pg-claim", "retry": true }), 1),
         ("lost", json!({ "strategy": "redlock", "guard": ["unique-slot"] }), 0),
     ] {
         // Use the maximum lease, so that it does not expire by accident on a busy machine.

@@ -15,6 +15,7 @@ mod missed_slots;
 mod nodes;
 mod outsider;
 mod postgres;
+mod retry;
 mod setup_change;
 mod store_crash;
 mod time;

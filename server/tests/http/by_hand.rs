@@ -1,0 +1,166 @@
+//! Tests of the lab's sessions: new starts, moves, incidents, and what can be made of them.
+
+use locks::event::{Event, Kind};
+use locks::judge::{Judge, Verdict};
+use locks::outcome::{Summary, TickOutcome};
+use locks::setup::{Gated, Handler, Setup};
+use scenario::{Bound, Scenario};
+use serde_json::{Value, json};
+
+use crate::common::learner::Learner;
+use crate::common::served::Served;
+use crate::common::until_some;
+
+pub struct Run<'a> {
+    learner: &'a Learner<'a>,
+    id: String,
+}
+
+impl<'a> Run<'a> {
+    pub fn start(learner: &'a Learner<'a>, start: Value) -> Run<'a> {
+        let answer = learner.post("/api/lab/start", &start);
+        assert_eq!(answer.status, 201, "{start}: {}", answer.body);
+        let body: Value = serde_json::from_str(&answer.body).unwrap();
+        Run { learner, id: body["run"].as_str().unwrap().to_owned() }
+    }
+
+    fn post(&self, route: &str, body: Value, status: u16) -> Value {
+        let answer = self.learner.post(&format!("/api/runs/{}/{route}", self.id), &body);
+        assert_eq!(answer.status, status, "{route} {body}: {}", answer.body);
+        serde_json::from_str(&answer.body).unwrap()
+    }
+
+    fn act(&self, action: Value) {
+        self.post("actions", action, 202);
+    }
+
+    fn step(&self, replicas: &str) {
+        replicas.chars().for_each(|name| self.act(json!({ "step": name })));
+    }
+
+    fn log(&self) -> Vec<Event> {
+        self.learner.json(&format!("/api/runs/{}/log", self.id))
+    }
+
+    fn setup(&self) -> Setup {
+        let Kind::Began { setup, .. } = self.log().remove(0).kind else { panic!("the log has no beginning") };
+        *setup
+    }
+
+    fn verdict(&self) -> Verdict {
+        judged(&self.log())
+    }
+
+    /// Waits until B has had the tick, and the tick is over.
+    pub fn summary(&self) -> Summary {
+        until_some("the tick is over", || {
+            let log = self.log();
+            let failed = log.iter().find(|event| matches!(event.kind, Kind::StepEnded { problem: Some(_), .. }));
+            assert!(failed.is_none(), "{failed:?}");
+            let has_woken = log.iter().any(|event| event.kind.attempt().is_some_and(|id| id.replica == "B"));
+            let verdict = judged(&log);
+            verdict.summary().filter(|_| has_woken && verdict.ticks.iter().all(|tick| tick.is_over))
+        })
+    }
+}
+
+fn judged(log: &[Event]) -> Verdict {
+    let mut judge = Judge::default();
+    log.iter().for_each(|event| judge.push(event));
+    judge.verdict()
+}
+
+#[test]
+fn a_double_payment_by_hand_can_be_shared_saved_and_undone() {
+    let served = Served::start();
+    let learner = Learner::new(&served);
+    let run = Run::start(&learner, json!({}));
+    run.post("back", json!({}), 409);
+    run.step("ABA");
+    run.act(json!({ "pass_lease": true }));
+    run.step("BBBBAA");
+    assert_eq!(run.summary().to_string(), "paid twice (both ran, by a former holder)");
+
+    let test = run.post("regression-test?schedule=settle-invoices", json!({}), 200);
+    let test = Scenario::parse(test["text"].as_str().unwrap()).unwrap();
+    assert_eq!((test.setup.retry, test.expect.effects_per_slot), (true, Some(Bound::exactly(2))));
+
+    let moves: Value = learner.json(&format!("/api/runs/{}/moves", run.id));
+    let (_, query) = moves["address"].as_str().unwrap().split_once('?').unwrap();
+    let other = Learner::new(&served);
+    assert_eq!(other.press("/lab/moves", query).status, 303);
+    assert_eq!(Run { learner: &other, id: other.live_run() }.summary(), run.summary());
+
+    run.post("back", json!({}), 202);
+    assert_eq!(run.post("back", json!({}), 202)["left"], 8);
+    run.act(json!({ "kill": "A" }));
+    assert_eq!(run.summary().to_string(), "paid late (both ran)");
+}
+
+#[test]
+fn an_incident_is_undone_move_by_move_and_leaves_the_set_up_alone() {
+    let served = Served::start();
+    let learner = Learner::new(&served);
+    let run = Run::start(&learner, json!({ "incident": "long-job" }));
+    assert_eq!((run.summary().outcome, run.setup().handler), (TickOutcome::Twice, Handler::Stubborn));
+    run.post("back", json!({}), 202);
+    run.post("back", json!({}), 202);
+    assert_eq!(run.verdict().summary().unwrap().outcome, TickOutcome::Once);
+    assert_eq!(Run::start(&learner, json!({})).setup(), Setup::by_hand());
+}
+
+#[test]
+fn starts_build_on_each_other_and_a_refused_one_changes_nothing() {
+    let served = Served::start();
+    let learner = Learner::new(&served);
+    std::thread::scope(|scope| {
+        scope.spawn(|| Run::start(&learner, json!({ "set": { "strategy": "none" } })));
+        scope.spawn(|| Run::start(&learner, json!({ "replicas": 3 })));
+    });
+    let run = Run::start(&learner, json!({}));
+    let by_hand = run.setup();
+    assert_eq!((by_hand.strategy.strategy.as_str(), by_hand.replicas.len()), ("none", 3));
+    for wrong in [json!({ "replicas": 0 }), json!({ "set": { "lease_ms": 1 } }), json!({ "incident": "lost-reply" })] {
+        assert_eq!(learner.post("/api/lab/start", &wrong).status, 422, "{wrong}");
+    }
+    run.step("A");
+    let on_timers = Run::start(&learner, json!({ "ticks": "on_timers" }));
+    assert_eq!(on_timers.setup(), Setup { cron: true, gated: Gated::No, ..by_hand });
+
+    let untouched = Run::start(&learner, json!({ "ticks": "by_hand" }));
+    Run::start(&learner, json!({}));
+    let stored = learner.page("/api/runs");
+    assert!(stored.contains(&run.id) && !stored.contains(&untouched.id), "{stored}");
+}
+
+#[test]
+fn on_timers_the_tick_of_a_paused_holder_is_retried() {
+    let served = Served::start();
+    let learner = Learner::new(&served);
+    let run = Run::start(&learner, json!({ "ticks": "on_timers", "set": { "work_ms": 2000, "handler": "stubborn" } }));
+    let holder = run.post("pause-holder", json!({ "schedule": "settle-invoices" }), 202)["replica"].take();
+    run.act(json!({ "set": { "cron": false } }));
+    run.act(json!({ "pass_lease": true }));
+    let until_paid = |wanted| until_some("a payment", || run.verdict().summary().filter(|all| all.outcome == wanted));
+    until_paid(TickOutcome::Late);
+    run.act(json!({ "resume": holder }));
+    until_paid(TickOutcome::Twice);
+    run.summary();
+    let test = run.post("regression-test?schedule=settle-invoices", json!({}), 200);
+    let test = Scenario::parse(test["text"].as_str().unwrap()).unwrap();
+    assert_eq!(test.expect.effects_per_slot, Some(Bound::exactly(2)));
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn a_failover_ends_the_same_way_after_an_undo() {
+    let served = Served::start();
+    let learner = Learner::new(&served);
+    for strategy in ["redis-set-nx", "pg-lease"] {
+        let run = Run::start(&learner, json!({ "set": { "strategy": strategy }, "incident": "store-fails-over" }));
+        assert_eq!(run.summary().outcome, TickOutcome::Twice);
+        run.post("back", json!({}), 202);
+        run.step("B");
+        assert_eq!(run.summary().outcome, TickOutcome::Twice);
+    }
+}
