@@ -1,7 +1,7 @@
 //! One run that the server plays for a page: a tick in the lab, or a case on the lesson's last page.
 
+use film::Show;
 use film::turns::Turn;
-use film::{Bank, Show};
 use leptos::prelude::*;
 use serde::{Deserialize, Serialize};
 
@@ -64,13 +64,9 @@ impl RunStatus {
     }
 }
 
-/// Plays a screening, and starts over when its run changes. Also returns the bank's books, once the whole run is shown.
-pub(crate) fn screening(current: Memo<Screening>) -> (AnyView, Signal<Option<Bank>>) {
+/// Plays a screening, and starts over when its run changes.
+pub(crate) fn screening(current: Memo<Screening>) -> AnyView {
     let player = Player::new(current.read_untracked().show.clone(), Pace::Reading);
-    let books = Signal::derive(move || {
-        let is_over = current.read().status == RunStatus::Ended && player.is_at_end();
-        Some(player.frame(0).filter(|_| is_over)?.bank)
-    });
     Effect::new(move |_| untrack(|| player.start()));
     Effect::new(move |before: Option<String>| {
         let Screening { run, show, .. } = current.get();
@@ -86,12 +82,12 @@ pub(crate) fn screening(current: Memo<Screening>) -> (AnyView, Signal<Option<Ban
         current.with(|now| (now.status.has_begun() && !now.run.is_empty()).then(|| now.run.clone()))
     });
     let notice = move || current.read().status.notice().map(|text| view! { <p class="st-notice">{text}</p> });
-    let view = view! {
+    view! {
         <section class="panel theatre" aria-label="The run">
             <Stage player />
             <div role="status">{notice}</div>
             <Controls player is_complete run />
         </section>
-    };
-    (view.into_any(), books)
+    }
+    .into_any()
 }

@@ -78,6 +78,12 @@ impl Tutor {
             return Ok(learned);
         };
         let playback = self.playback(learner, step, &take).await?;
+        if take.state == TakeState::Replay && playback.runs.iter().all(|run| run.status == RunStatus::Ended) {
+            // An earlier release may have judged these runs by other rules.
+            for (run, result) in take.runs.iter().zip(playback.results()) {
+                learned.results.entry(run.stage.clone()).and_modify(|stored| stored.result = result);
+            }
+        }
         let status;
         (learned.show, status) = playback.visible(take.state == TakeState::BeforeQuestion);
         if matches!(scene.picture, Picture::ByHand | Picture::Test) {

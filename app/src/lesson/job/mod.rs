@@ -158,7 +158,7 @@ fn watching(page: RwSignal<JobPage>, CaseLine { what, then, .. }: CaseLine) -> A
                     <button class="btn btn-main" name="see" value="">"Back to the recommendation"</button>
                 </form>
             </div>
-            {screening(current).0}
+            {screening(current)}
         </div>
     }
     .into_any()
