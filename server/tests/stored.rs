@@ -166,7 +166,8 @@ async fn data_of_the_third_release_is_complete() {
     let views = ["none", "unique-slot"].map(|guard| json(&learner.page(&format!("/api/matrix?guard={guard}"))));
     let cells = || views.iter().flat_map(|view| view["cells"].as_array().unwrap());
     let count = |field: &str| cells().filter(|cell| !cell[field].is_null()).count();
-    assert_eq!((count("predicted"), count("measured"), count("outcome")), (10, 12, 12));
+    // Twelve cells were run in the matrix, and nine in the lesson.
+    assert_eq!((count("predicted"), count("measured"), count("outcome")), (10, 21, 21));
     assert!(cells().all(|cell| cell["outdated"] == false), "a script of the matrix has changed");
 
     for kind in ["app", "lock", "cell"] {
@@ -186,14 +187,14 @@ async fn data_of_the_third_release_is_complete() {
 fn check_results(learner: &Learner) {
     for step in course::lesson::STEPS.iter().map(|step| step.number) {
         let state = || learner.json::<LearnerState>(&format!("/api/lesson/steps/{step}"));
-        for (stage, stored) in state().results {
+        for (script, stored) in state().results {
             // Pressing so many buttons at once may exceed the rate limit.
             let mut answers =
-                std::iter::repeat_with(|| learner.press(&format!("/lesson/{step}"), &form(&[("watch", &stage)])));
-            assert_eq!(answers.find(|answer| answer.status != 429).unwrap().status, 303, "{stage}");
+                std::iter::repeat_with(|| learner.press(&format!("/lesson/{step}"), &form(&[("watch", &script)])));
+            assert_eq!(answers.find(|answer| answer.status != 429).unwrap().status, 303, "{script}");
             let LearnerState { run, show, .. } = state();
-            assert_eq!(run.map(|run| (run.id, run.status)), Some((stored.run, RunStatus::Ended)), "{stage}");
-            assert!(show.cuts.len() > 4, "{stage} has {} frames", show.cuts.len());
+            assert_eq!(run.map(|run| (run.id, run.status)), Some((stored.run, RunStatus::Ended)), "{script}");
+            assert!(show.cuts.len() > 4, "{script} has {} frames", show.cuts.len());
         }
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use app::matrix::{Guess, Measured, PendingRun, Score};
-use course::lesson::stages;
+use course::lesson::scripts;
 use engine::error::LabError;
 use engine::lab::Lab;
 use engine::own;
@@ -22,11 +22,11 @@ use crate::control::matrix::{CellKey, LessonRun, MeasuredRow};
 
 /// The cell of each lesson run that tells an incident, by the run's tag.
 static LESSON_CELLS: LazyLock<BTreeMap<String, CellKey>> = LazyLock::new(|| {
-    let cell = |stages::Told { step, stage, incident, strategy, guard, retry }| {
+    let cell = |scripts::Told { step, script, incident, strategy, guard, retry }| {
         let key = CellKey { script: incident.name().to_owned(), strategy: strategy.to_string(), guard, retry };
-        (RunKind::Lesson.tag(format!("{step}/{stage}")), key)
+        (RunKind::Lesson.tag(format!("{step}/{script}")), key)
     };
-    stages::incidents().into_iter().map(cell).collect()
+    scripts::incidents().into_iter().map(cell).collect()
 });
 
 pub(super) struct Results {

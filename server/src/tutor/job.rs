@@ -27,7 +27,7 @@ impl Tutor {
     pub async fn job_page(&self, learner: &str) -> Result<JobPage, TutorError> {
         let (job, run): (Job, TakenRun) = (self.stored(learner, JOB_KEY).await?, self.stored(learner, RUN_KEY).await?);
         let cases = job.advice().recipe.cases();
-        let Some(case) = cases.iter().find(|case| case.stage == run.stage) else {
+        let Some(case) = cases.iter().find(|case| case.script == run.script) else {
             return Ok(guide::job_page(job, None));
         };
         let mut recording = self.recording(learner, &run, Picture::Stages, true).await?;
@@ -40,12 +40,12 @@ impl Tutor {
         Ok(self.store(learner, JOB_KEY, &job).await?)
     }
 
-    /// Runs one case of the learner's recommendation. An empty `stage` goes back to the recommendation.
-    pub async fn see_case(&self, learner: &str, stage: &str) -> Result<(), TutorError> {
+    /// Runs one case of the learner's recommendation. An empty `script` goes back to the recommendation.
+    pub async fn see_case(&self, learner: &str, script: &str) -> Result<(), TutorError> {
         let cases = self.stored::<Job>(learner, JOB_KEY).await?.advice().recipe.cases();
-        let run = match cases.iter().find(|case| case.stage == stage) {
-            Some(case) => self.start(learner, "end", vec![case.stage.clone()], Driver::Script)?.pop(),
-            None if stage.is_empty() => None,
+        let run = match cases.iter().find(|case| case.script == script) {
+            Some(case) => self.start(learner, "end", vec![case.script.clone()], Driver::Script)?.pop(),
+            None if script.is_empty() => None,
             None => return Err(bad("Your recommendation has no such run. Reload the page.")),
         };
         Ok(self.store(learner, RUN_KEY, &run.unwrap_or_default()).await?)

@@ -3,7 +3,7 @@
 use app::lesson::pages::Text;
 use app::theatre::screening::RunStatus;
 use course::lesson::scene::Ending;
-use course::lesson::{Check, Evaluation, LessonStep, Proof, Record, Scene, stages};
+use course::lesson::{Check, Evaluation, LessonStep, Proof, Record, Scene, scripts};
 use engine::clock;
 use engine::run::log::Log;
 use film::turns::{self, Turn};
@@ -26,7 +26,7 @@ pub(crate) struct Recording {
 impl Recording {
     /// A run that has no log.
     pub(crate) fn before(setup: &Setup, status: RunStatus) -> Recording {
-        Recording { film: Film::before(setup, stages::TICK_MS), record: Record::default(), status }
+        Recording { film: Film::before(setup, scripts::TICK_MS), record: Record::default(), status }
     }
 
     /// Reads a run of `scenario`. A stored result needs no scenario, because it has been checked before.
@@ -194,7 +194,7 @@ mod tests {
     #[test]
     fn a_run_that_does_not_count_keeps_the_answer_to_its_open_question() {
         let step = course::lesson::step(4).unwrap();
-        let setup = stages::find("lost-reply").unwrap().setup;
+        let setup = scripts::find("lost-reply").unwrap().setup;
         for status in [RunStatus::Ended, RunStatus::Failed("too slow".to_owned())] {
             let mut run = Recording::before(&setup, status);
             run.film.frames.resize(5, run.film.frames[0].clone());

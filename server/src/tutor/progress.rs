@@ -157,14 +157,14 @@ fn check_proof(row: &ProofRow) -> Result<(), InvalidFile> {
 }
 
 fn check_results(step: u8, results: &Results) -> Result<(), InvalidFile> {
-    for (stage, StoredResult { run, result }) in results {
-        if Lesson::step(step).and_then(|text| text.scene_of(stage)).is_none() {
-            return Err(InvalidFile(format!("Step {step} of the lesson has no scenario named {stage:?}.")));
+    for (script, StoredResult { run, result }) in results {
+        if Lesson::step(step).and_then(|text| text.scene_of(script)).is_none() {
+            return Err(InvalidFile(format!("Step {step} of the lesson has no scenario named {script:?}.")));
         }
         let is_valid = |text: &str| text.len() <= MAX_RESULT_BYTES && !text.contains('\0');
         if !is_run_id(run) || !is_valid(&result.words) || !is_valid(&result.note) {
             return Err(InvalidFile(format!(
-                "The result of scenario {stage:?} is damaged. Export the progress again."
+                "The result of scenario {script:?} is damaged. Export the progress again."
             )));
         }
     }

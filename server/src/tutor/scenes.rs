@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use app::lesson::scenes::data::{LearnerState, OpenRun, SceneData, StoredResult};
 use app::theatre::screening::RunStatus;
-use course::lesson::{LessonStep, stages};
+use course::lesson::{LessonStep, scripts};
 use engine::error::LabError;
 use engine::run::log::new_run_id;
 use film::Picture;
@@ -54,7 +54,8 @@ enum TakeState {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct TakenRun {
     pub id: String,
-    pub stage: String,
+    #[serde(rename = "stage")]
+    pub script: String,
 }
 
 impl Tutor {
@@ -81,7 +82,7 @@ impl Tutor {
         if take.state == TakeState::Replay && playback.runs.iter().all(|run| run.status == RunStatus::Ended) {
             // An earlier release may have judged these runs by other rules.
             for (run, result) in take.runs.iter().zip(playback.results()) {
-                learned.results.entry(run.stage.clone()).and_modify(|stored| stored.result = result);
+                learned.results.entry(run.script.clone()).and_modify(|stored| stored.result = result);
             }
         }
         let status;
@@ -89,8 +90,8 @@ impl Tutor {
         if matches!(scene.picture, Picture::ByHand | Picture::Test) {
             learned.hints = playback.evaluations().first().and_then(|(task, found)| tasks::hints(text, task, found));
         }
-        let TakenRun { id, stage } = take.runs[0].clone();
-        learned.run = Some(OpenRun { id, stage, runs: take.runs.into_iter().map(|run| run.id).collect(), status });
+        let TakenRun { id, script } = take.runs[0].clone();
+        learned.run = Some(OpenRun { id, script, runs: take.runs.into_iter().map(|run| run.id).collect(), status });
         Ok(learned)
     }
 
@@ -102,13 +103,13 @@ impl Tutor {
         Ok(self.store(learner, &selection_key(step), &Selection { scene: scene.to_owned(), take }).await?)
     }
 
-    /// Starts all runs of the scene that has the scenario `stage`, and selects them.
-    pub async fn open(&self, learner: &str, step: &'static LessonStep, stage: &str) -> Result<(), TutorError> {
+    /// Starts all runs of the scene that has the scenario `script`, and selects them.
+    pub async fn open(&self, learner: &str, step: &'static LessonStep, script: &str) -> Result<(), TutorError> {
         let scene = text(step)?
-            .scene_of(stage)
+            .scene_of(script)
             .ok_or_else(|| bad("This lesson step has no such scenario. Reload the page."))?;
         let driver = if scene.picture == Picture::ByHand { Driver::Learner } else { Driver::Script };
-        let runs = self.start(learner, &step.number.to_string(), self.stages(learner, scene).await?, driver)?;
+        let runs = self.start(learner, &step.number.to_string(), self.scripts(learner, scene).await?, driver)?;
         let table = self.table(learner, step).await?;
         let has_question = scene.key.as_ref().is_some_and(|key| !table.is_right(key));
         let state = if has_question { TakeState::BeforeQuestion } else { TakeState::Free };
@@ -125,13 +126,13 @@ impl Tutor {
         &self,
         learner: &str,
         place: &str,
-        stages: Vec<String>,
+        scripts: Vec<String>,
         driver: Driver,
     ) -> Result<Vec<TakenRun>, TutorError> {
-        let runs: Vec<TakenRun> = stages.into_iter().map(|stage| TakenRun { id: new_run_id(), stage }).collect();
-        let orders = runs.iter().map(|TakenRun { id, stage }| {
-            let scenario = stages::find(stage)?;
-            let tag = RunKind::Lesson.tag(format!("{place}/{stage}"));
+        let runs: Vec<TakenRun> = scripts.into_iter().map(|script| TakenRun { id: new_run_id(), script }).collect();
+        let orders = runs.iter().map(|TakenRun { id, script }| {
+            let scenario = scripts::find(script)?;
+            let tag = RunKind::Lesson.tag(format!("{place}/{script}"));
             let title = format!("Lesson {place}: {}", scenario.title);
             Some(Order { label: SessionLabel { id: id.clone(), tag, title }, scenario })
         });
@@ -147,10 +148,10 @@ impl Tutor {
     }
 
     /// Replays the run that produced one of the learner's saved results.
-    pub async fn watch_again(&self, learner: &str, step: &LessonStep, stage: &str) -> Result<(), TutorError> {
-        let kept = self.table(learner, step).await?.results.remove(stage).zip(text(step)?.scene_of(stage));
+    pub async fn watch_again(&self, learner: &str, step: &LessonStep, script: &str) -> Result<(), TutorError> {
+        let kept = self.table(learner, step).await?.results.remove(script).zip(text(step)?.scene_of(script));
         let (kept, scene) = kept.ok_or_else(|| bad("This scenario has no result to replay yet. Run it first."))?;
-        let runs = vec![TakenRun { id: kept.run, stage: stage.to_owned() }];
+        let runs = vec![TakenRun { id: kept.run, script: script.to_owned() }];
         self.select_take(learner, step, Take { scene: scene.id.clone(), runs, state: TakeState::Replay }).await
     }
 
@@ -203,7 +204,7 @@ impl Tutor {
         let mut results: Results = self.stored(learner, &key).await?;
         let names = playback.text.scene(&take.scene).into_iter().flat_map(|scene| &scene.runs);
         for ((name, run), result) in names.zip(take.runs).zip(playback.results()) {
-            results.insert(name.stage.clone(), StoredResult { run: run.id, result });
+            results.insert(name.script.clone(), StoredResult { run: run.id, result });
         }
         Ok(self.store(learner, &key, &results).await?)
     }
@@ -216,7 +217,7 @@ impl Tutor {
         picture: Picture,
         is_new: bool,
     ) -> Result<Recording, TutorError> {
-        let scenario = stages::find(&run.stage);
+        let scenario = scripts::find(&run.script);
         let setup = scenario.as_ref().map(|scenario| scenario.setup.clone()).unwrap_or_default();
         if let Some(status) = self.0.line.status(&run.id) {
             return Ok(Recording::before(&setup, status));
@@ -248,7 +249,7 @@ impl Tutor {
         if is_new {
             playback.expect_proofs();
             for (recording, run) in playback.runs.iter_mut().zip(&take.runs) {
-                text.endings.get(&run.stage).inspect(|ending| recording.expect(**ending));
+                text.endings.get(&run.script).inspect(|ending| recording.expect(**ending));
             }
         }
         Ok(playback)
@@ -261,16 +262,16 @@ impl Tutor {
         step: &'static LessonStep,
         scene: &SceneData,
     ) -> Result<Playback, TutorError> {
-        let scenarios = self.stages(learner, scene).await?.into_iter().filter_map(|stage| stages::find(&stage));
+        let scenarios = self.scripts(learner, scene).await?.into_iter().filter_map(|script| scripts::find(&script));
         let runs = scenarios.map(|scenario| Recording::before(&scenario.setup, RunStatus::Starting)).collect();
         Ok(Playback { step, text: text(step)?, scene: step.scene(&scene.id).ok_or(TutorError::NoRun)?, runs })
     }
 
     /// The names of the scenarios that a scene runs for this learner.
-    async fn stages(&self, learner: &str, scene: &SceneData) -> Result<Vec<String>, LabError> {
+    async fn scripts(&self, learner: &str, scene: &SceneData) -> Result<Vec<String>, LabError> {
         Ok(match scene.picture {
-            Picture::Test => self.trial(learner).await?.stages().into(),
-            _ => scene.runs.iter().map(|run| run.stage.clone()).collect(),
+            Picture::Test => self.trial(learner).await?.scripts().into(),
+            _ => scene.runs.iter().map(|run| run.script.clone()).collect(),
         })
     }
 
@@ -297,7 +298,7 @@ fn replay(scene: &SceneData, learned: &LearnerState) -> Option<Take> {
     let runs = scene
         .runs
         .iter()
-        .map(|run| Some(TakenRun { id: learned.results.get(&run.stage)?.run.clone(), stage: run.stage.clone() }));
+        .map(|run| Some(TakenRun { id: learned.results.get(&run.script)?.run.clone(), script: run.script.clone() }));
     let runs = runs.collect::<Option<_>>().filter(|_| learned.is_complete(scene))?;
     Some(Take { scene: scene.id.clone(), runs, state: TakeState::Replay })
 }

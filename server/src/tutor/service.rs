@@ -217,7 +217,7 @@ fn is_complete(step: &LessonStep, scene: &SceneData, progress: &LessonProgress, 
         Check::Trial(_) => progress.is_done(step.number, task),
         _ => true,
     });
-    is_proved && scene.runs.iter().all(|run| results.contains_key(&run.stage))
+    is_proved && scene.runs.iter().all(|run| results.contains_key(&run.script))
 }
 
 impl Shared {

@@ -2,7 +2,7 @@
 
 use app::lesson::scenes::data::{Choice, Picks, SceneData, TestForm};
 use course::lesson::trial::{BUGS, GAPS, PROMISES, Pick, STRIKES, Trial};
-use course::lesson::{LessonStep, stages};
+use course::lesson::{LessonStep, scripts};
 use engine::error::LabError;
 use film::{Picture, Scenery};
 
@@ -16,14 +16,14 @@ pub const FIELDS: [&str; 4] = ["bug", "strike", "gap", "promise"];
 
 impl Tutor {
     pub async fn trial(&self, learner: &str) -> Result<Trial, LabError> {
-        Ok(Trial::of_stage(&self.stored::<String>(learner, KEY).await?).unwrap_or_default())
+        Ok(Trial::of_script(&self.stored::<String>(learner, KEY).await?).unwrap_or_default())
     }
 
     /// Stores the form's choices, and shows the form.
     pub async fn build_test(&self, learner: &str, step: &LessonStep, ids: [&str; 4]) -> Result<(), TutorError> {
         let scene = test_scene(step)?;
         let trial = Trial::of(ids).ok_or_else(|| bad("Choose one answer in each of the four groups."))?;
-        self.store(learner, KEY, &trial.stages()[0]).await?;
+        self.store(learner, KEY, &trial.scripts()[0]).await?;
         self.clear(learner, step, &scene.id).await
     }
 
@@ -34,7 +34,7 @@ impl Tutor {
 
     /// Runs the stored test under the broken lock and under the sound one.
     pub async fn run_test(&self, learner: &str, step: &'static LessonStep) -> Result<(), TutorError> {
-        self.open(learner, step, &test_scene(step)?.runs.first().ok_or(TutorError::NoRun)?.stage).await
+        self.open(learner, step, &test_scene(step)?.runs.first().ok_or(TutorError::NoRun)?.script).await
     }
 }
 
@@ -54,7 +54,7 @@ pub(super) fn form(trial: &Trial) -> TestForm {
         strike: picks(strike, &STRIKES, trial.strike),
         gap: picks(gap, &GAPS, trial.gap),
         promise: picks(promise, &PROMISES, trial.promise),
-        lines: stages::find(&trial.stages()[0]).map(|found| Scenery::of(&found.setup).lines).unwrap_or_default(),
+        lines: scripts::find(&trial.scripts()[0]).map(|found| Scenery::of(&found.setup).lines).unwrap_or_default(),
         below: GAPS.iter().map(|gap| gap.value.before).collect(),
         file: trial.file(),
     }

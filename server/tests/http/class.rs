@@ -13,8 +13,8 @@ use crate::common::{data_dir, until_some};
 
 const CLASS: usize = 30;
 
-fn open(learner: &Learner, step: u8, stage: &str) {
-    let answer = learner.press(&format!("/lesson/{step}"), &format!("open={stage}"));
+fn open(learner: &Learner, step: u8, script: &str) {
+    let answer = learner.press(&format!("/lesson/{step}"), &format!("open={script}"));
     assert_eq!(answer.status, 303, "{}", answer.body);
 }
 
@@ -57,12 +57,12 @@ fn a_rate_limit_stops_one_learner_and_not_the_class() {
 fn thirty_learners_start_a_scene_at_once() {
     let lab = Served::start();
     let class: Vec<Learner> = (0..CLASS).map(|_| Learner::new(&lab)).collect();
-    for (step, stage) in [(1, "alone"), (5, "holder-dies")] {
+    for (step, script) in [(1, "alone"), (5, "holder-dies")] {
         let bell = Barrier::new(CLASS);
         let take_part = |learner: &Learner| {
             bell.wait();
             let began = Instant::now();
-            open(learner, step, stage);
+            open(learner, step, script);
             let mut waited = None;
             let run = until_some("the run", || {
                 let LearnerState { show, run, .. } = learner.json(&format!("/api/lesson/steps/{step}"));

@@ -1,6 +1,6 @@
 //! Tests that lesson, lab and matrix give the same outcome for each lock, check, retry setting and fault that they share.
 
-use course::lesson::stages;
+use course::lesson::scripts;
 use engine::lab::Lab;
 use engine::matrix::cell::Cell;
 use engine::matrix::faults;
@@ -47,13 +47,13 @@ async fn compare_with_the_lesson(part: Part) {
     let data = common::data_dir();
     let lab = common::lab(data.path()).await;
     let mut differences = Vec::new();
-    for told in part.of(SAMPLE, stages::incidents()) {
+    for told in part.of(SAMPLE, scripts::incidents()) {
         let guard = told.guard.into_iter().collect();
         let setup = Setup { strategy: told.strategy.clone(), guard, retry: told.retry, ..Setup::by_hand() };
         let elsewhere = shared(&lab, &learner, told.incident, &setup).await;
-        let in_lesson = played(&lab, &stages::find(told.stage).unwrap()).await;
+        let in_lesson = played(&lab, &scripts::find(told.script).unwrap()).await;
         if in_lesson.outcome != elsewhere.outcome {
-            differences.push(format!("{}: {in_lesson} in the lesson, but {elsewhere} elsewhere", told.stage));
+            differences.push(format!("{}: {in_lesson} in the lesson, but {elsewhere} elsewhere", told.script));
         }
     }
     lab.close().await;

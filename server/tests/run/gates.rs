@@ -197,10 +197,10 @@ async fn the_lessons_race_for_one_claim_does_not_depend_on_who_reads_first() {
     for slow in ["A", "B"] {
         let delay =
             format!("[[step]]\ndelay = {{ replica = \"{slow}\", endpoint = \"postgres\", ms = 150 }}\n[[step]]");
-        let stage = course::lesson::stages::file("m1").unwrap().replacen("[[step]]", &delay, 1);
-        let stage = stage.replace("[setup]", "[setup]\nstrategy = \"pg-claim\"");
+        let script = course::lesson::scripts::file("m1").unwrap().replacen("[[step]]", &delay, 1);
+        let script = script.replace("[setup]", "[setup]\nstrategy = \"pg-claim\"");
         let expect = r#"outcomes = { A = ["executed"], B = ["skipped"] }"#;
-        assert_held(&run_text(&format!("{stage}\n[expect]\n{expect}")).await);
+        assert_held(&run_text(&format!("{script}\n[expect]\n{expect}")).await);
     }
 }
 

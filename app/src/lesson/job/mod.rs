@@ -56,7 +56,8 @@ pub struct CaseLine {
     pub outcome: TickOutcome,
     pub then: String,
     /// The name of the scenario that shows it.
-    pub stage: String,
+    #[serde(rename = "stage")]
+    pub script: String,
 }
 
 fn page(page: JobPage) -> AnyView {
@@ -126,11 +127,11 @@ fn recommendation(Recommendation { title, why, timing, covers, open, method }: R
 }
 
 fn cases(title: &'static str, Cases { lines, others }: Cases) -> AnyView {
-    let lines = lines.into_iter().map(|CaseLine { what, outcome, then, stage }| {
+    let lines = lines.into_iter().map(|CaseLine { what, outcome, then, script }| {
         view! {
             <li>
                 <span>{what.clone()}" "{Chip::Tick(outcome).view()}<small>{then}</small></span>
-                <button class="no-print" name="see" value=stage>
+                <button class="no-print" name="see" value=script>
                     <Icon name="play" small=true />"See the run"<span class="sr">{format!(": {what}")}</span>
                 </button>
             </li>

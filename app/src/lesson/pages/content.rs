@@ -97,9 +97,9 @@ impl Text {
         self.page.scenes.iter().find(|scene| scene.id == id)
     }
 
-    /// Finds the lesson scene that runs a scenario. `stage` is the scenario's name.
-    pub fn scene_of(&self, stage: &str) -> Option<&SceneData> {
-        self.page.scenes.iter().find(|scene| scene.runs.iter().any(|run| run.stage == stage))
+    /// Finds the lesson scene that runs a scenario. `script` is the scenario's name.
+    pub fn scene_of(&self, script: &str) -> Option<&SceneData> {
+        self.page.scenes.iter().find(|scene| scene.runs.iter().any(|run| run.script == script))
     }
 
     /// All predictions, key questions and quiz questions.

@@ -39,7 +39,7 @@ pub fn job_page(job: Job, watched: Option<(&Case, Screening)>) -> JobPage {
         what: case.what.into(),
         outcome: case.measured.outcome(),
         then: case.then.into(),
-        stage: case.stage.clone(),
+        script: case.script.clone(),
     };
     let advice = job.advice();
     let cases = |are_smooth: bool| Cases {

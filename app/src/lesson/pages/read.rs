@@ -3,7 +3,7 @@
 //! embed. Unknown embeds, terms and lines are errors.
 
 use course::lesson::scene::Ending;
-use course::lesson::{Check, LessonStep, stages};
+use course::lesson::{Check, LessonStep, scripts};
 use film::{Beat, Moment};
 use pulldown_cmark::{Event, Options, Parser};
 
@@ -157,7 +157,7 @@ impl<'a> Reader<'a> {
         if (row.runs.len() > 1) != self.text.beats.contains_key(&row.id) {
             self.problems.push(format!("scene {:?} must have beats if, and only if, it has several runs", row.id));
         }
-        let setup = stages::shared_setup(row.runs.iter().map(|run| run.stage.as_str()));
+        let setup = scripts::shared_setup(row.runs.iter().map(|run| run.script.as_str()));
         self.text.page.scenes.push(SceneData {
             setup,
             look: rules.stop.map(|stop| stop.look),
@@ -243,14 +243,14 @@ impl<'a> Reader<'a> {
     }
 
     fn run(&mut self, line: &str) -> RunData {
-        let [stage, label, ending, after] = columns(line);
+        let [script, label, ending, after] = columns(line);
         match Ending::named(ending) {
-            Some(ending) => drop(self.text.endings.insert(stage.to_owned(), ending)),
+            Some(ending) => drop(self.text.endings.insert(script.to_owned(), ending)),
             None => self.problems.push(format!(
-                "run {stage:?} must have a label and an ending: once, twice, missed, together, apart or open"
+                "run {script:?} must have a label and an ending: once, twice, missed, together, apart or open"
             )),
         }
-        RunData { stage: stage.to_owned(), label: label.to_owned(), after: self.line(after) }
+        RunData { script: script.to_owned(), label: label.to_owned(), after: self.line(after) }
     }
 
     fn beat(&mut self, scene: &str, line: &str) {

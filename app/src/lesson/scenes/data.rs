@@ -86,7 +86,8 @@ pub enum Activity {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct RunData {
     /// The name of the scenario to run. It may override strategy and guard: `name@strategy+guard`.
-    pub stage: String,
+    #[serde(rename = "stage")]
+    pub script: String,
     pub label: String,
     /// The explanation of this run's result, as HTML. May be empty.
     pub after: String,
@@ -123,7 +124,7 @@ pub struct LearnerState {
     pub scene: String,
     /// The learner's answers by the question's id. An answer with several choices is a comma-separated list.
     pub answers: BTreeMap<String, String>,
-    /// The results of finished runs, by scenario name (`RunData::stage`).
+    /// The results of finished runs, by scenario name (`RunData::script`).
     pub results: BTreeMap<String, StoredResult>,
     /// The ids of the step's tasks that are done.
     pub done: BTreeSet<String>,
@@ -173,7 +174,8 @@ pub struct OpenRun {
     /// The id of the first run. Forms use it to name all of them.
     pub id: String,
     /// The scenario name of the first run.
-    pub stage: String,
+    #[serde(rename = "stage")]
+    pub script: String,
     /// The id of each run, in the order of the show's reels.
     pub runs: Vec<String>,
     pub status: RunStatus,
@@ -264,12 +266,12 @@ impl LearnerState {
 
     /// Whether any run of the scene has a result. If so, it is too late to make a prediction.
     pub fn has_result(&self, scene: &SceneData) -> bool {
-        scene.runs.iter().any(|run| self.results.contains_key(&run.stage))
+        scene.runs.iter().any(|run| self.results.contains_key(&run.script))
     }
 
     /// The stored result that the run with this id has produced, and the run's scenario name.
     pub fn result_of(&self, run: &str) -> Option<(&String, &RunResult)> {
-        self.results.iter().find(|(_, stored)| stored.run == run).map(|(stage, stored)| (stage, &stored.result))
+        self.results.iter().find(|(_, stored)| stored.run == run).map(|(script, stored)| (script, &stored.result))
     }
 
     pub fn is_complete(&self, scene: &SceneData) -> bool {

@@ -9,7 +9,7 @@ use super::state::{Phase, SceneState};
 use crate::theatre::screening::RunStatus;
 
 fn learned(cuts: usize, status: RunStatus) -> LearnerState {
-    let run = OpenRun { id: "r".to_owned(), stage: "both".to_owned(), runs: vec!["r".to_owned()], status };
+    let run = OpenRun { id: "r".to_owned(), script: "both".to_owned(), runs: vec!["r".to_owned()], status };
     let show = Show { reels: Vec::new(), cuts: vec![Cut::default(); cuts] };
     LearnerState { scene: "two".to_owned(), show, run: Some(run), ..LearnerState::default() }
 }

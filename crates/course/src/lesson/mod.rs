@@ -11,7 +11,7 @@
 //! |---|---|
 //! | [`record`] | a run's event log, grouped by attempts, slots and faults |
 //! | [`scene`] | a step's scenes: where they stop for a question, and how their runs are summarized |
-//! | [`stages`] | finds the scenario of a run by its name |
+//! | [`scripts`] | finds the scenario of a run by its name |
 //! | [`trial`] | the test that the learner builds in step 7 |
 //! | [`advice`] | the recommendation at the end of the lesson |
 //! | [`cost`] | what a strategy costs: grant time, commands, takeover time |
@@ -25,7 +25,7 @@ pub mod cost;
 mod film_tests;
 pub mod record;
 pub mod scene;
-pub mod stages;
+pub mod scripts;
 mod step1;
 mod step2;
 mod step3;
@@ -62,7 +62,7 @@ pub struct LessonStep {
     /// The step's Markdown, with embedded predictions, tasks and scenarios. `app::lesson::pages` parses it.
     pub text: &'static str,
     /// The step's scenario files, as (name, TOML). The text of any step can refer to a scenario by its name.
-    pub stages: &'static [(&'static str, &'static str)],
+    pub scripts: &'static [(&'static str, &'static str)],
     pub tasks: &'static [Task],
     /// The ids of the tasks that finish the step. The others are extras.
     pub required: &'static [&'static str],

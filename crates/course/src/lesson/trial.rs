@@ -5,7 +5,7 @@ use locks::judge::{Finding, Verdict};
 use locks::strategy::Anchor;
 
 use super::record::SCHEDULE;
-use super::stages::{CRON, TICK};
+use super::scripts::{CRON, TICK};
 
 /// The lock without a bug.
 pub const SOUND_LOCK: &str = "redis-set-nx";
@@ -118,15 +118,15 @@ impl Trial {
         })
     }
 
-    /// Reads one of the two names that [`Trial::stages`] gives.
-    pub fn of_stage(stage: &str) -> Option<Trial> {
-        let (name, _) = stage.split_once('@')?;
+    /// Reads one of the two names that [`Trial::scripts`] gives.
+    pub fn of_script(script: &str) -> Option<Trial> {
+        let (name, _) = script.split_once('@')?;
         let ids: Vec<&str> = name.strip_prefix("test.")?.split('.').collect();
-        Trial::of(ids.try_into().ok()?).filter(|trial| trial.stages().iter().any(|known| known == stage))
+        Trial::of(ids.try_into().ok()?).filter(|trial| trial.scripts().iter().any(|known| known == script))
     }
 
     /// The names of the two runs: under the broken lock, and under the sound one.
-    pub fn stages(&self) -> [String; 2] {
+    pub fn scripts(&self) -> [String; 2] {
         let Trial { bug, strike, gap, promise } = self;
         [bug.value, SOUND_LOCK].map(|lock| format!("test.{}.{}.{}.{}@{lock}", bug.id, strike.id, gap.id, promise.id))
     }
@@ -184,12 +184,12 @@ mod tests {
                 let read = Scenario::parse(&trial.file());
                 let read = read.unwrap_or_else(|found| panic!("{}", Problem::render_all(&found, "my-test.toml")));
                 assert!(read.expects_something());
-                for stage in trial.stages() {
-                    assert_eq!(Trial::of_stage(&stage).unwrap().file(), trial.file());
+                for script in trial.scripts() {
+                    assert_eq!(Trial::of_script(&script).unwrap().file(), trial.file());
                 }
             }
         }
-        assert!(Trial::of_stage("test.no-check.pause.pay.once@pg-lease").is_none(), "not one of the two locks");
-        assert!(Trial::of_stage("test.no-check.pause.pay@redis-set-nx").is_none());
+        assert!(Trial::of_script("test.no-check.pause.pay.once@pg-lease").is_none(), "not one of the two locks");
+        assert!(Trial::of_script("test.no-check.pause.pay@redis-set-nx").is_none());
     }
 }

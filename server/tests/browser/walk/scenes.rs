@@ -21,7 +21,7 @@ pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
     match &scene.prediction {
         Some(question) => learner.submit("choice", &question.choices[0].value).await,
         None if scene.picture == Picture::Test => own_test(learner, &name).await,
-        None => learner.submit("open", &scene.runs[0].stage).await,
+        None => learner.submit("open", &scene.runs[0].script).await,
     }
     if scene.picture == Picture::ByHand {
         by_hand(learner, scene, &name).await;
@@ -85,7 +85,7 @@ async fn by_hand(learner: &Learner, scene: &SceneData, name: &impl Fn(&str) -> S
             learner.step("AAABBB").await;
             learner.at_moment("retry").await;
             learner.inspect(&name("retry"), true).await;
-            learner.submit("open", &scene.runs[0].stage).await;
+            learner.submit("open", &scene.runs[0].script).await;
             learner.step("BABB").await;
         }
         other => panic!("the walk lacks the moves of scene {other}"),

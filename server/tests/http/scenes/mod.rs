@@ -45,7 +45,7 @@ fn moves(scene: &SceneData) -> &'static str {
 fn play(learner: &Learner, step: u8, scene: &SceneData) -> LearnerState {
     let mut failures = Vec::new();
     while failures.len() < TRIES {
-        press(learner, step, &[("open", &scene.runs[0].stage)]);
+        press(learner, step, &[("open", &scene.runs[0].script)]);
         let (mut moves, mut has_stopped) = (moves(scene).chars(), false);
         let ended = until_some(&scene.id, || {
             let LearnerState { run, show, .. } = learned(learner, step);
@@ -79,9 +79,9 @@ fn play(learner: &Learner, step: u8, scene: &SceneData) -> LearnerState {
 
 /// Checks that the scene's incidents have filled their cells, with the outcome that the matrix expects of its own runs.
 fn check_matrix(learner: &Learner, step: u8, scene: &SceneData) {
-    let incidents = course::lesson::stages::incidents();
+    let incidents = course::lesson::scripts::incidents();
     for told in
-        incidents.iter().filter(|told| told.step == step && scene.runs.iter().any(|run| run.stage == told.stage))
+        incidents.iter().filter(|told| told.step == step && scene.runs.iter().any(|run| run.script == told.script))
     {
         let strategy = told.strategy.to_string();
         let Some(expected) = engine::matrix::incidents::expected(told.incident, &strategy, told.retry) else {
@@ -90,9 +90,12 @@ fn check_matrix(learner: &Learner, step: u8, scene: &SceneData) {
         let guard = locks::guard::guard_name(told.guard);
         let retry = if told.retry { "on" } else { "off" };
         let query = format!("guard={guard}&retry={retry}&cell={strategy}/{}", told.incident.name());
-        let page: app::matrix::MatrixPage = learner.json(&format!("/api/matrix/page?{query}"));
-        let outcome = page.selected().and_then(|cell| Some(cell.shown_result()?.summary()?.outcome));
-        assert_eq!(outcome, Some(expected.outcome(told.guard)), "{told:?}");
+        // A run is stored a moment after its log has ended.
+        let outcome = until_some(&query, || {
+            let page: app::matrix::MatrixPage = learner.json(&format!("/api/matrix/page?{query}"));
+            Some(page.selected()?.shown_result()?.summary()?.outcome)
+        });
+        assert_eq!(outcome, expected.outcome(told.guard), "{told:?}");
     }
 }
 
@@ -203,16 +206,16 @@ fn each_line_of_each_recommendation_is_what_its_run_shows() {
         let job = jobs.iter().find(|job| job.advice().recipe.cases().contains(&case)).unwrap();
         let answers = serde_json::json!(job);
         let fields = answers.as_object().unwrap().iter().map(|(name, value)| (name.as_str(), value.as_str().unwrap()));
-        let fields: Vec<_> = fields.chain([("see", case.stage.as_str())]).collect();
+        let fields: Vec<_> = fields.chain([("see", case.script.as_str())]).collect();
         let mut tries = (0..TRIES).map(|_| {
             assert_eq!(learner.press("/lesson/guide", &form(&fields)).status, 303);
-            until_some(&case.stage, || {
+            until_some(&case.script, || {
                 let (_, screening) = learner.json::<JobPage>("/api/lesson/guide").watched.unwrap();
                 matches!(screening.status, RunStatus::Ended | RunStatus::Failed(_)).then_some(screening)
             })
         });
         let screening = tries.find(|screening| screening.status == RunStatus::Ended);
-        let screening = screening.unwrap_or_else(|| panic!("{} does not end as {:?}", case.stage, case.ending));
-        frames::compare(&learner, &screening.run, &screening.show.reels[0], &case.stage);
+        let screening = screening.unwrap_or_else(|| panic!("{} does not end as {:?}", case.script, case.ending));
+        frames::compare(&learner, &screening.run, &screening.show.reels[0], &case.script);
     }
 }

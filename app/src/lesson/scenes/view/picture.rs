@@ -73,7 +73,7 @@ pub(super) fn result(state: SceneState, reel: usize) -> Memo<Option<RunResult>> 
 pub(super) fn enlarge(state: SceneState, run: &RunData) -> AnyView {
     view! {
         <form class="enlarge" method="post" action=state.address()>
-            <button name="watch" value=run.stage.clone()>"Watch alone"<span class="sr">{format!(": {}", run.label)}</span></button>
+            <button name="watch" value=run.script.clone()>"Watch alone"<span class="sr">{format!(": {}", run.label)}</span></button>
         </form>
     }
     .into_any()

@@ -11,13 +11,13 @@ use crate::lesson::scenes::state::SceneState;
 /// Asks for a prediction, which also starts the scene. If there is none to make, offers only the start.
 pub(super) fn predict(state: SceneState) -> AnyView {
     let (scene, learned) = (state.scene(SceneData::clone), state.learned.read());
-    let stage = scene.runs.first().map(|run| run.stage.clone()).unwrap_or_default();
-    let earlier = scene.runs.iter().filter(|run| learned.results.contains_key(&run.stage));
-    let earlier = earlier.map(|run| submit(QUIET, "watch", &run.stage, &format!("Your earlier run: {}", run.label)));
+    let script = scene.runs.first().map(|run| run.script.clone()).unwrap_or_default();
+    let earlier = scene.runs.iter().filter(|run| learned.results.contains_key(&run.script));
+    let earlier = earlier.map(|run| submit(QUIET, "watch", &run.script, &format!("Your earlier run: {}", run.label)));
     let buttons = |start| actions(state, [start].into_iter().chain(earlier).chain(result::switch(state)).collect());
     let is_open = |question: &Question| !learned.answers.contains_key(&question.id) && !learned.has_result(&scene);
     let Some(Question { id, html, choices, .. }) = scene.prediction.clone().filter(is_open) else {
-        let content = (result::profile(state), buttons(submit(MAIN, "open", &stage, "Run it")));
+        let content = (result::profile(state), buttons(submit(MAIN, "open", &script, "Run it")));
         return (heading("Before it runs", "Run it when you’re ready."), body(content)).into_any();
     };
     let options = (1..).zip(choices).map(|(number, Choice { value, html, note, .. }): (usize, _)| {
@@ -32,12 +32,12 @@ pub(super) fn predict(state: SceneState) -> AnyView {
     let content = view! {
         <form method="post" action=state.address() aria-labelledby="dock-h">
             <input type="hidden" name="predict" value=id />
-            <input type="hidden" name="open" value=stage.clone() />
+            <input type="hidden" name="open" value=script.clone() />
             <div class="opts">{options.collect_view()}</div>
         </form>
         <div class="dock-foot">
             <p class="dock-text">"Your guess starts the run, and a wrong one costs you nothing."</p>
-            {buttons(submit(QUIET, "open", &stage, "Just run it"))}
+            {buttons(submit(QUIET, "open", &script, "Just run it"))}
         </div>
     };
     (heading("Before it runs", &html), body(content)).into_any()

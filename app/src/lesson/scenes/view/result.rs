@@ -23,7 +23,7 @@ pub(super) fn keep(state: SceneState) -> AnyView {
     };
     let again = button(QUIET, "Watch again", move || state.player.rewind(Pace::Reading));
     if run.runs.len() < scene.runs.len() {
-        let shown = scene.runs.iter().find(|one| one.stage == run.stage).cloned().unwrap_or_default();
+        let shown = scene.runs.iter().find(|one| one.script == run.script).cloned().unwrap_or_default();
         let buttons = vec![submit(MAIN, "scene", &scene.id, "Back to all runs"), again];
         return (heading("One run by itself", &shown.label), body((text(&shown.after), actions(state, buttons))))
             .into_any();
@@ -38,7 +38,7 @@ pub(super) fn keep(state: SceneState) -> AnyView {
     buttons.push(again);
     match is_test {
         true => buttons.extend([submit("btn", "save", "test", "Save as file"), change(QUIET)]),
-        false => buttons.push(submit(QUIET, "open", &run.stage, "Run again")),
+        false => buttons.push(submit(QUIET, "open", &run.script, "Run again")),
     }
     buttons.extend(switch(state));
     let head = view! {
@@ -55,7 +55,7 @@ pub(super) fn retry(state: SceneState) -> AnyView {
         return ().into_any();
     };
     let hints = state.learned.read().hints.as_ref().filter(|hints| hints.is_too_late).map(stepping::open_hints);
-    let again = submit(MAIN, "open", &run.stage, "Run again");
+    let again = submit(MAIN, "open", &run.script, "Run again");
     (heading("This run doesn’t count", &escaped(&why)), body((hints, actions(state, vec![again])))).into_any()
 }
 

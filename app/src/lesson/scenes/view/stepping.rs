@@ -13,7 +13,7 @@ use crate::theatre::screening::RunStatus;
 pub(super) fn step(state: SceneState, fallback: AnyView) -> AnyView {
     let can_undo = Signal::derive(move || matches!(state.status(), Some(RunStatus::Waiting { can_undo: true, .. })));
     let back = focusable_submit("btn", "back", String::new(), can_undo, "Take that back".into_any());
-    let stage = state.learned.read_untracked().run.as_ref().map(|run| run.stage.clone()).unwrap_or_default();
+    let script = state.learned.read_untracked().run.as_ref().map(|run| run.script.clone()).unwrap_or_default();
     let hints = Memo::new(move |_| state.learned.read().hints.clone());
     let is_all_sent = Memo::new(move |_| {
         let show = state.player.show.read();
@@ -24,7 +24,7 @@ pub(super) fn step(state: SceneState, fallback: AnyView) -> AnyView {
         <ol class="sent"><li class="label">"Your moves so far:"</li>{move || moves(state)}</ol>
         <div class="dock-foot">
             <div role="status">{move || help(hints.get(), is_all_sent.get())}</div>
-            {actions(state, vec![back, submit(QUIET, "open", &stage, "Start again")])}
+            {actions(state, vec![back, submit(QUIET, "open", &script, "Start again")])}
         </div>
         {fallback}
     };

@@ -95,7 +95,7 @@ fn status(
 ) -> (Option<&'static str>, String) {
     let mut on_tab = all.iter().filter(|other| other.tab() == scene.id && other.is_extra == scene.is_extra);
     let is_complete = on_tab.all(|other| learned.is_complete(other));
-    let result = scene.runs.first().and_then(|run| learned.results.get(&run.stage)).map(|stored| &stored.result);
+    let result = scene.runs.first().and_then(|run| learned.results.get(&run.script)).map(|stored| &stored.result);
     let only_result = result.filter(|_| scene.runs.len() == 1);
     let icon = match only_result {
         Some(RunResult { outcome: Some(summary), .. }) => Chip::Tick(summary.outcome).icon(),

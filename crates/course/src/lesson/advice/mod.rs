@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use self::recipe::{Key, Language, Recipe};
 use self::results::Case;
 
-pub(super) const STAGES: &[(&str, &str)] = &[
+pub(super) const SCRIPTS: &[(&str, &str)] = &[
     ("postgres-failover", include_str!("postgres-failover.toml")),
     ("redis-restart", include_str!("redis-restart.toml")),
 ];

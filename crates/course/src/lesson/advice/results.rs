@@ -58,7 +58,7 @@ pub struct Case {
     pub then: &'static str,
     pub measured: Measured,
     /// The name of the run that shows it.
-    pub stage: String,
+    pub script: String,
     pub ending: Ending,
 }
 
@@ -141,7 +141,7 @@ impl Recipe {
             _ => return None,
         };
         let what = if trial == Trial::Healthy { Incident::WakeTogether.title() } else { trial.title() };
-        Some(Case { what, then, measured, stage: format!("{file}@{}", self.strategy()), ending })
+        Some(Case { what, then, measured, script: format!("{file}@{}", self.strategy()), ending })
     }
 
     /// The lab's lock and guard of the same kind.

@@ -120,7 +120,7 @@ impl Record {
     }
 
     /// Returns the scenario name from the run's tag, such as `look-then-take` for `lesson/3/look-then-take`.
-    pub fn stage(&self) -> &str {
+    pub fn script(&self) -> &str {
         self.tag.splitn(3, '/').nth(2).unwrap_or_default()
     }
 

@@ -17,7 +17,7 @@ pub(super) const STEP: LessonStep = LessonStep {
     number: 1,
     minutes: 4,
     text: include_str!("text.md"),
-    stages: &[("alone", include_str!("alone.toml")), ("both", include_str!("both.toml"))],
+    scripts: &[("alone", include_str!("alone.toml")), ("both", include_str!("both.toml"))],
     tasks: TASKS,
     required: &["a", "b", "c"],
     formerly_required: &["a", "b", "c"],

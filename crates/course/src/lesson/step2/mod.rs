@@ -21,7 +21,7 @@ pub(super) const STEP: LessonStep = LessonStep {
     number: 2,
     minutes: 4,
     text: include_str!("text.md"),
-    stages: &[("m1", include_str!("m1.toml")), ("m2", include_str!("m2.toml")), ("m3", include_str!("m3.toml"))],
+    scripts: &[("m1", include_str!("m1.toml")), ("m2", include_str!("m2.toml")), ("m3", include_str!("m3.toml"))],
     tasks: TASKS,
     required: &["a", "b"],
     formerly_required: &["a", "b", "c"],
@@ -95,7 +95,7 @@ fn finished_moves(record: &Record) -> Result<(&str, &Setup), &'static str> {
     }
     // The run does not count if the strategy or guard changed between attempts.
     let setup = record.setup_of(record.attempts.values()).ok_or("mixed")?;
-    Ok((record.stage().split('@').next().unwrap_or_default(), setup))
+    Ok((record.script().split('@').next().unwrap_or_default(), setup))
 }
 
 /// Completes the subgoal that matches this run. A subgoal's name combines what the set-up protects with the scenario's

@@ -1,6 +1,6 @@
 use crate::lesson::test_log::*;
 
-fn stage(moves: &str, strategy: &str, guard: &[Guard]) -> Log {
+fn script(moves: &str, strategy: &str, guard: &[Guard]) -> Log {
     let setup = Setup { strategy: strategy.into(), guard: guard.to_vec(), ..Setup::default() };
     Log::new(&format!("lesson/2/{moves}"), setup)
 }
@@ -17,7 +17,7 @@ fn under(strategy: &str) -> SetupChange {
 
 #[test]
 fn finished_moves_prove_the_cell_of_their_boundary() {
-    let mut log = stage("m2@pg-lease", "pg-lease", &[]);
+    let mut log = script("m2@pg-lease", "pg-lease", &[]);
     assert_eq!(log.hint("2a"), "not-fired");
     run_attempt(&mut log, 10, "A.1.1", 1);
     run_attempt(&mut log, 20, "B.1.1", 1);
@@ -28,7 +28,7 @@ fn finished_moves_prove_the_cell_of_their_boundary() {
 
 #[test]
 fn a_setup_change_during_the_moves_invalidates_them() {
-    let mut log = stage("m2@pg-lease", "pg-lease", &[]);
+    let mut log = script("m2@pg-lease", "pg-lease", &[]);
     run_attempt(&mut log, 10, "A.1.1", 1);
     log.set(15, under("pg-claim"));
     run_attempt(&mut log, 20, "B.1.1", 1);
@@ -38,12 +38,12 @@ fn a_setup_change_during_the_moves_invalidates_them() {
 
 #[test]
 fn a_setup_change_after_the_last_attempt_is_ignored() {
-    let mut log = stage("m2@pg-lease", "pg-lease", &[]);
+    let mut log = script("m2@pg-lease", "pg-lease", &[]);
     run_attempt(&mut log, 10, "A.1.1", 1);
     run_attempt(&mut log, 20, "B.1.1", 1);
     log.set(30, under("none"));
     assert_eq!(log.proved("2b"), ["done"]);
-    let mut log = stage("m2@none", "none", &[]);
+    let mut log = script("m2@none", "none", &[]);
     run_attempt(&mut log, 10, "A.1.1", 1);
     run_attempt(&mut log, 20, "B.1.1", 1);
     log.set(30, under("pg-lease"));
@@ -52,7 +52,7 @@ fn a_setup_change_after_the_last_attempt_is_ignored() {
 
 #[test]
 fn lease_with_unique_slot_guard_passes() {
-    let mut log = stage("m2@pg-lease+unique-slot", "pg-lease", &[Guard::UniqueSlot]);
+    let mut log = script("m2@pg-lease+unique-slot", "pg-lease", &[Guard::UniqueSlot]);
     run_attempt(&mut log, 10, "A.1.1", 1);
     log.due(20, "B.1.1", 1).entered(21, "B.1.1").left(23, "B.1.1");
     log.settled(22, "B.1.1", 1, EffectAnswer::Rejected(Guard::UniqueSlot));
@@ -64,7 +64,7 @@ fn lease_with_unique_slot_guard_passes() {
 /// uncertain.
 #[test]
 fn an_uncertain_overlap_does_not_count() {
-    let mut log = stage("m2@pg-lease", "pg-lease", &[]);
+    let mut log = script("m2@pg-lease", "pg-lease", &[]);
     log.due(10, "A.1.1", 1).entered(11, "A.1.1").due(20, "B.1.1", 1).entered(21, "B.1.1");
     assert_eq!(log.hint("2b"), "once");
 }

@@ -18,7 +18,7 @@ pub(super) const STEP: LessonStep = LessonStep {
     number: 3,
     minutes: 6,
     text: include_str!("text.md"),
-    stages: &[
+    scripts: &[
         ("look-alone", include_str!("look-alone.toml")),
         ("look-then-take", include_str!("look-then-take.toml")),
         ("order-aabb", include_str!("order-aabb.toml")),

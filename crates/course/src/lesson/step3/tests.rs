@@ -1,6 +1,6 @@
 use crate::lesson::test_log::*;
 
-fn stage(strategy: &str) -> Log {
+fn script(strategy: &str) -> Log {
     let setup = Setup { strategy: strategy.into(), ..Setup::default() };
     Log::new("lesson/3/look-then-take", setup)
 }
@@ -24,7 +24,7 @@ fn pass_all_states(log: &mut Log, ms: u64, attempt: &str) {
 
 #[test]
 fn a_complete_attempt_needs_a_successful_release() {
-    let mut log = stage(VARIANT);
+    let mut log = script(VARIANT);
     assert_eq!(log.hint("3a"), "not-fired");
     log.due(10, "A.1.1", 1);
     assert_eq!(log.hint("3a"), "under-way");
@@ -39,7 +39,7 @@ fn a_complete_attempt_needs_a_successful_release() {
 
 #[test]
 fn both_enter_when_both_checked_before_acquiring() {
-    let mut log = stage(VARIANT);
+    let mut log = script(VARIANT);
     log.due(10, "A.1.1", 1);
     assert_eq!(log.hint("3b"), "one-alone");
     log.due(11, "B.1.1", 1);
@@ -83,7 +83,7 @@ fn both_enter_when_both_checked_before_acquiring() {
 
 #[test]
 fn checking_after_the_acquire_is_too_late() {
-    let mut log = stage(VARIANT);
+    let mut log = script(VARIANT);
     log.due(10, "A.1.1", 1).due(11, "B.1.1", 1).command(20, "A.1.1", "look", nil());
     log.command(21, "A.1.1", "acquire", ok());
     log.command(22, "B.1.1", "look", Reply::Redis(Param::Text("a".to_owned())));
@@ -92,16 +92,16 @@ fn checking_after_the_acquire_is_too_late() {
 
 #[test]
 fn a_fault_or_another_strategy_does_not_count() {
-    let mut log = stage(VARIANT);
+    let mut log = script(VARIANT);
     log.fault(5, 1, Fault::Pause { process: ProcessName::Replica("A".to_owned()) }, true);
     assert_eq!(log.hint("3b"), "fault");
-    assert_eq!(stage("redis-set-nx").hint("3b"), "other-lock");
-    assert_eq!(stage(VARIANT).hint("3c"), "other-lock");
+    assert_eq!(script("redis-set-nx").hint("3b"), "other-lock");
+    assert_eq!(script(VARIANT).hint("3c"), "other-lock");
 }
 
 #[test]
 fn the_atomic_command_admits_one_replica() {
-    let mut log = stage("redis-set-nx");
+    let mut log = script("redis-set-nx");
     log.due(10, "A.1.1", 1).due(11, "B.1.1", 1);
     log.command(20, "A.1.1", "acquire", ok()).granted(21, "A.1.1", &[Endpoint::Redis(1)]).entered(22, "A.1.1");
     assert_eq!(log.hint("3c"), "not-both");
@@ -115,7 +115,7 @@ fn the_atomic_command_admits_one_replica() {
 
 #[test]
 fn sequential_attempts_do_not_count() {
-    let mut log = stage("redis-set-nx");
+    let mut log = script("redis-set-nx");
     log.due(10, "A.1.1", 1).due(11, "B.1.1", 1).command(20, "A.1.1", "acquire", ok());
     log.granted(21, "A.1.1", &[Endpoint::Redis(1)]).entered(22, "A.1.1").left(30, "A.1.1");
     log.finished(31, "A.1.1", 1, Outcome::Executed);
@@ -126,12 +126,12 @@ fn sequential_attempts_do_not_count() {
 
 #[test]
 fn hint_says_at_once_when_both_can_no_longer_enter() {
-    let mut log = stage(VARIANT);
+    let mut log = script(VARIANT);
     log.due(10, "A.1.1", 1).due(11, "B.1.1", 1).command(20, "A.1.1", "look", nil());
     assert_eq!(log.hint("3b"), "nobody-looked");
     assert_eq!(log.command(30, "A.1.1", "acquire", ok()).hint("3b"), "too-late", "B has not looked yet");
 
-    let mut log = stage(VARIANT);
+    let mut log = script(VARIANT);
     log.due(10, "A.1.1", 1).due(11, "B.1.1", 1).command(20, "A.1.1", "look", nil()).command(21, "B.1.1", "look", nil());
     assert_eq!(log.command(30, "A.1.1", "acquire", ok()).entered(40, "A.1.1").hint("3b"), "both-looked");
     assert_eq!(log.left(50, "A.1.1").hint("3b"), "too-late", "A has left before B entered");

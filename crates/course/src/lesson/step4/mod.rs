@@ -14,7 +14,7 @@ pub(super) const STEP: LessonStep = LessonStep {
     number: 4,
     minutes: 6,
     text: include_str!("text.md"),
-    stages: &[
+    scripts: &[
         ("clean-slot", include_str!("clean-slot.toml")),
         ("lost-reply", include_str!("lost-reply.toml")),
         ("late-request", include_str!("late-request.toml")),

@@ -16,7 +16,7 @@ pub(super) const STEP: LessonStep = LessonStep {
     number: 5,
     minutes: 6,
     text: include_str!("text.md"),
-    stages: &[
+    scripts: &[
         ("short-work", include_str!("short-work.toml")),
         ("holder-dies", include_str!("holder-dies.toml")),
         ("long-work", include_str!("long-work.toml")),

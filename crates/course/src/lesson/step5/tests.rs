@@ -1,6 +1,6 @@
 use crate::lesson::test_log::*;
 
-fn stage(strategy: &str, replicas: &[&str]) -> Log {
+fn script(strategy: &str, replicas: &[&str]) -> Log {
     let replicas = replicas.iter().map(|name| (*name).to_owned()).collect();
     Log::new("lesson/5/pause", Setup { strategy: strategy.into(), replicas, ..Setup::default() })
 }
@@ -11,7 +11,7 @@ fn pause_a() -> Fault {
 
 /// A is paused past its lease. Meanwhile B gets the lock and finishes. Then A is resumed.
 fn paused_past_lease(a_has_entered: bool) -> Log {
-    let mut log = stage("pg-lease", &["A", "B"]);
+    let mut log = script("pg-lease", &["A", "B"]);
     log.due(10, "A.1.1", 1).granted(20, "A.1.1", &[Endpoint::Postgres]).store_reports(
         21,
         LockState::Held,
@@ -55,7 +55,7 @@ fn a_stale_effect_that_a_guard_rejects_does_not_count() {
 
 #[test]
 fn a_pause_must_hit_the_holder_and_outlast_its_lease() {
-    let mut log = stage("pg-lease", &["A", "B"]);
+    let mut log = script("pg-lease", &["A", "B"]);
     assert_eq!(log.hint("5b"), "not-paused");
     log.fault(10, 1, pause_a(), true);
     assert_eq!(log.hint("5b"), "not-hit");
@@ -69,7 +69,7 @@ fn a_pause_must_hit_the_holder_and_outlast_its_lease() {
 
 #[test]
 fn observed_lock_states_are_collected() {
-    let mut log = stage("pg-lease", &["A", "B"]);
+    let mut log = script("pg-lease", &["A", "B"]);
     assert_eq!(log.check("5a").hint, Some("free"));
     log.store_reports(10, LockState::Held, Some("A.1.1")).finished(20, "A.1.1", 1, Outcome::Lost);
     assert_eq!(log.proved("5a"), ["held", "lost"]);
@@ -82,7 +82,7 @@ const STORE: [Endpoint; 1] = [Endpoint::Redis(1)];
 
 /// A works past its lease and releases while B holds the lock. `released_rows`: how many rows the release changed.
 fn late_release(strategy: &str, released_rows: u64) -> Log {
-    let mut log = stage(strategy, &["A", "B", "C"]);
+    let mut log = script(strategy, &["A", "B", "C"]);
     for (n, attempt) in ["A.1.1", "B.1.1", "C.1.1"].into_iter().enumerate() {
         log.due(10 + n as u64, attempt, 1);
     }

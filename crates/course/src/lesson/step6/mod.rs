@@ -20,7 +20,7 @@ pub(super) const STEP: LessonStep = LessonStep {
     number: 6,
     minutes: 7,
     text: include_str!("text.md"),
-    stages: &[
+    scripts: &[
         ("meet", include_str!("meet.toml")),
         ("race-both", include_str!("meet.toml")),
         ("race-after", include_str!("race-after.toml")),

@@ -19,7 +19,10 @@ pub(super) const STEP: LessonStep = LessonStep {
     number: 7,
     minutes: 4,
     text: include_str!("text.md"),
-    stages: &[("pause-too-late", include_str!("pause-too-late.toml")), ("five-kills", include_str!("five-kills.toml"))],
+    scripts: &[
+        ("pause-too-late", include_str!("pause-too-late.toml")),
+        ("five-kills", include_str!("five-kills.toml")),
+    ],
     tasks: TASKS,
     required: &["e", "f"],
     formerly_required: &["a", "b", "c", "d"],
@@ -68,13 +71,13 @@ impl ScenarioRun {
 
 /// Checks that the learner's test failed under the broken lock and held under the sound one.
 fn catches_the_bug(broken: &Record, sound: &Record) -> Evaluation {
-    let holds = |record: &Record| Trial::of_stage(record.stage()).is_none_or(|trial| trial.holds(&record.verdict()));
+    let holds = |record: &Record| Trial::of_script(record.script()).is_none_or(|trial| trial.holds(&record.verdict()));
     let proof = |mark, record: &Record| Proof { mark, event: record.seq, run: Some(record.run.clone()) };
     match (holds(broken), holds(sound)) {
         _ if !broken.has_hit() || !sound.has_hit() => Evaluation::hint("no-hit"),
         (false, true) => Evaluation { proved: vec![proof("failed", broken), proof("held", sound)], hint: None },
         (true, _) => Evaluation::hint("both-held"),
-        (false, false) if Trial::of_stage(sound.stage()).is_some_and(|trial| trial.pauses_after_the_check()) => {
+        (false, false) if Trial::of_script(sound.script()).is_some_and(|trial| trial.pauses_after_the_check()) => {
             Evaluation::hint("after-check")
         }
         (false, false) => Evaluation::hint("both-failed"),

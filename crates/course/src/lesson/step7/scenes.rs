@@ -19,7 +19,7 @@ fn verdict_is_next(frame: &Frame) -> bool {
 
 /// Summarizes the run as a test. Unless the learner has built it, the test fails on any overlap.
 fn test_result(_: &Film, record: &Record) -> RunResult {
-    let holds = match Trial::of_stage(record.stage()) {
+    let holds = match Trial::of_script(record.script()) {
         Some(trial) => trial.holds(&record.verdict()),
         None => record.overlaps().is_empty(),
     };

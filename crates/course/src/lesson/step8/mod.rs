@@ -19,7 +19,7 @@ pub(super) const STEP: LessonStep = LessonStep {
     number: 8,
     minutes: 8,
     text: include_str!("text.md"),
-    stages: &[
+    scripts: &[
         ("stale-first", include_str!("stale-first.toml")),
         ("stale-then-crash", include_str!("stale-then-crash.toml")),
     ],

@@ -1,7 +1,7 @@
-//! Looks up the lesson's scenario files, which are called stages. The lesson runs a stage by opening a live session
+//! Looks up the lesson's scenario files, which are called scripts. The lesson runs a script by opening a live session
 //! with the file's set-up, and then executing the file's steps.
 //!
-//! A stage name may override the strategy and the guard of the file: `pause-at-effect@redlock+unique-slot`. A name with
+//! A script name may override the strategy and the guard of the file: `pause-at-effect@redlock+unique-slot`. A name with
 //! `@` but no `+` runs without a guard.
 
 use locks::catalog::Schedule;
@@ -26,7 +26,7 @@ pub fn find(name: &str) -> Option<Scenario> {
         Some((base, overrides)) => (base, Some(overrides)),
         None => (name, None),
     };
-    let text = file(base).map(str::to_owned).or_else(|| Trial::of_stage(name).map(|trial| trial.file()))?;
+    let text = file(base).map(str::to_owned).or_else(|| Trial::of_script(name).map(|trial| trial.file()))?;
     let mut scenario = Scenario::parse(&text).ok()?;
     scenario.setup.start_time = Some(TICK.to_owned());
     scenario.setup.schedules = vec![Schedule::new(SCHEDULE, CRON)];
@@ -74,7 +74,7 @@ const RETRIED: [&str; 10] = [
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Told {
     pub step: u8,
-    pub stage: &'static str,
+    pub script: &'static str,
     pub incident: Incident,
     pub strategy: StrategyName,
     pub guard: Option<Guard>,
@@ -84,53 +84,53 @@ pub struct Told {
 /// The runs of all scenes that tell an incident.
 pub fn incidents() -> Vec<Told> {
     let told = |step: u8, line: &'static str| {
-        let stage = line.strip_prefix("+ ")?.split(' ').next()?;
-        let &(_, incident) = INCIDENTS.iter().find(|(name, _)| *name == file_name(stage))?;
-        let setup = find(stage)?.setup;
+        let script = line.strip_prefix("+ ")?.split(' ').next()?;
+        let &(_, incident) = INCIDENTS.iter().find(|(name, _)| *name == file_name(script))?;
+        let setup = find(script)?.setup;
         Some(Told {
             step,
-            stage,
+            script,
             incident,
             strategy: setup.strategy,
             guard: setup.guard.first().copied(),
-            retry: retries(stage),
+            retry: retries(script),
         })
     };
     STEPS.iter().flat_map(|step| step.text.lines().filter_map(move |line| told(step.number, line))).collect()
 }
 
 /// Whether another replica retries the tick in this run.
-fn retries(stage: &str) -> bool {
-    RETRIED.contains(&file_name(stage))
+fn retries(script: &str) -> bool {
+    RETRIED.contains(&file_name(script))
 }
 
 /// Names the lock, the bank's check and the retry setting of a scene. Leaves out those in which its runs differ.
-pub fn shared_setup<'a>(stages: impl Iterator<Item = &'a str>) -> String {
-    let words = |stage: &str| {
-        let setup = find(stage)?.setup;
+pub fn shared_setup<'a>(scripts: impl Iterator<Item = &'a str>) -> String {
+    let words = |script: &str| {
+        let setup = find(script)?.setup;
         Some([
             film::strategy_title(&setup.strategy.strategy).filter(|_| setup.strategy.variant.is_none()),
             Some(film::guard_title(setup.guard.first().copied())),
-            Some(if retries(stage) { "Retry on" } else { "Retry off" }),
+            Some(if retries(script) { "Retry on" } else { "Retry off" }),
         ])
     };
-    let runs: Vec<_> = stages.filter_map(words).collect();
+    let runs: Vec<_> = scripts.filter_map(words).collect();
     let shared = runs.first().into_iter().flatten().filter(|word| runs.iter().all(|run| run.contains(word)));
     shared.flatten().copied().collect::<Vec<_>>().join(" · ")
 }
 
-fn file_name(stage: &str) -> &str {
-    stage.split_once('@').map_or(stage, |(file, _)| file)
+fn file_name(script: &str) -> &str {
+    script.split_once('@').map_or(script, |(file, _)| file)
 }
 
 /// The name and text of every scenario file. Two scenes that play the same file give it two names, because results are
 /// stored by name.
 pub fn files() -> impl Iterator<Item = &'static (&'static str, &'static str)> {
-    STEPS.iter().flat_map(|step| step.stages).chain(advice::STAGES)
+    STEPS.iter().flat_map(|step| step.scripts).chain(advice::SCRIPTS)
 }
 
 pub fn file(name: &str) -> Option<&'static str> {
-    files().find(|(stage, _)| *stage == name).map(|(_, text)| *text)
+    files().find(|(script, _)| *script == name).map(|(_, text)| *text)
 }
 
 #[cfg(test)]
@@ -143,13 +143,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_stage_is_valid_and_fits_a_live_session() {
+    fn every_script_is_valid_and_fits_a_live_session() {
         let mut names = BTreeSet::new();
         for (name, text) in files() {
             let scenario =
                 Scenario::parse(text).unwrap_or_else(|found| panic!("{}", Problem::render_all(&found, name)));
             assert!(scenario.setup.replicas.len() <= Setup::MAX_LIVE_REPLICAS, "{name}");
-            assert!(names.insert(name), "two stages are called {name}");
+            assert!(names.insert(name), "two scripts are called {name}");
         }
         assert_eq!(scenario::cron::timetable::parse_time(TICK).unwrap(), TICK_MS);
     }
@@ -158,7 +158,7 @@ mod tests {
     fn a_run_that_tells_an_incident_has_its_title() {
         let all = incidents();
         for (name, incident) in INCIDENTS {
-            assert!(all.iter().any(|told| file_name(told.stage) == name), "no scene plays {name}");
+            assert!(all.iter().any(|told| file_name(told.script) == name), "no scene plays {name}");
             assert_eq!(find(name).unwrap().title, incident.title());
         }
         assert!(RETRIED.iter().all(|name| file(name).is_some()));
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stage_name_can_override_strategy_and_guard() {
+    fn a_script_name_can_override_strategy_and_guard() {
         let plain = find("alone").unwrap();
         let other = find("alone@pg-lease/no-owner-check+unique-slot").unwrap();
         assert_eq!(other.setup.strategy.to_string(), "pg-lease/no-owner-check");
