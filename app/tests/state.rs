@@ -144,7 +144,10 @@ fn stored_run_shows_all_strategies_and_checks() {
     assert_eq!(listed(&run.history), "none, then pg-lease, then guard max-seen, then redlock, then guard none");
     assert_eq!(setup_periods(&log.events), run.history);
     let html = page(&log);
-    assert!(html.contains("No lock, then Database lease, then Redlock") && html.contains("token, then None"), "{html}");
+    assert!(
+        html.contains("No lock, then Database lease, then Redlock") && html.contains("token, then No check"),
+        "{html}"
+    );
 }
 
 /// Log one round of acquire commands to five Redis nodes. A node grants the lock if its entry in `answers` is `true`.

@@ -140,7 +140,7 @@ impl Replica {
 pub(crate) fn bank_reply(answer: &EffectAnswer) -> &'static str {
     match answer {
         EffectAnswer::Accepted => "accepted",
-        _ if answer.is_ignored_repeat() => "paid before",
+        _ if answer.is_ignored_repeat() => "ignored",
         EffectAnswer::Rejected(_) | EffectAnswer::GuardUnreachable(_) => "refused",
         EffectAnswer::Unknown => "timeout",
     }

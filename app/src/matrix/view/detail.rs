@@ -62,7 +62,7 @@ fn text_and_buttons(state: MatrixState, Detail { cell, text, row_needs_run, .. }
     let longer = result.and_then(|result| result.figures.as_ref()?.limit_run.as_ref());
     let longer = longer.map(|run| view! { " " <a href=format!("/runs/{run}")>"Watch a longer fault break it."</a> });
     let watch = result.and_then(|result| result.run.as_ref()).map(|run| {
-        view! { <a class="btn btn-main" href=format!("/runs/{run}")><Icon name="play" />"Watch the run"</a> }
+        view! { <a class="btn btn-main" href=format!("/runs/{run}?play=1")><Icon name="play" />"Watch the run"</a> }
     });
     let run = cell.pending_run.is_none().then(|| {
         let label = if result.is_some() { "Run again" } else { "Run it" };

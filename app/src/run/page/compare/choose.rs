@@ -27,7 +27,7 @@ pub(crate) fn page(first: &ComparedRun, stored: &[RunLine]) -> AnyView {
             <h1>"Compare with which run?"</h1>
             <p>
                 "The first run is " {run_link(first)} ", "
-                <code>{setup_period::listed(&first.state.history)}</code> "."
+                {setup_period::titled(&first.state.history)} "."
             </p>
             {list}
         </main>
@@ -40,7 +40,7 @@ fn choice(first: &ComparedRun, second: &RunLine) -> AnyView {
         <li>
             <a href=compare_href(&first.id, &second.id)>{second.title.clone()}</a>
             <code class="muted">{short_id(&second.id)}</code>
-            <code>{second.strategy.clone()}</code>
+            <span>{setup_period::with_titles(&second.strategy)}</span>
             <span class="num muted">{words::date(second.began_ms)}</span>
         </li>
     }

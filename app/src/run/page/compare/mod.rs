@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::short_id;
 use crate::run::data::ComparedRun;
-use crate::run::state::setup_period;
+use crate::run::state::setup_period::SetupPeriod;
 use crate::run::state::view::figures::{Figure, whole_figures};
 
 pub(crate) mod choose;
@@ -52,9 +52,16 @@ fn summary(runs: &[ComparedRun; 2]) -> String {
     let [a, b] = runs.each_ref().map(|run| &run.state);
     let [first, second] = [a, b].map(|run| run.whole_verdict());
     let settings = setup_differences(&a.setup, &b.setup).len();
+    let differ = |in_part: fn(&SetupPeriod, &SetupPeriod) -> bool| {
+        let has_own = |one: &[SetupPeriod], other: &[SetupPeriod]| {
+            one.iter().any(|own| other.iter().all(|period| in_part(own, period)))
+        };
+        has_own(&a.history, &b.history) || has_own(&b.history, &a.history)
+    };
     let parts = [
         (first.disturbances != second.disturbances, "their faults"),
-        (setup_period::listed(&a.history) != setup_period::listed(&b.history), "the lock or the bank’s check"),
+        (differ(|one, other| one.strategy != other.strategy), "the lock"),
+        (differ(|one, other| one.guard != other.guard), "the bank’s check"),
         (settings == 1, "one setting"),
         (settings > 1, "several settings"),
         (first.summary() != second.summary(), "their outcome"),
@@ -190,9 +197,9 @@ mod tests {
         row("<code>lease_ms</code>", "3000", "9000");
         row("<code>retry</code>", "–", "yes");
         row("<code>gated</code>", "yes", "yes: look");
-        row("lock and bank’s check", "none", "none, guard unique-slot");
+        row("lock and bank’s check", "No lock", "No lock, Idempotency key");
         assert!(!page.contains(">work_ms<"), "work_ms is equal in both runs");
-        assert!(page.contains("differ in the lock or the bank’s check and in several settings."), "{page}");
+        assert!(page.contains("differ in the bank’s check and in several settings."), "{page}");
     }
 
     #[test]

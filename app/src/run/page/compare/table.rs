@@ -14,7 +14,7 @@ pub(super) fn table(runs: &[ComparedRun; 2]) -> AnyView {
     let of_both = |value: fn(&RunState) -> String| runs.each_ref().map(|run| value(&run.state));
     let mut rows = vec![
         group_heading("Set-up"),
-        setup_row("lock and bank’s check", of_both(|state| setup_period::listed(&state.history))),
+        setup_row("lock and bank’s check", of_both(|state| setup_period::titled(&state.history))),
         setup_row("faults", of_both(|run| run.whole_verdict().disturbances_in_words())),
     ];
     let differences = setup_differences(&runs[0].state.setup, &runs[1].state.setup);

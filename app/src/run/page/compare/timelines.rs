@@ -13,7 +13,7 @@ const TARGET_WIDTH: f64 = 1314.0;
 /// Padding at the start of a timeline, and room at its end for the last labels, in pixels.
 const SPACE_BEFORE: f64 = 26.0;
 const SPACE_AFTER: f64 = 110.0;
-const MIN_PX_PER_S: f64 = 60.0;
+const MIN_PX_PER_S: f64 = 20.0;
 const MAX_PX_PER_S: f64 = 600.0;
 /// Idle periods wider than this many pixels are compressed.
 const MAX_GAP: f64 = 140.0;
@@ -45,7 +45,7 @@ fn TimelinePanel(run: ComparedRun, end_us: u64, px_per_s: f64) -> impl IntoView 
     let state = &run.state;
     let scale = scale(state, end_us, px_per_s);
     let width = (scale.x(end_us) + SPACE_AFTER).round();
-    let label = format!("{}, under {}", state.title, setup_period::listed(&state.history));
+    let label = format!("{}, under {}", state.title, setup_period::titled(&state.history));
     let shown = shown_schedules(state);
     let lanes = Lanes::new(state, &shown);
     let mut svg = timeline::background(state, &scale, &lanes, (0.0, width));
@@ -55,7 +55,7 @@ fn TimelinePanel(run: ComparedRun, end_us: u64, px_per_s: f64) -> impl IntoView 
             {heading(&run)}
             <div class=if shown.is_all() { "tl tl-all" } else { "tl" }>
                 {lane_names(&lanes)}
-                <div class="tl-scroll ltr" tabindex="0" role="group" aria-label="Timeline, scrolls sideways">
+                <div class="tl-scroll" tabindex="0" role="group" aria-label="Timeline, scrolls sideways">
                     <svg width=width height=lanes.height role="img" aria-label=label inner_html=svg></svg>
                 </div>
             </div>
@@ -68,7 +68,7 @@ fn heading(run: &ComparedRun) -> AnyView {
     view! {
         <header class="tl-h">
             <h2>{run.state.title.clone()}</h2>
-            <code>{setup_period::listed(&run.state.history)}</code>
+            <span class="ink2">{setup_period::titled(&run.state.history)}</span>
             <span class="grow"></span>
             <a class="btn btn-s" href=format!("/runs/{}", run.id)>"Open the run"</a>
         </header>

@@ -3,6 +3,7 @@
 use locks::event::RunKind;
 
 use crate::run::data::RunLine;
+use crate::run::state::setup_period::with_titles;
 use crate::ui::words;
 
 /// The name of each group of runs, and the kinds of runs in it.
@@ -22,9 +23,13 @@ pub(super) fn group_of(run: &RunLine) -> Option<&'static str> {
 /// Whether the run's name, outcome, strategies, tag, date or id contain every word of the filter.
 pub(super) fn matches(run: &RunLine, filter: &str) -> bool {
     let RunLine { id, title, strategy, tag, .. } = run;
+    let titles = with_titles(strategy);
     let outcome = run.outcome.as_ref().map(ToString::to_string).unwrap_or_default();
-    let text =
-        format!("{title} {outcome} {strategy} {} {}", tag.as_deref().unwrap_or_default(), words::date(run.began_ms))
-            .to_lowercase();
+    let text = format!(
+        "{title} {outcome} {titles} {strategy} {} {}",
+        tag.as_deref().unwrap_or_default(),
+        words::date(run.began_ms)
+    )
+    .to_lowercase();
     filter.to_lowercase().split_whitespace().all(|word| text.contains(word) || id.starts_with(word))
 }

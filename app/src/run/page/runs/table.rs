@@ -10,6 +10,7 @@ use super::filter::{self, GROUPS};
 use super::state::RunList;
 use crate::run::data::RunLine;
 use crate::run::page::short_id;
+use crate::run::state::setup_period::with_titles;
 use crate::ui::outcome::{self, Chip};
 use crate::ui::words;
 
@@ -101,7 +102,7 @@ fn RunRow(list: RunList, run: RunLine) -> impl IntoView {
         <tr hidden=move || !filter::matches(&line, &list.filter.read())>
             {checkbox_and_name(&run)}
             <td class="num hide-s">{words::date(run.began_ms)}</td>
-            <td class="eras"><code>{run.strategy.clone()}</code></td>
+            <td class="eras">{with_titles(&run.strategy)}</td>
             <td class="r num hide-s">{words::grouped(run.events)}</td>
             <td>{outcome_of(&run)}</td>
             <td class="hide-s">{run.ended.map_or("live", words::ended)}</td>

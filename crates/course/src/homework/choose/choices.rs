@@ -27,7 +27,7 @@ impl Choice {
     pub fn words(&self) -> String {
         let guard = self.guard.map_or_else(|| "none".to_owned(), |guard| guard.to_string());
         let renewed = if self.renew { ", renewed" } else { "" };
-        format!("{}, the bank's check {guard}, a lease of {} ms{renewed}", self.strategy, self.lease_ms)
+        format!("{}, check {guard}, a lease of {} ms{renewed}", self.strategy, self.lease_ms)
     }
 }
 
