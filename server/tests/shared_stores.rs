@@ -86,12 +86,13 @@ async fn arenas_are_isolated_and_cleaned_up_even_after_a_crash() {
     let (databases, roles, keys) = names(&host).await;
     assert_eq!((databases.len(), roles.len(), keys.len()), (1, 2, 0));
 
-    // Simulate a crash: skip the clean-up of the other run's stores, and remove the lab's lock file.
+    // Simulate a crash: skip the clean-up of the other run's stores, and replace the lab's lock file by a free one.
     std::mem::forget(other);
     drop(beside);
     let folder = std::fs::read_dir(guest_data.path().join("labs")).unwrap().filter_map(Result::ok);
     let folder = folder.map(|entry| entry.path()).find(|path| path.is_dir()).unwrap();
     std::fs::remove_file(folder.join("lock")).unwrap();
+    std::fs::File::create(folder.join("lock")).unwrap();
     let next = Lab::open(shared).await.unwrap();
     assert_eq!(names(&host).await, (vec![], vec![], vec![]));
     next.close().await;

@@ -64,11 +64,11 @@ fn retries_on_postgres_run_at_least_once() {
     let expected =
         ["kill-in-job: late", "kill-after-effect: twice", "store-emptied: not applicable", "failover: twice"];
     assert_verdicts(&report, &expected);
-    assert_says(&report["advice"].to_string(), &["ran at least once", "would have let the bank refuse"]);
+    assert_says(&report["advice"].to_string(), &["ran at least once", "would have let the bank ignore"]);
 }
 
 #[test]
-fn page_runs_a_fault_and_a_key_makes_the_bank_refuse_the_repeat() {
+fn page_runs_a_fault_and_a_key_makes_the_bank_ignore_the_repeat() {
     let folder = Folder::retrying("key");
     let lab = Served::spawn(&mut folder.command("serve --port 0 --app aegis.toml"), folder.0);
     let learner = Learner::new(&lab);
@@ -80,7 +80,7 @@ fn page_runs_a_fault_and_a_key_makes_the_bank_refuse_the_repeat() {
     });
     assert_eq!(row["shown"]["summary"], "once, a repeat was refused", "{row:#}");
     let run = row["run"].as_str().unwrap();
-    assert_says(&learner.page(&format!("/runs/{run}")), &["once, a repeat was refused", "tab-output"]);
+    assert_says(&learner.page(&format!("/runs/{run}")), &["Paid once", "repeat ignored", "tab-output"]);
     let export = learner.page(&format!("/api/runs/{run}/export"));
     assert_says(&export, &["A has started <b>", "update ticks set done"]);
     assert!(!export.contains("retry.sh"), "a log must not contain a command line");
@@ -141,7 +141,12 @@ fn replicas_without_a_store_pay_twice() {
     let text = folder.run(1, "app test --replicas 3 --require healthy --record runs");
     assert_says(
         &text,
-        &["twice (REQUIRED)", "paid 3 times, by A, B and C", "even without a fault", "neither `slot` nor"],
+        &[
+            "--require healthy fails, because the result is: paid twice",
+            "paid 3 times, by A, B and C",
+            "even without a fault",
+            "neither `slot` nor",
+        ],
     );
     assert_says(&text, &["Run: runs/healthy--app."]);
 }

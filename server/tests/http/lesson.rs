@@ -107,7 +107,7 @@ async fn result_counts_when_it_was_explained_and_seen() {
     let data = learned(&learner, 2);
     assert_eq!(data["results"]["m2@pg-lease"]["result"]["words"], "paid twice", "the result is kept");
     assert!(data["show"].to_string().contains("paid twice"), "the page shows the stored run");
-    assert!(learner.page("/runs").contains("Lesson 2: The same "), "the list names the step of the run");
+    assert!(learner.page("/runs").contains("Lesson 2: B’s timer"), "the list names the step of the run");
     let proofs: Value = serde_json::from_str(&file).unwrap();
     let run = proofs["proofs"][0]["run"].as_str().unwrap();
     assert_eq!(lab.get(&format!("/runs/{run}")).status, 200);

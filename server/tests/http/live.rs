@@ -166,7 +166,7 @@ fn imported_run_gets_a_new_id() {
     assert_ne!(id, learner.run, "the live run keeps its id");
     let page = lab.ask("GET", &format!("/runs/{id}"), &headers, "");
     assert_eq!(page.status, 200);
-    assert!(page.body.contains("<h2>Friday &lt;night&gt;"), "the file carries the name");
+    assert!(page.body.contains("<h1>Friday &lt;night&gt;"), "the file carries the name");
 
     let forged = |path: &str, value: Value| {
         let mut file = file.clone();

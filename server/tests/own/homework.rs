@@ -23,7 +23,7 @@ fn example_fails_with_a_run_that_opens() {
     assert!(text.contains("test case 3: Pause while acquiring"), "{text}");
     let path = text.split("http://localhost:3000").nth(1).unwrap().trim();
     let lab = Served::spawn(&mut folder.command("serve --port 0"), folder.0);
-    assert!(Learner::new(&lab).page(lab.get(path).header("location").unwrap()).contains("own/mine"));
+    assert!(Learner::new(&lab).page(lab.get(path).header("location").unwrap()).contains("Your lock “mine”"));
 }
 
 #[test]
