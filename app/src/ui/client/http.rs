@@ -32,12 +32,24 @@ pub(crate) enum Body<'a> {
 /// Sends a request and returns the response body. The `Accept` header asks for JSON, because some routes can also
 /// return HTML.
 pub(crate) async fn send(method: &str, path: &str, body: Body<'_>) -> Result<String, Notice> {
+    answer(fetch(method, path, body)).await
+}
+
+/// Sends a GET request at once, so that the server works on it before the response is awaited.
+pub(crate) fn get_ahead(path: &str) -> impl Future<Output = Result<String, Notice>> + use<> {
+    answer(fetch("GET", path, Body::Empty))
+}
+
+fn fetch(method: &str, path: &str, body: Body<'_>) -> Result<JsFuture, JsValue> {
+    Ok(window().fetch_with_request(&request(method, path, body)?).into())
+}
+
+async fn answer(sent: Result<JsFuture, JsValue>) -> Result<String, Notice> {
     let unreachable = |_: JsValue| Notice {
         title: "The lab did not answer".to_owned(),
         detail: "The server may have stopped. Start it again, then reload this page.".to_owned(),
     };
-    let request = request(method, path, body).map_err(unreachable)?;
-    let response = JsFuture::from(window().fetch_with_request(&request)).await.map_err(unreachable)?;
+    let response = sent.map_err(unreachable)?.await.map_err(unreachable)?;
     let response: web_sys::Response = response.dyn_into().map_err(unreachable)?;
     let text = JsFuture::from(response.text().map_err(unreachable)?).await.map_err(unreachable)?;
     let text = text.as_string().unwrap_or_default();

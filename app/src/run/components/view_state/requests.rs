@@ -113,7 +113,11 @@ impl ViewState {
             Request::Undo => self.take_back().await,
             Request::Move(route, body) => {
                 self.follow();
-                http::send("POST", &self.api(route), Body::Json(&body.to_string())).await.map(drop)
+                let run = self.id.get_untracked();
+                let sent = http::send("POST", &self.api(route), Body::Json(&body.to_string())).await.map(drop);
+                // A new start breaks off the move, and that is what the learner asked for.
+                let is_replaced = untrack(|| self.is_starting() || self.id.get() != run);
+                if is_replaced { Ok(()) } else { sent }
             }
         };
         if let Err(notice) = result {
@@ -169,17 +173,17 @@ impl ViewState {
         Ok(())
     }
 
-    /// Fetches the events that the page does not have yet.
+    /// Fetches the events that the page does not have yet. The next batch is on its way while one is folded.
     async fn catch_up(self) -> Result<(), Notice> {
-        loop {
-            let events = events_after(&self.id.get_untracked(), self.history.with_value(History::len)).await?;
-            let is_last = events.len() < EVENTS_PER_REQUEST;
+        let id = self.id.get_untracked();
+        let mut next = Some(events_after(&id, self.history.with_value(History::len)));
+        while let Some(batch) = next {
+            let events = batch.await?;
+            next = events.get(EVENTS_PER_REQUEST - 1).map(|last| events_after(&id, last.seq));
             self.extend(events);
-            if is_last {
-                self.log_complete.set(true);
-                return Ok(());
-            }
         }
+        self.log_complete.set(true);
+        Ok(())
     }
 
     /// Asks the server which moves can be undone, because the log does not say that.
@@ -199,10 +203,13 @@ impl ViewState {
     }
 }
 
-async fn events_after(id: &str, after: u64) -> Result<Vec<Event>, Notice> {
+fn events_after(id: &str, after: u64) -> impl Future<Output = Result<Vec<Event>, Notice>> + use<> {
     let path = format!("/api/runs/{id}/log?after={after}&limit={EVENTS_PER_REQUEST}&packed=true");
-    unpack_text(&http::send("GET", &path, Body::Empty).await?).map_err(|_| Notice {
-        title: "The log cannot be read".to_owned(),
-        detail: "This page may come from an older version of the server. Reload the page.".to_owned(),
-    })
+    let answer = http::get_ahead(&path);
+    async {
+        unpack_text(&answer.await?).map_err(|_| Notice {
+            title: "The log cannot be read".to_owned(),
+            detail: "This page may come from an older version of the server. Reload the page.".to_owned(),
+        })
+    }
 }
