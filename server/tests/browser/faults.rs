@@ -48,10 +48,11 @@ async fn every_fault_can_be_set_by_menu_and_is_shown() {
     one.choose_in("BankWire(A)", &["Delay"]).await;
     one.key(ESCAPE).await;
     one.sees(".lab:not(:has(.pop)) [data-menu='Of(BankWire(A))']:focus").await;
-    one.choose_in("Replica(A)", &["All replicas", "Add one"]).await;
-    one.choose_in("Replica(C)", &["Drain"]).await;
-    one.find_in_log("C has left", |log| log.iter().any(|event| event["action"]["drain"].is_object()).then_some(()))
-        .await;
+    for (target, path) in [("Replica(A)", &["All replicas", "Add one"][..]), ("Replica(C)", &["Drain"])] {
+        let known = one.log().await.len();
+        one.choose_in(target, path).await;
+        finish(&one, known).await;
+    }
     one.close().await;
 }
 
@@ -70,6 +71,13 @@ async fn cause(one: &mut Learner, cases: &[Case]) {
         let seq = one.find_in_log(fault, |log| log[known..].iter().find(is_it)?["seq"].as_u64()).await;
         let is_shown = format!("return document.querySelector('.lab').dataset.seq >= {seq} && {caption} !== {before}");
         one.until(&path.join(", "), &is_shown).await;
+        finish(one, known).await;
         one.sees(".notices:not(:has([role=alert]))").await;
     }
+}
+
+/// Waits for the end of the move that began after the first `known` events, and checks that it has succeeded.
+async fn finish(one: &Learner, known: usize) {
+    let end = |log: &[Value]| log[known..].iter().find(|event| event["kind"] == "step_ended").cloned();
+    assert_eq!(one.find_in_log("the end of the move", end).await["problem"], Value::Null);
 }
