@@ -135,7 +135,7 @@ fn lane(frame: Memo<Frame>, index: usize, place: Place) -> AnyView {
     let tick = move || replica.read().tick.map(|tick| format!("{} tick", frame.read().tick_name(tick)));
     let word = move || match reach.get() {
         Reach::Skipped => "skips",
-        Reach::Refused => "refused",
+        Reach::Refused => "ignored",
         Reach::Paid => "paid",
         _ => "",
     };
@@ -179,7 +179,7 @@ fn in_words(frame: &Frame) -> String {
             Reach::Due => "has the tick",
             Reach::Skipped => "has skipped the tick",
             Reach::Working => "is in the handler",
-            Reach::Refused => "was refused by the bank",
+            Reach::Refused => "was ignored by the bank",
             Reach::Paid => "has paid",
         };
         format!("{} {words}.", replica.name)

@@ -135,7 +135,7 @@ impl Job {
             }
             (Key::Yes, Worse::Twice) => {
                 "On most nights the lease keeps the second replica out. On the night when it doesn’t, the receiver \
-                 sees the same key again and refuses."
+                 sees the same key again and ignores it."
             }
             (Key::Yes, Worse::Miss) => {
                 "With the key, running a tick again does no harm, so you can retry until it works. The lease is only \

@@ -156,7 +156,7 @@ impl Recipe {
     }
 }
 
-const SECOND_RUN_REFUSED: &str = "The key stops the double, but the tick is paid late.";
+const SECOND_RUN_REFUSED: &str = "The key stops the double, but the tick is late if the second run pays first.";
 const SECOND_RUN_SENDS: &str = "A second run gets in, and both send.";
 
 fn noun(trial: Trial) -> &'static str {
