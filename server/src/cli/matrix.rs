@@ -227,7 +227,8 @@ async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: Cancel
     results.bar.finish_and_clear();
     let Results { mut status, mut measured, .. } = results;
     let row = |fault: &Fault| faults::ALL.iter().position(|other| other.name == fault.name);
-    measured.sort_by_key(|measured| (measured.cell.guard, row(measured.cell.fault)));
+    let column = |cell: &Cell| selection.strategies.iter().position(|name| *name == cell.strategy);
+    measured.sort_by_key(|measured| (measured.cell.guard, row(measured.cell.fault), column(&measured.cell)));
     let matrix = Matrix {
         strategies: selection.strategies,
         guards: selection.guards,
