@@ -17,6 +17,8 @@ group_of() {
     *:scenarios::every_* | *:matrix::every_cell_* | *:matrix::sample_* | *:class::thirty_*) echo alone ;;
     # `aegis lock test` plays twenty runs at once.
     *:own::lock_test::*_found* | *:own::homework::model_answer_passes) echo alone ;;
+    # About two hundred runs in a row need the longest time limit.
+    *:one_outcome::lab_and_matrix_*) echo alone ;;
     # Fifty replicas take both cores.
     *:install::*_fifty_replicas) echo alone ;;
     # Twenty clients reach the bank at once, and it gives its database only three seconds for each.

@@ -134,8 +134,10 @@ async fn check_program(program: &Path) {
 
     let lab = Served::spawn(&mut as_new_user(program, "serve --port 0", home.path()), home);
     let chrome = Chrome::open(1440, 900).await;
-    chrome.client.goto(&format!("{}/lab?view=full", lab.url)).await.unwrap();
-    chrome.until("the hydrated lab", "return hydrated() && names().length === 3").await;
+    chrome.client.goto(&format!("{}/lab", lab.url)).await.unwrap();
+    chrome
+        .until("the hydrated lab", "return hydrated() && document.querySelectorAll('[data-step]').length === 2")
+        .await;
     chrome.until("the stylesheet", "return document.styleSheets[0].cssRules.length > 100").await;
     let cookie = chrome.client.get_named_cookie("aegis_learner").await.unwrap();
     let learner = Learner { lab: &lab, cookie: format!("aegis_learner={}", cookie.value()) };

@@ -135,7 +135,7 @@ fn other_learners_can_watch_a_live_session_but_not_change_it() {
     let path = format!("/runs/{}", learner.run);
     assert_eq!(lab.ask("POST", &format!("{path}/end"), &[("Host", &learner.host)], "").status, 404);
     let page = lab.get(&path).body;
-    assert!(page.contains("You are watching") && !page.contains("Pause the holder"), "{page}");
+    assert!(page.contains("You are watching") && !page.contains("Pause the next holder"), "{page}");
     for what in ["log", "scenario", "export"] {
         let answer = stranger.ask("GET", what, "");
         assert_eq!(answer.status, 200, "{what}");

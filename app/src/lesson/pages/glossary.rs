@@ -19,7 +19,7 @@ pub(super) fn main() -> AnyView {
 fn entry(term: &Term) -> AnyView {
     // The other name is an anchor too, because it was the term's address.
     let other = term.other_name.clone().map(|name| {
-        view! { <span class="muted" id=term_id(&name)>{format!(" (in commands, files and the full lab: {name})")}</span> }
+        view! { <span class="muted" id=term_id(&name)>" (in commands and files: "<code>{name.clone()}</code>")"</span> }
     });
     view! { <dt id=term_id(&term.word)>{term.word.clone()}{other}</dt> <dd inner_html=term.html.clone()></dd> }
         .into_any()
