@@ -40,7 +40,7 @@ fn run(files: &[&PathBuf], jobs: usize) -> Vec<Value> {
     let data = common::data_dir();
     let mut command = Command::new(common::aegis());
     command.args(["run", "--json", "--jobs", &jobs.to_string(), "--data-dir"]).arg(data.path()).args(files);
-    let records = common::data_dir();
+    let records = tempfile::tempdir().unwrap();
     let output = command.arg("--record").arg(records.path()).output().unwrap();
     let text = String::from_utf8_lossy(&output.stdout);
     let reports: Vec<Value> = text.lines().map(|line| serde_json::from_str(line).expect(line)).collect();
