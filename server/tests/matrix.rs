@@ -105,6 +105,13 @@ fn retry_changes_the_outcome_of_an_incident_and_of_no_other_fault() {
     }
 }
 
+/// The incident skips a whole lease. The key that marks the tick as queued must outlast that.
+#[test]
+fn retry_does_not_hide_a_queue_that_loses_the_tick() {
+    let cells = measure("--retry --faults crash-before-paying --strategies redis-queue,redis-queue/brpop", 2);
+    assert_eq!(json!([cells[0]["outcome"], cells[1]["outcome"]]), json!(["late", "never"]));
+}
+
 #[test]
 fn failed_requirement_names_the_outcome_or_the_note() {
     let data = common::data_dir();

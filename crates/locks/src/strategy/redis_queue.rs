@@ -20,9 +20,9 @@ pub fn key(schedule: &str, part: &str) -> String {
 }
 
 /// Adds a slot to the queue (`KEYS[2]`), unless the slot's deduplication key (`KEYS[1]`) shows that it was queued
-/// before.
+/// before. The key lasts a day: if it ended with a lease, a retry would queue the slot again.
 pub const ENSURE: &str = "\
-if redis.call('SET', KEYS[1], 1, 'NX', 'EX', 600) then
+if redis.call('SET', KEYS[1], 1, 'NX', 'EX', 86400) then
   return redis.call('LPUSH', KEYS[2], ARGV[1])
 end
 return 0";
@@ -71,7 +71,7 @@ redis.call('ZREM', KEYS[1], ARGV[1])
 return slot";
 
 pub const ENSURE_LATEST: &str = "\
-if redis.call('SET', KEYS[1], 1, 'NX', 'EX', 600) then
+if redis.call('SET', KEYS[1], 1, 'NX', 'EX', 86400) then
   redis.call('DEL', KEYS[2])
   return redis.call('LPUSH', KEYS[2], ARGV[1])
 end
