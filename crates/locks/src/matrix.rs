@@ -139,7 +139,7 @@ impl Figures {
             overlaps,
             effects_per_slot: verdict.most_effects(),
             stale_effects,
-            takeover_ms: verdict.takeover_ms.iter().flatten().max().copied(),
+            takeover_ms: verdict.takeover_with_skips_ms.iter().flatten().max().copied(),
             missed_slots: verdict.missed_slots.len(),
             undecided: verdict.overlaps.len() + verdict.stale_effects.len() - overlaps - stale_effects,
             ..Figures::default()

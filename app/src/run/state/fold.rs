@@ -44,7 +44,7 @@ impl RunState {
                 self.origin_us = at;
                 self.store_us = at;
                 self.incident = Incident::named(name);
-                self.is_lab = tag.is_none() && (name == "live" || self.incident.is_some());
+                self.is_lab = locks::event::is_lab_run(name, tag.as_deref());
                 self.history = vec![SetupPeriod::new(at, setup)];
                 self.wall_ms = *wall_ms;
                 self.setup = Setup::clone(setup);

@@ -19,7 +19,7 @@ pub fn cost_of(record: &Record) -> Cost {
     Cost {
         grant_us: record.attempts.values().filter_map(grant_us).min(),
         commands: (sent as u64).checked_div(slots as u64).filter(|_| sent > 0),
-        takeover_ms: record.verdict().takeover_ms.iter().flatten().max().copied(),
+        takeover_ms: record.verdict().takeover_with_skips_ms.iter().flatten().max().copied(),
     }
 }
 

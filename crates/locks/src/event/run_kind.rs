@@ -1,5 +1,12 @@
 //! What started a run. The log stores it as the first part of the run's tag, as in `homework/release/expired`.
 
+use crate::incident::Incident;
+
+/// Whether a run with this name and tag was played in the lab.
+pub fn is_lab_run(name: &str, tag: Option<&str>) -> bool {
+    tag.is_none() && (name == "live" || Incident::named(name).is_some())
+}
+
 /// The part of the product that started a run. Runs of the lab, of scenario files and of applications have no tag.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RunKind {

@@ -48,7 +48,7 @@ pub use story::Disturbance;
 
 /// Version of the judge's rules. Raise it with every change that can change a log's verdict, so that the stored
 /// verdicts of earlier versions are computed again.
-pub const VERSION: i32 = 4;
+pub const VERSION: i32 = 5;
 
 /// Computes a verdict from a run's events, which are pushed one by one. Clone it to keep a checkpoint.
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
@@ -86,7 +86,10 @@ impl Judge {
             effects_per_slot: effects::count(&view),
             stale_effects: stale::find(&view),
             foreign_releases: foreign::find(&view),
-            takeover_ms: takeover::measure(&view),
+            takeover_ms: takeover::measure(&view, |from_us, until_us| (until_us - from_us) / 1000),
+            takeover_with_skips_ms: takeover::measure(&view, |from_us, until_us| {
+                self.facts.timing.ms_between(from_us, until_us)
+            }),
             missed_slots,
             has_unlisted_slots: self.facts.unlisted_us >= Some(view.began_us.max(view.done_us)),
             open_slots,
@@ -208,6 +211,9 @@ pub struct Verdict {
     /// For each fault on a lock holder, the milliseconds until another replica got the lock. `None` if nobody took
     /// over.
     pub takeover_ms: Vec<Option<u64>>,
+    /// The same, with the time that the run skipped meanwhile. Pages show these, and scenario files expect the real times.
+    #[serde(default)]
+    pub takeover_with_skips_ms: Vec<Option<u64>>,
     /// Slots that were fired but have no accepted effect, and will not get one.
     pub missed_slots: Vec<Slot>,
     /// Whether a replica missed more slots than it logged, so that `missed_slots` may be incomplete.

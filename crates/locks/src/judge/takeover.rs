@@ -6,7 +6,7 @@ use super::facts::{AttemptFacts, disabled_replica};
 use crate::ids::AttemptId;
 
 /// Returns the takeover time in milliseconds for each fault on a lock holder, or `None` where nobody took over.
-pub(super) fn measure(view: &View) -> Vec<Option<u64>> {
+pub(super) fn measure(view: &View, ms_between: impl Fn(u64, u64) -> u64) -> Vec<Option<u64>> {
     let faults = view.facts.faults.iter().filter(|fault| fault.began.at_us >= view.began_us);
     let mut faults: Vec<_> = faults.filter_map(|fault| Some((disabled_replica(&fault.what)?, fault.began))).collect();
     faults.sort_by_key(|(_, began)| (began.at_us, began.seq));
@@ -21,7 +21,7 @@ pub(super) fn measure(view: &View) -> Vec<Option<u64>> {
             holder.released().is_some_and(|released| granted_us.is_some_and(|next_us| released.at_us < next_us));
         let done_us = granted_us.unwrap_or(at_us);
         let taken_us = granted_us.filter(|_| !was_released);
-        (done_us >= view.done_us).then_some(taken_us.map(|taken_us| (taken_us - at_us) / 1000))
+        (done_us >= view.done_us).then_some(taken_us.map(|taken_us| ms_between(at_us, taken_us)))
     });
     measured.collect()
 }

@@ -4,7 +4,7 @@ use borsh::{BorshDeserialize, BorshSerialize};
 
 use crate::action::Action;
 use crate::application::{Note, Trial};
-use crate::event::{Event, Kind};
+use crate::event::{Event, Kind, is_lab_run};
 use crate::ids::Slot;
 use crate::setup::{Gated, Setup};
 
@@ -24,6 +24,8 @@ pub(super) struct Timing {
     setup: Box<Setup>,
     trial: Option<Trial>,
     skips: Vec<Skip>,
+    /// A scenario file has no Undo, so its resets take nothing back.
+    is_from_file: bool,
     /// When a run with gates was last reset. Undo resets the run and plays its other moves again, so the ticks and faults
     /// before this time were taken back.
     pub restarted_us: u64,
@@ -41,14 +43,18 @@ struct Skip {
 impl Timing {
     pub fn apply(&mut self, event: &Event) {
         match &event.kind {
-            Kind::Began { setup, .. } | Kind::Set { setup, .. } => self.setup.clone_from(setup),
+            Kind::Began { setup, name, tag, .. } => {
+                self.setup.clone_from(setup);
+                self.is_from_file = tag.is_none() && !is_lab_run(name, None);
+            }
+            Kind::Set { setup, .. } => self.setup.clone_from(setup),
             Kind::CatalogChanged { catalog } => self.setup.schedules.clone_from(catalog),
             Kind::Application { note: Note::Trial { trial } } => self.trial = Some(*trial),
             Kind::StepBegan { step, action: Action::Elapse { ms } } => {
                 let total_ms = self.skips.last().map_or(0, |skip| skip.total_ms).saturating_add(*ms);
                 self.skips.push(Skip { step: *step, at_us: event.at_us, total_ms });
             }
-            Kind::StepBegan { action: Action::Reset, .. } if self.setup.gated != Gated::No => {
+            Kind::StepBegan { action: Action::Reset, .. } if self.setup.gated != Gated::No && !self.is_from_file => {
                 self.restarted_us = event.at_us
             }
             Kind::StepEnded { step, problem: Some(_) } => _ = self.skips.pop_if(|skip| skip.step == *step),

@@ -67,7 +67,7 @@ fn figures_of(run: &RunState, verdict: &Verdict, first_seq: u64) -> [Figure; 6] 
         let proofs = found.iter().filter(|found| found.certain).flat_map(|found| &found.events);
         figure(count(found), one, many, 0, proofs.max().copied())
     };
-    let takeover = verdict.takeover_ms.last().copied().flatten();
+    let takeover = verdict.takeover_with_skips_ms.last().copied().flatten();
     let duplicate = worst_duplicate(run, verdict);
     [
         Figure { title: OVERLAPS, ..found("overlap", "overlaps", &verdict.overlaps) },

@@ -134,6 +134,33 @@ fn a_fault_is_named_after_the_moment_at_which_it_struck() {
 }
 
 #[test]
+fn a_takeover_lasts_as_long_as_the_time_that_was_skipped() {
+    let verdict = Log::running().crashes(50, "A.1.1").skips_time(60, 3000).takes(149, "B.1.1").verdict();
+    assert_eq!(verdict.takeover_with_skips_ms, [Some(3100)]);
+    assert_eq!(verdict.takeover_ms, [Some(100)]);
+}
+
+#[test]
+fn a_reset_in_a_scenario_file_hides_no_tick() {
+    for (name, outcome) in [("my-test", "paid twice (1 of 2 ticks)"), ("live", "paid once")] {
+        let began = Kind::Began {
+            run: String::new(),
+            name: name.to_owned(),
+            title: String::new(),
+            tag: None,
+            script: String::new(),
+            wall_ms: 0,
+            setup: Box::default(),
+            catalog: Vec::new(),
+        };
+        let mut log = Log::default();
+        log.add(0, Source::Runner, began).takes(0, "A.1.1").pays(210, "A.1.1").takes(300, "B.1.1").pays(510, "B.1.1");
+        log.add(600, Source::Runner, Kind::StepBegan { step: 1, action: Action::Reset });
+        assert_eq!(log.due(700, "A.2.1", 2).accepted(910, "A.2.1", 2, None).says(), outcome);
+    }
+}
+
+#[test]
 fn what_was_undone_does_not_count() {
     let mut log = Log::running();
     log.pays(210, "A.1.1").takes(300, "B.1.1").pays(510, "B.1.1").crashes(550, "A.1.1");
