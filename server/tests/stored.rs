@@ -59,10 +59,14 @@ async fn check_runs(learner: &Learner<'_>, control: &Control, runs: &[&str]) {
     let listed = list();
     assert_eq!(listed.len(), runs.len());
     for &id in runs {
-        assert!(listed.iter().any(|run| run["id"] == id), "{id} is not listed");
+        let line = listed.iter().find(|run| run["id"] == id).unwrap_or_else(|| panic!("{id} is not listed"));
         let opened = json(&learner.page(&format!("/api/runs/{id}/export")));
-        let row = control.load_run(id).await.unwrap().unwrap();
+        let mut row = control.load_run(id).await.unwrap().unwrap();
         assert_eq!(events(&opened).len() as i64, row.events, "{id}");
+        assert_eq!(row.verdict.as_object_mut().unwrap().remove("outcome").as_ref(), Some(&line["outcome"]), "{id}");
+        if let Some(history) = schedulers::history::History::of(&events(&opened)) {
+            assert_eq!(line["outcome"], serde_json::json!(schedulers::verdict::Verdict::of(&history).outcome), "{id}");
+        }
         assert_eq!((row.judge, &row.verdict), (judge::VERSION, &opened["verdict"]), "{id}");
         learner.page(&format!("/runs/{id}"));
     }

@@ -84,6 +84,7 @@ impl RunPage {
 pub struct ComparedRun {
     pub id: String,
     pub state: RunState,
+    pub outcome: Option<Summary>,
 }
 
 /// The data of the `/lab/moves` page: the user's moves in a step-by-step run, decoded from the URL.
@@ -160,7 +161,7 @@ pub struct RunLine {
     /// run without critical sections.
     pub counted: Option<RunMetrics>,
     /// `None` if no tick of the run has an outcome.
-    pub outcome: Option<locks::outcome::Summary>,
+    pub outcome: Option<Summary>,
     /// Whether the run's verdict comes from the current version of the log checker (the judge).
     pub judged: bool,
 }

@@ -13,16 +13,16 @@ use app::run::state::setup_period;
 use chrono::{DateTime, Duration, Utc};
 use engine::error::LabError;
 use engine::lab::Lab;
-use engine::run::export::judged;
 use engine::run::log::{Log, RunId};
 use engine::run::{journal, script};
 use locks::event::{EndReason, Event, Kind, RunKind};
-use locks::judge::{self, Judge, Verdict};
+use locks::judge;
 use locks::setup::Setup;
 use tokio::time::timeout;
 
 use crate::control::Control;
 use crate::control::runs::StoredRun;
+use crate::control::verdict::StoredVerdict;
 
 /// How many of a learner's runs are listed per category (the first part of a run's tag, such as `homework`).
 const MAX_LISTED: u32 = 200;
@@ -217,11 +217,8 @@ fn is_outdated(run: &StoredRun) -> bool {
 
 /// Checks a stored log, which has one event per line, and returns the verdict as JSON.
 fn verdict_of(log: &str) -> Result<serde_json::Value, serde_json::Error> {
-    let mut judge = Judge::default();
-    for line in log.lines() {
-        judge.push(&serde_json::from_str(line)?);
-    }
-    serde_json::to_value(judge.verdict())
+    let events: Result<Vec<_>, _> = log.lines().map(|line| serde_json::from_str(line).map(Arc::new)).collect();
+    serde_json::to_value(StoredVerdict::of(&events?))
 }
 
 /// The database row of a run. `None` if the log is incomplete.
@@ -243,7 +240,7 @@ fn to_row(owner: Option<&str>, events: &[Arc<Event>]) -> Option<StoredRun> {
         started_at,
         ended_at: started_at + Duration::microseconds(took_us),
         reason: reason(*why)?,
-        verdict: serde_json::to_value(judged(events)).ok()?,
+        verdict: serde_json::to_value(StoredVerdict::of(events)).ok()?,
         judge: judge::VERSION,
         setup: serde_json::to_value(setup).ok()?,
         events: i64::try_from(events.len()).ok()?,
@@ -255,7 +252,7 @@ fn to_row(owner: Option<&str>, events: &[Arc<Event>]) -> Option<StoredRun> {
 fn to_run_line(run: StoredRun) -> Result<RunLine, RunArchiveError> {
     let judged = !is_outdated(&run);
     let broken = |error: serde_json::Error| RunArchiveError::Broken(error.to_string());
-    let verdict: Verdict = serde_json::from_value(run.verdict).map_err(broken)?;
+    let StoredVerdict { verdict, outcome } = serde_json::from_value(run.verdict).map_err(broken)?;
     let of_homework = RunKind::of(run.tag.as_deref()) == Some(RunKind::Homework);
     // Omit the counts for a homework run in which no lock attempt finished. It has no critical sections to count.
     let counted = (judged && (!of_homework || !verdict.outcomes.is_empty())).then(|| RunMetrics {
@@ -273,7 +270,7 @@ fn to_run_line(run: StoredRun) -> Result<RunLine, RunArchiveError> {
         events: run.events.unsigned_abs(),
         ended: Some(serde_json::from_value(run.reason.into()).map_err(broken)?),
         counted,
-        outcome: verdict.summary(),
+        outcome,
         judged,
     })
 }

@@ -12,6 +12,7 @@
 //! | [`matrix`] | predictions and measured cells |
 //! | [`place`] | chooses between the private Postgres and the user's database |
 //! | [`runs`] | finished runs and their logs |
+//! | `verdict` | what is stored about a run's result |
 
 /// Implements `FromRow` for a struct: reads each field from the column of the same name.
 macro_rules! from_row {
@@ -34,6 +35,7 @@ pub mod lesson;
 pub mod matrix;
 pub mod place;
 pub mod runs;
+pub(crate) mod verdict;
 
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;

@@ -150,9 +150,10 @@ async fn compare(State(app): State<App>, Query(query): Query<Vec<(String, String
 }
 
 async fn compared(app: &App, id: &str) -> Result<ComparedRun, ApiError> {
-    let mut state = RunState::of(named_events(app, id).await?.iter().map(|event| &**event));
+    let events = named_events(app, id).await?;
+    let mut state = RunState::of(events.iter().map(|event| &**event));
     name_after_faults(&mut state);
-    Ok(ComparedRun { id: id.to_owned(), state })
+    Ok(ComparedRun { id: id.to_owned(), state, outcome: crate::control::verdict::StoredVerdict::of(&events).outcome })
 }
 
 /// Gives an untitled lab run the title that it has in the list of runs.

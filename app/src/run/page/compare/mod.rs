@@ -42,7 +42,7 @@ fn compare_href(first: &str, second: &str) -> String {
     format!("/runs/compare?run={first}&run={second}")
 }
 
-fn run_link(ComparedRun { id, state }: &ComparedRun) -> AnyView {
+fn run_link(ComparedRun { id, state, .. }: &ComparedRun) -> AnyView {
     view! { <a href=format!("/runs/{id}")>{state.title.clone()}</a> " " <code class="muted">{short_id(id)}</code> }
         .into_any()
 }
@@ -64,7 +64,7 @@ fn summary(runs: &[ComparedRun; 2]) -> String {
         (differ(|one, other| one.guard != other.guard), "the bank’s check"),
         (settings == 1, "one setting"),
         (settings > 1, "several settings"),
-        (first.summary() != second.summary(), "their outcome"),
+        (runs[0].outcome != runs[1].outcome, "their outcome"),
     ];
     let parts: Vec<&str> = parts.into_iter().filter(|(differs, _)| *differs).map(|(_, words)| words).collect();
     match parts.split_last() {
@@ -140,12 +140,16 @@ mod tests {
         events: Vec<Event>,
     }
 
+    fn compared(id: &str, state: RunState) -> ComparedRun {
+        ComparedRun { id: id.repeat(16), outcome: state.whole_verdict().summary(), state }
+    }
+
     /// Loads the start page's recorded run and applies `change` to its set-up.
     fn run(id: &str, change: impl FnOnce(&mut Setup)) -> ComparedRun {
         let mut recorded: Recorded = serde_json::from_str(include_str!("../../../home/collision.json")).unwrap();
         let Kind::Began { setup, .. } = &mut recorded.events[0].kind else { panic!("the first event is not `Began`") };
         change(setup);
-        ComparedRun { id: id.repeat(16), state: RunState::of(&recorded.events) }
+        compared(id, RunState::of(&recorded.events))
     }
 
     /// An imported log can contain arbitrary timestamps, and a huge time span must not inflate the page.
@@ -157,7 +161,7 @@ mod tests {
         for (event, nth) in recorded.events.iter_mut().zip(0..) {
             event.at_us = nth * apart;
         }
-        let long = || ComparedRun { id: "a1".repeat(16), state: RunState::of(&recorded.events) };
+        let long = || compared("a1", RunState::of(&recorded.events));
         let size = page([long(), run("b2", |_| ())]).len();
         assert!(size < 1_000_000, "{size} bytes");
     }
@@ -167,8 +171,7 @@ mod tests {
         let mut recorded: Recorded = serde_json::from_str(include_str!("../../../home/collision.json")).unwrap();
         let what = Fault::Failover { node: Endpoint::Postgres };
         recorded.events.last_mut().unwrap().kind = Kind::FaultBegan { fault: 1, what };
-        let page =
-            page([run("a1", |_| ()), ComparedRun { id: "b2".repeat(16), state: RunState::of(&recorded.events) }]);
+        let page = page([run("a1", |_| ()), compared("b2", RunState::of(&recorded.events))]);
         for part in ["The runs differ in their faults.", "No fault", "The store fails over", "Paid twice"] {
             assert!(page.contains(part), "{part} is not in {page}");
         }

@@ -44,7 +44,7 @@ pub(super) fn table(runs: &[ComparedRun; 2]) -> AnyView {
 }
 
 fn outcome_row(runs: &[ComparedRun; 2]) -> AnyView {
-    let summaries = runs.each_ref().map(|run| run.state.whole_verdict().summary());
+    let summaries = runs.each_ref().map(|run| run.outcome.clone());
     let agreement = Agreement::between(&summaries[0], &summaries[1]);
     row(
         "outcome",

@@ -22,11 +22,11 @@ const MAX_GAP: f64 = 140.0;
 const MAX_WIDTH: f64 = 100_000.0;
 
 pub(super) fn timelines(runs: [ComparedRun; 2]) -> Vec<AnyView> {
-    let runs = runs.map(|ComparedRun { id, state }| {
+    let runs = runs.map(|ComparedRun { id, state, outcome }| {
         let mut state = without_shutdown(state);
         let (first_us, end_us) = active_period(&state);
         state.origin_us = first_us;
-        (ComparedRun { id, state }, end_us)
+        (ComparedRun { id, state, outcome }, end_us)
     });
     let longest_s = runs.iter().map(|(run, end_us)| (end_us - run.state.origin_us) as f64 / 1e6).fold(0.1, f64::max);
     let px_per_s = ((TARGET_WIDTH - SPACE_BEFORE - SPACE_AFTER) / longest_s).clamp(MIN_PX_PER_S, MAX_PX_PER_S);
