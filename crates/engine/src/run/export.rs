@@ -21,8 +21,9 @@ const MAX_US: u64 = 1 << 52;
 /// The latest start time of an imported run, in Unix milliseconds: the end of the year 9999.
 const MAX_WALL_MS: i64 = 253_402_300_799_000;
 
-/// The maximum number of events in an imported run. Real runs stay below this limit.
-const MAX_EVENTS: usize = 60_000;
+/// The maximum number of events in an imported run. The lab's longest run, fifty waiters under Redlock, has about
+/// 70,000, and more if the waiters poll for longer.
+const MAX_EVENTS: usize = 250_000;
 /// The maximum number of attempts in an imported run. Real runs stay below this limit.
 const MAX_ATTEMPTS: usize = 20_000;
 /// The maximum number of schedules in an imported run. Real runs stay below this limit.
