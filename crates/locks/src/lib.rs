@@ -23,7 +23,9 @@
 //! | [`matrix`] | whether a lock covers a failure, computed from a verdict |
 //! | [`promise`] | what every lock promises, whatever its kind |
 //! | [`application`] | what the log says about a user's application |
+//! | [`item`] | the several payments or jobs of an application's tick |
 //! | [`harm`] | what the search "How can this break?" looks for |
+//! | [`tool`] | the controls that a puzzle offers |
 
 pub mod action;
 pub mod application;
@@ -33,6 +35,7 @@ pub mod guard;
 pub mod harm;
 pub mod ids;
 pub mod incident;
+pub mod item;
 pub mod judge;
 pub mod log_model;
 pub mod machine;
@@ -44,3 +47,4 @@ pub mod promise;
 pub mod role;
 pub mod setup;
 pub mod strategy;
+pub mod tool;

@@ -7,6 +7,9 @@
 //! | `/run` | begins a job, and redirects to its effect, which redirects to its end |
 //! | `/begin` | begins a job, and answers with its URL |
 //! | `/jobs/{number}/effect`, `/jobs/{number}/end` | the job's further steps |
+//!
+//! A job that pays by a row of the `table` calls no `/effect`. Faults that strike just before a payment get it at
+//! `/begin`, and those just after one at `/end`.
 
 use std::io;
 use std::net::Ipv4Addr;
@@ -39,6 +42,8 @@ pub(super) struct Bank {
     profile: Profile,
     trial: Trial,
     desk: Mutex<Desk>,
+    /// Held while the table is read.
+    pub(super) reading: tokio::sync::Mutex<()>,
 }
 
 impl Bank {
@@ -50,7 +55,8 @@ impl Bank {
     ) -> io::Result<(Arc<Bank>, AbortOnDropHandle<io::Result<()>>)> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let desk = Mutex::new(Desk::new(recorder, profile));
-        let bank = Arc::new(Bank { port: listener.local_addr()?.port(), profile, trial, desk });
+        let reading = tokio::sync::Mutex::default();
+        let bank = Arc::new(Bank { port: listener.local_addr()?.port(), profile, trial, desk, reading });
         let router = Router::new().fallback(handle).with_state(bank.clone());
         Ok((bank, AbortOnDropHandle::new(tokio::spawn(axum::serve(listener, router).into_future()))))
     }
@@ -75,7 +81,11 @@ impl Bank {
         let number = |text: &str| text.parse::<usize>().map_err(|_| unknown());
         Ok(match segments[..] {
             [replica, "ready"] => self.desk().ready(replica).map(|_| "ready\n")?.into_response(),
-            [replica, "begin"] => job_url(replica, self.begin(replica, call).await?).into_response(),
+            [replica, "begin"] => {
+                let job = self.begin(replica, call).await?;
+                self.hold_row_job(job, HoldAt::Payment).await?;
+                job_url(replica, job).into_response()
+            }
             [replica, "run"] => {
                 let job = self.begin(replica, call).await?;
                 Redirect::to(&format!("{}/effect/{ONWARD}", job_url(replica, job))).into_response()
@@ -85,36 +95,52 @@ impl Bank {
                 self.effect(number(job)?, call).await?;
                 Redirect::to(&format!("{}/end", job_url(replica, number(job)?))).into_response()
             }
-            [_, "jobs", job, "end"] => self.desk().end(number(job)?).map(|()| "done\n")?.into_response(),
+            [_, "jobs", job, "end"] => {
+                self.hold_row_job(number(job)?, HoldAt::Effect).await?;
+                self.desk().end(number(job)?).map(|()| "done\n")?.into_response()
+            }
             _ => return Err(unknown()),
         })
     }
 
     async fn begin(&self, replica: &str, call: Call) -> Result<usize, Refusal> {
         let job = self.desk().begin(replica, call, now_ms())?;
+        let work_ms = self.profile.work_ms_under(self.trial) - self.desk().worked_ms(job);
         let waiting = Waiting { bank: self, job };
-        tokio::join!(self.hold(job, HoldAt::Begin), sleep(millis(self.profile.work_ms())));
+        let (held, ()) = tokio::join!(self.hold(job, HoldAt::Begin), sleep(millis(work_ms)));
         waiting.end();
-        Ok(job)
+        held.map(|()| job)
     }
 
     /// A refused repeat is answered with success too, as by real payment services. Otherwise the job would be retried.
     async fn effect(&self, job: usize, call: Call) -> Result<&'static str, Refusal> {
         let sent_us = now_us();
-        let answer = self.desk().effect(job, call.idempotency_key)?;
+        self.desk().resume(job);
+        self.hold(job, HoldAt::Payment).await?;
+        let answer = self.desk().effect(job, call)?;
         let text = if answer == EffectAnswer::Accepted { "paid\n" } else { "paid before\n" };
-        let waiting = Waiting { bank: self, job };
-        self.hold(job, HoldAt::Effect).await;
-        waiting.end();
+        self.hold(job, HoldAt::Effect).await?;
         self.desk().report(job, |attempt| Kind::EffectAnswered { attempt, answer, took_us: now_us() - sent_us });
         Ok(text)
     }
 
-    async fn hold(&self, job: usize, at: HoldAt) {
-        let Some(released) = self.desk().catch(job, at) else { return };
+    async fn hold_row_job(&self, job: usize, at: HoldAt) -> Result<(), Refusal> {
+        let writes_row = self.desk().writes_row(job);
+        if writes_row { self.hold(job, at).await } else { Ok(()) }
+    }
+
+    async fn hold(&self, job: usize, at: HoldAt) -> Result<(), Refusal> {
+        let Some(released) = self.desk().catch(job, at) else { return Ok(()) };
+        let waiting = Waiting { bank: self, job };
         // The job is released by dropping the sender.
-        _ = released.await;
+        let must_fail = released.await.is_ok();
+        waiting.end();
         self.desk().report(job, |attempt| Kind::GatePassed { attempt, gate: at.gate() });
+        if must_fail {
+            self.desk().fail(job, at);
+            return Err(Refusal::Failed);
+        }
+        Ok(())
     }
 }
 
@@ -162,12 +188,13 @@ async fn handle(State(bank): State<Arc<Bank>>, method: Method, uri: Uri, headers
         Ok(response) => return response,
         Err(refusal) => refusal,
     };
-    let (status, mishap) = match refusal {
-        Refusal::Over => (StatusCode::GONE, None),
-        Refusal::TooMany => (StatusCode::TOO_MANY_REQUESTS, Some(Mishap::FloodsCalls)),
-        Refusal::Slot { .. } | Refusal::Request(_) => (StatusCode::BAD_REQUEST, Some(Mishap::WrongCall)),
+    let status = match refusal {
+        Refusal::Over => StatusCode::GONE,
+        Refusal::Failed => StatusCode::INTERNAL_SERVER_ERROR,
+        Refusal::TooMany(_) => StatusCode::TOO_MANY_REQUESTS,
+        Refusal::Slot { .. } | Refusal::Request(_) => StatusCode::BAD_REQUEST,
     };
-    if let Some(mishap) = mishap {
+    if let Some(mishap) = refusal.mishap() {
         let request = shortened(&format!("{method} {}", uri.path()), 100);
         bank.desk()
             .mishap(mishap, format!("The application calls the job wrongly. The bank refused {request}: {refusal}."));

@@ -3,10 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use locks::application::{Mishap, Naming, Note, Profile, SCHEDULE};
-use locks::event::{EffectAnswer, Kind, Source, Why};
+use locks::application::{BankError, Mishap, Naming, Note, Profile};
+use locks::event::{EffectAnswer, Kind, LoggedWhy, Source, Why};
 use locks::guard::Guard;
 use locks::ids::{AttemptId, Gate, SinkName, Slot};
+use locks::item;
 use locks::machine::{Outcome, TaskState};
 use schedulers::ticks::{SlotError, Ticks};
 use tokio::sync::oneshot;
@@ -14,13 +15,16 @@ use tokio::sync::oneshot;
 use crate::clock::now_us;
 use crate::run::log::Recorder;
 
-/// The most effects and jobs, counted together, that one run may have. This bounds the size of its log.
+/// The most effects and jobs, counted together, that one item may have. Calls that name none count as one item.
 const MAX_CALLS: usize = 1000;
+/// The same for all items together. This bounds the size of a run's log.
+pub(super) const MAX_CALLS_OF_RUN: usize = 10_000;
 
-/// Where a job is held: before its effect, or before it learns that the effect is done.
+/// Where a job is held: before its work, when it asks for its effect, or before it learns that the effect is done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum HoldAt {
     Begin,
+    Payment,
     Effect,
 }
 
@@ -28,7 +32,23 @@ pub(super) enum HoldAt {
 pub(super) struct Held {
     pub replica: String,
     pub job: usize,
-    _release: oneshot::Sender<()>,
+    pub tick: i64,
+    fails: oneshot::Sender<()>,
+}
+
+impl Held {
+    /// Answers the held call with 500.
+    pub(super) fn fail(self) {
+        // The client may have hung up.
+        _ = self.fails.send(());
+    }
+}
+
+/// A row of the table `aegis.payments`.
+pub(super) struct Row {
+    pub id: String,
+    pub job: usize,
+    pub item: Option<String>,
 }
 
 struct Trap {
@@ -43,6 +63,7 @@ struct Trap {
 pub(super) struct Call {
     pub slot: Option<String>,
     pub key: Option<String>,
+    pub item: Option<String>,
     pub idempotency_key: Option<String>,
 }
 
@@ -51,19 +72,35 @@ pub(super) enum Refusal {
     /// The caller is being killed, or the run is over. That is no mistake of the application.
     #[error("this job is over")]
     Over,
-    #[error("the run has had more than {MAX_CALLS} calls")]
-    TooMany,
+    /// The fault of this run.
+    #[error("the bank answered 500")]
+    Failed,
+    #[error("the run has had more than {0} calls")]
+    TooMany(usize),
     #[error("its `slot` is {text:?}, and {error}")]
     Slot { text: String, error: SlotError },
     #[error("{0}")]
     Request(String),
 }
 
+impl Refusal {
+    /// `None` if the application has made no mistake.
+    pub(super) fn mishap(&self) -> Option<Mishap> {
+        match self {
+            Refusal::Over | Refusal::Failed => None,
+            Refusal::TooMany(_) => Some(Mishap::FloodsCalls),
+            Refusal::Slot { .. } | Refusal::Request(_) => Some(Mishap::WrongCall),
+        }
+    }
+}
+
 struct Job {
+    began_ms: i64,
     attempt: AttemptId,
     slot: Slot,
     naming: Naming,
     idempotency_key: Option<String>,
+    /// The best answer that its calls of `/effect` have had.
     answer: Option<EffectAnswer>,
     state: JobState,
 }
@@ -71,6 +108,8 @@ struct Job {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum JobState {
     Running,
+    /// The bank has answered 500. The client may give up without a word, so the attempt has ended in the log.
+    Failed,
     /// It has called `/end`.
     Ended,
     /// Its replica is gone, or its client has hung up.
@@ -79,12 +118,18 @@ enum JobState {
 
 pub(super) struct Desk {
     recorder: Recorder,
-    ticks: Ticks,
+    profile: Profile,
+    /// Without alignment, each item has ticks of its own.
+    ticks: BTreeMap<Option<String>, Ticks>,
     /// The incarnation of each replica that is alive.
     alive: BTreeMap<String, u32>,
     ready: BTreeSet<String>,
     jobs: Vec<Job>,
-    calls: usize,
+    attempts: u32,
+    /// The number of calls of each schedule.
+    calls: BTreeMap<String, usize>,
+    /// The rows of the last reading, by their id. `None` until the table has had one.
+    rows: Option<BTreeMap<String, (AttemptId, Slot)>>,
     effects: BTreeMap<Slot, u32>,
     /// The tick that each idempotency key has paid for.
     keys: BTreeMap<String, Slot>,
@@ -96,11 +141,14 @@ impl Desk {
     pub(super) fn new(recorder: Recorder, profile: Profile) -> Desk {
         Desk {
             recorder,
-            ticks: Ticks::new(profile),
+            profile,
+            ticks: BTreeMap::new(),
             alive: BTreeMap::new(),
             ready: BTreeSet::new(),
             jobs: Vec::new(),
-            calls: 0,
+            attempts: 0,
+            calls: BTreeMap::new(),
+            rows: None,
             effects: BTreeMap::new(),
             keys: BTreeMap::new(),
             trap: None,
@@ -136,73 +184,154 @@ impl Desk {
     /// Begins a job, and returns its number.
     pub(super) fn begin(&mut self, replica: &str, call: Call, now_ms: i64) -> Result<usize, Refusal> {
         let incarnation = self.ready(replica)?;
-        self.count_call()?;
-        let assigned = self.ticks.assign(call.slot.as_deref(), call.key.as_deref(), now_ms);
+        let schedule = schedule_of(call.item.as_deref())?;
+        self.count_call(&schedule)?;
+        let profile = self.profile;
+        let ticks = self.ticks.entry(call.item.filter(|_| !profile.is_aligned)).or_insert_with(|| Ticks::new(profile));
+        let assigned = ticks.assign(call.slot.as_deref(), call.key.as_deref(), now_ms);
         let text = crate::text::shortened(&call.slot.unwrap_or_default(), 60);
         let (fire_ms, naming) = assigned.map_err(|error| Refusal::Slot { text, error })?;
-        let attempt = AttemptId { replica: replica.to_owned(), incarnation, n: self.jobs.len() as u32 + 1 };
-        let slot = Slot { schedule: SCHEDULE.to_owned(), fire_ms };
-        let has_idempotency_key = call.idempotency_key.is_some();
+        self.attempts += 1;
         let job = Job {
-            attempt,
-            slot,
+            began_ms: now_ms,
+            attempt: AttemptId { replica: replica.to_owned(), incarnation, n: self.attempts },
+            slot: Slot { schedule, fire_ms },
             naming,
             idempotency_key: call.idempotency_key,
             answer: None,
             state: JobState::Running,
         };
-        let id = || job.attempt.clone();
-        self.log(
-            &job,
-            Kind::SlotDue { attempt: id(), slot: job.slot.clone(), lock: SCHEDULE.to_owned(), by_timer: true },
-        );
-        self.log(&job, Kind::Application { note: Note::Called { attempt: id(), naming, has_idempotency_key } });
-        self.log(&job, Kind::Entered { attempt: id(), lock: SCHEDULE.to_owned(), epoch: None });
+        self.log_begin(&job);
         self.jobs.push(job);
         Ok(self.jobs.len() - 1)
     }
 
+    fn log_begin(&self, job: &Job) {
+        let id = || job.attempt.clone();
+        let lock = || job.slot.schedule.clone();
+        let has_idempotency_key = job.idempotency_key.is_some();
+        let note = Note::Called { attempt: id(), naming: job.naming, has_idempotency_key };
+        self.log(job, Kind::SlotDue { attempt: id(), slot: job.slot.clone(), lock: lock(), by_timer: true });
+        self.log(job, Kind::Application { note });
+        self.log(job, Kind::Entered { attempt: id(), lock: lock(), epoch: None });
+    }
+
+    /// How long the replica had worked on other items of the tick when this job began. Items share the time of work, or
+    /// many of them would not fit into a period.
+    pub(super) fn worked_ms(&self, number: usize) -> i64 {
+        let job = &self.jobs[number];
+        let mut own = self.jobs[..number].iter().filter(|other| other.attempt.replica == job.attempt.replica);
+        let first = own.find(|other| other.slot.fire_ms == job.slot.fire_ms);
+        first.filter(|first| first.slot != job.slot).map_or(0, |first| job.began_ms - first.began_ms)
+    }
+
+    /// A job that asks again after a 500 makes a new attempt.
+    pub(super) fn resume(&mut self, number: usize) {
+        let Some(job) = self.jobs.get_mut(number).filter(|job| job.state == JobState::Failed) else { return };
+        self.attempts += 1;
+        job.attempt.n = self.attempts;
+        job.answer = None;
+        job.state = JobState::Running;
+        self.log_begin(&self.jobs[number]);
+    }
+
     /// Accepts a job's effect, unless its idempotency key has been paid before.
-    pub(super) fn effect(&mut self, number: usize, idempotency_key: Option<String>) -> Result<EffectAnswer, Refusal> {
-        if self.jobs.get(number).is_some_and(|job| job.state == JobState::Ended) {
+    pub(super) fn effect(&mut self, number: usize, call: Call) -> Result<EffectAnswer, Refusal> {
+        if self.job(number)?.state == JobState::Ended {
             return Err(Refusal::Request("it called /effect after /end. Begin a new job for each run".to_owned()));
         }
         let job = self.running(number)?;
-        let (attempt, slot) = (job.attempt.clone(), job.slot.clone());
-        if idempotency_key.is_some() && job.idempotency_key.is_none() {
+        let attempt = job.attempt.clone();
+        let slot = job.slot_of(call.item.as_deref())?;
+        if call.idempotency_key.is_some() && job.idempotency_key.is_none() {
             let note = Note::Called { attempt: attempt.clone(), naming: job.naming, has_idempotency_key: true };
             self.log(job, Kind::Application { note });
         }
-        let key = idempotency_key.or_else(|| job.idempotency_key.clone());
-        self.count_call()?;
-        let paid_for = key.as_ref().and_then(|key| self.keys.get(key));
-        let answer =
-            if paid_for.is_some() { EffectAnswer::Rejected(Guard::UniqueSlot) } else { EffectAnswer::Accepted };
-        if paid_for.is_some_and(|other| *other != slot) {
-            let text = "Two ticks had the same idempotency key, so the bank refused the later one. Make the key from the \
-                        planned time of the tick, and send that time as `slot`.";
-            self.mishap(Mishap::KeyReused, text.to_owned());
-        }
-        let effects = self.effects.entry(slot.clone()).or_default();
-        *effects += u32::from(answer == EffectAnswer::Accepted);
-        let nth = *effects;
-        let text = match key {
-            Some(key) => {
-                let text = format!("effect, Idempotency-Key: {}", crate::text::shortened(&key, 100));
-                self.keys.entry(key).or_insert_with(|| slot.clone());
-                text
-            }
+        let key = call.idempotency_key.or_else(|| job.idempotency_key.clone());
+        self.count_call(&slot.schedule)?;
+        let text = match &key {
+            Some(key) => format!("effect, Idempotency-Key: {}", crate::text::shortened(key, 100)),
             None => "effect".to_owned(),
         };
-        self.jobs[number].answer = Some(answer.clone());
+        let answer = key.map_or(EffectAnswer::Accepted, |key| self.use_key(key, &slot));
+        if self.jobs[number].answer != Some(EffectAnswer::Accepted) {
+            self.jobs[number].answer = Some(answer.clone());
+        }
         let sink = SinkName::Bank;
         let sent =
             Kind::EffectSent { attempt: attempt.clone(), slot: slot.clone(), sink, epoch: None, within: None, text };
         self.log(&self.jobs[number], sent);
-        let settled =
-            Kind::EffectSettled { attempt, lock: SCHEDULE.to_owned(), slot, epoch: None, answer: answer.clone(), nth };
-        self.recorder.record(now_us(), None, Source::Sink(sink), settled);
+        self.settle(sink, attempt, slot, answer.clone());
         Ok(answer)
+    }
+
+    fn use_key(&mut self, key: String, slot: &Slot) -> EffectAnswer {
+        let Some(paid_for) = self.keys.get(&key) else {
+            self.keys.insert(key, slot.clone());
+            return EffectAnswer::Accepted;
+        };
+        if paid_for.schedule != slot.schedule {
+            let text = "Two items had the same idempotency key, so the bank refused the later one. Make the key from the \
+                        item and the planned time of the tick.";
+            self.mishap(Mishap::KeyReused, text.to_owned());
+        } else if paid_for != slot {
+            let text = "Two ticks had the same idempotency key, so the bank refused the later one. Make the key from the \
+                        planned time of the tick, and send that time as `slot`.";
+            self.mishap(Mishap::KeyReused, text.to_owned());
+        }
+        EffectAnswer::Rejected(Guard::UniqueSlot)
+    }
+
+    fn settle(&mut self, sink: SinkName, attempt: AttemptId, slot: Slot, answer: EffectAnswer) {
+        let effects = self.effects.entry(slot.clone()).or_default();
+        *effects += u32::from(answer == EffectAnswer::Accepted);
+        let lock = slot.schedule.clone();
+        let settled = Kind::EffectSettled { attempt, lock, slot, epoch: None, answer, nth: *effects };
+        self.recorder.record(now_us(), None, Source::Sink(sink), settled);
+    }
+
+    pub(super) fn uses_table(&self) -> bool {
+        self.rows.is_some()
+    }
+
+    /// Whether the table is worth reading. It is not if the jobs call `/effect`.
+    pub(super) fn may_get_rows(&self) -> bool {
+        let mut silent = self.jobs.iter().filter(|job| job.answer.is_none());
+        self.uses_table() || silent.any(|job| job.state == JobState::Ended || self.effects.is_empty())
+    }
+
+    /// Whether a job pays by a row, as far as its calls so far tell.
+    pub(super) fn writes_row(&self, number: usize) -> bool {
+        self.uses_table() && self.running(number).is_ok_and(|job| job.answer.is_none())
+    }
+
+    /// Takes all rows of the table. A new one is a payment, and one that is gone takes its payment back.
+    pub(super) fn settle_rows(&mut self, rows: Vec<Row>) {
+        let ids: BTreeSet<&String> = rows.iter().map(|row| &row.id).collect();
+        if let Some(known) = &mut self.rows {
+            for (_, (attempt, slot)) in known.extract_if(.., |id, _| !ids.contains(id)) {
+                self.effects.entry(slot.clone()).and_modify(|effects| *effects -= 1);
+                self.recorder.note(Kind::Application { note: Note::RowLost { attempt, slot } });
+            }
+        }
+        if let Err(refusal) = rows.into_iter().try_for_each(|row| self.settle_row(row))
+            && let Some(mishap) = refusal.mishap()
+        {
+            self.mishap(mishap, format!("The bank refused a row of aegis.payments: {refusal}."));
+        }
+    }
+
+    fn settle_row(&mut self, row: Row) -> Result<(), Refusal> {
+        if self.rows.as_ref().is_some_and(|known| known.contains_key(&row.id)) {
+            return Ok(());
+        }
+        let job = self.job(row.job)?;
+        let attempt = job.attempt.clone();
+        let slot = job.slot_of(row.item.as_deref())?;
+        self.count_call(&slot.schedule)?;
+        self.rows.get_or_insert_default().insert(row.id, (attempt.clone(), slot.clone()));
+        self.settle(SinkName::Ledger, attempt, slot, EffectAnswer::Accepted);
+        Ok(())
     }
 
     /// Logs an event of a job, unless the job is over.
@@ -213,12 +342,16 @@ impl Desk {
     }
 
     pub(super) fn end(&mut self, number: usize) -> Result<(), Refusal> {
+        if self.job(number)?.state == JobState::Failed {
+            return Ok(());
+        }
         let (outcome, why) = match self.running(number)?.answer {
             Some(EffectAnswer::Accepted) => (Outcome::Executed, Why::EffectAccepted),
             Some(_) => (Outcome::Failed, Why::EffectRejected),
+            None if self.uses_table() => (Outcome::Executed, Why::Unstated),
             None => (Outcome::Failed, Why::HandlerFailed),
         };
-        self.finish(number, outcome, why);
+        self.finish(number, outcome, why.into());
         self.jobs[number].state = JobState::Ended;
         Ok(())
     }
@@ -226,24 +359,38 @@ impl Desk {
     /// Ends a job whose client has closed its connection. Returns the replica if the job was still running.
     pub(super) fn hang_up(&mut self, number: usize) -> Option<String> {
         let replica = self.running(number).ok()?.attempt.replica.clone();
-        self.finish(number, Outcome::Failed, Why::Cancelled);
+        self.finish(number, Outcome::Failed, Why::Cancelled.into());
         self.jobs[number].state = JobState::Dropped;
         Some(replica)
     }
 
-    fn finish(&self, number: usize, outcome: Outcome, why: Why) {
+    /// Ends the attempt of a job whose call is answered with 500.
+    pub(super) fn fail(&mut self, number: usize, at: HoldAt) {
+        if self.is_running(number) {
+            let error = if at == HoldAt::Effect { BankError::AfterPaying } else { BankError::BeforePaying };
+            self.report(number, |attempt| Kind::Application { note: Note::BankFailed { attempt, error } });
+            self.finish(number, Outcome::Failed, LoggedWhy::Other(Refusal::Failed.to_string()));
+            self.jobs[number].state = JobState::Failed;
+        }
+    }
+
+    fn finish(&self, number: usize, outcome: Outcome, why: LoggedWhy) {
         let slot = self.jobs[number].slot.clone();
-        self.report(number, |attempt| Kind::Left { attempt, lock: SCHEDULE.to_owned(), why: why.into() });
+        self.report(number, |attempt| Kind::Left { attempt, lock: slot.schedule.clone(), why: why.clone() });
         self.report(number, |attempt| Kind::Task { attempt, from: TaskState::Running, to: TaskState::Releasing });
-        self.report(number, |attempt| Kind::Finished { attempt, slot, outcome, why: why.into() });
+        self.report(number, |attempt| Kind::Finished { attempt, slot, outcome, why });
     }
 
     pub(super) fn is_running(&self, number: usize) -> bool {
         self.running(number).is_ok()
     }
 
+    fn job(&self, number: usize) -> Result<&Job, Refusal> {
+        self.jobs.get(number).ok_or_else(|| Refusal::Request("no such job has begun".to_owned()))
+    }
+
     fn running(&self, number: usize) -> Result<&Job, Refusal> {
-        let job = self.jobs.get(number).ok_or_else(|| Refusal::Request("no such job has begun".to_owned()))?;
+        let job = self.job(number)?;
         if job.state == JobState::Running { Ok(job) } else { Err(Refusal::Over) }
     }
 
@@ -254,13 +401,14 @@ impl Desk {
         receiver
     }
 
-    /// If the trap catches this job, returns what completes when the job may go on.
+    /// If the trap catches this job, returns what completes when the job may go on. It gets a value if the call must fail.
     pub(super) fn catch(&mut self, number: usize, at: HoldAt) -> Option<oneshot::Receiver<()>> {
         let job = self.running(number).ok()?;
-        let (replica, tick) = (job.attempt.replica.clone(), job.slot.fire_ms);
+        let replica = job.attempt.replica.clone();
+        let tick = job.slot.fire_ms;
         let trap = self.trap.take_if(|trap| trap.at == at && tick > trap.after_tick)?;
-        let (release, released) = oneshot::channel();
-        trap.caught.send(Held { replica, job: number, _release: release }).ok()?;
+        let (fails, released) = oneshot::channel();
+        trap.caught.send(Held { replica, job: number, tick, fails }).ok()?;
         self.report(number, |attempt| Kind::GateReached {
             attempt,
             gate: at.gate(),
@@ -277,9 +425,13 @@ impl Desk {
         }
     }
 
-    fn count_call(&mut self) -> Result<(), Refusal> {
-        self.calls += 1;
-        if self.calls > MAX_CALLS { Err(Refusal::TooMany) } else { Ok(()) }
+    fn count_call(&mut self, schedule: &str) -> Result<(), Refusal> {
+        if self.calls.values().sum::<usize>() >= MAX_CALLS_OF_RUN {
+            return Err(Refusal::TooMany(MAX_CALLS_OF_RUN));
+        }
+        let calls = self.calls.entry(schedule.to_owned()).or_default();
+        *calls += 1;
+        if *calls > MAX_CALLS { Err(Refusal::TooMany(MAX_CALLS)) } else { Ok(()) }
     }
 
     fn log(&self, job: &Job, kind: Kind) {
@@ -288,11 +440,31 @@ impl Desk {
     }
 }
 
+impl Job {
+    /// What a payment of this job is for, if it names `item`.
+    fn slot_of(&self, item: Option<&str>) -> Result<Slot, Refusal> {
+        match (item::of(&self.slot), item) {
+            (Some(own), Some(item)) if own != item => Err(Refusal::Request(
+                "the job began with another `item`. To pay several items in one job, name none in /begin".to_owned(),
+            )),
+            (own, item) => Ok(Slot { schedule: schedule_of(own.or(item))?, fire_ms: self.slot.fire_ms }),
+        }
+    }
+}
+
+fn schedule_of(item: Option<&str>) -> Result<String, Refusal> {
+    if item.is_some_and(|item| !item::is_valid(item)) {
+        let text = format!("`item` must have 1 to {} bytes, and no control character", item::MAX_BYTES);
+        return Err(Refusal::Request(text));
+    }
+    Ok(item::schedule(item))
+}
+
 impl HoldAt {
     /// The gate of the lab's replicas that is at the same place.
     pub(super) fn gate(self) -> Gate {
         match self {
-            HoldAt::Begin => Gate::Effect,
+            HoldAt::Begin | HoldAt::Payment => Gate::Effect,
             HoldAt::Effect => Gate::Leave,
         }
     }

@@ -14,6 +14,7 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use super::catalog::Catalogs;
 use super::timing::{Normal, Timing};
 use crate::action::{Action, Direction};
+use crate::application::Note;
 use crate::event::{
     Binding, CommandName, EffectAnswer, EndReason, Event, Fault, Kind, LoggedName, Param, ProcessName, Reply,
 };
@@ -262,12 +263,18 @@ impl Facts {
             Kind::StepBegan { action: Action::Reset, .. } => self.resets_us.push(event.at_us),
             Kind::SlotsUnlisted { .. } => self.unlisted_us = self.unlisted_us.max(Some(event.at_us)),
             Kind::SlotFired { slot, to, .. } => {
-                let fired = self
-                    .fired
-                    .entry(slot.clone())
-                    .or_insert(FiredSlot { first_us: event.at_us, ..FiredSlot::default() });
-                fired.at_us = event.at_us;
-                fired.replicas = fired.replicas.saturating_add(u32::try_from(to.len()).unwrap_or(u32::MAX));
+                for slot in self.timing.due_items(slot).into_iter().chain([slot.clone()]) {
+                    let fired =
+                        self.fired.entry(slot).or_insert(FiredSlot { first_us: event.at_us, ..FiredSlot::default() });
+                    fired.at_us = event.at_us;
+                    fired.replicas = fired.replicas.saturating_add(u32::try_from(to.len()).unwrap_or(u32::MAX));
+                }
+            }
+            Kind::Application { note: Note::RowLost { attempt, slot } } => {
+                let is_lost = |effect: &SettledEffect| effect.attempt == *attempt && effect.slot == *slot;
+                if let Some(index) = self.accepted.iter().rposition(is_lost) {
+                    self.accepted.remove(index);
+                }
             }
             Kind::EffectSettled { attempt, answer: EffectAnswer::Accepted, .. } => {
                 self.attempt_mut(attempt, at).is_effect_accepted = true;

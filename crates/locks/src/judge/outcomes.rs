@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::View;
 use crate::ids::{AttemptId, Slot};
+use crate::item;
 use crate::machine::Outcome;
 
 /// The grace period before a slot counts as missed in a live run. It allows one replica to start its attempt this much
@@ -73,6 +74,12 @@ pub(super) fn slots_without_effect(view: &View) -> (Vec<Slot>, Vec<Slot>) {
         slots.entry(slot).and_modify(|attempts| attempts.open += 1);
     }
     let accepted: BTreeSet<&Slot> = facts.accepted.iter().map(|effect| &effect.slot).collect();
+    // If an application pays only items, they stand for their tick.
+    if accepted.iter().all(|slot| item::of(slot).is_some()) {
+        let items = slots.keys().chain(&accepted).filter(|slot| item::of(slot).is_some());
+        let with_items: BTreeSet<i64> = items.map(|slot| slot.fire_ms).collect();
+        slots.retain(|slot, _| item::of(slot).is_some() || !with_items.contains(&slot.fire_ms));
+    }
     // A replica whose clock is ahead starts a slot early. Do not count the slot as missed before it is really due,
     // because the other replicas may still run it.
     let wall_ms = facts.wall_ms().unwrap_or(i64::MAX);

@@ -6,6 +6,7 @@ use super::Verdict;
 use super::facts::{AttemptFacts, Facts};
 use crate::event::EndReason;
 use crate::ids::{AttemptId, Slot};
+use crate::item;
 use crate::log_model::SettledEffect;
 use crate::outcome::{Payment, TickNote, TickOutcome, TickResult};
 
@@ -35,7 +36,12 @@ pub(super) fn judge(facts: &Facts, verdict: &Verdict) -> Vec<TickResult> {
         }
     }
     for effect in &facts.accepted {
-        ticks.entry(&effect.slot).and_modify(|tick| tick.accepted.push(effect));
+        let Some(tick) = ticks.get_mut(&effect.slot) else { continue };
+        tick.accepted.push(effect);
+        // An application's job may name an item only when it pays.
+        if let Some(payer) = item::of(&effect.slot).and_then(|_| facts.attempts.get(&effect.attempt)) {
+            tick.add(facts, &effect.attempt, payer);
+        }
     }
     for slot in facts.slots_to_retry() {
         ticks.entry(slot).and_modify(|tick| tick.is_in_progress = true);

@@ -6,6 +6,7 @@ use crate::action::Action;
 use crate::application::{Note, Trial};
 use crate::event::{Event, Kind, is_lab_run};
 use crate::ids::Slot;
+use crate::item;
 use crate::setup::{Gated, Setup};
 
 /// The times of an undisturbed attempt, from the settings with which it began.
@@ -83,6 +84,13 @@ impl Timing {
     /// another is retrying it, whereas a timer is only a moment behind.
     pub fn retry_after_ms(&self) -> Option<u64> {
         self.setup.application.map(|profile| profile.work_ms().unsigned_abs())
+    }
+
+    /// The items that an application must pay at the tick of `slot`.
+    pub fn due_items(&self, slot: &Slot) -> Vec<Slot> {
+        let schedules = self.setup.application.iter().flat_map(|_| &self.setup.schedules);
+        let schedules = schedules.filter(|schedule| item::of_schedule(&schedule.name).is_some());
+        schedules.map(|schedule| Slot { schedule: schedule.name.clone(), fire_ms: slot.fire_ms }).collect()
     }
 
     /// The time between two moments of the log, with the time that was skipped in between.
