@@ -3,17 +3,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use locks::application::{Mishap, Naming, Note, Profile, Trial};
-use locks::event::{EffectAnswer, EndReason, Event, Kind, ProcessName, ProcessState, Source};
-use locks::ids::{AttemptId, Endpoint};
+use locks::action::Direction;
+use locks::application::{Mishap, Naming, Note, Profile, Strike, Trial, Untried};
+use locks::event::{EffectAnswer, EndReason, Event, Kind, LoggedWhy, ProcessName, ProcessState, Source, Why};
+use locks::ids::{AttemptId, Endpoint, SinkName, Slot};
+use locks::item;
 use locks::judge::{Judge, Verdict};
 use locks::log_model::Attempt;
-use locks::machine::Outcome;
 
 use crate::ticks;
 
-/// A replica that does not call `ready` is up this long after its first request to a store.
-const UP_AFTER_MS: i64 = 3000;
+/// A schedule has stopped if the last periods, this many, had no effect.
+const SILENT_PERIODS: i64 = 3;
 
 #[derive(Clone, Debug)]
 pub struct History {
@@ -25,6 +26,15 @@ pub struct History {
     attempts: BTreeMap<AttemptId, Tracked>,
     /// Each process that a replica has had, by name and incarnation.
     lives: BTreeMap<(String, u32), Life>,
+    /// The items that `aegis.toml` lists as due at every tick.
+    pub(crate) due_items: Vec<String>,
+    /// The payments that stand, in order of time.
+    pub(crate) payments: Vec<Settled>,
+    pub(crate) refusals: Vec<Settled>,
+    pub(crate) claims: Vec<Claim>,
+    pub(crate) strikes: Vec<Aimed>,
+    pub(crate) untried: Vec<(u32, Untried)>,
+    pub(crate) late_timers: Vec<LateTimer>,
     pub(crate) stores_used: BTreeSet<Endpoint>,
     pub(crate) mishaps: Vec<(Mishap, String)>,
     /// The first reason why the run proves nothing.
@@ -35,6 +45,46 @@ pub struct History {
     pub(crate) ended: Option<EndReason>,
 }
 
+/// An effect that the bank has accepted or refused.
+#[derive(Clone, Debug)]
+pub(crate) struct Settled {
+    pub attempt: AttemptId,
+    pub slot: Slot,
+    pub at_ms: i64,
+    is_row: bool,
+}
+
+/// A request to set a Redis key unless it exists.
+#[derive(Clone, Debug)]
+pub(crate) struct Claim {
+    pub replica: String,
+    pub name: String,
+    pub at_ms: i64,
+}
+
+/// A strike, with its target.
+#[derive(Clone, Debug)]
+pub(crate) struct Aimed {
+    pub strike: Strike,
+    pub replica: Option<String>,
+    pub tick_ms: i64,
+    pub at_ms: i64,
+}
+
+impl Aimed {
+    /// A strike in a job comes after its tick, and others come before it.
+    pub fn since_ms(&self) -> i64 {
+        self.at_ms.min(self.tick_ms)
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct LateTimer {
+    pub replica: String,
+    pub late_ms: i64,
+    pub is_after_job: bool,
+}
+
 #[derive(Clone, Debug, Default)]
 struct Tracked {
     attempt: Attempt,
@@ -43,11 +93,12 @@ struct Tracked {
     /// When the bank accepted an effect of this attempt.
     paid_ms: Vec<i64>,
     is_refused: bool,
+    has_called_end: bool,
 }
 
 #[derive(Clone, Debug, Default)]
 struct Life {
-    first_request_ms: Option<i64>,
+    started_ms: Option<i64>,
     is_ready: bool,
     gone_ms: Option<i64>,
 }
@@ -57,18 +108,22 @@ struct Life {
 pub struct Job<'a> {
     pub replica: &'a str,
     pub tick: i64,
+    /// The item that it named when it began.
+    pub item: Option<&'a str>,
     pub began_ms: i64,
     /// `None` while the job runs.
     pub ended_ms: Option<i64>,
     pub paid_ms: &'a [i64],
     /// Whether the bank refused its effect as a repeat.
     pub is_refused: bool,
-    /// Whether it made all three calls, and its effect was accepted.
+    /// Whether it has paid, and called `/end`.
     pub is_complete: bool,
     pub naming: Naming,
     pub has_idempotency_key: bool,
     /// The number of the event with which it began.
     pub(crate) seq: u64,
+    pub(crate) attempt: &'a AttemptId,
+    pub(crate) slot: &'a Slot,
 }
 
 impl Job<'_> {
@@ -83,6 +138,7 @@ impl History {
         let mut events = events.into_iter();
         let first = events.next()?;
         let Kind::Began { setup, wall_ms, .. } = &first.kind else { return None };
+        let due_items = setup.schedules.iter().filter_map(|schedule| item::of_schedule(&schedule.name));
         let mut history = History {
             profile: setup.application?,
             trial: Trial::Healthy,
@@ -90,6 +146,13 @@ impl History {
             judge: Judge::default(),
             attempts: BTreeMap::new(),
             lives: BTreeMap::new(),
+            due_items: due_items.map(str::to_owned).collect(),
+            payments: Vec::new(),
+            refusals: Vec::new(),
+            claims: Vec::new(),
+            strikes: Vec::new(),
+            untried: Vec::new(),
+            late_timers: Vec::new(),
             stores_used: BTreeSet::new(),
             mishaps: Vec::new(),
             trouble: None,
@@ -110,23 +173,34 @@ impl History {
             (Kind::Application { note }, _) => self.push_note(note, event.at_us),
             (Kind::Process { process: ProcessName::Replica(name), incarnation, state, .. }, _) => {
                 let life = self.lives.entry((name.clone(), *incarnation)).or_default();
+                life.started_ms.get_or_insert(at_ms);
                 life.gone_ms = life.gone_ms.or((*state == ProcessState::Gone).then_some(at_ms));
             }
             (Kind::Ready, Source::Replica { name, incarnation }) => {
                 self.lives.entry((name.clone(), *incarnation)).or_default().is_ready = true;
             }
-            (Kind::AdapterTraffic { .. }, Source::Link { replica, endpoint }) => {
+            (Kind::AdapterTraffic { direction, text, .. }, Source::Link { replica, endpoint }) => {
                 self.stores_used.insert(*endpoint);
-                if let Some((_, life)) = self.lives.iter_mut().rfind(|((name, _), _)| name == replica) {
-                    life.first_request_ms.get_or_insert(at_ms);
+                if let (Endpoint::Redis(_), Direction::Request) = (endpoint, direction) {
+                    self.claims.extend(claimed(text).map(|name| Claim { replica: replica.clone(), name, at_ms }));
                 }
             }
-            (Kind::EffectSettled { attempt, answer, .. }, _) => {
+            (Kind::EffectSettled { attempt, slot, answer, .. }, source) => {
+                let is_row = *source == Source::Sink(SinkName::Ledger);
+                let settled = Settled { attempt: attempt.clone(), slot: slot.clone(), at_ms, is_row };
                 let tracked = self.attempts.entry(attempt.clone()).or_default();
-                match answer {
-                    EffectAnswer::Accepted => tracked.paid_ms.push(at_ms),
-                    _ => tracked.is_refused = true,
+                if *answer == EffectAnswer::Accepted {
+                    tracked.paid_ms.push(at_ms);
+                    self.payments.push(settled);
+                } else {
+                    tracked.is_refused = true;
+                    self.refusals.push(settled);
                 }
+            }
+            (Kind::Finished { attempt, why, .. }, _) => {
+                let tracked = self.attempts.entry(attempt.clone()).or_default();
+                tracked.has_called_end = matches!(why, LoggedWhy::Known(why) if *why != Why::Cancelled);
+                tracked.attempt.apply(event);
             }
             (Kind::Trouble { problem }, _) => _ = self.trouble.get_or_insert_with(|| problem.text.clone()),
             (Kind::Ended { why }, _) => self.ended = Some(*why),
@@ -141,12 +215,30 @@ impl History {
     fn push_note(&mut self, note: &Note, at_us: u64) {
         match note {
             Note::Trial { trial } => self.trial = *trial,
-            Note::Output { .. } => {}
+            Note::Output { .. } | Note::BankFailed { .. } => {}
             Note::Called { attempt, naming, has_idempotency_key } => {
                 self.attempts.entry(attempt.clone()).or_default().called = Some((*naming, *has_idempotency_key));
             }
             Note::Watching => self.watching_us = Some(at_us),
             Note::Healed => self.healed_ms = Some(self.wall_ms(at_us)),
+            Note::Strike { strike, replica, tick_ms } => {
+                let at_ms = self.wall_ms(at_us);
+                self.strikes.push(Aimed { strike: strike.clone(), replica: replica.clone(), tick_ms: *tick_ms, at_ms });
+            }
+            &Note::TimerLate { ref replica, late_ms, is_after_job } => {
+                self.late_timers.push(LateTimer { replica: replica.clone(), late_ms, is_after_job });
+            }
+            Note::Untried { strikes, why } => match self.untried.iter_mut().find(|(_, other)| other == why) {
+                Some((sum, _)) => *sum = sum.saturating_add(*strikes),
+                None => self.untried.push((*strikes, *why)),
+            },
+            Note::RowLost { attempt, slot } => {
+                if let Some(index) = self.payments.iter().rposition(|one| one.attempt == *attempt && one.slot == *slot)
+                {
+                    self.payments.remove(index);
+                    self.attempts.entry(attempt.clone()).or_default().paid_ms.pop();
+                }
+            }
             Note::Mishap { mishap, text } => self.mishaps.push((*mishap, text.clone())),
         }
     }
@@ -170,17 +262,21 @@ impl History {
             let entered = tracked.attempt.entered?;
             let (naming, has_idempotency_key) = tracked.called?;
             let gone_ms = self.lives.get(&(id.replica.clone(), id.incarnation)).and_then(|life| life.gone_ms);
+            let slot = tracked.attempt.slot.as_ref()?;
             Some(Job {
                 replica: &id.replica,
-                tick: tracked.attempt.slot.as_ref()?.fire_ms,
+                tick: slot.fire_ms,
+                item: item::of(slot),
                 began_ms: self.wall_ms(entered.at_us),
                 ended_ms: tracked.attempt.left_us().map(|at_us| self.wall_ms(at_us)).or(gone_ms),
                 paid_ms: &tracked.paid_ms,
                 is_refused: tracked.is_refused,
-                is_complete: tracked.attempt.outcome() == Some(Outcome::Executed),
+                is_complete: tracked.has_called_end && !tracked.paid_ms.is_empty(),
                 naming,
                 has_idempotency_key,
                 seq: entered.seq,
+                attempt: id,
+                slot,
             })
         });
         let mut jobs: Vec<Job> = jobs.collect();
@@ -199,12 +295,18 @@ impl History {
         lives.filter(|(_, life)| !life.is_ready || life.gone_ms.is_some()).map(|(name, _)| name).collect()
     }
 
-    /// The replicas that have not called `ready`, but have talked to a store for long enough to count as up.
-    pub fn up_by_traffic(&self, now_ms: i64) -> Vec<String> {
-        let is_due = |life: &Life| life.first_request_ms.is_some_and(|first_ms| first_ms + UP_AFTER_MS <= now_ms);
-        let lives = self.current_lives().into_iter();
-        let newly_up = lives.filter(|(_, life)| !life.is_ready && life.gone_ms.is_none() && is_due(life));
-        newly_up.map(|(name, _)| name.to_owned()).collect()
+    /// When the process of an attempt was started.
+    pub(crate) fn started_ms(&self, attempt: &AttemptId) -> Option<i64> {
+        self.lives.get(&(attempt.replica.clone(), attempt.incarnation))?.started_ms
+    }
+
+    pub fn pays_by_rows(&self) -> bool {
+        !self.payments.is_empty() && self.payments.iter().all(|payment| payment.is_row)
+    }
+
+    /// Whether the last payment was so long ago that the schedule has stopped.
+    pub fn has_stopped(&self, now_ms: i64) -> bool {
+        self.payments.last().is_some_and(|last| now_ms - last.at_ms > SILENT_PERIODS * self.profile.period_ms())
     }
 
     /// Whether going on is pointless, because the run can no longer be judged.
@@ -218,9 +320,10 @@ impl History {
         self.watching_us.is_none() && exits > 2 * self.current_lives().len()
     }
 
-    /// Whether the job has run although the declared store has seen no request.
+    /// Whether the job has run although no declared store has seen a request.
     pub fn bypasses_links(&self) -> bool {
-        let is_unused = self.profile.store.endpoint().is_some_and(|store| !self.stores_used.contains(&store));
+        let stores = self.profile.store;
+        let is_unused = !stores.is_empty() && stores.endpoints().all(|store| !self.stores_used.contains(&store));
         is_unused && self.jobs().iter().any(|job| job.is_complete)
     }
 
@@ -245,6 +348,7 @@ impl History {
     /// Whether the application is back to normal: all replicas are up, no job runs, and the newest ticks came after the
     /// fault and ran on time.
     pub fn has_recovered(&self, now_ms: i64) -> bool {
+        let ticks = self.ticks_to_see();
         let Some(healed_ms) = self.healed_ms else { return false };
         let jobs = self.jobs();
         let is_new = |job: &&Job| job.has_paid() && job.began_ms > healed_ms && self.is_on_time(job);
@@ -252,11 +356,29 @@ impl History {
         let period_ms = self.profile.period_ms();
         let is_steady = if self.profile.is_aligned {
             let latest = ticks::latest(&self.profile, now_ms);
-            (0..self.ticks_to_see()).all(|back| done.contains(&(latest - back * period_ms)))
+            (0..ticks)
+                .map(|back| latest - back * period_ms)
+                .all(|tick| done.contains(&tick) && self.has_due_items(tick))
         } else {
-            let since_ms = now_ms - self.ticks_to_see() * (period_ms + period_ms / 4);
-            done.range(since_ms..).count() as i64 >= self.ticks_to_see()
+            // Each item has ticks of its own, so those that lie close together count as one.
+            let mut recent = Vec::from_iter(done.range(now_ms - ticks * (period_ms + period_ms / 4)..));
+            recent.dedup_by(|later, earlier| **later - **earlier < period_ms / 2);
+            recent.len() as i64 >= ticks
         };
         is_steady && self.down().is_empty() && jobs.iter().all(|job| job.ended_ms.is_some())
     }
+
+    fn has_due_items(&self, tick: i64) -> bool {
+        let paid = || self.payments.iter().filter(|payment| payment.slot.fire_ms == tick);
+        self.due_items.iter().all(|due| paid().any(|payment| item::of(&payment.slot) == Some(due)))
+    }
+}
+
+/// The key of a `SETNX`, or of a `SET` with `NX`.
+fn claimed(request: &str) -> Option<String> {
+    let mut words = request.split(' ');
+    let command = words.next()?.to_ascii_uppercase();
+    let key = words.next()?;
+    let is_claim = command == "SETNX" || (command == "SET" && words.any(|word| word.eq_ignore_ascii_case("NX")));
+    is_claim.then(|| key.to_owned())
 }

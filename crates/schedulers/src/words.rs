@@ -1,6 +1,8 @@
 //! Times and lists in sentences.
 
 use chrono::DateTime;
+use locks::ids::Slot;
+use locks::item;
 
 /// A duration in whole seconds, or in tenths below ten seconds.
 pub(crate) fn seconds(ms: i64) -> String {
@@ -15,6 +17,24 @@ pub(crate) fn seconds(ms: i64) -> String {
 /// The time of day in UTC.
 pub(crate) fn clock(unix_ms: i64) -> String {
     DateTime::from_timestamp_millis(unix_ms).unwrap_or_default().format("%H:%M:%S").to_string()
+}
+
+/// Names a tick or one of its items, without the article.
+pub(crate) fn tick_of(slot: &Slot) -> String {
+    match item::of(slot) {
+        Some(item) => format!("item `{item}` of {}", clock(slot.fire_ms)),
+        None => format!("tick of {}", clock(slot.fire_ms)),
+    }
+}
+
+/// As in "1 tick" and "2 ticks".
+pub(crate) fn counted(count: usize, thing: &str) -> String {
+    format!("{count} {thing}{}", if count == 1 { "" } else { "s" })
+}
+
+pub(crate) fn capitalised(text: &str) -> String {
+    let mut chars = text.chars();
+    chars.next().into_iter().flat_map(char::to_uppercase).chain(chars).collect()
 }
 
 /// Joins items as in "A, B and C".

@@ -2,15 +2,18 @@
 
 mod check;
 mod manifest;
+mod report;
 mod ticks;
 mod verdict;
 
 use std::num::NonZeroU16;
 
-use locks::application::{Mishap, Naming, Note, Profile, SCHEDULE, Store, Trial};
+use locks::application::{Mishap, Naming, Note, Profile, SCHEDULE, Store, StoreSet, Trial};
+use locks::catalog::Schedule;
 use locks::event::{EffectAnswer, EndReason, Event, Kind, ProcessName, ProcessState, Source, Why};
 use locks::guard::Guard;
 use locks::ids::{AttemptId, SinkName, Slot};
+use locks::item;
 use locks::machine::Outcome;
 use locks::setup::Setup;
 
@@ -19,8 +22,12 @@ use crate::history::History;
 /// When the logs begin: 00:00:00 on some day.
 const START_MS: i64 = 1_798_761_600_000;
 
-const PROFILE: Profile =
-    Profile { store: Store::None, period_s: NonZeroU16::new(10).unwrap(), is_aligned: true, recover_s: 30 };
+const PROFILE: Profile = Profile {
+    store: StoreSet::of(Store::None),
+    period_s: NonZeroU16::new(10).unwrap(),
+    is_aligned: true,
+    recover_s: 30,
+};
 
 /// How a job ends.
 #[derive(Clone, Copy, PartialEq)]
@@ -35,6 +42,10 @@ struct Log {
     profile: Profile,
     events: Vec<(f64, Source, Kind)>,
     jobs: u32,
+    /// The item of the next jobs.
+    item: Option<&'static str>,
+    /// The items that are due at every tick.
+    due: &'static [&'static str],
     /// How the next jobs name their tick, given its time.
     naming: fn(i64) -> Naming,
 }
@@ -58,7 +69,7 @@ fn replica(name: &str) -> Source {
 impl Log {
     /// A and B have been started.
     fn started(profile: Profile, trial: Trial) -> Log {
-        let mut log = Log { profile, events: Vec::new(), jobs: 0, naming: |_| Naming::Arrival };
+        let mut log = Log { profile, events: Vec::new(), jobs: 0, item: None, due: &[], naming: |_| Naming::Arrival };
         log.note(0.0, Note::Trial { trial });
         for name in ["A", "B"] {
             let process = ProcessName::Replica(name.to_owned());
@@ -103,7 +114,9 @@ impl Log {
     fn job(&mut self, name: &str, tick_s: f64, span: std::ops::Range<f64>, fate: Fate) -> &mut Log {
         self.jobs += 1;
         let attempt = AttemptId { replica: name.to_owned(), incarnation: 1, n: self.jobs };
-        let lock = || SCHEDULE.to_owned();
+        let schedule = item::schedule(self.item);
+        let lock = || schedule.clone();
+        let slot = |tick_s| Slot { schedule: lock(), fire_ms: ms(tick_s) };
         let has_idempotency_key = fate == Fate::Refused;
         let called = Note::Called { attempt: attempt.clone(), naming: (self.naming)(ms(tick_s)), has_idempotency_key };
         let begin = [
@@ -141,6 +154,7 @@ impl Log {
         events.sort_by(|one, other| one.0.total_cmp(&other.0));
         events.retain(|(at_s, ..)| *at_s <= end_s);
         events.push((end_s, Source::Runner, Kind::Ended { why: EndReason::Done }));
+        let schedules = self.due.iter().map(|due| Schedule::new(&item::schedule(Some(due)), "@every 10s")).collect();
         let began = Kind::Began {
             run: String::new(),
             name: String::new(),
@@ -148,7 +162,7 @@ impl Log {
             tag: None,
             script: String::new(),
             wall_ms: START_MS,
-            setup: Box::new(Setup { application: Some(self.profile), ..Setup::default() }),
+            setup: Box::new(Setup { application: Some(self.profile), schedules, ..Setup::default() }),
             catalog: Vec::new(),
         };
         events.insert(0, (0.0, Source::Runner, began));
