@@ -1,6 +1,12 @@
 //! Tests of `aegis app`, with shell scripts as applications. Their period is 4 s.
 
+mod gallery;
+mod payments;
+mod report;
 mod set_up;
+mod start;
+mod stores;
+mod strikes;
 mod verdicts;
 
 use std::fs;
@@ -64,8 +70,18 @@ impl Folder {
     }
 
     fn test(&self, status: i32, options: &str) -> Value {
-        serde_json::from_str(&self.run(status, &format!("app test --json {options}"))).unwrap()
+        let text = self.run(status, &format!("app test --json {options}"));
+        // The progress, from standard error, follows the report.
+        serde_json::from_str(text.lines().next().unwrap()).unwrap()
     }
+}
+
+/// Compares the verdicts, each written as `fault: verdict`.
+#[track_caller]
+fn assert_verdicts(report: &Value, expected: &[&str]) {
+    let line = |cell: &Value| format!("{}: {}", cell["fault"].as_str().unwrap(), cell["verdict"].as_str().unwrap());
+    let lines: Vec<String> = report["faults"].as_array().unwrap().iter().map(line).collect();
+    assert_eq!(lines, expected, "{report:#}");
 }
 
 #[track_caller]

@@ -4,18 +4,10 @@ use app::run::data::RunPage;
 use engine::run::export::Export;
 use serde_json::Value;
 
-use super::{Folder, assert_says};
+use super::{Folder, assert_says, assert_verdicts};
 use crate::common::learner::Learner;
 use crate::common::served::Served;
 use crate::common::{self, until_some};
-
-/// Compares the verdicts, each written as `fault: verdict`.
-#[track_caller]
-fn assert_verdicts(report: &Value, expected: &[&str]) {
-    let line = |cell: &Value| format!("{}: {}", cell["fault"].as_str().unwrap(), cell["verdict"].as_str().unwrap());
-    let lines: Vec<String> = report["faults"].as_array().unwrap().iter().map(line).collect();
-    assert_eq!(lines, expected, "{report:#}");
-}
 
 #[test]
 fn example_runs_at_most_once() {
@@ -35,10 +27,16 @@ fn example_runs_at_most_once() {
             "long-job: overlap",
             "slow-start: once",
             "failover: once",
+            "late-timer: once",
+            "race: once",
+            "bank-error: lost",
+            "bank-error-after-paying: once",
+            "all-down: skipped",
+            "connection-reset: once",
         ],
     );
     assert_says(&report["advice"].to_string(), &["ran at most once", "under kill-in-job", "would not have changed"]);
-    assert_says(&folder.read("report.xml"), &[r#"tests="11" failures="0" errors="0" skipped="2""#]);
+    assert_says(&folder.read("report.xml"), &[r#"tests="17" failures="0" errors="0" skipped="4""#]);
 }
 
 /// The example's variant stops for good if Redis lacks a key that `setup` has written, and dies on SIGTERM.

@@ -68,7 +68,9 @@ fn lock_report_keeps_its_fields() {
 fn app_report_keeps_its_fields() {
     let folder = folder();
     aegis(&folder, 0, "app example demo");
-    check_report("app", &aegis(&folder, 0, "app test demo --json --record rec --faults kill-in-job"));
+    let output = aegis(&folder, 0, "app test demo --json --record rec --faults kill-in-job");
+    // The progress, from standard error, follows the report.
+    check_report("app", output.lines().next().unwrap());
 }
 
 #[test]

@@ -31,8 +31,9 @@ pub enum Command {
     /// Write a working application with its aegis.toml into a folder.
     #[command(allow_missing_positional = true)]
     Example {
-        /// shell (the default, which needs only sh, curl and redis-cli), spring-scheduled, spring-shedlock, quartz,
-        /// db-scheduler, celery-redbeat, apscheduler, bullmq, pg-boss, river, or a recipe such as database-lease-java.
+        /// shell (the default, which needs only sh, curl and redis-cli), spring-scheduled, spring-shedlock,
+        /// spring-shedlock-mariadb, quartz, db-scheduler, celery-redbeat, apscheduler, bullmq, pg-boss, river, or a recipe
+        /// such as database-lease-java.
         name: Option<String>,
         folder: PathBuf,
     },
@@ -46,7 +47,7 @@ pub enum Command {
     },
     /// Run the application under faults, and say whether each tick ran exactly once.
     Test(Box<test::Args>),
-    /// Install the gallery's applications, and test each of them twice.
+    /// Install the gallery's applications, and test each of them.
     Gallery(Box<gallery::Args>),
     /// Install the recipes in all four languages, with and without their key, and test each of them.
     Recipes(Box<gallery::Args>),
@@ -128,6 +129,10 @@ async fn check(application: Application, file: &Path, lab: &Arc<Lab>, cancel: &C
     for text in verdict.remarks.iter().map(String::as_str).chain(by_arrival) {
         output::line(format_args!("note   {text}"));
     }
+    let warnings: Vec<String> = measured.history().iter().flat_map(check::warnings).collect();
+    for text in &warnings {
+        output::line(format_args!("WARNING  {text}"));
+    }
     if let Some(flaw) = &measured.flaw {
         output::line(format_args!("WRONG  {flaw}"));
         return EXIT_MISMATCH;
@@ -139,6 +144,11 @@ async fn check(application: Application, file: &Path, lab: &Arc<Lab>, cancel: &C
     }
     let file = quoted(file);
     output::line(format_args!("\nWithout a fault: {}. {happened}", verdict.summary()));
-    output::line(format_args!("The set-up works. Now try the faults:\n    aegis app test {file}"));
+    let next = match advice::remedy(Trial::Healthy, verdict) {
+        Some(remedy) => format!("{remedy}\nThe faults can be tried, but will show the same"),
+        None if warnings.is_empty() => "The set-up works. Now try the faults".to_owned(),
+        None => "The faults can be tried, but the results may be wrong while a warning stands".to_owned(),
+    };
+    output::line(format_args!("{next}:\n    aegis app test {file}"));
     EXIT_OK
 }

@@ -6,7 +6,7 @@ use engine::application::Application;
 use engine::output;
 use locks::application::Trial;
 use schedulers::advice;
-use schedulers::verdict::{Verdict, Word};
+use schedulers::verdict::{RULES, Verdict, Word};
 use serde_json::{Value, json};
 
 use crate::application::describe;
@@ -17,6 +17,12 @@ pub(super) struct Report<'a> {
     pub verdicts: BTreeMap<Trial, Verdict>,
     /// What is wrong with the set-up, if that has spoiled every run.
     pub flaw: Option<String>,
+    /// What makes the results doubtful, such as a store that gets no faults.
+    pub warnings: Vec<String>,
+    /// The faults that had no result yet when the user stopped the test.
+    pub broken_off: BTreeSet<Trial>,
+    /// Why a run could not be saved.
+    pub unsaved: Option<String>,
     pub required: &'a [Trial],
     /// A link to each run, or its file.
     pub runs: BTreeMap<Trial, String>,
@@ -24,10 +30,26 @@ pub(super) struct Report<'a> {
 }
 
 impl<'a> Report<'a> {
-    /// The report of a test that ended before its first run.
-    pub fn of_flaw(application: &'a Application, flaw: String) -> Report<'a> {
-        let verdicts = BTreeMap::new();
-        Report { application, verdicts, flaw: Some(flaw), required: &[], runs: BTreeMap::new(), has_links: false }
+    pub fn new(application: &'a Application) -> Report<'a> {
+        Report {
+            application,
+            verdicts: BTreeMap::new(),
+            flaw: None,
+            warnings: Vec::new(),
+            broken_off: BTreeSet::new(),
+            unsaved: None,
+            required: &[],
+            runs: BTreeMap::new(),
+            has_links: false,
+        }
+    }
+
+    fn finished(&self) -> impl Iterator<Item = (&Trial, &Verdict)> {
+        self.verdicts.iter().filter(|(trial, _)| !self.broken_off.contains(trial))
+    }
+
+    fn warning_lines(&self) -> impl Iterator<Item = String> {
+        self.warnings.iter().map(|warning| format!("WARNING  {warning}"))
     }
 
     /// A required fault that does not apply was not tested, so it fails too.
@@ -43,27 +65,33 @@ impl<'a> Report<'a> {
     pub fn text(&self) -> String {
         let mut lines = vec![format!("{}: {}\n", self.application.name, describe(self.application))];
         if let Some(flaw) = &self.flaw {
+            lines.extend(self.warning_lines());
             lines.push(format!("WRONG  {flaw}"));
             lines.extend(self.verdicts.keys().find_map(|trial| self.run_line(*trial)));
             lines.push("\nNothing was measured. `aegis app check` tries the set-up alone.".to_owned());
             return lines.join("\n");
         }
         let mut rows = vec![["fault", "result", "title"].map(str::to_owned).to_vec()];
-        for (trial, verdict) in &self.verdicts {
+        for (trial, verdict) in self.finished() {
             let required = if self.misses_requirement(*trial) { " (REQUIRED)" } else { "" };
             rows.push(vec![trial.name().to_owned(), verdict.label() + required, trial.title().to_owned()]);
         }
-        lines.push(output::table(&rows));
+        lines.extend((rows.len() > 1).then(|| output::table(&rows)));
+        if !self.broken_off.is_empty() {
+            let names = Vec::from_iter(self.broken_off.iter().map(|trial| trial.name())).join(",");
+            lines.push(format!("The test was broken off. To run the rest: --faults {names}\n"));
+        }
         let missed = self.verdicts.iter().filter(|(trial, _)| self.misses_requirement(**trial));
         lines.extend(missed.map(|(trial, verdict)| {
             format!("--require {} fails, because the result is: {}.\n", trial.name(), verdict.label())
         }));
         lines.extend(self.details());
-        lines.push(match self.has_links {
+        lines.extend((!self.runs.is_empty()).then(|| match self.has_links {
             true => "The links work while `aegis serve` runs with the same data folder.\n".to_owned(),
             false => "To see a run, import its file on the lab's page /runs.\n".to_owned(),
-        });
+        }));
         lines.extend(advice::sentences(&self.verdicts));
+        lines.extend(self.warning_lines());
         lines.join("\n")
     }
 
@@ -71,8 +99,9 @@ impl<'a> Report<'a> {
     fn details(&self) -> Vec<String> {
         let mut said = BTreeSet::new();
         let mut lines = Vec::new();
-        for (trial, verdict) in &self.verdicts {
-            lines.push(format!("{}: {}. {}", trial.name(), trial.detail(), verdict.sentences.join(" ")));
+        for (trial, verdict) in self.finished() {
+            lines.push(format!("{}: {}.", trial.name(), trial.detail()));
+            lines.extend(verdict.sentences.iter().map(|sentence| format!("    {sentence}")));
             let remarks = verdict.remarks.iter().filter(|remark| said.insert(*remark)).cloned();
             lines.extend(remarks.chain(self.run_line(*trial)).map(|line| format!("    {line}")));
         }
@@ -88,6 +117,13 @@ impl<'a> Report<'a> {
                 "outcome": verdict.outcome.as_ref().map(|summary| summary.outcome),
                 "notes": verdict.outcome.iter().flat_map(|summary| &summary.notes).collect::<Vec<_>>(),
                 "words": verdict.words,
+                "strikes": verdict.strikes,
+                "strikes_left_out": verdict.untried,
+                "skipped_ticks": verdict.skipped,
+                "timer_late_ms": verdict.timer_late_ms,
+                "never_came_back": verdict.never_back,
+                "repeated_during_start": verdict.repeated_during_start,
+                "causes": verdict.causes,
                 "refused_repeats": verdict.refused,
                 "sentences": verdict.sentences,
                 "remarks": verdict.remarks,
@@ -99,7 +135,9 @@ impl<'a> Report<'a> {
             "application": self.application.name,
             "settings": self.application.profile,
             "replicas": self.application.replicas,
+            "rules": RULES,
             "flaw": self.flaw,
+            "warnings": self.warnings,
             "faults": faults.collect::<Value>(),
             "advice": advice::sentences(&self.verdicts),
         })
@@ -110,11 +148,12 @@ impl<'a> Report<'a> {
     pub fn cases(&self) -> Vec<Case> {
         let class = format!("app/{}", self.application.name);
         if let Some(flaw) = &self.flaw {
-            let lines = flaw.lines().map(str::to_owned).collect();
+            let lines = flaw.lines().map(str::to_owned).chain(self.warning_lines()).collect();
             return vec![Case { class, name: "set-up".to_owned(), verdict: junit::Verdict::Error, lines }];
         }
         let case = |(trial, verdict): (&Trial, &Verdict)| {
             let first = format!("{}: {}", verdict.label(), verdict.sentences.join(" "));
+            let remarks = verdict.remarks.iter().cloned().chain(self.warning_lines());
             Case {
                 class: class.clone(),
                 name: trial.name().to_owned(),
@@ -124,7 +163,12 @@ impl<'a> Report<'a> {
                     _ if verdict.is_good() => junit::Verdict::Passed,
                     _ => junit::Verdict::Skipped,
                 },
-                lines: [first].into_iter().chain(verdict.remarks.clone()).chain(self.run_line(*trial)).collect(),
+                lines: [first]
+                    .into_iter()
+                    .chain(remarks)
+                    .chain(advice::remedy(*trial, verdict))
+                    .chain(self.run_line(*trial))
+                    .collect(),
             }
         };
         self.verdicts.iter().map(case).collect()
