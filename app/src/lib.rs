@@ -44,11 +44,14 @@ pub mod ui;
 pub fn hydrate() {
     run::components::run_view::hydrate();
     lesson::scenes::ROOT.hydrate();
+    lesson::finale::BENCH.hydrate();
+    lesson::finale::NIGHT.hydrate();
     lesson::job::ROOT.hydrate();
     ui::import::PROGRESS.hydrate();
     homework::view::ROOT.hydrate();
     matrix::ROOT.hydrate();
     application::ROOT.hydrate();
+    application::gallery::ROOT.hydrate();
     run::page::queue::ROOT.hydrate();
     run::page::runs::ROOT.hydrate();
     home::ROOT.hydrate();

@@ -3,9 +3,11 @@
 //! | module | what it holds |
 //! |---|---|
 //! | [`scenes`] | a step as scenes: predict, watch, answer, keep |
+//! | [`finale`] | "Fix the job": five switches and six nights |
 //! | [`job`] | the last page: a recommendation for the learner's own job |
 //! | `pages` | the texts, and the pages around the scenes; server only |
 
+pub mod finale;
 pub mod job;
 #[cfg(feature = "ssr")]
 pub mod pages;

@@ -32,6 +32,7 @@ use crate::matrix::queue::MatrixQueue;
 use crate::shutdown::Shutdown;
 use crate::site::Site;
 use crate::tutor::Tutor;
+use crate::tutor::finale::Finale;
 
 /// How long open requests may continue after the shutdown has begun.
 const DRAIN_LIMIT: Duration = Duration::from_secs(5);
@@ -176,6 +177,7 @@ async fn serve_lab(
         board,
         application: application.clone(),
         tutor: tutor.clone(),
+        finale: Finale::new(tutor.clone()),
         homework: Arc::new(homework::Submissions::new(lab.clone())),
         site: site.open(lab.new_folder())?,
         shutdown: shutdown.clone(),

@@ -83,6 +83,19 @@ impl Control {
         Ok(insert_proof(learner, row).execute(self.pool()).await?.rows_affected() > 0)
     }
 
+    /// Stores proofs that only count together: all of them, or none.
+    pub async fn save_proofs(&self, learner: &str, rows: &[ProofRow]) -> Result<(), LabError> {
+        self.import_progress(learner, &[], rows, &[], &SavedHomework::new()).await
+    }
+
+    /// The id of the latest run of this script that the server has made for all learners.
+    pub async fn shared_run(&self, tag: &str, script_hash: &str) -> Result<Option<String>, LabError> {
+        let query = sqlx::query_scalar(
+            "select id from runs where owner is null and tag = $1 and script = $2 order by ended_at desc limit 1",
+        );
+        Ok(query.bind(tag).bind(script_hash).fetch_optional(self.pool()).await?)
+    }
+
     /// Loads the value stored under `key` in the learner's progress, or the default if there is none.
     pub async fn lesson_value<T: DeserializeOwned + Default>(&self, learner: &str, key: &str) -> Result<T, LabError> {
         let query = sqlx::query_scalar("select value from progress where learner = $1 and key = $2");

@@ -4,9 +4,10 @@
 //!
 //! | route | purpose |
 //! |---|---|
-//! | `GET /`, `/lab`, `/runs`, `/runs/{id}` | pages, rendered here and hydrated in the browser |
+//! | `GET /`, `/own-lock`, `/lab`, `/runs`, `/runs/{id}` | pages, rendered here and hydrated in the browser |
 //! | `GET /runs/compare?run={id}&run={id}` | two runs side by side |
-//! | `/lesson...`, `/api/lesson...` | the guided lesson, see `lesson` |
+//! | `/lesson...`, `/api/lesson...` | the guided lesson, see `lesson` and `finale` |
+//! | `POST /api/puzzles/{id}`, `/puzzles/{id}/solution` | the puzzles of lesson and homework, see `puzzle` |
 //! | `/homework...`, `/api/homework...` | exercises, see `homework` |
 //! | `GET /lab?tab=commands`, also on `/runs/{id}` | open the drawer on a tab |
 //! | `POST /lab/tick`, `GET /api/lab/tick` | play a tick in a new live session; that tick's frames |
@@ -36,6 +37,7 @@
 //! | `GET /healthz`, `/metrics` | monitoring |
 
 mod application;
+mod finale;
 mod headers;
 pub(crate) mod homework;
 mod lab;
@@ -48,6 +50,7 @@ pub(crate) mod metrics;
 pub(crate) mod origin;
 mod pages;
 pub(crate) mod problem;
+mod puzzle;
 mod rate;
 mod regression;
 mod rejections;
@@ -80,6 +83,7 @@ use crate::live::Sessions;
 use crate::matrix::board::Board;
 use crate::matrix::queue::MatrixQueue;
 use crate::tutor::Tutor;
+use crate::tutor::finale::Finale;
 
 /// The longest request body in bytes. Imports have their own limits.
 const BODY_LIMIT: usize = 64 * 1024;
@@ -105,6 +109,7 @@ pub(crate) struct App {
     /// `None` unless the command line names an application.
     pub(crate) application: Option<Arc<crate::application::Table>>,
     pub(crate) tutor: Tutor,
+    pub(crate) finale: Finale,
     pub(crate) homework: Arc<homework::Submissions>,
     /// The folder with the files that the browser loads.
     pub(crate) site: PathBuf,
@@ -134,6 +139,8 @@ pub(crate) fn router(app: App) -> Router {
         .merge(schedules::router())
         .merge(lab::router())
         .merge(lesson::router())
+        .merge(finale::router())
+        .merge(puzzle::router())
         .merge(pages::router())
         .layer(CompressionLayer::new().compress_when(compressible))
         .layer(TimeoutLayer::with_status_code(StatusCode::SERVICE_UNAVAILABLE, REQUEST_LIMIT));

@@ -12,6 +12,7 @@ mod chrome;
 mod device;
 mod every_page;
 mod faults;
+mod finale;
 mod homework;
 mod interrupted;
 mod lab;

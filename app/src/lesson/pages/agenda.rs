@@ -1,5 +1,6 @@
 //! The list of all steps with the learner's progress (`/lesson`).
 
+use course::lesson::finale;
 use leptos::prelude::*;
 
 use super::content::Lesson;
@@ -8,18 +9,22 @@ use crate::lesson::scenes::view::step_bar::badge;
 use crate::ui::import;
 
 const INTRO: &str = "A nightly job has paid your suppliers twice, and you’re on call. We’ll reproduce that, add a lock, \
-    break it, and work out what you should run in production. Each time you guess first, and then watch real replicas \
-    and stores decide.";
+    and let you break it, on real replicas and stores. At the end you fix the job, and work out what you should run \
+    in production.";
 const ABOUT_FILE: &str = "Your progress is stored on this server and belongs to this browser. To continue in another \
     browser, export the progress here and import the file there. An import deletes nothing.";
 
 pub(super) fn main(steps: &[StepProgress]) -> AnyView {
     let has_begun = steps.iter().any(|step| step.done > 0);
     let next = steps.iter().find(|step| !step.is_done).map(|step| {
-        let text = if has_begun { format!("Go on with step {}", step.number) } else { "Begin".to_owned() };
-        view! { <a class="btn btn-main btn-l" href=format!("/lesson/{}", step.number)>{text}</a> }
+        let text = match has_begun {
+            _ if step.is_finale() => step.title.clone(),
+            true => format!("Go on with step {}", step.number),
+            false => "Begin".to_owned(),
+        };
+        view! { <a class="btn btn-main btn-l" href=step.path()>{text}</a> }
     });
-    let minutes: u32 = course::lesson::STEPS.iter().map(|step| u32::from(step.minutes)).sum();
+    let minutes = super::minutes();
     view! {
         <main id="main" class="plain agenda">
             <h1>"The guided lesson"</h1>
@@ -44,15 +49,17 @@ pub(super) fn main(steps: &[StepProgress]) -> AnyView {
 
 fn line(step: &StepProgress) -> AnyView {
     let progress = (step.done > 0 && !step.is_done).then(|| format!("{} of {} tasks · ", step.done, step.tasks));
-    let minutes = course::lesson::step(step.number).map(|step| format!("{} min", step.minutes));
+    let minutes = course::lesson::step(step.number).map_or(finale::MINUTES, |step| step.minutes);
+    let topic =
+        Lesson::step(step.number).map_or("The finale: five switches and six bad nights", |text| &text.page.topic);
     view! {
         <li class="panel">
             {badge(step)}
             <div class="grow">
-                <h2><a href=format!("/lesson/{}", step.number)>{step.title.clone()}</a></h2>
-                <p class="ink2">{Lesson::step(step.number).map(|text| text.page.topic.clone())}</p>
+                <h2><a href=step.path()>{step.title.clone()}</a></h2>
+                <p class="ink2">{topic}</p>
             </div>
-            <span class="muted num">{progress}{minutes}</span>
+            <span class="muted num">{progress}{format!("{minutes} min")}</span>
         </li>
     }
     .into_any()

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use course::homework::EXERCISES;
-use course::lesson::{Check, LessonStep, STEPS};
+use course::lesson::{Check, LessonStep, STEPS, finale};
 use leptos::prelude::*;
 
 use super::content::Lesson;
@@ -25,7 +25,7 @@ pub struct CertificateData {
 pub(super) fn main(data: &CertificateData) -> AnyView {
     let steps = STEPS.iter().filter(|step| data.progress.is_step_done(step)).count();
     let tasks = STEPS.iter().flat_map(|step| step.tasks.iter().filter(|task| data.progress.is_done(step.number, task)));
-    let done = tasks.count();
+    let done = tasks.count() + usize::from(data.progress.has_fixed_the_job());
     let passed = data.homework.passed();
     let says = format!(
         "You completed {steps} of {} steps of the guided lesson and {passed} of {} homework exercises, as of {} \
@@ -42,6 +42,7 @@ pub(super) fn main(data: &CertificateData) -> AnyView {
             <p class="ink2">{says}</p>
             {(done + passed == 0).then(nothing)}
             {STEPS.iter().map(|step| tasks_of(step, data)).collect_view()}
+            {fixed_job(data)}
             {homework(&data.homework)}
             <p class="muted">"The verdict “No violation” applies only to the runs named here."</p>
         </main>
@@ -69,6 +70,16 @@ fn tasks_of(step: &LessonStep, data: &CertificateData) -> Option<AnyView> {
     section(format!("{}. {}", step.number, step.title()), items)
 }
 
+fn fixed_job(data: &CertificateData) -> Option<AnyView> {
+    let nights = finale::NIGHTS.into_iter().map(|night| {
+        let source = evidence(data, data.progress.proofs.get(&finale::mark(night))?, Check::Scenes);
+        Some(view! { <p class="ev num">{source} ": " {night.title()}</p> })
+    });
+    let nights: Vec<_> = nights.collect::<Option<_>>()?;
+    let item = view! { <p>"Six bad nights, each paid exactly once"</p> {nights} }.into_any();
+    section(finale::TITLE.to_owned(), std::iter::once(item))
+}
+
 /// The exercises that the learner passed.
 fn homework(homework_progress: &HomeworkProgress) -> Option<AnyView> {
     let items = EXERCISES.into_iter().filter_map(|exercise| {
@@ -88,7 +99,7 @@ fn homework(homework_progress: &HomeworkProgress) -> Option<AnyView> {
 fn evidence(data: &CertificateData, ProofAt { run, event }: &ProofAt, check: Check) -> AnyView {
     let id = view! { <code>{run.clone()}</code> };
     match (event, check) {
-        (0, Check::Log(_) | Check::Scenes | Check::Trial(_)) => {
+        (0, Check::Log(_) | Check::Scenes | Check::Trial(_) | Check::Puzzle(_)) => {
             "completed, but the id of the run was not saved".into_any()
         }
         (0, Check::Matrix(_)) => "predicted or measured on the failure matrix".into_any(),

@@ -25,6 +25,7 @@ pub use content::{Lesson, Text};
 use leptos::prelude::AnyView;
 pub use state::{LessonProgress, ProofAt};
 
+use super::finale::FinalePage;
 use super::scenes::data::{ScenePage, StepProgress};
 
 #[derive(Clone, Debug)]
@@ -33,14 +34,21 @@ pub enum LessonPage {
     Agenda(Vec<StepProgress>),
     /// One lesson step, at `/lesson/{n}`.
     Step(Box<ScenePage>),
+    /// "Fix the job", at `/lesson/fix` and below.
+    Finale(Box<FinalePage>),
     /// The recommendation for the learner's own job, at `/lesson/guide`.
     Guide(Box<guide::Guide>),
     /// The definitions of terms, at `/lesson/glossary`.
     Glossary,
     /// The comparison of locks in real systems, at `/systems`.
-    Systems,
+    Systems(Box<crate::application::gallery::GalleryGrid>),
     /// The printable list of completed tasks, at `/lesson/certificate`.
     Certificate(Box<certificate::CertificateData>),
+}
+
+/// How long the whole lesson takes.
+pub(crate) fn minutes() -> u8 {
+    course::lesson::STEPS.iter().map(|step| step.minutes).sum::<u8>() + course::lesson::finale::MINUTES
 }
 
 impl LessonPage {
@@ -48,25 +56,27 @@ impl LessonPage {
         match self {
             LessonPage::Agenda(_) => "Lesson",
             LessonPage::Step(page) => course::lesson::step(page.step).map_or("Lesson", |step| step.title()),
+            LessonPage::Finale(_) => course::lesson::finale::TITLE,
             LessonPage::Guide(_) => "Your own job",
             LessonPage::Glossary => "Glossary",
-            LessonPage::Systems => "Real systems",
+            LessonPage::Systems(_) => "Real systems",
             LessonPage::Certificate(_) => "What was proved",
         }
     }
 
     /// Whether the page needs the WebAssembly program.
     pub(crate) fn is_interactive(&self) -> bool {
-        !matches!(self, LessonPage::Glossary | LessonPage::Systems | LessonPage::Certificate(_))
+        !matches!(self, LessonPage::Glossary | LessonPage::Certificate(_))
     }
 
     pub(crate) fn main(self) -> AnyView {
         match self {
             LessonPage::Agenda(steps) => agenda::main(&steps),
             LessonPage::Step(page) => step::main(*page),
+            LessonPage::Finale(page) => page.main(),
             LessonPage::Guide(guide) => guide::main(*guide),
             LessonPage::Glossary => glossary::main(),
-            LessonPage::Systems => systems::main(),
+            LessonPage::Systems(grid) => systems::main(*grid),
             LessonPage::Certificate(proved) => certificate::main(&proved),
         }
     }

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use course::lesson::{LessonStep, STEPS, Task};
+use course::lesson::{LessonStep, STEPS, Task, finale};
 
+use crate::lesson::finale::NUMBER;
 use crate::lesson::scenes::data::StepProgress;
 
 /// Points to the logged event that shows that the learner reached a subgoal of a task.
@@ -24,7 +25,8 @@ pub struct LessonProgress {
 
 impl LessonProgress {
     pub fn proof(&self, step: u8, task: &str, mark: &str) -> Option<&ProofAt> {
-        self.proofs.get(&format!("{step}/{task}/{mark}"))
+        let key = format!("{step}/{task}/{mark}");
+        self.proofs.get(&key).or_else(|| self.proofs.get(course::lesson::former_mark(&key)?))
     }
 
     /// Returns whether the learner has reached every subgoal of the task.
@@ -34,19 +36,26 @@ impl LessonProgress {
 
     /// Whether the learner has done the tasks that finish the step, or those that finished it in earlier releases.
     pub fn is_step_done(&self, step: &LessonStep) -> bool {
-        [step.required, step.formerly_required].iter().any(|tasks| self.count_done(step, tasks) == tasks.len())
+        step.formerly_required.iter().chain([&step.required]).any(|tasks| self.count_done(step, tasks) == tasks.len())
     }
 
     fn count_done(&self, step: &LessonStep, tasks: &[&str]) -> usize {
         tasks.iter().filter_map(|id| step.task(id)).filter(|task| self.is_done(step.number, task)).count()
     }
 
+    pub fn has_fixed_the_job(&self) -> bool {
+        finale::NIGHTS.into_iter().all(|night| self.proofs.contains_key(&finale::mark(night)))
+    }
+
+    /// The numbered steps, and then the finale.
     pub fn steps(&self) -> Vec<StepProgress> {
         let steps = STEPS.iter().map(|step| {
             let (is_done, tasks) = (self.is_step_done(step), step.required.len());
             let done = if is_done { tasks } else { self.count_done(step, step.required) };
             StepProgress { number: step.number, title: step.title().to_owned(), is_done, done, tasks }
         });
-        steps.collect()
+        let is_done = self.has_fixed_the_job();
+        let title = finale::TITLE.to_owned();
+        steps.chain([StepProgress { number: NUMBER, title, is_done, done: is_done.into(), tasks: 1 }]).collect()
     }
 }

@@ -1,0 +1,177 @@
+//! The finale's main page. It is one form, whose controls are built once, so that they keep the focus while results
+//! arrive.
+
+use leptos::prelude::*;
+
+use super::data::{BenchPage, CodeLine, NightLine, Standing, SwitchLine};
+use super::{CLOSING_PATH, NUMBER, PATH, chip, poll};
+use crate::lesson::scenes::view::step_bar::step_bar;
+use crate::theatre::remote::Remote;
+use crate::ui::icons::Icon;
+use crate::ui::{highlight, with_code};
+
+type Page = RwSignal<BenchPage>;
+
+pub(super) fn page(page: BenchPage) -> AnyView {
+    let page = RwSignal::new(page);
+    let remote = Remote::new(PATH, &format!("/api{PATH}"));
+    remote.connect(move |new, _| page.set(new), move || poll(&page.read().nights));
+    let steps = Memo::new(move |_| page.read().steps.clone());
+    let is_ready = move || !remote.is_busy() && page.read().standing != Standing::Running;
+    view! {
+        {move || step_bar(&steps.read(), Some(NUMBER))}
+        <form class="fix" method="post" action=PATH data-ready=is_ready on:submit=move |event| remote.submit(&event)>
+            <header class="fix-intro">
+                <h1>"Fix the job"</h1>
+                <p>"This is the job from step 1. Each switch changes its code, and all six nights run again."</p>
+            </header>
+            {goal(page)}
+            {remote.alert()}
+            <div class="fix-parts">{switches(page)}{source(page)}{nights(page)}</div>
+            {review(page)}
+        </form>
+    }
+    .into_any()
+}
+
+fn is_fixed(page: Page) -> bool {
+    matches!(page.read().standing, Standing::Fixed { .. })
+}
+
+fn goal(page: Page) -> AnyView {
+    let count = page.read_untracked().nights.len();
+    let kicker = move || {
+        let (icon, text) = if is_fixed(page) { ("check", "You did it") } else { ("flag", "Your goal") };
+        view! { <Icon name=icon />{text} }
+    };
+    let extra = move || {
+        let Standing::Fixed { repeats, allowed } = page.read().standing else { return None };
+        let is_met = repeats <= allowed;
+        let now = if is_met { "reached".to_owned() } else { format!("now {repeats}") };
+        let text = format!("Extra goal: a repeat on at most {allowed} nights ({now})");
+        Some(view! { <p class="fix-extra" class:met=is_met>{text}</p> })
+    };
+    let meter = (0..count).map(|index| view! { <i class:on=move || { index < page.read().score }></i> });
+    view! {
+        <section class="panel fix-goal" class:won=move || is_fixed(page)>
+            <div><p class="fix-kicker">{kicker}</p><h2>"Pay every night exactly once"</h2><p>"Late is fine."</p></div>
+            {extra}
+            <span class="fix-meter" aria-hidden="true">{meter.collect_view()}</span>
+            <b class="fix-score">{move || format!("{} of {count}", page.read().score)}</b>
+        </section>
+    }
+    .into_any()
+}
+
+fn switches(page: Page) -> AnyView {
+    let count = page.read_untracked().switches.len();
+    let all = (0..count).map(|index| switch(Memo::new(move |_| page.read().switches[index].clone())));
+    view! { <section class="panel fix-switches"><header><h2>"Change the job"</h2></header>{all.collect_view()}</section> }
+        .into_any()
+}
+
+fn switch(line: Memo<SwitchLine>) -> AnyView {
+    let SwitchLine { name, number, title, short_title, .. } = line.get_untracked();
+    view! {
+        <button
+            role="switch"
+            name=move || if line.read().is_on { "turn_off" } else { "turn_on" }
+            value=name
+            aria-checked=move || line.read().is_on.to_string()
+            disabled=move || !line.read().is_allowed
+            class:fix-new=move || line.read().is_latest
+        >
+            <i class="fix-number" aria-hidden="true">{number}</i>
+            <span>
+                <b class="fix-long">{title}</b><b class="fix-short">{short_title}</b>
+                <small>{move || with_code(&line.read().detail)}</small>
+            </span>
+            <i class="lab-toggle"></i>
+        </button>
+    }
+    .into_any()
+}
+
+fn source(page: Page) -> AnyView {
+    let code = Memo::new(move |_| page.read().code.clone());
+    let line = |CodeLine { text, number, is_new }| {
+        let number = number.map(|number| view! { <i class="fix-number"><span class="sr">"Switch "</span>{number}</i> });
+        view! { <div class:fix-new=is_new><span>{number}</span><code inner_html=highlight::html("java", &text)></code></div> }
+    };
+    view! {
+        <section class="panel fix-source">
+            <header><h2>"The job, on both replicas"</h2><small>"In the runs, the lab’s lease stands in for ShedLock."</small></header>
+            <div class="fix-code">{move || code.get().into_iter().map(line).collect_view()}</div>
+        </section>
+    }
+    .into_any()
+}
+
+fn nights(page: Page) -> AnyView {
+    let count = page.read_untracked().nights.len();
+    let all = (0..count).map(|index| night(Memo::new(move |_| page.read().nights[index].clone())));
+    let origin = move || match page.read().is_reused {
+        true => "Real runs, reused from earlier. Click one to watch it.",
+        false => "Real runs. Click one to watch it.",
+    };
+    view! {
+        <section class="panel fix-nights">
+            <header><h2>"Six bad nights"</h2><small>{origin}</small></header>
+            {all.collect_view()}
+        </section>
+    }
+    .into_any()
+}
+
+fn night(line: Memo<NightLine>) -> AnyView {
+    let night = line.read_untracked().night;
+    let was = move || {
+        let text = format!("was {}", line.read().was?.name());
+        Some(view! { <span class="fix-was">{text}<Icon name="arrow" small=true /></span> })
+    };
+    let notes = move || line.read().status.summary().map(|summary| summary.details().join(" · "));
+    view! {
+        <a href=move || line.read().path.clone() data-night=night.name()>
+            <b>{night.title()}</b>
+            <small>{night.detail()}</small>
+            <span class="fix-result">{was}{move || chip(&line.read().status)}</span>
+            <span class="oc-notes">{notes}</span>
+            <span class="fix-cause">{move || line.read().cause.clone()}</span>
+            <Icon name="right" />
+        </a>
+    }
+    .into_any()
+}
+
+fn review(page: Page) -> AnyView {
+    let hints = Memo::new(move |_| page.read().hints.join(" "));
+    let hint =
+        move || (!hints.read().is_empty()).then(|| view! { <p class="fix-hint"><b>"Hint "</b>{hints.get()}</p> });
+    view! {
+        <section class="panel fix-review">
+            <div role="status">
+                <h2>{move || page.read().headline.clone()}</h2>
+                <div><p>{move || page.read().comment.clone()}</p>{hint}</div>
+            </div>
+            {tools(page)}
+        </section>
+    }
+    .into_any()
+}
+
+fn tools(page: Page) -> AnyView {
+    let is_all_on = move || page.read().switches.iter().all(|switch| switch.is_on);
+    let is_not = move |standing| page.read().standing != standing;
+    let show = move || if page.read().is_shown { "Show the next step" } else { "Show me" };
+    let has_no_hint = move || (!page.read().has_more_hints).to_string();
+    view! {
+        <p class="fix-tools">
+            <a class="btn without-scripts" href=PATH hidden=move || is_not(Standing::Running)>"Update the results"</a>
+            <button class="btn btn-main" name="ask" value="again" hidden=move || is_not(Standing::Inconclusive)>"Run again"</button>
+            <button class="btn" name="ask" value="hint" hidden=is_all_on aria-disabled=has_no_hint>"Hint"</button>
+            <button class="btn btn-quiet" name="ask" value="show" hidden=is_all_on>{show}</button>
+            <a class="btn btn-main" href=CLOSING_PATH hidden=move || !is_fixed(page)>"Before you ship it"<Icon name="arrow" /></a>
+        </p>
+    }
+    .into_any()
+}

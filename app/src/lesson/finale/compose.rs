@@ -1,0 +1,145 @@
+//! Makes the data of the finale's pages from the learner's switches and the runs of the nights.
+
+use std::collections::BTreeMap;
+
+use course::lesson::finale::review::{MAX_REPEATS, Review};
+use course::lesson::finale::{NIGHTS, Switch, Switches, listing};
+use film::{Film, Show};
+use locks::incident::Incident;
+use serde::{Deserialize, Serialize};
+
+use super::PATH;
+use super::data::{BenchPage, CodeLine, NightLine, NightPage, NightStatus, Standing, SwitchLine};
+use crate::lesson::scenes::data::StepProgress;
+
+/// What the server stores about a learner in the finale.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub struct Bench {
+    pub switches: Switches,
+    pub before: Switches,
+    /// How many hints the learner has asked for since the last flip.
+    pub hints: usize,
+    pub is_shown: bool,
+    pub is_reused: bool,
+}
+
+/// The runs of one setting.
+#[derive(Clone, Debug)]
+pub struct Runs {
+    pub switches: Switches,
+    pub nights: BTreeMap<Incident, NightStatus>,
+}
+
+impl Runs {
+    pub fn review(&self) -> Review {
+        let measured = self.nights.iter().filter_map(|(night, status)| Some((*night, status.summary()?.clone())));
+        Review { switches: self.switches, nights: measured.collect() }
+    }
+
+    fn standing(&self) -> Standing {
+        match self.review() {
+            review if review.is_won() => Standing::Fixed { repeats: review.repeats(), allowed: MAX_REPEATS },
+            review if review.is_complete() => Standing::Broken,
+            _ if self.nights.values().any(|status| *status == NightStatus::Running) => Standing::Running,
+            _ => Standing::Inconclusive,
+        }
+    }
+
+    fn line(&self, night: Incident, was: Option<&Review>) -> NightLine {
+        let review = self.review();
+        let status = self.nights.get(&night).cloned().unwrap_or(NightStatus::Running);
+        let cause = match &status {
+            NightStatus::Inconclusive(why) => Some(format!("This run proves nothing: {why}.")),
+            _ => review.cause(night).map(str::to_owned),
+        };
+        let was = review.outcome(night).and_then(|now| was?.outcome(night).filter(|was| *was != now));
+        NightLine { night, path: format!("{PATH}/{}?on={}", night.name(), self.switches), status, was, cause }
+    }
+}
+
+pub fn bench(bench: Bench, runs: &Runs, before: &Review, steps: Vec<StepProgress>) -> BenchPage {
+    let review = runs.review();
+    let standing = runs.standing();
+    let (headline, comment) = match standing {
+        Standing::Running => (
+            "The nights are running.".to_owned(),
+            "Each one gets two replicas, a Postgres and a bank of its own. We skip the minutes in which they only wait.",
+        ),
+        Standing::Inconclusive => (
+            "Some nights have no result.".to_owned(),
+            "That says nothing about your job. It can happen on a busy machine, so run them again.",
+        ),
+        Standing::Broken | Standing::Fixed { .. } => (review.headline(before), review.comment()),
+    };
+    let hints = if review.is_complete() { review.hints() } else { &[] };
+    BenchPage {
+        steps,
+        switches: Switch::ALL.map(|switch| switch_line(bench, switch)).into(),
+        code: code(bench),
+        nights: NIGHTS.map(|night| runs.line(night, Some(before))).into(),
+        is_reused: bench.is_reused,
+        score: review.score(),
+        standing,
+        headline,
+        comment: comment.to_owned(),
+        hints: hints.iter().take(bench.hints).map(|hint| (*hint).to_owned()).collect(),
+        has_more_hints: bench.hints < hints.len(),
+        is_shown: bench.is_shown,
+    }
+}
+
+fn switch_line(bench: Bench, switch: Switch) -> SwitchLine {
+    let (title, short_title) = switch.titles();
+    let is_allowed = bench.switches.allows(switch);
+    SwitchLine {
+        name: switch.name().to_owned(),
+        number: switch.number(),
+        title: title.to_owned(),
+        short_title: short_title.to_owned(),
+        detail: if is_allowed { switch.detail() } else { "This needs the lock." }.to_owned(),
+        is_on: bench.switches.has(switch),
+        is_allowed,
+        is_latest: bench.switches.flipped_since(bench.before) == Some(switch),
+    }
+}
+
+fn code(bench: Bench) -> Vec<CodeLine> {
+    let before = listing::of(bench.before);
+    let mut numbered = Vec::new();
+    let lines = listing::of(bench.switches).into_iter().map(|line| {
+        if line.text.is_empty() {
+            numbered.clear();
+        }
+        let first_in_method = line.switch.filter(|switch| !numbered.contains(switch));
+        numbered.extend(first_in_method);
+        CodeLine { number: first_in_method.map(Switch::number), is_new: !before.contains(&line), text: line.text }
+    });
+    lines.collect()
+}
+
+pub fn night(night: Incident, runs: &Runs, mut film: Film, steps: Vec<StepProgress>) -> NightPage {
+    film.scenery.lines = listing::on_stage(runs.switches);
+    NightPage {
+        steps,
+        back: format!("{PATH}?on={}", runs.switches),
+        facts: facts(runs.switches).map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
+        nights: NIGHTS.map(|night| runs.line(night, None)).into(),
+        shown: runs.line(night, None),
+        show: Show::of(film),
+    }
+}
+
+fn facts(switches: Switches) -> [(&'static str, &'static str); 3] {
+    let lock = match [Switch::Lock, Switch::AtLeast, Switch::Renew].map(|switch| switches.has(switch)) {
+        [false, ..] => "No lock",
+        [true, false, false] => "Database lease",
+        [true, true, false] => "Database lease, kept",
+        [true, false, true] => "Database lease, renewed",
+        [true, true, true] => "Database lease, kept and renewed",
+    };
+    [
+        ("Lock", lock),
+        ("Bank’s check", if switches.has(Switch::Key) { "Idempotency key" } else { "None" }),
+        ("Retry", if switches.has(Switch::Retry) { "On: another replica retries" } else { "Off" }),
+    ]
+}

@@ -1,0 +1,101 @@
+//! The data of the finale's pages, ready to show.
+
+use film::Show;
+use locks::incident::Incident;
+use locks::outcome::{Summary, TickOutcome};
+use serde::{Deserialize, Serialize};
+
+use crate::lesson::scenes::data::StepProgress;
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct BenchPage {
+    pub steps: Vec<StepProgress>,
+    pub switches: Vec<SwitchLine>,
+    pub code: Vec<CodeLine>,
+    pub nights: Vec<NightLine>,
+    /// Whether the server had made or begun these runs before the learner asked for them.
+    pub is_reused: bool,
+    /// How many nights are paid exactly once.
+    pub score: usize,
+    pub standing: Standing,
+    pub headline: String,
+    pub comment: String,
+    /// The hints that the learner has asked for.
+    pub hints: Vec<String>,
+    pub has_more_hints: bool,
+    /// Whether "Show me" has made the last change.
+    pub is_shown: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Standing {
+    Running,
+    Inconclusive,
+    Broken,
+    /// The extra goal is reached if at most `allowed` nights have a repeated payment.
+    Fixed {
+        repeats: usize,
+        allowed: usize,
+    },
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct SwitchLine {
+    pub name: String,
+    pub number: u8,
+    pub title: String,
+    pub short_title: String,
+    pub detail: String,
+    pub is_on: bool,
+    pub is_allowed: bool,
+    pub is_latest: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct CodeLine {
+    pub text: String,
+    /// The number of the switch whose lines begin here.
+    pub number: Option<u8>,
+    /// Whether the last flip has added or changed the line.
+    pub is_new: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct NightLine {
+    pub night: Incident,
+    pub path: String,
+    pub status: NightStatus,
+    /// The outcome before the last flip, if that was another one.
+    pub was: Option<TickOutcome>,
+    pub cause: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum NightStatus {
+    Running,
+    Measured {
+        run: String,
+        last_event: u64,
+        summary: Summary,
+    },
+    /// Contains the reason.
+    Inconclusive(String),
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct NightPage {
+    pub steps: Vec<StepProgress>,
+    /// The address of the switches, set as in this night.
+    pub back: String,
+    pub facts: Vec<(String, String)>,
+    pub nights: Vec<NightLine>,
+    pub shown: NightLine,
+    pub show: Show,
+}
+
+impl NightStatus {
+    pub fn summary(&self) -> Option<&Summary> {
+        let NightStatus::Measured { summary, .. } = self else { return None };
+        Some(summary)
+    }
+}

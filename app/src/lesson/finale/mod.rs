@@ -1,0 +1,64 @@
+//! The pages of the finale, "Fix the job". Its rules and texts are in `course::lesson::finale`.
+//!
+//! | module | what it holds |
+//! |---|---|
+//! | [`data`] | what the server sends to the pages |
+//! | `compose` | makes that data from the runs; server only |
+//! | `bench` | the switches, the listing and the six results |
+//! | `night` | one night on the stage |
+//! | `closing` | the ways in which a lock is not in effect; server only |
+
+mod bench;
+#[cfg(feature = "ssr")]
+mod closing;
+#[cfg(feature = "ssr")]
+pub mod compose;
+pub mod data;
+mod night;
+
+use leptos::prelude::*;
+
+use self::data::{BenchPage, NightLine, NightPage, NightStatus};
+use crate::theatre::remote::Poll;
+use crate::ui::outcome::Chip;
+use crate::ui::root::Root;
+
+pub const PATH: &str = "/lesson/fix";
+pub const CLOSING_PATH: &str = "/lesson/fix/in-effect";
+/// The finale's place in the list of steps. No page shows it.
+pub const NUMBER: u8 = 9;
+
+pub(crate) const BENCH: Root<BenchPage> = Root { id: "fix-bench", view: bench::page };
+pub(crate) const NIGHT: Root<NightPage> = Root { id: "fix-night", view: night::page };
+
+#[cfg(feature = "ssr")]
+#[derive(Clone, Debug)]
+pub enum FinalePage {
+    Bench(BenchPage),
+    Night(NightPage),
+    Closing(Vec<super::scenes::data::StepProgress>),
+}
+
+#[cfg(feature = "ssr")]
+impl FinalePage {
+    pub(crate) fn main(self) -> AnyView {
+        let content = match self {
+            FinalePage::Bench(page) => BENCH.render(page),
+            FinalePage::Night(page) => NIGHT.render(page),
+            FinalePage::Closing(steps) => closing::page(&steps),
+        };
+        view! { <main id="main" class="lesson">{content}</main> }.into_any()
+    }
+}
+
+fn poll(nights: &[NightLine]) -> Option<Poll> {
+    nights.iter().any(|line| line.status == NightStatus::Running).then_some(Poll { after_ms: 400.0, form: None })
+}
+
+fn chip(status: &NightStatus) -> AnyView {
+    match status {
+        NightStatus::Running => view! { <span class="oc fix-busy">"Running"</span> }.into_any(),
+        NightStatus::Measured { summary, .. } => Chip::Tick(summary.outcome).view(),
+        NightStatus::Inconclusive(_) => Chip::Inconclusive.view(),
+    }
+}

@@ -1,0 +1,88 @@
+//! One night of the finale on the stage. Its address names the switches, so it shows the same run to everybody.
+
+use leptos::prelude::*;
+
+use super::data::{NightPage, NightStatus};
+use super::{NUMBER, PATH, chip, poll};
+use crate::lesson::scenes::view::step_bar::step_bar;
+use crate::theatre::controls::Controls;
+use crate::theatre::player::{Pace, Player};
+use crate::theatre::remote::Remote;
+use crate::theatre::stage::{Slots, Stage};
+use crate::ui::client::{prefers_reduced_motion, reveal};
+use crate::ui::icons::Icon;
+use crate::ui::outcome;
+
+pub(super) fn page(first: NightPage) -> AnyView {
+    let page = RwSignal::new(first.clone());
+    let remote = Remote::new(PATH, &format!("/api{}", first.shown.path));
+    remote.connect(move |new, _| page.set(new), move || poll(&page.read().nights));
+    let facts = first.facts.into_iter().map(|(name, value)| view! { <div><dt>{name}</dt><dd>{value}</dd></div> });
+    view! {
+        {step_bar(&first.steps, Some(NUMBER))}
+        <div class="lab">
+            <header class="run-head">
+                <div class="run-title">
+                    <a href=first.back><Icon name="right" />"Back to the switches"</a>
+                    <h1>{first.shown.night.title()}</h1>
+                </div>
+                <dl class="run-facts">{facts.collect_view()}</dl>
+            </header>
+            {remote.alert()}
+            {theatre(page)}
+            {ending(page)}
+        </div>
+    }
+    .into_any()
+}
+
+fn theatre(page: RwSignal<NightPage>) -> AnyView {
+    let player = Player::new(page.read_untracked().show.clone(), Pace::Paused);
+    let run = Memo::new(move |_| match &page.read().shown.status {
+        NightStatus::Measured { run, .. } => Some(run.clone()),
+        _ => None,
+    });
+    Effect::new(move |_| untrack(|| player.start()));
+    let play = move || {
+        player.update(page.read_untracked().show.clone());
+        player.rewind(if prefers_reduced_motion() { Pace::Paused } else { Pace::Reading });
+    };
+    Effect::watch(move || run.get(), move |_, _, _| play(), true);
+    let clock = Callback::new(|()| "A real run, which this server keeps for all learners".into_any());
+    let slots = Slots { clock: Some(clock), ..Slots::default() };
+    view! {
+        <section class="panel theatre" aria-label="The run">
+            {strip(page)}
+            <Stage player fills=true slots />
+            <Controls player is_complete=true run />
+        </section>
+    }
+    .into_any()
+}
+
+fn strip(page: RwSignal<NightPage>) -> AnyView {
+    Effect::new(|_| reveal(".lab-tick[aria-current]"));
+    let NightPage { nights, shown, .. } = page.get_untracked();
+    let links = nights.into_iter().enumerate().map(|(index, line)| {
+        let current = (line.night == shown.night).then_some("page");
+        let result = move || chip(&page.read().nights[index].status);
+        view! { <a class="lab-tick" href=line.path aria-current=current>{line.night.title()}{result}</a> }
+    });
+    view! {
+        <nav class="lab-strip" aria-label="Nights"><span class="lab-kicker">"Nights"</span><div>{links.collect_view()}</div></nav>
+    }
+    .into_any()
+}
+
+fn ending(page: RwSignal<NightPage>) -> AnyView {
+    let shown = Memo::new(move |_| page.read().shown.clone());
+    let result = move || shown.with(|line| line.status.summary().map_or_else(|| chip(&line.status), outcome::summary));
+    view! {
+        <div class="run-finding" role="status">
+            <h2 class="lab-kicker">"How it ends"</h2>
+            {result}
+            <p>{move || shown.get().cause}</p>
+        </div>
+    }
+    .into_any()
+}

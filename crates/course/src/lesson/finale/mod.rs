@@ -1,0 +1,66 @@
+//! The lesson's finale: the learner changes the job of step 1 with five switches, until six bad nights are each paid
+//! exactly once.
+//!
+//! | module | what it holds |
+//! |---|---|
+//! | `switches` | the switches, and which of them can be on together |
+//! | [`listing`] | the job's Java for each setting |
+//! | [`review`] | the score, and what the page says about the measured nights |
+//! | [`pitfalls`] | the closing list: how a configured lock can be without effect |
+
+pub mod listing;
+pub mod pitfalls;
+pub mod review;
+mod switches;
+#[cfg(test)]
+mod tests;
+
+use locks::catalog::Schedule;
+use locks::guard::Guard;
+use locks::incident::Incident;
+use locks::setup::{Handler, Setup};
+use locks::strategy::{none, pg_lease};
+use scenario::Scenario;
+pub use switches::{InvalidSwitches, Switch, Switches};
+
+use super::record::SCHEDULE;
+use super::scripts::{CRON, TICK};
+
+pub const TITLE: &str = "Fix the job";
+pub const MINUTES: u8 = 6;
+
+pub const NIGHTS: [Incident; 6] = [
+    Incident::WakeTogether,
+    Incident::LateTimer,
+    Incident::LongJob,
+    Incident::CrashBeforePaying,
+    Incident::CrashAfterPaying,
+    Incident::LongPause,
+];
+
+/// The listing's `lockAtMostFor` and `lockAtLeastFor`.
+const AT_MOST_MS: u64 = 600_000;
+const AT_LEAST_MS: u64 = 60_000;
+
+/// The name under which a night of the fixed job is stored among the learner's proofs.
+pub fn mark(night: Incident) -> String {
+    format!("fix/paid/{}", night.name())
+}
+
+/// One night of the job. Like a job under ShedLock, it never checks its lease.
+pub fn script(switches: Switches, night: Incident) -> Option<Scenario> {
+    let lock = if switches.has(Switch::Lock) { pg_lease::INFO } else { none::INFO };
+    let setup = Setup {
+        strategy: lock.name.into(),
+        lease_ms: AT_MOST_MS,
+        lock_at_least_ms: if switches.has(Switch::AtLeast) { AT_LEAST_MS } else { 0 },
+        retry: switches.has(Switch::Retry),
+        renew: switches.has(Switch::Renew),
+        guard: switches.has(Switch::Key).then_some(Guard::UniqueSlot).into_iter().collect(),
+        handler: Handler::Stubborn,
+        start_time: Some(TICK.to_owned()),
+        schedules: vec![Schedule::new(SCHEDULE, CRON)],
+        ..Setup::by_hand()
+    };
+    scenario::incident::script(night, &setup)
+}

@@ -1,0 +1,51 @@
+//! The finale's rules that need no run. `server/tests/http/finale.rs` measures the nights.
+
+use std::collections::BTreeSet;
+
+use super::*;
+
+fn on(names: &str) -> Switches {
+    names.parse().unwrap()
+}
+
+fn code(switches: Switches) -> String {
+    listing::of(switches).into_iter().map(|line| line.text + "\n").collect()
+}
+
+#[test]
+fn every_flip_leads_to_a_setting_that_can_be_read_back() {
+    for before in Switches::all() {
+        assert_eq!(before.flipped_since(before), None);
+        for switch in Switch::ALL.into_iter().filter(|switch| before.allows(*switch)) {
+            let after = if before.has(switch) { before.without(switch) } else { before.with(switch).unwrap() };
+            assert_eq!(on(&after.to_string()), after);
+            assert_eq!(after.flipped_since(before), Some(switch), "from {before} to {after}");
+        }
+    }
+    assert_eq!(on("Key, retry,lock").without(Switch::Lock), on("key"));
+    assert_eq!("retry".parse::<Switches>(), Err(InvalidSwitches::NeedsLock(Switch::Retry)));
+    assert_eq!("lock,luck".parse::<Switches>(), Err(InvalidSwitches::Unknown("luck".to_owned())));
+}
+
+#[test]
+fn the_listing_says_what_is_run() {
+    assert_eq!(Switches::all().into_iter().map(code).collect::<BTreeSet<_>>().len(), 18);
+    for switches in Switches::all() {
+        let code = code(switches);
+        assert_eq!(code.matches(['{', '(']).count(), code.matches(['}', ')']).count(), "{code}");
+        assert_eq!(code.matches("bank.pay(").count(), 1, "{code}");
+        for night in NIGHTS {
+            let setup = Scenario::parse(&script(switches, night).unwrap().to_toml()).unwrap().setup;
+            for (part, is_set) in [
+                (&*format!("lockAtMostFor = \"{}m\"", setup.lease_ms / 60_000), setup.strategy.strategy != "none"),
+                ("lockAtLeastFor = \"1m\"", setup.lock_at_least_ms == 60_000),
+                ("void retry()", setup.retry),
+                ("markDone", setup.retry),
+                ("KeepAliveLockProvider", setup.renew),
+                ("\"settle-\" + tick", setup.guard == [Guard::UniqueSlot]),
+            ] {
+                assert_eq!(code.contains(part), is_set, "{part} in {code}");
+            }
+        }
+    }
+}

@@ -1,0 +1,114 @@
+//! Handlers of the lesson's finale. Below `/api`, the first and the third address return their page's data as JSON.
+//!
+//! | route | purpose |
+//! |---|---|
+//! | `GET /lesson/fix` | the switches and the six results; `?on=lock,retry` sets the switches |
+//! | `POST /lesson/fix` | `turn_on` or `turn_off` a switch, or `ask` for `hint`, `show` or `again` |
+//! | `GET /lesson/fix/{night}?on=…` | one night on the stage |
+//! | `GET /lesson/fix/in-effect` | the closing list |
+
+use app::Page;
+use app::lesson::finale::data::{BenchPage, NightPage};
+use app::lesson::finale::{CLOSING_PATH, FinalePage, PATH};
+use app::lesson::pages::LessonPage;
+use axum::extract::{Path, Query, State};
+use axum::http::HeaderMap;
+use axum::response::{IntoResponse, Redirect, Response};
+use axum::routing::{get, post};
+use axum::{Form, Json, Router};
+use course::lesson::finale::NIGHTS;
+use serde::Deserialize;
+
+use super::App;
+use super::learner::Learner;
+use super::lesson::wants_json;
+use super::pages::{problem, show};
+use super::problem::ApiError;
+use super::rate::rate_limited;
+use crate::tutor::TutorError;
+use crate::tutor::finale::Request;
+
+const BURST: u32 = 40;
+const INTERVAL_MS: u64 = 100;
+
+pub fn router() -> Router<App> {
+    Router::new()
+        .route(PATH, get(bench))
+        .route(CLOSING_PATH, get(closing))
+        .route("/lesson/fix/{night}", get(night))
+        .route("/api/lesson/fix", get(bench_data))
+        .route("/api/lesson/fix/{night}", get(night_data))
+        .merge(rate_limited(Router::new().route(PATH, post(press)), BURST, INTERVAL_MS))
+}
+
+#[derive(Deserialize)]
+struct Setting {
+    on: Option<String>,
+}
+
+fn page(page: Result<FinalePage, ApiError>) -> Response {
+    page.map_or_else(problem, |page| show(Page::Lesson(LessonPage::Finale(Box::new(page)))))
+}
+
+/// Leaves the setting out of the address, so that a reload does not undo later flips.
+fn back_to_bench(done: Result<(), TutorError>) -> Response {
+    done.map_or_else(|error| problem(error.into()), |()| Redirect::to(PATH).into_response())
+}
+
+async fn bench(app: State<App>, Query(setting): Query<Setting>, learner: Learner) -> Response {
+    match setting.on {
+        Some(on) => back_to_bench(async { app.finale.handle(&learner.0, Request::Set(on.parse()?)).await }.await),
+        None => page(bench_data(app, learner).await.map(|data| FinalePage::Bench(data.0))),
+    }
+}
+
+async fn bench_data(State(app): State<App>, learner: Learner) -> Result<Json<BenchPage>, ApiError> {
+    Ok(Json(app.finale.page(&learner.0).await?))
+}
+
+async fn press(
+    app: State<App>,
+    learner: Learner,
+    headers: HeaderMap,
+    Form(fields): Form<Vec<(String, String)>>,
+) -> Response {
+    let done = async { app.finale.handle(&learner.0, request(&fields)?).await }.await;
+    match done {
+        _ if !wants_json(&headers) => back_to_bench(done),
+        Ok(()) => bench_data(app, learner).await.into_response(),
+        Err(error) => ApiError::from(error).into_response(),
+    }
+}
+
+fn request(fields: &[(String, String)]) -> Result<Request, TutorError> {
+    match fields.first().map(|(name, value)| (name.as_str(), value.as_str())) {
+        Some(("turn_on", switch)) => Ok(Request::TurnOn(switch.parse()?)),
+        Some(("turn_off", switch)) => Ok(Request::TurnOff(switch.parse()?)),
+        Some(("ask", "hint")) => Ok(Request::Hint),
+        Some(("ask", "show")) => Ok(Request::ShowMe),
+        Some(("ask", "again")) => Ok(Request::RunAgain),
+        _ => Err(TutorError::Bad(
+            "The server does not know this button. The page may be outdated, so reload it.".to_owned(),
+        )),
+    }
+}
+
+async fn night(app: State<App>, name: Path<String>, setting: Query<Setting>, learner: Learner) -> Response {
+    page(night_data(app, name, setting, learner).await.map(|data| FinalePage::Night(data.0)))
+}
+
+async fn night_data(
+    State(app): State<App>,
+    Path(name): Path<String>,
+    Query(setting): Query<Setting>,
+    learner: Learner,
+) -> Result<Json<NightPage>, ApiError> {
+    let night = NIGHTS.into_iter().find(|night| night.name() == name).ok_or(ApiError::NotFound("night"))?;
+    let switches = setting.on.unwrap_or_default().parse().map_err(TutorError::from)?;
+    Ok(Json(app.finale.night(&learner.0, switches, night).await?))
+}
+
+async fn closing(State(app): State<App>, learner: Learner) -> Response {
+    let progress = app.tutor.lesson_progress(&learner.0).await.map_err(ApiError::lab);
+    page(progress.map(|progress| FinalePage::Closing(progress.steps())))
+}

@@ -1,0 +1,125 @@
+//! The server side of the finale: each learner's switches, and the proof that they have fixed the job. The runs belong
+//! to the server (`nights`).
+
+mod nights;
+
+use std::sync::Arc;
+
+use app::lesson::finale::compose::{self, Bench, Runs};
+use app::lesson::finale::data::{BenchPage, NightPage, NightStatus};
+use chrono::Utc;
+use course::lesson::finale::{self, InvalidSwitches, Switch, Switches};
+use course::lesson::scripts::TICK_MS;
+use film::Film;
+use locks::incident::Incident;
+
+use self::nights::{Nights, Origin};
+use super::{Tutor, TutorError};
+use crate::control::Control;
+use crate::control::lesson::ProofRow;
+
+const BENCH_KEY: &str = "lesson/fix/bench";
+
+#[derive(Clone)]
+pub struct Finale {
+    tutor: Tutor,
+    nights: Arc<Nights>,
+}
+
+/// What a learner can do on the finale's page.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Request {
+    TurnOn(Switch),
+    TurnOff(Switch),
+    Set(Switches),
+    Hint,
+    ShowMe,
+    /// Repeats the nights that were inconclusive.
+    RunAgain,
+}
+
+impl From<InvalidSwitches> for TutorError {
+    fn from(error: InvalidSwitches) -> TutorError {
+        TutorError::Bad(error.to_string())
+    }
+}
+
+impl Finale {
+    pub fn new(tutor: Tutor) -> Finale {
+        Finale { nights: Arc::new(Nights::new(tutor.clone())), tutor }
+    }
+
+    /// The learner's page. The finale counts as soon as that page has six good nights.
+    pub async fn page(&self, learner: &str) -> Result<BenchPage, TutorError> {
+        let bench = self.bench(learner).await?;
+        self.nights.order(bench.switches).await?;
+        let runs = self.nights.runs(bench.switches);
+        if runs.review().is_won() {
+            self.store_proofs(learner, &runs).await?;
+        }
+        let steps = self.tutor.lesson_progress(learner).await?.steps();
+        Ok(compose::bench(bench, &runs, &self.nights.runs(bench.before).review(), steps))
+    }
+
+    pub async fn night(&self, learner: &str, switches: Switches, night: Incident) -> Result<NightPage, TutorError> {
+        self.nights.order(switches).await?;
+        let runs = self.nights.runs(switches);
+        let film = match runs.nights.get(&night) {
+            Some(NightStatus::Measured { run, .. }) => {
+                Film::of(self.tutor.0.archive.log(run).await?.after(0).iter().map(|event| &**event))
+            }
+            _ => finale::script(switches, night).map(|script| Film::before(&script.setup, TICK_MS)),
+        };
+        let steps = self.tutor.lesson_progress(learner).await?.steps();
+        Ok(compose::night(night, &runs, film.ok_or(TutorError::NoRun)?, steps))
+    }
+
+    pub async fn handle(&self, learner: &str, request: Request) -> Result<(), TutorError> {
+        let mut bench = self.bench(learner).await?;
+        let before = bench.switches;
+        let switches = match request {
+            Request::TurnOn(switch) => before.with(switch)?,
+            Request::TurnOff(switch) => before.without(switch),
+            Request::Set(switches) => switches,
+            Request::ShowMe => before.first_off().map_or(Ok(before), |switch| before.with(switch))?,
+            Request::Hint => {
+                bench.hints += usize::from(self.nights.runs(before).review().is_complete());
+                before
+            }
+            Request::RunAgain => {
+                self.nights.forget_inconclusive(before);
+                before
+            }
+        };
+        if switches != before {
+            bench = Bench { before, is_shown: request == Request::ShowMe, ..self.new_bench(switches).await? };
+        }
+        Ok(self.tutor.store(learner, BENCH_KEY, &bench).await?)
+    }
+
+    async fn bench(&self, learner: &str) -> Result<Bench, TutorError> {
+        if let Some(bench) = self.tutor.stored(learner, BENCH_KEY).await? {
+            return Ok(bench);
+        }
+        let bench = self.new_bench(Switches::default()).await?;
+        self.tutor.store(learner, BENCH_KEY, &bench).await?;
+        Ok(bench)
+    }
+
+    async fn new_bench(&self, switches: Switches) -> Result<Bench, TutorError> {
+        Ok(Bench { switches, is_reused: self.nights.order(switches).await? == Origin::Reused, ..Bench::default() })
+    }
+
+    async fn store_proofs(&self, learner: &str, runs: &Runs) -> Result<(), TutorError> {
+        if self.tutor.lesson_progress(learner).await?.has_fixed_the_job() {
+            return Ok(());
+        }
+        let proofs = runs.nights.iter().filter_map(|(night, status)| {
+            let NightStatus::Measured { run, last_event, .. } = status else { return None };
+            let event = last_event.cast_signed();
+            Some(ProofRow { mark: finale::mark(*night), run: run.clone(), event, proved_at: Utc::now() })
+        });
+        let proofs: Vec<ProofRow> = proofs.collect();
+        Ok(Control::of(&self.tutor.0.lab).await?.save_proofs(learner, &proofs).await?)
+    }
+}

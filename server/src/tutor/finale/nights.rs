@@ -1,0 +1,155 @@
+//! Runs the finale's nights, each only once for all learners. The runs are stored without an owner, so nobody can
+//! delete them, and a restarted server finds them again for as long as their script is the same.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
+
+use app::lesson::finale::compose::Runs;
+use app::lesson::finale::data::NightStatus;
+use course::lesson::finale::{self, NIGHTS, Switches};
+use engine::matrix::trial::{CellError, Trial};
+use engine::run::export::judged;
+use engine::run::runner::script_hash;
+use locks::event::{Event, RunKind};
+use locks::incident::Incident;
+use locks::matrix::Coverage;
+use tokio::sync::Semaphore;
+
+use crate::control::Control;
+use crate::control::archive::RunArchiveError;
+use crate::tutor::Tutor;
+
+type Key = (Switches, Incident);
+
+pub(super) struct Nights {
+    tutor: Tutor,
+    states: Mutex<BTreeMap<Key, State>>,
+    places: Semaphore,
+}
+
+enum State {
+    /// Contains the time at which a page last asked for the night. The latest goes first, so that nobody waits for the
+    /// settings that they have only clicked through.
+    Waiting(Instant),
+    Begun(NightStatus),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Origin {
+    New,
+    Reused,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum NoResult {
+    #[error("{0}")]
+    Disturbed(String),
+    #[error("it ended before the tick was decided")]
+    Undecided,
+    #[error(transparent)]
+    Run(#[from] CellError),
+    #[error(transparent)]
+    Archive(#[from] RunArchiveError),
+}
+
+impl Nights {
+    pub(super) fn new(tutor: Tutor) -> Nights {
+        // A night spends most of its time on starting processes, which takes a whole core.
+        let places = Semaphore::new(std::thread::available_parallelism().map_or(1, usize::from));
+        Nights { tutor, states: Mutex::default(), places }
+    }
+
+    /// Starts those nights of a setting that are neither stored nor under way.
+    pub(super) async fn order(self: &Arc<Self>, switches: Switches) -> Result<Origin, RunArchiveError> {
+        let mut found = Vec::new();
+        for key in NIGHTS.map(|night| (switches, night)) {
+            let is_known = self.states().contains_key(&key);
+            found.push((key, if is_known { None } else { self.stored(key).await? }));
+        }
+        let now = Instant::now();
+        let mut states = self.states();
+        let mut started = 0;
+        for (key, stored) in found {
+            match (states.entry(key), stored) {
+                (Entry::Occupied(known), _) => {
+                    if let State::Waiting(asked) = known.into_mut() {
+                        *asked = now;
+                    }
+                }
+                (Entry::Vacant(place), Some(status)) => _ = place.insert(State::Begun(status)),
+                (Entry::Vacant(place), None) => {
+                    place.insert(State::Waiting(now));
+                    self.tutor.0.tasks.spawn(self.clone().play_next());
+                    started += 1;
+                }
+            }
+        }
+        Ok(if started == NIGHTS.len() { Origin::New } else { Origin::Reused })
+    }
+
+    pub(super) fn runs(&self, switches: Switches) -> Runs {
+        let states = self.states();
+        let nights = NIGHTS.map(|night| match states.get(&(switches, night)) {
+            Some(State::Begun(status)) => (night, status.clone()),
+            Some(State::Waiting(_)) | None => (night, NightStatus::Running),
+        });
+        Runs { switches, nights: nights.into() }
+    }
+
+    pub(super) fn forget_inconclusive(&self, switches: Switches) {
+        self.states()
+            .retain(|key, state| key.0 != switches || !matches!(state, State::Begun(NightStatus::Inconclusive(_))));
+    }
+
+    async fn stored(&self, key: Key) -> Result<Option<NightStatus>, RunArchiveError> {
+        let Some(trial) = trial(key) else { return Ok(None) };
+        let control = Control::of(&self.tutor.0.lab).await?;
+        let Some(run) = control.shared_run(&trial.tag, &script_hash(&trial.scenario)).await? else { return Ok(None) };
+        let events = self.tutor.0.archive.log(&run).await?.after(0);
+        Ok(measured(run, &events))
+    }
+
+    async fn play_next(self: Arc<Self>) {
+        let Some(_place) = self.tutor.0.ending.run_until_cancelled(self.places.acquire()).await else { return };
+        let Some(key) = self.begin_next() else { return };
+        let status = self.play(key).await.unwrap_or_else(|error| NightStatus::Inconclusive(error.to_string()));
+        self.states().insert(key, State::Begun(status));
+    }
+
+    fn begin_next(&self) -> Option<Key> {
+        let mut states = self.states();
+        let waiting = states.iter().filter_map(|(key, state)| match state {
+            State::Waiting(asked) => Some((Reverse(*asked), *key)),
+            State::Begun(_) => None,
+        });
+        let (_, key) = waiting.min()?;
+        states.insert(key, State::Begun(NightStatus::Running));
+        Some(key)
+    }
+
+    async fn play(&self, key: Key) -> Result<NightStatus, NoResult> {
+        let shared = &self.tutor.0;
+        let result = trial(key).ok_or(NoResult::Undecided)?.run(&shared.lab, &shared.ending).await?;
+        if matches!(result.coverage, Coverage::Inconclusive | Coverage::NotApplicable) {
+            return Err(result.why.map_or(NoResult::Undecided, NoResult::Disturbed));
+        }
+        measured(shared.archive.save(None, &result.events).await?, &result.events).ok_or(NoResult::Undecided)
+    }
+
+    /// A panic cannot leave an entry half written, so poisoning is ignored.
+    fn states(&self) -> MutexGuard<'_, BTreeMap<Key, State>> {
+        self.states.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn trial((switches, night): Key) -> Option<Trial> {
+    let tag = RunKind::Lesson.tag(format!("fix/{}/{switches}", night.name()));
+    Some(Trial::of_scenario(night.name().to_owned(), finale::script(switches, night)?, tag, None))
+}
+
+fn measured(run: String, events: &[Arc<Event>]) -> Option<NightStatus> {
+    Some(NightStatus::Measured { run, last_event: events.last()?.seq, summary: judged(events).summary()? })
+}

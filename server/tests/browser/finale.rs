@@ -1,0 +1,68 @@
+//! A learner fixes the job, watches a night on the way, and reads the closing list.
+
+use crate::common::LIMIT;
+use crate::common::served::Served;
+use crate::device::InputDevice;
+use crate::learner::Learner;
+
+/// Waits until a switch is on and all nights have a result. Inconclusive nights are run again.
+async fn scores(learner: &Learner, switch: &str, score: &str) {
+    let script = format!(
+        "document.querySelector('.fix[data-ready] [value=again]:not([hidden])')?.click();
+         return !!document.querySelector('.fix[data-ready]:not(:has(.oc-unsure)) [value={switch}][aria-checked=true]')"
+    );
+    learner.until_within(LIMIT, switch, &script).await;
+    learner.reads(".fix-score", score).await;
+}
+
+async fn turn_on(learner: &Learner, switch: &str, score: &str) {
+    learner.press_by(&format!("[role=switch][value={switch}]")).await;
+    scores(learner, switch, score).await;
+    assert_eq!(learner.script("return document.activeElement.value").await, switch, "the switch has lost the focus");
+}
+
+async fn fix_the_job(learner: Learner) {
+    let lab = Served::start();
+    learner.to_step(&lab, 8).await;
+    learner.follow(".steps a[href='/lesson/fix']").await;
+    learner.sees("[value=retry]:disabled").await;
+    turn_on(&learner, "lock", "4 of 6").await;
+    learner.reads(".fix-code .fix-new", "@SchedulerLock").await;
+    learner.press("Hint").await;
+    learner.sees(".fix-hint").await;
+    learner.press("Show me").await;
+    scores(&learner, "at-least", "5 of 6").await;
+    turn_on(&learner, "retry", "3 of 6").await;
+    learner.reads(".fix-review", "The retry saved one night, and broke three.").await;
+    learner.reads("[data-night=crash-after-paying]", "was once").await;
+    learner.inspect("finale", true).await;
+
+    learner.follow("[data-night=crash-after-paying]").await;
+    learner.reads(".run-finding", "died before it marked the tick as done").await;
+    let step_on =
+        "document.querySelector('.st-next').click(); return document.querySelectorAll('.st-payment').length === 2";
+    learner.until("the second payment", step_on).await;
+    learner.inspect("night", true).await;
+    learner.follow(".run-title a").await;
+
+    turn_on(&learner, "key", "6 of 6").await;
+    learner.reads(".fix-extra", "now 3").await;
+    learner.sees(".steps [aria-current] .done").await;
+    turn_on(&learner, "renew", "6 of 6").await;
+    learner.reads(".fix-extra", "reached").await;
+    learner.navigate_by(".fix-tools a.btn-main").await;
+    learner.reads("main", "LockAssert.assertLocked()").await;
+    learner.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page, a browser and axe-core: scripts/test runs it"]
+async fn by_mouse() {
+    fix_the_job(Learner::open(InputDevice::Mouse, 1440, 900).await).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page, a browser and axe-core: scripts/test --all runs it"]
+async fn by_keyboard_on_a_phone() {
+    fix_the_job(Learner::open(InputDevice::Keyboard, 390, 844).await).await;
+}

@@ -1,0 +1,137 @@
+//! "Fix the job" on real stores.
+
+use std::collections::BTreeSet;
+use std::sync::Barrier;
+
+use app::lesson::finale::PATH;
+use app::lesson::finale::data::{BenchPage, NightLine, NightPage, NightStatus, Standing};
+use course::lesson::finale::Switches;
+use locks::outcome::TickNote;
+
+use crate::common::learner::Learner;
+use crate::common::served::Served;
+use crate::common::{TRIES, until_some};
+
+/// ¹ both ran, ² repeat ignored, ³ by a former holder
+const TABLE: [(&str, &str, &str); 7] = [
+    ("turn_off=lock", "twice¹ twice twice¹ once¹ twice¹ twice¹", "The job still fails on five nights."),
+    ("turn_on=lock", "once twice once never once late", "The lock saved four nights, and broke one."),
+    ("turn_on=at-least", "once once once never once late", "Keeping the lock saved one night."),
+    ("turn_on=retry", "once once twice¹³ late twice twice¹³", "The retry saved one night, and broke three."),
+    ("ask=show", "once once once late twice twice¹³", "Renewal saved one night."),
+    ("turn_on=key", "once once once late once² late¹²", "You fixed the job."),
+    ("turn_off=lock", "once¹² once² once¹² once¹ once¹² once¹²", "The key alone pays every night once."),
+];
+
+fn press(learner: &Learner, form: &str) {
+    let answer = learner.press(PATH, form);
+    assert_eq!(answer.status, 303, "{form}: {}", answer.body);
+}
+
+/// The learner's page, once all nights have a result.
+fn measured(learner: &Learner) -> BenchPage {
+    let page = || learner.json::<BenchPage>("/api/lesson/fix");
+    for _ in 0..TRIES {
+        match until_some("six nights", || Some(page()).filter(|page| page.standing != Standing::Running)) {
+            page if page.standing == Standing::Inconclusive => press(learner, "ask=again"),
+            page => return page,
+        }
+    }
+    panic!("the nights stay inconclusive: {:?}", page().nights);
+}
+
+fn cell(line: &NightLine) -> String {
+    let summary = line.status.summary().unwrap();
+    let notes = summary.notes.iter().map(|note| match note {
+        TickNote::BothRan => "¹",
+        TickNote::RepeatIgnored => "²",
+        TickNote::ByFormerHolder => "³",
+        other => other.title(),
+    });
+    [summary.outcome.name()].into_iter().chain(notes).collect()
+}
+
+fn runs(page: BenchPage) -> Vec<String> {
+    let runs = page.nights.into_iter().map(|line| match line.status {
+        NightStatus::Measured { run, .. } => run,
+        other => panic!("{other:?}"),
+    });
+    runs.collect()
+}
+
+#[test]
+fn each_switch_changes_the_nights_as_the_lesson_says() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    for (form, expected, headline) in TABLE {
+        press(&learner, form);
+        let page = measured(&learner);
+        assert_eq!(page.nights.iter().map(cell).collect::<Vec<_>>().join(" "), expected, "{form}");
+        assert_eq!(page.headline, headline);
+        assert!(!page.is_reused && page.nights.iter().all(|line| line.cause.is_some()), "{page:?}");
+        assert_eq!(page.steps.last().unwrap().is_done, page.score == 6, "{form}");
+    }
+
+    let other = Learner::new(&lab);
+    let night: NightPage = other.json("/api/lesson/fix/crash-after-paying?on=lock,at-least,retry");
+    assert_eq!(night.show.reels[0].frames.last().unwrap().bank.payments.len(), 2);
+    assert!(other.page(&night.shown.path).contains("SchedulerLock"));
+
+    let proved_nights = || other.page("/lesson/certificate").matches("href=\"/runs/").count();
+    assert_eq!(proved_nights(), 0);
+    assert_eq!(other.post("/api/lesson/progress", &learner.json("/api/lesson/progress")).status, 204);
+    assert_eq!(proved_nights(), 6);
+}
+
+#[test]
+fn a_class_shares_six_runs_which_outlast_a_restart() {
+    let mut lab = Served::start();
+    let class: Vec<Learner> = (0..30).map(|_| Learner::new(&lab)).collect();
+    let start = Barrier::new(class.len());
+    let visit = |learner| {
+        start.wait();
+        measured(learner)
+    };
+    let pages: Vec<BenchPage> = std::thread::scope(|scope| {
+        let visits: Vec<_> = class.iter().map(|learner| scope.spawn(move || visit(learner))).collect();
+        visits.into_iter().map(|visit| visit.join().unwrap()).collect()
+    });
+    assert_eq!(pages.iter().filter(|page| !page.is_reused).count(), 1);
+    let shared: BTreeSet<String> = pages.into_iter().flat_map(runs).collect();
+    assert_eq!(shared.len(), 6);
+
+    lab.restart();
+    let latecomer = Learner::new(&lab);
+    assert!(latecomer.page(PATH).contains("reused from earlier"));
+    assert_eq!(BTreeSet::from_iter(runs(measured(&latecomer))), shared);
+}
+
+#[test]
+fn a_wrong_request_is_refused_with_the_reason() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    for (answer, status, says) in [
+        (lab.get("/lesson/fix?on=luck"), 422, "Choose from lock, at-least"),
+        (lab.get("/lesson/fix/long-job?on=renew"), 422, "needs the lock"),
+        (lab.get("/lesson/fix/lost-reply"), 404, "night"),
+        (learner.press(PATH, "jump=high"), 422, "does not know this button"),
+        (learner.press(PATH, "turn_on=retry"), 422, "needs the lock"),
+    ] {
+        assert_eq!((answer.status, answer.body.contains(says)), (status, true), "{says}");
+    }
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn every_setting_is_explained_and_only_all_switches_reach_the_extra_goal() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    for switches in Switches::all() {
+        assert_eq!(learner.ask("GET", &format!("{PATH}?on={switches}"), "text/plain", "").status, 303);
+        let page = measured(&learner);
+        assert!(page.nights.iter().all(|line| line.cause.is_some()), "{switches}: {:?}", page.nights);
+        let is_best = matches!(page.standing, Standing::Fixed { repeats, allowed } if repeats <= allowed);
+        assert_eq!(is_best, switches.first_off().is_none(), "{switches}");
+        assert_eq!(page.has_more_hints, !is_best, "{switches}");
+    }
+}
