@@ -37,7 +37,9 @@ pub fn steps<'a>(events: impl Iterator<Item = &'a Event> + Clone) -> Option<Vec<
                 match &event.kind {
                     Kind::Sent { command: sent, .. } => command = &sent.text,
                     Kind::Answered { reply, .. } => replies.push(reply_text(command, reply)),
-                    Kind::Outsider { answer, .. } => replies.push(answer.clone()),
+                    Kind::Outsider { to, answer, .. } if *to != locks::ids::Endpoint::Bank => {
+                        replies.push(answer.clone())
+                    }
                     _ => {}
                 }
             }

@@ -194,10 +194,18 @@ impl Evidence {
         )
     }
 
-    /// Records a command that the grader sent directly, rather than on behalf of a replica.
-    pub fn outsider(&mut self, text: &str, answer: &str) {
-        let to = self.endpoint;
-        self.runner(Kind::Outsider { to, text: text.to_owned(), answer: answer.to_owned() });
+    /// Records a command that the grader sent on its own connection, for itself or on behalf of a replica.
+    pub fn outsider(&mut self, replica: Option<&str>, text: &str, answer: &str) {
+        let kind = Kind::Outsider { to: self.endpoint, text: text.to_owned(), answer: answer.to_owned() };
+        match replica {
+            Some(name) => self.replica(name, kind),
+            None => self.runner(kind),
+        };
+    }
+
+    /// Records what an exercise's model of a bank did with a payment.
+    pub fn payment(&mut self, answer: String) {
+        self.runner(Kind::Outsider { to: Endpoint::Bank, text: "pay".to_owned(), answer });
     }
 
     /// Records a row change. `row` is `None` for a deletion.

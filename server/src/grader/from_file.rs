@@ -24,8 +24,9 @@ pub struct ExerciseSteps<'a> {
 pub fn steps(scenario: &Scenario, known: &ExerciseSteps) -> Result<Vec<CaseStep>, String> {
     let mut waiting = BTreeSet::new();
     let mut steps = Vec::new();
+    let case = scenario.homework.as_ref().map_or("", |homework| &homework.schedule);
     for (number, step) in (1..).zip(&scenario.steps) {
-        let read = known.step(&step.action, &waiting).and_then(|step| {
+        let read = known.step(case, &step.action, &waiting).and_then(|step| {
             check_order(&step, &mut waiting)?;
             Ok(step)
         });
@@ -47,7 +48,7 @@ pub(super) fn check_order(step: &CaseStep, waiting: &mut BTreeSet<Session>) -> R
         CaseStep::Begin(by) | CaseStep::Commit(by) | CaseStep::Rollback(by) | CaseStep::Set(by, ..) => {
             (*by, false, false)
         }
-        CaseStep::Pass(_) | CaseStep::Wait(_) | CaseStep::Elapse(_) | CaseStep::Sql(_) | CaseStep::Redis(_) => {
+        CaseStep::Pass(_) | CaseStep::Wait(_) | CaseStep::Elapse(_) | CaseStep::Sql(_) | CaseStep::Redis(..) => {
             return Ok(());
         }
     };
@@ -72,7 +73,7 @@ impl ExerciseSteps<'_> {
         self.schedules.iter().flat_map(|schedule| &schedule.steps)
     }
 
-    fn step(&self, action: &Action, waiting: &BTreeSet<Session>) -> Result<CaseStep, String> {
+    fn step(&self, case: &str, action: &Action, waiting: &BTreeSet<Session>) -> Result<CaseStep, String> {
         let not_known = "the statement must be copied from one of the exercise's built-in test cases";
         let step = match action {
             Action::Session(fields) => self.session(fields.iter().map(|(k, v)| (k.clone(), v.clone())).collect())?,
@@ -89,8 +90,10 @@ impl ExerciseSteps<'_> {
                 .cloned()
                 .ok_or(not_known)?,
             Action::Redis { command: text, .. } => {
-                let is = |step: &&CaseStep| matches!(step, CaseStep::Redis(parts) if command_line(parts) == *text);
-                self.all().find(is).cloned().ok_or(not_known)?
+                let is = |step: &&CaseStep| matches!(step, CaseStep::Redis(_, parts) if command_line(parts) == *text);
+                // A file does not say for which replica the command runs, but the test case that it names does.
+                let named = self.schedules.iter().filter(|schedule| schedule.name == case);
+                named.flat_map(|schedule| &schedule.steps).chain(self.all()).find(is).cloned().ok_or(not_known)?
             }
             _ => return Err("this action is not allowed in a homework scenario".to_owned()),
         };

@@ -123,9 +123,9 @@ impl Play<'_> {
             }
             CaseStep::Answer(by) => answer = Some(self.run(by.replica, usize::MAX).await?),
             CaseStep::Elapse(ms) => self.elapse(*ms).await?,
-            CaseStep::Redis(parts) => {
+            CaseStep::Redis(by, parts) => {
                 let answer = self.admin(parts).await?;
-                self.evidence.outsider(&command_line(parts), &answer);
+                self.evidence.outsider(*by, &command_line(parts), &answer);
             }
             CaseStep::Wait(ms) => tokio::time::sleep(Duration::from_millis(*ms)).await,
             _ => return Err(Stop::Lab("this exercise uses Redis, so it has no Postgres sessions".to_owned())),

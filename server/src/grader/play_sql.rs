@@ -95,7 +95,11 @@ pub async fn play(
         play.evidence.step_ended();
         let seen = Observation { ended_us: now_us(), ..seen? };
         aim.note(index, seen.ended_us, seen.answer.as_ref());
-        judge.check(step, &seen)?;
+        let checked = judge.check(step, &seen);
+        if let Some(payment) = judge.take_payment() {
+            play.evidence.payment(payment);
+        }
+        checked?;
         play.check_sessions()?;
     }
     Ok(aim)
@@ -146,9 +150,9 @@ impl Play<'_> {
             }
             CaseStep::Sql(sql) => {
                 self.admin(sql).await?;
-                self.evidence.outsider(sql, "done");
+                self.evidence.outsider(None, sql, "done");
             }
-            CaseStep::Redis(_) => {
+            CaseStep::Redis(..) => {
                 return Err(Stop::Lab("this exercise uses Postgres, so it cannot run Redis commands".to_owned()));
             }
         }

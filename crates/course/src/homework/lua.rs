@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::definition::Exercise;
 use super::reason::{BrokenRule, Reason, Violation};
-use super::schedule::{CaseStep, ExerciseSettings, Schedule, escape};
+use super::schedule::{CaseStep, ExerciseSettings, Replica, Schedule, escape};
 
 /// An exercise in which the learner submits Redis scripts. When a test calls a script, its first parameter becomes
 /// `KEYS[1]`, and the others become `ARGV`.
@@ -23,12 +23,12 @@ pub struct LuaExercise {
 
 /// Builds a test step in which the grader itself takes a lock with `SET NX`. Without `lease_ms`, the lock never
 /// expires.
-pub(super) fn acquire(key: &str, token: &[u8], lease_ms: Option<u64>) -> CaseStep {
+pub(super) fn acquire(by: Option<Replica>, key: &str, token: &[u8], lease_ms: Option<u64>) -> CaseStep {
     let mut parts = vec![b"SET".to_vec(), key.as_bytes().to_vec(), token.to_vec(), b"NX".to_vec()];
     if let Some(ms) = lease_ms {
         parts.extend([b"PX".to_vec(), ms.to_string().into_bytes()]);
     }
-    CaseStep::Redis(parts)
+    CaseStep::Redis(by, parts)
 }
 
 /// A token that holds the lock, and other tokens that a lenient comparison takes for the same one.

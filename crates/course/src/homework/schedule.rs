@@ -101,8 +101,8 @@ pub enum CaseStep {
     Elapse(i64),
     /// Runs a statement in the grader's administrative connection.
     Sql(String),
-    /// Runs a command in the grader's administrative connection.
-    Redis(Vec<Vec<u8>>),
+    /// Runs a command in the grader's administrative connection, on behalf of a replica if one is named.
+    Redis(Option<Replica>, Vec<Vec<u8>>),
 }
 
 impl Arg {
@@ -158,7 +158,7 @@ impl CaseStep {
             CaseStep::Wait(ms) => Action::Wait(Wait::Ms(*ms)),
             CaseStep::Elapse(ms) => Action::Elapse { ms: ms.unsigned_abs() },
             CaseStep::Sql(sql) => Action::Sql(sql.clone()),
-            CaseStep::Redis(parts) => Action::Redis { command: command_line(parts), node: Endpoint::Redis(1) },
+            CaseStep::Redis(_, parts) => Action::Redis { command: command_line(parts), node: Endpoint::Redis(1) },
         }
     }
 }

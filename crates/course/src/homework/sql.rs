@@ -104,6 +104,11 @@ pub struct Observation {
 pub trait SqlJudge: Send {
     /// Checks one step against the exercise's rules. Called after each step, in order.
     fn check(&mut self, step: &CaseStep, seen: &Observation) -> Result<(), Violation>;
+
+    /// What the judge's model of a bank did in the step that was just checked, as a sentence for the trace.
+    fn take_payment(&mut self) -> Option<String> {
+        None
+    }
 }
 
 /// The value of a column as text. Empty if the row has no such column.

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use locks::action::{Action, Wait};
-use locks::event::{Event, Kind, Param, Reply, RunKind};
+use locks::event::{Event, Kind, Param, Reply, RunKind, Source};
+use locks::ids::Endpoint;
 use serde_json::Value;
 
 /// One step of a grading run, with its results.
@@ -32,7 +33,13 @@ pub fn steps<'a>(events: impl Iterator<Item = &'a Event>) -> Option<Vec<SessionS
             }
             (Kind::StepBegan { action, .. }, _) => steps.push(step(event.seq, action)),
             (Kind::Answered { reply, .. }, Some(step)) => step.answers.push(answer(reply)),
-            (Kind::Outsider { answer, .. }, Some(step)) => step.answers.push(answer.clone()),
+            (Kind::Outsider { to: Endpoint::Bank, answer, .. }, Some(step)) => step.changes.push(answer.clone()),
+            (Kind::Outsider { answer, .. }, Some(step)) => {
+                step.answers.push(answer.clone());
+                if let Source::Replica { name, .. } = &event.source {
+                    step.session = Some(name.clone());
+                }
+            }
             (Kind::Row { table, key, row }, Some(step)) => step.changes.push(row_change(table, key, row.as_ref())),
             (Kind::Key { key, value, pttl_ms }, Some(step)) => {
                 step.changes.push(key_change(key, value.as_deref(), *pttl_ms));

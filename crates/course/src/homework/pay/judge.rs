@@ -21,6 +21,8 @@ pub struct Model {
     committed: BTreeSet<String>,
     /// Invoices whose rows the learner's statement changed.
     changed: BTreeSet<String>,
+    /// What the bank did in the latest step.
+    payment: Option<String>,
 }
 
 #[derive(Default)]
@@ -53,6 +55,10 @@ impl SqlJudge for Model {
         }
         self.unpaid.retain(|invoice, _| !self.committed.contains(invoice));
         if self.pending.is_empty() { self.check_changes() } else { Ok(()) }
+    }
+
+    fn take_payment(&mut self) -> Option<String> {
+        self.payment.take()
     }
 }
 
@@ -88,6 +94,12 @@ impl Model {
     }
 
     fn pay(&mut self, invoice: &str, key: String) -> Result<(), Violation> {
+        self.payment = Some(if self.bank.values().any(|used| *used == key) {
+            format!("The bank has seen the key {key}, and ignores the payment.")
+        } else {
+            let again = if self.bank.contains_key(invoice) { " again" } else { "" };
+            format!("The bank pays {invoice}{again}, with the key {key}.")
+        });
         let expected = format!("the bank pays {invoice} once");
         if let Some(first) = self.bank.get(invoice).filter(|first| **first != key) {
             let observed = format!("the bank paid the invoice twice: with the key `{first}`, and with the key `{key}`");

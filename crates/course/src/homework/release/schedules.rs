@@ -1,4 +1,4 @@
-use crate::homework::lua::{acquire, look_alike_tokens, token_of_all_marks};
+use crate::homework::lua::{self, look_alike_tokens, token_of_all_marks};
 use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, learner};
 
 /// The lock key that most test cases use.
@@ -14,18 +14,24 @@ fn args(key: &str, token: &[u8]) -> Vec<Arg> {
     vec![Arg::Bytes(key.as_bytes().to_vec()), Arg::Bytes(token.to_vec())]
 }
 
+fn acquire(by: Replica, key: &str, token: &[u8], lease_ms: Option<u64>) -> CaseStep {
+    lua::acquire(Some(by), key, token, lease_ms)
+}
+
 fn release(by: Replica, key: &str, token: &[u8]) -> CaseStep {
     CaseStep::Submit(by, args(key, token))
 }
 
 /// A releases after its lease has expired and B got the lock. Then C must find the lock busy.
 fn late_release(a: &[u8], b: &[u8]) -> Vec<CaseStep> {
+    // In one test case, both tokens name A.
+    let next = if b.starts_with(b"replica-A") { "A" } else { "B" };
     vec![
-        acquire(KEY, a, Some(LEASE_MS)),
+        acquire("A", KEY, a, Some(LEASE_MS)),
         CaseStep::Elapse(LEASE_MS as i64 + 1),
-        acquire(KEY, b, Some(UNUSUAL_LEASE_MS)),
+        acquire(next, KEY, b, Some(UNUSUAL_LEASE_MS)),
         release("A", KEY, a),
-        acquire(KEY, b"c0ffee", Some(LEASE_MS)),
+        acquire("C", KEY, b"c0ffee", Some(LEASE_MS)),
     ]
 }
 
@@ -39,17 +45,17 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
         token
     };
     let mut all = vec![
-        Schedule::new("1", "A works and releases", vec![acquire(KEY, A, Some(LEASE_MS)), release("A", KEY, A)]),
+        Schedule::new("1", "A works and releases", vec![acquire("A", KEY, A, Some(LEASE_MS)), release("A", KEY, A)]),
         Schedule::new(
             "2",
             "A releases twice",
-            vec![acquire(KEY, A, Some(LEASE_MS)), release("A", KEY, A), release("A", KEY, A)],
+            vec![acquire("A", KEY, A, Some(LEASE_MS)), release("A", KEY, A), release("A", KEY, A)],
         ),
         Schedule::new("3", "A releases after its lease has expired and B got the lock", late_release(A, B)),
         Schedule::new(
             "4",
             "A releases after its lease has expired, and the lock is free",
-            vec![acquire(KEY, A, Some(LEASE_MS)), CaseStep::Elapse(LEASE_MS as i64 + 1), release("A", KEY, A)],
+            vec![acquire("A", KEY, A, Some(LEASE_MS)), CaseStep::Elapse(LEASE_MS as i64 + 1), release("A", KEY, A)],
         ),
     ];
     for step in 2..=scripts {
@@ -58,10 +64,10 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
             format!("5-{step}"),
             format!("A's lease expires and B acquires the lock before A runs script {step} of its release"),
             vec![
-                acquire(KEY, A, Some(LEASE_MS)),
+                acquire("A", KEY, A, Some(LEASE_MS)),
                 CaseStep::Send("A", args(KEY, A), Some(gate)),
                 CaseStep::Elapse(LEASE_MS as i64 + 1),
-                acquire(KEY, B, Some(UNUSUAL_LEASE_MS)),
+                acquire("B", KEY, B, Some(UNUSUAL_LEASE_MS)),
                 CaseStep::Answer(learner("A")),
             ],
         ));
@@ -84,8 +90,8 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
             "10",
             "A releases its lock while B holds a different lock",
             vec![
-                acquire("lock:dispatch", A, Some(LEASE_MS)),
-                acquire("lock:settle", B, Some(UNUSUAL_LEASE_MS)),
+                acquire("A", "lock:dispatch", A, Some(LEASE_MS)),
+                acquire("B", "lock:settle", B, Some(UNUSUAL_LEASE_MS)),
                 release("A", "lock:dispatch", A),
             ],
         ),
@@ -93,8 +99,8 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
             "10-2",
             "A holds two locks with the same token",
             vec![
-                acquire("lock:dispatch", A, Some(UNUSUAL_LEASE_MS)),
-                acquire("lock:settle", A, Some(LEASE_MS)),
+                acquire("A", "lock:dispatch", A, Some(UNUSUAL_LEASE_MS)),
+                acquire("A", "lock:settle", A, Some(LEASE_MS)),
                 release("A", "lock:dispatch", A),
                 release("A", "lock:dispatch", A),
             ],
@@ -105,7 +111,7 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
         let steps = [
             late_release(token, B),
             vec![CaseStep::Elapse(LEASE_MS as i64 * 2)],
-            vec![acquire(KEY, token, Some(LEASE_MS)), release("A", KEY, token)],
+            vec![acquire("A", KEY, token, Some(LEASE_MS)), release("A", KEY, token)],
         ];
         all.push(Schedule::new(format!("11-{}", number + 1), "a token of any bytes", steps.concat()));
     }
@@ -114,7 +120,7 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
         Schedule::new(
             "12-2",
             "a lock without expiry",
-            vec![acquire(KEY, A, None), release("B", KEY, B), release("A", KEY, A)],
+            vec![acquire("A", KEY, A, None), release("B", KEY, B), release("A", KEY, A)],
         ),
         both("13", "tokens that differ in a trailing line break", b"7f3a", b"7f3a\n"),
         both("13-2", "tokens that differ in a leading space", b"7f3a", b" 7f3a"),
@@ -124,7 +130,7 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
         both("15", "tokens that differ in the first byte", b"7f3a9c21", b"af3a9c21"),
     ]);
     for (number, tokens) in (1..).zip(look_alike_tokens()) {
-        let mut steps = vec![acquire(KEY, tokens.held.as_bytes(), Some(UNUSUAL_LEASE_MS))];
+        let mut steps = vec![acquire("B", KEY, tokens.held.as_bytes(), Some(UNUSUAL_LEASE_MS))];
         steps.extend(tokens.others.iter().map(|token| release("A", KEY, token.as_bytes())));
         all.push(Schedule::new(format!("16-{number}"), tokens.title, steps));
     }
@@ -133,14 +139,14 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
         Schedule::new(
             "16-5",
             "A's own token has every punctuation mark",
-            vec![acquire(KEY, &marks, Some(LEASE_MS)), release("A", KEY, &marks)],
+            vec![acquire("A", KEY, &marks, Some(LEASE_MS)), release("A", KEY, &marks)],
         ),
         Schedule::new(
             "17",
             "A holds two locks whose keys differ only in case",
             vec![
-                acquire(KEY, A, Some(UNUSUAL_LEASE_MS)),
-                acquire("lock:Settle", A, Some(LEASE_MS)),
+                acquire("A", KEY, A, Some(UNUSUAL_LEASE_MS)),
+                acquire("A", "lock:Settle", A, Some(LEASE_MS)),
                 release("A", "lock:Settle", A),
             ],
         ),
@@ -157,7 +163,9 @@ fn random_series(seed: u64) -> Schedule {
     let steps = (0..random.between(4, 12)).map(|_| {
         let (key, token) = (random.choose(&KEYS), random.choose(&TOKENS));
         match random.between(1, 10) {
-            1..=4 => acquire(key, token, (!random.percent(10)).then_some(random.between(10_000, 90_000) as u64)),
+            1..=4 => {
+                lua::acquire(None, key, token, (!random.percent(10)).then_some(random.between(10_000, 90_000) as u64))
+            }
             5 => CaseStep::Elapse(random.between(5_000, 95_000)),
             _ => release(random.choose(&["A", "B", "C"]), key, token),
         }

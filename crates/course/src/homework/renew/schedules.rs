@@ -9,8 +9,8 @@ const MINUTE_MS: i64 = 60_000;
 const START_MS: i64 = 5_000_000;
 const RANDOM_SCHEDULES: u64 = 40;
 
-fn acquire(key: &str, token: &str, lease_min: i64) -> CaseStep {
-    lua::acquire(key, token.as_bytes(), Some((lease_min * MINUTE_MS).unsigned_abs()))
+fn acquire(by: Replica, key: &str, token: &str, lease_min: i64) -> CaseStep {
+    lua::acquire(Some(by), key, token.as_bytes(), Some((lease_min * MINUTE_MS).unsigned_abs()))
 }
 
 fn elapse(minutes: i64) -> CaseStep {
@@ -24,9 +24,9 @@ fn renew(by: Replica, key: &str, token: &str, lease_min: i64, sent_min: i64) -> 
 }
 
 pub(super) fn schedules(_scripts: usize) -> Vec<Schedule> {
-    let a_acquires = || acquire(KEY, "A:1", 4);
+    let a_acquires = || acquire("A", KEY, "A:1", 4);
     let a_renews = || renew("A", KEY, "A:1", 4, 2);
-    let release = CaseStep::Redis(vec![b"DEL".to_vec(), KEY.into()]);
+    let release = CaseStep::Redis(Some("A"), vec![b"DEL".to_vec(), KEY.into()]);
     let mut all = vec![
         Schedule::new("1", "A renews in time", vec![a_acquires(), elapse(2), a_renews()]),
         Schedule::new(
@@ -37,7 +37,7 @@ pub(super) fn schedules(_scripts: usize) -> Vec<Schedule> {
         Schedule::new(
             "3",
             "A's request arrives after B got the lock",
-            vec![a_acquires(), elapse(5), acquire(KEY, "B:1", 2), a_renews()],
+            vec![a_acquires(), elapse(5), acquire("B", KEY, "B:1", 2), a_renews()],
         ),
         Schedule::new(
             "4",
@@ -57,11 +57,11 @@ pub(super) fn schedules(_scripts: usize) -> Vec<Schedule> {
         Schedule::new(
             "7",
             "A's delayed renewal arrives after A has acquired the lock again",
-            vec![a_acquires(), elapse(5), acquire(KEY, "A:12", 2), a_renews()],
+            vec![a_acquires(), elapse(5), acquire("A", KEY, "A:12", 2), a_renews()],
         ),
     ];
     for (number, tokens) in (1..).zip(lua::look_alike_tokens()) {
-        let mut steps = vec![acquire(KEY, &tokens.held, 2)];
+        let mut steps = vec![acquire("B", KEY, &tokens.held, 2)];
         steps.extend(tokens.others.iter().map(|token| renew("A", KEY, token, 4, 0)));
         all.push(Schedule::new(format!("8-{number}"), tokens.title, steps));
     }
@@ -70,12 +70,16 @@ pub(super) fn schedules(_scripts: usize) -> Vec<Schedule> {
         Schedule::new(
             "8-5",
             "A's own token has every punctuation mark",
-            vec![acquire(KEY, &marks, 2), renew("A", KEY, &marks, 4, 0)],
+            vec![acquire("A", KEY, &marks, 2), renew("A", KEY, &marks, 4, 0)],
         ),
         Schedule::new(
             "9",
             "A holds two locks whose keys differ only in case",
-            vec![acquire(KEY, "A:1", 2), acquire("lock:Settle", "A:1", 2), renew("A", "lock:Settle", "A:1", 4, 0)],
+            vec![
+                acquire("A", KEY, "A:1", 2),
+                acquire("A", "lock:Settle", "A:1", 2),
+                renew("A", "lock:Settle", "A:1", 4, 0),
+            ],
         ),
     ]);
     all.extend((1..=RANDOM_SCHEDULES).map(random_series));
@@ -91,7 +95,7 @@ fn random_series(seed: u64) -> Schedule {
         let (by, token) = random.choose(&[("A", "A:1"), ("B", "B:1")]);
         let minutes = 20 * random.between(1, 6);
         match random.between(1, 10) {
-            1..=3 => acquire(key, token, minutes + step),
+            1..=3 => acquire(by, key, token, minutes + step),
             4 | 5 => {
                 now_min += minutes;
                 elapse(minutes)
