@@ -7,6 +7,7 @@
 //! | [`heading`] | what kind of run it is, and the facts above its stage |
 //! | [`machine`] | a strategy's state machine as a picture, with the replicas' positions |
 //! | [`steps`] | the next step of each replica, in a run that is stepped by hand |
+//! | [`puzzle`] | the commands of a puzzle's board, and their answers |
 //! | `test_case` | a homework test case that ran in the grader's sandbox |
 //! | [`data`] | the data that the pages are rendered from |
 //! | `components` | the lab and the page of a run: everything around the stage |
@@ -17,6 +18,7 @@ pub mod data;
 pub mod heading;
 pub mod machine;
 pub(crate) mod page;
+pub mod puzzle;
 pub mod state;
 pub mod steps;
 pub mod story;

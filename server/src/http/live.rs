@@ -57,7 +57,7 @@ async fn act(
     learner: Learner,
     Json(body): Json<Value>,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
-    let live = owned(&app, &id, &learner)?;
+    let live = controlled(&app, &id, &learner)?;
     let action = scenario::action::read_json(&body).map_err(|problem| ApiError::Bad(problem.to_string()))?;
     if let Some(why) = only_in_files(&action) {
         return Err(ApiError::Bad(why.to_owned()));
@@ -70,6 +70,17 @@ async fn act(
 
 pub(super) fn owned(app: &App, id: &str, learner: &Learner) -> Result<Arc<LiveSession>, ApiError> {
     app.sessions.get(id).filter(|live| live.owner() == learner.0).ok_or(ApiError::NotFound("live session"))
+}
+
+/// Like [`owned`], but refuses a puzzle's session, because its rules allow only some moves.
+fn controlled(app: &App, id: &str, learner: &Learner) -> Result<Arc<LiveSession>, ApiError> {
+    let live = owned(app, id, learner)?;
+    if course::lesson::puzzle::is_tag(live.tag()) {
+        return Err(ApiError::Conflict(
+            "This run belongs to a puzzle. Make your moves on the puzzle’s page.".to_owned(),
+        ));
+    }
+    Ok(live)
 }
 
 #[derive(Deserialize)]
@@ -86,7 +97,7 @@ async fn pause_holder(
     learner: Learner,
     Json(body): Json<PauseHolder>,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
-    let live = owned(&app, &id, &learner)?;
+    let live = controlled(&app, &id, &learner)?;
     let pausing = tokio::spawn(async move { live.pause_holder(&body.schedule, body.seconds).await });
     Ok((StatusCode::ACCEPTED, Json(json!({ "replica": pausing.await.map_err(ApiError::lab)?? }))))
 }
@@ -102,7 +113,7 @@ async fn fire_again(
     learner: Learner,
     Json(body): Json<FireAgain>,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
-    let live = owned(&app, &id, &learner)?;
+    let live = controlled(&app, &id, &learner)?;
     let firing = tokio::spawn(async move { live.fire_again(&body.schedule).await });
     Ok((StatusCode::ACCEPTED, Json(json!({ "fire_ms": firing.await.map_err(ApiError::lab)??.fire_ms }))))
 }
@@ -114,7 +125,7 @@ async fn back(
     Path(id): Path<String>,
     learner: Learner,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
-    let live = owned(&app, &id, &learner)?;
+    let live = controlled(&app, &id, &learner)?;
     let began = Instant::now();
     let log = live.log();
     let undoing = tokio::spawn(async move { live.undo().await });

@@ -15,6 +15,7 @@ use engine::run::log::{Log, RunId, new_run_id};
 use engine::run::runner::script_hash;
 use engine::run::undo::StepRunner;
 use engine::run::{actions, script};
+use futures_util::future::join_all;
 use locks::action::Action;
 use locks::event::{EndReason, Kind, Problem};
 use locks::incident::Incident;
@@ -275,6 +276,16 @@ impl LiveSession {
         sleep(REPORT_DELAY).await;
     }
 
+    /// Waits until each running replica waits for its next move or is held up by a fault, and the log says so.
+    pub async fn come_to_rest(&self) {
+        let names = self.env.replicas.names();
+        // A paused or crashed replica answers with an error, and is at rest too.
+        let replicas = join_all(names.iter().map(|name| actions::has_move(&self.env, name, None)));
+        self.ending.run_until_cancelled(replicas).await;
+        // A paused store cannot be read.
+        _ = timeout(SETTLE_LIMIT, self.settle()).await;
+    }
+
     /// Executes an action. If the action is part of a script, `script` holds the `undo_count` from when that script
     /// began, and the action is refused if the learner has used undo since then.
     async fn act_in_script(&self, action: Action, script: Option<u32>) -> Result<u32, ActError> {
@@ -303,6 +314,11 @@ impl LiveSession {
 
     /// Undoes the latest move and returns a summary of the remaining moves.
     pub async fn undo(&self) -> Result<DecisionSummary, ActError> {
+        self.undo_actions(1).await
+    }
+
+    /// Undoes the latest `count` actions with a single replay.
+    pub async fn undo_actions(&self, count: usize) -> Result<DecisionSummary, ActError> {
         self.note_activity();
         let mut history = self.history.lock().await;
         let history = &mut *history;
@@ -312,10 +328,11 @@ impl LiveSession {
         if self.setup().gated == Gated::No {
             return Err(ActError::BadValue("on timers there are no moves to undo; choose By hand first".to_owned()));
         }
-        if history.decisions.undoable() == 0 {
+        if !(1..=history.decisions.undoable()).contains(&count) {
             return Err(ActError::NothingToTakeBack);
         }
         history.undo_count += 1;
+        history.decisions.made.truncate(history.decisions.made.len() + 1 - count);
         let mut steps = StepRunner { env: &self.env, step: &mut history.step };
         let back = self.ending.run_until_cancelled(steps.undo_last(&mut history.decisions)).await;
         let back = back.unwrap_or(Err(ActError::Ended));

@@ -1,13 +1,14 @@
 //! Plays the lesson's runs. A whole class may start a scene at once, so runs wait in one line, and only a few play at
 //! a time. A learner has one *take* at a time: the runs that one click has started. A new take ends the previous one.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use app::theatre::screening::RunStatus;
 use engine::run::log::RunId;
 use futures_util::future::join_all;
 use scenario::Scenario;
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::{OwnedMutexGuard, Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 
 use crate::live::{LiveSession, OpenError, SessionLabel, Sessions};
@@ -25,6 +26,8 @@ pub(super) struct Line {
     stepped: Semaphore,
     /// Starting stores and replicas takes a whole core. More starts at once would upset the timing of other runs.
     starting: Semaphore,
+    /// A lock for each learner whose board has a request under way.
+    requests: Mutex<BTreeMap<String, Arc<tokio::sync::Mutex<()>>>>,
 }
 
 struct Take {
@@ -40,6 +43,8 @@ pub(super) enum Driver {
     /// Nobody does, so the run ends with its script.
     Script,
     Learner,
+    /// The learner, on a puzzle's board. The run stays open after the last move, so that it can be undone.
+    Board,
 }
 
 #[derive(Clone, PartialEq)]
@@ -63,6 +68,7 @@ impl Line {
         Line {
             sessions,
             takes: Mutex::default(),
+            requests: Mutex::default(),
             scripted: Semaphore::new(limits.sessions),
             stepped: Semaphore::new(limits.stepped),
             starting: Semaphore::new(std::thread::available_parallelism().map_or(1, usize::from)),
@@ -104,7 +110,8 @@ impl Line {
         let progress = |take: &Take| Some(take.runs.iter().find(|(id, _)| id == run)?.1.borrow().clone());
         let (index, progress) = takes.iter().enumerate().find_map(|(index, take)| Some((index, progress(take)?)))?;
         let is_ahead = |take: &&Take| {
-            take.driver == takes[index].driver && take.runs.iter().any(|(_, run)| *run.borrow() == Progress::Waiting)
+            let shares_places = (take.driver == Driver::Script) == (takes[index].driver == Driver::Script);
+            shares_places && take.runs.iter().any(|(_, run)| *run.borrow() == Progress::Waiting)
         };
         match progress {
             Progress::Waiting => Some(RunStatus::InLine(1 + takes[..index].iter().filter(is_ahead).count())),
@@ -112,6 +119,20 @@ impl Line {
             Progress::Failed(why) => Some(RunStatus::Failed(why)),
             Progress::Playing | Progress::Played => None,
         }
+    }
+
+    pub(super) fn is_playing(&self, run: &str) -> bool {
+        self.takes()
+            .iter()
+            .flat_map(|take| &take.runs)
+            .any(|(id, progress)| id == run && *progress.borrow() == Progress::Playing)
+    }
+
+    /// Makes the requests of one learner take turns, even if they come from several tabs.
+    pub(super) fn one_request(&self, learner: &str) -> impl Future<Output = OwnedMutexGuard<()>> + use<> {
+        let mut requests = self.requests.lock().unwrap_or_else(PoisonError::into_inner);
+        requests.retain(|_, lock| Arc::strong_count(lock) > 1);
+        requests.entry(learner.to_owned()).or_default().clone().lock_owned()
     }
 
     /// Returns when the run's script has ended, or when it cannot be played.
@@ -146,10 +167,16 @@ impl Line {
         progress.send_replace(Progress::Playing);
         let script = async {
             let keep_open = live.watch();
-            live.play(order.scenario.steps.into_iter().map(|step| step.action)).await;
+            let actions = order.scenario.steps.into_iter().map(|step| step.action);
+            if driver == Driver::Board {
+                live.play_moves(actions).await;
+                live.come_to_rest().await;
+            } else {
+                live.play(actions).await;
+                live.settle().await;
+            }
             drop(keep_open);
-            live.settle().await;
-            if driver == Driver::Script || !super::stepping::has_moves(&live) {
+            if driver == Driver::Script || (driver == Driver::Learner && !super::stepping::has_moves(&live)) {
                 live.close().await;
             }
             progress.send_replace(Progress::Played);

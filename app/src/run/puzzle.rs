@@ -1,0 +1,95 @@
+//! What a puzzle's board and the server say to each other. One answer has both the new events and how the puzzle
+//! stands after them, so the picture and the goal always describe the same moment.
+
+use locks::action::{Direction, NextMove};
+use locks::tool::Tool;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::theatre::screening::RunStatus;
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Command {
+    /// Starts nothing, but keeps a session open.
+    Look,
+    /// Starts a session at the learner's last move, unless there is one.
+    Open,
+    StartAgain,
+    ShowMe,
+    /// Plays what the learner should see before going on.
+    Sequel,
+    Undo,
+    Move(Click),
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Click {
+    /// An action, written as in a scenario file.
+    Act(Value),
+    Lose {
+        replica: String,
+        what: Direction,
+    },
+    RestartNode(u8),
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct PuzzleState {
+    pub goal: String,
+    pub tools: Vec<Tool>,
+    pub ways: Vec<Way>,
+    /// They lead to the first way that the learner does not know yet.
+    pub hints: Vec<String>,
+    pub has_solution: bool,
+    /// Whether any run has reached the goal.
+    pub is_done: bool,
+    /// The label of the button for [`Command::Sequel`], until the learner has seen it.
+    pub sequel: Option<String>,
+    /// Why the session is not ready. A move or an undo has then not been made.
+    pub wait: Option<RunStatus>,
+    /// The session's run. The fields below are empty without one.
+    pub run: Option<String>,
+    /// The event at which the scene was first set.
+    pub opening_seq: u64,
+    /// Whether "Show me" has made the moves.
+    pub is_shown: bool,
+    pub stand: Stand,
+    /// Takes the place of the last frame's caption.
+    pub text: Option<String>,
+    /// The replica and the label of each move.
+    pub moves: Vec<(Option<String>, String)>,
+    /// The actions of those moves, each as a line of a scenario file.
+    pub actions: Vec<String>,
+    /// The events that the board does not have yet, packed.
+    pub events: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Way {
+    Unknown,
+    Shown(String),
+    Found(String),
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Stand {
+    #[default]
+    Open,
+    Solved,
+    OtherHarm,
+    DeadEnd,
+    Prevented,
+}
+
+impl PuzzleState {
+    pub fn is_won(&self) -> bool {
+        matches!(self.stand, Stand::Solved | Stand::Prevented)
+    }
+}
+
+/// Whether this move sends a message that could get lost.
+pub fn sends_message(next: NextMove) -> bool {
+    matches!(next, NextMove::Send(_) | NextMove::Pay | NextMove::Release)
+}

@@ -1,0 +1,63 @@
+//! The puzzle of step 6: any two majorities share a node, which helps only as long as that node remembers its vote.
+
+use locks::action::NextMove::{Pay, Run};
+use locks::action::{Action, Milestone, NodeAction};
+use locks::event::{CommandName, Fault, ProcessName};
+use locks::ids::Endpoint;
+use locks::tool::Tool;
+
+use super::moves::{ACQUIRE, fire, step, steps};
+use super::play::Cause;
+use super::{A, B, Move, Play, Puzzle, Standing, Way, without_retry};
+use crate::lesson::record::AttemptRecord;
+
+pub(super) const PUZZLE: Puzzle = Puzzle {
+    id: "forgetful-node",
+    goal: "Let both replicas hold the lock at once, and pay",
+    situation: "Nodes 4 and 5 were down when A asked, so A holds the lock with three of five votes. Now they are back, and B is about to ask.",
+    setup: || without_retry("redlock"),
+    opening,
+    tools: &[Tool::RestartNode],
+    ways: &[RESTART],
+    remedy: None,
+    judge,
+};
+
+const RESTART: Way = Way {
+    id: "restart",
+    title: "A node forgets",
+    hints: &[
+        "B needs three votes, and only two nodes are free.",
+        "These nodes keep their keys only in memory.",
+        "Restart node 3 before B asks. Then step B until it has paid, and step A.",
+    ],
+    solution: Some(|| [vec![Move::restart(3)], steps(B, &[ACQUIRE, Run, Pay]), steps(A, &[Pay])].concat()),
+};
+
+fn opening() -> Vec<Action> {
+    let spare = |action: fn(Endpoint) -> NodeAction| [4, 5].map(|node| Action::Node(action(Endpoint::Redis(node))));
+    [spare(NodeAction::Kill), [fire(), step(A, Some(Milestone::Effect))], spare(NodeAction::Start)].concat()
+}
+
+fn judge(play: &Play) -> Standing {
+    let double = play.double().filter(|double| double.cause != Cause::LateTimer);
+    let votes = double.and_then(|double| double.first.granted.as_ref()).map_or(&[][..], |grant| &grant.nodes);
+    let forgetful = play.faults().into_iter().find_map(|fault| match fault {
+        Fault::Kill { process: ProcessName::Store(store @ Endpoint::Redis(node)) } if votes.contains(store) => {
+            Some(node)
+        }
+        _ => None,
+    });
+    let is_outvoted = |attempt: &&AttemptRecord| {
+        attempt.granted.is_none() && attempt.commands(CommandName::Acquire).any(|command| command.answered.is_some())
+    };
+    match forgetful {
+        Some(node) => RESTART.solved(format!(
+            "Node {node} forgot its vote for A and voted again, so each replica had a majority. A node that has lost its keys must stay away for a whole lease."
+        )),
+        None if play.attempts.iter().any(is_outvoted) => Standing::DeadEnd(
+            "B got only two votes, because nodes 1 to 3 still remembered A. Any two majorities have a node in common.".to_owned(),
+        ),
+        None => play.otherwise(),
+    }
+}

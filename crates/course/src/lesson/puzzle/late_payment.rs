@@ -1,0 +1,67 @@
+//! The puzzle of step 8: a bank that remembers the highest fencing token stops a late payment only if it comes second.
+
+use locks::action::NextMove::{Pay, Run};
+use locks::action::{Action, Milestone};
+use locks::guard::Guard;
+use locks::outcome::TickNote;
+use locks::setup::Setup;
+use locks::tool::Tool;
+
+use super::moves::{fire, step, strike};
+use super::{A, B, Move, Play, Puzzle, Remedy, Standing, Way};
+
+pub(super) const PUZZLE: Puzzle = Puzzle {
+    id: "late-payment",
+    goal: "Get A’s late payment past the bank’s check, and pay twice",
+    situation: "A was paused just before paying, with fencing token 1. Its lease ran out, and B has taken over with token 2.",
+    setup: || Setup { guard: vec![Guard::MaxSeen], ..Setup::by_hand() },
+    opening,
+    tools: &[Tool::Pause],
+    ways: &[FIRST],
+    remedy: Some(Remedy {
+        guard: Guard::UniqueSlot,
+        button: "Now with an idempotency key",
+        title: "The same moves, but the bank checks an idempotency key",
+    }),
+    judge,
+};
+
+const FIRST: Way = Way {
+    id: "late-first",
+    title: "The late payment comes first",
+    hints: &[
+        "The bank refuses a token that is lower than one it has seen. What has it seen so far?",
+        "The bank only learns about token 2 from B’s payment.",
+        "Resume A and let it pay. Only then step B until it has paid.",
+    ],
+    solution: Some(|| vec![Move::step(B, Run), strike(A, Action::Resume), Move::step(A, Pay), Move::step(B, Pay)]),
+};
+
+fn opening() -> Vec<Action> {
+    let pause = Action::Pause(vec![A.to_owned()]);
+    vec![
+        fire(),
+        step(A, Some(Milestone::Effect)),
+        step(B, Some(Milestone::Done)),
+        pause,
+        Action::PassLease,
+        step(B, None),
+    ]
+}
+
+fn judge(play: &Play) -> Standing {
+    if play.double().is_some() {
+        let text = "The bank saw token 1 and then token 2, so it had no reason to refuse either. A fencing token keeps payments in order, but it doesn’t count them.";
+        FIRST.solved(text.to_owned())
+    } else if play.tick.notes.contains(&TickNote::RepeatIgnored) {
+        let text = "Both payments carried the tick as their key, so the bank ignored the second. That works whichever of them comes first.";
+        Standing::Prevented(text.to_owned())
+    } else if play.record.rejected(&play.tick.slot, Guard::MaxSeen).next().is_some() {
+        Standing::DeadEnd(
+            "B’s payment had shown the bank token 2, so it refused A’s token 1. In this order, the check works."
+                .to_owned(),
+        )
+    } else {
+        play.otherwise()
+    }
+}

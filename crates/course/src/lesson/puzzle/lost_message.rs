@@ -1,0 +1,86 @@
+//! The puzzle of step 4: a replica without an answer cannot know whether its request took effect.
+
+use locks::action::Direction;
+use locks::action::NextMove::{Pay, Release, Run};
+use locks::event::Fault;
+use locks::ids::Endpoint;
+use locks::tool::Tool;
+
+use super::moves::{ACQUIRE, fire};
+use super::{A, B, Move, Play, Puzzle, Standing, Way, without_retry};
+
+const REDIS: &[Endpoint] = &[Endpoint::Redis(1)];
+
+pub(super) const PUZZLE: Puzzle = Puzzle {
+    id: "lost-message",
+    goal: "Lose one message, so that nobody pays",
+    situation: "Both replicas are about to ask for the lock. Step lets a message through, and the other two buttons lose it on its way there or back.",
+    setup: || without_retry("redis-set-nx"),
+    opening: || vec![fire()],
+    tools: &[Tool::LoseMessage],
+    ways: &[REPLY, PAYMENT],
+    remedy: None,
+    judge,
+};
+
+const REPLY: Way = Way {
+    id: "lost-reply",
+    title: "Lost reply",
+    hints: &[
+        "B skips the tick if the key is there. Can it be there without A knowing?",
+        "Redis sets the key before it replies. And B has to ask before A cleans up.",
+        "From the start: lose A’s reply, step B, and then step A.",
+    ],
+    solution: Some(|| {
+        vec![Move::lose(A, ACQUIRE, Direction::Reply, REDIS), Move::step(B, ACQUIRE), Move::step(A, Release)]
+    }),
+};
+
+const PAYMENT: Way = Way {
+    id: "lost-payment",
+    title: "Lost payment",
+    hints: &[
+        "The wire to Redis isn’t the only one.",
+        "Once B has skipped the tick, everything depends on A’s call to the bank.",
+        "From the start: step A, B and A. Lose A’s request to the bank, and let A release.",
+    ],
+    solution: Some(|| {
+        let lose = Move::lose(A, Pay, Direction::Request, REDIS);
+        vec![Move::step(A, ACQUIRE), Move::step(B, ACQUIRE), Move::step(A, Run), lose, Move::step(A, Release)]
+    }),
+};
+
+fn judge(play: &Play) -> Standing {
+    let lost = play.faults();
+    if play.is_never_paid() {
+        return match lost[..] {
+            [Fault::LoseReply { replica, .. }] => REPLY.solved(format!(
+                "Redis said yes, but {replica} never heard it, so its key kept everybody out. No answer doesn’t mean no, and that’s why {replica} releases just in case."
+            )),
+            [Fault::Cut { replica, .. }] => PAYMENT.solved(format!(
+                "The lock worked, but the payment never arrived. {replica} can’t simply send it again, because a lost reply would look just the same."
+            )),
+            _ => Standing::OtherHarm(format!("Nobody paid, but it took you {} lost messages. A single one can do the same.", lost.len())),
+        };
+    }
+    let ([payment], true) = (&play.tick.payments[..], play.tick.is_over) else { return play.otherwise() };
+    let payer = &payment.attempt.replica;
+    Standing::DeadEnd(match lost[..] {
+        [Fault::LoseReply { endpoint: Endpoint::Bank, .. }] => {
+            format!(
+                "The bank has the money, although {payer} never heard so. If {payer} tried again, it would pay twice."
+            )
+        }
+        [Fault::Cut { replica, .. }] if replica != payer => {
+            format!(
+                "{replica}’s request never arrived, so it changed nothing, and {payer} paid. What if only the reply gets lost?"
+            )
+        }
+        [Fault::LoseReply { replica, .. }] if replica != payer => {
+            format!(
+                "{replica} got no answer, but it had no key in Redis at the moment when {payer} asked. So {payer} paid."
+            )
+        }
+        _ => return play.otherwise(),
+    })
+}

@@ -1,0 +1,134 @@
+//! Puzzles: a tick that the learner plays by hand, with a goal and a few of the lab's controls. How a puzzle stands is
+//! a pure function of the run's log, so any order of moves that reaches the goal counts.
+//!
+//! Each puzzle has a file, and is listed in [`ALL`]. A lesson step shows it through a task with [`Check::Puzzle`].
+
+mod break_it;
+mod forgetful_node;
+mod late_payment;
+mod lost_message;
+mod moves;
+mod pay_twice;
+mod play;
+#[cfg(test)]
+mod tests;
+
+use locks::action::Action;
+use locks::event::RunKind;
+use locks::guard::Guard;
+use locks::setup::Setup;
+use locks::tool::Tool;
+pub use moves::Move;
+use play::Play;
+
+use super::{Check, LessonStep, Record, STEPS, Task};
+
+pub const ALL: &[Puzzle] = &[
+    lost_message::PUZZLE,
+    pay_twice::PUZZLE,
+    forgetful_node::PUZZLE,
+    late_payment::PUZZLE,
+    break_it::SET_NX,
+    break_it::REDLOCK,
+];
+
+const A: &str = "A";
+const B: &str = "B";
+
+#[derive(Debug)]
+pub struct Puzzle {
+    /// Part of the puzzle's address, and stored with the learner's progress.
+    pub id: &'static str,
+    pub goal: &'static str,
+    /// The caption before the first move.
+    pub situation: &'static str,
+    pub setup: fn() -> Setup,
+    opening: fn() -> Vec<Action>,
+    pub tools: &'static [Tool],
+    /// Each of them reaches the goal. The lesson builds on the first, so it is shown to whoever has not found it.
+    pub ways: &'static [Way],
+    pub remedy: Option<Remedy>,
+    judge: fn(&Play) -> Standing,
+}
+
+#[derive(Debug)]
+pub struct Way {
+    /// Stored with the learner's progress.
+    pub id: &'static str,
+    pub title: &'static str,
+    /// From a nudge to the exact moves.
+    pub hints: &'static [&'static str],
+    /// What "Show me" plays. The homework gives nothing away.
+    pub solution: Option<fn() -> Vec<Move>>,
+}
+
+/// Another check at the bank, against which the winning moves are played again.
+#[derive(Debug)]
+pub struct Remedy {
+    pub guard: Guard,
+    pub button: &'static str,
+    /// Takes the place of the goal meanwhile.
+    pub title: &'static str,
+}
+
+/// How a run stands. The texts say what has happened, and why.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Standing {
+    Open,
+    Solved {
+        way: &'static str,
+        text: String,
+    },
+    /// The tick has come to harm, but not in the way that the goal asks for.
+    OtherHarm(String),
+    DeadEnd(String),
+    /// The [`Remedy`] has prevented the harm.
+    Prevented(String),
+}
+
+pub fn find(id: &str) -> Option<&'static Puzzle> {
+    ALL.iter().find(|puzzle| puzzle.id == id)
+}
+
+/// Whether this is the tag of a puzzle's run.
+pub fn is_tag(tag: Option<&str>) -> bool {
+    tag.is_some_and(|tag| ALL.iter().any(|puzzle| puzzle.tag() == tag))
+}
+
+impl Puzzle {
+    /// The actions that set the scene. One of them fires the tick.
+    pub fn opening(&self) -> Vec<Action> {
+        (self.opening)()
+    }
+
+    pub fn allows(&self, action: &Action) -> bool {
+        Tool::any_allows(self.tools, action.name())
+    }
+
+    pub fn standing(&self, record: &Record) -> Standing {
+        Play::of(record).map_or(Standing::Open, |play| (self.judge)(&play))
+    }
+
+    /// The task that the puzzle completes. `None` for the homework's puzzles.
+    pub fn task(&self) -> Option<(&'static LessonStep, &'static Task)> {
+        let is_own = |task: &&Task| matches!(task.check, Check::Puzzle(id) if id == self.id);
+        STEPS.iter().find_map(|step| Some((step, step.tasks.iter().find(is_own)?)))
+    }
+
+    pub fn tag(&self) -> String {
+        match self.task() {
+            Some((step, _)) => RunKind::Lesson.tag(format!("{}/puzzle-{}", step.number, self.id)),
+            None => RunKind::Homework.tag(format!("break/puzzle-{}", self.id)),
+        }
+    }
+}
+
+impl Way {
+    fn solved(&self, text: String) -> Standing {
+        Standing::Solved { way: self.id, text }
+    }
+}
+
+fn without_retry(strategy: &str) -> Setup {
+    Setup { strategy: strategy.into(), retry: false, ..Setup::by_hand() }
+}

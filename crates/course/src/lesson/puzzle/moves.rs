@@ -1,0 +1,72 @@
+//! The moves of a puzzle. A move is one click, and consists of ordinary actions of the lab.
+
+use locks::action::{Action, Direction, Fire, Links, Milestone, NextMove, NodeAction};
+use locks::event::CommandName;
+use locks::ids::Endpoint;
+use serde::{Deserialize, Serialize};
+
+use crate::lesson::record::SCHEDULE;
+
+pub(super) const ACQUIRE: NextMove = NextMove::Send(CommandName::Acquire);
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Move {
+    /// The replica that moves, or that the move strikes.
+    pub replica: Option<String>,
+    pub label: String,
+    pub actions: Vec<Action>,
+}
+
+impl Move {
+    pub fn step(replica: &str, next: NextMove) -> Move {
+        Move { label: next.label().to_owned(), ..Move::of(step(replica, None)) }
+    }
+
+    /// Makes a replica's next move, and loses one of its messages. `stores` have the lock.
+    pub fn lose(replica: &str, next: NextMove, what: Direction, stores: &[Endpoint]) -> Move {
+        let endpoint = if next == NextMove::Pay { vec![Endpoint::Bank] } else { stores.to_vec() };
+        let links = Links { replica: vec![replica.to_owned()], endpoint };
+        let send = step(replica, None);
+        let (lost, actions) = match what {
+            Direction::Request => {
+                ("request", vec![Action::Cut(links.clone()), send, Action::Heal { links, drop: true }])
+            }
+            Direction::Reply => ("reply", vec![Action::LoseReply(links), send]),
+        };
+        Move { replica: Some(replica.to_owned()), label: format!("{}, {lost} lost", next.label()), actions }
+    }
+
+    pub fn restart(node: u8) -> Move {
+        let actions = [NodeAction::Kill, NodeAction::Start].map(|action| Action::Node(action(Endpoint::Redis(node))));
+        Move { replica: None, label: format!("node {node} restarts"), actions: actions.into() }
+    }
+
+    pub fn of(action: Action) -> Move {
+        let (replica, label) = match &action {
+            Action::Step { replica, .. } => (Some(replica), "run on".to_owned()),
+            Action::Kill(names) => (names.first(), "crash".to_owned()),
+            Action::Pause(names) | Action::Resume(names) | Action::Start(names) => {
+                (names.first(), action.name().to_owned())
+            }
+            Action::PassLease => (None, "lease runs out".to_owned()),
+            _ => (None, action.describe().mark.map_or_else(|| action.name().to_owned(), |(_, text)| text)),
+        };
+        Move { replica: replica.cloned(), label, actions: vec![action] }
+    }
+}
+
+pub(super) fn fire() -> Action {
+    Action::Fire(Fire { schedule: SCHEDULE.to_owned(), to: None, again: false })
+}
+
+pub(super) fn step(replica: &str, until: Option<Milestone>) -> Action {
+    Action::Step { replica: replica.to_owned(), until }
+}
+
+pub(super) fn steps(replica: &str, moves: &[NextMove]) -> Vec<Move> {
+    moves.iter().map(|next| Move::step(replica, *next)).collect()
+}
+
+pub(super) fn strike(replica: &str, action: fn(Vec<String>) -> Action) -> Move {
+    Move::of(action(vec![replica.to_owned()]))
+}

@@ -1,0 +1,73 @@
+//! The puzzle of step 5: a correct lease and a careful job still pay twice, in three ways.
+
+use locks::action::Action;
+use locks::action::NextMove::{Pay, Release, Retry, Run};
+use locks::setup::Setup;
+use locks::tool::Tool;
+
+use super::moves::{ACQUIRE, fire, steps, strike};
+use super::play::Cause;
+use super::{A, B, Move, Play, Puzzle, Standing, Way};
+
+pub(super) const PUZZLE: Puzzle = Puzzle {
+    id: "pay-twice",
+    goal: "Make this lease pay twice",
+    situation: "Both replicas have the tick. You decide who moves next, who stops, and when the lease runs out.",
+    setup: Setup::by_hand,
+    opening: || vec![fire()],
+    tools: &[Tool::Pause, Tool::Crash, Tool::Lease],
+    ways: &[PAUSE, CRASH, TIMER],
+    remedy: None,
+    judge,
+};
+
+const PAUSE: Way = Way {
+    id: "long-pause",
+    title: "Long pause",
+    hints: &[
+        "A checks its lease only once. What if time passed right after that?",
+        "Step A until its next move is “pay”, and pause it there.",
+        "With A paused before “pay”, let the lease run out. Let B pay, then resume A and step it.",
+    ],
+    solution: Some(|| {
+        let pause = vec![strike(A, Action::Pause), Move::of(Action::PassLease)];
+        let wake = vec![strike(A, Action::Resume), Move::step(A, Pay)];
+        [steps(A, &[ACQUIRE, Run]), steps(B, &[ACQUIRE]), pause, steps(B, &[Retry, Run, Pay]), wake].concat()
+    }),
+};
+
+const CRASH: Way = Way {
+    id: "crash-after-paying",
+    title: "Crash after paying",
+    hints: &[
+        "B retries until the tick is marked as done. When does A mark it?",
+        "For a moment, A has paid and nobody but the bank knows.",
+        "Step A until it has paid, and crash it. Let the lease run out, and step B.",
+    ],
+    solution: Some(|| {
+        let crash = vec![strike(A, Action::Kill), Move::of(Action::PassLease)];
+        [steps(A, &[ACQUIRE]), steps(B, &[ACQUIRE]), steps(A, &[Run, Pay]), crash, steps(B, &[Retry, Run, Pay])]
+            .concat()
+    }),
+};
+
+const TIMER: Way = Way {
+    id: "late-timer",
+    title: "Late timer",
+    hints: &[
+        "One way needs no pause and no crash.",
+        "What does the lock remember once A has released it?",
+        "Step A to its end before B makes its first move. Then step B.",
+    ],
+    solution: Some(|| [steps(A, &[ACQUIRE, Run, Pay, Release]), steps(B, &[ACQUIRE, Run, Pay])].concat()),
+};
+
+fn judge(play: &Play) -> Standing {
+    let Some(double) = play.double() else { return play.otherwise() };
+    let way = match double.cause {
+        Cause::FormerHolder => PAUSE,
+        Cause::Unfinished => CRASH,
+        Cause::LateTimer => TIMER,
+    };
+    way.solved(double.explanation())
+}

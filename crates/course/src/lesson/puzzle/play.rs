@@ -1,0 +1,109 @@
+//! What a puzzle's judge needs to know about the tick, and the endings that all puzzles share. Undo plays the other
+//! moves again on a new tick, so only the latest tick counts.
+
+use locks::event::Fault;
+use locks::machine::Outcome;
+use locks::outcome::{TickNote, TickOutcome, TickResult};
+
+use super::Standing;
+use crate::lesson::record::{AttemptRecord, Record};
+
+pub(super) struct Play<'a> {
+    pub record: &'a Record,
+    pub tick: TickResult,
+    pub attempts: Vec<&'a AttemptRecord>,
+}
+
+/// How a lock has let two replicas pay.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Cause {
+    /// The first holder paid after the second had got the lock.
+    FormerHolder,
+    /// The first holder paid, and lost the lock before it could finish.
+    Unfinished,
+    /// The second holder came when the first had finished.
+    LateTimer,
+}
+
+/// Two attempts that have both paid, in the order in which they got the lock.
+pub(super) struct Double<'a> {
+    pub first: &'a AttemptRecord,
+    pub second: &'a AttemptRecord,
+    pub cause: Cause,
+}
+
+impl<'a> Play<'a> {
+    pub fn of(record: &'a Record) -> Option<Play<'a>> {
+        let tick = record.verdict().ticks.pop()?;
+        Some(Play { record, attempts: record.of_slot(&tick.slot), tick })
+    }
+
+    pub fn is_never_paid(&self) -> bool {
+        self.tick.is_over && self.tick.outcome == Some(TickOutcome::Never)
+    }
+
+    /// The faults that began after the tick had fired.
+    pub fn faults(&self) -> Vec<&'a Fault> {
+        let due_us = self.attempts.first().map_or(u64::MAX, |attempt| attempt.due.at_us);
+        self.record.faults.iter().filter(|span| span.began.at_us >= due_us).map(|span| &span.what).collect()
+    }
+
+    /// The first replica whose attempt has ended in this way.
+    pub fn ended_as(&self, outcome: Outcome) -> Option<&'a str> {
+        self.attempts
+            .iter()
+            .copied()
+            .find(|attempt| attempt.outcome() == Some(outcome))
+            .map(|attempt| attempt.replica.as_str())
+    }
+
+    pub fn double(&self) -> Option<Double<'a>> {
+        let payers = self.tick.payments.iter().filter_map(|payment| self.record.attempts.get(&payment.attempt));
+        let mut payers: Vec<&AttemptRecord> = payers.collect();
+        payers.sort_by_key(|payer| payer.held_us());
+        let [first, second, ..] = payers[..] else { return None };
+        let cause = match first.finished_us() {
+            _ if self.tick.notes.contains(&TickNote::ByFormerHolder) => Cause::FormerHolder,
+            Some(finished_us) if Some(finished_us) <= second.held_us() => Cause::LateTimer,
+            _ => Cause::Unfinished,
+        };
+        Some(Double { first, second, cause })
+    }
+
+    /// How a run stands that has not reached its goal.
+    pub fn otherwise(&self) -> Standing {
+        if let Some(double) = self.double() {
+            return Standing::OtherHarm(double.explanation());
+        }
+        if !self.tick.is_over {
+            return Standing::Open;
+        }
+        let Some(payment) = self.tick.payments.first() else {
+            let text = "Nobody has paid, and no replica is left to try. A lock keeps others out, but it can’t make sure that the job gets done.";
+            return Standing::OtherHarm(text.to_owned());
+        };
+        let payer = &payment.attempt.replica;
+        Standing::DeadEnd(match self.ended_as(Outcome::Lost) {
+            Some(loser) => format!("{loser} noticed in time that its lease was over, and stopped. Only {payer} paid."),
+            None => format!("{payer} paid, and no replica will run this tick again."),
+        })
+    }
+}
+
+impl Double<'_> {
+    pub fn explanation(&self) -> String {
+        let first = &self.first.replica;
+        let second = &self.second.replica;
+        match self.cause {
+            Cause::FormerHolder => format!(
+                "{first}’s check was true, but {second} had taken the lock by the time {first} paid. A check can’t see a pause that comes after it."
+            ),
+            Cause::Unfinished => format!(
+                "{first} paid, and got no further. When {second} took over, it couldn’t tell that from a job that never ran, so it paid again."
+            ),
+            Cause::LateTimer => format!(
+                "{first} had already finished when {second} asked, as happens when a timer fires late. A free lock doesn’t remember that the tick was paid."
+            ),
+        }
+    }
+}

@@ -1,0 +1,78 @@
+//! Judges small logs. The tests of the HTTP server play each puzzle on real stores.
+
+use super::*;
+use crate::lesson::test_log::{EffectAnswer, Endpoint, Fault, Log, Outcome};
+
+const FIRST: &str = "B.1.1";
+const SECOND: &str = "A.1.1";
+
+/// B has got the lock, unlike in the solutions.
+fn begun() -> Log {
+    let mut log = Log::new("", Setup::by_hand());
+    log.due(10, FIRST, 1).due(10, SECOND, 1).granted(20, FIRST, &[]).entered(21, FIRST);
+    log
+}
+
+fn pay<'a>(log: &'a mut Log, ms: u64, attempt: &str) -> &'a mut Log {
+    log.paying(ms, attempt, 1).settled(ms + 1, attempt, 1, EffectAnswer::Accepted)
+}
+
+fn take_over(log: &mut Log, ms: u64) {
+    pay(log.granted(ms, SECOND, &[]).entered(ms + 1, SECOND), ms + 2, SECOND);
+}
+
+fn standing(id: &str, log: &Log) -> Standing {
+    find(id).unwrap().standing(&Record::of(&log.events))
+}
+
+fn way(id: &str, log: &Log) -> &'static str {
+    let Standing::Solved { way, text } = standing(id, log) else { panic!("{:?}", standing(id, log)) };
+    assert!(text.starts_with('B'), "{text}");
+    way
+}
+
+#[test]
+fn a_former_holder_wins_only_with_the_second_payment() {
+    let mut log = begun();
+    take_over(&mut log, 100);
+    assert_eq!(standing("pay-twice", &log), Standing::Open);
+    pay(&mut log, 200, FIRST);
+    assert_eq!(way("pay-twice", &log), "long-pause");
+    assert_eq!(way("break-set-nx", &log), "former-holder");
+}
+
+#[test]
+fn a_holder_that_finishes_after_the_takeover_is_no_late_timer() {
+    let mut log = begun();
+    take_over(pay(&mut log, 30, FIRST), 100);
+    log.left(200, FIRST).finished(201, FIRST, 1, Outcome::Executed);
+    assert_eq!(way("pay-twice", &log), "crash-after-paying");
+}
+
+#[test]
+fn a_late_timer_wins_one_puzzle_and_is_named_by_the_others() {
+    let mut log = begun();
+    take_over(pay(&mut log, 30, FIRST).left(40, FIRST).finished(41, FIRST, 1, Outcome::Executed), 100);
+    assert_eq!(way("pay-twice", &log), "late-timer");
+    for id in ["lost-message", "forgetful-node", "break-redlock"] {
+        assert!(matches!(standing(id, &log), Standing::OtherHarm(text) if text.contains("timer fires late")), "{id}");
+    }
+}
+
+#[test]
+fn faults_from_before_the_tick_do_not_count() {
+    let lost = |endpoint| Fault::LoseReply { replica: B.to_owned(), endpoint };
+    let mut log = begun();
+    log.fault(5, 1, lost(Endpoint::Redis(1)), true).fault(25, 2, lost(Endpoint::Bank), true);
+    assert_eq!(Play::of(&Record::of(&log.events)).unwrap().faults(), [&lost(Endpoint::Bank)]);
+}
+
+#[test]
+fn each_way_has_hints_and_only_the_lesson_shows_solutions() {
+    for puzzle in ALL {
+        for way in puzzle.ways {
+            let expected = (3, puzzle.task().is_some());
+            assert_eq!((way.hints.len(), way.solution.is_some()), expected, "{}", puzzle.id);
+        }
+    }
+}

@@ -1,0 +1,57 @@
+//! The routes of the puzzles: the board's commands, and "Show me" for a browser without scripts.
+
+use app::run::puzzle::{Command, PuzzleState};
+use axum::extract::{Path, Query, State};
+use axum::response::{IntoResponse, Redirect, Response};
+use axum::routing::post;
+use axum::{Json, Router};
+
+use super::App;
+use super::learner::Learner;
+use super::pages::problem;
+use super::problem::ApiError;
+use super::rate::rate_limited;
+use crate::tutor::puzzle::Known;
+
+/// The rate limit for the commands of one learner.
+const BURST: u32 = 60;
+const INTERVAL_MS: u64 = 100;
+/// How often a form asks for its session. Each try waits for a moment.
+const MAX_TRIES: usize = 12;
+
+pub fn router() -> Router<App> {
+    let routes =
+        Router::new().route("/api/puzzles/{id}", post(command)).route("/puzzles/{id}/solution", post(solution));
+    rate_limited(routes, BURST, INTERVAL_MS)
+}
+
+async fn command(
+    State(app): State<App>,
+    Path(id): Path<String>,
+    Query(known): Query<Known>,
+    learner: Learner,
+    Json(command): Json<Command>,
+) -> Result<Json<PuzzleState>, ApiError> {
+    play(&app, &learner, &id, command, known).await.map(Json)
+}
+
+/// Plays a solution, and leads to its run.
+async fn solution(State(app): State<App>, Path(id): Path<String>, learner: Learner) -> Response {
+    for command in [Command::ShowMe].into_iter().chain(std::iter::repeat_n(Command::Open, MAX_TRIES)) {
+        match play(&app, &learner, &id, command, Known::default()).await {
+            Ok(PuzzleState { run: Some(run), .. }) => return Redirect::to(&format!("/runs/{run}")).into_response(),
+            Ok(_) => {}
+            Err(error) => return problem(error),
+        }
+    }
+    problem(ApiError::Full("The lab is busy with other runs. Try again in a minute".to_owned()))
+}
+
+/// Works in a task of its own, so that a move is completed even if the client disconnects.
+async fn play(app: &App, learner: &Learner, id: &str, command: Command, known: Known) -> Result<PuzzleState, ApiError> {
+    let puzzle = course::lesson::puzzle::find(id).ok_or(ApiError::NotFound("puzzle"))?;
+    let tutor = app.tutor.clone();
+    let learner = learner.0.clone();
+    let playing = tokio::spawn(async move { tutor.play_puzzle(&learner, puzzle, command, &known).await });
+    Ok(playing.await.map_err(ApiError::lab)??)
+}

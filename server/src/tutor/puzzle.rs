@@ -1,0 +1,213 @@
+//! Plays a learner's puzzle on a live session, and stores what they have found. The session waits in the lesson's line,
+//! and leaves the learner's lab alone.
+
+mod game;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use app::run::puzzle::{Click, Command, PuzzleState, Stand};
+use app::run::state::RunState;
+use app::theatre::screening::RunStatus;
+use course::lesson::puzzle::{Puzzle, Standing};
+use course::lesson::{Evaluation, Proof, Record};
+use engine::run::ActError;
+use engine::run::decisions::short_form;
+use engine::run::log::new_run_id;
+use locks::event::{Event, Kind};
+use serde::Deserialize;
+use tokio::time::timeout;
+
+use self::game::{Game, Round};
+use super::line::{Driver, Order};
+use super::service::{Tutor, TutorError};
+use crate::live::{LiveSession, SessionLabel};
+
+/// How long a request waits for a session before it reports the place in the line.
+const READY_LIMIT: Duration = Duration::from_secs(2);
+
+/// How much of which log a board has.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub struct Known {
+    run: String,
+    after: u64,
+}
+
+enum Session {
+    Closed,
+    Coming(RunStatus),
+    Ready(Arc<LiveSession>),
+}
+
+/// One request's work on a learner's puzzle.
+struct Turn<'a> {
+    tutor: &'a Tutor,
+    learner: &'a str,
+    puzzle: &'static Puzzle,
+    game: Game,
+}
+
+impl Tutor {
+    /// Carries out a board's command. The caller must not cancel the future.
+    pub async fn play_puzzle(
+        &self,
+        learner: &str,
+        puzzle: &'static Puzzle,
+        command: Command,
+        known: &Known,
+    ) -> Result<PuzzleState, TutorError> {
+        let _guard = self.0.line.one_request(learner).await;
+        let key = format!("puzzle/{}", puzzle.id);
+        let before: Game = self.stored(learner, &key).await?;
+        let mut turn = Turn { tutor: self, learner, puzzle, game: before.clone() };
+        let state = turn.take(command, known).await;
+        if turn.game != before {
+            self.store(learner, &key, &turn.game).await?;
+        }
+        let mut state = state?;
+        if let Some((step, task)) = puzzle.task().filter(|_| !state.is_done) {
+            // A progress file brings the proof, but not the moves.
+            state.is_done = self.lesson_progress(learner).await?.is_done(step.number, task);
+        }
+        Ok(state)
+    }
+}
+
+impl Turn<'_> {
+    async fn take(&mut self, command: Command, known: &Known) -> Result<PuzzleState, TutorError> {
+        match command {
+            Command::StartAgain => self.game.begin(Round::Own, Vec::new()),
+            Command::ShowMe => self.game.begin_solution(self.puzzle)?,
+            Command::Sequel => self.game.begin_sequel(self.puzzle)?,
+            Command::Look | Command::Open | Command::Undo | Command::Move(_) => {}
+        }
+        if command != Command::Look {
+            self.open().await?;
+        }
+        let live = match self.session().await? {
+            Session::Ready(live) => live,
+            Session::Coming(status) => {
+                return Ok(PuzzleState { wait: Some(status), ..self.game.overview(self.puzzle) });
+            }
+            Session::Closed if command == Command::Look => return Ok(self.game.overview(self.puzzle)),
+            Session::Closed => return Err(ActError::Ended.into()),
+        };
+        let _keep_open = live.watch();
+        match command {
+            Command::Move(click) => self.make_move(&live, click).await?,
+            Command::Undo => self.undo(&live).await?,
+            _ => {}
+        }
+        self.judge(&live, known).await
+    }
+
+    /// Asks for a session unless there is one, and gives it a moment to get ready.
+    async fn open(&mut self) -> Result<(), TutorError> {
+        let shared = &self.tutor.0;
+        if matches!(self.session().await?, Session::Closed) {
+            let scenario = self.game.scenario(self.puzzle);
+            self.game.run = new_run_id();
+            let label = SessionLabel {
+                id: self.game.run.clone(),
+                tag: self.puzzle.tag(),
+                title: format!("Puzzle: {}", scenario.title),
+            };
+            let orders = vec![Order { label, scenario }];
+            shared.tasks.spawn(shared.line.join(self.learner, Driver::Board, orders, shared.ending.child_token())?);
+        }
+        _ = timeout(READY_LIMIT, shared.line.played(&self.game.run)).await;
+        Ok(())
+    }
+
+    async fn session(&mut self) -> Result<Session, TutorError> {
+        let shared = &self.tutor.0;
+        match shared.line.status(&self.game.run) {
+            Some(RunStatus::Failed(why)) => return Err(self.abandon(why)),
+            Some(status) => return Ok(Session::Coming(status)),
+            None if shared.line.is_playing(&self.game.run) => return Ok(Session::Coming(RunStatus::Playing)),
+            None => {}
+        }
+        let Some(live) = shared.sessions.get(&self.game.run).filter(|live| !live.is_over()) else {
+            return Ok(Session::Closed);
+        };
+        if live.decision_summary().await.count != self.puzzle.opening().len() + self.game.actions().count() {
+            let failed = Record::of(live.log().after(0).iter().map(Arc::as_ref)).failed_step;
+            let why = failed.map(|(_, why)| format!(": {why}")).unwrap_or_default();
+            return Err(self.abandon(format!("The moves could not be played{why}.")));
+        }
+        Ok(Session::Ready(live))
+    }
+
+    /// Gives up the session, so that the next command starts another.
+    fn abandon(&mut self, why: String) -> TutorError {
+        self.game.run.clear();
+        TutorError::Bad(format!("{why} Press “Start again”."))
+    }
+
+    async fn make_move(&mut self, live: &LiveSession, click: Click) -> Result<(), TutorError> {
+        let run = RunState::of(live.log().after(0).iter().map(Arc::as_ref));
+        let chosen = self.game.move_of(self.puzzle, &run, click)?;
+        for action in &chosen.actions {
+            // A failed move may be half made. The next session begins from the move before it.
+            live.act(action.clone()).await.inspect_err(|_| self.game.run.clear())?;
+        }
+        self.game.moves.push(chosen);
+        live.come_to_rest().await;
+        Ok(())
+    }
+
+    async fn undo(&mut self, live: &LiveSession) -> Result<(), TutorError> {
+        let last = self.game.moves.pop().ok_or(ActError::NothingToTakeBack)?;
+        live.undo_actions(last.actions.len()).await.inspect_err(|_| self.game.run.clear())?;
+        if self.game.moves.is_empty() && self.game.round == Round::Shown {
+            self.game.round = Round::Own;
+        }
+        live.come_to_rest().await;
+        Ok(())
+    }
+
+    async fn judge(&mut self, live: &LiveSession, known: &Known) -> Result<PuzzleState, TutorError> {
+        let log = live.log().after(0);
+        let record = Record::of(log.iter().map(Arc::as_ref));
+        let standing = self.puzzle.standing(&record);
+        if matches!(standing, Standing::Solved { .. }) && !self.game.is_done() {
+            self.prove(&record).await?;
+        }
+        self.game.note(&standing);
+        let (stand, text) = match standing {
+            Standing::Open => (Stand::Open, self.game.moves.is_empty().then(|| self.puzzle.situation.to_owned())),
+            Standing::Solved { text, .. } => (Stand::Solved, Some(text)),
+            Standing::OtherHarm(text) => (Stand::OtherHarm, Some(text)),
+            Standing::DeadEnd(text) => (Stand::DeadEnd, Some(text)),
+            Standing::Prevented(text) => (Stand::Prevented, Some(text)),
+        };
+        let opening_steps = self.puzzle.opening().len();
+        let opening = log
+            .iter()
+            .take_while(|event| !matches!(event.kind, Kind::StepBegan { step, .. } if step as usize > opening_steps));
+        let after = if known.run == record.run { known.after } else { 0 };
+        let events: Vec<Event> =
+            log.iter().filter(|event| event.seq > after).map(|event| Event::clone(event)).collect();
+        Ok(PuzzleState {
+            run: Some(record.run),
+            opening_seq: opening.last().map_or(0, |event| event.seq),
+            is_shown: self.game.round == Round::Shown,
+            stand,
+            text,
+            moves: self.game.moves.iter().map(|one| (one.replica.clone(), one.label.clone())).collect(),
+            actions: self.game.actions().map(short_form).collect(),
+            events: locks::packed::pack_text(&events),
+            ..self.game.overview(self.puzzle)
+        })
+    }
+
+    async fn prove(&self, record: &Record) -> Result<(), TutorError> {
+        let Some((step, task)) = self.puzzle.task() else { return Ok(()) };
+        // Without a selection, the page would move on to the first scene that is not done.
+        self.tutor.select(self.learner, step, task.id).await?;
+        let proved = task.marks.iter().map(|mark| Proof { mark, event: record.seq, run: Some(record.run.clone()) });
+        let evaluation = Evaluation { proved: proved.collect(), hint: None };
+        Ok(self.tutor.store_proofs(self.learner, step, task.id, &evaluation).await?)
+    }
+}

@@ -1,0 +1,182 @@
+//! What is stored of a learner's puzzle, and the rules for changing it. The moves outlast their session, so a session
+//! can be closed whenever it is idle.
+
+use std::collections::BTreeSet;
+
+use app::run::puzzle::{self, Click, PuzzleState, sends_message};
+use app::run::state::RunState;
+use course::lesson::puzzle::{Move, Puzzle, Remedy, Standing, Way};
+use locks::action::Action;
+use locks::ids::Endpoint;
+use locks::tool::Tool;
+use scenario::{Expect, Scenario, Step};
+use serde::{Deserialize, Serialize};
+
+use crate::tutor::service::{TutorError, bad};
+
+const MAX_MOVES: usize = 60;
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Game {
+    /// The run in which the moves were last played. Empty if they are new.
+    pub run: String,
+    pub moves: Vec<Move>,
+    pub round: Round,
+    /// The ids of the ways that the learner has found, and of those that "Show me" has played.
+    found: BTreeSet<String>,
+    shown: BTreeSet<String>,
+    /// The moves that last reached the goal.
+    winning: Vec<Move>,
+    has_seen_remedy: bool,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Round {
+    #[default]
+    Own,
+    Shown,
+    Remedy,
+}
+
+enum Sequel {
+    Way(&'static Way),
+    Remedy(&'static Remedy),
+}
+
+impl Game {
+    pub fn begin(&mut self, round: Round, moves: Vec<Move>) {
+        self.run.clear();
+        self.round = round;
+        self.moves = moves;
+    }
+
+    pub fn begin_solution(&mut self, puzzle: &Puzzle) -> Result<(), TutorError> {
+        let solution =
+            self.next_way(puzzle).solution.ok_or_else(|| bad("An exercise shows no solution. Try its hints."))?;
+        self.begin(Round::Shown, solution());
+        Ok(())
+    }
+
+    pub fn begin_sequel(&mut self, puzzle: &'static Puzzle) -> Result<(), TutorError> {
+        match self.sequel(puzzle).ok_or_else(|| bad("There is nothing more to show at present. Reload the page."))? {
+            Sequel::Way(_) => self.begin_solution(puzzle)?,
+            Sequel::Remedy(_) => self.begin(Round::Remedy, self.winning.clone()),
+        }
+        Ok(())
+    }
+
+    /// The move that a click stands for, if the puzzle and the run allow it.
+    pub fn move_of(&self, puzzle: &Puzzle, run: &RunState, click: Click) -> Result<Move, TutorError> {
+        if self.moves.len() >= MAX_MOVES {
+            return Err(bad(&format!("A puzzle takes at most {MAX_MOVES} moves. Undo some, or start again.")));
+        }
+        let next_move = |name: &str| {
+            let replica = run.replicas.get(name).filter(|replica| replica.can_step());
+            replica
+                .and_then(|replica| replica.next_move())
+                .ok_or_else(|| bad("This replica cannot move now. Try another move."))
+        };
+        let refused = || bad("This puzzle has no such move. Use the buttons on its stage.");
+        match click {
+            Click::Act(action) => {
+                match scenario::action::read_json(&action).map_err(|problem| bad(&problem.to_string()))? {
+                    Action::Step { replica, until: None } => Ok(Move::step(&replica, next_move(&replica)?)),
+                    action if puzzle.allows(&action) => Ok(Move::of(action)),
+                    _ => Err(refused()),
+                }
+            }
+            Click::Lose { replica, what } if puzzle.tools.contains(&Tool::LoseMessage) => match next_move(&replica)? {
+                next if sends_message(next) => Ok(Move::lose(&replica, next, what, run.lock_stores())),
+                _ => Err(bad("This replica’s next move sends no message. Step it first.")),
+            },
+            Click::RestartNode(node @ 1..=Endpoint::REDIS_NODES) if puzzle.tools.contains(&Tool::RestartNode) => {
+                Ok(Move::restart(node))
+            }
+            Click::Lose { .. } | Click::RestartNode(_) => Err(refused()),
+        }
+    }
+
+    /// Remembers what the moves have achieved.
+    pub fn note(&mut self, standing: &Standing) {
+        match standing {
+            Standing::Solved { way, .. } => {
+                let ways = if self.round == Round::Own { &mut self.found } else { &mut self.shown };
+                ways.insert((*way).to_owned());
+                self.winning.clone_from(&self.moves);
+            }
+            Standing::Prevented(_) => self.has_seen_remedy = true,
+            Standing::Open | Standing::OtherHarm(_) | Standing::DeadEnd(_) => {}
+        }
+    }
+
+    pub fn is_done(&self) -> bool {
+        !self.winning.is_empty()
+    }
+
+    pub fn actions(&self) -> impl Iterator<Item = &Action> {
+        self.moves.iter().flat_map(|one| &one.actions)
+    }
+
+    /// Sets the scene, and makes the moves.
+    pub fn scenario(&self, puzzle: &'static Puzzle) -> Scenario {
+        let mut setup = (puzzle.setup)();
+        if let Some(remedy) = self.remedy(puzzle) {
+            setup.guard = vec![remedy.guard];
+        }
+        let actions = puzzle.opening().into_iter().chain(self.actions().cloned());
+        Scenario {
+            name: puzzle.id.to_owned(),
+            title: self.title(puzzle).to_owned(),
+            timed: false,
+            setup,
+            steps: actions.map(|action| Step { span: 0..0, action }).collect(),
+            expect: Expect::default(),
+            homework: None,
+        }
+    }
+
+    /// The part of the board that needs no session.
+    pub fn overview(&self, puzzle: &'static Puzzle) -> PuzzleState {
+        let way = |way: &Way| match (self.found.contains(way.id), self.shown.contains(way.id)) {
+            (true, _) => puzzle::Way::Found(way.title.to_owned()),
+            (_, true) => puzzle::Way::Shown(way.title.to_owned()),
+            _ => puzzle::Way::Unknown,
+        };
+        PuzzleState {
+            goal: self.title(puzzle).to_owned(),
+            tools: puzzle.tools.to_vec(),
+            ways: puzzle.ways.iter().map(way).collect(),
+            hints: self.next_way(puzzle).hints.iter().map(|hint| (*hint).to_owned()).collect(),
+            has_solution: self.next_way(puzzle).solution.is_some(),
+            is_done: self.is_done(),
+            sequel: self.sequel(puzzle).map(|sequel| match sequel {
+                Sequel::Way(way) => format!("Continue: {}", way.title),
+                Sequel::Remedy(remedy) => remedy.button.to_owned(),
+            }),
+            ..PuzzleState::default()
+        }
+    }
+
+    fn title(&self, puzzle: &'static Puzzle) -> &'static str {
+        self.remedy(puzzle).map_or(puzzle.goal, |remedy| remedy.title)
+    }
+
+    fn remedy(&self, puzzle: &'static Puzzle) -> Option<&'static Remedy> {
+        puzzle.remedy.as_ref().filter(|_| self.round == Round::Remedy)
+    }
+
+    fn knows(&self, way: &Way) -> bool {
+        self.found.contains(way.id) || self.shown.contains(way.id)
+    }
+
+    fn next_way(&self, puzzle: &Puzzle) -> &'static Way {
+        puzzle.ways.iter().find(|way| !self.knows(way)).unwrap_or(&puzzle.ways[0])
+    }
+
+    fn sequel(&self, puzzle: &'static Puzzle) -> Option<Sequel> {
+        let way = puzzle.ways.first().filter(|way| !self.knows(way)).map(Sequel::Way);
+        let remedy = puzzle.remedy.as_ref().filter(|_| !self.has_seen_remedy).map(Sequel::Remedy);
+        way.or(remedy).filter(|_| self.is_done())
+    }
+}

@@ -1,0 +1,215 @@
+//! Plays the puzzles on real stores: their solutions, other ways, dead ends, and what is remembered.
+
+use std::sync::Barrier;
+use std::time::{Duration, Instant};
+
+use app::lesson::scenes::data::LearnerState;
+use app::run::puzzle::{Click, Command, PuzzleState, Stand, Way};
+use app::theatre::screening::RunStatus;
+use course::lesson::puzzle;
+use locks::action::Direction;
+use serde_json::{Value, json};
+
+use crate::common::learner::Learner;
+use crate::common::served::{Answer, Served, serve};
+use crate::common::{data_dir, until_some};
+
+struct Board<'a>(&'a Learner<'a>, &'a str);
+
+impl Board<'_> {
+    fn post(&self, command: &Command) -> Answer {
+        self.0.post(&format!("/api/puzzles/{}", self.1), &json!(command))
+    }
+
+    fn ask(&self, command: &Command) -> PuzzleState {
+        let answer = self.post(command);
+        assert_eq!(answer.status, 200, "{} {command:?}: {}", self.1, answer.body);
+        PuzzleState { events: String::new(), ..serde_json::from_str(&answer.body).unwrap() }
+    }
+
+    /// Asks until the session is ready, as the page does.
+    fn send(&self, mut command: Command) -> PuzzleState {
+        until_some("the session", || {
+            let state = self.ask(&command);
+            if !matches!(command, Command::Move(_) | Command::Undo) {
+                command = Command::Open;
+            }
+            state.wait.is_none().then_some(state)
+        })
+    }
+
+    fn play(&self, moves: &str) -> PuzzleState {
+        let mut states: Vec<_> = moves.split(' ').map(|word| self.send(command(word))).collect();
+        states.pop().unwrap()
+    }
+
+    #[track_caller]
+    fn ends(&self, moves: &str, stand: Stand, says: &str) -> PuzzleState {
+        let state = self.play(moves);
+        assert!(state.stand == stand && state.text.as_deref().unwrap_or("").contains(says), "{moves}: {state:#?}");
+        state
+    }
+
+    fn counts(&self) -> bool {
+        let (step, task) = puzzle::find(self.1).unwrap().task().unwrap();
+        self.0.json::<LearnerState>(&format!("/api/lesson/steps/{}", step.number)).done.contains(task.id)
+    }
+}
+
+fn act(action: Value) -> Command {
+    Command::Move(Click::Act(action))
+}
+
+/// Reads a word such as `A`, `pause:A` or `undo`.
+fn command(word: &str) -> Command {
+    let lose = |replica: &str, what| Command::Move(Click::Lose { replica: replica.to_owned(), what });
+    match word.split_once(':').unwrap_or((word, "")) {
+        ("again", _) => Command::StartAgain,
+        ("undo", _) => Command::Undo,
+        ("sequel", _) => Command::Sequel,
+        ("lease", _) => act(json!({ "pass_lease": true })),
+        ("request", replica) => lose(replica, Direction::Request),
+        ("reply", replica) => lose(replica, Direction::Reply),
+        ("restart", node) => Command::Move(Click::RestartNode(node.parse().unwrap())),
+        ("jump", node) => act(json!({ "node": { "clock_shift": format!("redis-{node}"), "ms": 600_000 } })),
+        (replica, "") => act(json!({ "step": replica })),
+        (verb, replica) => act(json!({ verb: replica })),
+    }
+}
+
+/// Finishes a puzzle with "Show me".
+pub fn solve(learner: &Learner, id: &str) {
+    let state = Board(learner, id).send(Command::ShowMe);
+    assert_eq!(state.stand, Stand::Solved, "{state:#?}");
+}
+
+#[test]
+fn show_me_plays_each_way_in_turn_and_counts() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    for puzzle in puzzle::ALL.iter().filter(|puzzle| puzzle.task().is_some()) {
+        let board = Board(&learner, puzzle.id);
+        assert!(!board.counts());
+        for (index, way) in puzzle.ways.iter().enumerate() {
+            solve(&learner, puzzle.id);
+            assert_eq!(board.ask(&Command::Look).ways[index], Way::Shown(way.title.to_owned()));
+        }
+        assert!(board.counts(), "{}", puzzle.id);
+    }
+}
+
+#[test]
+fn a_lost_reply_blocks_the_tick_and_a_lost_request_does_not() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let board = Board(&learner, "lost-message");
+    board.ends("request:A B A B B B", Stand::DeadEnd, "A’s request never arrived");
+    board.ends("again request:A request:B A B", Stand::OtherHarm, "2 lost messages");
+    assert!(!board.counts());
+    board.ends("undo undo undo undo reply:B A B", Stand::Solved, "B never heard it");
+    board.ends("again A B A reply:A A", Stand::DeadEnd, "The bank has the money");
+    board.ends("undo undo request:A A", Stand::Solved, "the payment never arrived");
+}
+
+#[test]
+fn the_lease_pays_twice_in_three_ways() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let board = Board(&learner, "pay-twice");
+    board.ends("kill:A kill:B", Stand::OtherHarm, "Nobody has paid");
+    board.ends("again A B A A A", Stand::DeadEnd, "A paid");
+    assert!(!board.counts());
+    let crashed = board.ends("undo kill:A lease B B B", Stand::Solved, "got no further");
+    assert!(board.counts() && crashed.sequel.is_some());
+    assert_eq!(board.ends("sequel", Stand::Solved, "A’s check was true").sequel, None);
+    board.ends("again B B lease A B A A", Stand::Solved, "B’s check was true");
+    let all = board.ends("again A A A A B B B", Stand::Solved, "timer fires late");
+    assert_eq!(all.ways, ["Long pause", "Crash after paying", "Late timer"].map(|title| Way::Found(title.to_owned())));
+}
+
+#[test]
+fn only_a_node_that_has_voted_can_forget() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let board = Board(&learner, "forgetful-node");
+    board.ends("restart:5 B", Stand::DeadEnd, "only two votes");
+    board.ends("undo undo restart:1 B A B B", Stand::Solved, "Node 1 forgot");
+    board.ends("again A A restart:2 B B B", Stand::OtherHarm, "timer fires late");
+}
+
+#[test]
+fn the_late_payment_must_come_first_and_the_key_stops_the_same_moves() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let board = Board(&learner, "late-payment");
+    board.ends("resume:A B B A", Stand::DeadEnd, "refused A’s token 1");
+    let won = board.ends("undo undo A B", Stand::Solved, "token 1 and then token 2");
+    let with_key = board.ends("sequel", Stand::Prevented, "ignored the second");
+    assert_eq!((with_key.actions, with_key.sequel), (won.actions, None));
+    board.ends("again resume:A A B B", Stand::Solved, "");
+}
+
+#[test]
+fn a_board_takes_only_its_own_moves() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let board = Board(&learner, "break-redlock");
+    let run = board.send(Command::Open).run.unwrap();
+    for refused in
+        ["lease", "restart:1", "reply:A", "Z", "sql:vacuum", "sequel"].map(command).iter().chain([&Command::ShowMe])
+    {
+        assert_eq!(board.post(refused).status, 422, "{refused:?}");
+    }
+    assert_eq!(board.post(&Command::Undo).status, 409);
+    assert_eq!(learner.post(&format!("/api/runs/{run}/actions"), &json!({ "pass_lease": true })).status, 409);
+    assert_eq!(Board(&learner, "other").post(&Command::Open).status, 404);
+    board.ends("A A jump:1 jump:2 jump:3 B B B A", Stand::Solved, "A paid after B");
+    Board(&learner, "break-set-nx").ends("A A A lease B B B", Stand::OtherHarm, "neither was a former holder");
+}
+
+#[test]
+fn moves_outlast_their_session_and_others_wait_for_its_place() {
+    let data = data_dir();
+    let lab = Served::spawn(serve(data.path(), 0).args(["--labs", "1"]), data);
+    let learners = [(); 2].map(|()| Learner::new(&lab));
+    let [first, second] = learners.each_ref().map(|learner| Board(learner, "pay-twice"));
+    let before = first.play("A A lease B");
+    assert_eq!(second.ask(&command("A")).wait, Some(RunStatus::InLine(1)));
+    first.0.press("/lesson/1", "open=alone");
+    assert_eq!(second.play("A").moves.len(), 1);
+    assert_eq!(first.ask(&Command::Look).run, None);
+    second.0.press("/lesson/1", "open=alone");
+    assert_ne!(first.ends("B B A", Stand::Solved, "A’s check was true").run, before.run);
+}
+
+#[test]
+fn a_solution_counts_without_scripts() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    assert!(learner.page("/lesson/5?scene=p").contains("/puzzles/pay-twice/solution"));
+    let answer = learner.press("/puzzles/pay-twice/solution", "");
+    assert!(learner.page(answer.header("location").unwrap()).contains("Paid twice"));
+    assert!(Board(&learner, "pay-twice").counts());
+}
+
+#[test]
+#[ignore = "needs the whole machine: scripts/test --all runs it"]
+fn thirty_learners_start_a_puzzle_at_once() {
+    let lab = Served::start();
+    let class = [(); 30].map(|()| Learner::new(&lab));
+    let bell = Barrier::new(class.len());
+    let take_part = |learner| {
+        let board = Board(learner, "pay-twice");
+        bell.wait();
+        let began = Instant::now();
+        board.send(Command::Open);
+        let waited = began.elapsed();
+        board.ends("A A lease B B B A", Stand::Solved, "A’s check was true");
+        assert!(waited <= Duration::from_secs(30), "{waited:?}");
+    };
+    std::thread::scope(|scope| {
+        for learner in &class {
+            scope.spawn(move || take_part(learner));
+        }
+    });
+}
