@@ -231,6 +231,7 @@ impl Processes {
             if !self.managed.values().any(|managed| managed.pid == pid && managed.exit.is_none())
                 && self.orphans.insert(pid)
             {
+                self.outbox.push(WardenMessage::Orphaned { pid: pid.as_raw() as u32 });
                 let _ = kill(pid, Signal::SIGKILL);
             }
         }

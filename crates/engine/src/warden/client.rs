@@ -2,7 +2,7 @@
 //! them. Signals always go through the warden, because only it knows which pids have been reaped. If the warden
 //! dies, the client kills the orphaned processes and reports them as exited.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, VecDeque};
 use std::fs::File;
 use std::io::{self, Write};
 use std::os::fd::{AsFd, OwnedFd};
@@ -27,6 +27,8 @@ const ANSWER_LIMIT: Duration = Duration::from_secs(10);
 const START_LIMIT: Duration = Duration::from_secs(10);
 /// The timeout for the warden's shutdown. A warden that takes longer is killed.
 const END_LIMIT: Duration = Duration::from_secs(5);
+/// How many killed orphans are remembered.
+const MAX_ORPHANS: usize = 512;
 
 #[derive(Debug, thiserror::Error)]
 pub enum WardenError {
@@ -114,6 +116,8 @@ impl Drop for Inner {
 struct Pending {
     answers: HashMap<Id, oneshot::Sender<Result<u32, String>>>,
     exits: HashMap<Id, watch::Sender<Option<Exit>>>,
+    /// The pids of killed orphans, the newest first.
+    orphans: VecDeque<u32>,
 }
 
 impl Inner {
@@ -176,6 +180,11 @@ impl Warden {
     /// Completes when the warden is gone and its orphans have been killed.
     pub async fn gone(&self) {
         self.inner.gone.cancelled().await;
+    }
+
+    /// Whether this process was recently killed because it had outlived its parent.
+    pub fn was_orphaned(&self, pid: u32) -> bool {
+        self.inner.pending().orphans.contains(&pid)
     }
 
     pub fn is_gone(&self) -> bool {
@@ -279,6 +288,11 @@ async fn handle_messages(
         let mut pending = inner.pending();
         let (request, answer) = match message {
             WardenMessage::Ready => continue,
+            WardenMessage::Orphaned { pid } => {
+                pending.orphans.push_front(pid);
+                pending.orphans.truncate(MAX_ORPHANS);
+                continue;
+            }
             WardenMessage::Spawned { request, pid } => (request, Ok(pid)),
             WardenMessage::Done { request } => (request, Ok(0)),
             WardenMessage::Failed { request, why } => (request, Err(why)),

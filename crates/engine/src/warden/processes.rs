@@ -48,14 +48,14 @@ pub(crate) fn descendants_of(root: u32) -> Vec<u32> {
     descendants_among(&all_processes(), root)
 }
 
-/// Counts them in a listing that may be `max_age` old. Callers share that listing, because each one reads a file for
+/// Finds them in a listing that may be `max_age` old. Callers share that listing, because each one reads a file for
 /// every process of the machine.
-pub(crate) fn count_descendants(root: u32, max_age: Duration) -> usize {
+pub(crate) fn recent_descendants(root: u32, max_age: Duration) -> Vec<u32> {
     type Listing = (Instant, BTreeMap<u32, Stat>);
     static NEWEST: Mutex<Option<Listing>> = Mutex::new(None);
     let mut newest = NEWEST.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
     newest.take_if(|(made, _)| made.elapsed() > max_age);
-    descendants_among(&newest.get_or_insert_with(|| (Instant::now(), all_processes())).1, root).len()
+    descendants_among(&newest.get_or_insert_with(|| (Instant::now(), all_processes())).1, root)
 }
 
 fn descendants_among(all: &BTreeMap<u32, Stat>, root: u32) -> Vec<u32> {

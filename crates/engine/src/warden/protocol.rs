@@ -83,6 +83,10 @@ pub(super) enum WardenMessage {
         process: Id,
         exit: Exit,
     },
+    /// A process has outlived its parent, and is killed. Comes before the `Exited` of its ancestor.
+    Orphaned {
+        pid: u32,
+    },
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
