@@ -42,15 +42,16 @@ pub(super) fn bank(scene: Scene) -> AnyView {
     });
     let earlier = move || bank.read().payments.len().saturating_sub(ROWS);
     let payments = move || bank.get().payments.into_iter().skip(earlier());
+    let has_several_ticks = move || bank.read().payments.windows(2).any(|pair| pair[0].tick != pair[1].tick);
     let paid = move || euros(AMOUNT * bank.read().accepted().count() as u64);
     let total = has_euros
         .then(|| view! { <p class="st-total"><span>"Owed " {owed}</span><span>"Paid " <b>{paid}</b></span></p> });
     view! {
         <div class=class>
             {header("bank", "Bank", (move || hidden_rows(earlier()), aside).into_any())}
-            <div class="st-payments">
+            <div class=move || classes("st-payments", [("of-ticks", has_several_ticks())])>
                 <For each=payments key=Clone::clone children=move |one| payment(scene, one) />
-                {move || bank.read().payments.is_empty().then(|| view! { <p class="st-empty">"No payment yet"</p> })}
+                {move || bank.read().payments.is_empty().then(|| view! { <p class="st-empty">{if outcome.get().is_some() { "No payment" } else { "No payment yet" }}</p> })}
             </div>
             {checks.collect_view()}
             {total}
@@ -94,7 +95,7 @@ fn payment(scene: Scene, Payment { replica, tick, time_ms, fencing_token, nth, .
             (format!("Tick {tick}"), format!("at {}", &time_of_day(time_ms)[..8]))
         }
         Some(token) => (euros(AMOUNT), format!("token {token}")),
-        None => (euros(AMOUNT), format!("tick {tick}")),
+        None => (euros(AMOUNT), format!("{tick} tick")),
     };
     let (class, what, detail) = match nth {
         Ok(..=1) => ("st-payment", what, detail),

@@ -178,6 +178,11 @@ fn as_one(messages: &[&Message]) -> Option<Message> {
         return Some(first.clone());
     }
     let mut texts: Vec<&str> = alike.iter().map(|one| one.reply.as_deref().unwrap_or(&one.command)).collect();
+    // A script answers 1 where it has released or renewed the key, and 0 elsewhere.
+    if texts.iter().all(|text| matches!(*text, "0" | "1")) {
+        let done = texts.iter().filter(|text| **text == "1").count();
+        return Some(Message { reply: Some(format!("done on {done} of {}", texts.len())), ..first.clone() });
+    }
     texts.sort_unstable();
     let counted: Vec<String> =
         texts.chunk_by(PartialEq::eq).map(|same| format!("{} ×{}", same[0], same.len())).collect();
@@ -185,4 +190,25 @@ fn as_one(messages: &[&Message]) -> Option<Message> {
         Some(_) => Message { reply: Some(counted.join(", ")), ..first.clone() },
         None => Message { command: counted.join(", "), ..first.clone() },
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_replies_of_several_nodes_are_counted_in_words() {
+        let folded = |replies: [&str; 3]| {
+            let messages = replies.map(|reply| Message {
+                replica: "A".to_owned(),
+                to: Endpoint::Redis(1),
+                command: String::new(),
+                reply: Some(reply.to_owned()),
+                is_stuck: false,
+            });
+            as_one(&messages.each_ref()).unwrap().reply.unwrap()
+        };
+        assert_eq!(folded(["1", "0", "1"]), "done on 2 of 3");
+        assert_eq!(folded(["OK", "nil", "OK"]), "OK ×2, nil ×1");
+    }
 }

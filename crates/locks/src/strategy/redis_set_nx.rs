@@ -121,12 +121,12 @@ pub const INFO: Info = Info {
         (
             None,
             &[
-                (Anchor::Acquire, "var lock = setNx(JOB, myToken);"),
+                (Anchor::Acquire, "var lock = setNx(JOB, me, TTL);"),
                 (Anchor::Skip, "if (lock == null) return;"),
                 (Anchor::Work, "var total = sumInvoices();"),
                 (Anchor::Check, "if (lock.valid())"),
                 (Anchor::Pay, "  bank.pay(total);"),
-                (Anchor::Release, "deleteIfMine(JOB, myToken);"),
+                (Anchor::Release, "deleteIfMine(JOB, me);"),
             ],
         ),
         (
@@ -134,16 +134,16 @@ pub const INFO: Info = Info {
             &[
                 (Anchor::Look, "var holder = redis.get(JOB);"),
                 (Anchor::Skip, "if (holder != null) return;"),
-                (Anchor::Acquire, "redis.set(JOB, myToken);"),
+                (Anchor::Acquire, "redis.set(JOB, me, TTL);"),
                 (Anchor::Work, "var total = sumInvoices();"),
                 (Anchor::Pay, "bank.pay(total);"),
-                (Anchor::Release, "deleteIfMine(JOB, myToken);"),
+                (Anchor::Release, "deleteIfMine(JOB, me);"),
             ],
         ),
         (
             Some(PLAIN_DEL),
             &[
-                (Anchor::Acquire, "var lock = setNx(JOB, myToken);"),
+                (Anchor::Acquire, "var lock = setNx(JOB, me, TTL);"),
                 (Anchor::Skip, "if (lock == null) return;"),
                 (Anchor::Work, "var total = sumInvoices();"),
                 (Anchor::Check, "if (lock.valid())"),
@@ -154,11 +154,11 @@ pub const INFO: Info = Info {
         (
             Some(LEADS_ON),
             &[
-                (Anchor::Acquire, "var lock = setNx(JOB, myToken);"),
+                (Anchor::Acquire, "var lock = setNx(JOB, me, TTL);"),
                 (Anchor::Skip, "if (lock == null) return;"),
                 (Anchor::Work, "var total = sumInvoices();"),
                 (Anchor::Pay, "bank.pay(total);"),
-                (Anchor::Release, "deleteIfMine(JOB, myToken);"),
+                (Anchor::Release, "deleteIfMine(JOB, me);"),
             ],
         ),
     ],
