@@ -103,6 +103,7 @@ async fn data_of_the_first_release_is_complete() {
     assert_eq!(homework["lease"]["draft"], "-- a draft\nselect 1");
     assert_eq!(progress, json(&stored("stored-v1/progress.json")));
 
+    check_finished(&learner, &[1], 3);
     check_runs(&learner, &control, &[RUN]).await;
     let listed = json(&learner.page("/api/runs"));
     assert!(listed[0]["counted"]["effects_per_slot"].as_u64() > Some(1), "{listed}");
@@ -121,6 +122,7 @@ async fn data_of_the_first_release_is_complete() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn data_of_the_second_release_is_complete() {
+    const FINISHED: [(&[u8], usize); 5] = [(&[5], 4), (&[], 1), (&[2, 4], 8), (&[], 3), (&[1, 3], 6)];
     let arena = OwnArena::open().await;
     let (served, control) = open(&arena, "stored-v2/control.sql.gz").await;
     let cookies = stored("stored-v2/cookies.txt");
@@ -134,6 +136,9 @@ async fn data_of_the_second_release_is_complete() {
         assert_eq!(other.post("/api/lesson/progress", &progress).status, 204, "learner {number}");
         assert_eq!(json(&other.page("/api/lesson/progress")), progress, "import of learner {number}");
 
+        let (steps, tasks) = FINISHED[number - 1];
+        check_finished(learner, steps, tasks);
+        check_finished(&other, steps, tasks);
         check_results(learner);
 
         let own: Vec<&str> = runs.lines().filter_map(|line| line.strip_prefix(&format!("{number} "))).collect();
@@ -159,6 +164,7 @@ async fn data_of_the_third_release_is_complete() {
     for learner in [&learner, &other] {
         let now = json(&learner.page("/api/lesson/progress"));
         progress.as_object().unwrap().iter().for_each(|(field, old)| assert_eq!(&now[field], old, "{field}"));
+        check_finished(learner, &[1, 2, 3, 4, 5, 6, 7, 8], 26);
     }
     assert!(learner.page("/homework").contains(&format!("7 of {} passed", course::homework::EXERCISES.len())));
     for exercise in course::homework::EXERCISES {
@@ -185,6 +191,17 @@ async fn data_of_the_third_release_is_complete() {
     other.page(served.get(&format!("/matrix/recorded/{cell}")).header("location").unwrap());
     drop(served);
     arena.close().await;
+}
+
+/// Checks that exactly these steps are finished, and that the certificate lists so many of the lesson's tasks.
+fn check_finished(learner: &Learner, steps: &[u8], tasks: usize) {
+    let bar = learner.json::<LearnerState>("/api/lesson/steps/1").steps;
+    assert_eq!(bar.iter().filter(|step| step.is_done).map(|step| step.number).collect::<Vec<_>>(), steps);
+    let page = learner.page("/lesson/certificate");
+    let (_, certificate) = page.split_once("<main").unwrap();
+    assert!(certificate.contains(&format!("You completed {} of 8 steps", steps.len())), "{certificate}");
+    let end = certificate.find("<h2>Homework").or(certificate.find("</main>")).unwrap();
+    assert_eq!(certificate[..end].matches("<li>").count(), tasks, "{certificate}");
 }
 
 /// Checks that each stored result of the lesson opens its run on the stage.

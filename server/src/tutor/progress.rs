@@ -8,7 +8,7 @@ use app::lesson::scenes::data::StoredResult;
 use chrono::{DateTime, Datelike, Utc};
 use course::homework::Graded;
 use course::lesson::advice::Job;
-use course::lesson::{Check, STEPS};
+use course::lesson::{Check, STEPS, finale};
 use engine::error::LabError;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -124,9 +124,12 @@ fn check_answer(row: &AnswerRow) -> Result<(), InvalidFile> {
     let AnswerRow { question, answer, said_at, .. } = row;
     let known =
         split_step(question).and_then(|(step, id)| Lesson::step(step)?.questions().find(|known| known.id == id));
-    let known = known.ok_or_else(|| InvalidFile(format!("The lesson has no question {question:?}.")))?;
-    let values: Vec<&str> = answer.split(',').collect();
-    if !known.accepts(&values) {
+    let is_possible = match known {
+        Some(known) => known.accepts(&answer.split(',').collect::<Vec<_>>()),
+        None if is_retired(question) => is_short_text(answer),
+        None => return Err(InvalidFile(format!("The lesson has no question {question:?}."))),
+    };
+    if !is_possible {
         return Err(InvalidFile(format!("{answer:?} is not a possible answer to question {question:?}.")));
     }
     match is_plausible(said_at) {
@@ -135,17 +138,26 @@ fn check_answer(row: &AnswerRow) -> Result<(), InvalidFile> {
     }
 }
 
+/// Whether the quiz of earlier releases had this question. Its answer is kept, but no page shows it.
+fn is_retired(question: &str) -> bool {
+    (1..=10).any(|number| question == format!("8/quiz-{number}"))
+}
+
+fn is_short_text(text: &str) -> bool {
+    text.len() <= MAX_RESULT_BYTES && !text.contains('\0')
+}
+
 fn check_proof(row: &ProofRow) -> Result<(), InvalidFile> {
     let ProofRow { mark, run, event, proved_at } = row;
-    let check =
-        check_of(mark).ok_or_else(|| InvalidFile(format!("The lesson has no task goal with the id {mark:?}.")))?;
+    let needs_run =
+        needs_run(mark).ok_or_else(|| InvalidFile(format!("The lesson has no task goal with the id {mark:?}.")))?;
     let is_run = run.is_empty() || is_run_id(run);
     if *event < 0 || !is_run {
         return Err(InvalidFile(format!(
             "The proof of task {mark:?} has an invalid run id ({run:?}) or event number ({event})."
         )));
     }
-    if matches!(check, Check::Log(_) | Check::Scenes | Check::Trial(_)) && (run.is_empty() || *event == 0) {
+    if needs_run && (run.is_empty() || *event == 0) {
         return Err(InvalidFile(format!(
             "Task {mark:?} needs a run as proof, but the run id or event number is missing from the file."
         )));
@@ -161,8 +173,7 @@ fn check_results(step: u8, results: &Results) -> Result<(), InvalidFile> {
         if Lesson::step(step).and_then(|text| text.scene_of(script)).is_none() {
             return Err(InvalidFile(format!("Step {step} of the lesson has no scenario named {script:?}.")));
         }
-        let is_valid = |text: &str| text.len() <= MAX_RESULT_BYTES && !text.contains('\0');
-        if !is_run_id(run) || !is_valid(&result.words) || !is_valid(&result.note) {
+        if !is_run_id(run) || !is_short_text(&result.words) || !is_short_text(&result.note) {
             return Err(InvalidFile(format!(
                 "The result of scenario {script:?} is damaged. Export the progress again."
             )));
@@ -209,13 +220,16 @@ fn is_plausible(at: &DateTime<Utc>) -> bool {
     (2000..=2200).contains(&at.year())
 }
 
-/// Returns the completion check of the lesson task that `name` refers to, or `None` if the name is unknown. The name
+/// Returns whether only a run can prove the subgoal that `name` refers to, or `None` if the name is unknown. The name
 /// has the form `<lesson step>/<task>/<subgoal>`.
-fn check_of(name: &str) -> Option<Check> {
+fn needs_run(name: &str) -> Option<bool> {
+    if finale::NIGHTS.into_iter().any(|night| finale::mark(night) == name) {
+        return Some(true);
+    }
     let (step, rest) = split_step(name)?;
     let (task, mark) = rest.split_once('/')?;
     let task = course::lesson::step(step)?.task(task)?;
-    task.marks.contains(&mark).then_some(task.check)
+    task.marks.contains(&mark).then_some(!matches!(task.check, Check::Matrix(_) | Check::OwnRuns(_) | Check::Quiz(_)))
 }
 
 #[cfg(test)]
@@ -238,6 +252,8 @@ mod tests {
         assert_eq!(read(&good), Ok(good.clone()));
         for (question, mark, says) in [
             ("1/p9", "1/a/done", "no question \"1/p9\""),
+            ("8/quiz-11", "1/a/done", "no question"),
+            ("8/quiz-10", "fix/paid/lost-reply", "no task"),
             ("01/p1", "1/a/done", "no question"),
             ("2/p1", "1/a/done", "not a possible answer to question"),
             ("1/p1", "1/z/done", "no task goal with the id \"1/z/done\""),
