@@ -144,6 +144,8 @@ pub enum Endpoint {
     ZooKeeper,
     /// The replication connection from Postgres to its standby.
     PostgresReplica,
+    /// A store that a user's application brings along. Its links do not know its protocol.
+    Other,
 }
 
 impl Endpoint {
@@ -181,6 +183,7 @@ impl fmt::Display for Endpoint {
             Endpoint::Etcd => f.write_str("etcd"),
             Endpoint::ZooKeeper => f.write_str("zookeeper"),
             Endpoint::PostgresReplica => f.write_str("postgres/replica"),
+            Endpoint::Other => f.write_str("other-store"),
         }
     }
 }
@@ -195,6 +198,7 @@ impl FromStr for Endpoint {
             "etcd" => Some(Endpoint::Etcd),
             "zookeeper" => Some(Endpoint::ZooKeeper),
             "postgres/replica" => Some(Endpoint::PostgresReplica),
+            "other-store" => Some(Endpoint::Other),
             _ => text.strip_prefix("redis-").and_then(|rest| match rest.strip_suffix("/replica") {
                 Some(digits) => node(digits).map(Endpoint::RedisReplica),
                 None => node(rest).map(Endpoint::Redis),

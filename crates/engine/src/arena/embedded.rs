@@ -183,7 +183,7 @@ impl Embedded {
             Endpoint::PostgresReplica => self.standby.store(),
             Endpoint::Etcd => self.etcd.get(),
             Endpoint::ZooKeeper => self.zookeeper.get(),
-            Endpoint::Bank => None,
+            Endpoint::Bank | Endpoint::Other => None,
         }
     }
 

@@ -105,7 +105,12 @@ pub(crate) fn gate(node: &Node, name: &str, problems: &mut Problems) -> Option<G
 pub(crate) fn endpoint(node: &Node, name: &str, problems: &mut Problems) -> Option<Endpoint> {
     let near: Vec<String> =
         Endpoint::of_replicas().chain(Endpoint::COORDINATORS).map(|endpoint| endpoint.to_string()).collect();
-    parsed(node, name, &near.iter().map(String::as_str).collect::<Vec<_>>(), problems)
+    let endpoint = parsed(node, name, &near.iter().map(String::as_str).collect::<Vec<_>>(), problems)?;
+    if endpoint == Endpoint::Other {
+        problems.add(&node.span, format!("only `aegis app` has the endpoint {endpoint}"), "name a store of the lab");
+        return None;
+    }
+    Some(endpoint)
 }
 
 pub(crate) fn node_name(node: &Node, name: &str, problems: &mut Problems) -> Option<Endpoint> {

@@ -1,0 +1,93 @@
+//! The ways in which a fault strikes. One run has several strikes, and the application recovers between them.
+
+use std::fmt;
+
+use borsh::{BorshDeserialize, BorshSerialize};
+use serde::{Deserialize, Serialize};
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Strike {
+    /// While the bank holds a job.
+    InJob,
+    /// From just before a tick until after it.
+    AcrossTick,
+    BetweenTicks,
+    /// A replica is stopped just before one tick, and started just before a later one.
+    RestartAtTick,
+    /// Redis loses its keys, but keeps its connections.
+    Flush,
+    /// Like `InJob`, but so late that a retry falls into the next period.
+    LateRetry,
+    /// The phase is played with no request disturbed, to learn its requests and the harm that it does by itself.
+    Rehearsal {
+        phase: Phase,
+    },
+    /// One store request. In `text`, a `?` stands for what changes from one time to the next.
+    Request {
+        phase: Phase,
+        text: String,
+    },
+}
+
+/// A part of an application's life whose store requests are disturbed one by one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Phase {
+    Start,
+    Tick,
+    /// What the other replicas do after one was killed in its job.
+    Takeover,
+}
+
+/// Why a run has left out strikes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Untried {
+    NotRecovered,
+    OverCap,
+    NotSent,
+}
+
+/// When the bank answers a payment with an error.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum BankError {
+    BeforePaying,
+    AfterPaying,
+}
+
+impl fmt::Display for Strike {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Strike::InJob => f.write_str("in the job"),
+            Strike::AcrossTick => f.write_str("across a tick"),
+            Strike::BetweenTicks => f.write_str("between two ticks"),
+            Strike::RestartAtTick => f.write_str("with a stop and a start just before a tick"),
+            Strike::Flush => f.write_str("with a flush and no outage"),
+            Strike::LateRetry => f.write_str("so late that the retry falls into the next period"),
+            Strike::Rehearsal { phase } => write!(f, "in a rehearsal of {phase}"),
+            Strike::Request { phase, text } => write!(f, "at the request `{text}` of {phase}"),
+        }
+    }
+}
+
+impl fmt::Display for Phase {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Phase::Start => "a start",
+            Phase::Tick => "a tick",
+            Phase::Takeover => "a takeover",
+        })
+    }
+}
+
+impl fmt::Display for Untried {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Untried::NotRecovered => "the application had not recovered from the strike before",
+            Untried::OverCap => "the application sends more distinct requests than the lab tries",
+            Untried::NotSent => "the application did not send the request to be struck",
+        })
+    }
+}

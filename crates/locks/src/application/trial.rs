@@ -1,0 +1,126 @@
+//! The faults that an application is tested under, and their names.
+
+use borsh::{BorshDeserialize, BorshSerialize};
+use serde::{Deserialize, Serialize};
+
+use crate::incident::Incident;
+
+/// The fault that one run of an application tries.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Trial {
+    Healthy,
+    KillInJob,
+    KillAfterEffect,
+    Pause,
+    Cut,
+    StoreRestart,
+    StoreEmptied,
+    RollingRestart,
+    LongJob,
+    SlowStart,
+    Failover,
+    LateTimer,
+    Race,
+    BankError,
+    BankErrorAfterPaying,
+    AllDown,
+    ConnectionReset,
+    RequestFails,
+    RequestStalls,
+}
+
+impl Trial {
+    /// The faults of a usual test.
+    pub const ALL: [Trial; 17] = [
+        Trial::Healthy,
+        Trial::KillInJob,
+        Trial::KillAfterEffect,
+        Trial::Pause,
+        Trial::Cut,
+        Trial::StoreRestart,
+        Trial::StoreEmptied,
+        Trial::RollingRestart,
+        Trial::LongJob,
+        Trial::SlowStart,
+        Trial::Failover,
+        Trial::LateTimer,
+        Trial::Race,
+        Trial::BankError,
+        Trial::BankErrorAfterPaying,
+        Trial::AllDown,
+        Trial::ConnectionReset,
+    ];
+
+    /// The faults that `--thorough` adds.
+    pub const THOROUGH: [Trial; 2] = [Trial::RequestFails, Trial::RequestStalls];
+
+    pub fn every() -> impl Iterator<Item = Trial> {
+        Trial::ALL.into_iter().chain(Trial::THOROUGH)
+    }
+
+    /// The name on the command line.
+    pub fn name(self) -> &'static str {
+        self.words().0
+    }
+
+    /// The name on pages. A fault that the lab also has as an incident has that incident's title.
+    pub fn title(self) -> &'static str {
+        match self {
+            Trial::Healthy => "No fault",
+            Trial::KillInJob => Incident::CrashBeforePaying.title(),
+            Trial::KillAfterEffect => Incident::CrashAfterPaying.title(),
+            Trial::Pause => Incident::LongPause.title(),
+            Trial::Cut => "Cut off from the store",
+            Trial::StoreRestart => "The store restarts",
+            Trial::StoreEmptied => "Redis comes back empty",
+            Trial::RollingRestart => "Deployment",
+            Trial::LongJob => Incident::LongJob.title(),
+            Trial::SlowStart => "Slow start",
+            Trial::Failover => Incident::StoreFailsOver.title(),
+            Trial::LateTimer => "Late timer",
+            Trial::Race => "Race for the tick",
+            Trial::BankError => "The bank fails",
+            Trial::BankErrorAfterPaying => "The bank pays, then fails",
+            Trial::AllDown => "All replicas down",
+            Trial::ConnectionReset => "Connections reset",
+            Trial::RequestFails => "One request fails",
+            Trial::RequestStalls => "One request stalls",
+        }
+    }
+
+    /// Whether the fault is aimed at the job of one tick.
+    pub fn strikes_one_tick(self) -> bool {
+        !matches!(self, Trial::Healthy | Trial::RollingRestart | Trial::SlowStart)
+    }
+
+    /// Says what happens in the run.
+    pub fn detail(self) -> &'static str {
+        self.words().1
+    }
+
+    fn words(self) -> (&'static str, &'static str) {
+        match self {
+            Trial::Healthy => ("healthy", "Nothing goes wrong"),
+            Trial::KillInJob => ("kill-in-job", "A replica is killed in the middle of the job, or across a tick"),
+            Trial::KillAfterEffect => ("kill-after-effect", "A replica is killed right after the job has paid"),
+            Trial::Pause => ("pause", "A replica is paused in the middle of the job, or across a tick"),
+            Trial::Cut => ("cut", "A replica is cut off from the store in its job, or across a tick"),
+            Trial::StoreRestart => ("store-restart", "The store restarts while the job runs"),
+            Trial::StoreEmptied => ("store-emptied", "Redis comes back empty, or is flushed, while the job runs"),
+            Trial::RollingRestart => ("rolling-restart", "A deployment replaces one replica after the other"),
+            Trial::LongJob => ("long-job", "The job takes longer than its period"),
+            Trial::SlowStart => ("slow-start", "A new replica reaches the store only after a tick has run"),
+            Trial::Failover => ("failover", "A standby without the last writes takes over while the job runs"),
+            Trial::LateTimer => ("late-timer", "A replica gets to its tick just after another has finished it"),
+            Trial::Race => ("race", "All replicas read from the store before any of them writes"),
+            Trial::BankError => ("bank-error", "The bank answers 500 and does not pay"),
+            Trial::BankErrorAfterPaying => ("bank-error-after-paying", "The bank pays, and then answers 500"),
+            Trial::AllDown => ("all-down", "No replica runs across one tick"),
+            Trial::ConnectionReset => ("connection-reset", "A replica's connections are reset between two ticks"),
+            Trial::RequestFails => ("request-fails", "Single store requests fail, one after the other"),
+            Trial::RequestStalls => ("request-stalls", "Single store requests stall, one after the other"),
+        }
+    }
+}
