@@ -37,7 +37,7 @@ async fn check_choices(part: Part) {
         assert!(passed.is_passed(), "{passed:?}");
     }
     let wrong = [
-        (1, "redlock", "none", 1500, false, "load"),
+        (1, "redlock", "none", 1500, false, "not there"),
         (1, "redis-set-nx", "none", 5000, false, "takeover"),
         (1, "pg-lease", "none", 1500, false, "not there"),
         (2, "pg-lease", "none", 1500, false, "stale effect"),

@@ -41,9 +41,12 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
         Ok(choices) => choices,
         Err(mistake) => return Graded::YourError(mistake),
     };
-    progress.set_total(STORIES.len());
+    // Only the first failure is reported, so no story after one with a missing store needs to run.
+    let hopeless = STORIES.iter().zip(&choices).position(|(story, choice)| missing_store(story, choice).is_some());
+    let count = hopeless.map_or(STORIES.len(), |index| index + 1);
+    progress.set_total(count);
     let permits = Semaphore::new(CONCURRENT_RUNS);
-    let stories = STORIES.iter().zip(&choices).enumerate().map(|(index, (story, choice))| {
+    let stories = STORIES.iter().zip(&choices).take(count).enumerate().map(|(index, (story, choice))| {
         let (permits, number) = (&permits, index + 1);
         async move {
             let played = Box::pin(play_story(lab, permits, number, story, choice));
@@ -128,22 +131,28 @@ fn missing_store(story: &Story, choice: &Choice) -> Option<Violation> {
     let violation = |why, expected: &str, observed: String| {
         Some(Violation { reason: "not there", why, expected: expected.to_owned(), observed, at: 0 })
     };
-    let uses = |postgres: bool| info.uses.iter().any(|endpoint| (*endpoint == Endpoint::Postgres) == postgres);
-    if !story.has_postgres && uses(true) {
-        let observed = format!("`{}` keeps its lock in Postgres.", info.name);
+    let lock = film::lock_title(&choice.strategy);
+    let nodes = info.uses.iter().filter(|endpoint| matches!(endpoint, Endpoint::Redis(_))).count();
+    if !story.has_postgres && info.uses.contains(&Endpoint::Postgres) {
+        let observed = format!("“{lock}” keeps its lock in Postgres.");
         return violation("This story's system has no Postgres.", "A lock in Redis.", observed);
     }
     if let Some(guard) = choice.guard.filter(|guard| !story.has_postgres && guard.needs_epoch()) {
-        let observed = format!("The bank's check `{guard}` needs fencing tokens, which only Postgres generates.");
+        let check = film::guard_title(Some(guard));
+        let observed = format!("The bank's check “{check}” needs fencing tokens, which only Postgres generates.");
         return violation(
             "This story's system has no Postgres.",
             "A check that works without fencing tokens, or none.",
             observed,
         );
     }
-    if !story.has_redis && uses(false) {
-        let observed = format!("`{}` keeps its lock in Redis.", info.name);
+    if story.redis_nodes == 0 && nodes > 0 {
+        let observed = format!("“{lock}” keeps its lock in Redis.");
         return violation("This story's system has no Redis.", "A lock in Postgres.", observed);
+    }
+    if nodes > story.redis_nodes {
+        let observed = format!("{lock} needs {nodes} independent nodes, and the story has {}.", story.redis_nodes);
+        return violation("This story's system has too few Redis nodes.", "A lock that needs no more nodes.", observed);
     }
     None
 }
@@ -159,8 +168,8 @@ fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
         && let Some(overlap) = verdict.overlaps.iter().find(|found| found.certain)
     {
         let at = overlap.events.last().copied().unwrap_or(end);
-        let why = "Two replicas were in their critical sections at the same time.";
-        return violation("overlap", why, "Critical sections do not overlap.", overlap.text.clone(), at);
+        let why = "Two replicas ran the job at the same time.";
+        return violation("overlap", why, "Only one replica runs the job at a time.", overlap.text.clone(), at);
     }
     if story.forbids_duplicates
         && let Some(stale) = verdict.stale_effects.iter().find(|found| found.certain)

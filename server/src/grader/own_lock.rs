@@ -32,12 +32,13 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
     let offered = own::all(lab);
     let Some(lock) = offered.iter().find(|lock| lock.name == name.trim_start_matches("own/")) else {
         let names: Vec<_> = offered.iter().map(|lock| lock.name.as_str()).collect();
-        return Graded::mistake(match names.is_empty() {
-            true => "the lab was started without a lock of your own; restart it with: aegis serve --lock \
-                mine='python3 my_lock.py'"
-                .to_owned(),
-            false => format!("the answer must be just the name of one of your own locks: {}", names.join(", ")),
-        });
+        if names.is_empty() {
+            let why = "The lab was started without a lock of your own. Start it again with: aegis serve --lock \
+                mine='python3 my_lock.py'";
+            return Graded::LabFailed { why: why.to_owned() };
+        }
+        let names = names.join(", ");
+        return Graded::mistake(format!("the answer must be just the name of one of your own locks: {names}"));
     };
     grade_program(lab, &lock.name, &lock.program, progress).await
 }

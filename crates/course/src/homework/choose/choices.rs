@@ -9,7 +9,10 @@ use super::stories::STORIES;
 use crate::homework::result::Mistake;
 
 /// The lease durations that the learner can choose from.
-const LEASES_MS: [u64; 4] = [500, 1500, 5000, 30_000];
+pub const LEASES_MS: [u64; 4] = [500, 1500, 5000, 30_000];
+
+/// Only Postgres and Redis strategies, because the exercise's use cases have no other stores.
+pub const STRATEGIES: [&str; 5] = ["pg-lease", "pg-claim", "pg-row-lock", "redis-set-nx", "redlock"];
 
 /// The lock configuration that the learner chose for one use case.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -73,8 +76,7 @@ fn choice(mut table: Table, problems: &mut Problems) -> Option<Choice> {
 }
 
 fn strategy(node: &Node, problems: &mut Problems) -> Option<StrategyName> {
-    // Offer only Postgres and Redis strategies, because the exercise's use cases have no other stores.
-    let names = || ["pg-lease", "pg-claim", "pg-row-lock", "redis-set-nx", "redlock"].into_iter();
+    let names = || STRATEGIES.into_iter();
     let found = match &node.value {
         Value::Text(text) => names().find(|name| name == text),
         _ => None,

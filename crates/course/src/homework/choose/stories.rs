@@ -5,10 +5,12 @@ pub struct Story {
     /// The name of the TOML table that holds the learner's choice for this use case, such as `story1`.
     pub name: &'static str,
     pub title: &'static str,
+    /// The situation and its limits, for the learner.
+    pub text: &'static str,
     /// The scenario files that inject this use case's faults. They run in order, with the learner's lock configuration.
     pub scenarios: &'static [&'static str],
     pub has_postgres: bool,
-    pub has_redis: bool,
+    pub redis_nodes: usize,
     /// Another replica must get the lock within this time after a fault on the holder.
     pub max_takeover_ms: Option<u64>,
     /// The maximum number of Redis commands that one scheduled job run may cost.
@@ -27,9 +29,10 @@ pub struct Story {
 const DEFAULT: Story = Story {
     name: "",
     title: "",
+    text: "",
     scenarios: &[],
     has_postgres: true,
-    has_redis: true,
+    redis_nodes: 5,
     max_takeover_ms: None,
     max_redis_commands: None,
     forbids_overlaps: false,
@@ -52,17 +55,22 @@ pub const STORIES: [Story; 6] = [
     Story {
         name: "story1",
         title: "digest mail",
+        text: "You have one Redis and no Postgres. A duplicate mail is cheap. When a holder crashes, another \
+            replica must get the lock within 3 s. A tick may cost at most 3 Redis commands.",
         scenarios: &[ONCE_MORE, HOLDER_DIES],
         has_postgres: false,
         max_takeover_ms: Some(3000),
+        redis_nodes: 1,
         max_redis_commands: Some(3),
         ..DEFAULT
     },
     Story {
         name: "story2",
         title: "the ledger, and long pauses",
+        text: "You have only Postgres. After a long pause, a former holder may write before the new one does, \
+            and that must be refused. Another replica must get the lock within 10 s.",
         scenarios: &[STALE_FIRST],
-        has_redis: false,
+        redis_nodes: 0,
         max_takeover_ms: Some(10_000),
         forbids_duplicates: true,
         ..DEFAULT
@@ -70,6 +78,8 @@ pub const STORIES: [Story; 6] = [
     Story {
         name: "story3",
         title: "the bank",
+        text: "A second payment is expensive. A tick may fire again, late: after the job has finished, or \
+            after its holder crashed right after paying.",
         scenarios: &[ONCE_MORE, DIES_BEHIND_EFFECT],
         forbids_duplicates: true,
         ..DEFAULT
@@ -77,6 +87,8 @@ pub const STORIES: [Story; 6] = [
     Story {
         name: "story4",
         title: "long work",
+        text: "The job takes 4 s and cannot be stopped. Two replicas must never run it at once. When a holder \
+            crashes, another replica must get the lock within 3 s.",
         scenarios: &[LONG_WORK, HOLDER_DIES],
         max_takeover_ms: Some(3000),
         forbids_overlaps: true,
@@ -85,6 +97,8 @@ pub const STORIES: [Story; 6] = [
     Story {
         name: "story5",
         title: "many small ticks",
+        text: "60 ticks of 50 ms each are due at once. Three replicas must finish them within 2 s, and pay \
+            each one once.",
         scenarios: &[SLOT_BESIDE_SLOT, BOTH_CLAIM],
         forbids_duplicates: true,
         needs_concurrent_slots: true,
@@ -93,6 +107,8 @@ pub const STORIES: [Story; 6] = [
     Story {
         name: "story6",
         title: "five nodes",
+        text: "You have five Redis nodes and no Postgres. Nobody is ever paused, but a node may be down or \
+            come back empty. Every tick must run, and never on two replicas at once.",
         scenarios: &[NODE_EMPTY, NODE_DEAD],
         has_postgres: false,
         forbids_overlaps: true,
