@@ -73,6 +73,8 @@ impl RunPage {
     pub fn new(id: String, log: &[locks::event::Event], live: bool, owner: bool) -> RunPage {
         let state = RunState::of(log);
         let heading = Heading::of(log, &state);
+        let is_on_board = |first: &locks::event::Event| matches!(&first.kind, locks::event::Kind::Began { tag, .. } if live && course::lesson::puzzle::is_tag(tag.as_deref()));
+        let owner = owner && !log.first().is_some_and(is_on_board);
         let poster =
             serde_json::to_string(&super::story::Poster::of(log, &state, &heading.subject)).unwrap_or_default();
         RunPage { id, state, live, owner, heading, poster, previous_run: None }

@@ -1,7 +1,7 @@
 //! Which part of a run the stage shows, and how that part has ended.
 
 use film::{Film, Focus, Show};
-use locks::event::EndReason;
+use locks::event::{Blame, EndReason};
 use locks::outcome::{Summary, TickNote, TickOutcome, TickResult};
 use serde::{Deserialize, Serialize};
 
@@ -38,7 +38,7 @@ impl Poster {
         let ticks = subject.ticks(run);
         let focus = match run.catalog.first().filter(|_| run.ended.is_none()) {
             Some(job) => present(run, &job.name),
-            None => Focus::opening(log, ticks),
+            None => Focus::opening(log, &subject.opening_ticks(run)),
         };
         let mut film = Film::focused(log, &focus, ticks).unwrap_or_else(|| Film::before(&run.setup, run.wall_ms));
         let ending = Ending::of(&film, &focus, run, subject);
@@ -68,6 +68,9 @@ impl Ending {
     pub fn of(film: &Film, focus: &Focus, run: &RunState, subject: &Subject) -> Option<Ending> {
         if let Some(breach) = subject.first_breach() {
             return Some(Ending { result: Conclusion::PromiseBroken, sentence: Some(breach.sentence.clone()) });
+        }
+        if let Some((_, problem)) = run.trouble.as_ref().filter(|(_, problem)| problem.whose == Blame::Answer) {
+            return Some(Ending { result: Conclusion::PromiseBroken, sentence: Some(problem.text.replace('`', "")) });
         }
         let inconclusive = |why: &str| Ending { result: Conclusion::Inconclusive, sentence: Some(why.to_owned()) };
         if matches!(run.ended, Some(EndReason::Inconclusive | EndReason::LabFailed)) {

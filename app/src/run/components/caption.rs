@@ -51,7 +51,7 @@ fn invitation(state: ViewState) -> &'static str {
     if state.owner && is_untouched { " Step one of them, or play an incident." } else { "" }
 }
 
-fn chip(result: Conclusion) -> AnyView {
+pub(super) fn chip(result: Conclusion) -> AnyView {
     match result {
         Conclusion::Paid(summary) => outcome::summary(&summary),
         Conclusion::Inconclusive => Chip::Inconclusive.view(),

@@ -1,13 +1,16 @@
 //! The lab's buttons on the stage: on the replicas' cards, on the store, and on the wires.
 
 use leptos::prelude::*;
+use locks::action::Direction;
 use locks::machine::LockState;
+use locks::tool::Tool;
 use serde_json::json;
 
 use super::button::{button, face, when};
 use super::menu::{Menu, opener};
 use super::view_state::ViewState;
 use crate::run::heading::Subject;
+use crate::run::puzzle::{Click, sends_message};
 use crate::run::state::RunState;
 use crate::run::state::menu::{Target, add_replica};
 use crate::run::state::replica::{Process, Replica};
@@ -30,10 +33,10 @@ pub(super) fn slots(state: ViewState) -> Slots {
     Slots {
         replica: Some(Callback::new(move |name| of_replica(state, name))),
         store: Some(Callback::new(move |()| of_store(state))),
-        node: Some(Callback::new(move |node| more(state, "btn btn-quiet lab-more", Target::Node(node)))),
+        node: Some(Callback::new(move |node| of_node(state, node))),
         compact: Some(Callback::new(move |name| more(state, "btn btn-quiet lab-more", Target::Replica(name)))),
         add: Some(Callback::new(add)),
-        wire: Some(Callback::new(wire)),
+        wire: state.offers(Tool::Menus).then(|| Callback::new(wire)),
         clock,
     }
 }
@@ -92,7 +95,39 @@ fn of_replica(state: ViewState, name: String) -> AnyView {
         move || face("power", if is_dead() { "Start" } else { "Crash" }).enabled_if(is_there()),
         move || act(if is_dead() { "start" } else { "kill" }),
     );
-    (when(move || state.is_by_hand.get(), move || step_button(state, name)), pause, crash, menu).into_any()
+    let step = when(move || state.is_by_hand.get(), move || step_button(state, name));
+    let lose = state.offers(Tool::LoseMessage).then(|| lose_buttons(state, name));
+    (step, lose, state.offers(Tool::Pause).then_some(pause), state.offers(Tool::Crash).then_some(crash), menu)
+        .into_any()
+}
+
+fn lose_buttons(state: ViewState, name: StoredValue<String>) -> AnyView {
+    let Some(rules) = state.rules else { return ().into_any() };
+    let has_message = move |run: &RunState| {
+        run.replicas.get(&*name.read_value()).and_then(Replica::next_move).is_some_and(sends_message)
+    };
+    let lose = move |label, what| {
+        let look = move || face("", label).enabled_if(can_act(state) && with_shown(state, has_message));
+        button("pz-lose", look, move || rules.make_move.run(Click::Lose { replica: name.get_value(), what }))
+    };
+    (lose("Lose request", Direction::Request), lose("Lose reply", Direction::Reply)).into_any()
+}
+
+fn of_node(state: ViewState, node: u8) -> AnyView {
+    let Some(rules) = state.rules.filter(|_| state.offers(Tool::RestartNode)) else {
+        return more(state, "btn btn-quiet lab-more", Target::Node(node));
+    };
+    view! {
+        <button
+            class="btn pz-restart"
+            aria-label=format!("Restart node {node}")
+            aria-disabled=move || (!can_act(state)).then_some("true")
+            on:click=move |_| if can_act(state) { rules.make_move.run(Click::RestartNode(node)) }
+        >
+            "Restart"
+        </button>
+    }
+    .into_any()
 }
 
 fn step_button(state: ViewState, name: StoredValue<String>) -> AnyView {
@@ -129,10 +164,13 @@ fn of_store(state: ViewState) -> AnyView {
     let look = move || face("ff", "Let the lease run out").enabled_if(can_act(state) && with_shown(state, may_expire));
     let pass = move || button("lab-lease", look, move || state.act(json!({ "pass_lease": true })));
     let has_lease = move || state.player.show.read().reels.iter().any(|reel| reel.scenery.has_lease);
-    (when(has_lease, pass), more(state, "btn lab-more", Target::Store)).into_any()
+    (state.offers(Tool::Lease).then(|| when(has_lease, pass)), more(state, "btn lab-more", Target::Store)).into_any()
 }
 
 fn more(state: ViewState, class: &'static str, target: Target) -> AnyView {
+    if !state.offers(Tool::Menus) {
+        return ().into_any();
+    }
     let label = format!("{}: more", state.peek(|run| target.title(run)));
     opener(state, Menu::Of(target), class, view! { <Icon name="dots" /><span class="sr">{label}</span> }.into_any())
 }

@@ -10,7 +10,7 @@ use web_sys::{Element, HtmlElement};
 use super::tools::search::Searches;
 use super::view_state::ViewState;
 use super::{setup, tools};
-use crate::run::state::menu::{Entry, EntryKind, Target};
+use crate::run::state::menu::{Entry, EntryKind, Target, allowed};
 use crate::ui::icons::Icon;
 use crate::ui::{rebuilt, with_code};
 
@@ -131,7 +131,11 @@ fn popover(state: ViewState, menu: Menu, searches: Searches) -> AnyView {
 }
 
 fn list(state: ViewState, target: &Target) -> AnyView {
-    let root = StoredValue::new(state.peek(|run| target.entries(run, &state.schedule.get_untracked())));
+    let entries = state.peek(|run| target.entries(run, &state.schedule.get_untracked()));
+    let root = StoredValue::new(match state.rules {
+        Some(rules) => allowed(entries, &rules.tools.read_untracked()),
+        None => entries,
+    });
     // The submenus that are open, each with its title. Only the last one is visible.
     let path = RwSignal::new(Vec::<(String, Vec<Entry>)>::new());
     let back = move || drop(path.write().pop());

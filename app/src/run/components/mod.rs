@@ -12,8 +12,10 @@
 //! | `drawer`, `timeline`, `transport`, `machine` | the drawer and its tabs |
 //! | `menu`, `tools`, `notice` | what opens above the page |
 //! | `view_state`, `drive`, `stream`, `keys` | the shared state, and what changes it |
+//! | `board` | the stage and its controls as a puzzle, for the lesson and the homework |
 
 pub(crate) mod app_result;
+pub(crate) mod board;
 mod button;
 mod caption;
 mod controls;

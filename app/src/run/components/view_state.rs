@@ -10,17 +10,19 @@
 
 use std::collections::VecDeque;
 
-use film::{Film, Focus};
+use film::{Film, Focus, Show};
 use leptos::prelude::*;
 use locks::event::Event;
 use locks::outcome::TickResult;
 use locks::setup::Setup;
+use locks::tool::Tool;
 
 use super::drawer::Tab;
 use super::menu::Menu;
 pub(super) use super::stream::Stream;
 use crate::run::data::RunPage;
-use crate::run::heading::Subject;
+use crate::run::heading::{Heading, Subject};
+use crate::run::puzzle::Click;
 use crate::run::state::RunState;
 use crate::run::state::history::History;
 use crate::run::state::view::timeline::ShownSchedules;
@@ -49,6 +51,13 @@ pub(super) enum Playhead {
     End,
     /// At the event with this number.
     At(u64),
+}
+
+/// The controls that a puzzle offers, and who takes their clicks.
+#[derive(Clone, Copy)]
+pub(super) struct Rules {
+    pub tools: Memo<Vec<Tool>>,
+    pub make_move: Callback<Click>,
 }
 
 /// Holds only handles, so it is `Copy`.
@@ -110,6 +119,8 @@ pub(super) struct ViewState {
     pub setup: Memo<Setup>,
     pub is_by_hand: Memo<bool>,
     pub moves: RwSignal<MoveHistory>,
+    /// `None` unless the stage belongs to a puzzle.
+    pub rules: Option<Rules>,
 }
 
 impl ViewState {
@@ -155,6 +166,30 @@ impl ViewState {
             setup: Memo::new(move |_| requests::chosen_setup(&live.read(), &requests.read())),
             is_by_hand: Memo::new(move |_| live.read().is_gated()),
             moves: RwSignal::default(),
+            rules: None,
+        }
+    }
+
+    /// An empty stage. Its board gives it a run with [`ViewState::replace_run`].
+    pub(super) fn of_puzzle(rules: Rules) -> ViewState {
+        let page = RunPage {
+            id: String::new(),
+            state: RunState::default(),
+            live: true,
+            owner: true,
+            heading: Heading { back: Default::default(), facts: Vec::new(), subject: Subject::Jobs, advice: None },
+            poster: String::new(),
+            previous_run: None,
+        };
+        let poster = Poster { focus: Focus::Job(String::new()), show: Show::default(), ending: None };
+        ViewState { rules: Some(rules), ..ViewState::new(page, poster) }
+    }
+
+    pub(super) fn offers(self, tool: Tool) -> bool {
+        match self.rules {
+            Some(rules) => rules.tools.read_untracked().contains(&tool),
+            // The lab has these faults in its menus.
+            None => !matches!(tool, Tool::LoseMessage | Tool::RestartNode),
         }
     }
 

@@ -7,6 +7,7 @@ use film::endpoint_title;
 use locks::action::{Action, Drain};
 use locks::ids::Endpoint;
 use locks::setup::Setup;
+use locks::tool::Tool;
 use serde_json::{Value, json};
 
 use super::RunState;
@@ -100,6 +101,22 @@ impl Target {
             Target::Incidents => setup::incidents(&run.setup),
         }
     }
+}
+
+/// The entries that a puzzle with these tools keeps.
+pub fn allowed(entries: Vec<Entry>, tools: &[Tool]) -> Vec<Entry> {
+    let keep = |mut entry: Entry| {
+        let is_kept = match &mut entry.kind {
+            EntryKind::Action(action) => action.as_object()?.keys().all(|name| Tool::any_allows(tools, name)),
+            EntryKind::Submenu(entries) => {
+                *entries = allowed(std::mem::take(entries), tools);
+                !entries.is_empty()
+            }
+            EntryKind::Start(_) | EntryKind::FireAgain | EntryKind::Unavailable | EntryKind::Divider => false,
+        };
+        is_kept.then_some(entry)
+    };
+    entries.into_iter().filter_map(keep).collect()
 }
 
 fn stores_title(stores: &[Endpoint]) -> String {

@@ -11,6 +11,7 @@ use locks::setup::Setup;
 use serde_json::{Value, json};
 
 use super::{Notice, Stream, ViewState};
+use crate::run::puzzle::Click;
 use crate::run::state::RunState;
 use crate::run::state::history::History;
 use crate::run::state::menu::Start;
@@ -58,7 +59,9 @@ impl ViewState {
 
     /// Send an action to the run. Its results arrive on the event stream. A refusal is shown as a notice.
     pub(crate) fn act(self, action: Value) {
-        if self.owner {
+        if let Some(rules) = self.rules {
+            rules.make_move.run(Click::Act(action));
+        } else if self.owner {
             self.request(Request::Move("actions", action));
         }
     }
@@ -152,7 +155,19 @@ impl ViewState {
     async fn start_again(self, start: &Start) -> Result<(), Notice> {
         let answer: Value = http::json("POST", "/api/lab/start", Body::Json(&json!(start).to_string())).await?;
         let id = answer["run"].as_str().unwrap_or_default();
-        let events = events_after(id, 0).await?;
+        self.replace_run(id, events_after(id, 0).await?);
+        if matches!(start, Start::Incident(_)) {
+            self.player.rewind(Pace::Quick);
+        }
+        // The address may name the previous run, or one of its events.
+        _ = window()
+            .history()
+            .and_then(|history| history.replace_state_with_url(&wasm_bindgen::JsValue::NULL, "", Some("/lab")));
+        Ok(())
+    }
+
+    /// Shows the present of another run.
+    pub(crate) fn replace_run(self, id: &str, events: Vec<Event>) {
         self.id.set(id.to_owned());
         self.live.set(RunState::default());
         self.history.set_value(History::default());
@@ -163,14 +178,13 @@ impl ViewState {
         self.extend(events);
         self.title.set(self.peek(|run| run.title.clone()));
         self.follow();
-        if matches!(start, Start::Incident(_)) {
-            self.player.rewind(Pace::Quick);
+    }
+
+    pub(crate) fn unreadable_log() -> Notice {
+        Notice {
+            title: "The log cannot be read".to_owned(),
+            detail: "This page may come from an older version of the server. Reload the page.".to_owned(),
         }
-        // The address may name the previous run, or one of its events.
-        _ = window()
-            .history()
-            .and_then(|history| history.replace_state_with_url(&wasm_bindgen::JsValue::NULL, "", Some("/lab")));
-        Ok(())
     }
 
     /// Fetches the events that the page does not have yet. The next batch is on its way while one is folded.
@@ -206,10 +220,5 @@ impl ViewState {
 fn events_after(id: &str, after: u64) -> impl Future<Output = Result<Vec<Event>, Notice>> + use<> {
     let path = format!("/api/runs/{id}/log?after={after}&limit={EVENTS_PER_REQUEST}&packed=true");
     let answer = http::get_ahead(&path);
-    async {
-        unpack_text(&answer.await?).map_err(|_| Notice {
-            title: "The log cannot be read".to_owned(),
-            detail: "This page may come from an older version of the server. Reload the page.".to_owned(),
-        })
-    }
+    async { unpack_text(&answer.await?).map_err(|_| ViewState::unreadable_log()) }
 }

@@ -1,0 +1,76 @@
+//! The bar above a board's stage: the goal, the ways to it, and what comes next.
+
+use leptos::html::Section;
+use leptos::prelude::*;
+
+use super::{Board, Hooks};
+use crate::run::components::button::{button, face, when};
+use crate::run::puzzle::{Command, PuzzleState, Stand, Way};
+use crate::ui::icons::Icon;
+use crate::ui::rebuilt;
+
+pub(super) fn bar(board: Board, hooks: Hooks) -> AnyView {
+    let shown = board.shown;
+    let bar = NodeRef::<Section>::new();
+    // The pressed button goes away, so the bar takes the focus.
+    let send = move |command| {
+        _ = bar.get_untracked().map(|bar| bar.focus());
+        board.send(command);
+    };
+    let is_won = move || shown.read().is_won();
+    let is_free = move || !board.stage.is_replaying() && board.busy_text().is_none();
+    let kicker = Memo::new(move |_| kicker(&shown.read()));
+    let icon = |is_won| view! { <Icon name=if is_won { "check" } else { "flag" } /> }.into_any();
+    let ways = Memo::new(move |_| shown.read().ways.clone());
+    let show_me = move || {
+        button("btn-quiet pz-show", move || face("", "Show me").enabled_if(is_free()), move || send(Command::ShowMe))
+    };
+    let another = move || button("pz-another", || face("", "Find another way"), move || send(Command::StartAgain));
+    let sequel = move || {
+        let label = move || shown.read().sequel.clone();
+        view! { <button type="button" class="btn btn-main pz-sequel" on:click=move |_| send(Command::Sequel)>{label}<Icon name="arrow" /></button> }.into_any()
+    };
+    let onward = move || view! { <div class="pz-onward">{hooks.onward.map(|onward| onward.run(()))}</div> }.into_any();
+    view! {
+        <section class="panel pz-goal" class:won=is_won node_ref=bar tabindex="-1" aria-label="Your goal">
+            <div class="pz-aim">
+                <p class="pz-kicker" role="status">{rebuilt(is_won, icon)}{kicker}</p>
+                {when(move || !shown.read().goal.is_empty(), move || view! { <h2>{move || shown.read().goal.clone()}</h2> }.into_any())}
+            </div>
+            {move || list(ways.get())}
+            <div class="pz-acts">
+                {when(move || !is_won() && shown.read().has_solution, show_me)}
+                {when(move || is_won() && ways.read().contains(&Way::Unknown), another)}
+                {when(move || is_free() && shown.read().sequel.is_some(), sequel)}
+                {when(move || shown.with(|now| now.is_done && now.sequel.is_none()), onward)}
+            </div>
+        </section>
+    }
+    .into_any()
+}
+
+fn kicker(state: &PuzzleState) -> &'static str {
+    match state.stand {
+        Stand::Solved if state.is_shown => "That’s how",
+        Stand::Solved => "You did it",
+        Stand::Prevented => "No harm done",
+        Stand::Open | Stand::OtherHarm | Stand::DeadEnd => "Your goal",
+    }
+}
+
+fn list(ways: Vec<Way>) -> Option<AnyView> {
+    let total = ways.len();
+    let count = match ways.iter().filter(|way| matches!(way, Way::Found(_))).count() {
+        0 => format!("There are {total} ways to find"),
+        found => format!("You found {found} of {total} ways"),
+    };
+    let known = |icon, how: &'static str, title: String| {
+        view! { <span class="pz-way known"><Icon name=icon /><span class="sr">{how}</span>{title}</span> }.into_any()
+    };
+    let chips = ways.into_iter().map(|way| match way {
+        Way::Unknown => view! { <span class="pz-way" aria-hidden="true">"?"</span> }.into_any(),
+        Way::Shown(title) => known("play", "Shown: ", title),
+        Way::Found(title) => known("check", "Found: ", title),
+    });
+    (total > 1).then(|| view! { <p class="pz-ways"><span>{count}</span>{chips.collect_view()}</p> }.into_any())
+}

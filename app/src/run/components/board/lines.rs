@@ -1,0 +1,91 @@
+//! The two lines below a board's stage: the caption or the outcome, and the moves with the hints.
+
+use leptos::prelude::*;
+
+use super::Board;
+use crate::run::components::button::{button, face, when};
+use crate::run::components::caption::chip;
+use crate::run::puzzle::{Command, Stand};
+use crate::theatre::controls::scrubber;
+use crate::theatre::marks::badge;
+use crate::ui::icons::Icon;
+use crate::ui::rebuilt;
+
+pub(super) fn caption(board: Board) -> AnyView {
+    let state = board.stage;
+    let is_present = move || state.player.is_at_end() && board.busy_text().is_none();
+    let stand = Memo::new(move |_| if is_present() { board.shown.read().stand } else { Stand::Open });
+    let result =
+        Memo::new(move |_| state.ending.get().filter(|_| stand.get() != Stand::Open).map(|ending| ending.result));
+    let setback = move || match stand.get() {
+        Stand::OtherHarm => Some("You found another way to do harm. "),
+        Stand::DeadEnd => Some("This is a dead end. "),
+        Stand::Open | Stand::Solved | Stand::Prevented => None,
+    };
+    let text = Memo::new(move |_| {
+        let judged = board.shown.read().text.clone().filter(|_| is_present());
+        board.busy_text().or(judged).unwrap_or_else(|| state.player.caption())
+    });
+    let alert = move || {
+        let notice = state.notice.get()?;
+        Some(view! { <p class="pz-alert" role="alert"><Icon name="oct" /><b>{notice.title}</b>{notice.detail}</p> })
+    };
+    let replay = move || {
+        let skip = button("btn-quiet lab-replay", || face("last", "Skip to the end"), move || state.follow());
+        (scrubber(state.player, Signal::stored(true)), skip).into_any()
+    };
+    view! {
+        <div class="lab-line" class:pz-stuck=move || setback().is_some()>
+            {alert}
+            <div class="lab-said oc-big" aria-atomic="true" aria-live=move || if state.is_replaying() { "off" } else { "polite" }>
+                {move || result.get().map(chip)}
+                <p><b>{setback}</b>{text}</p>
+            </div>
+            <div class="lab-tools">
+                {when(move || state.is_behind(), replay)}
+                {button("lab-undo", move || face("undo", "Undo").enabled_if(board.can_undo()), move || board.undo())}
+                {button("btn-quiet pz-again", || face("", "Start again"), move || board.send(Command::StartAgain))}
+            </div>
+        </div>
+    }
+    .into_any()
+}
+
+pub(super) fn moves_and_hints(board: Board) -> AnyView {
+    let moves = Memo::new(move |_| board.latest.read().moves.clone());
+    let item = |(replica, label): (Option<String>, String)| view! { <li>{replica.as_deref().map(badge)}{label}</li> };
+    let title = move || match board.latest.read().is_shown {
+        _ if moves.read().is_empty() => "No moves yet",
+        true => "The moves",
+        false => "Your moves",
+    };
+    let commands = move || {
+        let address = move || format!("/runs/{}?tab=commands", board.stage.id.get());
+        view! { <a class="btn btn-quiet" href=address target="_blank"><Icon name="term" />"See the real commands"</a> }
+            .into_any()
+    };
+    let texts = move || board.shown.with(|now| if now.is_won() { Vec::new() } else { now.hints.clone() });
+    view! {
+        <div class="pz-played">
+            <span class="lab-kicker" id="pz-moves">{title}</span>
+            <div class="pz-moves" role="group" aria-labelledby="pz-moves" tabindex="0">
+                <ol>{move || moves.get().into_iter().map(item).collect_view()}</ol>
+            </div>
+            {rebuilt(texts, hints)}
+            {when(move || board.shown.read().is_won(), commands)}
+        </div>
+    }
+    .into_any()
+}
+
+fn hints(texts: Vec<String>) -> AnyView {
+    let total = texts.len();
+    let number = RwSignal::new(0_usize);
+    let hint = move || {
+        let text = texts.get(number.get().checked_sub(1)?)?.clone();
+        Some(view! { <p class="pz-hint"><b>{format!("Hint {} of {total} ", number.get())}</b>{text}</p> })
+    };
+    let look = move || face("", if number.get() == 0 { "Hint" } else { "Next hint" }).enabled_if(number.get() < total);
+    let next = button("pz-next-hint", look, move || *number.write() += 1);
+    (total > 0).then(|| view! { <div class="pz-hints" role="status">{hint}</div>{next} }).into_any()
+}

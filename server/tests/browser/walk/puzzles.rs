@@ -1,0 +1,92 @@
+//! Plays each puzzle on its board, with hints, a dead end and Undo on the way.
+
+use crate::learner::Learner;
+
+/// Returns when the puzzle is finished.
+pub async fn play(one: &Learner, id: &str) {
+    one.sees(&format!("[data-puzzle={id}][data-ready]")).await;
+    match id {
+        "lost-message" => lost_message(one).await,
+        "pay-twice" => pay_twice(one).await,
+        "forgetful-node" => forgetful_node(one).await,
+        "late-payment" => late_payment(one).await,
+        "break-set-nx" => former_holder(one, press(one, ".lab-lease")).await,
+        "break-redlock" => former_holder(one, restart_a_majority(one)).await,
+        _ => panic!("the walk lacks the puzzle {id}"),
+    }
+    one.sees(".pz[data-ready] .pz-goal.won:has(.pz-onward)").await;
+    one.inspect(&format!("puzzle-{id}"), true).await;
+}
+
+async fn press(one: &Learner, css: &str) {
+    let button = format!(".pz[data-ready] {css}:not([aria-disabled])");
+    one.sees(&button).await;
+    one.press_by(&button).await;
+}
+
+/// Presses a button that plays moves, and skips to their end.
+async fn watch(one: &Learner, css: &str) {
+    press(one, css).await;
+    one.sees(".pz-goal:not(.won) + .theatre .lab-replay").await;
+    one.press_by(".pz .lab-replay").await;
+}
+
+async fn lost_message(one: &Learner) {
+    press(one, ".pz-next-hint").await;
+    one.reads(".pz-hint", "Hint 1 of 3").await;
+    one.inspect("puzzle-start", true).await;
+    press(one, "[data-replica=A] .pz-lose + .pz-lose").await;
+    one.make_moves("B", &["acquire"]).await;
+    one.make_moves("A", &["release"]).await;
+    one.reads(".lab-said", "Never paid").await;
+    press(one, ".pz-another").await;
+    watch(one, ".pz-show").await;
+    one.reads(".lab-said", "the payment never arrived").await;
+}
+
+async fn pay_twice(one: &Learner) {
+    one.make_moves("A", &["acquire", "run", "pay"]).await;
+    press(one, "[data-replica=A] .lab-crash").await;
+    one.reads(".pz-moves", "crash").await;
+    one.reload().await;
+    press(one, ".lab-lease").await;
+    one.make_moves("B", &["acquire", "run", "pay"]).await;
+    one.reads(".pz-goal", "You found 1 of 3 ways").await;
+    watch(one, ".pz-sequel").await;
+    one.reads(".lab-said", "by a former holder").await;
+}
+
+async fn forgetful_node(one: &Learner) {
+    one.make_moves("B", &["acquire"]).await;
+    one.reads(".lab-said", "dead end").await;
+    press(one, ".lab-undo").await;
+    press(one, "[aria-label='Restart node 2']").await;
+    one.make_moves("B", &["acquire", "run", "pay"]).await;
+    one.reads(".st-nodes", "Voted twice").await;
+    one.make_moves("A", &["pay"]).await;
+}
+
+async fn late_payment(one: &Learner) {
+    press(one, "[data-replica=A] .lab-pause").await;
+    one.make_moves("A", &["pay"]).await;
+    one.make_moves("B", &["run", "pay"]).await;
+    one.reads(".lab-said", "Paid twice").await;
+    watch(one, ".pz-sequel").await;
+    one.reads(".lab-said", "repeat ignored").await;
+}
+
+async fn former_holder(one: &Learner, take_the_lock_away: impl Future<Output = ()>) {
+    one.make_moves("A", &["acquire", "run"]).await;
+    take_the_lock_away.await;
+    one.make_moves("B", &["acquire", "run", "pay"]).await;
+    one.make_moves("A", &["pay"]).await;
+}
+
+async fn restart_a_majority(one: &Learner) {
+    for node in 1..=3 {
+        for entry in ["Crash", "Start"] {
+            one.sees(".pz[data-ready]").await;
+            one.choose_in(&format!("Node({node})"), &[entry]).await;
+        }
+    }
+}
