@@ -1,6 +1,9 @@
 //! Finds what is wrong with an application's set-up. A set-up with such a flaw would get a verdict that means nothing.
 
-use locks::application::{Mishap, Naming, Store, Trial};
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+
+use locks::application::{Mishap, Naming, Profile, Store, StoreSet, Trial};
 use locks::event::EndReason;
 
 use crate::history::{History, Job};
@@ -37,8 +40,9 @@ pub fn passed(history: &History) -> Vec<String> {
     let profile = &history.profile;
     let Some(job) = jobs.iter().find(|job| job.is_complete) else { return Vec::new() };
     let mut lines = vec!["The application starts, and its job calls the bank.".to_owned()];
-    if profile.store != Store::None && !history.bypasses_links() {
-        lines.push(format!("It reaches {} through the lab's links.", profile.store.name()));
+    let used = used_stores(history);
+    if !used.is_empty() && !history.bypasses_links() {
+        lines.push(format!("It reaches {} through the lab's links.", in_words(used)));
     }
     if history.ended == Some(EndReason::Done) && flaw(history).is_none() {
         lines.push(format!("The job runs every {}.", seconds(profile.period_ms())));
@@ -51,17 +55,105 @@ pub fn passed(history: &History) -> Vec<String> {
     lines
 }
 
-fn bypass(history: &History) -> String {
-    let store = history.profile.store;
-    let is_used = |other: &Store| other.endpoint().is_some_and(|other| history.stores_used.contains(&other));
-    if let Some(used) = Store::ALL.into_iter().find(is_used).map(Store::name) {
-        return format!("The application talks to {used}, but not to {}. Write store = \"{used}\".", store.name());
+/// What the healthy run shows that makes the results worth less than they seem.
+pub fn warnings(history: &History) -> Vec<String> {
+    let is_warning = |mishap: &Mishap| matches!(mishap, Mishap::OutsideConnection | Mishap::SharesSomething);
+    let seen = history.mishaps.iter().filter(|(mishap, _)| is_warning(mishap));
+    let mut warnings: Vec<String> = seen.map(|(_, text)| text.clone()).collect();
+    if history.bypasses_links() {
+        return warnings;
     }
-    let variables = if store == Store::Redis { "REDIS_URL" } else { "DATABASE_URL or JDBC_DATABASE_URL" };
+    let named = history.profile.store;
+    let used = used_stores(history);
+    let unnamed: StoreSet = used.iter().filter(|store| !named.contains(*store)).collect();
+    if !unnamed.is_empty() {
+        warnings.push(format!(
+            "The application uses {0}, but `store` does not name it, so no fault restarts, empties or fails over {0}. \
+             Write {1}.",
+            in_words(unnamed),
+            as_setting(named.iter().chain(used.iter()).collect())
+        ));
+    }
+    let unused: StoreSet = named.iter().filter(|store| !used.contains(*store)).collect();
+    if !unused.is_empty() && history.ended == Some(EndReason::Done) {
+        warnings.push(format!(
+            "No request reached {}, although `store` names it. The application may be using one of your own. Let it \
+             take the address from {}.",
+            in_words(unused),
+            variables(unused)
+        ));
+    }
+    warnings
+}
+
+/// The text of [`Mishap::OutsideConnection`].
+pub fn outside_connection(replica: &str, peer: SocketAddr) -> String {
+    format!(
+        "{replica} has a connection to {peer} that bypasses the lab's links, so no fault hits it. If that is a store of \
+         your own, the test writes to it. Let the application take each store's address from the environment."
+    )
+}
+
+/// The text of [`Mishap::SharesSomething`].
+pub fn shares_something(profile: &Profile) -> String {
+    let although =
+        if profile.store.is_empty() { "they have no store" } else { "they sent no request to the lab's stores" };
+    format!(
+        "The replicas agreed on who runs each tick, although {although}. They seem to share something outside the lab, \
+         which no fault hits. If it is a file, replicas on different machines will each run the job. If it is a store of \
+         your own, use DATABASE_URL or REDIS_URL instead, or let the lab start it with [other_store]."
+    )
+}
+
+/// Whether jobs have run, and no two replicas have run the same one.
+pub fn replicas_agree(history: &History) -> bool {
+    let jobs = history.jobs();
+    let due: BTreeSet<_> = jobs.iter().map(|job| (job.tick, job.item)).collect();
+    let taken: BTreeSet<_> = jobs.iter().map(|job| (job.tick, job.item, job.replica)).collect();
+    !due.is_empty() && due.len() == taken.len()
+}
+
+fn used_stores(history: &History) -> StoreSet {
+    let is_used = |store: &Store| store.endpoint().is_some_and(|endpoint| history.stores_used.contains(&endpoint));
+    Store::ALL.into_iter().filter(is_used).collect()
+}
+
+fn in_words(stores: StoreSet) -> String {
+    listed(stores.iter().map(|store| if store == Store::Other { "the other store" } else { store.name() }))
+}
+
+fn as_setting(stores: StoreSet) -> String {
+    match stores.iter().map(Store::name).collect::<Vec<_>>().as_slice() {
+        [name] => format!("store = {name:?}"),
+        names => format!("store = {names:?}"),
+    }
+}
+
+fn variables(stores: StoreSet) -> String {
+    listed(stores.iter().filter_map(|store| match store {
+        Store::Postgres => Some("DATABASE_URL or JDBC_DATABASE_URL"),
+        Store::Redis => Some("REDIS_URL"),
+        Store::Other => Some(crate::manifest::STORE_PORT),
+        Store::None => None,
+    }))
+}
+
+fn bypass(history: &History) -> String {
+    let used = used_stores(history);
+    let unused: StoreSet = history.profile.store.iter().filter(|store| !used.contains(*store)).collect();
+    if !used.is_empty() {
+        return format!(
+            "The application talks to {}, but not to {}. Write {}.",
+            in_words(used),
+            in_words(unused),
+            as_setting(used)
+        );
+    }
     format!(
         "The job ran, but no request reached {} through the lab's links, so no fault would hit it. The application \
-         may be using a store of your own. Let it take its address from {variables}, or write store = \"none\".",
-        store.name()
+         may be using a store of your own. Let it take its address from {}, or write store = \"none\".",
+        in_words(unused),
+        variables(unused)
     )
 }
 
@@ -70,10 +162,12 @@ fn never_runs(history: &History) -> String {
     let jobs = history.jobs();
     let exit = history.mishaps.iter().rfind(|(mishap, _)| *mishap == Mishap::Exited);
     let down = history.down();
-    match exit {
-        Some((_, text)) if history.keeps_exiting() || !down.is_empty() => {
+    let overdue = history.mishaps.iter().find(|(mishap, _)| *mishap == Mishap::NotStarted);
+    match (exit, overdue) {
+        (Some((_, text)), _) if history.keeps_exiting() || !down.is_empty() => {
             format!("The application does not start, or does not stay in the foreground. {text}")
         }
+        (_, Some((_, text))) => text.clone(),
         _ if jobs.is_empty() && !down.is_empty() => format!(
             "The application showed no sign of life: {} neither talked to a store nor called $AEGIS_JOB_URL. It may \
              hang, or use a store of your own. If it only waits for its first tick, let it call $AEGIS_JOB_URL/ready \
@@ -87,7 +181,8 @@ fn never_runs(history: &History) -> String {
         ),
         _ if !jobs.iter().any(Job::has_paid) => {
             "The job begins, but never gets to its effect. /run answers with redirects, so the HTTP client must follow \
-             them (curl -L) and have no timeout. After /begin, the job must call /effect itself."
+             them (curl -L) and have no timeout. After /begin, the job must call /effect itself, or insert \
+             into aegis.payments."
                 .to_owned()
         }
         _ if !jobs.iter().any(|job| job.is_complete) => {
@@ -150,11 +245,28 @@ fn intervals<'a>(jobs: impl Iterator<Item = &'a Job<'a>>, moment_ms: i64) -> Vec
     times.windows(2).map(|pair| pair[1] - pair[0]).collect()
 }
 
+/// Items may be paid one after the other, or less often than every tick. So one that keeps the period is enough.
 fn other_period(history: &History, watching_ms: i64) -> Option<String> {
+    let mut jobs = history.jobs();
+    let items: BTreeSet<_> = jobs.iter().map(|job| job.item).collect();
+    let of_item = |item| jobs.iter().filter(|job| job.item == item).cloned().collect::<Vec<_>>();
+    let mut series: Vec<Vec<Job>> = items.iter().copied().map(of_item).collect();
+    if series.len() > 1 {
+        series.retain(|jobs| jobs.len() > 1);
+        // If no item comes again, as with invoice numbers, the first job of each tick stands for that tick.
+        if series.len() < items.len() {
+            jobs.dedup_by_key(|job| job.tick);
+            series.push(jobs);
+        }
+    }
+    let flaws: Option<Vec<String>> = series.iter().map(|jobs| other_period_of(history, jobs, watching_ms)).collect();
+    flaws?.into_iter().next()
+}
+
+fn other_period_of(history: &History, all: &[Job], watching_ms: i64) -> Option<String> {
     let profile = &history.profile;
     let period_ms = profile.period_ms();
     let moment_ms = (period_ms / 4).min(900);
-    let all = history.jobs();
     // The job that completed the start counts too.
     let first = all.iter().rposition(|job| job.began_ms < watching_ms)?;
     let jobs = &all[first..];

@@ -3,7 +3,8 @@
 
 use std::num::NonZeroU16;
 
-use locks::application::{Profile, Store};
+use locks::application::{Profile, Store, StoreSet};
+use locks::item;
 use scenario::Problem;
 use scenario::cron::foreign::is_kubernetes;
 use scenario::read::node::{Node, Table, Value};
@@ -12,7 +13,12 @@ use scenario::read::values;
 
 pub const FILE: &str = "aegis.toml";
 pub const MAX_BYTES: usize = 16 << 10;
+/// The variables that tell the application's own store its folder and its port, and the application that port.
+pub const STORE_FOLDER: &str = "AEGIS_STORE_FOLDER";
+pub const STORE_PORT: &str = "AEGIS_STORE_PORT";
 
+const MAX_ITEMS: usize = 20;
+const MAX_START_S: u16 = 900;
 const MAX_COMMANDS: usize = 8;
 const MAX_PERIOD_S: u16 = 300;
 const MAX_RECOVER_S: u16 = 600;
@@ -24,6 +30,10 @@ const OPERATORS: [&str; 6] = ["&&", "||", "|", ";", "&", "<"];
 const BUILT_IN: [&str; 2] = ["cd", "source"];
 /// Programs that run no application unless they get an argument.
 const LAUNCHERS: [&str; 10] = ["bash", "go", "java", "node", "npm", "pnpm", "python", "python3", "sh", "yarn"];
+
+/// Stores that users are likely to name, although the lab does not have them.
+const OTHER_STORES: [&str; 8] = ["cassandra", "mariadb", "mongo", "mongodb", "mssql", "mysql", "oracle", "sqlserver"];
+const OTHER_STORE: &str = r#"store = "other", and at the end of the file a table [other_store] with a line such as run = "mongod --dbpath ${AEGIS_STORE_FOLDER} --port ${AEGIS_STORE_PORT}""#;
 
 const KUBERNETES: &str = "this is a Kubernetes manifest, which Aegis does not read. It starts your program itself, \
     without a cluster: write an aegis.toml with `aegis app example FOLDER`, and put the container's command into `run`";
@@ -38,6 +48,19 @@ pub struct Manifest {
     pub setup: Option<Command>,
     /// A replica is one process of each of these.
     pub run: Vec<Command>,
+    pub other_store: Option<StoreCommands<Command>>,
+    /// How long a replica may take to start.
+    pub start_s: Option<u16>,
+    /// The items that are due at every tick.
+    pub items: Vec<String>,
+}
+
+/// The commands of a store that the lab does not have.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StoreCommands<C> {
+    /// Fills the store's empty folder. Runs once, before `setup`.
+    pub prepare: Option<C>,
+    pub run: C,
 }
 
 impl Manifest {
@@ -55,9 +78,20 @@ impl Manifest {
 
 fn read(root: &Node, problems: &mut Problems) -> Option<Manifest> {
     let mut file = Table::of(root, "the file", problems)?;
-    let stores = Store::ALL.map(|store| (store.name(), store));
-    let store = need(&mut file, "store", r#"store = "postgres", "redis" or "none""#, problems)
-        .and_then(|node| values::word(node, "store", &stores, problems));
+    let named = need(&mut file, "store", r#"store = "postgres", "redis", "other" or "none""#, problems);
+    let store = named.and_then(|node| stores(node, problems));
+    let other = file.get("other_store");
+    match (named.zip(store), other) {
+        (Some((node, store)), None) if store.contains(Store::Other) => {
+            problems.add(&node.span, "the file does not say how to start the other store", OTHER_STORE);
+        }
+        (Some((node, store)), Some(_)) if !store.contains(Store::Other) => {
+            let example = r#"store = "other", or a list such as ["other", "redis"]"#;
+            problems.add(&node.span, "the file has [other_store], but `store` does not name it", example);
+        }
+        _ => {}
+    }
+    let other_store = other.and_then(|node| store_commands(node, problems));
     let setup = file.get("setup").and_then(|node| command(node, "setup", problems));
     let run = need(&mut file, "run", r#"a line such as run = ["java -jar target/app.jar"]"#, problems)
         .and_then(|node| commands(node, problems));
@@ -66,6 +100,8 @@ fn read(root: &Node, problems: &mut Problems) -> Option<Manifest> {
     let is_aligned = file.get("aligned").and_then(|node| values::flag(node, "aligned", problems));
     let recover_s =
         file.get("recover_s").and_then(|node| values::number(node, "recover_s", 1..=MAX_RECOVER_S, problems));
+    let start_s = file.get("start_s").and_then(|node| values::number(node, "start_s", 1..=MAX_START_S, problems));
+    let items = file.get("items").map(|node| items(node, problems)).unwrap_or_default();
     file.done(problems);
     let profile = Profile {
         store: store?,
@@ -73,7 +109,64 @@ fn read(root: &Node, problems: &mut Problems) -> Option<Manifest> {
         is_aligned: is_aligned.unwrap_or(true),
         recover_s: recover_s.unwrap_or(DEFAULT_RECOVER_S),
     };
-    Some(Manifest { profile, setup, run: run? })
+    Some(Manifest { profile, setup, run: run?, other_store, start_s, items })
+}
+
+/// A single value stands for a list of one.
+fn elements(node: &Node) -> &[Node] {
+    if let Value::List(elements) = &node.value { elements } else { std::slice::from_ref(node) }
+}
+
+fn stores(node: &Node, problems: &mut Problems) -> Option<StoreSet> {
+    let words = Store::ALL.map(|store| (store.name(), store));
+    let store = |node: &Node| match &node.value {
+        Value::Text(name) if OTHER_STORES.contains(&name.to_lowercase().as_str()) => {
+            problems.add(&node.span, format!("the lab has no {name}, but it can start yours"), OTHER_STORE);
+            None
+        }
+        _ => values::word(node, "store", &words, problems),
+    };
+    let stores: Vec<Store> = elements(node).iter().map(store).collect::<Option<_>>()?;
+    if stores.len() > 1 && stores.contains(&Store::None) {
+        problems.add(&node.span, "`none` cannot stand beside another store", "");
+    }
+    Some(stores.into_iter().collect())
+}
+
+fn store_commands(node: &Node, problems: &mut Problems) -> Option<StoreCommands<Command>> {
+    let mut table = Table::of(node, "[other_store]", problems)?;
+    let mut single = |node: &Node, key| match elements(node) {
+        [only] => command(only, key, problems),
+        _ => command(node, key, problems),
+    };
+    let prepare = table.get("prepare").and_then(|node| single(node, "prepare"));
+    let run = table.get("run").map(|node| single(node, "run"));
+    if run.is_none() {
+        problems.add(&node.span, "[other_store] needs `run`", OTHER_STORE);
+    }
+    table.done(problems);
+    Some(StoreCommands { prepare, run: run.flatten()? })
+}
+
+fn items(node: &Node, problems: &mut Problems) -> Vec<String> {
+    let mut items = Vec::new();
+    for node in elements(node) {
+        let Some(name) = values::text(node, "items", problems) else { continue };
+        if !item::is_valid(&name) {
+            problems.add(
+                &node.span,
+                format!("{name:?} cannot be the name of an item"),
+                format!("1 to {} bytes on one line", item::MAX_BYTES),
+            );
+        } else if items.contains(&name) {
+            problems.add(&node.span, format!("`items` lists {name:?} twice"), "");
+        }
+        items.push(name);
+    }
+    if items.len() > MAX_ITEMS {
+        problems.add(&node.span, format!("`items` has {} names", items.len()), format!("at most {MAX_ITEMS}"));
+    }
+    items
 }
 
 fn need<'n>(file: &mut Table<'n>, key: &'static str, example: &str, problems: &mut Problems) -> Option<&'n Node> {

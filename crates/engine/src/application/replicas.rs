@@ -6,15 +6,21 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::future::{join_all, try_join_all};
 use locks::application::{Mishap, Note, Profile};
 use locks::event::{Fault, Kind, ProcessName, ProcessState, Source};
 use nix::sys::signal::Signal;
+use schedulers::start::Starts;
 use tokio::time::{sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::bank::Bank;
-use super::launch::{self, LaunchError};
+use super::launch::{self, LaunchError, SoFar};
+use super::other_store::OtherStore;
+use super::port::Port;
+use super::probe::{self, Family};
+use super::queue::{Queue, Turn};
+use super::startup::Startup;
 use super::{Application, millis};
 use crate::clock::now_us;
 use crate::protocol::adapter::Program;
@@ -40,6 +46,9 @@ pub(super) struct Replicas {
     warden: Warden,
     bank: Arc<Bank>,
     application: Application,
+    queue: Arc<Queue>,
+    startup: Startup,
+    other_store: Option<OtherStore>,
     replicas: Mutex<BTreeMap<String, Replica>>,
     lines: AtomicUsize,
 }
@@ -49,6 +58,9 @@ struct Replica {
     incarnation: u32,
     /// The newest process of each command.
     processes: BTreeMap<usize, Process>,
+    outputs: BTreeMap<usize, SoFar>,
+    /// The value of `PORT`.
+    port: Option<Port>,
     /// The tasks that start those processes again.
     keepers: Vec<AbortOnDropHandle<()>>,
 }
@@ -57,8 +69,68 @@ struct Replica {
 type Started = (Process, tokio::task::JoinHandle<String>);
 
 impl Replicas {
-    pub(super) fn new(env: Environment, warden: Warden, bank: Arc<Bank>, application: Application) -> Arc<Replicas> {
-        Arc::new(Replicas { env, warden, bank, application, replicas: Mutex::default(), lines: AtomicUsize::new(0) })
+    /// `turn` is for the first start.
+    pub(super) fn new(
+        env: Environment,
+        warden: Warden,
+        bank: Arc<Bank>,
+        application: Application,
+        other_store: Option<OtherStore>,
+        queue: Arc<Queue>,
+        turn: Turn,
+    ) -> Arc<Replicas> {
+        let starts = Starts::new(application.profile, application.start_s, queue.pace().map(|pace| pace.needs.start));
+        let startup = Startup::new(env.recorder.log(), starts, turn);
+        Arc::new(Replicas {
+            env,
+            warden,
+            bank,
+            application,
+            queue,
+            startup,
+            other_store,
+            replicas: Mutex::default(),
+            lines: AtomicUsize::new(0),
+        })
+    }
+
+    pub(super) fn startup(&self) -> &Startup {
+        &self.startup
+    }
+
+    pub(super) fn other_store(&self) -> Option<&OtherStore> {
+        self.other_store.as_ref()
+    }
+
+    /// How long a replica took to start in the healthy run.
+    pub(super) fn start_took(&self) -> Duration {
+        millis(self.startup.look(|starts| starts.measured()).map_or(0, |start| start.took_ms))
+    }
+
+    /// How long to wait for a replica that is started again.
+    pub(super) fn start_limit(&self) -> Duration {
+        millis(self.startup.look(|starts| starts.restart_limit_ms()))
+    }
+
+    /// Waits until the machine can afford to start so many replicas. A fault takes its turn before it strikes, so that the
+    /// wait does not prolong an outage. It must not hold another turn.
+    pub(super) async fn turn(&self, count: usize) -> Turn {
+        self.queue.turn(self.queue.pace().map_or(0, |pace| pace.share_of_restart(count))).await
+    }
+
+    /// Starts the application's own store and these replicas, and returns whether they came up. If not, the log says why.
+    pub(super) async fn start_first(self: &Arc<Self>, names: &[String]) -> Result<bool, ActError> {
+        if let Some(store) = &self.other_store {
+            store.start().await?;
+        }
+        for name in names {
+            self.start(name).await?;
+        }
+        let cpu_ms = self.queue.pace().map_or(0, |pace| pace.needs.cpu_ms);
+        let Some((name, why)) = self.startup.await_first(cpu_ms).await else { return Ok(true) };
+        let outputs: Vec<String> = self.lock().entry(name).or_default().outputs.values().map(SoFar::text).collect();
+        self.bank.desk().mishap(Mishap::NotStarted, format!("{why} {}", outputs.join("\n")));
+        Ok(false)
     }
 
     pub(super) async fn start(self: &Arc<Self>, name: &str) -> Result<(), ActError> {
@@ -76,14 +148,23 @@ impl Replicas {
         let replica = replicas.entry(name.to_owned()).or_default();
         replica.incarnation += 1;
         replica.processes.clear();
+        // Closed connections of the former process may block its port for a while.
+        replica.port = None;
         self.bank.desk().admit(name, replica.incarnation);
+    }
+
+    fn variables(&self, name: &str) -> Result<Vec<(String, String)>, ActError> {
+        self.env.links.add(name).map_err(ActError::lab)?;
+        let ports = self.env.links.add_adapter_ports(name).map_err(ActError::lab)?;
+        let mut replicas = self.lock();
+        let replica = replicas.entry(name.to_owned()).or_default();
+        let own = replica.port.take().map_or_else(Port::free, Ok).map_err(ActError::lab)?;
+        Ok(launch::variables(name, ports, &self.bank.url(name), replica.port.insert(own)))
     }
 
     /// Starts one process. Returns `None` if the program cannot be started, which the log then says.
     async fn launch(self: &Arc<Self>, name: &str, command: usize) -> Result<Option<Started>, ActError> {
-        self.env.links.add(name).map_err(ActError::lab)?;
-        let ports = self.env.links.add_adapter_ports(name).map_err(ActError::lab)?;
-        let variables = launch::variables(name, ports, &self.bank.url(name));
+        let variables = self.variables(name)?;
         let asked_us = now_us();
         let (process, output) = match launch::launch(&self.warden, &self.application.run[command], &variables).await {
             Ok(launched) => launched,
@@ -98,6 +179,7 @@ impl Replicas {
             let replica = replicas.entry(name.to_owned()).or_default();
             let is_first = replica.processes.is_empty();
             replica.processes.insert(command, process.clone());
+            replica.outputs.insert(command, output.so_far.clone());
             (replica.incarnation, is_first)
         };
         if is_first {
@@ -160,7 +242,8 @@ impl Replicas {
                 return exit;
             }
             let pid = process.pid();
-            let count = tokio::task::spawn_blocking(move || processes::count_descendants(pid, COUNT_INTERVAL / 2));
+            let count =
+                tokio::task::spawn_blocking(move || processes::recent_descendants(pid, COUNT_INTERVAL / 2).len());
             if count.await.unwrap_or(0) > MAX_DESCENDANTS {
                 let text = format!("{name} forked more than {MAX_DESCENDANTS} processes, so the lab killed it.");
                 self.bank.desk().mishap(Mishap::Forks, text);
@@ -186,6 +269,10 @@ impl Replicas {
         processes.filter(|process| process.exit().is_none()).cloned().collect()
     }
 
+    pub(super) fn pids(&self, name: &str) -> Vec<u32> {
+        self.processes(name).iter().map(Process::pid).collect()
+    }
+
     pub(super) async fn kill(&self, name: &str) -> Result<(), ActError> {
         let processes = self.give_up(name);
         self.bank.desk().forget(name);
@@ -201,15 +288,35 @@ impl Replicas {
     /// Sends SIGTERM, waits until the replica has ended, and kills it after the grace time.
     pub(super) async fn terminate(&self, name: &str) -> Result<(), ActError> {
         let processes = self.give_up(name);
-        let exits = join_all(processes.iter().map(|process| process.end(Signal::SIGTERM, GRACE))).await;
-        for exit in exits {
-            if exit.map_err(ActError::lab)? == Exit::Signal(Signal::SIGKILL as i32) {
-                let text = format!("{name} was still running {} s after SIGTERM, and was killed.", GRACE.as_secs());
-                self.bank.desk().mishap(Mishap::IgnoredSigterm, text);
-            }
-        }
+        try_join_all(processes.iter().map(|process| self.terminate_one(name, process))).await?;
         self.end_life(name);
         Ok(())
+    }
+
+    /// As in a container, only the started process gets the signal, and its descendants die with it.
+    async fn terminate_one(&self, name: &str, process: &Process) -> Result<(), ActError> {
+        let awaiting = probe::look(vec![process.pid()], Family::awaiting_sigterm).await;
+        let exit = process.end(Signal::SIGTERM, GRACE).await.map_err(ActError::lab)?;
+        if exit == Exit::Signal(Signal::SIGKILL as i32) {
+            let text = format!("{name} was still running {} s after SIGTERM, and was killed.", GRACE.as_secs());
+            self.bank.desk().mishap(Mishap::IgnoredSigterm, text);
+        } else if let Some((_, child)) = awaiting.iter().find(|(pid, _)| self.warden.was_orphaned(*pid))
+            && let Some(Program { command: launcher, .. }) = self.program_of(name, process)
+        {
+            let text = format!(
+                "SIGTERM went to `{launcher}` and did not reach `{child}`, or `{launcher}` did not wait for it. So \
+                 `{child}` was killed, as it would be in a container. Start `{child}` directly, or with `exec` in a \
+                 script, both in `run` and in production."
+            );
+            self.bank.desk().mishap(Mishap::SigtermNotPassedOn, text);
+        }
+        Ok(())
+    }
+
+    fn program_of(&self, name: &str, process: &Process) -> Option<&Program> {
+        let replicas = self.lock();
+        let (command, _) = replicas.get(name)?.processes.iter().find(|(_, own)| own.pid() == process.pid())?;
+        self.application.run.get(*command)
     }
 
     pub(super) async fn pause(&self, name: &str) -> Result<(), ActError> {
@@ -241,6 +348,11 @@ impl Replicas {
             if let Err(error) = process.kill().await {
                 tracing::warn!(pid = process.pid(), %error, "a process of the application could not be killed");
             }
+        }
+        if let Some(store) = &self.other_store {
+            store.end().await;
+            // If this fails, the folder goes with the lab's.
+            _ = tokio::fs::remove_dir_all(store.folder()).await;
         }
     }
 

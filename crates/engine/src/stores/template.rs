@@ -245,7 +245,7 @@ fn key(recipe: &TemplateRecipe, version: &str) -> String {
     format!("{}-{digits}", recipe.kind)
 }
 
-fn copy_tree(from: &Path, to: &Path, user: Option<&User>) -> io::Result<()> {
+pub(crate) fn copy_tree(from: &Path, to: &Path, user: Option<&User>) -> io::Result<()> {
     fs::create_dir(to)?;
     fs::set_permissions(to, fs::metadata(from)?.permissions())?;
     for entry in fs::read_dir(from)? {
@@ -253,7 +253,9 @@ fn copy_tree(from: &Path, to: &Path, user: Option<&User>) -> io::Result<()> {
         let target = to.join(entry.file_name());
         if entry.file_type()?.is_dir() {
             copy_tree(&entry.path(), &target, user)?;
-        } else {
+        } else if entry.file_type()?.is_symlink() {
+            std::os::unix::fs::symlink(fs::read_link(entry.path())?, &target)?;
+        } else if entry.file_type()?.is_file() {
             fs::copy(entry.path(), &target)?;
             if let Some(user) = user {
                 chown(&target, Some(user.uid), Some(user.gid))?;

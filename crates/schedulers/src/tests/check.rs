@@ -22,7 +22,7 @@ fn an_application_that_never_completes_a_job_is_told_why() {
 
 #[test]
 fn a_job_that_ran_without_its_store_bypasses_the_links() {
-    let profile = Profile { store: Store::Postgres, ..PROFILE };
+    let profile = Profile { store: locks::application::StoreSet::of(Store::Postgres), ..PROFILE };
     assert_flaw(&Log::up(profile, Trial::Cut).on_time(&[10.0]).until(12.0), "JDBC_DATABASE_URL");
 }
 

@@ -37,6 +37,12 @@ fn a_mistake_gets_its_line_and_its_correction() {
     for (right, wrong, parts) in [
         ("redis", "postgresql", ["aegis.toml:1:", "did you mean `postgres`"]),
         ("period_s = 10", "period = 10", ["aegis.toml:3:", "period_s = 10"]),
+        ("redis", "MySQL", ["aegis.toml:1:", "[other_store]"]),
+        ("redis", "other", ["aegis.toml:1:", "how to start the other store"]),
+        ("\"redis\"", "['redis', 'none']", ["aegis.toml:1:", "`none` cannot stand beside"]),
+        ("10", "10\n[other_store]", ["`store` does not name it", "[other_store] needs `run`"]),
+        ("10", "10\nstart_s = 901", ["aegis.toml:4:", "1 to 900"]),
+        ("10", "10\nitems = ['a', 'a', '']", ["lists \"a\" twice", "cannot be the name of an item"]),
         ("10", "0", ["aegis.toml:3:", "1 to 300"]),
         ("10", "\"10\"", ["aegis.toml:3:", "without quotes"]),
         (run, "[\"java\", \"-jar\", \"app.jar\"]", ["aegis.toml:2:", "run = [\"java -jar app.jar\"]"]),

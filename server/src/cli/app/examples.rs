@@ -6,11 +6,10 @@ use std::path::{Path, PathBuf};
 
 use course::lesson::advice::recipe::{self, Recipe};
 use engine::output;
-use include_dir::{Dir, File, include_dir};
+use include_dir::{Dir, File};
 
+use crate::application::recorded::APPLICATIONS;
 use crate::cli::language::Language;
-
-static FILES: Dir = include_dir!("$CARGO_MANIFEST_DIR/applications");
 
 pub(super) const DEFAULT: &str = "shell";
 
@@ -18,7 +17,7 @@ pub(super) const DEFAULT: &str = "shell";
 pub(super) struct Example {
     pub name: String,
     /// Each path within the application's folder, with its content.
-    files: Vec<(PathBuf, Vec<u8>)>,
+    pub files: Vec<(PathBuf, Vec<u8>)>,
 }
 
 pub(super) fn gallery() -> Vec<Example> {
@@ -27,7 +26,7 @@ pub(super) fn gallery() -> Vec<Example> {
         let files = files_in(folder).into_iter().map(|file| (within(file), file.contents().to_vec()));
         Example { name: folder.path().display().to_string(), files: files.collect() }
     };
-    FILES.dirs().map(example).collect()
+    APPLICATIONS.dirs().map(example).collect()
 }
 
 pub(super) fn recipes() -> Vec<Example> {
@@ -68,27 +67,5 @@ impl Example {
         let (_, command) = language.project();
         output::error(format_args!("installing {}: {command}", self.name));
         language.install(&self.name, &command.split(' ').collect::<Vec<_>>(), folder)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use locks::application::Trial;
-    use schedulers::gallery::Gallery;
-    use schedulers::manifest::{FILE, Manifest};
-    use schedulers::verdict::Verdict;
-
-    use super::*;
-
-    #[test]
-    fn each_example_has_a_recorded_result_for_each_fault_that_applies() {
-        let recorded: Gallery = serde_json::from_slice(FILES.get_file("measured.json").unwrap().contents()).unwrap();
-        assert_eq!(recorded.len(), gallery().len());
-        for Example { name, .. } in gallery() {
-            let text = FILES.get_file(format!("{name}/{FILE}")).unwrap().contents_utf8().unwrap();
-            let profile = Manifest::parse(text).unwrap().profile;
-            let applicable = Trial::ALL.iter().filter(|trial| Verdict::not_applicable(**trial, &profile, 2).is_none());
-            assert!(recorded[&name].verdicts.keys().eq(applicable), "{name}");
-        }
     }
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 use engine::application::Application;
 use engine::text::is_unprintable;
 use scenario::Problem;
-use schedulers::manifest::{self, Command, Manifest};
+use schedulers::manifest::{self, Command, Manifest, StoreCommands};
 
 use crate::cli::command::read_text;
 use crate::cli::lock_options;
@@ -21,13 +21,28 @@ pub fn read(path: &Path, replicas: u8) -> Result<Application, String> {
         return Err(format!("there is no {shown}; name your file, or write one with `aegis app example FOLDER`"));
     }
     let text = read_text(&file, manifest::MAX_BYTES)?;
-    let Manifest { profile, setup, run } =
+    let Manifest { profile, setup, run, other_store, start_s, items } =
         Manifest::parse(&text).map_err(|problems| Problem::render_all(&problems, &shown))?;
     let folder = Path::new(".").join(file.parent().unwrap_or(&file));
     let program = |words: &Command| lock_options::program(words, &folder).map_err(|error| format!("{shown}: {error}"));
     let run: Vec<_> = run.iter().map(program).collect::<Result<_, _>>()?;
     let name = name_of(&run[0].folder);
-    Ok(Application { name, profile, setup: setup.as_ref().map(program).transpose()?, run, replicas: replicas.into() })
+    let optional = |words: Option<Command>| words.as_ref().map(program).transpose();
+    let other_store = match other_store {
+        Some(store) => Some(StoreCommands { prepare: optional(store.prepare)?, run: program(&store.run)? }),
+        None => None,
+    };
+    Ok(Application {
+        name,
+        profile,
+        setup: optional(setup)?,
+        run,
+        other_store,
+        start_s,
+        items,
+        replicas: replicas.into(),
+        jobs: None,
+    })
 }
 
 /// An application is named after its folder.

@@ -1,0 +1,183 @@
+//! Derives from the healthy run how many runs the machine can bear at once, and how long all of them will take. A run
+//! mostly waits. Its starts are what costs CPU time, and under load ticks get skipped, so starts take turns.
+
+use std::fmt;
+use std::num::NonZeroUsize;
+
+use crate::start::{Sign, Start};
+use crate::words::seconds;
+
+/// Shares of the CPU are counted in thousandths of a core.
+pub const CORE: u32 = 1000;
+/// A start that needs more CPU time is heavy: even a restart waits for its turn, and few runs share a core.
+const HEAVY_MS: i64 = 8000;
+const HEAVY_RUNS_PER_CORE: usize = 3;
+/// What a run's Postgres and Redis need.
+const STORES_BYTES: u64 = 100 << 20;
+const STORES_SHARE: u32 = CORE / 2;
+
+#[derive(Clone, Copy, Debug)]
+pub struct Machine {
+    pub cores: usize,
+    /// `None` if the system does not tell.
+    pub free_bytes: Option<u64>,
+}
+
+/// What the healthy run has shown.
+#[derive(Clone, Copy, Debug)]
+pub struct Needs {
+    pub start: Start,
+    pub replicas: usize,
+    /// The CPU time of one replica's start.
+    pub cpu_ms: i64,
+    /// The memory of all replicas, and of the application's own store.
+    pub bytes: u64,
+    /// Whether the replicas use something outside the lab, in which runs would take each other's locks.
+    pub shares_state: bool,
+}
+
+/// What limits the number of runs at once.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Limit {
+    Chosen,
+    SharedState,
+    Machine,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct Pace {
+    pub needs: Needs,
+    /// How many runs may go on at once.
+    pub jobs: usize,
+    limit: Limit,
+    cores: usize,
+}
+
+/// What one run is expected to need, apart from its first start.
+#[derive(Clone, Copy, Debug)]
+pub struct Effort {
+    pub ms: i64,
+    pub restarts: u32,
+}
+
+impl Pace {
+    pub fn new(needs: Needs, machine: Machine, chosen: Option<NonZeroUsize>) -> Pace {
+        // Heaps grow after the start, so plan with half of the memory. The healthy run already has its part.
+        let by_memory =
+            machine.free_bytes.map_or(usize::MAX, |free| 1 + (free / 2 / (needs.bytes + STORES_BYTES)) as usize);
+        let by_cpu = if needs.cpu_ms > HEAVY_MS { machine.cores * HEAVY_RUNS_PER_CORE } else { usize::MAX };
+        let (jobs, limit) = match chosen {
+            Some(jobs) => (jobs.get(), Limit::Chosen),
+            None if needs.shares_state => (1, Limit::SharedState),
+            None => (by_memory.min(by_cpu), Limit::Machine),
+        };
+        Pace { needs, jobs, limit, cores: machine.cores }
+    }
+
+    /// The share of the CPU that a run reserves while it starts its stores and all replicas.
+    pub fn share_of_run(&self) -> u32 {
+        self.share(self.needs.replicas).max(STORES_SHARE)
+    }
+
+    /// The share of the CPU that a fault reserves to start replicas again.
+    pub fn share_of_restart(&self, replicas: usize) -> u32 {
+        if self.needs.cpu_ms > HEAVY_MS { self.share(replicas) } else { 0 }
+    }
+
+    /// A start that computes for a second or more gets a core, or as many as it has used.
+    fn share(&self, replicas: usize) -> u32 {
+        let core = i64::from(CORE);
+        let used = self.needs.cpu_ms * core / self.needs.start.took_ms.max(1000);
+        let one = used.max(self.needs.cpu_ms.min(1000) * core / 1000);
+        (one * replicas as i64).min(self.cores as i64 * core) as u32
+    }
+
+    /// Plays the queue through: the longest run first, each as soon as a place and the CPU are free.
+    pub fn forecast(&self, mut runs: Vec<Effort>) -> Forecast {
+        runs.sort_by_key(|run| -run.ms);
+        let Needs { start, cpu_ms, .. } = self.needs;
+        let blocked_ms = |share: u32, ms: i64| ms * i64::from(share) / (self.cores as i64 * i64::from(CORE));
+        let mut places = vec![0; self.jobs.min(runs.len())];
+        let mut cpu_free_ms = 0;
+        for run in &runs {
+            let Some(place) = places.iter_mut().min() else { break };
+            let begin_ms = cpu_free_ms.max(*place);
+            *place = begin_ms + start.took_ms + run.ms;
+            cpu_free_ms = begin_ms
+                + blocked_ms(self.share_of_run(), start.took_ms.min(2 * cpu_ms) + 1000)
+                + blocked_ms(self.share_of_restart(1), 2 * start.took_ms) * i64::from(run.restarts);
+        }
+        Forecast { pace: *self, runs: runs.len(), ms: places.into_iter().max().unwrap_or(0) }
+    }
+}
+
+/// How the test will go on. It is displayed as sentences for the user.
+#[derive(Clone, Copy, Debug)]
+pub struct Forecast {
+    pace: Pace,
+    runs: usize,
+    pub ms: i64,
+}
+
+impl fmt::Display for Forecast {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let start = self.pace.needs.start;
+        let took = seconds(start.took_ms.max(100));
+        match start.sign {
+            Sign::Ready => write!(f, "A replica starts in {took}. ")?,
+            Sign::Activity => write!(f, "A replica starts in at most {took}. ")?,
+        }
+        match (self.pace.jobs, self.pace.limit) {
+            (jobs, _) if jobs >= self.runs => {}
+            (_, Limit::SharedState) => f.write_str(
+                "The faults run one after the other, because the replicas seem to share something outside the lab \
+                 (--jobs overrides this). ",
+            )?,
+            (1, _) => f.write_str("The faults run one after the other. ")?,
+            (jobs, Limit::Chosen) => write!(f, "Up to {jobs} faults run at once. ")?,
+            (jobs, Limit::Machine) => write!(f, "This machine has room for {jobs} faults at once. ")?,
+        }
+        match (self.ms + 45_000) / 60_000 {
+            ..=1 => f.write_str("The test should take about a minute."),
+            minutes => write!(f, "The test should take about {minutes} minutes."),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MACHINE: Machine = Machine { cores: 2, free_bytes: Some(16 << 30) };
+    const RUNS: [Effort; 12] = [Effort { ms: 100_000, restarts: 1 }; 12];
+
+    fn needs(took_ms: i64, cpu_ms: i64, megabytes: u64) -> Needs {
+        Needs {
+            start: Start { took_ms, sign: Sign::Ready },
+            replicas: 2,
+            cpu_ms,
+            bytes: megabytes << 20,
+            shares_state: false,
+        }
+    }
+
+    #[test]
+    fn a_start_that_computes_holds_up_other_runs_and_one_that_waits_does_not() {
+        let waits = Pace::new(needs(30_000, 50, 20), MACHINE, None);
+        assert_eq!((waits.share_of_run(), waits.share_of_restart(1)), (STORES_SHARE, 0));
+        assert!(waits.forecast(RUNS.into()).ms < 140_000);
+        let computes = Pace::new(needs(30_000, 28_000, 900), MACHINE, None);
+        assert_eq!((computes.jobs, computes.share_of_run(), computes.share_of_restart(1)), (6, 2 * CORE, CORE));
+        assert_eq!(computes.share_of_restart(9), 2 * CORE);
+        assert!(computes.forecast(RUNS.into()).ms > 12 * 30_000);
+    }
+
+    #[test]
+    fn memory_and_shared_state_limit_the_runs_unless_the_user_chooses() {
+        assert_eq!(Pace::new(needs(1000, 500, 3000), MACHINE, None).jobs, 3);
+        assert_eq!(Pace::new(needs(1000, 500, 30_000), MACHINE, None).jobs, 1);
+        let shared = Needs { shares_state: true, ..needs(1000, 50, 20) };
+        assert_eq!(Pace::new(shared, MACHINE, None).forecast(RUNS.into()).ms, 12 * 101_000);
+        assert_eq!(Pace::new(shared, MACHINE, NonZeroUsize::new(4)).jobs, 4);
+    }
+}
