@@ -1,6 +1,7 @@
 //! What the scrubber moves through: the frames of one run, or of several runs that advance together. Several runs
 //! differ in their frames, so they are kept in step by named beats, such as "A pays".
 
+use locks::event::CommandName;
 use locks::strategy::Anchor;
 use serde::de::value::StrDeserializer;
 use serde::{Deserialize, Serialize};
@@ -47,6 +48,7 @@ pub enum Moment {
     Asks,
     Answered,
     Runs,
+    Renews,
     /// The replica has passed its last check.
     Ready,
     Pays,
@@ -55,6 +57,8 @@ pub enum Moment {
     Paused,
     Resumed,
     Crashed,
+    /// A deployment asks the replica to leave.
+    Drains,
     Expired,
     End,
 }
@@ -100,6 +104,22 @@ impl Show {
         let cut = |(index, frame): (usize, &Frame)| Cut { frames: vec![index], caption: frame.caption.clone() };
         let cuts = film.frames.iter().enumerate().map(cut).collect();
         Show { reels: vec![Reel { scenery: film.scenery, frames: film.frames }], cuts }
+    }
+
+    /// Shows the opening of one run, jumps to a beat, and goes on frame by frame. The beat's caption sums up what was
+    /// left out. If the beat never happens, nothing is left out.
+    pub fn starting_at(film: Film, beat: &Beat) -> Show {
+        let start = beat.frame_in(&film, 0);
+        let mut show = Show::of(film);
+        match start {
+            None => show.end_at(0),
+            Some(0) => {}
+            Some(start) => {
+                show.cuts[start].caption.clone_from(&beat.caption);
+                show.cuts.drain(1..start);
+            }
+        }
+        show
     }
 
     /// Shows several runs beat by beat. A run in which a beat never happens stands still during that beat, and a
@@ -167,6 +187,8 @@ impl Beat {
             Moment::Asks => is_about && matches!(frame.change, Change::Sent(Verb::Acquire | Verb::Rescue)),
             Moment::Answered => is_about && matches!(frame.change, Change::Replied(Verb::Acquire | Verb::Rescue, _)),
             Moment::Runs => replica.is_some_and(|replica| replica.is_running),
+            Moment::Renews => is_about && matches!(frame.change, Change::Replied(Verb::Upkeep(CommandName::Renew), _)),
+            Moment::Drains => is_about && frame.change == Change::Drains,
             Moment::Ready => replica.is_some_and(|replica| replica.note(Anchor::Check).is_some()),
             Moment::Pays => is_about && frame.change == Change::Sent(Verb::Pay),
             Moment::Settled => is_about && matches!(frame.change, Change::Replied(Verb::Pay, _)),

@@ -44,6 +44,7 @@ pub fn turns<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<Turn> {
                 Some(Verb::Release) => Some(Gate::Done),
                 _ => continue,
             },
+            Gate::Enter => Some(Gate::Effect),
             Gate::Effect => send(CommandName::Release),
             Gate::Done => None,
             _ => continue,

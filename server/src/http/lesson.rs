@@ -247,6 +247,7 @@ async fn run_form(app: &App, learner: &str, step: &str, fields: &[(String, Strin
         return match (name.as_str(), field("script").zip(field("strategy"))) {
             ("scene", _) => tutor.select(learner, step, value).await,
             ("open", _) => tutor.open(learner, step, value).await,
+            ("solve", _) => tutor.solve(learner, step, value).await,
             ("step", _) => tutor.step_replica(learner, step, value).await,
             ("back", _) => tutor.step_back(learner, step).await,
             ("go_on", _) => tutor.resume(learner, step, value).await,

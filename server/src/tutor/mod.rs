@@ -19,11 +19,13 @@
 #[cfg(test)]
 mod claims;
 mod costs;
+pub mod finale;
 mod job;
 mod line;
 mod own;
 pub(crate) mod playback;
 pub mod progress;
+pub mod puzzle;
 mod scenes;
 pub mod service;
 mod stepping;

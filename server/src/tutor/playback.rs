@@ -153,7 +153,8 @@ impl Playback {
     }
 
     fn show(&self) -> Show {
-        match (&self.runs[..], self.text.beats.get(self.scene.id)) {
+        match (&self.runs[..], self.text.beats.get(self.scene.id).map(Vec::as_slice)) {
+            ([run], Some([beat])) => Show::starting_at(run.film.clone(), beat),
             ([_, _, ..], Some(beats)) => Show::together(self.runs.iter().map(|run| run.film.clone()).collect(), beats),
             (runs, _) => runs.first().map(|run| Show::of(run.film.clone())).unwrap_or_default(),
         }
@@ -180,8 +181,16 @@ impl Playback {
         self.runs.iter().map(|run| &run.status).min_by_key(rank).cloned().unwrap_or(RunStatus::Ended)
     }
 
+    /// Says what a run has shown instead of its goal.
     fn missed(&self) -> RunStatus {
-        let why = if self.scene.picture == Picture::ByHand { "This order didn’t get you there." } else { UNEXPECTED };
+        let ends = |ending: Ending| self.runs.iter().all(|run| ending.holds(&run.film, &run.record));
+        let why = match self.scene.picture {
+            Picture::ByHand if ends(Ending::Twice) && ends(Ending::Apart) => {
+                "You found another way to pay twice: A and B took turns, and a lock doesn’t remember the tick."
+            }
+            Picture::ByHand if ends(Ending::Once) => "The tick was paid once, but your goal needs another order.",
+            _ => UNEXPECTED,
+        };
         RunStatus::Failed(why.to_owned())
     }
 }

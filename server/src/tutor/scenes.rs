@@ -11,6 +11,7 @@ use engine::run::log::new_run_id;
 use film::Picture;
 use locks::event::RunKind;
 use locks::ids::Gate;
+use scenario::Step;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
@@ -47,6 +48,8 @@ enum TakeState {
     /// The scene stops at its question.
     BeforeQuestion,
     Free,
+    /// The run makes the moves that the learner would otherwise make.
+    Solution,
     /// The runs are stored results.
     Replay,
 }
@@ -56,6 +59,15 @@ pub(super) struct TakenRun {
     pub id: String,
     #[serde(rename = "stage")]
     pub script: String,
+}
+
+impl TakenRun {
+    fn order(&self, place: &str) -> Option<Order> {
+        let scenario = scripts::find(&self.script)?;
+        let tag = RunKind::Lesson.tag(format!("{place}/{}", self.script));
+        let title = format!("Lesson {place}: {}", scenario.title);
+        Some(Order { label: SessionLabel { id: self.id.clone(), tag, title }, scenario })
+    }
 }
 
 impl Tutor {
@@ -85,6 +97,7 @@ impl Tutor {
                 learned.results.entry(run.script.clone()).and_modify(|stored| stored.result = result);
             }
         }
+        learned.shows_solution = take.state == TakeState::Solution;
         let status;
         (learned.show, status) = playback.visible(take.state == TakeState::BeforeQuestion);
         if matches!(scene.picture, Picture::ByHand | Picture::Test) {
@@ -121,6 +134,23 @@ impl Tutor {
         Ok(())
     }
 
+    /// Plays the solution of the scene that has the scenario `script`. It counts like the learner's own moves.
+    pub async fn solve(&self, learner: &str, step: &'static LessonStep, script: &str) -> Result<(), TutorError> {
+        let scene = text(step)?.scene_of(script).and_then(|scene| step.scene(&scene.id));
+        let scene = scene.filter(|scene| scene.picture == Picture::ByHand);
+        let scene = scene.ok_or_else(|| bad("This scene has no solution to show. Reload the page."))?;
+        let run = TakenRun { id: new_run_id(), script: script.to_owned() };
+        let mut order = run.order(&step.number.to_string()).ok_or(TutorError::NoRun)?;
+        order.scenario.steps.extend(scene.solution_actions().into_iter().map(|action| Step { span: 0..0, action }));
+        self.0.tasks.spawn(self.0.line.join(learner, Driver::Script, vec![order], self.0.ending.child_token())?);
+        self.select_take(
+            learner,
+            step,
+            Take { scene: scene.id.to_owned(), runs: vec![run], state: TakeState::Solution },
+        )
+        .await
+    }
+
     /// Puts a run of each scenario into the line. `place` is the step's number, or the name of another page.
     pub(super) fn start(
         &self,
@@ -130,13 +160,7 @@ impl Tutor {
         driver: Driver,
     ) -> Result<Vec<TakenRun>, TutorError> {
         let runs: Vec<TakenRun> = scripts.into_iter().map(|script| TakenRun { id: new_run_id(), script }).collect();
-        let orders = runs.iter().map(|TakenRun { id, script }| {
-            let scenario = scripts::find(script)?;
-            let tag = RunKind::Lesson.tag(format!("{place}/{script}"));
-            let title = format!("Lesson {place}: {}", scenario.title);
-            Some(Order { label: SessionLabel { id: id.clone(), tag, title }, scenario })
-        });
-        let orders = orders.collect::<Option<_>>().ok_or(TutorError::NoRun)?;
+        let orders = runs.iter().map(|run| run.order(place)).collect::<Option<_>>().ok_or(TutorError::NoRun)?;
         self.0.tasks.spawn(self.0.line.join(learner, driver, orders, self.0.ending.child_token())?);
         Ok(runs)
     }
@@ -188,7 +212,7 @@ impl Tutor {
         match take.state {
             TakeState::BeforeQuestion => return Err(TutorError::OpenQuestion),
             TakeState::Replay => return Ok(()),
-            TakeState::Free => {}
+            TakeState::Free | TakeState::Solution => {}
         }
         let playback = self.playback(learner, step, &take).await?;
         match playback.visible(false).1 {
@@ -242,9 +266,10 @@ impl Tutor {
     async fn playback(&self, learner: &str, step: &'static LessonStep, take: &Take) -> Result<Playback, TutorError> {
         let (text, scene) = (text(step)?, step.scene(&take.scene).ok_or(TutorError::NoRun)?);
         let is_new = take.state != TakeState::Replay;
+        let picture = if take.state == TakeState::Solution { Picture::Stages } else { scene.picture };
         let mut playback = Playback { step, text, scene, runs: Vec::new() };
         for run in &take.runs {
-            playback.runs.push(self.recording(learner, run, scene.picture, is_new).await?);
+            playback.runs.push(self.recording(learner, run, picture, is_new).await?);
         }
         if is_new {
             playback.expect_proofs();

@@ -26,6 +26,7 @@ impl Tutor {
             Activity::Matrix => learned.costs = self.costs(learner).await?,
             Activity::Editor { .. } => learned.own = self.own(learner).await?,
             Activity::Quiz(_) => {}
+            Activity::Puzzle(_) => return Ok(learned),
         }
         learned.hints = hints(text(step)?, &learned.scene, &self.evaluate(learner, step, &learned.scene).await?);
         Ok(learned)
@@ -51,7 +52,7 @@ impl Tutor {
                 let table = self.table(learner, step).await?;
                 check(text(step)?.quiz().filter(|question| table.is_right(question)).count())
             }
-            Some(Check::Log(_) | Check::Scenes | Check::Trial(_)) | None => {
+            Some(Check::Log(_) | Check::Scenes | Check::Trial(_) | Check::Puzzle(_)) | None => {
                 return Err(bad("This step has no such activity. Reload the page."));
             }
         })

@@ -37,6 +37,7 @@ async fn terms_and_explanation_open_in_place() {
     one.key(ESCAPE).await;
 
     // The animation plays to its end without further input, and the run's result is saved.
+    one.to_scene("one").await;
     one.press("Just run it").await;
     one.sees("[data-moment=keep] .dock:focus").await;
     assert!((1000..MAX_BYTES).contains(&bytes), "{bytes} bytes transferred");
@@ -71,6 +72,7 @@ async fn click_while_a_result_is_saved_is_not_lost() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Keyboard, 1440, 900).await;
     one.to_step(&lab, 1).await;
+    one.to_scene("one").await;
     let hold_saving = "const send = window.fetch;
         window.fetch = async request => {
             const form = await request.clone().text();
@@ -101,7 +103,7 @@ async fn scene_with_moves_and_a_question_works_without_scripts() {
         one.navigate_by(button).await;
     }
     let cell = one.script("return document.querySelector('.scene-tab[value=both]').textContent").await;
-    assert!(cell.as_str().unwrap().contains("Paid twice"), "{cell}");
+    assert!(cell.as_str().unwrap().contains("Solved"), "{cell}");
     one.close().await;
 }
 
@@ -115,6 +117,7 @@ async fn messages_travel_and_states_change_smoothly_unless_motion_is_reduced() {
     for (device, moves) in [(InputDevice::Mouse, true), (InputDevice::Keyboard, false)] {
         let one = Learner::open(device, 1440, 900).await;
         one.to_step(&lab, 1).await;
+        one.to_scene("one").await;
         one.script(WATCH).await;
         one.press("Just run it").await;
         one.at_moment("keep").await;
@@ -157,5 +160,20 @@ async fn answers_give_a_recommendation_that_opens_runs_and_prints_on_one_page() 
     let pdf = one.client.print(fantoccini::wd::PrintConfiguration::default()).await.unwrap();
     let pdf = String::from_utf8_lossy(&pdf);
     assert_eq!(pdf.matches("/Type /Page").count() - pdf.matches("/Type /Pages").count(), 1);
+    one.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn a_run_by_itself_has_its_name_and_a_way_back_while_it_plays() {
+    let lab = Served::start();
+    let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
+    one.to_step(&lab, 4).await;
+    one.submit("open", "round-trip").await;
+    one.skip_to("keep").await;
+    one.submit("watch", "round-trip@pg-lease").await;
+    one.reads("[data-moment=watch] .dock h2", "A row in Postgres").await;
+    one.press("Back to all runs").await;
+    one.sees("[data-moment=keep] .lanes.of-2").await;
     one.close().await;
 }

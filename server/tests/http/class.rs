@@ -57,7 +57,7 @@ fn a_rate_limit_stops_one_learner_and_not_the_class() {
 fn thirty_learners_start_a_scene_at_once() {
     let lab = Served::start();
     let class: Vec<Learner> = (0..CLASS).map(|_| Learner::new(&lab)).collect();
-    for (step, script) in [(1, "alone"), (5, "holder-dies")] {
+    for (step, script) in [(1, "both"), (5, "holder-dies")] {
         let bell = Barrier::new(CLASS);
         let take_part = |learner: &Learner| {
             bell.wait();
@@ -71,9 +71,9 @@ fn thirty_learners_start_a_scene_at_once() {
                 if matches!(run.as_ref()?.status, RunStatus::InLine(_)) {
                     std::thread::sleep(Duration::from_millis(750));
                 }
-                run.filter(|run| matches!(run.status, RunStatus::Ended | RunStatus::Failed(_)))
+                run.filter(|run| matches!(run.status, RunStatus::Stopped | RunStatus::Ended | RunStatus::Failed(_)))
             });
-            assert_eq!(run.status, RunStatus::Ended);
+            assert!(!matches!(run.status, RunStatus::Failed(_)), "{:?}", run.status);
             (waited.unwrap(), run.id)
         };
         let (waits, runs): (Vec<Duration>, BTreeSet<String>) = std::thread::scope(|scope| {

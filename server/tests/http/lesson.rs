@@ -49,6 +49,8 @@ fn prediction_is_stored_for_its_learner_only() {
         (3, "open=m1@pg-lease", "no such scenario"),
         (3, "scene=nine", "no such scene"),
         (3, "finish=a", "no such activity"),
+        (4, "finish=p", "no such activity"),
+        (1, "solve=both", "no solution to show"),
         (3, "test=run", "no test to build"),
         (7, "test=show&bug=no-check&gap=pay", "each of the four groups"),
         (8, "finish=d", "not done yet"),
@@ -94,7 +96,6 @@ async fn result_counts_when_it_was_explained_and_seen() {
         let learned = learned();
         assert_eq!(learned["results"]["m2@pg-lease"]["result"]["words"], "paid twice", "{learned}");
         assert_eq!(learned["done"], json!(["b"]));
-        assert!(learner.page("/lesson").contains("1 of 2 tasks"));
         assert!(learner.page("/lesson/certificate").contains("A lock that kept its promise"));
         assert_eq!(learner.press("/lesson/2", "scene=next").status, 303);
         let left = self::learned(&learner, 2)["run"].take();
@@ -131,7 +132,7 @@ async fn result_counts_when_it_was_explained_and_seen() {
     // The import must accept a byte order mark, because some editors write one.
     let taken = import(&format!("\u{feff}{file}"));
     assert_eq!(taken.status, 204, "{}", taken.body);
-    assert!(other.page("/lesson").contains("1 of 2 tasks"));
+    assert_eq!(learned(&other, 2)["done"], json!(["b"]));
     assert_eq!(learned(&other, 2)["results"], data["results"]);
 }
 
@@ -147,6 +148,7 @@ fn activity_counts_only_when_the_learner_keeps_its_result() {
     assert_eq!(learned(&learner, 8)["done"], json!([]));
     assert_eq!(learner.press("/lesson/8", "finish=d").status, 303);
     assert_eq!(learned(&learner, 8)["done"], json!(["d"]));
+    assert!(learner.page("/lesson").contains("1 of 3 tasks"));
 }
 
 #[test]

@@ -2,13 +2,14 @@
 //! (`>`). An embed begins with `:::kind words` and ends with `:::`. Each parser below documents the syntax of its
 //! embed. Unknown embeds, terms and lines are errors.
 
+use course::homework::exercises_of_step;
 use course::lesson::scene::Ending;
-use course::lesson::{Check, LessonStep, scripts};
-use film::{Beat, Moment};
+use course::lesson::{Check, LessonStep, puzzle, scripts};
+use film::{Beat, Moment, Picture};
 use pulldown_cmark::{Event, Options, Parser};
 
 use super::content::{TaskText, Term, Text};
-use crate::lesson::scenes::data::{Activity, Choice, Profile, Question, RunData, SceneData, Switch};
+use crate::lesson::scenes::data::{Activity, Choice, ExerciseLink, Profile, Question, RunData, SceneData, Switch};
 use crate::ui::highlight;
 use crate::ui::markup::{Markup, inline};
 
@@ -59,6 +60,11 @@ pub(super) fn step(step: &LessonStep, text: &str, terms: &[String]) -> (Text, Ve
     reader.text.page.step = step.number;
     reader.text.page.title = title.trim().to_owned();
     reader.text.page.topic = quoted.join(" ");
+    reader.text.page.exercises.extend(exercises_of_step(step.number).map(|exercise| ExerciseLink {
+        path: format!("/homework/{}", exercise.slug),
+        title: exercise.title.to_owned(),
+        minutes: exercise.minutes,
+    }));
     reader.parts(step, &rest);
     (reader.text, reader.problems)
 }
@@ -154,8 +160,13 @@ impl<'a> Reader<'a> {
                  `+ scenario | label | ending` and `! headline`"
             ));
         };
-        if (row.runs.len() > 1) != self.text.beats.contains_key(&row.id) {
-            self.problems.push(format!("scene {:?} must have beats if, and only if, it has several runs", row.id));
+        if (row.runs.len() > 1) != self.text.beats.get(&row.id).is_some_and(|beats| beats.len() > 1) {
+            self.problems
+                .push(format!("scene {:?} must have several beats if, and only if, it has several runs", row.id));
+        }
+        if (rules.picture == Picture::ByHand) == row.goal.is_empty() {
+            self.problems
+                .push(format!("scene {:?} must have a `> goal` if, and only if, it is stepped by hand", row.id));
         }
         let setup = scripts::shared_setup(row.runs.iter().map(|run| run.script.as_str()));
         self.text.page.scenes.push(SceneData {
@@ -181,16 +192,21 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Parses an `:::activity` embed: a matrix, editor or quiz task. The embed's id is the task's letter.
+    /// Parses an `:::activity` embed: a puzzle, matrix, editor or quiz task. The embed's id is the task's letter.
     fn activity(&mut self, step: &LessonStep, words: &str, body: &[&str]) {
-        let row = self.row(step, words, body);
+        let mut row = self.row(step, words, body);
         let activity = match step.task(&row.id).map(|task| task.check) {
+            Some(Check::Puzzle(id)) => {
+                let words = puzzle::find(id).map(|puzzle| scripts::setup_words(&(puzzle.setup)()));
+                row.setup = words.into_iter().flatten().flatten().collect::<Vec<_>>().join(" · ");
+                Activity::Puzzle(id.to_owned())
+            }
             Some(Check::Matrix(_)) => Activity::Matrix,
             Some(Check::OwnRuns(_)) => Activity::Editor { example: String::new(), strategies: Vec::new() },
             Some(Check::Quiz(_)) => Activity::Quiz(Vec::new()),
             Some(Check::Log(_) | Check::Scenes | Check::Trial(_)) | None => {
                 return self.problems.push(format!(
-                    "the id of activity {:?} must match the id of a matrix, editor or quiz task",
+                    "the id of activity {:?} must match the id of a puzzle, matrix, editor or quiz task",
                     row.id
                 ));
             }
@@ -213,9 +229,11 @@ impl<'a> Reader<'a> {
     /// the body has these lines:
     ///
     /// - `+ scenario | label | ending | explanation` for each run
-    /// - `@ [replica] moment | caption` for each beat, if there are several runs
+    /// - `@ [replica] moment | caption` for each beat, if there are several runs. A single run may have one, and
+    ///   then begins there.
+    /// - `> goal`, if the learner steps the replicas
     /// - `~ first scene | label`, if the scene shares a tab
-    /// - `! headline` and `= text` for the conclusion
+    /// - `! headline` and `= text` for the conclusion. A puzzle brings its own.
     fn row(&mut self, step: &LessonStep, words: &str, body: &[&str]) -> SceneData {
         let [id, title, subtitle] = columns(words).map(str::to_owned);
         let mut row = SceneData { is_extra: step.is_extra(&id), id, title, subtitle, ..SceneData::default() };
@@ -228,13 +246,15 @@ impl<'a> Reader<'a> {
                     let [tab, label] = columns(switch).map(str::to_owned);
                     row.switch = Some(Switch { tab, label });
                 }
+                Some(("> ", text)) => row.goal = self.line(text),
                 Some(("! ", text)) => row.headline = self.line(text),
                 Some(("= ", text)) => row.after += &self.html(text),
                 _ => story.push(*line),
             }
         }
         row.html = self.html(&story.join("\n"));
-        if row.title.is_empty() || row.html.is_empty() || row.after.is_empty() {
+        let is_puzzle = step.task(&row.id).is_some_and(|task| matches!(task.check, Check::Puzzle(_)));
+        if row.title.is_empty() || row.html.is_empty() || (row.after.is_empty() && !is_puzzle) {
             let id = &row.id;
             self.problems
                 .push(format!("scene or activity {id:?} must have a title, a text and a conclusion (`= text`)"));
@@ -326,7 +346,7 @@ impl<'a> Reader<'a> {
                 (None, None) => self.problems.push(format!("a quiz must begin with `? question`, not {line:?}")),
             }
         }
-        (1..).zip(questions).map(|(n, body)| self.question(format!("quiz-{n}"), &body)).collect()
+        (1..).zip(questions).map(|(n, body)| self.question(format!("case-{n}"), &body)).collect()
     }
 
     /// Parses a task. The header is `letter | title`. Each body line is either three hints, from vague to specific

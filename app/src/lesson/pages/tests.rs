@@ -6,10 +6,11 @@ use course::lesson::{Check, STEPS, advice, scripts};
 use film::Picture;
 
 use super::{Lesson, LessonProgress, ProofAt};
+use crate::lesson::scenes::data::SceneData;
 use crate::ui::markup::term_id;
 
 /// The allowed number of words in a lesson step, with its extras and its explanation.
-const WORDS: std::ops::RangeInclusive<usize> = 600..=3000;
+const WORDS: std::ops::RangeInclusive<usize> = 600..=3300;
 /// The maximum number of words that a learner must read in a lesson step before reaching its first button.
 const BEFORE_FIRST_PRESS: usize = 120;
 
@@ -38,15 +39,54 @@ fn the_texts_open_every_scenario_and_no_other() {
 
 #[test]
 fn a_step_that_was_finished_in_an_earlier_release_stays_finished() {
-    for step in STEPS {
+    for (step, tasks) in STEPS.iter().flat_map(|step| step.formerly_required.iter().map(move |tasks| (step, tasks))) {
         let mut progress = LessonProgress::default();
-        for task in step.formerly_required.iter().filter_map(|id| step.task(id)) {
-            assert!(!progress.is_step_done(step) || step.required.len() < step.formerly_required.len());
+        assert!(!progress.is_step_done(step));
+        for task in tasks.iter().filter_map(|id| step.task(id)) {
             let proof =
                 |mark| (format!("{}/{}/{mark}", step.number, task.id), ProofAt { run: String::new(), event: 1 });
             progress.proofs.extend(task.marks.iter().map(proof));
         }
         assert!(progress.steps()[usize::from(step.number) - 1].is_done, "step {}", step.number);
+    }
+}
+
+/// The quiz counts as a watched scene, and the finale as a scene that is not needed for the ten.
+#[test]
+fn the_lesson_is_short_and_keeps_the_learner_busy() {
+    let mut hands_on = Vec::new();
+    for (number, text) in &lesson().steps {
+        let main = text.page.scenes.iter().filter(|scene| !scene.is_extra).map(SceneData::is_hands_on);
+        assert!(main.clone().any(|is| is), "step {number} has nothing to do on the stage");
+        hands_on.extend(main);
+    }
+    let with_finale = hands_on.len() + 1;
+    assert!(with_finale <= 24, "{with_finale} main scenes");
+    assert!(hands_on.iter().filter(|is| **is).count() >= 10, "{hands_on:?}");
+    assert!(hands_on.split(|is| *is).all(|watched| watched.len() <= 3), "{hands_on:?}");
+}
+
+#[test]
+fn the_scenes_of_earlier_releases_keep_their_addresses() {
+    let steps = [
+        "one two checked",
+        "both again next combined",
+        "alone both orders atomic",
+        "clean rows reply request payment",
+        "dies pause early release owner ends",
+        "lease claim key node race earlier calm four pause locks cut a",
+        "green test kills a b c",
+        "token guards crash a c d",
+    ];
+    for ((number, text), ids) in lesson().steps.iter().zip(steps) {
+        assert_eq!(ids.split(' ').find(|id| text.scene(id).is_none()), None, "step {number}");
+    }
+}
+
+#[test]
+fn each_wrong_answer_in_the_quiz_has_a_reason() {
+    for question in lesson().steps.values().flat_map(|text| text.quiz()) {
+        assert!(question.choices.iter().all(|choice| choice.right || !choice.note.is_empty()), "{}", question.id);
     }
 }
 

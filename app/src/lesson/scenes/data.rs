@@ -18,7 +18,16 @@ pub struct ScenePage {
     /// The explanation to read after the runs, as HTML. It includes real-world examples and references.
     pub explanation: String,
     pub scenes: Vec<SceneData>,
+    /// The homework that the step offers once it is finished, easiest first.
+    pub exercises: Vec<ExerciseLink>,
     pub learned: LearnerState,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct ExerciseLink {
+    pub path: String,
+    pub title: String,
+    pub minutes: u8,
 }
 
 /// One tab of a lesson step: either a scene with runs to watch, or an activity.
@@ -31,6 +40,8 @@ pub struct SceneData {
     pub subtitle: String,
     /// The story that leads into the scene, as HTML.
     pub html: String,
+    /// What the learner has to bring about by stepping the replicas, as HTML. Empty in other scenes.
+    pub goal: String,
     /// Whether this is a side trip, which does not count for finishing the step.
     pub is_extra: bool,
     /// Set if the scene shares its tab with others.
@@ -41,7 +52,7 @@ pub struct SceneData {
     /// The part of the stage that `key` is about.
     pub look: Option<Part>,
     pub runs: Vec<RunData>,
-    /// The lock, check and retry setting that all runs share, in words. Empty for an activity.
+    /// The lock, check and retry setting that all runs share, in words. Empty without a stage.
     pub setup: String,
     /// The conclusion in one sentence, as HTML. Empty for an activity.
     pub headline: String,
@@ -69,9 +80,11 @@ pub struct Profile {
     pub beware: String,
 }
 
-/// A task that the learner solves on the failure matrix page, in the scenario editor or in a quiz.
+/// A task that the learner solves with the lab's controls, on the failure matrix page, in the scenario editor or in a quiz.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Activity {
+    /// The puzzle with this id. Its board takes the place of the picture and the dock.
+    Puzzle(String),
     /// The learner predicts which strategy survives which fault, and checks it on the failure matrix page.
     Matrix,
     /// The learner writes and runs a scenario.
@@ -133,6 +146,8 @@ pub struct LearnerState {
     /// The frames that the learner may see so far. Before a run, only its opening frame.
     pub show: Show,
     pub run: Option<OpenRun>,
+    /// Whether that run plays the solution of a scene that the learner would otherwise step.
+    pub shows_solution: bool,
     /// The test that the learner is building. Only in the scene for it.
     pub test: Option<TestForm>,
     /// Hints for the current activity, test or manually stepped run. `None` once the task's requirements are met.
@@ -245,6 +260,18 @@ impl Question {
 }
 
 impl SceneData {
+    pub fn puzzle(&self) -> Option<&str> {
+        match &self.activity {
+            Some(Activity::Puzzle(id)) => Some(id),
+            _ => None,
+        }
+    }
+
+    /// Whether the learner decides what happens on the stage.
+    pub fn is_hands_on(&self) -> bool {
+        self.puzzle().is_some() || matches!(self.picture, Picture::ByHand | Picture::Test)
+    }
+
     /// The id of the first scene on this scene's tab.
     pub fn tab(&self) -> &str {
         self.switch.as_ref().map_or(&self.id, |switch| &switch.tab)

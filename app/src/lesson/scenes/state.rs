@@ -4,7 +4,7 @@
 use film::Picture;
 use leptos::prelude::*;
 
-use super::data::{LearnerState, SceneData, ScenePage};
+use super::data::{LearnerState, RunData, SceneData, ScenePage};
 use crate::theatre::player::{Pace, Player};
 use crate::theatre::remote::{Poll, Remote};
 use crate::theatre::screening::RunStatus;
@@ -28,7 +28,7 @@ pub(crate) enum Phase {
     Keep,
     /// The run cannot be used to complete the lesson task, so the learner must repeat it.
     Retry,
-    /// The learner works with the editor, the quiz or the matrix.
+    /// The learner works with a puzzle, the editor, the quiz or the matrix.
     Activity,
 }
 
@@ -75,7 +75,7 @@ impl SceneState {
     }
 
     pub(crate) fn is_by_hand(self) -> bool {
-        self.scene(|scene| scene.picture == Picture::ByHand)
+        self.scene(|scene| scene.picture == Picture::ByHand) && !self.learned.read().shows_solution
     }
 
     /// Whether the results of the runs on screen have been saved.
@@ -84,9 +84,17 @@ impl SceneState {
         learned.run.as_ref().is_some_and(|run| learned.result_of(&run.id).is_some())
     }
 
-    /// Whether the learner has completed this step, extras aside.
+    /// Whether the learner has finished this step, in this release or in an earlier one.
     pub(crate) fn is_complete(self) -> bool {
-        self.page(|page| page.scenes.iter().all(|scene| scene.is_extra || self.learned.read().is_complete(scene)))
+        self.page(|page| self.learned.read().steps.iter().any(|step| step.number == page.step && step.is_done))
+    }
+
+    /// The run that the learner watches by itself, if the scene has several.
+    pub(crate) fn single_run(self) -> Option<RunData> {
+        let open = self.learned.read().run.clone()?;
+        self.scene(|scene| {
+            scene.runs.iter().find(|run| run.script == open.script && open.runs.len() < scene.runs.len()).cloned()
+        })
     }
 
     pub(crate) fn phase(self) -> Phase {

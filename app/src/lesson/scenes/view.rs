@@ -10,6 +10,7 @@ mod explanation;
 mod orders;
 mod picture;
 mod places;
+mod puzzle;
 mod questions;
 mod result;
 pub(crate) mod step_bar;
@@ -22,6 +23,7 @@ use leptos::prelude::*;
 use super::data::ScenePage;
 use super::state::{Phase, SceneState};
 use crate::ui::client::{self, http};
+use crate::ui::rebuilt;
 use dock::Dock;
 use explanation::Explanation;
 use tabs::Tabs;
@@ -32,11 +34,15 @@ pub(crate) fn scene_page(page: ScenePage) -> AnyView {
     provide_context(state);
     Effect::new(move |_| untrack(|| state.player.start()));
     state.remote.connect(move |learned, form| state.show_answer(learned, form), move || state.poll());
-    let has_activity = Memo::new(move |_| state.scene(|scene| scene.activity.is_some()));
+    let has_activity = Memo::new(move |_| state.scene(|scene| scene.activity.is_some() && scene.puzzle().is_none()));
     client::on_change("/api/lesson/events", has_activity, move || state.remote.refresh());
     name_scene_in_address(state);
     let steps = Memo::new(move |_| state.learned.read().steps.clone());
     let submit = move |event: web_sys::SubmitEvent| {
+        // A puzzle's board sends its own forms.
+        if event.default_prevented() {
+            return;
+        }
         let fields = http::form_fields(&event);
         // Do not intercept the "Save as file" button, because its response is a file download.
         if fields.iter().all(|(name, _)| name != "save") {
@@ -44,13 +50,16 @@ pub(crate) fn scene_page(page: ScenePage) -> AnyView {
             state.remote.send(fields);
         }
     };
+    let below_story = move |puzzle: Option<String>| match puzzle {
+        Some(id) => puzzle::puzzle(state, &id),
+        None => view! { {picture::picture(state)} <Dock /> }.into_any(),
+    };
     let moment = Memo::new(move |_| format!("{:?}", state.phase()).to_lowercase());
     view! {
         {move || step_bar::step_bar(&steps.read(), Some(step))}
         <div class="playhouse" on:submit=submit data-moment=moment data-busy=move || state.remote.is_busy()>
             <div class="story">{story(state)} <Tabs /></div>
-            {picture::picture(state)}
-            <Dock />
+            {rebuilt(move || state.scene(|scene| scene.puzzle().map(str::to_owned)), below_story)}
             <p class="sr" role="status">{Memo::new(move |_| announcement(state))}</p>
             <Explanation />
         </div>

@@ -1,6 +1,6 @@
 //! Tests of what a scene concludes from a run and its film.
 
-use film::Film;
+use film::{Beat, Change, Film, Moment, Show};
 
 use crate::lesson::scene::{self, Ending};
 use crate::lesson::test_log::*;
@@ -42,4 +42,20 @@ fn results_and_endings_count_the_payments_of_a_tick() {
             [ending, Ending::Apart]
         );
     }
+}
+
+#[test]
+fn a_scene_begins_at_its_beat_and_waits_for_it() {
+    let beat = Beat { moment: Moment::Due, replica: "B".to_owned(), caption: "A has paid.".to_owned() };
+    let whole = film(&in_turn(EffectAnswer::Accepted));
+    let show = Show::starting_at(whole.clone(), &beat);
+    assert_eq!(show.cuts[1].caption, beat.caption);
+    assert!(show.frame(0, 1).unwrap().shows(Change::Due, "B"));
+    assert_eq!(show.cuts.last(), Show::of(whole).cuts.last());
+
+    let mut log = under("none");
+    pays(&mut log, 10, "A.1.1", EffectAnswer::Accepted);
+    assert_eq!(Show::starting_at(film(&log), &beat).cuts.len(), 1, "B may still get the tick");
+    log.ended(600);
+    assert_eq!(Show::starting_at(film(&log), &beat), Show::of(film(&log)));
 }

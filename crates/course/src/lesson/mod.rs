@@ -12,6 +12,7 @@
 //! | [`record`] | a run's event log, grouped by attempts, slots and faults |
 //! | [`scene`] | a step's scenes: where they stop for a question, and how their runs are summarized |
 //! | [`scripts`] | finds the scenario of a run by its name |
+//! | [`puzzle`] | the goals that the learner reaches with the lab's controls |
 //! | [`trial`] | the test that the learner builds in step 7 |
 //! | [`advice`] | the recommendation at the end of the lesson |
 //! | [`cost`] | what a strategy costs: grant time, commands, takeover time |
@@ -23,6 +24,8 @@ pub mod advice;
 pub mod cost;
 #[cfg(test)]
 mod film_tests;
+pub mod finale;
+pub mod puzzle;
 pub mod record;
 pub mod scene;
 pub mod scripts;
@@ -66,8 +69,8 @@ pub struct LessonStep {
     pub tasks: &'static [Task],
     /// The ids of the tasks that finish the step. The others are extras.
     pub required: &'static [&'static str],
-    /// The tasks that finished the step in earlier releases. A learner who has done them all stays finished.
-    pub formerly_required: &'static [&'static str],
+    /// The tasks that finished the step in earlier releases. A learner who has done one of these lists stays finished.
+    pub formerly_required: &'static [&'static [&'static str]],
     /// The situations that the learner runs in this step. The page also has a tab for each task that needs no run.
     pub scenes: &'static [Scene],
 }
@@ -94,6 +97,8 @@ pub enum Check {
     Scenes,
     /// Checks the two runs of the test that the learner has built: first under the broken lock, then under the other.
     Trial(fn(&Record, &Record) -> Evaluation),
+    /// Done when the learner has solved the [`puzzle`] with this id.
+    Puzzle(&'static str),
     /// Checks the cells of the failure matrix that the learner predicted or measured.
     Matrix(fn(&[MatrixAnswer]) -> Evaluation),
     /// Checks the runs of scenarios that the learner wrote.
@@ -195,10 +200,25 @@ pub fn step(number: u8) -> Option<&'static LessonStep> {
     STEPS.iter().find(|step| step.number == number)
 }
 
+/// The proof that earlier releases stored for the same scene, when it belonged to another task. Both names have the form
+/// `step/task/subgoal`.
+pub fn former_mark(mark: &str) -> Option<&'static str> {
+    match mark {
+        "2/d/both" => Some("2/a/handler-m1"),
+        "2/d/next" => Some("2/a/handler-m3"),
+        "8/f/token" => Some("8/e/token"),
+        _ => None,
+    }
+}
+
 impl Task {
     /// A task that is done when the learner has seen these scenes.
     const fn of_scenes(id: &'static str, scenes: &'static [&'static str]) -> Task {
         Task { id, marks: scenes, hints: &[], check: Check::Scenes }
+    }
+
+    const fn of_puzzle(id: &'static str, puzzle: &'static str) -> Task {
+        Task { id, marks: DONE_ONLY, hints: &[], check: Check::Puzzle(puzzle) }
     }
 }
 

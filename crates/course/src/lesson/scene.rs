@@ -1,7 +1,11 @@
 //! A scene is a situation that the learner predicts, watches and explains. It is one tab of its step's page. If it has
 //! several runs, they run together. A `:::scene` block in the step's `text.md` defines the texts and runs.
 
+use film::turns::Turn;
 use film::{Film, Frame, Part, Picture, RunResult};
+use locks::action::Action;
+use locks::event::CommandName;
+use locks::ids::Gate;
 use locks::outcome::TickOutcome;
 
 use super::Record;
@@ -18,12 +22,37 @@ pub struct Scene {
     /// subgoal of one of these tasks.
     pub tasks: &'static [&'static str],
     pub picture: Picture,
+    /// What "Show me" plays in a scene that the learner steps by hand.
+    pub solution: &'static [Move],
 }
+
+/// A replica, and the gate up to which it moves.
+pub type Move = (&'static str, Gate);
+
+const ASKS: Gate = Gate::Send(Some(CommandName::Acquire));
+
+/// Both replicas come as far as their request for the lock, and both send it before either one pays.
+pub(super) const NECK_AND_NECK: &[Move] =
+    &[("A", ASKS), ("B", ASKS), ("A", Gate::Effect), ("B", Gate::Effect), ("A", Gate::Done), ("B", Gate::Done)];
 
 impl Scene {
     /// Creates a scripted scene that plays without stopping and reports how often each tick was paid.
     pub const fn new(id: &'static str, tasks: &'static [&'static str]) -> Scene {
-        Scene { id, stop: None, result: payments, tasks, picture: Picture::Stages }
+        Scene { id, stop: None, result: payments, tasks, picture: Picture::Stages, solution: &[] }
+    }
+
+    /// Creates a scene in which the learner steps the replicas after the script has ended.
+    pub const fn by_hand(id: &'static str, tasks: &'static [&'static str], solution: &'static [Move]) -> Scene {
+        Scene { picture: Picture::ByHand, solution, ..Scene::new(id, tasks) }
+    }
+
+    pub fn solution_actions(&self) -> Vec<Action> {
+        let turn = |(replica, gate): &Move| Turn {
+            replica: (*replica).to_owned(),
+            until: Some(gate.clone()),
+            ..Turn::default()
+        };
+        self.solution.iter().filter_map(|one| turn(one).action()).collect()
     }
 
     /// Stops at the first frame of the scene's first run for which `at` is true.

@@ -7,7 +7,7 @@
 use locks::catalog::Schedule;
 use locks::guard::Guard;
 use locks::incident::Incident;
-use locks::setup::StrategyName;
+use locks::setup::{Setup, StrategyName};
 use scenario::Scenario;
 
 use super::record::SCHEDULE;
@@ -43,12 +43,13 @@ pub fn find(name: &str) -> Option<Scenario> {
 }
 
 /// The files that tell an incident.
-const INCIDENTS: [(&str, Incident); 10] = [
+const INCIDENTS: [(&str, Incident); 11] = [
     ("both", Incident::WakeTogether),
     ("m1", Incident::WakeTogether),
     ("meet", Incident::WakeTogether),
     ("race-both", Incident::WakeTogether),
     ("m2", Incident::LateTimer),
+    ("long-job", Incident::LongJob),
     ("holder-dies", Incident::CrashBeforePaying),
     ("race-before", Incident::CrashBeforePaying),
     ("race-after", Incident::CrashAfterPaying),
@@ -57,7 +58,9 @@ const INCIDENTS: [(&str, Incident); 10] = [
 ];
 
 /// The files whose script hands B the tick again after A has held the lock for too long, as a retry would.
-const RETRIED: [&str; 10] = [
+const RETRIED: [&str; 12] = [
+    "long-job",
+    "long-job-renewed",
     "holder-dies",
     "race-before",
     "race-after",
@@ -106,17 +109,19 @@ fn retries(script: &str) -> bool {
 
 /// Names the lock, the bank's check and the retry setting of a scene. Leaves out those in which its runs differ.
 pub fn shared_setup<'a>(scripts: impl Iterator<Item = &'a str>) -> String {
-    let words = |script: &str| {
-        let setup = find(script)?.setup;
-        Some([
-            film::strategy_title(&setup.strategy.strategy).filter(|_| setup.strategy.variant.is_none()),
-            Some(film::guard_title(setup.guard.first().copied())),
-            Some(if retries(script) { "Retry on" } else { "Retry off" }),
-        ])
-    };
+    let words = |script: &str| Some(setup_words(&Setup { retry: retries(script), ..find(script)?.setup }));
     let runs: Vec<_> = scripts.filter_map(words).collect();
     let shared = runs.first().into_iter().flatten().filter(|word| runs.iter().all(|run| run.contains(word)));
     shared.flatten().copied().collect::<Vec<_>>().join(" · ")
+}
+
+/// The titles of the lock, the bank's check and the retry setting. A broken variant of a lock has none.
+pub fn setup_words(setup: &Setup) -> [Option<&'static str>; 3] {
+    [
+        film::strategy_title(&setup.strategy.strategy).filter(|_| setup.strategy.variant.is_none()),
+        Some(film::guard_title(setup.guard.first().copied())),
+        Some(if setup.retry { "Retry on" } else { "Retry off" }),
+    ]
 }
 
 fn file_name(script: &str) -> &str {
@@ -137,7 +142,6 @@ pub fn file(name: &str) -> Option<&'static str> {
 mod tests {
     use std::collections::BTreeSet;
 
-    use locks::setup::Setup;
     use scenario::Problem;
 
     use super::*;

@@ -1,6 +1,6 @@
 //! Tests that apply to every lesson step.
 
-use super::{Check, Record, STEPS};
+use super::{Check, Record, STEPS, finale, puzzle};
 
 #[test]
 fn steps_are_numbered_and_have_a_title() {
@@ -23,10 +23,10 @@ fn task_ids_are_unique_within_a_step() {
 #[test]
 fn the_steps_name_their_own_tasks_and_take_45_minutes_at_most() {
     for step in STEPS {
-        let mut named = step.required.iter().chain(step.formerly_required);
+        let mut named = step.required.iter().chain(step.formerly_required.iter().copied().flatten());
         assert!(named.all(|id| step.task(id).is_some()), "step {}", step.number);
     }
-    assert!(STEPS.iter().map(|step| step.minutes).sum::<u8>() <= 45);
+    assert!(STEPS.iter().map(|step| step.minutes).sum::<u8>() + finale::MINUTES <= 45);
 }
 
 /// A task's check must return one of the hints that the task declares, because the page has no text for any other.
@@ -40,6 +40,10 @@ fn an_empty_log_proves_nothing_and_gives_a_listed_hint() {
                 Check::Scenes => {
                     let is_its_scene = |id: &&str| step.scene(id).is_some_and(|scene| scene.tasks.contains(&task.id));
                     assert!(task.marks.iter().all(is_its_scene), "{}{}", step.number, task.id);
+                    continue;
+                }
+                Check::Puzzle(id) => {
+                    assert!(puzzle::find(id).is_some(), "there is no puzzle {id}");
                     continue;
                 }
                 Check::Matrix(check) => check(&[]),

@@ -53,7 +53,7 @@ pub static STRIKES: [Pick<Strike>; 2] = [
 
 pub static GAPS: [Pick<Gap>; 5] = [
     gap("lock", "before it asks for the lock", Some(Anchor::Acquire), "send:acquire", false),
-    gap("work", "before it starts the job", Some(Anchor::Work), "enter", true),
+    gap("work", "just as it starts the job", Some(Anchor::Work), "enter", true),
     gap("pay", "before it pays, after the fixed lock's check", Some(Anchor::Pay), "effect", true),
     gap("release", "before it releases", Some(Anchor::Release), "send:release", true),
     gap("end", "after it has released", None, "done", false),
@@ -142,7 +142,10 @@ impl Trial {
 
     /// The scenario file, set to the broken lock.
     pub fn file(&self) -> String {
-        let Gap { gate, is_lock_held, .. } = self.gap.value;
+        let Gap { gate, is_lock_held, before } = self.gap.value;
+        // A replica that is struck before it has entered would skip the tick, and the listing has no line for that.
+        let is_in_job = before == Some(Anchor::Work);
+        let slow_job = if is_in_job { "[setup.replica.A]\nwork_ms = 2500\n\n" } else { "" };
         let is_pause = self.strike.value == Strike::Pause;
         let advance =
             |replica: &str, gate: &str| format!("advance = {{ replica = \"{replica}\", until = \"{gate}\" }}");
@@ -150,6 +153,7 @@ impl Trial {
             Some(format!("fire = {{ schedule = \"{SCHEDULE}\", to = \"A\" }}")),
             Some(advance("A", gate)),
             is_lock_held.then(|| "wait = { lock = \"held\" }".to_owned()),
+            is_in_job.then(|| "step = { replica = \"A\", until = \"work\" }".to_owned()),
             Some(if is_pause { "pause = \"A\"" } else { "kill = \"A\"" }.to_owned()),
             is_lock_held.then(|| "wait = { lock = \"expired\", limit_ms = 10000 }".to_owned()),
             Some(format!("fire = {{ schedule = \"{SCHEDULE}\", to = \"B\", again = true }}")),
@@ -162,7 +166,7 @@ impl Trial {
         format!(
             "name = \"my-test\"\ntitle = \"{promise}\"\n\n{steps}\n[expect]\n{expectation}\n\n\
              [setup]\nstrategy = \"{strategy}\"\nstore_timeout_ms = 2000\nstart_time = \"{TICK}\"\n\n\
-             [setup.replica.B]\nlease_ms = 20000\n\n[[schedule]]\nname = \"{SCHEDULE}\"\ncron = \"{CRON}\"\n",
+             {slow_job}[setup.replica.B]\nlease_ms = 20000\n\n[[schedule]]\nname = \"{SCHEDULE}\"\ncron = \"{CRON}\"\n",
             promise = self.promise.text,
             expectation = self.promise.value.expectation,
             strategy = self.bug.value,

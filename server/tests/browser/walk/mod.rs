@@ -3,9 +3,11 @@
 
 mod editor;
 mod matrix;
+pub mod puzzles;
 mod scenes;
 
 use app::lesson::pages::Lesson;
+use app::lesson::scenes::data::Activity;
 
 use crate::common::served::Served;
 use crate::device::InputDevice;
@@ -55,15 +57,23 @@ async fn walk(device: InputDevice, steps: &[u8], (width, height): (u32, u32)) {
             if scene.is_extra {
                 learner.to_scene(&scene.id).await;
             } else if index > 0 {
-                learner.submit("scene", &scene.id).await;
+                learner.press_by(&format!(":is(.dock, .puzzle) .btn-main[name=scene][value={}]", scene.id)).await;
+                learner.until(&scene.id, &format!("return location.search === '?scene={}'", scene.id)).await;
             }
-            match scene.activity {
+            match &scene.activity {
                 None => scenes::play(&learner, step, scene).await,
+                Some(Activity::Puzzle(id)) => {
+                    puzzles::play(&learner, id).await;
+                    learner.reads(".scene-tab[aria-current=true]", "Solved").await;
+                }
                 Some(_) => activity(&learner, step, &scene.id).await,
             }
         }
         let is_done = "#l-steps [aria-current] .sn.done";
         learner.sees(is_done).await;
+        if let Some(exercise) = Lesson::step(step).unwrap().page.exercises.first() {
+            learner.sees(&format!(":is(.dock, .puzzle) a[href='{}']", exercise.path)).await;
+        }
         learner.reload().await;
         learner.sees(is_done).await;
     }
@@ -99,13 +109,14 @@ async fn activity(learner: &Learner, step: u8, task: &str) {
     learner.at_moment("keep").await;
 }
 
-/// Skips the first quiz question. Answers each of the next eight first wrongly, then correctly.
+/// Skips the first quiz question. Answers each of the others first wrongly, then correctly.
 async fn quiz(learner: &Learner, step: u8) {
     learner.press("Skip this question").await;
-    for question in Lesson::step(step).unwrap().quiz().skip(1).take(8) {
+    for (right, question) in Lesson::step(step).unwrap().quiz().enumerate().skip(1) {
         learner.sees(&format!(".dock:not(:has([name=finish])) [value={}]", question.id)).await;
         learner.answer(question, false).await;
         learner.answer(question, true).await;
+        learner.reads(".dock-k", &format!("{right} right so far")).await;
         if !learner.script("return document.querySelector('.dock [name=finish]') !== null").await.as_bool().unwrap() {
             learner.press("Next question").await;
         }

@@ -15,7 +15,7 @@ const PAUSE: &str = "const button = document.querySelector('.dock .pause');
 pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
     let name = |moment: &str| format!("{step}-{}-{moment}", scene.id);
     // Accessibility checks are slow, so run them only for scenes that show something that no other scene has.
-    let with_axe = scene.key.is_some() || scene.picture != Picture::Stages || ["claim", "race"].contains(&&*scene.id);
+    let with_axe = scene.key.is_some() || scene.picture != Picture::Stages || ["renew", "race"].contains(&&*scene.id);
     learner.at_moment("predict").await;
     learner.inspect(&name("predict"), with_axe).await;
     match &scene.prediction {
@@ -59,13 +59,35 @@ async fn own_test(learner: &Learner, name: &impl Fn(&str) -> String) {
     learner.submit("test", "show").await;
     learner.pick("gap", "work").await;
     learner.reads(".test-file pre", "until = \"enter\"").await;
-    learner.reads(".dock .reply", "before it starts the job").await;
+    learner.reads(".dock .reply", "as it starts the job").await;
     learner.submit("test", "run").await;
 }
 
 async fn by_hand(learner: &Learner, scene: &SceneData, name: &impl Fn(&str) -> String) {
     match scene.id.as_str() {
         "alone" => learner.step("AAAA").await,
+        "key" => {
+            learner.step("AA").await;
+            learner.reads(".dock .reply", "came first").await;
+            learner.inspect(&name("step"), true).await;
+            learner.submit("back", "").await;
+            learner.step("BBA").await;
+        }
+        "turn" => {
+            learner.step("AB").await;
+            learner.reads(".dock .reply", "has skipped").await;
+            learner.reads(".dock h2", "Get this tick paid twice").await;
+            learner.inspect(&name("step"), false).await;
+            learner.submit("solve", &scene.runs[0].script).await;
+            learner.at_moment("watch").await;
+        }
+        "version" => {
+            learner.step("AA").await;
+            learner.reads(".dock .reply", "won’t even try").await;
+            learner.inspect(&name("step"), false).await;
+            learner.submit("back", "").await;
+            learner.step("BBAB").await;
+        }
         "both" => {
             // The task is to make A and B overlap. That becomes impossible once A takes the lock before B has checked
             // it. The page says so, and the learner undoes the move.
@@ -84,6 +106,7 @@ async fn by_hand(learner: &Learner, scene: &SceneData, name: &impl Fn(&str) -> S
             // Running A to completion before B causes no contention, so the page asks for a retry.
             learner.step("AAABBB").await;
             learner.at_moment("retry").await;
+            learner.reads(".dock h2", "You found another way to pay twice").await;
             learner.inspect(&name("retry"), true).await;
             learner.submit("open", &scene.runs[0].script).await;
             learner.step("BABB").await;

@@ -4,11 +4,12 @@ pub mod frames;
 
 use app::lesson::job::JobPage;
 use app::lesson::pages::Lesson;
-use app::lesson::scenes::data::{LearnerState, SceneData};
+use app::lesson::scenes::data::{Activity, LearnerState, SceneData};
 use app::theatre::screening::{RunStatus, cut_ms};
 use course::lesson::advice::recipe::Key;
 use course::lesson::advice::{Job, Store, Worse, all_cases};
 use film::{Picture, Show};
+use locks::machine::TaskState;
 
 use crate::common::learner::{Learner, form};
 use crate::common::served::Served;
@@ -22,6 +23,8 @@ const WORDS_PER_MINUTE: f64 = 200.0;
 const THINKING_MS: f64 = 6000.0;
 /// The time to choose a move or a radio button.
 const MOVE_MS: f64 = 2000.0;
+/// The time to solve a puzzle, with one dead end.
+const PUZZLE_MS: f64 = 120_000.0;
 
 fn press(learner: &Learner, step: u8, fields: &[(&str, &str)]) {
     let answer = learner.press(&format!("/lesson/{step}"), &form(fields));
@@ -36,6 +39,9 @@ fn moves(scene: &SceneData) -> &'static str {
     match (scene.picture, scene.id.as_str()) {
         (Picture::ByHand, "alone") => "AAAA",
         (Picture::ByHand, "both") => "ABAABAB",
+        (Picture::ByHand, "key") => "ABBA",
+        (Picture::ByHand, "turn") => "AAABBB",
+        (Picture::ByHand, "version") => "ABABA",
         (Picture::ByHand, _) => "ABAA",
         _ => "",
     }
@@ -105,12 +111,14 @@ fn build_test(learner: &Learner, [bug, strike, gap, promise]: [&str; 4]) {
 
 /// How long a learner needs to read, answer and watch a scene.
 fn duration_ms(scene: &SceneData, show: &Show) -> f64 {
-    let quiz = Lesson::step(8).unwrap().quiz().filter(|_| scene.activity.is_some());
+    let quiz = Lesson::step(8).unwrap().quiz().filter(|_| matches!(scene.activity, Some(Activity::Quiz(_))));
     let questions: Vec<_> = scene.prediction.iter().chain(&scene.key).chain(quiz).collect();
     let asked =
         questions.iter().flat_map(|one| one.choices.iter().map(|choice| &choice.html).chain([&one.html, &one.after]));
     let profile = scene.profile.iter().flat_map(|profile| [&profile.choose, &profile.beware]);
-    let texts = [&scene.html, &scene.headline, &scene.after].into_iter().chain(scene.runs.iter().map(|run| &run.after));
+    let texts = [&scene.html, &scene.goal, &scene.headline, &scene.after]
+        .into_iter()
+        .chain(scene.runs.iter().map(|run| &run.after));
     let words =
         texts.chain(asked).chain(profile).flat_map(|html| html.split_whitespace()).filter(|word| !word.contains('='));
     let moves = if scene.picture == Picture::Test { 30 } else { moves(scene).len() };
@@ -127,6 +135,10 @@ fn play_step(step: u8, is_extra: bool) {
     let learner = Learner::new(&lab);
     let mut needed_ms = 0.0;
     for scene in Lesson::step(step).unwrap().page.scenes.iter().filter(|scene| scene.is_extra == is_extra) {
+        if let Some(id) = scene.puzzle() {
+            super::puzzles::solve(&learner, id);
+            needed_ms += PUZZLE_MS;
+        }
         if scene.activity.is_some() {
             needed_ms += duration_ms(scene, &Show::default());
             continue;
@@ -150,7 +162,12 @@ fn play_step(step: u8, is_extra: bool) {
         needed_ms / 60_000.0
     );
     // Step 8 also has the quiz.
-    assert_eq!(progress[usize::from(step) - 1].is_done, !is_extra && step != 8);
+    let is_done = !is_extra && step != 8;
+    assert_eq!(progress[usize::from(step) - 1].is_done, is_done);
+    let page = learner.page(&format!("/lesson/{step}"));
+    for exercise in course::homework::exercises_of_step(step) {
+        assert_eq!(page.contains(&format!("href=\"/homework/{}\"", exercise.slug)), is_done, "{}", exercise.slug);
+    }
 }
 
 macro_rules! steps {
@@ -171,6 +188,26 @@ fn extras() {
 }
 
 #[test]
+fn show_me_solves_every_scene_that_is_stepped_by_hand() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    for (&step, text) in &Lesson::get().unwrap().steps {
+        for scene in text.page.scenes.iter().filter(|scene| scene.picture == Picture::ByHand) {
+            press(&learner, step, &[("solve", &scene.runs[0].script)]);
+            let run = until_some(&scene.id, || {
+                learned(&learner, step).run.filter(|run| {
+                    !matches!(run.status, RunStatus::InLine(_) | RunStatus::Starting | RunStatus::Playing)
+                })
+            });
+            assert_eq!(run.status, RunStatus::Ended, "{}", scene.id);
+            press(&learner, step, &[("seen", &run.id)]);
+            let tasks = course::lesson::step(step).unwrap().scene(&scene.id).unwrap().tasks;
+            assert!(learned(&learner, step).done.contains(tasks[0]), "{}", scene.id);
+        }
+    }
+}
+
+#[test]
 fn a_test_counts_only_if_it_tells_the_locks_apart() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
@@ -183,6 +220,10 @@ fn a_test_counts_only_if_it_tells_the_locks_apart() {
     ] {
         build_test(&learner, choices);
         let learned = play(&learner, 7, scene);
+        if choices[2] == "work" {
+            let end = learned.show.reels[1].frames.last().unwrap();
+            assert_eq!(end.replicas[0].state(), TaskState::Lost, "the fixed lock's check stops A");
+        }
         let given = learned.hints.map(|hints| hints.texts[0].clone()).unwrap_or_default();
         assert!(given.contains(hint.unwrap_or_default()), "{choices:?}: {given}");
         assert_eq!(learned.done.contains("f"), hint.is_none(), "{choices:?}");

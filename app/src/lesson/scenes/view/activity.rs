@@ -48,7 +48,9 @@ fn quiz(state: SceneState, task: String, questions: Vec<Question>) -> AnyView {
     };
     let question = move |index: usize| {
         let question = questions.with_value(|all| all.get(index).cloned()).unwrap_or_default();
-        let label = format!("Question {} of {count} · {} right so far", index + 1, (0..count).filter(is_right).count());
+        let label = Signal::derive(move || {
+            format!("Question {} of {count} · {} right so far", index + 1, (0..count).filter(is_right).count())
+        });
         questions::with_replies(state, label, question, Box::new(below))
     };
     view! { <div class="quiz" tabindex="-1" node_ref=section>{rebuilt(move || current.get(), question)}</div> }

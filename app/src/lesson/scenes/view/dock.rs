@@ -18,7 +18,9 @@ use crate::ui::rebuilt;
 pub(super) fn Dock() -> impl IntoView {
     let state = scene_state();
     let dock = NodeRef::<html::Section>::new();
-    let shown = Memo::new(move |_| (state.phase(), state.learned.read().scene.clone(), state.run_id()));
+    let shown = Memo::new(move |_| {
+        (state.phase(), state.learned.read().scene.clone(), state.run_id(), state.single_run().is_some())
+    });
     Effect::new(move |before: Option<()>| {
         let phase = shown.read().0;
         if let Some(dock) = dock.get_untracked() {
@@ -88,7 +90,11 @@ fn watch(state: SceneState) -> AnyView {
     let player = state.player;
     let notice = Memo::new(move |_| state.status().filter(|status| !status.has_begun())?.notice());
     let question = state.scene(|scene| scene.prediction.as_ref().map(|question| question.html.clone()));
-    let title = question.unwrap_or_else(|| match player.show.read_untracked().reels.len() {
+    let single = state.single_run().map(|run| run.label);
+    let label = if single.is_some() { "One run by itself".to_owned() } else { questions::with_guess(state, "Watch") };
+    let back = single.is_some().then(|| submit(QUIET, "scene", &state.learned.read().scene, "Back to all runs"));
+    let goal = Some(state.scene(|scene| scene.goal.clone())).filter(|goal| !goal.is_empty());
+    let title = single.or(goal).or(question).unwrap_or_else(|| match player.show.read_untracked().reels.len() {
         ..=1 => "Follow the marker in the code, and the messages on the wires.".to_owned(),
         _ => "The runs move together, so you can compare them at each change.".to_owned(),
     });
@@ -103,10 +109,11 @@ fn watch(state: SceneState) -> AnyView {
                 {pause}<kbd class="hide-s">"space"</kbd>
             </button>
             {button(QUIET, "Skip ahead", move || player.pace.set(Pace::Skipping))}
+            {back.map(|back| actions(state, vec![back]))}
         </div>
         {manual_progress(state)}
     };
-    (heading(&questions::with_guess(state, "Watch"), &title), body(content)).into_any()
+    (heading(&label, &title), body(content)).into_any()
 }
 
 /// Fallback buttons that fetch new frames and save the result. Both normally happen automatically, so the buttons

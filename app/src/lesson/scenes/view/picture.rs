@@ -22,7 +22,7 @@ pub(super) fn picture(state: SceneState) -> AnyView {
         None => theatre(state, reels),
         Some(Activity::Editor { example, strategies }) => editor::editor(state, example, strategies),
         Some(Activity::Matrix) => (move || costs::costs(&state.learned.read().costs)).into_any(),
-        Some(Activity::Quiz(_)) => ().into_any(),
+        Some(Activity::Quiz(_) | Activity::Puzzle(_)) => ().into_any(),
     })
 }
 

@@ -4,7 +4,7 @@ use leptos::html;
 use leptos::prelude::*;
 
 use super::controls::{MAIN, QUIET, actions, body, heading, hint, reveal, submit};
-use super::result;
+use super::{result, stepping};
 use crate::lesson::scenes::data::{Choice, Question, SceneData};
 use crate::lesson::scenes::state::SceneState;
 
@@ -17,6 +17,9 @@ pub(super) fn predict(state: SceneState) -> AnyView {
     let buttons = |start| actions(state, [start].into_iter().chain(earlier).chain(result::switch(state)).collect());
     let is_open = |question: &Question| !learned.answers.contains_key(&question.id) && !learned.has_result(&scene);
     let Some(Question { id, html, choices, .. }) = scene.prediction.clone().filter(is_open) else {
+        if state.is_by_hand() {
+            return (stepping::goal(state), body(buttons(submit(MAIN, "open", &script, "Start")))).into_any();
+        }
         let content = (result::profile(state), buttons(submit(MAIN, "open", &script, "Run it")));
         return (heading("Before it runs", "Run it when you’re ready."), body(content)).into_any();
     };
@@ -63,14 +66,14 @@ pub(super) fn stop(state: SceneState) -> AnyView {
         true => actions(state, vec![submit(MAIN, "go_on", &run, "See what happens")]),
         false => actions(state, vec![hint("A hint", &help), submit(QUIET, "skip", &run, "Skip the question")]),
     };
-    with_replies(state, "Stopped here for you".to_owned(), key, Box::new(below))
+    with_replies(state, Signal::stored("Stopped here for you".to_owned()), key, Box::new(below))
 }
 
 /// Renders a question that gives feedback on each answer. `below` renders the content beside the feedback, and is told
 /// whether the answer was correct.
 pub(super) fn with_replies(
     state: SceneState,
-    label: String,
+    label: Signal<String>,
     question: Question,
     below: Box<dyn Fn(bool) -> AnyView + Send>,
 ) -> AnyView {
@@ -104,7 +107,7 @@ pub(super) fn with_replies(
             {move || below(is_right.get())}
         </div>
     };
-    (heading(&label, &html), body(content)).into_any()
+    (move || heading(&label.get(), &html), body(content)).into_any()
 }
 
 fn option(number: usize, choice: Choice, chosen: Memo<Option<Choice>>) -> AnyView {

@@ -5,7 +5,7 @@ use leptos::prelude::*;
 
 use super::controls::{MAIN, QUIET, actions, body, button, heading, submit};
 use super::{explanation, questions, stepping};
-use crate::lesson::scenes::data::{LearnerState, Profile, SceneData};
+use crate::lesson::scenes::data::{ExerciseLink, LearnerState, Profile, SceneData};
 use crate::lesson::scenes::state::SceneState;
 use crate::theatre::player::Pace;
 use crate::theatre::screening::RunStatus;
@@ -15,15 +15,10 @@ pub(super) fn keep(state: SceneState) -> AnyView {
     let (scene, learned) = (state.scene(SceneData::clone), state.learned.read());
     let text = |html: &str| view! { <div class="dock-text" inner_html=html.to_owned()></div> }.into_any();
     let Some(run) = &learned.run else {
-        return (
-            heading("Done", &scene.title),
-            body((text(&scene.after), actions(state, next(state, &scene, &learned)))),
-        )
-            .into_any();
+        return (heading("Done", &scene.title), body((text(&scene.after), actions(state, next(state))))).into_any();
     };
     let again = button(QUIET, "Watch again", move || state.player.rewind(Pace::Reading));
-    if run.runs.len() < scene.runs.len() {
-        let shown = scene.runs.iter().find(|one| one.script == run.script).cloned().unwrap_or_default();
+    if let Some(shown) = state.single_run() {
         let buttons = vec![submit(MAIN, "scene", &scene.id, "Back to all runs"), again];
         return (heading("One run by itself", &shown.label), body((text(&shown.after), actions(state, buttons))))
             .into_any();
@@ -34,7 +29,7 @@ pub(super) fn keep(state: SceneState) -> AnyView {
         let content = (stepping::open_hints(hints), actions(state, vec![change(MAIN), again]));
         return (heading("What happened", "This test doesn’t tell the two locks apart yet."), body(content)).into_any();
     }
-    let mut buttons = next(state, &scene, &learned);
+    let mut buttons = next(state);
     buttons.push(again);
     match is_test {
         true => buttons.extend([submit("btn", "save", "test", "Save as file"), change(QUIET)]),
@@ -55,8 +50,11 @@ pub(super) fn retry(state: SceneState) -> AnyView {
         return ().into_any();
     };
     let hints = state.learned.read().hints.as_ref().filter(|hints| hints.is_too_late).map(stepping::open_hints);
-    let again = submit(MAIN, "open", &run.script, "Run again");
-    (heading("This run doesn’t count", &escaped(&why)), body((hints, actions(state, vec![again])))).into_any()
+    let (label, buttons) = match state.is_by_hand() {
+        true => ("What happened", vec![submit(MAIN, "open", &run.script, "Try again"), stepping::show_me(&run.script)]),
+        false => ("This run doesn’t count", vec![submit(MAIN, "open", &run.script, "Run again")]),
+    };
+    (heading(label, &escaped(&why)), body((hints, actions(state, buttons)))).into_any()
 }
 
 /// Answers the learner's prediction, as HTML.
@@ -93,21 +91,39 @@ pub(super) fn switch(state: SceneState) -> Option<AnyView> {
     Some(view! { <span class="seg switch" role="group" aria-label="Fault">{options}</span> }.into_any())
 }
 
-/// Renders the button to continue. It leads to the next scene or step, or to the lesson's last page.
-fn next(state: SceneState, scene: &SceneData, learned: &LearnerState) -> Vec<AnyView> {
-    let next_scene = state.page(|page| {
-        let later = page.scenes.iter().skip_while(|other| other.id != scene.id);
-        let open = later.chain(&page.scenes).find(|other| !other.is_extra && !learned.is_complete(other))?;
-        let title =
-            open.switch.as_ref().filter(|_| open.tab() == scene.tab()).map_or(&open.title, |switch| &switch.label);
-        Some(submit(MAIN, "scene", &open.id, &format!("Next: {title}")))
+fn next(state: SceneState) -> Vec<AnyView> {
+    let mut buttons = onward(state);
+    buttons.extend(next_scene(state).is_none().then(|| explanation::opener(QUIET, "Explanation")));
+    buttons
+}
+
+/// The button to continue. After the step's last scene, also a link to its first exercise.
+pub(super) fn onward(state: SceneState) -> Vec<AnyView> {
+    let exercise = state.page(|page| page.exercises.first().cloned()).filter(|_| next_scene(state).is_none());
+    let exercise = exercise.map(|ExerciseLink { path, title, minutes }| {
+        view! { <a class="btn" href=path title=title>{format!("Homework, {minutes} min")}</a> }.into_any()
     });
-    if let Some(button) = next_scene {
-        return vec![button];
+    [next_button(state)].into_iter().chain(exercise).collect()
+}
+
+/// Leads to the next open scene, or else to the next step or the finale.
+fn next_button(state: SceneState) -> AnyView {
+    if let Some(open) = next_scene(state) {
+        let is_same_tab = state.scene(|scene| scene.tab() == open.tab());
+        let title = open.switch.filter(|_| is_same_tab).map_or(open.title, |switch| switch.label);
+        return submit(MAIN, "scene", &open.id, &format!("Next: {title}"));
     }
-    let (href, text) = match learned.steps.iter().find(|step| step.number > state.page(|page| page.step)) {
-        Some(step) => (format!("/lesson/{}", step.number), format!("Next step: {}", step.title)),
-        None => ("/lesson/guide".to_owned(), "Next: your own job".to_owned()),
-    };
-    vec![view! { <a class=MAIN href=href>{text}</a> }.into_any(), explanation::opener("btn", "Read the explanation")]
+    let number = state.page(|page| page.step);
+    let step = state.learned.read().steps.iter().find(|step| step.number > number).cloned();
+    step.map(|step| view! { <a class=MAIN href=step.path()>{format!("Next: {}", step.title)}</a> }).into_any()
+}
+
+/// The first other scene that the step still needs, counted from the selected one.
+fn next_scene(state: SceneState) -> Option<SceneData> {
+    let learned = state.learned.read();
+    let is_other = |scene: &&SceneData| scene.id != learned.scene;
+    state.page(|page| {
+        let mut others = page.scenes.iter().skip_while(is_other).chain(&page.scenes).filter(is_other);
+        others.find(|scene| !scene.is_extra && !learned.is_complete(scene)).cloned()
+    })
 }

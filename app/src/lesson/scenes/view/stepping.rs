@@ -1,6 +1,7 @@
 //! The controls of a run that the learner steps by hand.
 
 use leptos::prelude::*;
+use locks::strategy::Anchor;
 
 use super::controls::{QUIET, actions, body, heading, hint, submit};
 use super::{orders, questions};
@@ -12,7 +13,7 @@ use crate::theatre::screening::RunStatus;
 /// The dock's content. `fallback` has the buttons for a browser without scripts.
 pub(super) fn step(state: SceneState, fallback: AnyView) -> AnyView {
     let can_undo = Signal::derive(move || matches!(state.status(), Some(RunStatus::Waiting { can_undo: true, .. })));
-    let back = focusable_submit("btn", "back", String::new(), can_undo, "Take that back".into_any());
+    let back = focusable_submit("btn", "back", String::new(), can_undo, "Undo".into_any());
     let script = state.learned.read_untracked().run.as_ref().map(|run| run.script.clone()).unwrap_or_default();
     let hints = Memo::new(move |_| state.learned.read().hints.clone());
     let is_all_sent = Memo::new(move |_| {
@@ -21,19 +22,22 @@ pub(super) fn step(state: SceneState, fallback: AnyView) -> AnyView {
         last.is_some_and(|frame| frame.replicas.iter().all(|replica| replica.state().is_final()))
     });
     let content = view! {
-        <ol class="sent"><li class="label">"Your moves so far:"</li>{move || moves(state)}</ol>
+        <ol class="sent">{move || moves(state)}</ol>
         <div class="dock-foot">
             <div role="status">{move || help(hints.get(), is_all_sent.get())}</div>
-            {actions(state, vec![back, submit(QUIET, "open", &script, "Start again")])}
+            {actions(state, vec![back, submit(QUIET, "open", &script, "Start again"), show_me(&script)])}
         </div>
         {fallback}
     };
-    let label = questions::with_guess(state, "Your move");
-    let head = move || match is_all_sent.get() {
-        true => heading(&label, "That was the last command. Watch it arrive."),
-        false => heading(&label, "Press the button on a replica’s card to send its next command."),
-    };
-    (head, body(content)).into_any()
+    (goal(state), body(content)).into_any()
+}
+
+pub(super) fn goal(state: SceneState) -> AnyView {
+    heading(&questions::with_guess(state, "Your goal"), &state.scene(|scene| scene.goal.clone()))
+}
+
+pub(super) fn show_me(script: &str) -> AnyView {
+    submit(QUIET, "solve", script, "Show me")
 }
 
 /// The first word of each command that the stage has shown.
@@ -43,7 +47,8 @@ fn moves(state: SceneState) -> AnyView {
         let word = message.command.split_whitespace().next().unwrap_or("pay").to_owned();
         view! { <li>{badge(&message.replica)}<code>{word}</code></li> }
     });
-    moves.collect_view().into_any()
+    let label = if commands.is_empty() { "Press the button on a replica’s card to move it." } else { "Sent so far:" };
+    (view! { <li class="label">{label}</li> }, moves.collect_view()).into_any()
 }
 
 /// The button on a replica's card. It shows the command that waits at the replica's gate, even while the stage is
@@ -62,7 +67,11 @@ pub(super) fn button(state: SceneState, index: usize) -> AnyView {
     });
     let command = move || {
         let replica = replica.get();
-        let text = if replica.state().is_final() { "nothing left to send".to_owned() } else { replica.next? };
+        let text = match replica.marker {
+            _ if replica.state().is_final() => "nothing left to send".to_owned(),
+            Some(Anchor::Work) => "sumInvoices()".to_owned(),
+            _ => replica.next?,
+        };
         Some(view! { <code>{text}</code> })
     };
     let label = view! { <kbd aria-hidden="true">{index + 1}</kbd><b>{format!("Step {name}")}</b>{command} };

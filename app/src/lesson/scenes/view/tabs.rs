@@ -1,10 +1,10 @@
 //! The tabs of a step. Each keeps its scene's result. Extras and the explanation are in a menu at the end.
 
-use film::{Picture, RunResult};
+use film::RunResult;
 use leptos::prelude::*;
 
 use super::{explanation, scene_state};
-use crate::lesson::scenes::data::{LearnerState, SceneData};
+use crate::lesson::scenes::data::{ExerciseLink, LearnerState, SceneData};
 use crate::lesson::scenes::state::{Phase, SceneState};
 use crate::theatre::marks::capitalized;
 use crate::ui::icons::Icon;
@@ -25,23 +25,32 @@ pub(super) fn Tabs() -> impl IntoView {
         selected.track();
         request_animation_frame(show_current_tab);
     });
+    let is_finished = Memo::new(move |_| state.is_complete());
     let has_extras = !extras.is_empty();
     let more = move || if is_in_extra.get() { state.scene(|scene| scene.title.clone()) } else { "More".to_owned() };
     view! {
         <form class="scene-tabs" method="post" action=state.address() aria-label="Scenes">
             {required.into_iter().map(|scene| tab(state, scene)).collect_view()}
             <button type="button" class="scene-tab more" popovertarget=MENU aria-current=move || is_in_extra.get().to_string()>
-                <b>{more}<Icon name="down" small=true /></b>
+                <b><span>{more}</span><Icon name="down" small=true /></b>
                 <small>{if has_extras { "Extras" } else { "Background" }}</small>
             </button>
             <div id=MENU class="panel scene-menu" popover="auto" on:click=|_| close_menu()>
                 {explanation::opener("scene-tab", "Read the explanation, with its sources")}
+                {move || is_finished.get().then(|| exercises(state))}
                 {has_extras.then(|| view! { <p class="muted">"You don’t need these to finish the step."</p> })}
                 {extras.into_iter().map(|scene| tab(state, scene)).collect_view()}
             </div>
         </form>
     }
     .into_any()
+}
+
+fn exercises(state: SceneState) -> AnyView {
+    let link = |ExerciseLink { path, title, minutes }| {
+        view! { <a class="scene-tab" href=path><b>{title}</b><small>{format!("Homework, {minutes} min")}</small></a> }
+    };
+    state.page(|page| page.exercises.clone()).into_iter().map(link).collect_view().into_any()
 }
 
 /// On a phone the tabs scroll sideways.
@@ -96,7 +105,7 @@ fn status(
     let mut on_tab = all.iter().filter(|other| other.tab() == scene.id && other.is_extra == scene.is_extra);
     let is_complete = on_tab.all(|other| learned.is_complete(other));
     let result = scene.runs.first().and_then(|run| learned.results.get(&run.script)).map(|stored| &stored.result);
-    let only_result = result.filter(|_| scene.runs.len() == 1);
+    let only_result = result.filter(|_| scene.runs.len() == 1 && !scene.is_hands_on());
     let icon = match only_result {
         Some(RunResult { outcome: Some(summary), .. }) => Chip::Tick(summary.outcome).icon(),
         Some(RunResult { is_harm: true, .. }) => "oct",
@@ -105,12 +114,14 @@ fn status(
     let text = match (phase, only_result) {
         _ if !scene.subtitle.is_empty() => scene.subtitle.clone(),
         (_, Some(result)) if is_complete => capitalized(&result.words),
-        _ if is_complete && (scene.activity.is_some() || scene.picture == Picture::Test) => "Done".to_owned(),
+        _ if is_complete && scene.is_hands_on() => "Solved".to_owned(),
+        _ if is_complete && scene.activity.is_some() => "Done".to_owned(),
         _ if is_complete => format!("{} runs compared", scene.runs.len()),
         (Some(Phase::Watch), _) => "Running".to_owned(),
         (Some(Phase::Stop), _) => "Stopped for you".to_owned(),
         (Some(Phase::Step | Phase::Activity), _) => "Your turn".to_owned(),
-        _ if scene.activity.is_some() || scene.picture == Picture::Test => "Not done yet".to_owned(),
+        _ if scene.is_hands_on() => "Try it yourself".to_owned(),
+        _ if scene.activity.is_some() => "Not done yet".to_owned(),
         _ => "Not run yet".to_owned(),
     };
     (is_complete.then_some(icon), text)

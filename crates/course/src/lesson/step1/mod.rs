@@ -7,26 +7,31 @@ use std::collections::BTreeSet;
 
 use film::{Frame, Part};
 use locks::guard::Guard;
-use locks::ids::Slot;
+use locks::ids::{Gate, Slot};
 use locks::setup::Setup;
 
 use super::record::Moment;
-use super::{Check, DONE_ONLY, Evaluation, LessonStep, Record, Scene, Task};
+use super::{Check, DONE_ONLY, Evaluation, LessonStep, Record, Scene, TOO_LATE, Task};
 
 pub(super) const STEP: LessonStep = LessonStep {
     number: 1,
-    minutes: 4,
+    minutes: 3,
     text: include_str!("text.md"),
-    scripts: &[("alone", include_str!("alone.toml")), ("both", include_str!("both.toml"))],
+    scripts: &[
+        ("key-by-hand", include_str!("key-by-hand.toml")),
+        ("alone", include_str!("alone.toml")),
+        ("both", include_str!("both.toml")),
+    ],
     tasks: TASKS,
-    required: &["a", "b", "c"],
-    formerly_required: &["a", "b", "c"],
+    required: &["b", "d"],
+    formerly_required: &[&["a", "b", "c"]],
     scenes: SCENES,
 };
 
 const SCENES: &[Scene] = &[
     Scene::new("one", &["a"]),
     Scene::new("two", &["b"]).stops(nobody_has_paid, Part::Replica(1)),
+    Scene::by_hand("key", &["d"], &[("A", Gate::Effect), ("B", Gate::Done), ("A", Gate::Done)]),
     Scene::new("checked", &["c"]),
 ];
 
@@ -54,6 +59,7 @@ const TASKS: &[Task] = &[
         hints: &["alone", "stopped", "locked", "no-guard", "too-few"],
         check: Check::Log(guard_rejects_duplicates),
     },
+    Task { id: "d", marks: DONE_ONLY, hints: &["under-way", TOO_LATE], check: Check::Log(bank_ignores_a) },
 ];
 
 /// Checks that a single replica paid a slot exactly once.
@@ -103,6 +109,15 @@ fn guard_rejects_duplicates(record: &Record) -> Evaluation {
             Evaluation::hint(wrong_setting(record).unwrap_or("too-few"))
         }
         None => Evaluation::hint(wrong_setting(record).unwrap_or("no-guard")),
+    }
+}
+
+/// Checks that the bank took B's payment, and ignored A's as a repeat.
+fn bank_ignores_a(record: &Record) -> Evaluation {
+    match record.settled.iter().find(|settled| settled.attempt.replica == "A") {
+        Some(settled) if settled.answer.is_ignored_repeat() => Evaluation::proves(super::DONE, settled.at.seq),
+        Some(_) => Evaluation::hint(TOO_LATE),
+        None => Evaluation::hint("under-way"),
     }
 }
 

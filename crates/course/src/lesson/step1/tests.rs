@@ -93,3 +93,12 @@ fn the_hint_uses_the_setup_of_the_last_slot() {
     log.set(6000, SetupChange { guard: Some(Vec::new()), ..SetupChange::default() });
     assert_eq!((log.hint("1b"), log.hint("1c")), ("guarded", "too-few"));
 }
+
+#[test]
+fn the_ignored_payment_must_be_that_of_a() {
+    let start = || Log::new("lesson/1/key-by-hand", Setup::default());
+    assert_eq!(start().settled(10, "A.1.1", 1, EffectAnswer::Accepted).hint("1d"), "too-late");
+    let mut log = start();
+    assert_eq!(log.settled(10, "B.1.1", 1, EffectAnswer::Accepted).hint("1d"), "under-way");
+    assert_eq!(log.settled(20, "A.1.1", 1, EffectAnswer::Rejected(Guard::UniqueSlot)).proved("1d"), ["done"]);
+}

@@ -6,13 +6,14 @@ mod tests;
 
 use film::{Film, Frame, Part, Picture, RunResult};
 use locks::guard::Guard;
-use locks::ids::Slot;
+use locks::ids::{Gate, Slot};
+use locks::machine::Outcome;
 use locks::setup::Setup;
 use locks::strategy::{self, LockScope};
 
 use super::record::{AttemptRecord, SCHEDULE};
 use super::scene::{self, Stop};
-use super::{Check, DONE_ONLY, Evaluation, LessonStep, Proof, Record, Scene, Task};
+use super::{Check, DONE_ONLY, Evaluation, LessonStep, Proof, Record, Scene, TOO_LATE, Task};
 
 const CELLS: &[&str] =
     &["tick-m1", "tick-m2", "tick-m3", "handler-m1", "handler-m2", "handler-m3", "effect-m1", "effect-m2", "effect-m3"];
@@ -21,17 +22,23 @@ pub(super) const STEP: LessonStep = LessonStep {
     number: 2,
     minutes: 4,
     text: include_str!("text.md"),
-    scripts: &[("m1", include_str!("m1.toml")), ("m2", include_str!("m2.toml")), ("m3", include_str!("m3.toml"))],
+    scripts: &[
+        ("lock-by-hand", include_str!("lock-by-hand.toml")),
+        ("m1", include_str!("m1.toml")),
+        ("m2", include_str!("m2.toml")),
+        ("m3", include_str!("m3.toml")),
+    ],
     tasks: TASKS,
-    required: &["a", "b"],
-    formerly_required: &["a", "b", "c"],
+    required: &["d", "e"],
+    formerly_required: &[&["a", "b", "c"], &["a", "b"]],
     scenes: SCENES,
 };
 
 const SCENES: &[Scene] = &[
-    places("both", &["a"]),
+    places("both", &["a", "d"]),
+    Scene::by_hand("turn", &["e"], &[("A", Gate::Done), ("B", Gate::Done)]),
     Scene { stop: Some(Stop { run: 1, at: second_run_has_begun, look: Part::Bank }), ..places("again", &["a", "b"]) },
-    Scene { result: side_by_side, ..places("next", &["a"]) },
+    Scene { result: side_by_side, ..places("next", &["a", "d"]) },
     Scene::new("combined", &["c"]),
 ];
 
@@ -70,6 +77,8 @@ const TASKS: &[Task] = &[
         hints: &["not-fired", "under-way", "mixed", "together", "twice", "next"],
         check: Check::Log(no_overlap_or_duplicate),
     },
+    Task::of_scenes("d", &["both", "next"]),
+    Task { id: "e", marks: DONE_ONLY, hints: &["under-way", TOO_LATE], check: Check::Log(granted_in_turn) },
 ];
 
 /// Returns what the set-up protects: `tick` for a claim on each slot, `handler` for a lock around the work, or `effect`
@@ -187,5 +196,16 @@ fn no_overlap_or_duplicate(record: &Record) -> Evaluation {
             Evaluation { proved: vec![Proof::new(mark, last_finished_event(record))], hint: Some("next") }
         }
         _ => Evaluation::hint("next"),
+    }
+}
+
+/// Checks that both replicas got the lock for the same slot.
+fn granted_in_turn(record: &Record) -> Evaluation {
+    let attempts = record.newest();
+    let grants: Vec<u64> = attempts.iter().filter_map(|attempt| Some(attempt.granted.as_ref()?.at.seq)).collect();
+    match grants[..] {
+        [one, other] => Evaluation::proves(super::DONE, one.max(other)),
+        _ if attempts.iter().any(|attempt| attempt.outcome() == Some(Outcome::Skipped)) => Evaluation::hint(TOO_LATE),
+        _ => Evaluation::hint("under-way"),
     }
 }

@@ -68,3 +68,15 @@ fn an_uncertain_overlap_does_not_count() {
     log.due(10, "A.1.1", 1).entered(11, "A.1.1").due(20, "B.1.1", 1).entered(21, "B.1.1");
     assert_eq!(log.hint("2b"), "once");
 }
+
+#[test]
+fn a_replica_that_has_skipped_cannot_take_its_turn() {
+    let held_by_a = || {
+        let mut log = Log::new("lesson/2/lock-by-hand", Setup::default());
+        log.due(10, "A.1.1", 1).due(11, "B.1.1", 1).granted(20, "A.1.1", &[]);
+        log
+    };
+    assert_eq!(held_by_a().hint("2e"), "under-way");
+    assert_eq!(held_by_a().finished(30, "B.1.1", 1, Outcome::Skipped).hint("2e"), "too-late");
+    assert_eq!(held_by_a().granted(30, "B.1.1", &[]).proved("2e"), ["done"]);
+}

@@ -16,7 +16,7 @@ const STRATEGY: &str = "redis-set-nx";
 
 pub(super) const STEP: LessonStep = LessonStep {
     number: 3,
-    minutes: 6,
+    minutes: 4,
     text: include_str!("text.md"),
     scripts: &[
         ("look-alone", include_str!("look-alone.toml")),
@@ -29,8 +29,8 @@ pub(super) const STEP: LessonStep = LessonStep {
         ("order-bbaa", include_str!("order-bbaa.toml")),
     ],
     tasks: TASKS,
-    required: &["a", "b", "c", "d"],
-    formerly_required: &["a", "b", "c"],
+    required: &["b", "c"],
+    formerly_required: &[&["a", "b", "c"], &["a", "b", "c", "d"]],
     scenes: scenes::SCENES,
 };
 

@@ -1,20 +1,17 @@
 //! The scenes of lesson step 3. Defines where each one stops and how each run is summarized.
 
 use film::{Frame, Part, Picture};
+use locks::ids::Gate;
 use locks::strategy::Anchor;
 
-use crate::lesson::scene::{self, Scene};
+use crate::lesson::scene::{self, NECK_AND_NECK, Scene};
 
 pub(super) const SCENES: &[Scene] = &[
-    by_hand("alone", &["a"]),
-    by_hand("both", &["b"]).stops(second_set_is_next, Part::Store),
+    Scene::by_hand("alone", &["a"], &[("A", Gate::Done)]),
+    Scene::by_hand("both", &["b"], NECK_AND_NECK).stops(second_set_is_next, Part::Store),
     Scene { picture: Picture::Orders, result: scene::entries, ..Scene::new("orders", &["d"]) },
-    by_hand("atomic", &["c"]),
+    Scene::by_hand("atomic", &["c"], NECK_AND_NECK),
 ];
-
-const fn by_hand(id: &'static str, tasks: &'static [&'static str]) -> Scene {
-    Scene { picture: Picture::ByHand, ..Scene::new(id, tasks) }
-}
 
 /// Whether one replica holds the lock while the other is about to write its own token.
 fn second_set_is_next(frame: &Frame) -> bool {

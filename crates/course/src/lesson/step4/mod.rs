@@ -12,21 +12,23 @@ use super::{Check, DONE_ONLY, Evaluation, LessonStep, Record, Scene, Task};
 
 pub(super) const STEP: LessonStep = LessonStep {
     number: 4,
-    minutes: 6,
+    minutes: 4,
     text: include_str!("text.md"),
     scripts: &[
         ("clean-slot", include_str!("clean-slot.toml")),
+        ("round-trip", include_str!("clean-slot.toml")),
         ("lost-reply", include_str!("lost-reply.toml")),
         ("late-request", include_str!("late-request.toml")),
         ("lost-answer", include_str!("lost-answer.toml")),
     ],
     tasks: TASKS,
-    required: &["a", "b", "c", "d", "e"],
-    formerly_required: &["a", "b", "c", "d"],
+    required: &["f", "p"],
+    formerly_required: &[&["a", "b", "c", "d"], &["a", "b", "c", "d", "e"]],
     scenes: SCENES,
 };
 
 const SCENES: &[Scene] = &[
+    Scene::new("stores", &["f"]),
     Scene::new("clean", &["a"]),
     Scene::new("rows", &["e"]),
     Scene::new("reply", &["b"]).stops(has_timed_out, Part::Wire),
@@ -64,6 +66,8 @@ const TASKS: &[Task] = &[
         check: Check::Log(lost_effect_answer),
     },
     Task::of_scenes("e", &["rows"]),
+    Task::of_scenes("f", &["stores"]),
+    Task::of_puzzle("p", "lost-message"),
 ];
 
 /// Checks that an attempt acquired the lock, paid and released the lock, in this order.

@@ -14,9 +14,13 @@ const STATES: &[&str] = &["free", "held", "expired", "executed", "skipped", "los
 
 pub(super) const STEP: LessonStep = LessonStep {
     number: 5,
-    minutes: 6,
+    minutes: 7,
     text: include_str!("text.md"),
     scripts: &[
+        ("deploy-waits", include_str!("deploy-waits.toml")),
+        ("deploy-kills", include_str!("deploy-kills.toml")),
+        ("long-job", include_str!("long-job.toml")),
+        ("long-job-renewed", include_str!("long-job-renewed.toml")),
         ("short-work", include_str!("short-work.toml")),
         ("holder-dies", include_str!("holder-dies.toml")),
         ("long-work", include_str!("long-work.toml")),
@@ -25,8 +29,8 @@ pub(super) const STEP: LessonStep = LessonStep {
         ("late-release", include_str!("late-release.toml")),
     ],
     tasks: TASKS,
-    required: &["b", "d"],
-    formerly_required: &["a", "b", "c"],
+    required: &["d", "e", "p"],
+    formerly_required: &[&["a", "b", "c"], &["b", "d"]],
     scenes: scenes::SCENES,
 };
 
@@ -45,6 +49,8 @@ const TASKS: &[Task] = &[
         check: Check::Log(late_release),
     },
     Task::of_scenes("d", &["dies", "release"]),
+    Task::of_scenes("e", &["renew"]),
+    Task::of_puzzle("p", "pay-twice"),
 ];
 
 /// Completes one subgoal for each lock state (free, held, expired) and each outcome (executed, skipped, lost) that

@@ -6,6 +6,8 @@ use crate::lesson::scene::{self, Scene};
 
 pub(super) const SCENES: &[Scene] = &[
     Scene::new("dies", &["a", "d"]),
+    Scene::new("renew", &["e"]),
+    Scene::new("deploy", &[]),
     Scene::new("pause", &["b"]).stops(wake_up_is_next, Part::Replica(0)),
     Scene::new("early", &["b"]),
     Scene { result: scene::entries, ..Scene::new("release", &["c", "d"]) }.stops(late_release_is_next, Part::Store),

@@ -8,7 +8,7 @@ use locks::event::{CommandName, Fault, ProcessName};
 use locks::ids::Endpoint;
 
 use super::record::{AttemptRecord, Span};
-use super::{Check, Evaluation, LessonStep, MatrixAnswer, Proof, Record, Task};
+use super::{Check, DONE_ONLY, Evaluation, LessonStep, MatrixAnswer, Proof, Record, TOO_LATE, Task};
 
 /// The learner must measure each fault under at least this many strategies.
 const MIN_RESULTS: usize = 5;
@@ -21,6 +21,7 @@ pub(super) const STEP: LessonStep = LessonStep {
     minutes: 7,
     text: include_str!("text.md"),
     scripts: &[
+        ("claim-by-hand", include_str!("claim-by-hand.toml")),
         ("meet", include_str!("meet.toml")),
         ("race-both", include_str!("meet.toml")),
         ("race-after", include_str!("race-after.toml")),
@@ -31,8 +32,8 @@ pub(super) const STEP: LessonStep = LessonStep {
         ("row-lock-cut", include_str!("row-lock-cut.toml")),
     ],
     tasks: TASKS,
-    required: &["e", "f"],
-    formerly_required: &["a", "b", "c", "d"],
+    required: &["f", "g", "h", "p"],
+    formerly_required: &[&["a", "b", "c", "d"], &["e", "f"]],
     scenes: scenes::SCENES,
 };
 
@@ -59,6 +60,8 @@ const TASKS: &[Task] = &[
     Task::of_scenes("e", &["lease", "claim", "key", "node"]),
     Task::of_scenes("f", &["race", "earlier"]),
     Task::of_scenes("g", &["calm"]),
+    Task { id: "h", marks: DONE_ONLY, hints: &["under-way", TOO_LATE], check: Check::Log(both_try_to_claim) },
+    Task::of_puzzle("p", "forgetful-node"),
 ];
 
 /// Checks that the learner ran three faults of the matrix, each against at least [`MIN_RESULTS`] strategies.
@@ -75,6 +78,21 @@ fn races(cells: &[MatrixAnswer]) -> Evaluation {
     let marks = ["one", "two", "three"].into_iter().take(raced);
     let hint = (raced < 3).then_some(if raced == 0 { "no-race" } else { "too-few" });
     Evaluation { proved: marks.map(|mark| Proof::new(mark, 0)).collect(), hint }
+}
+
+/// Checks that both replicas read the slot's row while it was due, and that both then tried to claim it.
+fn both_try_to_claim(record: &Record) -> Evaluation {
+    let answers = |name: CommandName| -> Vec<u64> {
+        let answer =
+            |attempt: &AttemptRecord| attempt.commands(name).find_map(|one| Some(one.answered.as_ref()?.1.seq));
+        record.newest().into_iter().filter_map(answer).collect()
+    };
+    let looks = answers(CommandName::Look);
+    match answers(CommandName::Acquire)[..] {
+        [one, other] => Evaluation::proves(super::DONE, one.max(other)),
+        [claim] if looks.iter().filter(|look| **look < claim).count() < 2 => Evaluation::hint(TOO_LATE),
+        _ => Evaluation::hint("under-way"),
+    }
 }
 
 /// Returns the Redis nodes that lost their data or had a clock jump while A was in its critical section.

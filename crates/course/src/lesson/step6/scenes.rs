@@ -7,6 +7,7 @@ use crate::lesson::Record;
 use crate::lesson::scene::{self, Scene};
 
 pub(super) const SCENES: &[Scene] = &[
+    Scene::by_hand("version", &["h"], scene::NECK_AND_NECK),
     Scene::new("lease", &["e"]),
     Scene::new("claim", &["e"]),
     Scene::new("key", &["e"]),

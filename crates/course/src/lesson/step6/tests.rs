@@ -36,3 +36,19 @@ fn a_pause_must_last_until_the_lease_has_expired() {
     assert_eq!(paused_until(3200).proved("6c"), ["holding"]);
     assert_eq!(paused_until(3005).hint("6c"), "short");
 }
+
+#[test]
+fn both_must_read_the_row_before_either_claims_it() {
+    let after = |commands: &[(&str, &str)]| {
+        let mut log = Log::new("lesson/6/claim-by-hand", Setup::default());
+        log.due(10, "A.1.1", 1).due(11, "B.1.1", 1);
+        for (ms, (attempt, name)) in (20..).zip(commands) {
+            log.command(ms, attempt, name, Reply::Rows { affected: 1, row: Vec::new() });
+        }
+        log
+    };
+    let race = [("A.1.1", "look"), ("B.1.1", "look"), ("A.1.1", "acquire"), ("B.1.1", "acquire")];
+    assert_eq!(after(&race).proved("6h"), ["done"]);
+    assert_eq!(after(&race[..3]).hint("6h"), "under-way");
+    assert_eq!(after(&[race[0], race[2], race[1]]).hint("6h"), "too-late");
+}

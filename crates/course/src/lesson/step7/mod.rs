@@ -25,7 +25,7 @@ pub(super) const STEP: LessonStep = LessonStep {
     ],
     tasks: TASKS,
     required: &["e", "f"],
-    formerly_required: &["a", "b", "c", "d"],
+    formerly_required: &[&["a", "b", "c", "d"]],
     scenes: scenes::SCENES,
 };
 

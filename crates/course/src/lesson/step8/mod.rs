@@ -11,21 +11,21 @@ use super::{Check, DONE_ONLY, Evaluation, LessonStep, MatrixAnswer, Proof, Recor
 /// The number of matrix cells that must be predicted before they are measured.
 const MIN_PREDICTED: usize = 12;
 /// The number of correct answers needed to pass the quiz.
-const MIN_CORRECT: usize = 8;
+const MIN_CORRECT: usize = 5;
 /// The faults that the learner's production set-up must withstand.
 const REQUIRED_FAULTS: [&str; 4] = ["crash-while-holding", "pause-past-lease", "work-longer-than-lease", "cut-off"];
 
 pub(super) const STEP: LessonStep = LessonStep {
     number: 8,
-    minutes: 8,
+    minutes: 6,
     text: include_str!("text.md"),
     scripts: &[
         ("stale-first", include_str!("stale-first.toml")),
         ("stale-then-crash", include_str!("stale-then-crash.toml")),
     ],
     tasks: TASKS,
-    required: &["b", "d", "e"],
-    formerly_required: &["a", "b", "c", "d"],
+    required: &["d", "f", "p"],
+    formerly_required: &[&["a", "b", "c", "d"], &["b", "d", "e"]],
     scenes: scenes::SCENES,
 };
 
@@ -50,6 +50,8 @@ const TASKS: &[Task] = &[
     },
     Task { id: "d", marks: DONE_ONLY, hints: &["unanswered", "too-few"], check: Check::Quiz(quiz) },
     Task::of_scenes("e", &["token", "crash"]),
+    Task::of_scenes("f", &["token"]),
+    Task::of_puzzle("p", "late-payment"),
 ];
 
 /// Checks that the learner predicted enough matrix cells before measuring them. Wrong predictions count too.

@@ -5,7 +5,7 @@ use film::{Frame, Part};
 use crate::lesson::scene::Scene;
 
 pub(super) const SCENES: &[Scene] = &[
-    Scene::new("token", &["e"]),
+    Scene::new("token", &["e", "f"]),
     Scene::new("guards", &["b"]),
     Scene::new("crash", &["e"]).stops(late_payment_was_refused, Part::Bank),
 ];
