@@ -17,6 +17,8 @@ use crate::ui::{frame, missing};
 pub enum Page {
     /// `/`: the start page.
     Start,
+    /// `/own-lock`: how to test a lock of one's own.
+    OwnLock,
     /// `/lab` and `/runs/{id}`: the view of one run. Boxed because it is much larger than the other variants.
     Run(Box<RunPage>),
     /// `/lesson` and the pages below it.
@@ -48,9 +50,10 @@ impl Page {
     fn parts(self) -> (&'static str, &'static str, String) {
         match self {
             Page::Start => ("/", "", crate::home::page().to_html()),
+            Page::OwnLock => ("", "Your own lock", crate::home::own_lock::page().to_html()),
             Page::Run(run) if run.owner && run.live => ("/lab", "Lab", run_view::render(*run)),
             Page::Run(run) => ("/runs", "Run", run_view::render(*run)),
-            Page::Lesson(page @ LessonPage::Systems) => ("/systems", page.title(), page.main().to_html()),
+            Page::Lesson(page @ LessonPage::Systems(_)) => ("/systems", page.title(), page.main().to_html()),
             Page::Lesson(lesson) => ("/lesson", lesson.title(), lesson.main().to_html()),
             Page::Matrix(matrix) => ("/matrix", "Matrix", crate::matrix::ROOT.render(*matrix).to_html()),
             Page::Application(Some(page)) => ("/systems", "Your scheduler", application::ROOT.render(page).to_html()),

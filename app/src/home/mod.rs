@@ -1,6 +1,8 @@
 //! The home page: the problem in a few lines, a recorded run that shows it, and the three ways into Aegis.
 
 #[cfg(feature = "ssr")]
+pub(crate) mod own_lock;
+#[cfg(feature = "ssr")]
 mod page;
 
 use film::{Show, time_of_day};

@@ -40,8 +40,8 @@ struct Way {
 const LESSON: Way = Way {
     icon: "book",
     title: "Take the lesson",
-    text: "You begin without a lock, build one, and then break four real ones. At the end you get a recommendation \
-           for a job of your own.",
+    text: "You begin without a lock, build one, and then break four real ones. At the end you fix the job, and get a \
+           recommendation for your own.",
     href: "/lesson/1",
     button: "Begin the lesson",
 };
@@ -60,13 +60,13 @@ const OWN_LOCK: Way = Way {
     title: "Test your own lock",
     text: "The lock that you run in production can go through the same faults. You’ll see when it pays a tick once, \
            twice or never.",
-    href: "/homework/own-lock",
+    href: "/own-lock",
     button: "See how",
 };
 
 /// Renders the home page, `/`.
 pub(crate) fn page() -> AnyView {
-    let minutes: u32 = STEPS.iter().map(|step| u32::from(step.minutes)).sum();
+    let minutes = crate::lesson::pages::minutes();
     view! {
         <main id="main" class="home">
             <div class="hero">
@@ -86,7 +86,7 @@ pub(crate) fn page() -> AnyView {
                 {SHOW.clone().map(|show| ROOT.render(show))}
             </div>
             <div class="ways">
-                {way(LESSON, "btn btn-main btn-l", format!("{} steps, about {minutes} minutes", STEPS.len()))}
+                {way(LESSON, "btn btn-main btn-l", format!("{} steps and a finale, about {minutes} minutes", STEPS.len()))}
                 {way(LAB, "btn btn-l", "Nobody asks you questions".to_owned())}
                 {way(OWN_LOCK, "btn btn-l", "A small adapter, in any language".to_owned())}
             </div>

@@ -26,6 +26,7 @@ use crate::live::OpenError;
 pub fn router() -> Router<App> {
     Router::new()
         .route("/", get(async || show(Page::Start)))
+        .route("/own-lock", get(async || show(Page::OwnLock)))
         .route("/lab/moves", get(moves).post(play_moves))
         .route("/runs", get(runs))
         .route("/runs/compare", get(compare))
