@@ -1,5 +1,6 @@
 //! Tests of the fault-injecting TCP links, with real sockets, a mock server and a real Redis.
 
+mod checkpoint;
 mod close;
 mod cut;
 mod delay_and_hold;

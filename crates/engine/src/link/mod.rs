@@ -8,6 +8,7 @@
 //! | `flow` | the queue of one direction of a connection, without I/O or clock |
 //! | `sniffer` | finds out which session a connection belongs to |
 //! | `decoder` | reads the commands of own locks' adapters |
+//! | `checkpoint` | stops single requests |
 //! | `pump`, `socket` | reads and writes the sockets |
 //! | `thread` | the thread that all links run on |
 //! | [`cost`] | measures the latency that a link adds |
@@ -15,6 +16,7 @@
 //! Control calls such as [`Links::cut`] do not wait for the link thread. They update the fault rules under the same
 //! lock that the forwarding loop takes. So a fault is active when the call returns, even if the thread is busy.
 
+mod checkpoint;
 pub mod cost;
 mod decoder;
 mod delay;
@@ -34,6 +36,7 @@ use locks::action::Direction;
 use locks::ids::Endpoint;
 use tokio::sync::{mpsc, watch};
 
+pub use checkpoint::{Checkpoint, Reply, WaitingRequest};
 pub use decoder::Decoded;
 use decoder::RequestCounter;
 pub use delay::Delay;
@@ -127,7 +130,7 @@ impl Links {
     pub fn add(&self, replica: &str) -> Result<BTreeMap<Endpoint, u16>, LinkError> {
         let mut links = self.lock();
         let mut ports = BTreeMap::new();
-        for endpoint in Endpoint::of_replicas().chain(Endpoint::COORDINATORS) {
+        for endpoint in Endpoint::of_replicas().chain(Endpoint::COORDINATORS).chain([Endpoint::Other]) {
             let id = LinkId { replica: replica.to_owned(), endpoint };
             let port = match links.get(&id) {
                 Some(link) => link.port,
@@ -266,6 +269,15 @@ impl Links {
                 rules.first_held = None;
             }
         })
+    }
+
+    /// Stops each request on the adapter ports of these replicas, until the returned value is dropped.
+    pub fn checkpoint(&self, replicas: &[String]) -> Checkpoint {
+        let (entrance, checkpoint) = Checkpoint::open();
+        for (_, link) in self.lock().iter().filter(|(id, _)| replicas.contains(&id.replica)) {
+            link.rules.send_modify(|rules| rules.checkpoint = Some(entrance.clone()));
+        }
+        checkpoint
     }
 
     /// Drops the next reply to a command or an effect, and resets its connection. The returned value then turns true.

@@ -12,6 +12,7 @@ use tokio::net::TcpStream;
 use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
 
+use super::checkpoint::Checked;
 use super::decoder::{Decoded, Decoder};
 use super::flow::{End, Flow, Next};
 use super::rules::{Hold, Rules};
@@ -62,6 +63,8 @@ struct Broken;
 enum AfterRound {
     /// This direction has ended. The other direction may still be open.
     Done,
+    /// Requests wait at a checkpoint, so nothing was forwarded.
+    Stopped,
     Wait(Wait),
 }
 
@@ -82,6 +85,7 @@ struct Connection {
     conversation: RefCell<Conversation>,
     /// Decodes the traffic of a user-supplied lock's adapter. `None` on all other connections.
     decoder: Option<RefCell<Decoder>>,
+    checked: RefCell<Checked>,
     /// Notified when the replica's FIN has been passed on.
     replica_closed: Notify,
 }
@@ -124,8 +128,19 @@ pub(super) async fn serve(
     let conversation = RefCell::new(Conversation { last: None, sniffer: Sniffer::new(id.endpoint) });
     let replica_closed = Notify::new();
     let decoder = reporter.adapter_requests.clone().map(|counter| RefCell::new(Decoder::new(id.endpoint, counter)));
-    let connection =
-        Connection { replica, upstream, accepted_at, number, id, reporter, conversation, decoder, replica_closed };
+    let checked = RefCell::default();
+    let connection = Connection {
+        replica,
+        upstream,
+        accepted_at,
+        number,
+        id,
+        reporter,
+        conversation,
+        decoder,
+        checked,
+        replica_closed,
+    };
     let requests = async {
         let ended = connection.pump(Direction::Request, rules.clone()).await;
         drop(requesting);
@@ -149,14 +164,27 @@ impl Connection {
         };
         let mut flow = Flow::new(self.number.on_link, direction);
         let mut buffer = vec![0; 16 << 10];
+        let mut was_stopped = false;
         loop {
             let (step, should_watch) = {
                 let rules = rules.borrow_and_update();
-                let step = self.step(direction, source, target, &mut flow, &mut buffer, &rules)?;
+                if !rules.is_alive(self.accepted_at) {
+                    return Err(Broken);
+                }
+                // What a checkpoint has let pass must not wait for the request behind it.
+                if !std::mem::take(&mut was_stopped) {
+                    self.read(direction, source, &mut flow, &mut buffer, &rules);
+                }
+                let step = self.forward(direction, target, &mut flow, &rules)?;
                 (step, flow.should_watch(&rules))
             };
             let wait = match step {
                 AfterRound::Done => return Ok(()),
+                AfterRound::Stopped => {
+                    self.wait_at_checkpoint(&mut rules).await?;
+                    was_stopped = true;
+                    continue;
+                }
                 AfterRound::Wait(wait) => wait,
             };
             tokio::select! {
@@ -169,19 +197,22 @@ impl Connection {
         }
     }
 
-    /// Reads once, then forwards all bytes that no fault holds back.
-    fn step(
-        &self,
-        direction: Direction,
-        source: &Socket,
-        target: &Socket,
-        flow: &mut Flow,
-        buffer: &mut [u8],
-        rules: &Rules,
-    ) -> Result<AfterRound, Broken> {
-        if !rules.is_alive(self.accepted_at) {
-            return Err(Broken);
+    async fn wait_at_checkpoint(&self, rules: &mut watch::Receiver<Rules>) -> Result<(), Broken> {
+        let failures = std::mem::take(&mut self.checked.borrow_mut().failures);
+        for failure in failures {
+            let is_broken = tokio::select! {
+                failed = failure => failed.is_ok(),
+                _ = rules.wait_for(|rules| !rules.is_alive(self.accepted_at)) => true,
+            };
+            if is_broken {
+                return Err(Broken);
+            }
         }
+        Ok(())
+    }
+
+    /// Reads once, if the faults allow it.
+    fn read(&self, direction: Direction, source: &Socket, flow: &mut Flow, buffer: &mut [u8], rules: &Rules) {
         if flow.may_read(rules) {
             match source.try_read(buffer) {
                 Ok(0) => flow.push_end(End::Fin, now_us(), rules),
@@ -195,6 +226,19 @@ impl Connection {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => flow.note_empty(),
                 Err(_) => flow.push_end(End::Reset, now_us(), rules),
             }
+        }
+    }
+
+    /// Forwards all bytes that no fault holds back.
+    fn forward(
+        &self,
+        direction: Direction,
+        target: &Socket,
+        flow: &mut Flow,
+        rules: &Rules,
+    ) -> Result<AfterRound, Broken> {
+        if direction == Direction::Request && !self.checked.borrow().failures.is_empty() {
+            return Ok(AfterRound::Stopped);
         }
         let ignores_hold = self.decoder.as_ref().is_some_and(|decoder| !decoder.borrow().is_caught());
         let rules = if ignores_hold { &Rules { hold: Hold::default(), ..rules.clone() } } else { rules };
@@ -279,7 +323,14 @@ impl Connection {
 
     fn decode(&self, direction: Direction, bytes: &[u8], rules: &Rules) {
         let Some(decoder) = &self.decoder else { return };
-        for message in decoder.borrow_mut().feed(direction, bytes, rules) {
+        let mut decoder = decoder.borrow_mut();
+        let mut checked = self.checked.borrow_mut();
+        for message in decoder.feed(direction, bytes, rules) {
+            match (direction, &rules.checkpoint) {
+                (Direction::Request, Some(entrance)) => checked.stop(entrance, &self.id, &message, decoder.is_caught()),
+                (Direction::Request, None) => {}
+                (Direction::Reply, _) => checked.answer(&message),
+            }
             self.send_report(direction, now_us(), 0, Some(message));
         }
     }

@@ -4,6 +4,7 @@ use locks::action::Direction;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
+use super::checkpoint::Entrance;
 use super::delay::Delay;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -20,6 +21,9 @@ pub struct Rules {
     pub delay: Delay,
     #[serde(skip)]
     pub(super) loss: Option<ReplyLoss>,
+    /// Where the requests on the adapter port wait, as long as the checkpoint exists.
+    #[serde(skip)]
+    pub(super) checkpoint: Option<Entrance>,
     /// Incremented to reset all of the link's connections. A connection closes when this counter differs from its
     /// value at accept time.
     #[serde(skip)]

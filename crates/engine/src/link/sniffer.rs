@@ -41,7 +41,7 @@ impl Sniffer {
             Endpoint::Redis(_) => State::Redis,
             Endpoint::Bank | Endpoint::Etcd => State::Http,
             Endpoint::ZooKeeper => State::ZooKeeper,
-            Endpoint::RedisReplica(_) | Endpoint::PostgresReplica => State::Done,
+            Endpoint::RedisReplica(_) | Endpoint::PostgresReplica | Endpoint::Other => State::Done,
         };
         Sniffer { state, unread: Vec::new(), session: None }
     }

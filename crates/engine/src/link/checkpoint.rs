@@ -1,0 +1,109 @@
+//! Stops single requests on the links, so that a fault can delay one, fail it, or choose the order of several. A
+//! waiting request blocks only its own connection. Whatever is dropped lets its requests pass, so none is left waiting.
+
+use locks::ids::Endpoint;
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::Instant;
+
+use super::{Decoded, LinkId};
+
+/// While this exists, each request on the adapter ports of some replicas waits here.
+pub struct Checkpoint(mpsc::UnboundedReceiver<WaitingRequest>);
+
+impl Checkpoint {
+    pub(super) fn open() -> (Entrance, Checkpoint) {
+        let (sender, receiver) = mpsc::unbounded_channel();
+        (Entrance(sender), Checkpoint(receiver))
+    }
+
+    /// Lets requests pass until one is wanted. Returns `None` if the links are gone.
+    pub async fn find(&mut self, is_wanted: impl Fn(&WaitingRequest) -> bool) -> Option<WaitingRequest> {
+        loop {
+            let request = self.0.recv().await?;
+            if is_wanted(&request) {
+                return Some(request);
+            }
+        }
+    }
+}
+
+/// A request that has not reached its store yet.
+pub struct WaitingRequest {
+    pub replica: String,
+    pub endpoint: Endpoint,
+    pub text: String,
+    /// Also true for a request that the link cannot read, or that is pipelined with a write.
+    pub may_write: bool,
+    pub since: Instant,
+    failure: oneshot::Sender<()>,
+    reply: Reply,
+}
+
+impl WaitingRequest {
+    pub fn pass(self) -> Reply {
+        self.reply
+    }
+
+    /// Resets the request's connection instead of forwarding the request.
+    pub fn fail(self) {
+        _ = self.failure.send(());
+    }
+}
+
+/// The store's reply to a request. The end of the connection counts as a reply.
+pub struct Reply(oneshot::Sender<()>);
+
+impl Reply {
+    pub async fn arrival(&mut self) {
+        self.0.closed().await;
+    }
+
+    pub fn has_arrived(&self) -> bool {
+        self.0.is_closed()
+    }
+}
+
+/// The links' side of a checkpoint.
+#[derive(Clone, Debug)]
+pub(super) struct Entrance(mpsc::UnboundedSender<WaitingRequest>);
+
+impl PartialEq for Entrance {
+    fn eq(&self, other: &Entrance) -> bool {
+        self.0.same_channel(&other.0)
+    }
+}
+
+impl Eq for Entrance {}
+
+/// The requests that one connection has sent to a checkpoint.
+#[derive(Default)]
+pub(super) struct Checked {
+    /// One for each waiting request. It gets a value if the request fails, and is closed if the request may pass.
+    pub(super) failures: Vec<oneshot::Receiver<()>>,
+    /// By the number of the request. Dropping an entry announces its reply.
+    unanswered: Vec<(u64, oneshot::Receiver<()>)>,
+}
+
+impl Checked {
+    pub(super) fn stop(&mut self, entrance: &Entrance, link: &LinkId, request: &Decoded, may_write: bool) {
+        let (failure, failed) = oneshot::channel();
+        let (reply, unanswered) = oneshot::channel();
+        let waiting = WaitingRequest {
+            replica: link.replica.clone(),
+            endpoint: link.endpoint,
+            text: request.text.clone(),
+            may_write,
+            since: Instant::now(),
+            failure,
+            reply: Reply(reply),
+        };
+        if entrance.0.send(waiting).is_ok() {
+            self.failures.push(failed);
+            self.unanswered.push((request.nth, unanswered));
+        }
+    }
+
+    pub(super) fn answer(&mut self, reply: &Decoded) {
+        self.unanswered.retain(|(nth, _)| *nth > reply.nth);
+    }
+}
