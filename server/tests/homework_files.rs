@@ -105,3 +105,18 @@ fn the_printed_file_can_be_played() {
     assert_eq!(played.status.code(), Some(1), "{output}");
     assert!(output.starts_with("FAILED") && output.contains("FAIL freed another replica's lock"), "{output}");
 }
+
+#[test]
+fn numbers_on_the_command_line_do_not_follow_the_pages() {
+    let listed = Command::new(aegis()).args(["grade", "--list"]).output().unwrap();
+    let listed = String::from_utf8(listed.stdout).unwrap();
+    let slugs = "release lease keep claim fence redlock break choose own-lock renew rescue pay";
+    for (number, slug) in (1..).zip(slugs.split(' ')) {
+        assert!(listed.lines().any(|line| line.starts_with(&format!("{number} {slug} "))), "{listed}");
+    }
+    let folder = data_dir();
+    let answer = folder.path().join("keep.toml");
+    std::fs::write(&answer, exercise("keep").unwrap().model).unwrap();
+    let graded = Command::new(aegis()).args(["grade", "3"]).arg(answer).arg("--data-dir").arg(folder.path()).output();
+    assert_eq!(graded.unwrap().status.code(), Some(0));
+}

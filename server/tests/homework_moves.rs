@@ -3,6 +3,7 @@
 use common::{Part, data_dir, lab};
 use course::homework::{Graded, break_it, exercise};
 use futures_util::{StreamExt, stream};
+use locks::event::Kind;
 
 use crate::common;
 
@@ -68,6 +69,8 @@ async fn check_answers(part: Part) {
             Graded::Failed(failure) => {
                 assert_eq!(failure.reason, reason, "{text}\n{}", failure.observed);
                 assert!(failure.at > 0 && !failure.evidence.is_empty(), "the failure has a run and an event");
+                let opens_at = failure.evidence.iter().find(|event| event.seq == failure.at).unwrap();
+                assert!(matches!(opens_at.kind, Kind::StepEnded { .. }), "the run opens before its shutdown");
             }
             other => panic!("{text}\n{other:?}"),
         }

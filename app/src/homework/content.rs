@@ -1,5 +1,7 @@
 //! The parsed texts of the exercises: Markdown with embeds. The first line is `# Title`, followed by a question
 //! as a quote (`>`). Embeds are:
+//! - `:::primer`: a few lines of Markdown that teach what the lesson has not.
+//! - `:::tables`: Markdown with the definitions of the tables.
 //! - `:::rules`: Markdown with the rules for edge cases. The page folds it.
 //! - `:::contract`: lines `name | meaning` with the parameters, results and permissions of a submission.
 //! - `:::cases`: lines `key | title` with everything that is checked, in order.
@@ -22,6 +24,10 @@ pub struct Text {
     pub plain: String,
     /// The description of what the learner must do, as HTML.
     pub task: String,
+    /// What the learner needs to know beyond the lesson, as HTML. Only an advanced exercise may leave it empty.
+    pub primer: String,
+    /// The definitions of the tables, as HTML. May be empty.
+    pub tables: String,
     /// The rules for edge cases, as HTML. May be empty.
     pub rules: String,
     /// The interface that a submission must follow: the name and HTML description of each parameter, return value and
@@ -59,7 +65,8 @@ impl Text {
 
 pub(super) fn read(slug: &str, source: &str) -> (Text, Vec<String>) {
     let (mut text, mut problems) = (Text::default(), Vec::new());
-    let title = course::homework::exercise(slug).map(|exercise| exercise.title);
+    let exercise = course::homework::exercise(slug);
+    let title = exercise.map(|exercise| exercise.title);
     let mut lines = source.lines();
     if lines.next().and_then(|line| line.strip_prefix("# ")) != title {
         problems.push(format!("the first line must be `# {}`", title.unwrap_or("the exercise's title")));
@@ -78,6 +85,8 @@ pub(super) fn read(slug: &str, source: &str) -> (Text, Vec<String>) {
         };
         let body: Vec<&str> = rest.by_ref().take_while(|line| **line != ":::").copied().collect();
         match head {
+            "primer" => text.primer = markup(&body.join("\n"), &mut problems),
+            "tables" => text.tables = markup(&body.join("\n"), &mut problems),
             "rules" => text.rules = markup(&body.join("\n"), &mut problems),
             "contract" => text.contract = pairs(&body, &mut problems, line),
             "cases" | "cases together" => {
@@ -86,7 +95,8 @@ pub(super) fn read(slug: &str, source: &str) -> (Text, Vec<String>) {
             }
             "discussion" => text.discussion = markup(&body.join("\n"), &mut problems),
             other => problems.push(format!(
-                "unknown embed {other:?} in the exercise's text; use rules, contract, cases or discussion"
+                "unknown embed {other:?} in the exercise's text; use primer, tables, rules, contract, cases or \
+                 discussion"
             )),
         }
     }
@@ -94,7 +104,8 @@ pub(super) fn read(slug: &str, source: &str) -> (Text, Vec<String>) {
     for (what, missing) in [
         ("question", text.question.is_empty()),
         ("task", text.task.is_empty()),
-        ("contract", text.contract.is_empty()),
+        ("primer", text.primer.is_empty() && exercise.is_some_and(|exercise| !exercise.is_advanced())),
+        ("contract", text.contract.is_empty() && exercise.is_some_and(|exercise| !exercise.language.has_form())),
         ("list of test cases", text.schedules.is_empty()),
         ("discussion", text.discussion.is_empty()),
     ] {

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::sheet::Sheet;
 use crate::run::test_case::StepLine;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -9,6 +10,8 @@ pub struct ExerciseData {
     pub task: Task,
     /// The text in the editor.
     pub text: String,
+    /// The same answer, for an exercise with a form.
+    pub sheet: Sheet,
     /// When the draft was saved, in milliseconds since the Unix epoch.
     pub saved_ms: Option<i64>,
     pub grading: Option<Grading>,
@@ -19,8 +22,13 @@ pub struct ExerciseData {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Task {
     pub slug: String,
-    /// The exercise's title, question, task and required interface, as HTML.
+    /// The exercise's title and place in the course, as HTML.
+    pub heading_html: String,
+    /// The question, the task and the primer, as HTML.
     pub description_html: String,
+    /// The required interface, the tables and the rules, as HTML.
+    pub reference_html: String,
+    pub input: Input,
     /// The key and title of each grading check.
     pub checks: Vec<(String, String)>,
     /// Whether all grading checks run at once instead of in order.
@@ -30,6 +38,38 @@ pub struct Task {
     /// The file extension of the exercise's language.
     pub extension: String,
     pub max_bytes: usize,
+}
+
+/// How the learner gives an answer.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum Input {
+    Code,
+    Stories(Vec<StoryForm>),
+    Stage { parts: Vec<StagePart>, question: Field },
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct StoryForm {
+    pub title: String,
+    pub text: String,
+    pub fields: Vec<Field>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct StagePart {
+    /// The key in [`Sheet::moves`].
+    pub name: String,
+    pub puzzle: String,
+    pub title: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Field {
+    /// The key in [`Sheet::fields`].
+    pub name: String,
+    pub label: String,
+    /// The value and the label of each choice.
+    pub options: Vec<(String, String)>,
 }
 
 /// Whether the test case with the id `schedule` belongs to the grading check `key`. For example, `5-2` belongs to `5`.
@@ -71,11 +111,14 @@ pub struct ExerciseLink {
     pub slug: String,
     pub title: String,
     pub is_passed: bool,
+    pub is_advanced: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Solution {
     pub code: String,
+    /// The same answer, for an exercise with a form.
+    pub sheet: Sheet,
     pub discussion_html: String,
 }
 

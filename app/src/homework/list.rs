@@ -14,27 +14,37 @@ pub(crate) fn main(progress: &HomeworkProgress) -> AnyView {
         let label = if has_begun { format!("Continue with exercise {}", next.number) } else { "Begin".to_owned() };
         view! { <a class="btn btn-main btn-l" href=format!("/homework/{}", next.slug)>{label}</a> }
     });
+    let (advanced, core): (Vec<_>, Vec<_>) = EXERCISES.into_iter().partition(|exercise| exercise.is_advanced());
     view! {
         <main class="plain agenda" id="main">
             <h1>"Homework"</h1>
             <p class="ink2">
-                "Write a lock and have it tested. The tests force races on real Postgres and Redis, explore every \
-                 interleaving of a model, and inject faults. The result is either “no violation in N test cases”, or \
-                 the test case (the order of events) that broke your lock."
+                "Write the parts of a lock, and have them tested under forced races on real Postgres and Redis. The \
+                 exercises go from easy to hard. For the first eight, you need only the lesson and their own pages."
             </p>
             <p class="row">
                 {next}
                 <a class="btn" href="/lesson/certificate">"What you proved"</a>
                 <span class="muted num">{format!("{} of {} passed", progress.passed(), EXERCISES.len())}</span>
             </p>
-            <ol class="agenda-l">
-                {EXERCISES.iter().map(|exercise| row(exercise, &progress.of(exercise))).collect_view()}
-            </ol>
+            {rows(&core, progress)}
+            <h2 class="hw-level">"Advanced"</h2>
+            {rows(&advanced, progress)}
             <p class="ink2">"To continue in another browser, export your homework and lesson progress as one file."</p>
             {PROGRESS.render(())}
         </main>
     }
     .into_any()
+}
+
+fn rows(exercises: &[&Exercise], progress: &HomeworkProgress) -> AnyView {
+    let rows = exercises.iter().map(|exercise| row(exercise, &progress.of(exercise))).collect_view();
+    view! { <ol class="agenda-l">{rows}</ol> }.into_any()
+}
+
+pub(super) fn step_link(exercise: &Exercise) -> Option<AnyView> {
+    let label = format!("Step {}: {}", exercise.step, course::lesson::step(exercise.step)?.title());
+    Some(view! { <a class="hw-step" href=format!("/lesson/{}", exercise.step)>{label}</a> }.into_any())
 }
 
 fn row(exercise: &Exercise, exercise_progress: &ExerciseProgress) -> AnyView {
@@ -47,7 +57,8 @@ fn row(exercise: &Exercise, exercise_progress: &ExerciseProgress) -> AnyView {
             </div>
             <span class="hw-s num">
                 <span>{status(exercise_progress)}</span>
-                <span class="muted">{written_in(exercise.language)}</span>
+                <span class="muted">{format!("{} min · {}", exercise.minutes, written_in(exercise.language))}</span>
+                {step_link(exercise)}
             </span>
         </li>
     }
@@ -69,15 +80,15 @@ fn status(exercise_progress: &ExerciseProgress) -> String {
     }
 }
 
-/// Describes which language a submission is written in and how it is graded.
-pub(super) fn written_in(language: Language) -> &'static str {
+/// Describes which language a submission is written in.
+fn written_in(language: Language) -> &'static str {
     match language {
         Language::Lua => "Lua on Redis",
         Language::Sql => "SQL on Postgres",
-        Language::Toml => "a table, checked in every interleaving",
-        Language::Expression => "expressions, checked by properties",
+        Language::Toml => "a state machine",
+        Language::Expression => "formulas",
         Language::Program => "a program, in any language",
-        Language::Moves => "moves on a real lab",
-        Language::Choice => "choices, tested with fault scripts",
+        Language::Moves => "on the stage",
+        Language::Choice => "a form",
     }
 }

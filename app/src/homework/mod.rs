@@ -11,11 +11,13 @@
 //! | `view` | the components of that page |
 //! | `session` | that page's state in the browser, and its requests |
 //! | `indent` | the editor's text functions |
-//! | [`replay`] | the steps, commands and rows of a failed schedule |
+//! | `forms`, [`sheet`] | the forms of `choose` and `break` (server only), and what is filled into them |
 
 #[cfg(feature = "ssr")]
 pub mod content;
 pub mod data;
+#[cfg(feature = "ssr")]
+pub mod forms;
 mod indent;
 #[cfg(feature = "ssr")]
 pub(crate) mod list;
@@ -24,6 +26,7 @@ pub mod page;
 #[cfg(feature = "ssr")]
 mod result;
 mod session;
+pub mod sheet;
 #[cfg(feature = "ssr")]
 pub mod state;
 #[cfg(all(test, feature = "ssr"))]

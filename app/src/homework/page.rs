@@ -1,14 +1,14 @@
 //! Prepares the data of an exercise's page from the exercise and the learner's submissions.
 
-use course::homework::{EXERCISES, Exercise};
+use course::homework::{EXERCISES, Exercise, Language};
 use leptos::prelude::*;
 
 use super::content::Text;
 use super::data::{AttemptLine, ExerciseData, ExerciseLink, Grading, Results, Solution, Task};
-use super::list::written_in;
-use super::result;
+use super::list::step_link;
 use super::state::{HomeworkProgress, SubmissionView};
 use super::view::{ROOT, changed_parts};
+use super::{forms, result};
 use crate::run::test_case::StepLine;
 use crate::ui::{static_html, words};
 
@@ -47,6 +47,7 @@ impl ExercisePage {
             slug: exercise.slug.to_owned(),
             title: exercise.title.to_owned(),
             is_passed: is_passed(exercise),
+            is_advanced: exercise.is_advanced(),
         });
         let attempts = self.attempts.iter().map(|attempt| AttemptLine {
             number: attempt.number,
@@ -54,9 +55,11 @@ impl ExercisePage {
             date: words::date(attempt.at_ms),
             summary: result::summary_line(&attempt.graded),
         });
-        let solution = Text::of(self.exercise.slug)
-            .filter(|_| is_passed(self.exercise))
-            .map(|text| Solution { code: self.exercise.model.to_owned(), discussion_html: text.discussion.clone() });
+        let solution = Text::of(self.exercise.slug).filter(|_| is_passed(self.exercise)).map(|text| Solution {
+            code: self.exercise.model.to_owned(),
+            sheet: forms::sheet(self.exercise, self.exercise.model).unwrap_or_default(),
+            discussion_html: text.discussion.clone(),
+        });
         Results {
             exercises: exercises.into(),
             shown: self.shown.as_ref().map(|shown| result::report(self, shown)),
@@ -66,9 +69,14 @@ impl ExercisePage {
     }
 
     fn data(&self) -> ExerciseData {
+        // The starter's moves only show what a file looks like. On the stage, the learner makes their own.
+        let is_unplayed =
+            self.exercise.language == Language::Moves && self.text == self.exercise.starter && self.shown.is_none();
+        let sheet = forms::sheet(self.exercise, if is_unplayed { "" } else { &self.text });
         ExerciseData {
             task: task(self.exercise, Text::of(self.exercise.slug).unwrap_or(&Text::default())),
-            text: self.text.clone(),
+            text: sheet.as_ref().map_or_else(|| self.text.clone(), |sheet| sheet.text()),
+            sheet: sheet.unwrap_or_default(),
             saved_ms: self.kept_ms,
             grading: self.grading.clone(),
             results: self.results(),
@@ -79,7 +87,10 @@ impl ExercisePage {
 fn task(exercise: &Exercise, text: &Text) -> Task {
     Task {
         slug: exercise.slug.to_owned(),
-        description_html: static_html(|| description(exercise, text)),
+        heading_html: static_html(|| heading(exercise)),
+        description_html: static_html(|| description(text)),
+        reference_html: static_html(|| reference(text)),
+        input: forms::input(exercise),
         checks: text.schedules.clone(),
         checks_together: text.together,
         hints: exercise.hints.map(str::to_owned).into(),
@@ -89,18 +100,26 @@ fn task(exercise: &Exercise, text: &Text) -> Task {
     }
 }
 
-fn description(exercise: &Exercise, text: &Text) -> AnyView {
-    let position = format!("Exercise {} of {}, {}", exercise.number, EXERCISES.len(), written_in(exercise.language));
-    let contract = text.contract.iter().cloned().map(|(name, html)| view! { <dt>{name}</dt><dd inner_html=html></dd> });
-    let rules = (!text.rules.is_empty()).then(|| {
-        view! { <details class="rules"><summary>"Rules for edge cases"</summary><div class="prose" inner_html=text.rules.clone()></div></details> }
-    });
-    view! {
-        <header class="hw-h"><p class="eyebrow">{position}</p><h1>{exercise.title}</h1></header>
-        <p class="question" inner_html=text.question.clone()></p>
-        <div class="prose" inner_html=text.task.clone()></div>
-        <dl class="contract">{contract.collect_view()}</dl>
-        {rules}
-    }
-    .into_any()
+fn heading(exercise: &Exercise) -> AnyView {
+    let level = if exercise.is_advanced() { "Advanced exercise" } else { "Exercise" };
+    let position = format!("{level} {} · {} min · ", exercise.number, exercise.minutes);
+    view! { <p class="eyebrow">{position}{step_link(exercise)}</p><h1>{exercise.title}</h1> }.into_any()
+}
+
+fn description(text: &Text) -> AnyView {
+    let primer =
+        prose(&text.primer).map(|primer| view! { <section class="primer"><h2>"Good to know"</h2>{primer}</section> });
+    view! { <p class="question" inner_html=text.question.clone()></p>{prose(&text.task)}{primer} }.into_any()
+}
+
+fn reference(text: &Text) -> AnyView {
+    let terms = text.contract.iter().cloned().map(|(name, html)| view! { <dt>{name}</dt><dd inner_html=html></dd> });
+    let contract = (!text.contract.is_empty()).then(|| view! { <dl class="contract">{terms.collect_view()}</dl> });
+    let rules = prose(&text.rules)
+        .map(|rules| view! { <details class="rules"><summary>"Rules for edge cases"</summary>{rules}</details> });
+    (prose(&text.tables), contract, rules).into_any()
+}
+
+fn prose(html: &str) -> Option<AnyView> {
+    (!html.is_empty()).then(|| view! { <div class="prose" inner_html=html.to_owned()></div> }.into_any())
 }

@@ -6,11 +6,16 @@ use super::content::Text;
 use super::data::{Counterexample, Evidence, Report, ResultKind, belongs_to};
 use super::page::ExercisePage;
 use super::state::SubmissionView;
-use super::trace;
+use super::{forms, trace};
 use crate::ui::words;
 
 pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
-    let base = Report { number: attempt.number, name: attempt.name(), text: attempt.text.clone(), ..Report::default() };
+    let base = Report {
+        number: attempt.number,
+        name: attempt.name(),
+        text: forms::as_shown(page.exercise, &attempt.text),
+        ..Report::default()
+    };
     match &attempt.graded {
         Graded::Passed { schedules, score, details } => {
             let headline = match (page.exercise.slug, page.exercise.language) {
@@ -19,15 +24,21 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
                 _ => no_violation(*schedules),
             };
             let score = score.map(|score| format!("Score: {score}. Lower is better."));
-            let notes = score.into_iter().chain(details.clone()).collect();
+            // The details of `choose` only repeat its form.
+            let details = details.clone().filter(|_| page.exercise.language != Language::Choice);
+            let notes = score.into_iter().chain(details).collect();
             Report { kind: ResultKind::Passed, headline, notes, links: vec![next_link(page)], ..base }
         }
         Graded::Failed(failure) => Report {
             kind: ResultKind::Failed,
             headline: format!("{}.", failure.why.trim_end_matches('.')),
-            context: schedule_title(failure),
+            context: match page.exercise.language {
+                Language::Choice => format!("Story {}.", failure.schedule),
+                Language::Moves => format!("Part {}.", failure.schedule),
+                _ => schedule_title(failure),
+            },
             counterexample: Some(counterexample(page, attempt, failure)),
-            links: run_links(failure),
+            links: run_links(page, failure),
             ..base
         },
         Graded::YourError(mistake) => Report {
@@ -41,9 +52,8 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
         },
         Graded::LabFailed { why } => Report {
             kind: ResultKind::LabFailed,
-            headline: "The grader had an internal error. The attempt is not counted, and your draft is saved."
-                .to_owned(),
-            context: "Try again.".to_owned(),
+            headline: "The lab could not grade your answer.".to_owned(),
+            context: "The attempt is not counted, and your draft is saved.".to_owned(),
             message: Some(why.clone()),
             ..base
         },
@@ -76,20 +86,23 @@ fn counterexample(page: &ExercisePage, attempt: &SubmissionView, failure: &Failu
     let check = checks.iter().position(|(key, _)| belongs_to(&failure.schedule, key) || failure.reason == *key);
     let evidence = match (page.exercise.slug == "keep").then(|| trace::html(&attempt.text)).flatten() {
         Some(html) => Evidence::Trace(html),
+        None if page.exercise.language.has_form() => Evidence::Text(String::new()),
         None if page.steps.is_empty() => Evidence::Text(failure.steps.clone()),
         None => Evidence::Steps(page.steps.clone()),
     };
     Counterexample { check, expected: failure.expected.clone(), observed: failure.observed.clone(), evidence }
 }
 
-fn run_links(failure: &Failure) -> Vec<(String, String)> {
+fn run_links(page: &ExercisePage, failure: &Failure) -> Vec<(String, String)> {
     let Some(run) = &failure.run else { return Vec::new() };
-    let mut links = vec![match failure.at {
+    let open = match failure.at {
         0 => (format!("/runs/{run}"), "Open the run".to_owned()),
-        at => (format!("/runs/{run}?at={at}"), format!("Open at event #{at}")),
-    }];
+        at => (format!("/runs/{run}?at={at}"), "See it on the stage".to_owned()),
+    };
+    // The run of a test case in a sandbox would only show the same steps again.
+    let mut links = if page.steps.is_empty() { vec![open] } else { Vec::new() };
     // Offer a download only if `steps` is a scenario file, not a model checker's trace.
-    if failure.steps.contains("[[step]]") {
+    if failure.steps.contains("[[step]]") && !page.exercise.language.has_form() {
         links.push((format!("/api/runs/{run}/scenario"), "The test case as a file".to_owned()));
     }
     links
@@ -101,7 +114,7 @@ pub(super) fn summary_line(graded: &Graded) -> String {
         Graded::Passed { schedules, score, .. } => passed_summary_line(*schedules, *score),
         Graded::Failed(failure) => format!("failed: {}", failure.headline()),
         Graded::YourError(mistake) => format!("error in your code: {}", mistake.message),
-        Graded::LabFailed { .. } => "the lab failed".to_owned(),
+        Graded::LabFailed { .. } => "not graded".to_owned(),
     }
 }
 

@@ -5,6 +5,7 @@ use leptos::task::{spawn_local, tick};
 use wasm_bindgen::{JsCast, JsValue};
 
 use super::data::{ExerciseData, Grading, Results, Task};
+use super::sheet::Sheet;
 use crate::ui::client::http::Notice;
 use crate::ui::client::http::{self, Body};
 use crate::ui::client::{reveal, sleep};
@@ -19,6 +20,8 @@ pub(super) struct Session {
     /// A copy of the editor's text. It is never written back to the editor, because that would clear the browser's undo
     /// history.
     pub text: RwSignal<String>,
+    /// The same answer as `text`, for an exercise with a form.
+    pub sheet: RwSignal<Sheet>,
     /// When the draft was saved, in milliseconds since the Unix epoch. `None` while it has unsaved changes.
     pub saved_ms: RwSignal<Option<i64>>,
     pub save_error: RwSignal<Option<String>>,
@@ -38,6 +41,7 @@ impl Session {
         Session {
             task: StoredValue::new(data.task),
             text,
+            sheet: RwSignal::new(data.sheet),
             saved_ms: RwSignal::new(data.saved_ms),
             save_error: RwSignal::new(None),
             grading_error: RwSignal::new(None),
@@ -49,6 +53,12 @@ impl Session {
             }),
             is_saving: StoredValue::new(false),
         }
+    }
+
+    /// Whether the present answer has failed the check with this index.
+    pub fn has_failed(self, check: usize) -> bool {
+        let failed = self.results.with(|results| results.shown.as_ref()?.counterexample.as_ref()?.check);
+        failed == Some(check) && !self.is_outdated.get() && !self.is_grading.get()
     }
 
     pub fn path(self) -> String {
@@ -80,6 +90,31 @@ impl Session {
         if !self.is_saving.get_value() {
             self.is_saving.set_value(true);
             spawn_local(self.save());
+        }
+    }
+
+    /// Records a change in the form.
+    pub fn fill(self, change: impl FnOnce(&mut Sheet)) {
+        self.sheet.update(change);
+        self.edit(self.sheet.with_untracked(Sheet::text));
+    }
+
+    /// Fills in the form from a draft that never reached the server, unless the learner is quicker.
+    pub async fn restore_sheet(self) {
+        let Some(draft) = self.unsaved_draft() else { return };
+        let restored = http::json("POST", &self.api("sheet"), Body::Text(&draft)).await;
+        if let Ok(restored) = restored
+            && self.unsaved_draft() == Some(draft)
+        {
+            self.fill(|sheet| *sheet = restored);
+        }
+    }
+
+    /// Makes the moves of a run on the stage the answer to one part.
+    pub async fn take_moves(self, part: String, run: String) {
+        match http::json("GET", &self.api(&format!("played/{part}/{run}")), Body::Empty).await {
+            Ok(played) => self.fill(|sheet| sheet.replace_parts(played)),
+            Err(why) => self.save_error.set(Some(explain("Your moves were not saved", &why))),
         }
     }
 

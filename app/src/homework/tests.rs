@@ -90,15 +90,13 @@ fn each_result_is_shown_with_its_own_words() {
     let error = render(&shown("release", "a\nb\nc\nd", Some(Graded::YourError(mistake))));
     assert!(error.contains("Line 4.") && error.contains("ln mark\">4<"), "{error}");
     let lab = page(Graded::LabFailed { why: "redis-server did not start".to_owned() });
-    assert!(lab.contains("The grader had an internal error. The attempt is not counted"), "{lab}");
-    // The legend names every kind of result once. The submission's actual result appears twice more: in its label and
-    // in the screen reader announcement.
-    for (html, word) in
-        [(&passed, "Passed"), (&failed, "Failed"), (&error, "Error in your code"), (&lab, "The lab failed")]
+    assert!(lab.contains("The attempt is not counted"), "{lab}");
+    // The result is named twice: in its label and in the screen reader announcement.
+    for (html, word) in [(&passed, "Passed"), (&failed, "Failed"), (&error, "Error in your code"), (&lab, "Not graded")]
     {
-        for other in ["Passed", "Failed", "Error in your code", "The lab failed"] {
+        for other in ["Passed", "Failed", "Error in your code", "Not graded"] {
             let times = html.matches(&format!(">{other}<")).count();
-            assert_eq!(times, if other == word { 3 } else { 1 }, "{other} on the page of {word}");
+            assert_eq!(times, if other == word { 2 } else { 0 }, "{other} on the page of {word}");
         }
     }
     for html in [&failed, &error, &lab] {

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use course::homework::break_it::EXERCISE;
 use course::homework::break_it::moves::{BreakAnswer, PARTS, Part};
 use course::homework::{Failure, Graded, Mistake};
 use engine::lab::Lab;
@@ -15,13 +16,12 @@ use scenario::Scenario;
 use super::Progress;
 
 /// Grades all three parts of the exercise. Parts 1 and 2 are run as scenarios. Part 3 asks why a guard would prevent
-/// the failure in part 1, so that scenario is run again with the guard.
+/// the failure in part 1, so its model answer is run with the guard.
 pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded {
-    let answer = match BreakAnswer::read(text) {
-        Ok(answer) => answer,
+    let (answer, guarded) = match BreakAnswer::read(text).and_then(|answer| Ok((answer, with_guard()?))) {
+        Ok(read) => read,
         Err(mistake) => return Graded::YourError(mistake),
     };
-    let guarded = with_guard(&answer);
     progress.set_total(PARTS.len() + 1);
     let (played, guarded_run) = tokio::join!(play_both(lab, &answer, progress), play(lab, &guarded, "part3", progress));
     let (mut score, mut details) = (0, Vec::new());
@@ -30,7 +30,7 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
             return graded;
         }
         score += moves;
-        details.push(format!("{} in {moves} moves (the fewest known: {})", part.name, part.fewest_moves));
+        details.push(format!("{} in {moves} moves (the fewest known: {})", lock_title(part), part.fewest_moves));
     }
     let Finished { outcome, verdict, events, .. } = guarded_run;
     match &outcome {
@@ -48,25 +48,22 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
     if !reason.is_right {
         return Graded::Failed(Box::new(Failure {
             schedule: "3".to_owned(),
-            title: "your moves from part 1, repeated with a bank that checks the fencing token".to_owned(),
+            title: "part 1 again, with a bank that checks the fencing token".to_owned(),
             reason: "another reason".to_owned(),
             why: format!(
-                "The bank rejected the former holder's payment, but not for the reason you chose. Your answer `{}` is \
+                "The bank rejected the former holder's payment, but not for the reason you chose. Your answer is \
                  wrong because {}",
-                reason.name, reason.explanation
+                reason.explanation
             ),
             expected: "Your answer names the reason why the bank rejects replica A's payment.".to_owned(),
-            observed: format!(
-                "Your answer `{}` is wrong. Open the run to see the bank's reply to replica A.",
-                reason.name
-            ),
+            observed: format!("You chose: “{}” Open the run to see the bank's reply to replica A.", reason.text),
             steps: guarded.to_toml(),
             at: last_rejected_effect(&events),
             evidence: cloned(&events),
             run: None,
         }));
     }
-    details.push(format!("part3: {}", reason.explanation));
+    details.push(format!("part 3: {}", reason.explanation));
     Graded::Passed { schedules: 3, score: u32::try_from(score).ok(), details: Some(details.join("; ")) }
 }
 
@@ -82,14 +79,15 @@ async fn play(lab: &Lab, scenario: &Scenario, part: &str, progress: &Progress) -
     progress.track(part.trim_start_matches("part"), &scenario.title, played).await
 }
 
-/// Returns the learner's scenario from part 1, with the guard `current-epoch` enabled.
-fn with_guard(answer: &BreakAnswer) -> Scenario {
-    let mut scenario = answer.parts[0].0.clone();
+/// Returns the model answer's scenario from part 1, with the guard `current-epoch` enabled. Single steps from the stage
+/// would not fit, because a replica needs more of them to get a fencing token.
+fn with_guard() -> Result<Scenario, Mistake> {
+    let (mut scenario, _) = BreakAnswer::read(EXERCISE.model)?.parts.swap_remove(0);
     scenario.name = "homework-break-part3".to_owned();
     scenario.title = "Break it: part 1 again, with a bank that checks the fencing token".to_owned();
     scenario.setup.guard = vec![Guard::CurrentEpoch];
     scenario.expect = scenario::Expect::default();
-    scenario
+    Ok(scenario)
 }
 
 /// Returns `None` if the learner's scenario reached the goal of `part`, and otherwise the grading result.
@@ -98,7 +96,7 @@ fn missed_goal(part: &Part, scenario: &Scenario, finished: Finished) -> Option<G
     let failed = |(reason, why): (&str, &str), observed: String| {
         Graded::Failed(Box::new(Failure {
             schedule: part.name["part".len()..].to_owned(),
-            title: format!("your moves, under {}", part.strategy),
+            title: format!("your moves, under {}", lock_title(part)),
             reason: reason.to_owned(),
             why: why.to_owned(),
             expected: "The tick is paid twice. One payment is from a former holder: it arrives after another replica \
@@ -106,7 +104,7 @@ fn missed_goal(part: &Part, scenario: &Scenario, finished: Finished) -> Option<G
                 .to_owned(),
             observed,
             steps: scenario.to_toml(),
-            at: events.last().map_or(0, |event| event.seq),
+            at: last_move(&events),
             evidence: cloned(&events),
             run: None,
         }))
@@ -162,6 +160,15 @@ fn last_rejected_effect(events: &[Arc<Event>]) -> u64 {
     let is_rejected =
         |event: &&Arc<Event>| matches!(&event.kind, Kind::EffectSettled { answer: EffectAnswer::Rejected(_), .. });
     events.iter().rev().find(is_rejected).map_or(0, |event| event.seq)
+}
+
+/// The end of the last move. After it, the log only shows how the lab shuts its replicas down.
+fn last_move(events: &[Arc<Event>]) -> u64 {
+    events.iter().rfind(|event| matches!(event.kind, Kind::StepEnded { .. })).map_or(0, |event| event.seq)
+}
+
+fn lock_title(part: &Part) -> String {
+    film::lock_title(&part.strategy.into())
 }
 
 fn cloned(events: &[Arc<Event>]) -> Vec<Event> {

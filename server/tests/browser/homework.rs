@@ -9,6 +9,9 @@ use serde_json::json;
 
 use crate::chrome::Chrome;
 use crate::common::served::Served;
+use crate::device::InputDevice;
+use crate::learner::Learner;
+use crate::walk::puzzles;
 
 /// Time limit for grading on real stores.
 const GRADING_LIMIT: Duration = Duration::from_secs(150);
@@ -55,10 +58,11 @@ async fn table_exercise_fails_then_passes() {
     chrome
         .until("the ten moves of the violation", "return document.querySelectorAll('#h-moves tbody tr').length === 10")
         .await;
-    chrome.press("Open at event #").await;
+    chrome.press("See it on the stage").await;
     chrome.until("the run", "return location.pathname.startsWith('/runs/') && hydrated()").await;
     let both = "return document.querySelector('.st').textContent.includes('Both running')
-        && document.querySelector('.run-title h1').textContent.includes('from the model checker')";
+        && document.querySelector('.run-title h1').textContent.includes('from the model checker')
+        && !/Never paid|Inconclusive/.test(document.querySelector('.theatre').textContent)";
     chrome.until("both inside", both).await;
     chrome.save_screenshot("homework-keep-run").await;
     chrome.client.back().await.unwrap();
@@ -112,7 +116,11 @@ async fn exercise_can_be_done_by_keyboard_only() {
         area.send_keys(keys).await.unwrap();
         chrome.until(expected, &format!("return document.getElementById('h-text').value === {expected:?}")).await;
     }
-    chrome.press("Starter").await;
+    chrome.press("Reset to the starter code").await;
+    chrome.client.dismiss_alert().await.unwrap();
+    assert_eq!(area.prop("value").await.unwrap().unwrap(), "a\n  b\n  c");
+    chrome.press("Reset to the starter code").await;
+    chrome.client.accept_alert().await.unwrap();
 
     // Tab indents. After Escape, Tab moves the focus out of the editor.
     area.click().await.unwrap();
@@ -166,15 +174,7 @@ async fn exercise_on_a_real_store_fails_then_passes() {
     chrome.until("the failing step", "return document.querySelector('#h-result #sessions .fail') !== null").await;
     chrome.save_screenshot("homework-release-failed").await;
 
-    // The failure links to a run, which opens at the event that broke the rule.
-    chrome.press("Open at event #").await;
-    chrome
-        .until("the run", "return location.pathname.startsWith('/runs/') && location.search.startsWith('?at=')")
-        .await;
-    chrome.until("the run's sessions", SESSIONS).await;
-    chrome.save_screenshot("homework-release-run").await;
-    chrome.client.back().await.unwrap();
-    chrome.until("the editor again", LIVE).await;
+    assert_eq!(chrome.script(WHO).await, "A,grader,B,A");
 
     chrome.write(release::EXERCISE.model).await;
     chrome.until("the result is marked as old", "return document.querySelector('.res-old') !== null").await;
@@ -191,12 +191,12 @@ async fn exercise_on_a_real_store_fails_then_passes() {
     chrome.until("all schedules are listed", &all).await;
     chrome.save_screenshot("homework-release-passed").await;
     chrome.press("Next exercise").await;
-    chrome.until("the next exercise", "return location.pathname === '/homework/lease'").await;
+    chrome.until("the next exercise", "return location.pathname === '/homework/pay'").await;
     chrome.close().await;
 }
 
 /// The remaining exercises, each with the number of the test case that its starter code fails.
-const OTHERS: [(&str, &str); 5] = [("lease", "5"), ("claim", "3"), ("fence", "3"), ("break", "1"), ("choose", "1")];
+const OTHERS: [(&str, &str); 5] = [("lease", "5"), ("claim", "3"), ("fence", "3"), ("pay", "3"), ("rescue", "2")];
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
@@ -212,6 +212,7 @@ async fn all_other_exercises_fail_then_pass() {
         let there = format!("return document.querySelector('.sched .fail .n')?.textContent === '{fails_in}'");
         chrome.until(&format!("{slug} failed in {fails_in}"), &there).await;
         chrome.save_screenshot(&format!("homework-{slug}-failed")).await;
+        check_all_is_in_view(&chrome).await;
         if slug == "lease" {
             check_run_of_sessions(&chrome).await;
         }
@@ -229,13 +230,13 @@ async fn all_other_exercises_fail_then_pass() {
 /// Opens the run of a failed homework submission, in which database sessions act instead of replicas. Checks that the
 /// page lists what each session did and highlights the violation.
 async fn check_run_of_sessions(chrome: &Chrome) {
-    chrome.press("Open at event #").await;
+    let open =
+        "location.href = '/runs/' + document.querySelector('#h-result a[href$=scenario]').pathname.split('/')[3]";
+    chrome.script(open).await;
     chrome.until("the run", SESSIONS).await;
     let broken = "return document.querySelector('#sessions tr.fail .viol')?.textContent.includes('which may be ahead')";
     chrome.until("the step that broke the rule", broken).await;
-    let steps =
-        "return [...document.querySelectorAll('#sessions tbody tr')].map(row => row.cells[1].textContent).join()";
-    assert_eq!(chrome.script(steps).await, "A,B", "the session of each step");
+    assert_eq!(chrome.script(WHO).await, "A,B", "the session of each step");
     assert_eq!(chrome.script("return document.querySelector('main button') === null").await, true, "only the table");
     assert_eq!(chrome.overflow(1440).await, 0, "wider than the screen");
     chrome.save_screenshot("homework-run-of-sessions").await;
@@ -264,6 +265,83 @@ async fn exercise_works_without_scripts() {
     assert!(text.ends_with("# mine\n"), "{text}");
     chrome.close().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn break_is_played_on_the_stage() {
+    let lab = Served::start();
+    let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
+    one.client.goto(&format!("{}/homework/break", lab.url)).await.unwrap();
+    for (index, puzzle) in ["break-set-nx", "break-redlock"].into_iter().enumerate() {
+        puzzles::play(&one, puzzle).await;
+        one.sees(&format!("#h-part-{index} .done")).await;
+        one.press("Continue").await;
+    }
+    one.reads("#h-form", "Let the lease run out.").await;
+    one.press_by("[value*=written][type=radio]").await;
+    grade_form(&one, "Failed").await;
+    one.sees("[role=radiogroup].fail").await;
+    check_all_is_in_view(&one).await;
+    one.reload().await;
+    one.press_by("[value*=lock-row][type=radio]").await;
+    grade_form(&one, "Passed").await;
+    one.reads("#h-after", "Let the clock of node 3 jump.").await;
+    one.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn choose_is_a_form() {
+    let lab = Served::start();
+    let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
+    one.client.goto(&format!("{}/homework/choose", lab.url)).await.unwrap();
+    one.sees("[data-hydrated]").await;
+    grade_form(&one, "Failed").await;
+    one.reads("#h-result", "Redlock needs 5 independent nodes").await;
+    check_all_is_in_view(&one).await;
+    for (name, label) in [
+        ("story1.strategy", "Redis SET NX"),
+        ("story2.guard", "Current fencing token"),
+        ("story3.guard", "Idempotency key"),
+        ("story4.lease_ms", "1.5 s"),
+        ("story4.renew", "On"),
+        ("story5.strategy", "Optimistic claim"),
+        ("story6.strategy", "Redlock"),
+    ] {
+        let select = one.client.find(Locator::Css(&format!("[name='{name}']"))).await.unwrap();
+        select.select_by_label(label).await.unwrap();
+    }
+    // The last choice survives even if it has not reached the server yet.
+    one.reload().await;
+    one.reads("[name='story6.strategy'] :checked", "Redlock").await;
+    grade_form(&one, "Passed").await;
+    one.reads("#h-after table", "Optimistic claim").await;
+    one.close().await;
+}
+
+async fn grade_form(one: &Learner, expected: &str) {
+    let before = one.script("return document.querySelectorAll('#h-attempts li').length").await;
+    one.press_by("#h-grade").await;
+    let result = format!(
+        "return document.querySelectorAll('#h-attempts li').length > {before}
+            && document.querySelector('#h-result [aria-label=Result]')?.textContent"
+    );
+    let result = one.value_within(GRADING_LIMIT, "the result", &result).await;
+    assert!(result.as_str().unwrap().starts_with(expected), "{result}");
+    assert_eq!(one.script("return document.querySelector('main :is(textarea, pre)') === null").await, true, "no TOML");
+}
+
+/// Checks that the task, the answer, the longest hint and the result fit a window of 1440×900 together.
+async fn check_all_is_in_view(chrome: &Chrome) {
+    let below = "document.querySelector('.hw-hints label:last-of-type').click();
+        return ['article.hw-t', '#h-form', '.hw-hints', '#h-result']
+            .filter(css => document.querySelector(css).getBoundingClientRect().bottom + scrollY > 900)";
+    assert_eq!(chrome.script(below).await, json!([]), "below the fold");
+}
+
+/// A script that returns who made each step of a test case.
+const WHO: &str =
+    "return [...document.querySelectorAll('#sessions tbody tr')].map(row => row.cells[1].textContent).join()";
 
 /// A script that returns true once a run page lists the run's database sessions.
 const SESSIONS: &str = "return location.pathname.startsWith('/runs/') && document.getElementById('sessions') !== null";

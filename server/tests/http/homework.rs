@@ -1,11 +1,17 @@
 //! Tests of the homework's pages: grading, stored results, drafts, and refused submissions.
 
-use course::homework::{EXERCISES, keep, redlock};
+use app::homework::data::{Evidence, Report, ResultKind, Results};
+use app::homework::forms;
+use app::homework::sheet::Sheet;
+use app::run::puzzle::{Click, Command, PuzzleState};
+use course::homework::{EXERCISES, break_it, choose, keep, pay, redlock, release};
 use nix::sys::signal::Signal;
 use scenario::Scenario;
+use serde_json::json;
 
 use crate::common::learner::{self, FORM, Learner};
 use crate::common::served::{Answer, Served};
+use crate::common::until_some;
 
 impl Learner<'_> {
     /// Posts a submission as a browser without JavaScript does. Follows the redirect and returns the result page.
@@ -14,6 +20,11 @@ impl Learner<'_> {
         let to = format!("/homework/{exercise}#h-result");
         assert_eq!((answer.status, answer.header("location")), (303, Some(&*to)), "{}", answer.body);
         self.page(&format!("/homework/{exercise}"))
+    }
+
+    fn report_on(&self, exercise: &str, text: &str) -> Report {
+        self.grade(exercise, text);
+        self.json::<Results>(&format!("/api/homework/{exercise}/results")).shown.unwrap()
     }
 
     fn draft(&self, exercise: &str, text: &str) -> Answer {
@@ -34,7 +45,9 @@ fn every_exercise_has_a_page() {
         assert!(list.contains(&format!("href=\"/homework/{}\"", exercise.slug)));
         let page = learner.page(&format!("/homework/{}", exercise.slug));
         assert_eq!((page.matches("<main").count(), page.matches("<h1").count()), (1, 1));
-        assert!(page.contains("Nearly the answer") && page.contains("<textarea"), "{}", exercise.slug);
+        assert_eq!(page.contains("<textarea"), !exercise.language.has_form(), "{}", exercise.slug);
+        assert!(page.contains(&format!("{} min", exercise.minutes)), "{}", exercise.slug);
+        assert!(page.contains(&format!("href=\"/lesson/{}\"", exercise.step)), "{}", exercise.slug);
         assert!(!page.contains("Model answer"), "the model answer is shown before the exercise was passed");
     }
     for missing in ["/homework/x", "/homework/keep?attempt=1"] {
@@ -80,9 +93,9 @@ fn failed_schedule_can_be_opened_as_a_run() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
     let wrong = learner.grade("release", course::homework::release::EXERCISE.starter);
-    assert!(wrong.contains("class=\"viol-chip\"") && wrong.contains("Open at event #"), "{wrong}");
-    let link = wrong.split("href=\"").find(|rest| rest.starts_with("/runs/") && rest.contains("?at=")).unwrap();
-    let run = learner.page(link.split('"').next().unwrap());
+    assert!(wrong.contains("class=\"viol-chip\"") && !wrong.contains("?at="), "{wrong}");
+    let id = wrong.split("href=\"/api/runs/").nth(1).unwrap().split('/').next().unwrap();
+    let run = learner.page(&format!("/runs/{id}"));
     assert!(run.contains("id=\"sessions\"") && run.contains("runs the submitted code with lock:settle"), "{run}");
     let file =
         wrong.split("href=\"").find(|rest| rest.starts_with("/api/runs/") && rest.contains("/scenario")).unwrap();
@@ -176,4 +189,80 @@ fn the_progress_file_moves_homework_to_another_browser() {
     assert!(other.page("/homework").contains(">passed, 6 attempts"));
     assert!(other.page("/homework/lease").contains("exported draft"));
     assert!(other.page("/homework/keep").contains("own draft"));
+}
+
+#[test]
+fn a_trace_shows_who_took_the_lock_and_what_the_bank_paid() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let steps = |slug, text| match learner.report_on(slug, text).counterexample.unwrap().evidence {
+        Evidence::Steps(steps) => steps,
+        other => panic!("{other:?}"),
+    };
+    let released = steps("release", release::EXERCISE.starter);
+    let who: Vec<_> = released.iter().map(|step| step.replica.as_deref()).collect();
+    assert_eq!(who, [Some("A"), None, Some("B"), Some("A")]);
+    let changes = steps("pay", pay::EXERCISE.starter).into_iter().flat_map(|step| step.changes);
+    assert_eq!(changes.filter(|change| change.starts_with("The bank pays invoice 7 of acme")).count(), 2);
+}
+
+#[test]
+fn a_missing_server_option_is_not_the_learners_error() {
+    let lab = Served::start();
+    let report = Learner::new(&lab).report_on("own-lock", "mine");
+    assert!(report.kind == ResultKind::LabFailed && report.message.unwrap().contains("aegis serve --lock"));
+}
+
+#[test]
+fn typed_answers_fill_the_forms_which_work_without_scripts() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let model = forms::sheet(&choose::EXERCISE, choose::EXERCISE.model).unwrap();
+    assert_eq!(choose::choices::read(&model.text()), choose::choices::read(choose::EXERCISE.model));
+    learner.draft("choose", &choose::EXERCISE.model.replace("\"redlock\"", "\"<luck>\""));
+    let page = learner.page("/homework/choose");
+    assert!(page.matches("Choose …").count() == 1 && !page.contains("luck"), "{page}");
+
+    let mut sheet = model;
+    sheet.fields.insert("story1.strategy".to_owned(), "\"redlock\"".to_owned());
+    let fields = sheet.fields.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+    let fields: Vec<_> = fields.chain([("do", "grade")]).collect();
+    assert_eq!(learner.press("/homework/choose", &learner::form(&fields)).status, 303);
+    let page = learner.page("/homework/choose?attempt=1");
+    assert!(page.contains("Redlock needs 5 independent nodes") && !page.contains("earlier version"), "{page}");
+
+    assert!(learner.page("/homework/break").contains("data-puzzle=\"break-set-nx\""));
+    learner.draft("break", break_it::EXERCISE.model);
+    assert!(learner.page("/homework/break").contains("<li>Step A until it is about to pay.</li>"));
+}
+
+#[test]
+fn moves_from_the_stage_pass_although_they_waited_for_a_timeout_and_were_undone() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let send = |command: Command| -> PuzzleState {
+        let answer = learner.post("/api/puzzles/break-redlock", &json!(command));
+        serde_json::from_str(&answer.body).unwrap_or_else(|_| panic!("{command:?}: {}", answer.body))
+    };
+    let act = |action| send(Command::Move(Click::Act(action)));
+    let run = until_some("the session", || Some(send(Command::Open)).filter(|state| state.wait.is_none())?.run);
+    for node in ["redis-1", "redis-2"] {
+        act(json!({ "hold": { "replica": "A", "endpoint": node, "what": "request" } }));
+    }
+    act(json!({ "step": "A" }));
+    until_some("A's timeout", || {
+        learner.page(&format!("/api/runs/{run}/steps")).contains("at gate enter").then_some(())
+    });
+    act(json!({ "step": "A" }));
+    act(json!({ "step": "B" }));
+    send(Command::Undo);
+    act(json!({ "node": { "clock_shift": "redis-3", "ms": 600_000 } }));
+    let [.., last] = ["B", "B", "B", "A"].map(|replica| act(json!({ "step": replica })));
+    assert!(last.is_won(), "{:?}", last.text);
+
+    let mut sheet = forms::sheet(&break_it::EXERCISE, break_it::EXERCISE.model).unwrap();
+    sheet.replace_parts(learner.json::<Sheet>(&format!("/api/homework/break/played/part2/{}", last.run.unwrap())));
+    assert!(sheet.fields.contains_key("part2.played"));
+    let report = learner.report_on("break", &sheet.text());
+    assert!(report.kind == ResultKind::Passed && report.notes[0].starts_with("Score: 9."), "{report:?}");
 }

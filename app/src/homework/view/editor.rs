@@ -1,18 +1,20 @@
 //! The editor: a plain text area in a form. For syntax highlighting, the browser makes the text transparent and shows a
 //! coloured copy behind it.
 
-use leptos::ev::{KeyboardEvent, MouseEvent, SubmitEvent};
+use leptos::ev::{KeyboardEvent, MouseEvent};
 use leptos::html::{Pre, Textarea};
 use leptos::prelude::*;
 use wasm_bindgen::prelude::wasm_bindgen;
 use web_sys::HtmlTextAreaElement;
 
+use super::answer::answer_form;
 use crate::homework::indent::{self, Key};
 use crate::homework::session::Session;
 use crate::ui::html::escaped;
+use crate::ui::icons::Icon;
 use crate::ui::{highlight, words};
 
-const MIN_ROWS: usize = 10;
+const MIN_ROWS: usize = 8;
 
 #[wasm_bindgen]
 extern "C" {
@@ -28,32 +30,29 @@ pub(super) fn Editor(session: Session) -> impl IntoView {
         "own-lock" => ("the name of your lock".to_owned(), "aegis grade own-lock -- COMMAND".to_owned()),
         slug => (format!("{slug}.{}", task.extension), format!("aegis grade {slug} {slug}.{}", task.extension)),
     });
-    let submit = move |event: SubmitEvent| {
-        event.prevent_default();
-        session.submit();
-    };
     let restore_starter = move |event: MouseEvent| {
         let Some(area) = area.get_untracked() else { return };
         event.prevent_default();
+        let question = "Replace your draft with the starter code?";
+        if area.value() == session.task.read_value().starter || window().confirm_with_message(question) != Ok(true) {
+            return;
+        }
         _ = area.focus();
         area.select();
         replace_selection(&session.task.read_value().starter);
     };
     let starter = format!("{}?text=starter", session.path());
-    view! {
-        <section class="panel" aria-labelledby="h-file">
-            <form method="post" action=format!("{}#h-result", session.path()) id="h-form" on:submit=submit>
-                <header class="panel-h">
-                    <h2 id="h-file"><label for="h-text"><code>{file}</code></label></h2>
-                    <span class="grow"></span>
-                    <a class="btn btn-quiet btn-s" id="h-starter" href=starter on:click=restore_starter>"Starter"</a>
-                </header>
-                <CodeArea session area />
-                <Footer session command />
-            </form>
-        </section>
-    }
-    .into_any()
+    let body = view! {
+        <header class="panel-h">
+            <h2><label for="h-text"><code>{file}</code></label></h2>
+            <span class="grow"></span>
+            <a class="btn btn-s" id="h-starter" href=starter on:click=restore_starter>
+                <Icon name="undo" />"Reset to the starter code"
+            </a>
+        </header>
+        <CodeArea session area />
+    };
+    answer_form(session, body.into_any(), file_facts(session, command))
 }
 
 #[component]
@@ -147,25 +146,14 @@ fn replace_selection(text: &str) {
     exec_command(if text.is_empty() { "delete" } else { "insertText" }, false, text);
 }
 
-#[component]
-fn Footer(session: Session, command: String) -> impl IntoView {
+fn file_facts(session: Session, command: String) -> AnyView {
     let max_bytes = session.task.read_value().max_bytes;
     let bytes = move || session.text.read().len();
     let size = move || format!("{} of {} bytes", words::grouped(bytes() as u64), words::grouped(max_bytes as u64));
     let is_too_long = move || bytes() > max_bytes;
-    let saved = move || session.saved_ms.get().map(|ms| format!("Draft saved {} UTC", words::clock(ms / 1000 * 1000)));
-    let is_disabled = move || session.is_grading.get().then_some("true");
     view! {
-        <p class="bad" id="h-error" role="alert">{move || session.grading_error.get().or(session.save_error.get())}</p>
-        <footer class="ed-f">
-            <span class="hide-s"><code>{command}</code></span>
-            <span class="num hide-s" class:bad=is_too_long id="h-size">{size}</span>
-            <span class="num grow" id="h-kept">{saved}</span>
-            <button class="btn without-scripts" name="do" value="keep">"Save the draft"</button>
-            <button class="btn btn-main" name="do" value="grade" id="h-grade" aria-disabled=is_disabled>
-                "Grade"<kbd class="hide-s">"Ctrl ↵"</kbd>
-            </button>
-        </footer>
+        <span class="hide-s"><code>{command}</code></span>
+        <span class="num hide-s" class:bad=is_too_long id="h-size">{size}</span>
     }
     .into_any()
 }

@@ -1,41 +1,60 @@
-//! The page of an exercise: the task in one column, and the editor with the result in the other.
+//! The page of an exercise: the task in one column, and the answer with hints and result in the other.
 
 use leptos::prelude::*;
 
-use super::data::{AttemptLine, ExerciseData, ExerciseLink, Solution};
+use super::data::{AttemptLine, ExerciseData, ExerciseLink, Input, Solution};
 use super::session::Session;
 use crate::ui::highlight;
 use crate::ui::icons::Icon;
 use crate::ui::root::Root;
 
+mod answer;
 mod checks;
 mod editor;
 mod result;
+mod stage;
+mod stories;
 
 use checks::Checks;
 use editor::Editor;
-use result::{ResultLegend, ResultPanel};
+use result::ResultPanel;
 
 pub(crate) const ROOT: Root<ExerciseData> = Root { id: "exercise", view: exercise_page };
 
 fn exercise_page(data: ExerciseData) -> AnyView {
-    let (description, hints) = (data.task.description_html.clone(), data.task.hints.clone());
+    let input = data.task.input.clone();
+    let has_form = !matches!(input, Input::Code);
     let session = Session::new(data);
     Effect::new(move |_| {
         if session.is_grading.get_untracked() {
             leptos::task::spawn_local(session.follow_grading());
         }
+        if has_form {
+            leptos::task::spawn_local(session.restore_sheet());
+        }
     });
+    let content = match input {
+        Input::Code => columns(session, heading(session), view! { <Editor session /> }.into_any()),
+        Input::Stories(stories) => columns(session, heading(session), stories::form(session, stories)),
+        Input::Stage { parts, question } => stage::page(session, parts, question),
+    };
+    view! { <ExerciseBar session /><main class="hw-page" id="main">{content}</main> }.into_any()
+}
+
+fn heading(session: Session) -> AnyView {
+    let html = session.task.read_value().heading_html.clone();
+    view! { <header class="hw-h" inner_html=html></header> }.into_any()
+}
+
+/// The reference comes last, so that on a phone the answer follows the task.
+fn columns(session: Session, heading: AnyView, answer: AnyView) -> AnyView {
+    let task = session.task.get_value();
     view! {
-        <ExerciseBar session />
-        <main class="hw" id="main">
-            <article class="hw-t">
-                <div class="hw-d" inner_html=description></div>
-                <Checks session />
-                <Hints hints />
-            </article>
-            <div class="hw-w"><Editor session /><Outcome session /><ResultLegend /></div>
-        </main>
+        <div class="hw">
+            <article class="hw-t">{heading}<div class="hw-d" inner_html=task.description_html></div></article>
+            <div class="hw-w">{answer}{hints(task.hints)}<Outcome session /></div>
+            <div class="hw-t"><div class="hw-d" inner_html=task.reference_html></div><Checks session /></div>
+        </div>
     }
     .into_any()
 }
@@ -48,11 +67,11 @@ pub(super) fn changed_parts(data: ExerciseData) -> AnyView {
 
 #[component]
 fn ExerciseBar(session: Session) -> impl IntoView {
-    let link = move |ExerciseLink { number, slug, title, is_passed }| {
+    let link = move |ExerciseLink { number, slug, title, is_passed, is_advanced }| {
         let current = (slug == session.task.read_value().slug).then_some("page");
         let tooltip = title.clone();
         view! {
-            <li>
+            <li class:advanced=is_advanced>
                 <a href=format!("/homework/{slug}") aria-current=current title=tooltip>
                     {number_mark(number, is_passed)}
                     <span class=if current.is_some() { "step-name" } else { "sr" }>{title}</span>
@@ -74,12 +93,13 @@ pub(super) fn number_mark(number: u8, is_passed: bool) -> AnyView {
     view! { <span class="sn done"><Icon name="check" /><span class="sr">{label}</span></span> }.into_any()
 }
 
-#[component]
-fn Hints(hints: Vec<String>) -> impl IntoView {
+/// Shows one hint at a time. Radio buttons do that without a script.
+fn hints(hints: Vec<String>) -> AnyView {
     let hints = ["A nudge", "A pointer", "Nearly the answer"].into_iter().zip(hints).map(|(name, hint)| {
-        view! { <details><summary><Icon name="right" /><span>{name}</span></summary><p>{hint}</p></details> }
+        view! { <label class="btn btn-s"><input class="sr" type="radio" name="hint" />{name}</label><p>{hint}</p> }
     });
-    view! { <section class="hints"><h2>"Hints"</h2>{hints.collect_view()}</section> }.into_any()
+    let hints = hints.collect_view();
+    view! { <section class="panel hw-hints" aria-live="polite"><h2>"Hints"</h2>{hints}</section> }.into_any()
 }
 
 #[component]
@@ -94,10 +114,15 @@ fn Outcome(session: Session) -> impl IntoView {
 }
 
 fn model_answer(session: Session, solution: Solution) -> AnyView {
+    let answer = session.task.with_value(|task| match &task.input {
+        Input::Code => code_block("Model answer", &task.extension, &solution.code),
+        Input::Stories(stories) => stories::table(stories, &solution.sheet),
+        Input::Stage { parts, question } => stage::summary(parts, question, &solution.sheet),
+    });
     view! {
         <section class="panel hw-a" aria-labelledby="h-after-h">
             <header class="panel-h"><h2 id="h-after-h">"Model answer and discussion"</h2></header>
-            {code_block("Model answer", &session.task.read_value().extension, &solution.code)}
+            {answer}
             <div class="prose" inner_html=solution.discussion_html></div>
         </section>
     }

@@ -16,7 +16,7 @@ fn label(kind: ResultKind) -> (&'static str, &'static str, &'static str) {
         ResultKind::Passed => ("chip chip-solid", "check", "Passed"),
         ResultKind::Failed => ("viol-chip", "oct", "Failed"),
         ResultKind::YourError => ("chip", "file", "Error in your code"),
-        ResultKind::LabFailed => ("chip", "sliders", "The lab failed"),
+        ResultKind::LabFailed => ("chip", "sliders", "Not graded"),
     }
 }
 
@@ -104,37 +104,6 @@ fn failure(Counterexample { expected, observed, evidence, .. }: Counterexample) 
                 </div>
             </div>
         </div>
-    }
-    .into_any()
-}
-
-#[component]
-pub(super) fn ResultLegend() -> impl IntoView {
-    let kinds = [
-        (ResultKind::Passed, "Your answer passed every test case. This does not prove that it is correct."),
-        (ResultKind::Failed, "Your answer failed a test case. You see its steps, and the expected and actual results."),
-        (
-            ResultKind::YourError,
-            "Your answer could not be run. The result shows the error message and, if known, the line number.",
-        ),
-        (
-            ResultKind::LabFailed,
-            "The grader had an internal error. The attempt is not counted, and your draft is saved.",
-        ),
-    ];
-    let kinds = kinds.map(|(kind, meaning)| {
-        let (_, icon, name) = label(kind);
-        view! { <li><h3 class:bad=kind == ResultKind::Failed><Icon name=icon />{name}</h3>{meaning}</li> }.into_any()
-    });
-    view! {
-        <section class="panel" aria-labelledby="h-kinds">
-            <header class="panel-h">
-                <h2 id="h-kinds">"Possible results"</h2>
-                <span class="grow"></span>
-                <span class="src hide-s">"the same submission always gets the same result"</span>
-            </header>
-            <ul class="kinds">{kinds}</ul>
-        </section>
     }
     .into_any()
 }

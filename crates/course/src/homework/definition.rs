@@ -36,6 +36,11 @@ impl Language {
         matches!(self, Language::Lua | Language::Sql)
     }
 
+    /// Whether the page has a form for the answer, instead of an editor.
+    pub fn has_form(self) -> bool {
+        matches!(self, Language::Moves | Language::Choice)
+    }
+
     /// The maximum size of a submission, in bytes.
     pub fn max_bytes(self) -> usize {
         match self {
@@ -47,11 +52,15 @@ impl Language {
 
 #[derive(Debug)]
 pub struct Exercise {
-    /// The exercises are numbered from 1, without gaps.
+    /// The number on the pages: from 1, without gaps. `aegis grade` has numbers of its own.
     pub number: u8,
     /// Identifies the exercise in URLs, on the command line and in the database. A slug never changes.
     pub slug: &'static str,
     pub title: &'static str,
+    /// An estimate of how long the exercise takes.
+    pub minutes: u8,
+    /// The step of the lesson that prepares for it.
+    pub step: u8,
     pub language: Language,
     /// The initial text in the editor. It must not pass the grading.
     pub starter: &'static str,
@@ -61,4 +70,12 @@ pub struct Exercise {
     pub text: &'static str,
     /// Three hints, each more specific than the one before.
     pub hints: [&'static str; 3],
+}
+
+impl Exercise {
+    /// Whether the exercise may need more than the lesson and its own page teach.
+    pub fn is_advanced(&self) -> bool {
+        const FIRST_ADVANCED: u8 = 9;
+        self.number >= FIRST_ADVANCED
+    }
 }

@@ -35,20 +35,20 @@ pub mod sql;
 pub use definition::{Exercise, Language};
 pub use result::{Failure, Graded, Mistake};
 
-/// All exercises, in order.
+/// All exercises, from easy to hard.
 pub const EXERCISES: [&Exercise; 12] = [
     &release::EXERCISE,
-    &lease::EXERCISE,
-    &keep::EXERCISE,
-    &claim::EXERCISE,
-    &fence::EXERCISE,
-    &redlock::EXERCISE,
-    &break_it::EXERCISE,
-    &choose::EXERCISE,
-    &own_lock::EXERCISE,
-    &renew::EXERCISE,
-    &rescue::EXERCISE,
     &pay::EXERCISE,
+    &lease::EXERCISE,
+    &break_it::EXERCISE,
+    &fence::EXERCISE,
+    &claim::EXERCISE,
+    &rescue::EXERCISE,
+    &choose::EXERCISE,
+    &renew::EXERCISE,
+    &keep::EXERCISE,
+    &redlock::EXERCISE,
+    &own_lock::EXERCISE,
 ];
 
 /// The exercises in which the learner submits one SQL statement.
@@ -61,8 +61,15 @@ pub fn exercise(slug: &str) -> Option<&'static Exercise> {
     EXERCISES.into_iter().find(|exercise| exercise.slug == slug)
 }
 
+/// The exercises that a finished step of the lesson offers. None of them is advanced.
+pub fn exercises_of_step(step: u8) -> impl Iterator<Item = &'static Exercise> {
+    EXERCISES.into_iter().filter(move |exercise| exercise.step == step && !exercise.is_advanced())
+}
+
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
 
     #[test]
@@ -71,10 +78,22 @@ mod tests {
             assert_eq!(exercise.number, number);
             assert_eq!(super::exercise(exercise.slug).map(|found| found.number), Some(number));
             assert!(exercise.starter.len() <= exercise.language.max_bytes());
+            assert!(crate::lesson::step(exercise.step).is_some(), "{}", exercise.slug);
             assert_ne!(exercise.starter, exercise.model);
             assert!(exercise.hints.iter().all(|hint| !hint.is_empty()));
         }
         let in_sandbox = EXERCISES.iter().filter(|exercise| exercise.language.needs_sandbox());
-        assert_eq!(in_sandbox.map(|exercise| exercise.slug).collect::<Vec<_>>(), scenario::Homework::EXERCISES);
+        assert_eq!(
+            in_sandbox.map(|exercise| exercise.slug).collect::<BTreeSet<_>>(),
+            BTreeSet::from(scenario::Homework::EXERCISES)
+        );
+    }
+
+    #[test]
+    fn the_lesson_offers_the_first_eight_exercises() {
+        let mut offered: Vec<_> = (1..=8).flat_map(exercises_of_step).collect();
+        offered.sort_by_key(|exercise| exercise.number);
+        let slugs: Vec<_> = offered.iter().map(|exercise| exercise.slug).collect();
+        assert_eq!(slugs, ["release", "pay", "lease", "break", "fence", "claim", "rescue", "choose"]);
     }
 }

@@ -1,6 +1,7 @@
 //! Parses the homework form. Unlike the usual form parsers, it never replaces invalid characters, because the exact
 //! text is graded. It refuses text that is not UTF-8, contains NUL, or is too long for the exercise.
 
+use app::homework::forms;
 use course::homework::Exercise;
 
 #[derive(Debug, PartialEq, Eq)]
@@ -10,17 +11,26 @@ pub struct HomeworkForm {
     pub grade: bool,
 }
 
-/// Parse the fields `text` and `do` of a URL-encoded form.
+/// Parse the fields `text` and `do` of a URL-encoded form. The choices in a form, such as `story1.renew`, are written
+/// into the text.
 pub fn read(body: &[u8], exercise: &Exercise) -> Result<HomeworkForm, String> {
     let (mut text, mut button) = (None, None);
+    let mut choices = Vec::new();
     for pair in body.split(|byte| *byte == b'&') {
         let equals = pair.iter().position(|byte| *byte == b'=').unwrap_or(pair.len());
         let (name, value) = (decode(&pair[..equals])?, decode(pair.get(equals + 1..).unwrap_or_default())?);
         match name.as_slice() {
             b"text" => text = Some(value),
             b"do" => button = Some(value),
+            _ if name.contains(&b'.') => choices.push((draft(&name, exercise)?, draft(&value, exercise)?)),
             _ => {}
         }
+    }
+    if !choices.is_empty()
+        && let Some(mut sheet) = forms::sheet(exercise, check(text.as_deref().unwrap_or_default(), exercise)?)
+    {
+        sheet.fields.extend(choices);
+        text = Some(sheet.text().into_bytes());
     }
     let text = text.ok_or("The form has no field `text`.")?;
     let grade = match button.as_deref() {

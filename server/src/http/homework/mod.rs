@@ -10,8 +10,11 @@
 //! | `POST /api/homework/{exercise}/grading` | start grading the body (UTF-8 text) |
 //! | `GET /api/homework/{exercise}/grading` | the progress of the grading, or `null` when it has ended |
 //! | `GET /api/homework/{exercise}/results` | the latest result and the list of attempts |
+//! | `POST /api/homework/{exercise}/sheet` | the form, filled in from the body (UTF-8 text) |
+//! | `GET /api/homework/break/played/{part}/{run}` | the form, with the moves of a run as that part |
 
 mod form;
+mod sheets;
 mod submissions;
 
 pub use submissions::Submissions;
@@ -57,7 +60,10 @@ pub fn router() -> Router<App> {
         .route("/homework/{exercise}", post(press))
         .route("/api/homework/{exercise}/grading", post(start_grading));
     let submissions = rate_limited(submissions, SUBMISSIONS, SUBMISSION_MS);
-    let drafts = Router::new().route("/api/homework/{exercise}/draft", put(save_draft));
+    let drafts = Router::new()
+        .route("/api/homework/{exercise}/draft", put(save_draft))
+        .route("/api/homework/{exercise}/sheet", post(sheets::of_text))
+        .route("/api/homework/{exercise}/played/{part}/{run}", get(sheets::of_run));
     let drafts = rate_limited(drafts, DRAFTS, 1000 / DRAFTS_PER_SECOND);
     Router::new()
         .route("/homework", get(list))

@@ -1,26 +1,41 @@
-//! Exercise 7: the learner interleaves two replicas so that a job runs twice, once on a replica that has lost the lock.
+//! Exercise 4: the learner interleaves two replicas so that a job runs twice, once on a replica that has lost the lock.
 //! The goal is to use as few moves as possible. The moves are read from TOML and translated into scenarios, which the
 //! server runs.
 
 pub mod moves;
+pub mod played;
 #[cfg(test)]
 mod tests;
 
 use super::definition::{Exercise, Language};
 
 pub const EXERCISE: Exercise = Exercise {
-    number: 7,
+    number: 4,
     slug: "break",
     title: "Break it",
+    minutes: 15,
+    step: 7,
     language: Language::Moves,
     starter: include_str!("starter.toml"),
     model: include_str!("model.toml"),
     text: include_str!("text.md"),
     hints: [
-        "Stop replica A after its last check of the lease, and before it sends its payment to the bank.",
-        "B needs three of the five Redis nodes, so A's key may remain on at most two. Every other node that has the \
-         key must lose it. Hold back some of A's requests, so that fewer nodes get the key.",
-        "In part 3, the bank compares the fencing token of each payment with a stored one. Where is that one stored, \
-         and what happens to it when B acquires the lock?",
+        "A has made its last check before it loses the lock. Can anything in A still stop the payment?",
+        "The bank refuses A even if B has not paid yet. What else has B changed by then?",
+        "The bank compares the payment's fencing token with the one in the lock's row.",
     ],
 };
+
+/// The hints on the stage of part 1.
+pub const SET_NX_HINTS: [&str; 3] = [
+    "A checks its lease before it pays. When is it too late for that check to help?",
+    "Step A until its next move is to pay. Then take the lock away from it.",
+    "Step A twice, let the lease run out, step B until it has paid, and then step A.",
+];
+
+/// The hints on the stage of part 2.
+pub const REDLOCK_HINTS: [&str; 3] = [
+    "B needs three of the five nodes. How can a node lose A's key early?",
+    "Each node has a menu. A key is gone if the node's clock jumps past the lease.",
+    "Step A twice, let three nodes' clocks jump by 600,000 ms, and let B and then A pay.",
+];

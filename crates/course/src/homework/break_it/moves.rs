@@ -5,44 +5,58 @@ use scenario::Scenario;
 use scenario::read::node::{Node, Table, Value};
 use scenario::read::problems::Problems;
 
+use super::played;
 use crate::homework::result::Mistake;
 
 /// The parts of the exercise whose moves are run as scenarios.
 pub const PARTS: [Part; 2] = [
-    Part { name: "part1", strategy: "redis-set-nx", can_elapse: true, fewest_moves: 4 },
-    Part { name: "part2", strategy: "redlock", can_elapse: false, fewest_moves: 5 },
+    Part { name: "part1", puzzle: "break-set-nx", strategy: "redis-set-nx", can_elapse: true, fewest_moves: 4 },
+    Part { name: "part2", puzzle: "break-redlock", strategy: "redlock", can_elapse: false, fewest_moves: 5 },
 ];
 
 /// The maximum number of moves in each part of the exercise.
 const MAX_MOVES: usize = 20;
 
+/// The maximum number of actions from the stage in each part, including the waits between them.
+const MAX_PLAYED: usize = 120;
+
 /// The lease is so long that it never expires by itself during a run, even on a slow machine.
 const LEASE_MS: u64 = 600_000;
 
 /// The multiple-choice answers for part 3, which asks why the guard `current-epoch` rejects a former holder's write.
-const REASONS: [Reason; 5] = [
+pub const REASONS: [Reason; 5] = [
     Reason {
-        name: "lock-row",
-        is_right: true,
-        explanation: "the bank compares A's fencing token with the one in the lock's row, which changed when B got the lock",
+        name: "renewal",
+        text: "A renews its lease in time.",
+        is_right: false,
+        explanation: "A stands still before its payment, so it does not renew its lease",
     },
-    Reason { name: "renewal", is_right: false, explanation: "A waits at a gate, so it does not renew its lease" },
     Reason {
         name: "told",
+        text: "A is told that it lost the lock, and stops.",
         is_right: false,
         explanation: "A is never told that it lost the lock, so it still sends its payment",
     },
     Reason {
+        name: "lock-row",
+        text: "The bank reads the lock’s row, which changed when B got the lock.",
+        is_right: true,
+        explanation: "the bank compares A's fencing token with the one in the lock's row, which changed when B got \
+            the lock",
+    },
+    Reason {
         name: "written",
+        text: "The bank has already seen a payment with a larger fencing token.",
         is_right: false,
-        explanation: "you chose the description of the check `max-seen`, which accepts a former holder's write if it \
-            arrives before the new holder's",
+        explanation: "it describes the check for the highest fencing token, which accepts a former holder's payment \
+            if it arrives before the new holder's",
     },
     Reason {
         name: "once",
+        text: "This check makes any second payment impossible.",
         is_right: false,
-        explanation: "the bank's check allows duplicates, because a later lock holder has the current fencing token \
-            and can pay for the same tick again",
+        explanation: "the bank's check allows duplicates: a later holder has the current fencing token, and can pay \
+            the same tick again",
     },
 ];
 
@@ -50,6 +64,8 @@ const REASONS: [Reason; 5] = [
 pub struct Part {
     /// The name of the TOML table that holds this part's moves, such as `part1`.
     pub name: &'static str,
+    /// The id of the puzzle in which this part is played on the stage.
+    pub puzzle: &'static str,
     pub strategy: &'static str,
     /// Whether the learner may use the `elapse` move, which expires all leases.
     pub can_elapse: bool,
@@ -61,6 +77,8 @@ pub struct Part {
 #[derive(Clone, Copy, Debug)]
 pub struct Reason {
     pub name: &'static str,
+    /// The answer as the form offers it.
+    pub text: &'static str,
     pub is_right: bool,
     pub explanation: &'static str,
 }
@@ -74,9 +92,9 @@ pub struct BreakAnswer {
 }
 
 /// The text of one submitted move, such as `pause A`, and its position in the file.
-struct SubmittedMove {
-    text: String,
-    span: std::ops::Range<usize>,
+pub(super) struct SubmittedMove {
+    pub text: String,
+    pub span: std::ops::Range<usize>,
 }
 
 impl BreakAnswer {
@@ -98,12 +116,7 @@ fn answer(root: &Node, problems: &mut Problems) -> Option<BreakAnswer> {
     let mut top = Table::of(root, "the file", problems)?;
     let mut parts = Vec::new();
     for part in &PARTS {
-        let table =
-            top.need(part.name, problems).and_then(|node| Table::of(node, format!("[{}]", part.name), problems));
-        let Some(mut table) = table else { continue };
-        let moves = table.need("moves", problems).map(|node| read_moves(node, problems)).unwrap_or_default();
-        table.done(problems);
-        parts.extend(scenario(part, &moves, problems).map(|scenario| (scenario, moves.len())));
+        parts.extend(top.need(part.name, problems).and_then(|node| part.read(node, problems)));
     }
     let third = top.need("part3", problems).and_then(|node| Table::of(node, "[part3]", problems));
     let because = third.and_then(|mut table| {
@@ -113,6 +126,39 @@ fn answer(root: &Node, problems: &mut Problems) -> Option<BreakAnswer> {
     });
     top.done(problems);
     (parts.len() == PARTS.len()).then_some(BreakAnswer { parts, because: because? })
+}
+
+impl Part {
+    /// Reads this part's table, which has either written `moves` or actions that were `played` on the stage. Returns
+    /// the scenario and the number of moves.
+    pub fn read(&self, node: &Node, problems: &mut Problems) -> Option<(Scenario, usize)> {
+        let mut table = Table::of(node, format!("[{}]", self.name), problems)?;
+        let read = if table.has("played") {
+            let actions = read_moves(table.get("played")?, "played", MAX_PLAYED, problems);
+            played::scenario(self, &actions, problems).map(|scenario| {
+                let count = played::in_words(&scenario).len();
+                (scenario, count)
+            })
+        } else {
+            let moves = table.need("moves", problems).map(|node| read_moves(node, "moves", MAX_MOVES, problems));
+            moves.and_then(|moves| Some((scenario(self, &moves, problems)?, moves.len())))
+        };
+        table.done(problems);
+        read
+    }
+
+    /// The scenario file up to the first move.
+    pub(super) fn opening(&self) -> String {
+        let Part { name, strategy, .. } = self;
+        let title = film::strategy_title(strategy).unwrap_or(strategy);
+        format!(
+            "name = \"homework-break-{name}\"\ntitle = \"Break it: {title}\"\n\
+             [setup]\nstrategy = \"{strategy}\"\nreplicas = [\"A\", \"B\"]\n\
+             lease_ms = {LEASE_MS}\nstore_timeout_ms = 2000\nnode_timeout_ms = 500\n\
+             [expect]\neffects_per_slot = {{ min = 2 }}\nstale_effects = {{ min = 1 }}\n\
+             [[step]]\nfire = {{ schedule = \"settle-invoices\" }}\n"
+        )
+    }
 }
 
 fn reason(node: &Node, problems: &mut Problems) -> Option<Reason> {
@@ -127,20 +173,20 @@ fn reason(node: &Node, problems: &mut Problems) -> Option<Reason> {
     found
 }
 
-fn read_moves(node: &Node, problems: &mut Problems) -> Vec<SubmittedMove> {
+fn read_moves(node: &Node, key: &str, max: usize, problems: &mut Problems) -> Vec<SubmittedMove> {
     let Value::List(items) = &node.value else {
-        problems.add(&node.span, "`moves` must be a list of strings", "`[\"A until effect\", \"elapse\"]`");
+        problems.add(&node.span, format!("`{key}` must be a list of strings"), "`[\"A until effect\", \"elapse\"]`");
         return Vec::new();
     };
-    if items.is_empty() || items.len() > MAX_MOVES {
+    if items.is_empty() || items.len() > max {
         problems.add(
             &node.span,
-            format!("`moves` has too few or too many entries: {}", items.len()),
-            format!("1 to {MAX_MOVES}"),
+            format!("`{key}` has too few or too many entries: {}", items.len()),
+            format!("1 to {max}"),
         );
     }
     let mut moves = Vec::new();
-    for item in items.iter().take(MAX_MOVES) {
+    for item in items.iter().take(max) {
         match &item.value {
             Value::Text(text) => moves.push(SubmittedMove { text: text.clone(), span: item.span.clone() }),
             _ => problems.add(&item.span, "a move must be a string", "`\"A done\"`"),
@@ -152,13 +198,7 @@ fn read_moves(node: &Node, problems: &mut Problems) -> Vec<SubmittedMove> {
 /// Builds a scenario from the moves. A move that is impossible after the earlier ones is reported with its position in
 /// the file.
 fn scenario(part: &Part, moves: &[SubmittedMove], problems: &mut Problems) -> Option<Scenario> {
-    let mut text = format!(
-        "name = \"homework-break-{}\"\ntitle = \"Break it: {}\"\n[setup]\nstrategy = \"{}\"\nreplicas = [\"A\", \"B\"]\n\
-         lease_ms = {LEASE_MS}\nstore_timeout_ms = 2000\nnode_timeout_ms = 500\n\
-         [expect]\neffects_per_slot = {{ min = 2 }}\nstale_effects = {{ min = 1 }}\n\
-         [[step]]\nfire = {{ schedule = \"settle-invoices\" }}\n",
-        part.name, part.strategy, part.strategy
-    );
+    let mut text = part.opening();
     let mut scenario = None;
     for one in moves {
         match step(part, &one.text) {

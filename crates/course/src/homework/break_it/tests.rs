@@ -1,5 +1,7 @@
 use super::EXERCISE;
 use super::moves::{BreakAnswer, PARTS};
+use super::played::in_words;
+use crate::homework::Mistake;
 
 #[test]
 fn the_model_has_the_fewest_known_moves() {
@@ -38,4 +40,31 @@ fn longer_solutions_are_accepted() {
     let jumps = "[part1]\nmoves = [\"A done\"]\n[part2]\nmoves = [\"A until effect\", \"jump 1\", \"jump 2\", \"jump 3\", \
                  \"B done\", \"A done\"]\n[part3]\nbecause = \"once\"\n";
     assert_eq!(BreakAnswer::read(jumps).unwrap().parts[1].1, 6);
+}
+
+fn played_in_part_2(actions: &[&str]) -> Result<BreakAnswer, Mistake> {
+    BreakAnswer::read(&format!("part1.moves = ['A done']\npart2.played = {actions:?}\npart3.because = 'once'"))
+}
+
+#[test]
+fn clicks_on_the_stage_are_counted_like_written_moves() {
+    let hold = |node| format!("hold = {{ replica = 'A', endpoint = 'redis-{node}', what = 'request' }}");
+    let actions = [&hold(1), &hold(2), "step = 'A'", "wait = { ms = 3500 }", "step = 'A'", "pause = 'A'", "step = 'B'"];
+    let (scenario, moves) = played_in_part_2(&actions).unwrap().parts.remove(1);
+    assert_eq!((scenario.steps.len(), moves), (8, 4));
+    let stuck = "Let requests get stuck on the wire from A to node 1 and node 2.";
+    assert_eq!(in_words(&scenario), [stuck, "Step A twice.", "Pause A.", "Step B."]);
+}
+
+#[test]
+fn only_what_the_stage_offers_can_be_played() {
+    for action in ["pass_lease = true", "sql = 'select 1'", "wait = { ms = 9000 }", "step = 'A'\n[[step]]\nstep = 'B'"]
+    {
+        let mistake = played_in_part_2(&[action]).unwrap_err();
+        assert!(mistake.message.contains("not a move that the stage offers"), "{action}: {}", mistake.message);
+        assert_eq!(mistake.line, Some(2));
+    }
+    for actions in [&[][..], &[""], &["step = 'C'"], &["step = 'A'"; 121]] {
+        assert!(played_in_part_2(actions).is_err(), "{actions:?}");
+    }
 }

@@ -12,14 +12,18 @@ pub const EXERCISE: Exercise = Exercise {
     number: 8,
     slug: "choose",
     title: "Choose",
+    minutes: 20,
+    step: 8,
     language: Language::Choice,
     starter: include_str!("starter.toml"),
     model: include_str!("model.toml"),
     text: include_str!("text.md"),
     hints: [
-        "In each story, how much damage does a job cause if it runs twice?",
-        "Which fault does the story mention, and which lock strategy tolerates that fault?",
-        "Which requirement rules out a lock strategy: the takeover time, the load on the store, or the cost of a \
-         duplicate?",
+        "Start with the stores that a story has. Then ask what must never happen in it, and whether a \
+         lock alone can prevent that.",
+        "A takeover within 3 s needs a lease below 3 s. A fencing token stops a former holder, but only \
+         an idempotency key stops a second payment by the current one.",
+        "Story 1 needs a lock on one node, 2 the current fencing token, 3 the key, 4 a short lease with \
+         renewal, 5 a lock for each tick, and 6 a majority.",
     ],
 };

@@ -1,4 +1,4 @@
-//! Exercise 4: write a statement that claims exactly one due slot from a queue, under any query plan.
+//! Exercise 6: write a statement that claims exactly one due slot from a queue, under any query plan.
 
 mod judge;
 mod reasons;
@@ -11,9 +11,11 @@ use super::schedule::ExerciseSettings;
 use super::sql::{SqlExercise, Tables};
 
 pub const EXERCISE: Exercise = Exercise {
-    number: 4,
+    number: 6,
     slug: "claim",
     title: "Claim one tick",
+    minutes: 15,
+    step: 6,
     language: Language::Sql,
     starter: include_str!("starter.sql"),
     model: include_str!("model.sql"),

@@ -14,6 +14,8 @@ pub const EXERCISE: Exercise = Exercise {
     number: 5,
     slug: "fence",
     title: "Stop the former holder",
+    minutes: 15,
+    step: 8,
     language: Language::Sql,
     starter: include_str!("starter.sql"),
     model: include_str!("model.sql"),

@@ -1,4 +1,4 @@
-//! Exercise 3: a transition table that decides when a holder renews its lease and when it gives up.
+//! Exercise 10: a transition table that decides when a holder renews its lease and when it gives up.
 //!
 //! The table is checked in every interleaving up to a bound. The same table always gets the same result, and a failure
 //! shows the fewest moves that lead to it.
@@ -21,9 +21,11 @@ use super::definition::{Exercise, Language};
 use super::result::Graded;
 
 pub const EXERCISE: Exercise = Exercise {
-    number: 3,
+    number: 10,
     slug: "keep",
     title: "Keep it, or let go",
+    minutes: 25,
+    step: 5,
     language: Language::Toml,
     starter: include_str!("starter.toml"),
     model: include_str!("model.toml"),

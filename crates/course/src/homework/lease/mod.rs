@@ -1,4 +1,4 @@
-//! Exercise 2: one statement that takes a lease in Postgres. Typical mistakes: the application's clock,
+//! Exercise 3: one statement that takes a lease in Postgres. Typical mistakes: the application's clock,
 //! `now()` in a long transaction, a missing predicate, an epoch that does not grow, times without a time zone.
 
 mod judge;
@@ -12,9 +12,11 @@ use super::schedule::ExerciseSettings;
 use super::sql::{SqlExercise, Tables};
 
 pub const EXERCISE: Exercise = Exercise {
-    number: 2,
+    number: 3,
     slug: "lease",
     title: "Take the lease",
+    minutes: 10,
+    step: 4,
     language: Language::Sql,
     starter: include_str!("starter.sql"),
     model: include_str!("model.sql"),

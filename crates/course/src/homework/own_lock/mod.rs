@@ -1,12 +1,14 @@
-//! Exercise 9: implement a complete lock as an external program. The server grades it by injecting the faults of the
+//! Exercise 12: implement a complete lock as an external program. The server grades it by injecting the faults of the
 //! failure matrix.
 
 use super::definition::{Exercise, Language};
 
 pub const EXERCISE: Exercise = Exercise {
-    number: 9,
+    number: 12,
     slug: "own-lock",
     title: "Write the whole lock",
+    minutes: 60,
+    step: 7,
     language: Language::Program,
     starter: "mine\n",
     model: include_str!("model.py"),

@@ -11,9 +11,11 @@ use super::schedule::ExerciseSettings;
 use super::sql::{SqlExercise, Tables};
 
 pub const EXERCISE: Exercise = Exercise {
-    number: 12,
+    number: 2,
     slug: "pay",
     title: "Pay once through a crash",
+    minutes: 10,
+    step: 8,
     language: Language::Sql,
     starter: include_str!("starter.sql"),
     model: include_str!("model.sql"),

@@ -1,4 +1,4 @@
-//! Exercise 6: quorum, validity and timeouts of Redlock.
+//! Exercise 11: quorum, validity and timeouts of Redlock.
 //!
 //! The learner's formulas are checked for 3 to 9 nodes, leases from 10 ms to 60 s, and many elapsed times. Grading is
 //! deterministic. The server confirms some results on real Redis nodes.
@@ -13,9 +13,11 @@ pub use properties::{Formulas, grade};
 use super::definition::{Exercise, Language};
 
 pub const EXERCISE: Exercise = Exercise {
-    number: 6,
+    number: 11,
     slug: "redlock",
     title: "Redlock's arithmetic",
+    minutes: 30,
+    step: 6,
     language: Language::Expression,
     starter: include_str!("starter.txt"),
     model: include_str!("model.txt"),

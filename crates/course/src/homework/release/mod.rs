@@ -15,6 +15,8 @@ pub const EXERCISE: Exercise = Exercise {
     number: 1,
     slug: "release",
     title: "Release only if it is yours",
+    minutes: 5,
+    step: 5,
     language: Language::Lua,
     starter: include_str!("starter.lua"),
     model: include_str!("model.lua"),

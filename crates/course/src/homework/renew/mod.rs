@@ -11,9 +11,11 @@ use super::reason::{BrokenRule, Reason};
 use super::schedule::ExerciseSettings;
 
 pub const EXERCISE: Exercise = Exercise {
-    number: 10,
+    number: 9,
     slug: "renew",
     title: "Renew when the reply is late",
+    minutes: 20,
+    step: 5,
     language: Language::Lua,
     starter: include_str!("starter.lua"),
     model: include_str!("model.lua"),

@@ -11,9 +11,11 @@ use super::schedule::ExerciseSettings;
 use super::sql::{SqlExercise, Tables};
 
 pub const EXERCISE: Exercise = Exercise {
-    number: 11,
+    number: 7,
     slug: "rescue",
     title: "Rescue dead claims",
+    minutes: 15,
+    step: 6,
     language: Language::Sql,
     starter: include_str!("starter.sql"),
     model: include_str!("model.sql"),

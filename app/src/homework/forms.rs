@@ -1,0 +1,94 @@
+//! The forms of `choose` and `break`, and how a stored answer fills them in.
+
+use course::homework::break_it::moves::{PARTS, REASONS};
+use course::homework::break_it::played;
+use course::homework::choose::choices::{LEASES_MS, STRATEGIES};
+use course::homework::choose::stories::{STORIES, Story};
+use course::homework::{Exercise, Language};
+use locks::guard::{Guard, guard_name};
+use scenario::read::node::{Node, Value};
+use scenario::read::problems::Problems;
+use serde_json::json;
+
+use super::data::{Field, Input, StagePart, StoryForm};
+use super::sheet::Sheet;
+
+pub(super) fn input(exercise: &Exercise) -> Input {
+    match exercise.language {
+        Language::Choice => Input::Stories(STORIES.iter().map(story).collect()),
+        Language::Moves => {
+            let parts = PARTS.iter().map(|part| StagePart {
+                name: part.name.to_owned(),
+                puzzle: part.puzzle.to_owned(),
+                title: film::lock_title(&part.strategy.into()),
+            });
+            let question = Field {
+                name: "part3.because".to_owned(),
+                label: "Now the bank looks up the current fencing token. Why can A no longer pay as a former holder?"
+                    .to_owned(),
+                options: REASONS.map(|reason| option(reason.name, reason.text)).into(),
+            };
+            Input::Stage { parts: parts.collect(), question }
+        }
+        _ => Input::Code,
+    }
+}
+
+/// JSON writes strings, numbers and booleans as TOML does.
+fn option(value: impl serde::Serialize, label: &str) -> (String, String) {
+    (json!(value).to_string(), label.to_owned())
+}
+
+fn story(story: &Story) -> StoryForm {
+    let field =
+        |key, label: &str, options| Field { name: format!("{}.{key}", story.name), label: label.into(), options };
+    let locks = STRATEGIES.map(|name| option(name, &film::lock_title(&name.into())));
+    let checks = [None].into_iter().chain(Guard::ALL.map(Some));
+    let checks = checks.map(|guard| option(guard_name(guard), film::guard_title(guard)));
+    let fields = vec![
+        field("strategy", "Lock", locks.into()),
+        field("guard", "Bank’s check", checks.collect()),
+        field("lease_ms", "Lease", LEASES_MS.map(|ms| option(ms, &film::span(ms))).into()),
+        field("renew", "Renewal", vec![option(false, "Off"), option(true, "On")]),
+    ];
+    let mut title = story.title.to_owned();
+    title.get_mut(..1).into_iter().for_each(str::make_ascii_uppercase);
+    StoryForm { title, text: story.text.to_owned(), fields }
+}
+
+/// Fills in the exercise's form from an answer. Answers used to be typed, so whatever is missing or invalid is left
+/// empty. `None` if the exercise has an editor instead.
+pub fn sheet(exercise: &Exercise, text: &str) -> Option<Sheet> {
+    let (fields, parts) = match input(exercise) {
+        Input::Code => return None,
+        Input::Stories(stories) => (stories.into_iter().flat_map(|story| story.fields).collect(), &[][..]),
+        Input::Stage { question, .. } => (vec![question], &PARTS[..]),
+    };
+    let root = Node::of_toml(text, &mut Problems::default());
+    let entry = |name: String| Some((name.clone(), find(&root, &name)?.to_json()?.to_string()));
+    let mut sheet = Sheet::default();
+    for Field { name, options, .. } in fields {
+        sheet.fields.extend(entry(name).filter(|(_, value)| options.iter().any(|(offered, _)| offered == value)));
+    }
+    for part in parts {
+        let mut problems = Problems::default();
+        let read = find(&root, part.name).and_then(|node| part.read(node, &mut problems));
+        if let Some((scenario, _)) = read.filter(|_| problems.is_empty()) {
+            sheet.moves.insert(part.name.to_owned(), played::in_words(&scenario));
+            sheet.fields.extend(["moves", "played"].iter().filter_map(|key| entry(format!("{}.{key}", part.name))));
+        }
+    }
+    Some(sheet)
+}
+
+/// The answer as the page would submit it.
+pub(super) fn as_shown(exercise: &Exercise, text: &str) -> String {
+    sheet(exercise, text).map_or_else(|| text.to_owned(), |sheet| sheet.text())
+}
+
+fn find<'a>(root: &'a Node, dotted_key: &str) -> Option<&'a Node> {
+    dotted_key.split('.').try_fold(root, |node, key| match &node.value {
+        Value::Table(entries) => entries.iter().find(|entry| entry.key.eq_ignore_ascii_case(key)).map(|one| &one.node),
+        _ => None,
+    })
+}

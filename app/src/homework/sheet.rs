@@ -1,0 +1,47 @@
+//! An answer that is filled in instead of typed. It is stored and graded as the same TOML that `aegis grade` reads.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::data::Field;
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Sheet {
+    /// The value of each field, as a TOML literal. A field's name is a dotted key, such as `story1.renew`.
+    pub fields: BTreeMap<String, String>,
+    /// The moves in words, for each part of `break` that has some.
+    pub moves: BTreeMap<String, Vec<String>>,
+}
+
+impl Sheet {
+    pub fn text(&self) -> String {
+        let mut text = String::new();
+        let mut open = "";
+        for (name, value) in &self.fields {
+            let Some((table, key)) = name.split_once('.') else { continue };
+            if table != open {
+                text.push_str(&format!("[{table}]\n"));
+                open = table;
+            }
+            text.push_str(&format!("{key} = {value}\n"));
+        }
+        text
+    }
+
+    pub fn has(&self, field: &str, value: &str) -> bool {
+        self.fields.get(field).is_some_and(|own| own == value)
+    }
+
+    /// What is chosen in a field, in words.
+    pub fn label(&self, field: &Field) -> Option<String> {
+        field.options.iter().find(|(value, _)| self.has(&field.name, value)).map(|(_, label)| label.clone())
+    }
+
+    /// Takes over the parts that `other` has moves for.
+    pub fn replace_parts(&mut self, other: Sheet) {
+        self.fields.retain(|name, _| !name.split_once('.').is_some_and(|(part, _)| other.moves.contains_key(part)));
+        self.fields.extend(other.fields);
+        self.moves.extend(other.moves);
+    }
+}

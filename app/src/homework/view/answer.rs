@@ -1,0 +1,44 @@
+//! The form around every kind of answer, with its "Grade" button.
+
+use leptos::ev::SubmitEvent;
+use leptos::prelude::*;
+
+use crate::homework::data::Input;
+use crate::homework::session::Session;
+use crate::ui::words;
+
+/// `facts` stand at the start of the footer.
+pub(super) fn answer_form(session: Session, body: AnyView, facts: AnyView) -> AnyView {
+    let unplayed = move || match &session.task.read_value().input {
+        Input::Stage { parts, .. } => {
+            parts.iter().position(|part| !session.sheet.read().moves.contains_key(&part.name))
+        }
+        Input::Code | Input::Stories(_) => None,
+    };
+    let submit = move |event: SubmitEvent| {
+        event.prevent_default();
+        match untrack(unplayed) {
+            Some(index) => session.grading_error.set(Some(format!("Solve part {} on the stage first.", index + 1))),
+            None => session.submit(),
+        }
+    };
+    let saved = move || session.saved_ms.get().map(|ms| format!("Draft saved {} UTC", words::clock(ms / 1000 * 1000)));
+    let is_disabled = move || session.is_grading.get().then_some("true");
+    let has_shortcut = matches!(session.task.read_value().input, Input::Code);
+    let action = format!("{}#h-result", session.path());
+    view! {
+        <form class="panel" aria-label="Your answer" method="post" action=action id="h-form" on:submit=submit>
+            {body}
+            <p class="bad" id="h-error" role="alert">{move || session.grading_error.get().or(session.save_error.get())}</p>
+            <footer class="ed-f">
+                {facts}
+                <span class="num grow" id="h-kept">{saved}</span>
+                <button class="btn without-scripts" name="do" value="keep" formnovalidate>"Save the draft"</button>
+                <button class="btn btn-main" name="do" value="grade" id="h-grade" aria-disabled=is_disabled>
+                    "Grade"{has_shortcut.then(|| view! { <kbd class="hide-s">"Ctrl ↵"</kbd> })}
+                </button>
+            </footer>
+        </form>
+    }
+    .into_any()
+}

@@ -1,0 +1,137 @@
+//! The page of `break`: a tab with a board for each part, and a last one with the question and the result.
+
+use leptos::prelude::*;
+use leptos::task::spawn_local;
+use wasm_bindgen::JsCast;
+
+use super::answer::answer_form;
+use super::{columns, heading, number_mark};
+use crate::homework::data::{Field, StagePart};
+use crate::homework::session::Session;
+use crate::homework::sheet::Sheet;
+use crate::run::components::board::{Hooks, board};
+use crate::run::puzzle::PuzzleState;
+use crate::ui::rebuilt;
+
+pub(super) fn page(session: Session, parts: Vec<StagePart>, question: Field) -> AnyView {
+    let unplayed = parts.iter().position(|part| !session.sheet.read_untracked().moves.contains_key(&part.name));
+    let has_result = session.results.read_untracked().shown.is_some() && !session.is_outdated.get_untracked();
+    let open = RwSignal::new(unplayed.filter(|_| !has_result).unwrap_or(parts.len()));
+    let titles = parts.iter().map(|part| (Some(part.name.clone()), part.title.clone()));
+    let titles = titles.chain([(None, "Explain and hand in".to_owned())]);
+    let tabs = titles.enumerate().map(|(index, (part, title))| tab(session, open, index, part, title)).collect_view();
+    let content = move |index: usize| match parts.get(index) {
+        Some(part) => play(session, open, part),
+        None => columns(session, ().into_any(), form(session, open, &parts, question.clone())),
+    };
+    view! {
+        <div class="hw-top">
+            {heading(session)}
+            <p class="ink2 grow">"You decide who runs when. A former holder is a replica that pays after the other got the lock."</p>
+            <div class="hw-tabs with-scripts" role="group" aria-label="Parts">{tabs}</div>
+            <p class="without-scripts">"The stage needs JavaScript. Without it, use "<code>"aegis grade break FILE"</code>"."</p>
+        </div>
+        {rebuilt(move || open.get(), content)}
+    }
+    .into_any()
+}
+
+fn tab(session: Session, open: RwSignal<usize>, index: usize, part: Option<String>, title: String) -> AnyView {
+    let is_played = move || part.as_ref().is_some_and(|part| session.sheet.read().moves.contains_key(part));
+    let current = move || (open.get() == index).then_some("step");
+    view! {
+        <button class="btn" id=format!("h-part-{index}") aria-current=current on:click=move |_| open.set(index)>
+            {move || number_mark(index as u8 + 1, is_played() && !session.has_failed(index))}{title}
+        </button>
+    }
+    .into_any()
+}
+
+/// Opens a tab from a button that disappears with that, so the tab gets the focus.
+fn go_to(open: RwSignal<usize>, index: usize) {
+    open.set(index);
+    if let Some(tab) = document().get_element_by_id(&format!("h-part-{index}")) {
+        _ = tab.unchecked_into::<web_sys::HtmlElement>().focus();
+    }
+}
+
+fn play(session: Session, open: RwSignal<usize>, part: &StagePart) -> AnyView {
+    let name = part.name.clone();
+    let on_solved = Callback::new(move |state: PuzzleState| {
+        session.grading_error.set(None);
+        if let Some(run) = state.run {
+            spawn_local(session.take_moves(name.clone(), run));
+        }
+    });
+    let onward = Callback::new(move |()| {
+        let next = move |_| go_to(open, open.get_untracked() + 1);
+        view! { <button class="btn btn-main" on:click=next>"Continue"</button> }.into_any()
+    });
+    view! {
+        <div class="hw-board">
+            <p class="bad" role="alert">{move || session.save_error.get()}</p>
+            {board(&part.puzzle, Hooks { on_solved: Some(on_solved), onward: Some(onward) })}
+        </div>
+    }
+    .into_any()
+}
+
+fn form(session: Session, open: RwSignal<usize>, parts: &[StagePart], question: Field) -> AnyView {
+    let played = parts.iter().cloned().enumerate().map(|(index, StagePart { name, title, .. })| {
+        view! {
+            <div class="hw-part" class:fail=move || session.has_failed(index)>
+                <div class="row">
+                    <b class="b grow">{format!("{}. {title}", index + 1)}</b>
+                    <button type="button" class="btn btn-s with-scripts" on:click=move |_| go_to(open, index)>
+                        {format!("Play part {}", index + 1)}
+                    </button>
+                </div>
+                {move || moves(&session.sheet.read(), &name)}
+            </div>
+        }
+        .into_any()
+    });
+    let played = played.collect_view();
+    let last = parts.len();
+    let label = format!("{}. {}", last + 1, question.label);
+    let reasons = question.options.into_iter().map(|option| reason(session, question.name.clone(), option));
+    let reasons = reasons.collect_view();
+    let body = view! {
+        <div class="hw-played">{played}</div>
+        <div class="hw-part" class:fail=move || session.has_failed(last) role="radiogroup" aria-labelledby="h-why">
+            <b class="b" id="h-why">{label}</b>{reasons}
+        </div>
+        <input type="hidden" name="text" value=move || session.text.get() />
+    };
+    answer_form(session, body.into_any(), ().into_any())
+}
+
+fn reason(session: Session, name: String, (value, text): (String, String)) -> AnyView {
+    let entry = StoredValue::new((name.clone(), value.clone()));
+    let is_chosen = move || entry.with_value(|(name, value)| session.sheet.read().has(name, value));
+    let choose = move |_| session.fill(|sheet| sheet.fields.extend([entry.get_value()]));
+    view! {
+        <label class="check">
+            <input type="radio" name=name value=value required checked=is_chosen prop:checked=is_chosen on:change=choose />
+            {text}
+        </label>
+    }
+    .into_any()
+}
+
+fn moves(sheet: &Sheet, part: &str) -> AnyView {
+    let Some(moves) = sheet.moves.get(part) else {
+        return view! { <p>"You have not solved this part yet."</p> }.into_any();
+    };
+    let moves = moves.iter().cloned().map(|text| view! { <li>{text}</li> }).collect_view();
+    view! { <ol class="hw-moves">{moves}</ol> }.into_any()
+}
+
+/// An answer that cannot be changed.
+pub(super) fn summary(parts: &[StagePart], question: &Field, sheet: &Sheet) -> AnyView {
+    let part = |part: &StagePart| {
+        view! { <div class="hw-part"><b class="b">{part.title.clone()}</b>{moves(sheet, &part.name)}</div> }.into_any()
+    };
+    let parts = parts.iter().map(part).collect_view();
+    view! { <div class="hw-played">{parts}</div><p class="hw-part">{sheet.label(question)}</p> }.into_any()
+}
