@@ -174,6 +174,10 @@ impl Wire {
             let about = named.max_by_key(|name| name.len()).unwrap_or_default();
             return self.push(WireRow { to, route, text: text.clone(), ..WireRow::new(event, replica, about) });
         }
+        // No request has the number 0. It marks the error with which a store ends an idle connection.
+        if *nth == 0 {
+            self.push(WireRow { to, route, text: "(no request)".to_owned(), ..WireRow::new(event, replica, "") });
+        }
         let sent_us = self.rows.iter().rfind(|row| row.route == route).map_or(event.at_us, |row| row.at_us);
         let reply = Reply::Adapter { line: text.clone(), valid_until: None };
         self.answer(|row| row.route == route, WireReply::Store(reply), event.at_us.saturating_sub(sent_us));

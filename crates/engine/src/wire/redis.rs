@@ -34,7 +34,7 @@ pub fn value<'a>(input: &mut Cursor<'a>, mut visit: impl FnMut(Item<'a>)) -> Res
     Ok(())
 }
 
-fn item<'a>(input: &mut Cursor<'a>) -> Result<Item<'a>, Unreadable> {
+pub fn item<'a>(input: &mut Cursor<'a>) -> Result<Item<'a>, Unreadable> {
     let (kind, line) = input.until(b"\r\n")?.split_first().ok_or(Unreadable::Invalid)?;
     let number = str::from_utf8(line).ok().and_then(|text| text.parse::<i64>().ok()).ok_or(Unreadable::Invalid);
     let length = number.and_then(|number| usize::try_from(number).map_err(|_| Unreadable::Invalid));

@@ -22,8 +22,12 @@ use super::rules::{Hold, Rules};
 use crate::text::shortened;
 use crate::wire::{Cursor, Unreadable};
 
-/// The decoder stops decoding a connection after a message of more than this many bytes.
+/// The decoder stops decoding a connection if it has to buffer more than this many bytes.
 const MAX_MESSAGE: usize = 256 << 10;
+/// Of a longer message of Postgres or value of Redis, the rest is skipped.
+const HEAD_BYTES: usize = 128 << 10;
+/// How much of a request the log shows.
+const REQUEST_CHARS: usize = 1500;
 
 /// A request or a reply as text.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,6 +37,11 @@ pub struct Decoded {
     pub text: String,
     /// Whether a `hold` fault starts to block the connection at this request, by holding back the request or its reply.
     pub is_held: bool,
+}
+
+impl Decoded {
+    /// The number of the error with which a store ends an idle connection. No request has it.
+    pub const UNASKED: u64 = 0;
 }
 
 /// Counts the requests that adapters send on one link, across all its connections.
@@ -61,10 +70,29 @@ struct Request {
 trait Protocol {
     fn request(&mut self, input: &mut Cursor) -> Result<Option<Request>, Unreadable>;
     fn reply(&mut self, input: &mut Cursor) -> Result<Option<String>, Unreadable>;
+
+    /// Whether the latest reply was the store's reason to end the connection.
+    fn has_hung_up(&self) -> bool {
+        false
+    }
+}
+
+/// How many bytes of a long message are still to be skipped.
+#[derive(Default)]
+struct Surplus(usize);
+
+impl Surplus {
+    /// Returns whether `input` had any of them.
+    fn skip(&mut self, input: &mut Cursor) -> bool {
+        let count = self.0.min(input.0.len());
+        input.0 = &input.0[count..];
+        self.0 -= count;
+        count > 0
+    }
 }
 
 pub(super) struct Decoder {
-    /// `None` after decoding has stopped because of an invalid or oversized message.
+    /// `None` for an unknown store, and after decoding has stopped because of an invalid or oversized message.
     protocol: Option<Box<dyn Protocol>>,
     /// Bytes that are not decoded yet: index 0 for requests, index 1 for replies.
     unread: [Vec<u8>; 2],
@@ -77,20 +105,14 @@ pub(super) struct Decoder {
 
 impl Decoder {
     pub(super) fn new(endpoint: Endpoint, on_link: RequestCounter) -> Decoder {
-        let protocol: Box<dyn Protocol> = match endpoint {
-            Endpoint::Postgres => Box::<postgres::Postgres>::default(),
-            Endpoint::Etcd => Box::<etcd::Etcd>::default(),
-            Endpoint::ZooKeeper => Box::<zookeeper::ZooKeeper>::default(),
-            _ => Box::new(redis::Redis),
+        let protocol: Option<Box<dyn Protocol>> = match endpoint {
+            Endpoint::Postgres => Some(Box::<postgres::Postgres>::default()),
+            Endpoint::Etcd => Some(Box::<etcd::Etcd>::default()),
+            Endpoint::ZooKeeper => Some(Box::<zookeeper::ZooKeeper>::default()),
+            Endpoint::Other => None,
+            _ => Some(Box::<redis::Redis>::default()),
         };
-        Decoder {
-            protocol: Some(protocol),
-            unread: Default::default(),
-            requests: 0,
-            replies: 0,
-            last_caught: 0,
-            on_link,
-        }
+        Decoder { protocol, unread: Default::default(), requests: 0, replies: 0, last_caught: 0, on_link }
     }
 
     /// Whether a request that a `hold` fault catches is still unanswered. The fault blocks this connection only while
@@ -138,16 +160,19 @@ impl Decoder {
         if is_caught {
             self.last_caught = self.requests;
         }
-        Decoded { nth: self.requests, text: shortened(&request.text, 1500), is_held }
+        Decoded { nth: self.requests, text: shortened(&request.text, REQUEST_CHARS), is_held }
     }
 
     /// Gives a reply the sequence number of its request. Returns `None` if no request awaits a reply, as with a
     /// notification.
     fn count_reply(&mut self, text: &str) -> Option<Decoded> {
-        (self.replies < self.requests).then(|| {
+        let nth = if self.replies < self.requests {
             self.replies += 1;
-            Decoded { nth: self.replies, text: shortened(text, 80), is_held: false }
-        })
+            self.replies
+        } else {
+            self.protocol.as_ref()?.has_hung_up().then_some(Decoded::UNASKED)?
+        };
+        Some(Decoded { nth, text: shortened(text, 80), is_held: false })
     }
 }
 

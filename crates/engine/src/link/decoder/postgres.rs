@@ -1,57 +1,77 @@
 //! Decodes Postgres' wire protocol. A request ends with a query or `Sync`, and its reply with `ReadyForQuery`.
 
-use std::collections::HashMap;
+mod sql;
+mod values;
 
-use super::{Cursor, Protocol, Request, Unreadable, one_line};
-use crate::wire::postgres;
+use std::cell::RefCell;
+use std::collections::{HashMap, VecDeque};
+use std::rc::Rc;
 
-/// The most statements that the decoder remembers. This bounds memory if a client never closes its statements or never
-/// sends `Sync`.
-const MAX_STATEMENTS: usize = 1000;
+use super::{Cursor, HEAD_BYTES, Protocol, REQUEST_CHARS, Request, Surplus, Unreadable};
+use crate::wire::{postgres, text};
+
+/// The most statements that the decoder remembers. This bounds memory if a client never closes its statements.
+const MAX_STATEMENTS: usize = 2000;
+/// Bounds memory if a client keeps sending while the server answers nothing.
+const MAX_AWAITED: usize = 1 << 20;
+/// What a cancel request has in the place of the protocol's version.
+const CANCEL_CODE: [u8; 4] = 80_877_102_u32.to_be_bytes();
 
 #[derive(Default)]
 pub(super) struct Postgres {
     has_started: bool,
     /// Whether the client has asked for encryption, which Postgres answers with a single byte.
     asked_for_encryption: bool,
-    prepared: HashMap<String, Request>,
-    /// The statements of the current request.
-    statements: Vec<Request>,
+    has_hung_up: bool,
+    prepared: HashMap<String, Rc<Statement>>,
+    /// The latest portal, with its name.
+    portal: (String, Rc<Portal>),
+    /// The statements of the current request, joined.
+    current: Option<Request>,
+    awaited: VecDeque<Awaited>,
     /// The first row, the error or the command tag of the current reply.
     result: Option<String>,
+    of_request: Surplus,
+    of_reply: Surplus,
+}
+
+/// A prepared statement. The server may tell its types later.
+#[derive(Default)]
+struct Statement {
+    request: Request,
+    parameter_types: RefCell<Vec<i64>>,
+    column_types: RefCell<Vec<i64>>,
+}
+
+/// A statement that has got its parameters.
+#[derive(Default)]
+struct Portal {
+    statement: Rc<Statement>,
+    column_formats: Vec<i64>,
+}
+
+/// A message of the client that the server has yet to answer.
+enum Awaited {
+    Describe(Rc<Statement>),
+    Execute(Rc<Portal>),
+    Sync,
+    /// A simple query, or the start of the session.
+    Query,
 }
 
 impl Protocol for Postgres {
     fn request(&mut self, input: &mut Cursor) -> Result<Option<Request>, Unreadable> {
         if !self.has_started {
-            self.has_started = postgres::startup(input)?.is_some();
-            self.asked_for_encryption = !self.has_started;
-            return Ok(self.has_started.then(|| Request { text: "(connect)".to_owned(), may_write: false }));
+            return self.first_packet(input);
         }
-        let (kind, mut body) = postgres::message(input, usize::MAX)?;
-        match kind {
-            _ if self.prepared.len() + self.statements.len() > MAX_STATEMENTS => return Err(Unreadable::Invalid),
-            b'Q' => self.statements.push(statement(&body.string()?)),
-            b'P' => _ = self.prepared.insert(body.string()?, statement(&body.string()?)),
-            b'B' => {
-                let (_portal, name) = (body.string()?, body.string()?);
-                let formats = usize::try_from(body.int(2)?).unwrap_or_default();
-                body.bytes(2 * formats)?;
-                let mut bound = self.prepared.get(&name).cloned().unwrap_or_default();
-                let params = values(&mut body)?;
-                if !params.is_empty() {
-                    bound.text = format!("{} -- {params}", bound.text);
-                }
-                self.statements.push(bound);
-            }
-            _ => {}
+        let Some((kind, mut body)) = head(input, &mut self.of_request)? else { return Ok(None) };
+        if self.awaited.len() > MAX_AWAITED {
+            return Err(Unreadable::Invalid);
         }
-        Ok(matches!(kind, b'Q' | b'S').then(|| {
-            let statements = std::mem::take(&mut self.statements);
-            let texts: Vec<&str> = statements.iter().map(|statement| statement.text.as_str()).collect();
-            let text = if texts.is_empty() { "(prepare)".to_owned() } else { texts.join("; ") };
-            Request { text, may_write: statements.iter().any(|statement| statement.may_write) }
-        }))
+        // No more of this message will be read, so a missing part must not be waited for.
+        self.follow_client(kind, &mut body).map_err(|_| Unreadable::Invalid)?;
+        let bare = || Request { text: "(prepare)".to_owned(), may_write: false };
+        Ok(matches!(kind, b'Q' | b'S').then(|| self.current.take().unwrap_or_else(bare)))
     }
 
     fn reply(&mut self, input: &mut Cursor) -> Result<Option<String>, Unreadable> {
@@ -60,84 +80,174 @@ impl Protocol for Postgres {
             self.asked_for_encryption = false;
             return Ok(None);
         }
-        let (kind, mut body) = postgres::message(input, usize::MAX)?;
-        match kind {
-            b'D' if self.result.is_none() => self.result = Some(values(&mut body)?).filter(|row| !row.is_empty()),
-            b'C' if self.result.is_none() => self.result = Some(body.string()?),
-            b'E' => self.result = Some(format!("error: {}", postgres::server_error(body).message.trim_end())),
-            b'Z' => return Ok(Some(self.result.take().unwrap_or_else(|| "ready".to_owned()))),
+        let Some((kind, mut body)) = head(input, &mut self.of_reply)? else { return Ok(None) };
+        match (kind, self.awaited.front()) {
+            (b't', Some(Awaited::Describe(statement))) => _ = statement.parameter_types.replace(list(&mut body, 4)),
+            (b'T' | b'n', Some(Awaited::Describe(statement))) => {
+                statement.column_types.replace(column_types(&mut body));
+                self.awaited.pop_front();
+            }
+            (b'D', awaited) if self.result.is_none() => {
+                let portal = if let Some(Awaited::Execute(portal)) = awaited { portal.clone() } else { Rc::default() };
+                let row = values::read(&mut body, &portal.column_formats, &portal.statement.column_types.borrow());
+                self.result = Some(row).filter(|row| !row.is_empty());
+            }
+            (b'C' | b'I' | b's', awaited) => {
+                if matches!(awaited, Some(Awaited::Execute(_))) {
+                    self.awaited.pop_front();
+                }
+                self.result = self.result.take().or_else(|| body.string().ok());
+            }
+            // Postgres ignores a `Sync` during COPY. The client sends another one behind the data.
+            (b'G', Some(Awaited::Execute(_))) if matches!(self.awaited.get(1), Some(Awaited::Sync)) => {
+                self.awaited.remove(1);
+                self.result = None;
+                return Ok(Some("ready for the rows".to_owned()));
+            }
+            (b'E', _) => {
+                self.has_hung_up = is_fatal(body.0);
+                let severity = if self.has_hung_up { "FATAL: " } else { "" };
+                self.result = Some(format!("error: {severity}{}", postgres::server_error(body).message.trim_end()));
+                return Ok(self.result.take_if(|_| self.has_hung_up));
+            }
+            (b'Z', _) => {
+                // After an error, the server has skipped the rest of the request.
+                while let Some(Awaited::Describe(_) | Awaited::Execute(_)) = self.awaited.pop_front() {}
+                return Ok(Some(self.result.take().unwrap_or_else(|| "ready".to_owned())));
+            }
             _ => {}
         }
         Ok(None)
     }
-}
 
-/// Reads parameters or columns. Their types are unknown, so short binary values are shown as integers.
-fn values(body: &mut Cursor) -> Result<String, Unreadable> {
-    let mut values = Vec::new();
-    for value in postgres::values(body)? {
-        let bytes = value.unwrap_or(b"null");
-        values.push(match str::from_utf8(bytes) {
-            Ok(text) if !text.contains(char::is_control) => one_line(text),
-            _ if bytes.len() <= 8 => Cursor(bytes).int(bytes.len())?.to_string(),
-            _ => format!("({} bytes)", bytes.len()),
-        });
+    fn has_hung_up(&self) -> bool {
+        self.has_hung_up
     }
-    Ok(values.join(", "))
 }
 
-/// Classifies SQL by its whole text, and only then shortens it for the log.
-fn statement(sql: &str) -> Request {
-    let code = without_comments(sql).to_ascii_lowercase();
-    Request { text: one_line(sql), may_write: code.split(';').any(may_write) }
-}
+impl Postgres {
+    fn first_packet(&mut self, input: &mut Cursor) -> Result<Option<Request>, Unreadable> {
+        let is_cancel = input.0.get(4..8) == Some(&CANCEL_CODE[..]);
+        self.has_started = postgres::startup(input)?.is_some() || is_cancel;
+        self.asked_for_encryption = !self.has_started;
+        self.awaited.extend(self.has_started.then_some(Awaited::Query));
+        let text = if is_cancel { "(cancel the running statement)" } else { "(connect)" };
+        Ok(self.has_started.then(|| Request { text: text.to_owned(), may_write: false }))
+    }
 
-/// Replaces each comment and each string with a space.
-fn without_comments(mut sql: &str) -> String {
-    const PAIRS: [(&str, &str); 3] = [("--", "\n"), ("/*", "*/"), ("'", "'")];
-    let mut code = String::new();
-    while let Some(first) = sql.chars().next() {
-        match PAIRS.iter().find_map(|(open, close)| Some((sql.strip_prefix(open)?, close))) {
-            Some((inside, close)) => {
-                code.push(' ');
-                sql = inside.split_once(close).map_or("", |(_, after)| after);
+    fn follow_client(&mut self, kind: u8, body: &mut Cursor) -> Result<(), Unreadable> {
+        match kind {
+            b'Q' => {
+                self.add(read_sql(body));
+                self.awaited.push_back(Awaited::Query);
             }
-            None => {
-                code.push(first);
-                sql = &sql[first.len_utf8()..];
+            b'P' => self.parse(body)?,
+            b'B' => self.bind(body)?,
+            b'D' => {
+                let statement = match body.bytes(1)? {
+                    b"S" => self.statement(&body.string()?),
+                    _ => self.portal(&body.string()?).statement.clone(),
+                };
+                self.awaited.push_back(Awaited::Describe(statement));
             }
+            b'E' => self.awaited.push_back(Awaited::Execute(self.portal(&body.string()?))),
+            b'C' if body.bytes(1)? == b"S" => _ = self.prepared.remove(&body.string()?),
+            b'c' | b'f' if matches!(self.awaited.back(), Some(Awaited::Execute(_) | Awaited::Sync)) => {
+                self.add(Request { text: "(the rows of COPY)".to_owned(), may_write: true });
+            }
+            b'S' => self.awaited.push_back(Awaited::Sync),
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn parse(&mut self, body: &mut Cursor) -> Result<(), Unreadable> {
+        let name = body.string()?;
+        let request = read_sql(body);
+        if self.prepared.len() >= MAX_STATEMENTS {
+            self.prepared.clear();
+        }
+        let statement = Statement { request, parameter_types: list(body, 4).into(), ..Statement::default() };
+        self.prepared.insert(name, Rc::new(statement));
+        Ok(())
+    }
+
+    fn bind(&mut self, body: &mut Cursor) -> Result<(), Unreadable> {
+        let name = body.string()?;
+        let statement = self.statement(&body.string()?);
+        let formats = list(body, 2);
+        let parameters = values::read(body, &formats, &statement.parameter_types.borrow());
+        let mut bound = statement.request.clone();
+        if !parameters.is_empty() {
+            bound.text = format!("{} -- {parameters}", bound.text);
+        }
+        self.add(bound);
+        self.portal = (name, Rc::new(Portal { statement, column_formats: list(body, 2) }));
+        Ok(())
+    }
+
+    fn statement(&self, name: &str) -> Rc<Statement> {
+        self.prepared.get(name).cloned().unwrap_or_else(|| {
+            let request = Request { text: format!("(the prepared statement {name})"), may_write: true };
+            Rc::new(Statement { request, ..Statement::default() })
+        })
+    }
+
+    fn portal(&self, name: &str) -> Rc<Portal> {
+        if self.portal.0 == name { self.portal.1.clone() } else { Rc::default() }
+    }
+
+    /// Adds a statement to the current request. Of a large batch, only the text that the log shows is kept.
+    fn add(&mut self, statement: Request) {
+        let Some(current) = &mut self.current else { return self.current = Some(statement) };
+        current.may_write |= statement.may_write;
+        if current.text.chars().count() <= REQUEST_CHARS {
+            current.text.extend(["; ", statement.text.as_str()]);
         }
     }
-    code
 }
 
-/// Guesses whether a statement in lower case can take, extend or release a lock.
-fn may_write(sql: &str) -> bool {
-    const WRITING: [&str; 5] = ["for", "insert", "update", "delete", "merge"];
-    let mut words = sql.split(|c: char| !c.is_alphanumeric() && c != '_').filter(|word| !word.is_empty());
-    match words.next() {
-        None | Some("begin" | "start" | "set" | "show" | "create" | "listen" | "deallocate") => false,
-        Some("select" | "with") => {
-            words.any(|word| WRITING.contains(&word))
-                || ["advisory", "lock(", "acquire", "release("].iter().any(|part| sql.contains(part))
-        }
-        Some(_) => true,
+/// Reads the tag of a message and the head of its body. Returns `None` while it skips the rest of the previous one.
+fn head<'a>(input: &mut Cursor<'a>, surplus: &mut Surplus) -> Result<Option<(u8, Cursor<'a>)>, Unreadable> {
+    if surplus.skip(input) {
+        return Ok(None);
+    }
+    let kind = input.bytes(1)?[0];
+    let length = usize::try_from(input.int(4)? - 4).ok().filter(|_| kind.is_ascii_alphanumeric());
+    let length = length.ok_or(Unreadable::Invalid)?;
+    let body = input.bytes(length.min(HEAD_BYTES))?;
+    *surplus = Surplus(length - body.len());
+    Ok(Some((kind, Cursor(body))))
+}
+
+/// SQL that goes on beyond the head of its message may do anything.
+fn read_sql(body: &mut Cursor) -> Request {
+    match body.string() {
+        Ok(whole) => sql::statement(&whole),
+        Err(_) => Request { may_write: true, ..sql::statement(&text(std::mem::take(&mut body.0))) },
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::statement;
+/// Reads a count, and up to that many integers of `size` bytes.
+fn list(body: &mut Cursor, size: usize) -> Vec<i64> {
+    (0..count(body)).map_while(|_| body.int(size).ok()).collect()
+}
 
-    #[test]
-    fn comments_and_length_do_not_change_what_may_write() {
-        let long = format!("select {} from locks\nFOR UPDATE", "a, ".repeat(400));
-        for sql in [&long, "-- take it\nupdate locks set a = 1", "/* x */ with a as (update l set b = 1) select 1"] {
-            assert!(statement(sql).may_write, "{sql}");
-        }
-        for sql in ["/* look */ select 1", "with a as (select 1) select * from a", "select 'for update' -- for update"]
-        {
-            assert!(!statement(sql).may_write, "{sql}");
-        }
-    }
+fn count(body: &mut Cursor) -> u16 {
+    body.int(2).map_or(0, |signed| signed as u16)
+}
+
+/// Reads a `RowDescription`. Each column has a name and 18 bytes, in which the type follows the table and the position.
+fn column_types(body: &mut Cursor) -> Vec<i64> {
+    let columns = 0..count(body);
+    let mut next = || {
+        body.string()?;
+        Cursor(&body.bytes(18)?[6..]).int(4)
+    };
+    columns.map_while(|_| next().ok()).collect()
+}
+
+/// Whether an error ends the session. The field `V` has the severity in every language.
+fn is_fatal(fields: &[u8]) -> bool {
+    fields.split(|byte| *byte == 0).any(|field| matches!(field, b"VFATAL" | b"VPANIC"))
 }

@@ -1,6 +1,8 @@
 //! Decodes versions 2 and 3 of the Redis protocol (RESP).
 
-use super::{Cursor, Protocol, Request, Unreadable, one_line};
+use std::collections::VecDeque;
+
+use super::{Cursor, HEAD_BYTES, Protocol, REQUEST_CHARS, Request, Surplus, Unreadable, one_line};
 use crate::wire::redis::{self, Item};
 use crate::wire::text;
 
@@ -8,30 +10,151 @@ use crate::wire::text;
 const READS: &str = "AUTH CLIENT COMMAND CONFIG EXISTS GET HELLO HEXISTS HGET INFO MGET MULTI PING PTTL SCRIPT SELECT \
                      SUBSCRIBE TIME TTL WATCH";
 
-pub(super) struct Redis;
+/// Redis confirms each channel of these commands with a notification of the same name, and sends no other reply.
+const SUBSCRIPTIONS: [&str; 6] =
+    ["subscribe", "psubscribe", "ssubscribe", "unsubscribe", "punsubscribe", "sunsubscribe"];
+const MESSAGES: [&str; 3] = ["message", "pmessage", "smessage"];
+/// Bounds memory if a client keeps sending while the server answers nothing.
+const MAX_AWAITED: usize = 1 << 20;
+
+#[derive(Default)]
+pub(super) struct Redis {
+    requests: Reader,
+    replies: Reader,
+    awaited: VecDeque<Awaited>,
+    /// In version 2, a notification looks like any list. Only a connection that has subscribed gets them.
+    gets_notifications_as_lists: bool,
+}
+
+/// What ends a request.
+enum Awaited {
+    Reply,
+    Confirmations { command: &'static str, missing: usize },
+}
 
 impl Protocol for Redis {
     fn request(&mut self, input: &mut Cursor) -> Result<Option<Request>, Unreadable> {
         // Redis also accepts a command as a plain line.
-        let text = if input.0.starts_with(b"*") { value(input)? } else { text(input.until(b"\n")?).trim().to_owned() };
-        let command = text.split(' ').next().unwrap_or_default();
-        let may_write = !READS.split(' ').any(|read| read.eq_ignore_ascii_case(command));
-        Ok((!text.is_empty()).then_some(Request { text, may_write }))
+        let value = match self.requests.is_idle() && !input.0.starts_with(b"*") {
+            true => Some(Value::of_line(&text(input.until(b"\n")?))),
+            false => self.requests.read(input)?,
+        };
+        let Some(value) = value.filter(|value| value.count > 0) else { return Ok(None) };
+        if self.awaited.len() > MAX_AWAITED {
+            return Err(Unreadable::Invalid);
+        }
+        self.awaited.push_back(match value.begins_with(SUBSCRIPTIONS) {
+            Some(command) => Awaited::Confirmations { command, missing: value.count - 1 },
+            None => Awaited::Reply,
+        });
+        Ok(Some(Request { text: value.words.join(" "), may_write: value.begins_with(READS.split(' ')).is_none() }))
     }
 
     fn reply(&mut self, input: &mut Cursor) -> Result<Option<String>, Unreadable> {
-        value(input).map(Some)
+        let reply = self.replies.read(input)?.filter(|value| self.ends_a_request(value));
+        Ok(reply.map(|value| {
+            self.awaited.pop_front();
+            value.words.join(" ")
+        }))
     }
 }
 
-/// Reads one value. The items of arrays and maps are joined with spaces.
-fn value(input: &mut Cursor) -> Result<String, Unreadable> {
-    let mut words = Vec::new();
-    redis::value(input, |item| match item {
-        Item::Int(number) => words.push(number.to_string()),
-        Item::Nil => words.push("(nil)".to_owned()),
-        Item::Text(bytes) | Item::Error(bytes) | Item::Other(bytes) => words.push(one_line(&text(bytes))),
-        Item::List(_) | Item::Map(_) => {}
-    })?;
-    Ok(words.join(" "))
+impl Redis {
+    fn ends_a_request(&mut self, value: &Value) -> bool {
+        let confirmed = value.begins_with(SUBSCRIPTIONS);
+        let is_subscribing = matches!(self.awaited.front(), Some(Awaited::Confirmations { .. }));
+        let is_listed_notification = value.tag == b'*'
+            && (self.gets_notifications_as_lists || is_subscribing)
+            && confirmed.or(value.begins_with(MESSAGES)).is_some();
+        if is_listed_notification && confirmed.is_some() {
+            // A confirmation ends with the number of channels that are left.
+            self.gets_notifications_as_lists = value.words.last().is_some_and(|channels| channels != "0");
+        }
+        match self.awaited.front_mut() {
+            _ if value.tag != b'>' && !is_listed_notification => true,
+            Some(Awaited::Confirmations { command, missing }) if confirmed == Some(*command) => {
+                *missing = missing.saturating_sub(1);
+                *missing == 0
+            }
+            _ => false,
+        }
+    }
+}
+
+/// A command or a reply, without the structure of its lists and maps.
+#[derive(Default)]
+struct Value {
+    /// The first byte, which says what kind of value it is.
+    tag: u8,
+    /// The first of its `count` simple values.
+    words: Vec<String>,
+    count: usize,
+}
+
+impl Value {
+    fn of_line(line: &str) -> Value {
+        let words: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
+        Value { tag: b'*', count: words.len(), words }
+    }
+
+    fn add(&mut self, word: String) {
+        self.count += 1;
+        if self.words.len() <= REQUEST_CHARS {
+            self.words.push(word);
+        }
+    }
+
+    fn begins_with(&self, names: impl IntoIterator<Item = &'static str>) -> Option<&'static str> {
+        let first = self.words.first()?;
+        names.into_iter().find(|name| name.eq_ignore_ascii_case(first))
+    }
+}
+
+/// Reads values item by item, so that their size does not matter.
+#[derive(Default)]
+struct Reader {
+    value: Value,
+    missing_items: usize,
+    surplus: Surplus,
+}
+
+impl Reader {
+    fn is_idle(&self) -> bool {
+        self.missing_items == 0 && self.surplus.0 == 0
+    }
+
+    /// Returns the value that the next item completes.
+    fn read(&mut self, input: &mut Cursor) -> Result<Option<Value>, Unreadable> {
+        if !self.surplus.skip(input) {
+            let tag = *input.0.first().ok_or(Unreadable::Incomplete)?;
+            let announced = self.read_item(input)?;
+            if self.missing_items == 0 {
+                self.value.tag = tag;
+            }
+            self.missing_items = self.missing_items.saturating_sub(1).saturating_add(announced);
+        }
+        Ok(self.is_idle().then(|| std::mem::take(&mut self.value)))
+    }
+
+    /// Returns how many more items this one announces.
+    fn read_item(&mut self, input: &mut Cursor) -> Result<usize, Unreadable> {
+        let line = Cursor(input.0).until(b"\r\n")?;
+        let length = line.strip_prefix(b"$").or(line.strip_prefix(b"=")).and_then(|digits| text(digits).parse().ok());
+        let word = match length.filter(|length: &usize| *length > HEAD_BYTES) {
+            Some(length) => {
+                input.until(b"\r\n")?;
+                self.surplus = Surplus(length.saturating_add(2));
+                format!("({length} bytes)")
+            }
+            None => match redis::item(input)? {
+                Item::Int(number) => number.to_string(),
+                Item::Nil => "(nil)".to_owned(),
+                Item::Text(bytes) | Item::Error(bytes) | Item::Other(bytes) => one_line(&text(bytes)),
+                Item::List(values) => return Ok(values),
+                Item::Map(pairs) => return Ok(pairs.saturating_mul(2)),
+            },
+        };
+        self.value.add(word);
+        Ok(0)
+    }
 }

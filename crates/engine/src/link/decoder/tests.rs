@@ -3,7 +3,8 @@ use locks::ids::Endpoint;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
-use super::{Decoder, Direction, Hold, RequestCounter, Rules};
+use super::{Decoded, Decoder, Direction, Hold, RequestCounter, Rules};
+use crate::wire::postgres::{encode, encode_startup};
 
 /// Feeds `bytes` to the decoder in chunks, as if a `hold` fault were active.
 fn feed(decoder: &mut Decoder, direction: Direction, bytes: &[u8], chunk: usize) -> Vec<String> {
@@ -46,8 +47,8 @@ fn postgres_statements_are_shown_with_their_parameters() {
         let decoder = &mut Decoder::new(Endpoint::Postgres, RequestCounter::default());
         let requests = [
             message("", "\0\x03\0\0user\0a\0\0"),
-            message("P", "s\0select pg_advisory_lock($1)\0\0\0"),
-            message("B", "\0s\0\0\0\0\x01\0\0\0\x02\0\x07"),
+            message("P", "s\0select pg_advisory_lock($1)\0\0\x01\0\0\0\x15"),
+            message("B", "\0s\0\0\x01\0\x01\0\x01\0\0\0\x02\0\x07"),
             message("S", ""),
         ];
         assert_eq!(
@@ -56,6 +57,143 @@ fn postgres_statements_are_shown_with_their_parameters() {
         );
         let replies = [message("Z", "I"), message("E", "SERROR\0Mtimeout\0\0"), message("Z", "I")];
         assert_eq!(feed(decoder, Reply, &replies.concat(), chunk), ["ready", "error: timeout"]);
+    }
+}
+
+/// A connection to Postgres whose handshake is over.
+fn session() -> Decoder {
+    let mut decoder = Decoder::new(Endpoint::Postgres, RequestCounter::default());
+    feed(&mut decoder, Request, &encode_startup(&[]), 99);
+    feed(&mut decoder, Reply, &message("Z", "I"), 99);
+    decoder
+}
+
+fn messages(all: &[(&str, &str)]) -> Vec<u8> {
+    all.iter().flat_map(|(kind, body)| message(kind, body)).collect()
+}
+
+/// The body of a row with one column.
+fn row(value: &[u8]) -> Vec<u8> {
+    [&[0, 1], &(value.len() as u32).to_be_bytes()[..], value].concat()
+}
+
+/// Executes the unnamed statement with one binary parameter, and asks for binary columns.
+fn execute(value: &[u8]) -> Vec<u8> {
+    let bind = [&b"\0\0\0\x01\0\x01"[..], &row(value), b"\0\x01\0\x01"].concat();
+    [encode(b'B', &bind), message("E", "\0\0\0\0\0")].concat()
+}
+
+#[track_caller]
+fn assert_in_step(decoder: &mut Decoder) {
+    let request = decoder.feed(Request, &message("Q", "select 7\0"), &Rules::default()).remove(0);
+    let reply =
+        decoder.feed(Reply, &[encode(b'D', &row(b"7")), message("Z", "I")].concat(), &Rules::default()).remove(0);
+    assert_eq!((request.text.as_str(), reply.text.as_str(), reply.nth), ("select 7", "7", request.nth));
+    assert!(!decoder.is_caught());
+}
+
+#[test]
+fn replies_stay_with_their_requests_after_each_kind_of_copy() {
+    let extended = [("P", "\0copy t from stdin\0\0\0"), ("B", "\0\0\0\0\0\0\0\0"), ("E", "\0\0\0\0\0")];
+    let kinds = [
+        (message("Q", "copy t from stdin\0"), Vec::new()),
+        ([messages(&extended), message("S", "")].concat(), message("S", "")),
+        ([messages(&extended), message("H", "")].concat(), message("S", "")),
+    ];
+    for (start, end) in kinds {
+        for (result, shown) in [(("C", "COPY 1\0"), "COPY 1"), (("E", "Mbad row\0\0"), "error: bad row")] {
+            let decoder = &mut session();
+            feed(decoder, Request, &start, 3);
+            feed(decoder, Reply, &message("G", "\0\0\0"), 3);
+            feed(decoder, Request, &[messages(&[("d", "1\n"), ("c", "")]), end.clone()].concat(), 3);
+            assert!(decoder.is_caught());
+            assert_eq!(feed(decoder, Reply, &messages(&[result, ("Z", "I")]), 3), [shown]);
+            assert_in_step(decoder);
+        }
+    }
+}
+
+#[test]
+fn a_large_batch_is_one_request_whose_last_statement_counts() {
+    let decoder = &mut session();
+    let reads = [message("P", "\0select $1\0\0\0"), execute(b"a").repeat(1100)].concat();
+    let batch = [reads, message("P", "\0delete from t\0\0\0"), execute(b"a"), message("S", "")].concat();
+    let shown = feed(decoder, Request, &batch, 4096);
+    assert!(matches!(&shown[..], [one] if one.starts_with("select $1") && one.ends_with("(held)")), "{shown:?}");
+    feed(decoder, Reply, &message("Z", "I"), 99);
+    assert_in_step(decoder);
+}
+
+#[test]
+fn large_values_are_skipped_and_decoding_goes_on() {
+    let large = "x".repeat(400_000);
+    for chunk in [4099, 1 << 20] {
+        let decoder = &mut session();
+        let request = [message("P", "\0select $1\0\0\0"), execute(large.as_bytes()), message("S", "")].concat();
+        assert_eq!(feed(decoder, Request, &request, chunk), ["select $1 -- (400000 bytes)"]);
+        let reply = [encode(b'D', &row(large.as_bytes())), message("Z", "I")].concat();
+        assert_eq!(feed(decoder, Reply, &reply, chunk), ["(400000 bytes)"]);
+        let query = message("Q", &format!("select '{large}' for update\0"));
+        assert!(feed(decoder, Request, &query, chunk)[0].ends_with("(held)"));
+        feed(decoder, Reply, &message("Z", "I"), chunk);
+        assert_in_step(decoder);
+
+        let decoder = &mut Decoder::new(Endpoint::Redis(1), RequestCounter::default());
+        let requests = format!("*2\r\n$4\r\nMGET\r\n$400000\r\n{large}\r\nPING\r\n");
+        assert_eq!(feed(decoder, Request, requests.as_bytes(), chunk), ["MGET (400000 bytes)", "PING"]);
+        let replies = format!("*100000\r\n{}+PONG\r\n", ":1\r\n".repeat(100_000));
+        assert_eq!(feed(decoder, Reply, replies.as_bytes(), chunk)[1..], ["PONG"]);
+    }
+}
+
+#[test]
+fn binary_values_are_read_by_the_types_that_the_server_describes() {
+    let cases: [(u32, &[u8], &str); 6] = [
+        (21, &30_000_i16.to_be_bytes(), "30000"),
+        (701, &1.5_f64.to_be_bytes(), "1.5"),
+        (1184, &86_401_500_000_i64.to_be_bytes(), "2000-01-02 00:00:01.500+00"),
+        (1184, &i64::MAX.to_be_bytes(), "\\x7fffffffffffffff"),
+        (25, b"u0", "u0"),
+        (99_999, b"u0", "\\x7530"),
+    ];
+    for (type_id, value, shown) in cases {
+        let decoder = &mut session();
+        feed(decoder, Request, &messages(&[("P", "\0select $1\0\0\0"), ("D", "S\0"), ("H", "")]), 3);
+        let parameters = [&[0, 1], &type_id.to_be_bytes()[..]].concat();
+        let columns = [&b"\0\x01a\0"[..], &[0; 6], &type_id.to_be_bytes(), &[0; 8]].concat();
+        feed(decoder, Reply, &[encode(b't', &parameters), encode(b'T', &columns)].concat(), 3);
+        let request = [execute(value), message("S", "")].concat();
+        assert_eq!(feed(decoder, Request, &request, 3), [format!("select $1 -- {shown}")]);
+        assert_eq!(feed(decoder, Reply, &[encode(b'D', &row(value)), message("Z", "I")].concat(), 3), [shown]);
+    }
+}
+
+#[test]
+fn a_fatal_error_and_a_cancel_request_are_shown() {
+    for (request, nth) in [(message("Q", "select 1\0"), 2), (Vec::new(), Decoded::UNASKED)] {
+        let decoder = &mut session();
+        feed(decoder, Request, &request, 3);
+        let reply = decoder.feed(Reply, &message("E", "SFATAL\0VFATAL\0Mterminating\0\0"), &Rules::default()).remove(0);
+        assert_eq!((reply.nth, reply.text.as_str()), (nth, "error: FATAL: terminating"));
+    }
+    let decoder = &mut Decoder::new(Endpoint::Postgres, RequestCounter::default());
+    let cancel = [16, 80_877_102, 1, 2].map(u32::to_be_bytes).concat();
+    assert_eq!(feed(decoder, Request, &cancel, 3), ["(cancel the running statement)"]);
+}
+
+#[test]
+fn a_notification_of_redis_answers_no_request() {
+    for chunk in 1..50 {
+        let decoder = &mut Decoder::new(Endpoint::Redis(1), RequestCounter::default());
+        feed(decoder, Request, b"BLPOP message 0\r\n", chunk);
+        assert!(feed(decoder, Reply, b">2\r\n+invalidate\r\n*1\r\n+a\r\n", chunk).is_empty());
+        assert!(decoder.is_caught());
+        assert_eq!(feed(decoder, Reply, b"*2\r\n+message\r\n+x\r\n", chunk), ["message x"]);
+        for tag in ['>', '*'] {
+            feed(decoder, Request, b"SUBSCRIBE a b\r\nPING\r\n", chunk);
+            let replies = format!("{tag}3 +subscribe +a :1 {tag}3 +subscribe +b :2 {tag}3 +message +a +x +PONG ");
+            assert_eq!(feed(decoder, Reply, replies.replace(' ', "\r\n").as_bytes(), chunk), ["subscribe b 2", "PONG"]);
+        }
     }
 }
 
@@ -107,7 +245,7 @@ proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
     #[test]
-    fn any_bytes_give_printable_text(bytes in "(\0\0\0\x08\0\x03\0\0)?([QPBSDEZ]\0\0\0[\0-\x0c]|[*$%:][-0-9]{1,2}\r\n|[\0-\x03é]){0,40}") {
+    fn any_bytes_give_printable_text(bytes in "(\0\0\0\x08\0\x03\0\0)?([QPBSDEZTtGCc]\0\0\0[\0-\x0c]|[*$%:>][-0-9]{1,2}\r\n|[\0-\x03é]){0,40}") {
         for endpoint in [Endpoint::Postgres, Endpoint::Redis(1), Endpoint::ZooKeeper, Endpoint::Etcd] {
             let decoder = &mut Decoder::new(endpoint, RequestCounter::default());
             for direction in [Request, Reply] {

@@ -30,6 +30,7 @@ impl AdapterTraffic {
         let Passed { replica, endpoint, connection, direction, at_us, .. } = passed;
         let is_over_limit = self.busy_until_us > at_us + BURST * INTERVAL_US || recorder.log().newest() > MAX_EVENTS;
         let is_logged = match direction {
+            Direction::Reply if nth == Decoded::UNASKED => !is_over_limit,
             Direction::Reply => self.unanswered.remove(&(connection, nth)),
             Direction::Request if !is_held && is_over_limit => false,
             Direction::Request => {
