@@ -21,7 +21,7 @@ check_languages() {
     fi
     check_adapters "Java" mvn lib lint_java redisson curator spring-jdbc shedlock
     check_adapters "Go" go go.sum lint_go redsync etcd-mutex
-    check_applications "Java applications" mvn fetch_jars lint_java spring-scheduled spring-shedlock quartz db-scheduler \
+    check_applications "Java applications" mvn fetch_jars lint_java spring-scheduled spring-shedlock{,-mariadb} quartz db-scheduler \
         "${RECIPES[@]/%//java}"
     check_applications "Go applications" go fetch_modules lint_go river "${RECIPES[@]/%//go}"
     if [ -x "$ESLINT_FOLDER/node_modules/.bin/eslint" ] ||
@@ -77,6 +77,8 @@ check_applications() {
     shift 4
     mkdir -p "$copies"
     cp -r "$ROOT"/server/applications/* "$ROOT"/examples/*/ "$copies"
+    # The listing of the finale needs the same libraries as this application.
+    cp "$ROOT/crates/course/src/lesson/finale/Settlement.java" "$copies/spring-shedlock"
     if ! have "$tool"; then
         skip "$title" "$tool is not installed"
     elif (in_each "$copies" "$fetch" "$@"); then
