@@ -10,7 +10,6 @@ use schedulers::history::History;
 use schedulers::ticks;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::bank::Bank;
 use super::now_ms;
 use crate::run::ActError;
 use crate::run::log::{Log, Recorder};
@@ -59,13 +58,8 @@ impl Watch {
         timeout(limit, found).await.ok().flatten()
     }
 
-    /// Logs that a replica is up once it has talked to a store for a while. Returns when the run is spoiled.
-    pub(super) async fn follow(&self, bank: &Bank) {
+    pub(super) async fn until_spoiled(&self) {
         while !self.look(History::is_spoiled) {
-            for name in self.look(|history| history.up_by_traffic(now_ms())) {
-                // The replica may have been killed meanwhile.
-                _ = bank.desk().ready(&name);
-            }
             sleep(BEAT).await;
         }
     }

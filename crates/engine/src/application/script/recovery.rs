@@ -1,0 +1,69 @@
+//! Waits until the application has got over a strike. Otherwise a result could be that of two faults at once.
+
+use schedulers::history::{History, Job};
+
+use super::Script;
+use super::moments::{is_idle, sleep_until_ms, time_until};
+use crate::application::now_ms;
+
+/// The strikes of a run so far.
+#[derive(Default)]
+pub(super) struct Progress {
+    /// The tick that each has aimed at.
+    pub(super) ticks: Vec<i64>,
+    /// When the newest has ended.
+    healed_ms: Option<i64>,
+}
+
+impl Progress {
+    pub(super) fn begin(&mut self, tick_ms: i64) {
+        self.ticks.push(tick_ms);
+        self.healed_ms = None;
+    }
+
+    /// Returns whether a strike was going on.
+    pub(super) fn end(&mut self, now_ms: i64) -> bool {
+        let was_striking = self.healed_ms.is_none();
+        self.healed_ms.get_or_insert(now_ms);
+        was_striking
+    }
+
+    /// The tick and the end of the newest strike.
+    fn newest(&self) -> Option<(i64, i64)> {
+        self.ticks.last().copied().zip(self.healed_ms)
+    }
+}
+
+impl Script {
+    /// Waits for retries that may still come, and for an undisturbed tick. Returns whether another strike may follow.
+    pub(super) async fn recover(&self) -> bool {
+        let Some((tick_ms, healed_ms)) = self.progress().newest() else { return true };
+        let expired_ms = healed_ms + self.profile.recover_ms();
+        self.watch.until(time_until(expired_ms), |history| owes_nothing(history, tick_ms).then_some(())).await;
+        let is_normal =
+            |job: &Job| job.has_paid() && job.tick >= healed_ms && job.began_ms < job.tick + self.profile.period_ms();
+        let recovered = self.watch.until(time_until(expired_ms) + self.patience(), |history| {
+            (history.down().is_empty() && is_idle(history) && history.jobs().iter().any(is_normal)).then_some(())
+        });
+        recovered.await.is_some()
+    }
+
+    /// Waits until every lock of the last strike has expired, and the job runs steadily. If the limit runs out, the
+    /// verdict says what has not recovered.
+    pub(super) async fn recover_finally(&self) {
+        let newest = self.progress().newest();
+        let expired_ms = newest.map_or(now_ms(), |(_, healed_ms)| healed_ms + self.profile.recover_ms());
+        sleep_until_ms(expired_ms).await;
+        let limit = self.period() * self.watch.look(History::ticks_to_see) as u32 + self.patience();
+        let limit = time_until(expired_ms + limit.as_millis() as i64);
+        self.watch.until(limit, |history| history.has_recovered(now_ms()).then_some(())).await;
+    }
+}
+
+/// Whether all that was begun for this tick and the later ones has been paid.
+fn owes_nothing(history: &History, tick_ms: i64) -> bool {
+    let jobs = history.jobs();
+    let is_paid =
+        |job: &Job| jobs.iter().any(|other| other.has_paid() && other.tick == job.tick && other.item == job.item);
+    jobs.iter().filter(|job| job.tick >= tick_ms).all(is_paid)
+}

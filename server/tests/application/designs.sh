@@ -1,0 +1,71 @@
+#!/bin/bash
+# Small schedulers with a period of 3 s. The first argument names the function that runs at each tick, and the second
+# one that runs at the start.
+PERIOD=3
+
+redis() { redis-cli -u "$REDIS_URL" "$@"; }
+pay() { curl -fsSL "$AEGIS_JOB_URL/run?slot=$1${2:+&idempotency_key=$2}"; }
+wins() { [ "$(redis SET "claimed:$1" "$AEGIS_REPLICA" NX PX "${2:-600000}")" = OK ]; }
+latest() { echo $((EPOCHSECONDS / PERIOD * PERIOD)); }
+b_waits() { [ "$AEGIS_REPLICA" = A ] || sleep "$1"; }
+
+claim() { wins "$1" && pay "$1"; }
+claim_with_key() { wins "$1" && pay "$1" "$1"; }
+short_claim() { wins "$1" 2000 && pay "$1"; }
+released_lock() { wins lock && pay "$1" && redis DEL claimed:lock; }
+takes_error_for_yes() { [ -n "$(redis SET "claimed:$1" 1 NX 2>&1)" ] && pay "$1"; }
+
+check_then_set() {
+    b_waits 0.3
+    [ -z "$(redis GET "ran:$1")" ] && redis SET "ran:$1" 1 && pay "$1"
+}
+
+# The loser's insert blocks until the winner commits.
+claim_in_transaction() {
+    [ -n "$(psql -Atq -c begin -c "insert into ticks values ($1) on conflict do nothing returning 1" -c commit)" ] &&
+        pay "$1"
+}
+
+# B asks late, and does not trust a Redis that has just restarted.
+late_claim() {
+    b_waits 1.8
+    [ "$AEGIS_REPLICA" = B ] && ! redis INFO server | grep -Eq 'uptime_in_seconds:([4-9]|[0-9]{2})' && return
+    claim "$1"
+}
+
+retry() { wins "$1" && { pay "$1" "$1" || pay "$1" "$1"; }; }
+retry_with_key_from_clock() { wins "$1" && { pay "$1" "$(latest)" || pay "$1" "$(latest)"; }; }
+error_ends_timer() { [ ! -e "dead.$$" ] && wins "$1" && { pay "$1" || touch "dead.$$"; }; }
+
+# Only A plans ticks and only B runs them, so a fault in the job never hits the leader.
+leader() {
+    if [ "$AEGIS_REPLICA" = A ]; then
+        redis PING && [ $((EPOCHSECONDS - $1)) = 0 ] && redis RPUSH open "$1"
+    else
+        sleep 0.5
+        while open=$(redis LPOP open) && [ -n "$open" ]; do pay "$open"; done
+    fi
+}
+
+never_reconnects() { echo PING >&3 && read -r <&3 && claim "$1"; }
+
+connect() {
+    local port=${REDIS_URL##*:}
+    exec 3<>"/dev/tcp/127.0.0.1/${port%%/*}"
+}
+
+catch_up() { "$design" "$(latest)" & }
+
+design=$1
+trap 'kill "$timer"; wait; exit 0' TERM
+"${2:-true}"
+curl -fsS "$AEGIS_JOB_URL/ready"
+tick=$(latest)
+while true; do
+    tick=$((tick + PERIOD))
+    wait_us=$((tick * 1000000 - ${EPOCHREALTIME//[.,]/}))
+    sleep "$((wait_us > 0 ? wait_us : 0))e-6" &
+    timer=$!
+    wait "$timer"
+    "$design" "$tick" &
+done

@@ -1,0 +1,118 @@
+//! Each way of striking finds the mistake that it is meant for, and lets a correct design pass. The designs are the
+//! functions of `designs.sh`.
+
+use serde_json::Value;
+
+use super::{Folder, assert_says};
+use crate::common;
+
+const REDIS: &str = "store = 'redis'";
+const POSTGRES: &str = "store = 'postgres'\nsetup = 'psql -c \"create table ticks (tick bigint primary key)\"'";
+
+/// Returns the results of these faults, which are separated by commas.
+fn results(store: &str, design: &str, faults: &str) -> Vec<Value> {
+    let folder = Folder(common::data_dir());
+    folder.write("designs.sh", include_str!("designs.sh"));
+    folder.write("aegis.toml", &format!("{store}\nrun = 'bash designs.sh {design}'\nperiod_s = 3\nrecover_s = 2"));
+    let report = folder.test(0, &format!("--faults {faults}"));
+    let cells = report["faults"].as_array().unwrap();
+    faults.split(',').map(|fault| cells.iter().find(|cell| cell["fault"] == fault).unwrap().clone()).collect()
+}
+
+fn words(result: &Value) -> Vec<&str> {
+    result["words"].as_array().unwrap().iter().map(|word| word.as_str().unwrap()).collect()
+}
+
+fn assert_good(result: &Value) {
+    assert!(matches!(words(result)[..], ["once" | "late"]), "{result:#}");
+}
+
+/// Under each fault, the broken design gets `word` and the correct one passes. Returns the broken one's results.
+fn assert_tells_apart(faults: &str, broken: &str, word: &str, correct: &str) -> String {
+    std::thread::scope(|scope| {
+        scope.spawn(|| results(REDIS, correct, faults).iter().for_each(assert_good));
+        let found = results(REDIS, broken, faults);
+        found.iter().for_each(|result| assert!(words(result).contains(&word), "{result:#}"));
+        Value::from(found).to_string()
+    })
+}
+
+#[test]
+fn a_late_timer_finds_a_lock_that_is_released_at_once() {
+    assert_tells_apart("late-timer", "released_lock", "twice", "short_claim");
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn a_race_finds_a_check_that_is_apart_from_its_write() {
+    assert_tells_apart("race", "check_then_set", "twice", "short_claim");
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn a_race_passes_the_turn_when_a_request_blocks() {
+    assert_eq!(words(&results(POSTGRES, "claim_in_transaction", "race")[0]), ["once"]);
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn bank_errors_reach_the_timer_of_each_replica() {
+    assert_tells_apart("bank-error,bank-error-after-paying", "error_ends_timer", "stopped", "retry");
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn a_retry_in_the_next_period_finds_a_key_from_the_clock() {
+    let found = assert_tells_apart("bank-error-after-paying", "retry_with_key_from_clock", "twice", "retry");
+    assert_says(&found, &["the retry falls into the next period"]);
+}
+
+#[test]
+fn only_catching_up_survives_all_replicas_being_down() {
+    assert_tells_apart("all-down", "claim", "skipped", "claim catch_up");
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn a_reset_finds_a_connection_that_is_never_opened_again() {
+    assert_tells_apart("connection-reset", "never_reconnects connect", "stopped", "claim");
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn faults_strike_a_leader_that_never_runs_the_job() {
+    let found = assert_tells_apart("cut,pause,rolling-restart", "leader", "skipped", "claim");
+    assert_says(&found, &["across a tick"]);
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn a_kill_also_strikes_the_leader() {
+    assert_eq!(words(&results(REDIS, "leader", "kill-in-job")[0]), ["lost", "skipped"]);
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn a_start_just_before_a_tick_finds_a_claim_that_has_expired() {
+    assert_tells_apart("rolling-restart", "short_claim catch_up", "twice", "claim catch_up");
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn a_flush_finds_what_an_outage_hides() {
+    let found = assert_tells_apart("store-emptied", "late_claim", "twice", "claim_with_key");
+    assert_says(&found, &["a flush and no outage"]);
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn a_failed_request_finds_an_error_that_is_taken_for_a_yes() {
+    let found = assert_tells_apart("request-fails", "takes_error_for_yes", "twice", "claim");
+    assert_says(&found, &["SET claimed:?"]);
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn a_stalled_request_finds_a_claim_that_expires() {
+    assert_tells_apart("request-stalls", "short_claim", "twice", "claim");
+}
