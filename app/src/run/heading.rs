@@ -10,6 +10,8 @@ use super::test_case::StepLine;
 
 #[cfg(feature = "ssr")]
 mod read;
+#[cfg(feature = "ssr")]
+mod strikes;
 
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct Heading {
@@ -30,8 +32,10 @@ pub enum Subject {
         result: AppResult,
         /// The ticks that count. Those during the application's start do not.
         ticks: Vec<TickResult>,
-        /// The planned time of the tick in which the fault began.
-        struck_ms: Option<i64>,
+        /// The planned time of each tick that the fault struck, and what it did there.
+        strikes: Vec<(i64, String)>,
+        /// The planned time of the tick that decided the run's outcome.
+        worst_ms: Option<i64>,
     },
     /// A scenario calls a user's lock, and no job runs. Lists the breaches of its promises, the earliest first.
     Calls(Vec<Breach>),
@@ -53,6 +57,22 @@ impl Subject {
             Subject::Application { ticks, .. } => ticks,
             _ => &run.verdict.ticks,
         }
+    }
+
+    /// The ticks among which a stored run opens at the worst.
+    pub fn opening_ticks(&self, run: &RunState) -> Vec<TickResult> {
+        let mut ticks = self.ticks(run).to_vec();
+        if let Subject::Application { worst_ms: Some(worst_ms), .. } = self {
+            let nearest = ticks.iter().map(|tick| tick.slot.fire_ms).min_by_key(|ms| ms.abs_diff(*worst_ms));
+            ticks.retain(|tick| Some(tick.slot.fire_ms) == nearest);
+        }
+        ticks
+    }
+
+    /// What an application's fault did at this tick, as in "A crashes".
+    pub fn strike_at(&self, fire_ms: i64) -> Option<String> {
+        let Subject::Application { strikes, .. } = self else { return None };
+        strikes.iter().find(|(ms, _)| *ms == fire_ms).map(|(_, label)| label.clone())
     }
 
     pub fn first_breach(&self) -> Option<&Breach> {

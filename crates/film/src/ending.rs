@@ -5,7 +5,7 @@ use locks::outcome::{Payment, TickOutcome, TickResult};
 
 use crate::caption::listed;
 use crate::pills::span;
-use crate::{Cast, Change, ClaimState, Film, Frame, Refusal, Replica, Verb};
+use crate::{Blow, Cast, Change, ClaimState, Film, Frame, Refusal, Replica, Verb};
 
 struct Ending<'a> {
     film: &'a Film,
@@ -62,6 +62,9 @@ impl Ending<'_> {
             let what = match frame.change {
                 Change::Crashed if was_its_turn => "crashed",
                 Change::Paused if was_its_turn => "was paused",
+                Change::Exited if was_its_turn && self.film.scenery.cast == Cast::Application => "shut down in its job",
+                Change::Struck(Blow::BankFails) => "got an error from the bank",
+                Change::Struck(Blow::RowLost) => "wrote a row that the failover lost",
                 Change::GivesUp => "gave up",
                 Change::TimedOut(Verb::Acquire) if !replica.has_grant => "never heard whether it had the lock",
                 _ => return None,
@@ -115,12 +118,14 @@ impl Ending<'_> {
         let span = self.frame_of(first).zip(self.frame_of(second));
         let between = span.and_then(|(from, to)| self.film.frames.get(from..to)).unwrap_or_default();
         let shows = |change, of: &Payment| between.iter().any(|frame| frame.shows(change, &of.attempt.replica));
-        let crash = if shows(Change::Crashed, first) { ", and crashed" } else { "" };
+        let causes =
+            [(Change::Crashed, ", and crashed"), (Change::Struck(Blow::BankPaysAndFails), ", but got an error back")];
+        let cause = causes.into_iter().find(|(change, _)| shows(*change, first)).map_or("", |(_, text)| text);
         let repeat = match shows(Change::Resumed, second) {
             true => format!("{} woke up and paid, too", second.attempt.replica),
             false => format!("{} again", self.paid(second)),
         };
-        format!("{}{crash}. Then {repeat}.", self.paid(first))
+        format!("{}{cause}. Then {repeat}.", self.paid(first))
     }
 
     fn never(&self) -> String {

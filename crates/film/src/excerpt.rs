@@ -5,6 +5,7 @@ use std::mem::discriminant;
 use std::ops::Range;
 
 use locks::action::Action;
+use locks::application::Note;
 use locks::event::{EffectAnswer, Event, Kind, Param, ProcessName, ProcessState};
 use locks::ids::{AttemptId, Slot};
 use locks::setup::Setup;
@@ -76,8 +77,10 @@ impl<'a> Subject<'a> {
 
     /// The events of the tick that begins at the index `first`. A job's first tick also has what came before it.
     fn window(&self, log: &[&Event], era: Range<usize>, first: usize, ticks: &[(usize, &Slot)]) -> Range<usize> {
-        let start = if ticks.iter().any(|(index, _)| *index < first) { first } else { era.start };
-        let next = ticks.iter().map(|(index, _)| *index).find(|index| *index > first).unwrap_or(era.end);
+        let start =
+            if ticks.iter().any(|(index, _)| *index < first) { run_up(log, first).max(era.start) } else { era.start };
+        let next = ticks.iter().map(|(index, _)| *index).find(|index| *index > first);
+        let next = next.map_or(era.end, |next| run_up(log, next).max(first + 1));
         let is_own = |event: &&Event| attempt_of(&event.kind).is_some_and(|attempt| self.attempts.contains(attempt));
         start..log[next..era.end].iter().rposition(is_own).map_or(next, |offset| next + offset + 1)
     }
@@ -116,6 +119,13 @@ impl<'a> Subject<'a> {
     }
 }
 
+/// Where the story begins of the tick whose first event has the index `first`. A fault may strike ahead of its tick.
+fn run_up(log: &[&Event], first: usize) -> usize {
+    let fire_ms = slot_of(&log[first].kind).map(|slot| slot.fire_ms);
+    let aims_at_it = |event: &&Event| matches!(event.kind, Kind::Application { note: Note::Strike { tick_ms, .. } } if Some(tick_ms) == fire_ms);
+    log[..first].iter().position(aims_at_it).unwrap_or(first)
+}
+
 pub(crate) fn covers(focus: &Focus, slot: &Slot) -> bool {
     match focus {
         Focus::Job(name) => slot.schedule == *name,
@@ -129,6 +139,7 @@ pub(crate) fn attempt_of(kind: &Kind) -> Option<&AttemptId> {
         Kind::Audited { attempt, .. }
         | Kind::RetryPlanned { attempt, .. }
         | Kind::RetryDropped { attempt, .. }
+        | Kind::Application { note: Note::BankFailed { attempt, .. } | Note::RowLost { attempt, .. } }
         | Kind::MarkedDone { attempt, .. } => Some(attempt),
         Kind::LinkPassed { attempt, .. } => attempt.as_ref(),
         kind => kind.attempt(),

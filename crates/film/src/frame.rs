@@ -96,6 +96,7 @@ pub enum Change {
     TrafficStuck,
     ReportsLoss,
     AdapterFailed,
+    Struck(crate::Blow),
 }
 
 /// What a message is for.

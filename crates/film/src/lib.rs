@@ -18,6 +18,7 @@
 //!
 //! The course and the browser both need these types. They have their own crate, so that the browser needs no course.
 
+mod blow;
 mod caption;
 mod clock;
 mod director;
@@ -40,6 +41,7 @@ mod tests;
 pub mod turns;
 mod wires;
 
+pub use blow::Blow;
 use clock::Clock;
 use director::Director;
 use excerpt::Excerpt;

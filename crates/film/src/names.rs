@@ -47,6 +47,7 @@ pub fn endpoint_title(endpoint: Endpoint) -> &'static str {
         Endpoint::Etcd => "etcd",
         Endpoint::ZooKeeper => "ZooKeeper",
         Endpoint::Bank => "the bank",
+        Endpoint::Other => "the store",
     }
 }
 

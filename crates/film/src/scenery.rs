@@ -115,7 +115,7 @@ impl Scenery {
             cron: expression(job, setup.every_s),
             replicas: setup.replicas.clone(),
             store,
-            store_name: crate::endpoint_title(stores.first().copied().unwrap_or(Endpoint::Postgres)).into(),
+            store_name: store_name(stores, cast),
             stores: stores.to_vec(),
             has_lease: info.is_some_and(|info| info.has_lease),
             cast,
@@ -192,6 +192,17 @@ fn method(job: &str) -> String {
     let mut words = job.split(|letter: char| !letter.is_alphanumeric());
     let first = words.next().unwrap_or_default().to_owned();
     words.fold(first, |name, word| name + &crate::caption::capitalized(word))
+}
+
+/// An application may have several stores, which share one card.
+fn store_name(stores: &[Endpoint], cast: Cast) -> String {
+    match stores {
+        [_, ..] if cast == Cast::Application => {
+            let titles: Vec<String> = stores.iter().map(|store| crate::endpoint_title(*store).to_owned()).collect();
+            crate::caption::capitalized(&crate::caption::listed(&titles))
+        }
+        _ => crate::endpoint_title(stores.first().copied().unwrap_or(Endpoint::Postgres)).into(),
+    }
 }
 
 #[cfg(test)]

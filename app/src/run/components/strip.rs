@@ -94,13 +94,12 @@ fn ticks(state: ViewState, slots: Memo<Vec<Slot>>) -> AnyView {
                 }
             })
         });
-        let is_struck =
-            matches!(*state.subject.read_value(), Subject::Application { struck_ms, .. } if struck_ms == Some(fire_ms));
+        let strike = state.subject.read_value().strike_at(fire_ms);
         let time =
             move || if spans_days() { words::date(fire_ms) } else { words::clock(fire_ms - fire_ms.rem_euclid(1000)) };
         view! {
             <button class="lab-tick" aria-pressed=move || (current.get() == Some(fire_ms)).to_string() on:click=move |_| state.replay_tick(slot.get_value())>
-                <span>{time}{is_struck.then(|| view! { <b>" · the fault"</b> })}</span>
+                <span>{time}{strike.map(|label| view! { <b>{format!(" · {label}")}</b> })}</span>
                 {move || outcome.get().map_or_else(|| view! { <em>"Running"</em> }.into_any(), Chip::view)}
             </button>
         }

@@ -30,20 +30,31 @@ impl Heading {
     fn of_application(self, log: &[Event], run: &RunState, history: &History) -> Heading {
         let verdict = Verdict::of(history);
         let check = if verdict.sends_idempotency_key { "Idempotency key" } else { "None: no key was sent" };
-        let facts = vec![
-            pair("Application", run.setup.strategy.variant.as_deref().unwrap_or_default()),
-            pair("Lock", "Your application’s"),
+        let name = run.setup.strategy.variant.as_deref().unwrap_or_default();
+        let mut facts = vec![
+            pair("Application", name),
             pair("Bank’s check", check),
-            pair("Retry", "Up to your application"),
             pair("Ticks", &format!("Every {} s", history.profile.period_s)),
         ];
-        let fault = log.iter().find(|event| matches!(event.kind, Kind::FaultBegan { .. }));
-        let fault_ms =
-            fault.map(|event| run.wall_ms.saturating_add_unsigned(event.at_us.saturating_sub(run.origin_us) / 1000));
-        let struck_ms = verdict.ticks.iter().map(|tick| tick.slot.fire_ms).rfind(|ms| Some(*ms) <= fault_ms);
+        let back = match log.first().map(|first| &first.kind) {
+            Some(Kind::Began { tag: Some(tag), .. }) if tag == schedulers::gallery::TAG => {
+                facts.push(pair("Commands and output", "Kept only around the worst strike"));
+                pair(&format!("/systems?cell={name}/{}", history.trial.name()), "All schedulers")
+            }
+            _ => {
+                facts.insert(1, pair("Lock", "Your application’s"));
+                facts.insert(3, pair("Retry", "Up to your application"));
+                self.back
+            }
+        };
         let advice = schedulers::advice::remedy(history.trial, &verdict);
-        let subject = Subject::Application { result: AppResult::of(&verdict), ticks: verdict.ticks, struck_ms };
-        Heading { facts, subject, advice, ..self }
+        let subject = Subject::Application {
+            result: AppResult::of(&verdict),
+            strikes: super::strikes::labels(log, run, history, &verdict),
+            worst_ms: verdict.worst_tick,
+            ticks: verdict.ticks,
+        };
+        Heading { back, facts, subject, advice }
     }
 
     fn of_calls(self, run: &RunState, transcript: &Transcript) -> Heading {
@@ -97,6 +108,7 @@ fn origin(first: &Event) -> Option<(String, String)> {
         RunKind::Lesson if part.parse::<u8>().is_ok() => {
             (format!("/lesson/{part}"), format!("Step {part} of the lesson"))
         }
+        RunKind::Lesson if part == "fix" => pair("/lesson/fix", "Fix the job"),
         RunKind::Lesson => pair("/lesson/guide", "Your own job"),
         RunKind::Homework => pair(&format!("/homework/{part}"), "Back to the exercise"),
         RunKind::Matrix => {

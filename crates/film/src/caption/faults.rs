@@ -98,7 +98,9 @@ impl Context<'_> {
     /// The name of a store or of the bank within a sentence.
     pub(super) fn title(&self, endpoint: Endpoint) -> String {
         match endpoint {
-            Endpoint::Redis(node) if self.scenery.stores.len() > 1 => format!("node {node}"),
+            Endpoint::Redis(node) if self.scenery.stores.len() > 1 && self.scenery.cast != Cast::Application => {
+                format!("node {node}")
+            }
             Endpoint::Redis(node @ 2..) => format!("Redis node {node}"),
             _ => endpoint_title(endpoint).to_owned(),
         }
@@ -111,6 +113,10 @@ impl Context<'_> {
         ends.dedup();
         if let Some(primary) = ends.first().and_then(|end| end.primary()) {
             return (self.title(primary), "its standby".to_owned());
+        }
+        // An application is also cut off from the stores that it does not use.
+        if self.scenery.cast == Cast::Application && ends.iter().any(|end| self.scenery.stores.contains(end)) {
+            ends.retain(|end| self.scenery.stores.contains(end));
         }
         let nodes = ends.iter().filter(|end| matches!(end, Endpoint::Redis(_))).count();
         let title = |end: &Endpoint| match nodes == usize::from(Endpoint::REDIS_NODES) {

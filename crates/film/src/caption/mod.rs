@@ -108,6 +108,7 @@ impl Context<'_> {
             Change::Calls(call) => format!("{name} calls {call}()."),
             Change::Returns(call, answer) => self.returns(call, answer),
             Change::Traffic | Change::TrafficStuck => self.traffic(),
+            Change::Struck(blow) => blow.caption(name),
             Change::ReportsLoss => format!("The library tells {name} that its lock is lost."),
             Change::AdapterFailed => format!("{name}’s lock adapter has failed."),
         }

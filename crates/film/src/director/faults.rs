@@ -7,7 +7,7 @@ use locks::event::{Fault, ProcessName, ProcessState};
 use locks::ids::Endpoint;
 
 use super::Director;
-use crate::{Change, EntryKind, Health, Message, Node};
+use crate::{Cast, Change, EntryKind, Health, Message, Node};
 
 impl Director {
     pub(super) fn begin_fault(&mut self, fault: &Fault) {
@@ -17,6 +17,11 @@ impl Director {
                 self.replica(name).health = Health::Paused { since_ms: self.now.time_ms };
                 self.note_interruption(name, EntryKind::Pause, "paused here");
                 Change::Paused
+            }
+            // A deployment sends SIGTERM, and the process reports by itself that it has ended.
+            Fault::Restart { process: ProcessName::Replica(name) } if self.film.scenery.cast == Cast::Application => {
+                self.note_interruption(name, EntryKind::Line, "asked to shut down");
+                Change::Drains
             }
             Fault::Kill { process } | Fault::Restart { process } => match process {
                 ProcessName::Replica(name) => {
@@ -83,6 +88,9 @@ impl Director {
     fn show_fault(&mut self, change: Change, fault: &Fault, message: Option<Message>) {
         // A standby's link has its primary in the place of a replica.
         let who = fault.replica().filter(|name| self.now.replica(name).is_some());
+        if let Some(blow) = self.single_hold(change, fault) {
+            return self.begin_frame(Change::Struck(blow), who, message);
+        }
         let last = self.last();
         let is_alike = last.news.first().is_some_and(|other| discriminant(other) == discriminant(fault));
         let is_shared = is_alike && last.seq > self.step_seq && crate::wires::link_of(fault).is_some();

@@ -8,8 +8,10 @@
 //! | `messages` | commands and payments, and their answers |
 //! | `programs` | what a user's application or lock does |
 //! | `faults` | pauses, crashes, link faults and failing stores |
+//! | `blows` | the faults that only an application's run has |
 
 mod attempts;
+mod blows;
 mod faults;
 mod messages;
 mod programs;
@@ -17,6 +19,7 @@ mod programs;
 use std::collections::{BTreeMap, BTreeSet};
 
 use locks::action::Action;
+use locks::application::Trial;
 use locks::event::{Event, Kind, LoggedWhy, ProcessName, Why};
 use locks::ids::{AttemptId, LockName, Slot};
 use locks::log_model::{Attempt, Processes};
@@ -63,6 +66,8 @@ pub(crate) struct Director {
     is_dropping: bool,
     /// The replies that a waiting replica has heard. A retry gets a frame only if its reply is new.
     heard: BTreeMap<String, Vec<(Verb, Message)>>,
+    /// The fault of an application's run.
+    trial: Option<Trial>,
     wires: Wires,
     reader: StoreReader,
 }
@@ -106,6 +111,7 @@ impl Director {
             step_seq: 0,
             is_dropping: false,
             heard: BTreeMap::new(),
+            trial: None,
             wires: Wires::default(),
             reader: StoreReader::default(),
         }

@@ -36,6 +36,7 @@ impl Director {
                 let entry = self.entry(EntryKind::Line, pills::clipped(text, pills::ENTRY_CHARS));
                 self.replica(name).journal.output.push(entry, APPLICATION_ROOM);
             }
+            (Kind::Application { note }, _) => self.follow_note(note),
             (Kind::Answered { reply: Reply::Adapter { line, .. }, .. } | Kind::AdapterOutput { text: line }, _)
                 if line == protocol::LOST =>
             {
@@ -171,7 +172,7 @@ impl Director {
         }
     }
 
-    fn note_job(&mut self, name: &str, text: String, result: Option<&str>) {
+    pub(super) fn note_job(&mut self, name: &str, text: String, result: Option<&str>) {
         let entry = Entry { result: result.map(str::to_owned), ..self.entry(EntryKind::Line, text) };
         self.replica(name).journal.job.push(entry, APPLICATION_ROOM);
     }

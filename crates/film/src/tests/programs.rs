@@ -9,6 +9,17 @@ fn traffic(log: &mut Log, ms: u64, request: &str, reply: &str) {
     }
 }
 
+fn application(trial: &str) -> Log {
+    let profile = json!({ "store": "redis", "period_s": 60, "is_aligned": true, "recover_s": 5 });
+    let mut log = Log::new(json!({ "strategy": "app/billing", "application": profile }));
+    note(&mut log, 0, json!({ "is": "trial", "trial": trial }));
+    log
+}
+
+fn note(log: &mut Log, ms: u64, note: serde_json::Value) {
+    log.add(ms, "runner", "application", json!({ "note": note }));
+}
+
 fn rows(tail: &Tail) -> Vec<(&str, Option<&str>, u32)> {
     tail.entries.iter().map(|entry| (entry.text.as_str(), entry.result.as_deref(), entry.times)).collect()
 }
@@ -31,8 +42,7 @@ fn a_call_lists_its_commands_and_counts_their_repeats() {
 
 #[test]
 fn an_application_shows_its_job_and_its_last_commands() {
-    let profile = json!({ "store": "redis", "period_s": 60, "is_aligned": true, "recover_s": 5 });
-    let mut log = Log::new(json!({ "strategy": "app/billing", "application": profile }));
+    let mut log = application("kill-after-effect");
     (1..=20).for_each(|ms| traffic(&mut log, ms, "PING", "PONG"));
     log.pays(60_000, "A.1.1", 1, EffectAnswer::Accepted).strike(61_000, "kill", "A");
     let journal = last(&log).replicas.remove(0).journal;
@@ -42,4 +52,34 @@ fn an_application_shows_its_job_and_its_last_commands() {
         [("began tick 00:01", None, 1), ("paid", Some("accepted"), 1), ("crashed here", None, 1)]
     );
     assert!(!format!("{:?}", film(&log).frames).contains('€'));
+}
+
+#[test]
+fn a_strike_ahead_of_a_tick_belongs_to_that_tick() {
+    let mut log = application("connection-reset");
+    log.pays(60_000, "A.1.1", 1, EffectAnswer::Accepted);
+    note(&mut log, 90_000, json!({ "is": "strike", "strike": "between_ticks", "replica": "B", "tick_ms": 120_000 }));
+    log.pays(120_000, "A.1.2", 2, EffectAnswer::Accepted);
+    let shows_it = [1, 2].map(|tick| {
+        let film = Film::focused(&log.events, &Focus::Tick(log::slot(tick)), &log.results()).unwrap();
+        film.frames.iter().any(|frame| frame.caption.contains("B’s connections are reset"))
+    });
+    assert_eq!(shows_it, [false, true]);
+}
+
+#[test]
+fn a_failing_bank_is_named_as_the_cause_of_a_repeat() {
+    let mut log = application("bank-error-after-paying");
+    log.pays(60_000, "A.1.1", 1, EffectAnswer::Accepted);
+    note(&mut log, 61_000, json!({ "is": "bank_failed", "attempt": "A.1.1", "error": "after_paying" }));
+    log.pays(62_000, "B.1.1", 1, EffectAnswer::Accepted);
+    assert!(film(&log).outcome_sentence(&log.results()[0]).starts_with("A paid, but got an error back."));
+}
+
+#[test]
+fn a_deployment_is_no_crash() {
+    let mut log = application("rolling-restart");
+    log.pays(60_000, "A.1.1", 1, EffectAnswer::Accepted).strike(61_000, "restart", "A");
+    assert_says(&log, "A deployment asks A");
+    assert!(last(&log).replicas[0].is_alive());
 }

@@ -1,0 +1,54 @@
+//! Says in a few words what a fault did to an application, for the strip of its ticks.
+
+use locks::application::{Phase, Strike, Trial};
+use locks::event::{Event, Kind};
+use schedulers::history::History;
+use schedulers::verdict::{Struck, Verdict};
+
+use crate::run::state::RunState;
+
+/// The planned time of each tick that was struck, with its label.
+pub(super) fn labels(log: &[Event], run: &RunState, history: &History, verdict: &Verdict) -> Vec<(i64, String)> {
+    let ticks = || verdict.ticks.iter().map(|tick| tick.slot.fire_ms);
+    // The tick of a strike is an estimate if the job does not follow the clock.
+    let of_strike = |struck: &Struck| {
+        let aim_ms = struck.tick_ms?;
+        let nearest = ticks().min_by_key(|ms| ms.abs_diff(aim_ms));
+        let tick = nearest.filter(|ms| ms.abs_diff(aim_ms) < history.profile.period_ms().unsigned_abs())?;
+        Some((tick, label(history.trial, struck.strike.as_ref()?, struck.replica.as_deref())?))
+    };
+    if verdict.strikes.iter().any(|struck| struck.strike.is_some()) {
+        return verdict.strikes.iter().filter_map(of_strike).collect();
+    }
+    // The log of an earlier release has one fault, and names no strike.
+    Vec::from_iter(log.iter().find_map(|event| {
+        let Kind::FaultBegan { what, .. } = &event.kind else { return None };
+        let at_ms = run.wall_ms.saturating_add_unsigned(event.at_us.saturating_sub(run.origin_us) / 1000);
+        Some((ticks().rfind(|ms| *ms <= at_ms)?, label(history.trial, &Strike::InJob, what.replica())?))
+    }))
+}
+
+fn label(trial: Trial, strike: &Strike, replica: Option<&str>) -> Option<String> {
+    let name = replica.unwrap_or("a replica");
+    Some(match (trial, strike) {
+        (Trial::Healthy, _) | (_, Strike::Rehearsal { phase: Phase::Tick }) => return None,
+        (Trial::KillInJob | Trial::KillAfterEffect, _) | (_, Strike::Rehearsal { phase: Phase::Takeover }) => {
+            format!("{name} crashes")
+        }
+        (Trial::RollingRestart, _) | (_, Strike::Rehearsal { phase: Phase::Start }) => format!("{name} restarts"),
+        (Trial::Pause, _) => format!("{name} is paused"),
+        (Trial::Cut, _) => format!("{name} is cut off"),
+        (Trial::SlowStart, _) => format!("{name} starts late"),
+        (Trial::LateTimer, _) => format!("{name} is late"),
+        (Trial::ConnectionReset, _) => format!("{name} disconnects"),
+        (Trial::StoreRestart, _) => "store restarts".to_owned(),
+        (Trial::StoreEmptied, _) => "Redis emptied".to_owned(),
+        (Trial::Failover, _) => "failover".to_owned(),
+        (Trial::LongJob, _) => "long job".to_owned(),
+        (Trial::Race, _) => "race".to_owned(),
+        (Trial::BankError | Trial::BankErrorAfterPaying, _) => "bank fails".to_owned(),
+        (Trial::AllDown, _) => "all are down".to_owned(),
+        (Trial::RequestFails, _) => "request fails".to_owned(),
+        (Trial::RequestStalls, _) => "request stalls".to_owned(),
+    })
+}

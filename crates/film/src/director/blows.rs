@@ -1,0 +1,73 @@
+//! Makes frames from the faults that only an application's run has.
+
+use locks::application::{BankError, Note, Strike, Trial};
+use locks::event::Fault;
+use locks::ids::Endpoint;
+
+use super::Director;
+use crate::{Blow, Change, Health, Message};
+
+const BANK_ERROR: &str = "error 500";
+
+impl Director {
+    pub(super) fn follow_note(&mut self, note: &Note) {
+        match note {
+            Note::Trial { trial } => self.trial = Some(*trial),
+            Note::Strike { strike, replica, .. } => {
+                let blow = match (self.trial, strike) {
+                    (_, Strike::Flush) => Blow::Flushed,
+                    (Some(Trial::LateTimer), _) => Blow::TimerHeld,
+                    (Some(Trial::AllDown), _) => Blow::AllDown,
+                    (Some(Trial::ConnectionReset), _) => Blow::ConnectionsReset,
+                    (Some(Trial::LongJob), _) => Blow::WorksLong,
+                    (Some(Trial::RequestFails), Strike::Request { .. }) => Blow::RequestWillFail,
+                    _ => return,
+                };
+                self.begin_frame(Change::Struck(blow), replica.as_deref(), None);
+            }
+            Note::TimerLate { replica, late_ms, .. } => {
+                self.replica(replica).health = Health::Up;
+                self.begin_frame(Change::Struck(Blow::TimerLate(late_ms.unsigned_abs())), Some(replica), None);
+            }
+            Note::BankFailed { attempt, error } => self.fail_payment(&attempt.replica, *error),
+            Note::RowLost { attempt, slot } => {
+                let tick = self.tick_of(slot);
+                let payments = &mut self.now.bank.payments;
+                let lost = payments.iter().position(|one| one.replica == attempt.replica && Some(one.tick) == tick);
+                let Some(index) = lost else { return };
+                payments.remove(index);
+                let others = payments.iter_mut().filter(|one| Some(one.tick) == tick && one.nth.is_ok());
+                others.zip(1..).for_each(|(one, nth)| one.nth = Ok(nth));
+                self.begin_frame(Change::Struck(Blow::RowLost), Some(&attempt.replica), None);
+            }
+            _ => {}
+        }
+    }
+
+    fn fail_payment(&mut self, name: &str, error: BankError) {
+        let blow = match error {
+            BankError::BeforePaying => Blow::BankFails,
+            BankError::AfterPaying => Blow::BankPaysAndFails,
+        };
+        // The replica never hears that its payment was accepted.
+        if blow == Blow::BankPaysAndFails
+            && let Some(accepted) = self.film.frames.iter_mut().rfind(|frame| frame.who == [name])
+        {
+            accepted.messages.retain(|message| message.to != Endpoint::Bank || message.reply.is_none());
+        }
+        self.note_job(name, "the bank answered".into(), Some(BANK_ERROR));
+        let reply =
+            Message { reply: Some(BANK_ERROR.to_owned()), ..Message::request(name, Endpoint::Bank, String::new()) };
+        self.begin_frame(Change::Struck(blow), Some(name), Some(reply));
+    }
+
+    /// In these runs, a hold concerns a single request and not its whole link.
+    pub(super) fn single_hold(&self, change: Change, fault: &Fault) -> Option<Blow> {
+        match (self.trial?, fault, change) {
+            (Trial::Race, Fault::Hold { .. }, Change::FaultBegins) => Some(Blow::WaitsForTurn),
+            (Trial::RequestStalls, Fault::Hold { .. }, Change::FaultBegins) => Some(Blow::RequestStalls),
+            (Trial::Race | Trial::RequestStalls, Fault::Hold { .. }, Change::FaultEnds) => Some(Blow::TakesTurn),
+            _ => None,
+        }
+    }
+}
