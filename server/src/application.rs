@@ -1,6 +1,8 @@
 //! The table of `aegis serve --app`: the latest result of each fault, and the runs that are under way. All visitors see
 //! the same table. It begins with the results of the last `aegis app test`, and its runs are stored like any other.
 
+pub mod recorded;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -48,10 +50,9 @@ pub struct Busy;
 pub fn describe(application: &Application) -> String {
     let Application { profile, replicas, .. } = application;
     let replicas = if *replicas == 1 { "1 replica".to_owned() } else { format!("{replicas} replicas") };
-    let store = match profile.store {
-        Store::None => "without a store".to_owned(),
-        store => format!("on {}", store.name()),
-    };
+    let name = |store: Store| if store == Store::Other { "a store of its own" } else { store.name() };
+    let stores: Vec<&str> = profile.store.iter().map(name).collect();
+    let store = if stores.is_empty() { "without a store".to_owned() } else { format!("on {}", stores.join(" and ")) };
     format!("{replicas} {store}, a tick every {} s", profile.period_s)
 }
 
@@ -77,7 +78,7 @@ fn read_recorded(lab: &Lab, application: &Application, trial: Trial) -> Option<(
 impl Table {
     pub fn new(lab: Arc<Lab>, archive: RunArchive, application: Application) -> Arc<Table> {
         let mut state = State::default();
-        for trial in Trial::ALL {
+        for trial in Trial::every() {
             if let Some(verdict) = application.not_applicable(trial) {
                 state.verdicts.insert(trial, verdict);
             } else if let Some((verdict, recorded)) = read_recorded(&lab, &application, trial) {
@@ -156,10 +157,17 @@ impl Table {
             run: state.runs.get(&trial).cloned(),
             recorded: state.recorded.get(&trial).cloned(),
         };
+        // The faults of `--thorough` appear once the command has tried them.
+        let is_shown = |trial: &Trial| {
+            Trial::ALL.contains(trial)
+                || state.running.contains(trial)
+                || state.runs.contains_key(trial)
+                || state.recorded.contains_key(trial)
+        };
         ApplicationPage {
             name: self.application.name.clone(),
             settings: describe(&self.application),
-            rows: Trial::ALL.map(row).into(),
+            rows: Trial::every().filter(is_shown).map(row).collect(),
             advice: advice::sentences(&state.verdicts),
             problem: state.problem.clone(),
         }

@@ -1,78 +1,144 @@
 //! The recorded results of the gallery's applications. `aegis app gallery` writes them, and `/systems` shows them.
 
+pub mod excerpt;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use locks::application::Trial;
+use locks::outcome::{Summary, TickNote, TickOutcome};
+use serde::de::IntoDeserializer;
+use serde::de::value::{Error, StrDeserializer};
 use serde::{Deserialize, Serialize};
 
-use crate::verdict::{Verdict, Word};
+use crate::verdict::{RULES, Verdict, Word};
+
+/// The tag of a recorded run of the gallery.
+pub const TAG: &str = "gallery";
 
 /// The results of each application, by its name.
 pub type Gallery = BTreeMap<String, Results>;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
 pub struct Results {
-    /// The day of the last measurement.
+    /// The day on which `verdicts` were measured.
+    #[serde(skip_serializing_if = "String::is_empty")]
     pub date: String,
-    /// The verdicts that each fault has had. There are several if the result varies.
+    /// Verdicts in the words of `--json`, as the recipes have them, and the gallery before its rules had a version.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub verdicts: BTreeMap<Trial, BTreeSet<String>>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub faults: BTreeMap<Trial, Recorded>,
+}
+
+/// The result of one run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Recorded {
+    /// The version of the rules that played and judged the run.
+    pub rules: u32,
+    pub date: String,
+    /// Has the counts of ticks and strikes, but not each tick.
+    pub verdict: Verdict,
+}
+
+impl Recorded {
+    pub fn new(verdict: &Verdict, date: String) -> Recorded {
+        Recorded { rules: RULES, date, verdict: Verdict { ticks: Vec::new(), ..verdict.clone() } }
+    }
+
+    pub fn is_outdated(&self) -> bool {
+        self.rules != RULES
+    }
 }
 
 impl Results {
-    pub fn add(&mut self, trial: Trial, verdict: &Verdict) {
-        if !verdict.has(Word::NotApplicable) {
-            self.verdicts.entry(trial).or_default().insert(verdict.summary());
-        }
+    /// The latest result of a fault. Of several verdicts in words, the worst counts.
+    pub fn get(&self, trial: Trial) -> Option<Recorded> {
+        self.faults.get(&trial).cloned().or_else(|| {
+            let verdicts = self.verdicts.get(&trial)?.iter().filter_map(|words| from_words(trial, words));
+            let harm = |verdict: &Verdict| verdict.outcome.as_ref().map(|all| (all.outcome, all.notes.len()));
+            Some(Recorded { rules: 0, date: self.date.clone(), verdict: verdicts.max_by_key(harm)? })
+        })
     }
 
-    /// Adds the verdicts of earlier tests. Two tests in a row often miss that a result varies.
-    pub fn keep(&mut self, earlier: Results) {
-        for (trial, verdicts) in earlier.verdicts {
-            self.verdicts.entry(trial).or_default().extend(verdicts);
-        }
+    /// Whether today's rules have given this fault a conclusive result.
+    pub fn is_settled(&self, trial: Trial) -> bool {
+        self.faults.get(&trial).is_some_and(|one| !one.is_outdated() && !one.verdict.has(Word::Inconclusive))
     }
 
-    /// Each result with the names of the faults that led to it, in the order of the faults.
-    pub fn by_result(&self) -> Vec<(String, Vec<&'static str>)> {
-        let mut groups: Vec<(String, Vec<&str>)> = Vec::new();
-        for (trial, verdicts) in &self.verdicts {
-            let all = Vec::from_iter(verdicts.iter().map(String::as_str)).join(" / ");
-            let result = if verdicts.len() > 1 { format!("varies ({all})") } else { all };
-            match groups.iter_mut().find(|(other, _)| *other == result) {
-                Some((_, names)) => names.push(trial.name()),
-                None => groups.push((result, vec![trial.name()])),
-            }
+    /// Replaces the fault's result, but never a settled one by an inconclusive one. Returns whether it did.
+    pub fn record(&mut self, trial: Trial, recorded: Recorded) -> bool {
+        if recorded.verdict.has(Word::Inconclusive) && self.is_settled(trial) {
+            return false;
         }
-        groups
+        self.faults.insert(trial, recorded);
+        self.verdicts.remove(&trial);
+        if self.verdicts.is_empty() {
+            self.date.clear();
+        }
+        true
     }
+}
+
+/// Reads a verdict such as "twice, skipped", which has no counts.
+fn from_words(trial: Trial, text: &str) -> Option<Verdict> {
+    let word = |name: StrDeserializer<Error>| Word::deserialize(name).ok();
+    let words: BTreeSet<Word> = text.split(", ").filter_map(|name| word(name.into_deserializer())).collect();
+    let outcome = |word: &Word| match word {
+        Word::Stopped => TickOutcome::Stopped,
+        Word::Twice => TickOutcome::Twice,
+        Word::Lost => TickOutcome::Never,
+        Word::Skipped if !trial.strikes_one_tick() => TickOutcome::Never,
+        Word::Late => TickOutcome::Late,
+        _ => TickOutcome::Once,
+    };
+    let note = |word: &Word| match word {
+        Word::Skipped | Word::Gap => Some(TickNote::TicksSkipped),
+        Word::Overlap if trial == Trial::LongJob => Some(TickNote::TicksOverlap),
+        Word::Overlap => Some(TickNote::BothRan),
+        _ => None,
+    };
+    let notes = words.iter().filter_map(note).collect();
+    let summary = Summary { outcome: words.iter().map(outcome).max()?, notes, count: 1, ticks: 1 };
+    Some(Verdict { outcome: Some(summary), words, ..Verdict::default() })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    #[test]
-    fn a_result_that_differs_between_runs_says_so() {
-        let mut results = Results::default();
-        let runs = [(Trial::Healthy, Word::Once), (Trial::Pause, Word::Once), (Trial::Pause, Word::Twice)];
-        for (trial, word) in runs.into_iter().chain([(Trial::Cut, Word::Once), (Trial::Failover, Word::NotApplicable)])
-        {
-            results.add(trial, &Verdict { words: [word].into(), ..Verdict::default() });
-        }
-        let expected =
-            [("once".to_owned(), vec!["healthy", "cut"]), ("varies (once / twice)".to_owned(), vec!["pause"])];
-        assert_eq!(results.by_result(), expected);
+    fn in_words(verdicts: &[&str]) -> Results {
+        let verdicts = [(Trial::Cut, verdicts.iter().map(|text| (*text).to_owned()).collect())].into();
+        Results { date: "2026-12-28".to_owned(), verdicts, ..Results::default() }
+    }
+
+    fn fresh(word: Word) -> Recorded {
+        Recorded::new(&Verdict { words: [word].into(), ..Verdict::default() }, "2027-01-01".to_owned())
     }
 
     #[test]
-    fn a_result_of_an_earlier_test_is_kept() {
-        let of = |date: &str, verdict: &str| Results {
-            date: date.to_owned(),
-            verdicts: [(Trial::Cut, [verdict.to_owned()].into())].into(),
-        };
-        let mut results = of("2027-01-02", "once");
-        results.keep(of("2027-01-01", "twice"));
-        assert_eq!(results.by_result(), [("varies (once / twice)".to_owned(), vec!["cut"])]);
-        assert_eq!(results.date, "2027-01-02");
+    fn verdicts_in_words_are_outdated_and_show_their_worst() {
+        let cases = [
+            (["gap", "once"], "paid once (ticks skipped)"),
+            (["stopped", "twice"], "stopped"),
+            (["late", "overlap, late"], "paid late (both ran)"),
+        ];
+        for (verdicts, label) in cases {
+            let recorded = in_words(&verdicts).get(Trial::Cut).unwrap();
+            assert!(recorded.is_outdated());
+            assert_eq!(recorded.verdict.label(), label);
+        }
+    }
+
+    #[test]
+    fn only_a_conclusive_result_of_todays_rules_settles_a_fault() {
+        let mut results = in_words(&["twice"]);
+        for open in [fresh(Word::Inconclusive), Recorded { rules: RULES - 1, ..fresh(Word::Twice) }] {
+            assert!(results.record(Trial::Cut, open));
+            assert!(!results.is_settled(Trial::Cut));
+        }
+        results.record(Trial::Cut, fresh(Word::Once));
+        assert!(!results.record(Trial::Cut, fresh(Word::Inconclusive)));
+        assert_eq!(results, Results { faults: [(Trial::Cut, fresh(Word::Once))].into(), ..Results::default() });
     }
 }

@@ -1,37 +1,45 @@
 //! `aegis app gallery` and `aegis app recipes`: install a set of examples into the user's cache, and test them all.
 
-use std::fs;
+mod results_file;
+
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
+use std::{fs, io};
 
-use engine::application::{Application, Prepared};
+use engine::application::{Application, Measured, Prepared};
 use engine::lab::{Lab, LabConfig};
 use engine::output;
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
-use indicatif::ProgressBar;
 use locks::application::Trial;
-use schedulers::gallery::{Gallery, Results};
-use schedulers::verdict::Word;
+use schedulers::gallery::{Gallery, Recorded, Results};
+use schedulers::verdict::{Verdict, Word};
 use tokio_util::sync::CancellationToken;
 
 use super::examples::{self, Example};
 use super::{file, test};
+use crate::application::{recorded, stem};
 use crate::cli::command::{self, EXIT_INCONCLUSIVE, EXIT_OK};
-use crate::cli::{gallery, matrix};
+use crate::cli::gallery;
 use crate::matrix::report::default_folder;
 
-const MAX_FILE_BYTES: usize = 1 << 20;
+/// This file in an application's folder says that its installation has succeeded.
+const INSTALLED: &str = ".installed";
+const STOPPED: &str = "the test was stopped";
 
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// The applications to test (default: all).
     names: Vec<String>,
-    /// Record their results in this JSON file, such as examples/measured.json. The gallery adds to the results in it.
+    /// Record their results in this JSON file, such as examples/measured.json. The gallery records each result as it
+    /// arrives, and its run in a folder beside the file.
     #[arg(long, value_name = "FILE")]
     update: Option<PathBuf>,
+    /// Try only the faults whose result in that file is missing, outdated or inconclusive (gallery only).
+    #[arg(long, requires = "update")]
+    resume: bool,
     /// How many applications to test at once. Each may need 8 GB of memory.
     #[arg(long, value_name = "NUMBER", default_value = "1")]
     jobs: NonZeroUsize,
@@ -41,96 +49,160 @@ pub struct Args {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Set {
-    /// Results may vary, so each application is tested twice, and the recorded results are kept.
+    /// Each result is recorded by itself, with its run.
     Gallery,
     /// A recipe has one result for each fault, which replaces the recorded one.
     Recipes,
 }
 
+/// An installed application, and the faults to try.
+struct Task {
+    application: Application,
+    folder: PathBuf,
+    trials: Vec<Trial>,
+}
+
+struct Session {
+    args: Args,
+    set: Set,
+    lab: Arc<Lab>,
+    cancel: CancellationToken,
+}
+
 pub(super) fn main(args: Args, set: Set) -> ExitCode {
-    let (all, rounds) = match set {
-        Set::Gallery => (examples::gallery(), 2),
-        Set::Recipes => (examples::recipes(), 1),
-    };
-    let named = args.names.iter().map(|name| examples::find(&all, name)).collect::<Result<Vec<_>, _>>();
-    let input = named.and_then(|named| {
-        args.update.as_deref().map(read).transpose()?;
-        let chosen = if named.is_empty() { all } else { named };
-        Ok(chosen.into_iter().map(install).collect::<Vec<_>>())
-    });
+    let tasks = plan(&args, set).map_err(|error| vec![error]);
     let config = LabConfig { no_spare_arena: true, ..args.lab.clone() };
-    command::run(input.map_err(|error| vec![error]), config, async |applications, lab, cancel| {
-        let bar = matrix::progress(applications.len() * rounds * Trial::ALL.len(), "runs");
-        let tests = applications.into_iter().map(|application| async {
-            let application = application?;
-            let results = measure(&application, rounds, &lab, &bar, &cancel).await;
-            let results = results.map_err(|error| format!("{}: {error}", application.name))?;
-            bar.suspend(|| report(&application.name, results, args.update.as_deref(), set))
-        });
-        let tested = stream::iter(tests).buffer_unordered(args.jobs.get());
-        let errors: Vec<String> = tested.filter_map(async |tested| tested.err()).collect().await;
-        bar.finish_and_clear();
-        lab.close().await;
+    command::run(tasks, config, |tasks, lab, cancel| Session { args, set, lab, cancel }.run(tasks))
+}
+
+/// An application that cannot be installed does not keep the others from being tested.
+fn plan(args: &Args, set: Set) -> Result<Vec<Result<Task, String>>, String> {
+    let all = match set {
+        Set::Gallery => examples::gallery(),
+        Set::Recipes if args.resume => {
+            return Err("only the gallery has --resume; name the recipes that are left".to_owned());
+        }
+        Set::Recipes => examples::recipes(),
+    };
+    let named = args.names.iter().map(|name| examples::find(&all, name)).collect::<Result<Vec<_>, _>>()?;
+    let earlier = args.update.as_deref().map(results_file::read).transpose()?.unwrap_or_default();
+    let chosen = if named.is_empty() { all } else { named };
+    let task = |example: &Example| {
+        let trials = open_trials(args, &earlier, &example.name);
+        if trials.is_empty() {
+            output::line(format_args!("{}: all results are up to date", example.name));
+            return None;
+        }
+        Some(install(example, trials))
+    };
+    Ok(chosen.iter().filter_map(task).collect())
+}
+
+fn open_trials(args: &Args, earlier: &Gallery, name: &str) -> Vec<Trial> {
+    let resumed = args.update.as_deref().filter(|_| args.resume).zip(earlier.get(name));
+    let tested = recorded::TESTED.iter().find(|tested| tested.name == name);
+    let is_done = |trial: Trial| {
+        resumed
+            .is_some_and(|(file, results)| results.is_settled(trial) && recorded::run_file(file, name, trial).exists())
+            || tested.is_some_and(|tested| tested.not_applicable(trial).is_some())
+    };
+    Trial::ALL.into_iter().filter(|trial| !is_done(*trial)).collect()
+}
+
+/// Keeps an earlier installation of the same files.
+fn install(example: &Example, trials: Vec<Trial>) -> Result<Task, String> {
+    let folder = gallery::cache()?.join("applications").join(&example.name);
+    let is_same = |(path, content): &(PathBuf, Vec<u8>)| fs::read(folder.join(path)).is_ok_and(|old| old == *content);
+    if !folder.join(INSTALLED).exists() || !example.files.iter().all(is_same) {
+        _ = fs::remove_dir_all(&folder);
+        example.install(&folder)?;
+        fs::write(folder.join(INSTALLED), "").map_err(|error| format!("{}: {error}", folder.display()))?;
+    }
+    Ok(Task { application: file::read(&folder, file::REPLICAS)?, folder, trials })
+}
+
+impl Session {
+    async fn run(self, tasks: Vec<Result<Task, String>>) -> u8 {
+        let tests = tasks.into_iter().map(|task| self.test(task));
+        let tested: Vec<_> = stream::iter(tests).buffer_unordered(self.args.jobs.get()).collect().await;
+        self.lab.close().await;
+        let errors: Vec<String> = tested.into_iter().filter_map(Result::err).collect();
         errors.iter().for_each(output::error);
         if errors.is_empty() { EXIT_OK } else { EXIT_INCONCLUSIVE }
-    })
-}
-
-fn read(file: &Path) -> Result<Gallery, String> {
-    let text = command::read_text(file, MAX_FILE_BYTES)?;
-    engine::text::from_json(text.as_bytes())
-        .map_err(|error| format!("{} has no results of the gallery, because {error}", file.display()))
-}
-
-fn install(example: Example) -> Result<Application, String> {
-    let folder = gallery::cache()?.join("applications").join(&example.name);
-    _ = fs::remove_dir_all(&folder);
-    example.install(&folder)?;
-    file::read(&folder, file::REPLICAS)
-}
-
-/// Fails if a run is inconclusive.
-async fn measure(
-    application: &Application,
-    round_count: usize,
-    lab: &Arc<Lab>,
-    bar: &ProgressBar,
-    cancel: &CancellationToken,
-) -> Result<Results, String> {
-    let mut rounds = Vec::new();
-    for _ in 0..round_count {
-        let prepared = super::prepare(application.clone(), lab, cancel).await.ok_or("the test was stopped")?;
-        rounds.push(prepared.map_err(|error| error.to_string())?);
     }
-    let runs = (1..).zip(&rounds).flat_map(|round| Trial::ALL.map(|trial| (round, trial)));
-    let runs = runs.map(async |((round, prepared), trial): ((usize, &Prepared), Trial)| {
-        let measured = prepared.measure(trial, cancel).await;
-        bar.inc(1);
-        test::save(&measured, &default_folder(lab), &format!("{}--app.{}.{round}", trial.name(), application.name))?;
-        match measured.verdict.has(Word::Inconclusive) {
-            true => Err(format!("{} is inconclusive. {}", trial.name(), measured.verdict.sentences.join(" "))),
-            false => Ok((trial, measured.verdict)),
+
+    async fn test(&self, task: Result<Task, String>) -> Result<(), String> {
+        let task = task?;
+        self.measure_all(&task).await.map_err(|error| format!("{}: {error}", task.application.name))
+    }
+
+    /// Fails if a run is inconclusive.
+    async fn measure_all(&self, task: &Task) -> Result<(), String> {
+        let name = &task.application.name;
+        let prepared = super::prepare(task.application.clone(), &self.lab, &self.cancel).await.ok_or(STOPPED)?;
+        let prepared = prepared.map_err(|error| error.to_string())?;
+        let forecast = async {
+            if let Some(forecast) = prepared.forecast(&task.trials, &self.cancel).await {
+                output::error(format_args!("{name}: {forecast}"));
+            }
+        };
+        let runs = join_all(task.trials.iter().map(|trial| self.measure(task, &prepared, *trial)));
+        let (verdicts, ()) = tokio::join!(runs, forecast);
+        let verdicts = verdicts.into_iter().collect::<Result<Vec<_>, _>>()?;
+        let (Set::Recipes, Some(file)) = (self.set, &self.args.update) else { return Ok(()) };
+        let measured = task.trials.iter().zip(verdicts).filter(|(_, verdict)| verdict.is_measured());
+        let verdicts = measured.map(|(trial, verdict)| (*trial, [verdict.summary()].into())).collect();
+        results_file::update(file, name, |results| {
+            *results = Results { date: today(), verdicts, ..Results::default() };
+            Ok(())
+        })
+    }
+
+    async fn measure(&self, task: &Task, prepared: &Prepared, trial: Trial) -> Result<Verdict, String> {
+        let name = &task.application.name;
+        let measured = prepared.measure(trial, &self.cancel).await;
+        let is_inconclusive = measured.verdict.has(Word::Inconclusive);
+        if is_inconclusive && self.cancel.is_cancelled() {
+            return Err(STOPPED.to_owned());
         }
-    });
-    let mut results = Results { date: chrono::Utc::now().date_naive().to_string(), ..Results::default() };
-    for run in join_all(runs).await {
-        let (trial, verdict) = run?;
-        results.add(trial, &verdict);
+        test::save(&measured, &default_folder(&self.lab), &stem(&task.application, trial))?;
+        if let Some(flaw) = measured.flaw {
+            return Err(flaw);
+        }
+        if let (Set::Gallery, Some(file)) = (self.set, &self.args.update) {
+            self.record(task, trial, &measured, file).await?;
+        }
+        output::line(format_args!("{name}, {}: {}", trial.name(), measured.verdict.label()));
+        match is_inconclusive {
+            true => Err(format!("{} is inconclusive. {}", trial.name(), measured.verdict.sentences.join(" "))),
+            false => Ok(measured.verdict),
+        }
     }
-    Ok(results)
+
+    /// Compresses and waits for the file on another thread, because the other runs must keep time meanwhile.
+    async fn record(&self, task: &Task, trial: Trial, measured: &Measured, file: &Path) -> Result<(), String> {
+        let name = task.application.name.clone();
+        let measured = measured.clone();
+        let file = file.to_owned();
+        let run = recorded::run_file(&file, &name, trial);
+        let folders = [task.folder.clone(), self.lab.data_dir().root().to_owned()];
+        let change = move |results: &mut Results| add(results, trial, &measured, &run, &folders);
+        let written = tokio::task::spawn_blocking(move || results_file::update(&file, &name, change));
+        written.await.map_err(|error| error.to_string())?
+    }
 }
 
-fn report(name: &str, mut results: Results, update: Option<&Path>, set: Set) -> Result<(), String> {
-    output::line(name);
-    for (result, faults) in results.by_result() {
-        output::line(format_args!("    {result}: {}", faults.join(", ")));
+/// Records a result, and writes its run to the file `run`. Neither names the `folders` of this machine.
+fn add(results: &mut Results, trial: Trial, measured: &Measured, run: &Path, folders: &[PathBuf]) -> io::Result<()> {
+    let redact = |text: String| folders.iter().fold(text, |text, folder| text.replace(&*folder.to_string_lossy(), "."));
+    let verdict = serde_json::from_str(&redact(serde_json::to_string(&measured.verdict)?))?;
+    match results.record(trial, Recorded::new(&verdict, today())) {
+        true if !measured.events.is_empty() => results_file::replace(run, &recorded::pack(&measured.events, redact)?),
+        true if run.exists() => fs::remove_file(run),
+        _ => Ok(()),
     }
-    let Some(file) = update else { return Ok(()) };
-    let mut gallery = read(file)?;
-    if let Some(earlier) = gallery.remove(name).filter(|_| set == Set::Gallery) {
-        results.keep(earlier);
-    }
-    gallery.insert(name.to_owned(), results);
-    let json = serde_json::to_string_pretty(&gallery).map_err(|error| error.to_string())?;
-    fs::write(file, json + "\n").map_err(|error| format!("{}: {error}", file.display()))
+}
+
+fn today() -> String {
+    chrono::Utc::now().date_naive().to_string()
 }

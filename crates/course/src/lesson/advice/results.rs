@@ -62,10 +62,24 @@ pub struct Case {
     pub ending: Ending,
 }
 
+const MEASURED: [Trial; 11] = [
+    Trial::Healthy,
+    Trial::KillInJob,
+    Trial::KillAfterEffect,
+    Trial::Pause,
+    Trial::Cut,
+    Trial::StoreRestart,
+    Trial::StoreEmptied,
+    Trial::RollingRestart,
+    Trial::LongJob,
+    Trial::SlowStart,
+    Trial::Failover,
+];
+
 impl Recipe {
-    /// The result of each fault that applies.
+    /// The result of each fault that applies, and that the recipes were measured under.
     pub fn results(self) -> Vec<(Trial, Measured)> {
-        Trial::ALL.into_iter().filter_map(|trial| Some((trial, self.result(trial)?))).collect()
+        MEASURED.into_iter().filter_map(|trial| Some((trial, self.result(trial)?))).collect()
     }
 
     fn result(self, trial: Trial) -> Option<Measured> {
@@ -171,6 +185,7 @@ fn noun(trial: Trial) -> &'static str {
         Trial::LongJob => "a run that outlasts its lease",
         Trial::SlowStart => "a replica that starts late",
         Trial::Failover => "a failover that loses a write",
+        other => other.name(),
     }
 }
 
