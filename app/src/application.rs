@@ -1,6 +1,8 @@
 //! The page `/app`: what each fault does to the application that `aegis serve --app` names. Its buttons are a plain
 //! form. While runs are under way, the page asks for their results.
 
+pub mod gallery;
+
 use leptos::prelude::*;
 use locks::application::Trial;
 use serde::{Deserialize, Serialize};
@@ -9,7 +11,9 @@ use crate::run::components::app_result::{AppSentences, AppSummary};
 use crate::run::data::AppResult;
 use crate::ui::client::http::{self, Body};
 use crate::ui::client::sleep;
+use crate::ui::icons::Icon;
 use crate::ui::root::Root;
+use crate::ui::with_code;
 
 const POLL_MS: i32 = 1000;
 
@@ -56,7 +60,7 @@ fn page(first: ApplicationPage) -> AnyView {
     let title = format!("Does {} run its job exactly once?", first.name);
     let intro =
         format!("Each run starts {}. The lab then causes one fault, and the bank counts the payments.", first.settings);
-    let count = first.rows.len();
+    let rows = first.rows.clone();
     let page = RwSignal::new(first);
     let is_silent = RwSignal::new(false);
     Effect::new(move |_| leptos::task::spawn_local(poll(page, is_silent)));
@@ -64,26 +68,34 @@ fn page(first: ApplicationPage) -> AnyView {
     let status = move || match page.read().running() {
         _ if is_silent.get() => "The server does not answer. Trying again …".to_owned(),
         0 => String::new(),
-        1 => "One run is under way. It follows the real clock, so it takes about ten periods.".to_owned(),
-        count => format!("{count} runs are under way. They follow the real clock, so they take about ten periods."),
+        1 => "One run is under way. It follows the real clock, so it can take some minutes.".to_owned(),
+        count => format!("{count} runs are under way. They follow the real clock, so they can take some minutes."),
     };
-    let row =
-        move |index: usize| view! { <FaultRow row=Memo::new(move |_| page.read().rows[index].clone()) is_busy /> };
+    let row = move |first: Row| {
+        let row =
+            Memo::new(move |_| page.read().rows.iter().find(|row| row.trial == first.trial).unwrap_or(&first).clone());
+        view! { <FaultRow row is_busy /> }
+    };
+    let heads = ["Fault", "Outcome", "What happened", "Run"].map(|name| view! { <th scope="col">{name}</th> });
     let advice = Memo::new(move |_| page.read().advice.clone());
     view! {
-        <main id="main" class="plain application">
-            <h1>{title}</h1>
-            <p class="ink2">{intro}</p>
+        <main id="main" class="mx-page application">
             <form method="post" action="/app">
-                <div class="app-start">
-                    <button class="btn btn-main" disabled=is_busy>"Run all faults"</button>
-                    <span role="status">{status}</span>
+                <header class="mx-intro">
+                    <div class="grow"><h1>{title}</h1><p>{intro}</p></div>
                     <a class="btn without-scripts" href="/app">"Check now"</a>
-                </div>
-                {move || page.read().problem.clone().map(|text| view! { <p class="app-remark" role="alert">{text}</p> })}
-                <ul class="panel app-faults">{(0..count).map(row).collect_view()}</ul>
+                    <button class="btn btn-main" disabled=is_busy>"Run all faults"</button>
+                </header>
+                <p class="app-status" role="status">{status}</p>
+                {move || page.read().problem.clone().map(|text| view! { <p class="mx-notice app-remark" role="alert">{text}</p> })}
+                <section class="panel og-box" aria-label="Outcomes by fault">
+                    <table class="og">
+                        <thead><tr>{heads}</tr></thead>
+                        <tbody>{rows.into_iter().map(row).collect_view()}</tbody>
+                    </table>
+                </section>
+                {move || (!advice.read().is_empty()).then(|| view! { <Advice sentences=advice.get() /> })}
             </form>
-            {move || (!advice.read().is_empty()).then(|| view! { <Advice sentences=advice.get() /> })}
         </main>
     }
     .into_any()
@@ -100,37 +112,41 @@ async fn poll(page: RwSignal<ApplicationPage>, is_silent: RwSignal<bool>) {
 #[component]
 fn FaultRow(row: Memo<Row>, is_busy: Memo<bool>) -> impl IntoView {
     let Row { trial, applies, .. } = row.get_untracked();
-    let result = move || match row.get() {
-        Row { is_running: true, .. } => view! { <span class="ink2">"running …"</span> }.into_any(),
-        Row { shown: None, .. } => view! { <span class="ink2">"not run yet"</span> }.into_any(),
-        Row { shown: Some(result), run, recorded, .. } => {
-            let link = match recorded {
-                Some(Recorded { stem, time }) => {
-                    Some((format!("/matrix/recorded/{stem}"), format!("Open the run of {time}")))
-                }
-                None => run.map(|run| (format!("/runs/{run}"), "Open the run".to_owned())),
-            };
-            let link = link.map(|(href, text)| view! { <a href=href>{text}</a> });
-            view! { <AppSummary result=result.clone() /><AppSentences result />{link} }.into_any()
-        }
+    let outcome = move || match row.get() {
+        Row { is_running: true, .. } => view! { <span class="mx-busy runs">"Running"</span> }.into_any(),
+        Row { shown: None, .. } => view! { <span class="og-none">"not run yet"</span> }.into_any(),
+        Row { shown: Some(result), .. } => view! { <AppSummary result /> }.into_any(),
+    };
+    let finished = move || Some(row.get()).filter(|row| !row.is_running);
+    let sentences = move || finished()?.shown.map(|result| view! { <AppSentences result /> });
+    let link = move || {
+        let Row { run, recorded, .. } = finished()?;
+        let (href, title) = match recorded {
+            Some(Recorded { stem, time }) => {
+                (format!("/matrix/recorded/{stem}"), Some(format!("Open the run of {time}")))
+            }
+            None => (format!("/runs/{}", run?), None),
+        };
+        Some(view! { <a class="btn" href=href title=title><Icon name="play" />"Watch the run"</a> })
     };
     let button = applies.then(|| {
         let label = format!("Run {}", trial.name());
-        view! { <button class="btn btn-s" name="fault" value=trial.name() aria-label=label disabled=is_busy>"Run"</button> }
+        view! { <button class="btn" name="fault" value=trial.name() aria-label=label disabled=is_busy>"Run"</button> }
     });
     view! {
-        <li>
-            <div><h2>{trial.title()}</h2><p class="ink2">{trial.detail()}" ("<code>{trial.name()}</code>")"</p></div>
-            <div class="app-result">{result}</div>
-            <div>{button}</div>
-        </li>
+        <tr class="current">
+            <th scope="row">{trial.title()}" "<code>{trial.name()}</code><small>{trial.detail()}</small></th>
+            <td><span class="og-outcome">{outcome}</span></td>
+            <td class="ink2">{sentences}</td>
+            <td><div class="og-buttons">{button}{link}</div></td>
+        </tr>
     }
     .into_any()
 }
 
 #[component]
 fn Advice(sentences: Vec<String>) -> impl IntoView {
-    let sentences = sentences.into_iter().map(|sentence| view! { <p>{sentence}</p> });
+    let sentences = sentences.into_iter().map(|sentence| view! { <p>{with_code(&sentence)}</p> });
     view! { <section class="panel app-advice"><h2>"What this means"</h2>{sentences.collect_view()}</section> }
         .into_any()
 }

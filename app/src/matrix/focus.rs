@@ -1,10 +1,23 @@
 //! The keyboard focus on the matrix page.
 
+use leptos::ev::KeyboardEvent;
 use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 use web_sys::{FocusOptions, HtmlElement};
 
 use super::{MatrixPage, Position};
+
+/// The direction of an arrow key in a grid, as (rows, columns).
+pub(crate) fn arrow_step(event: &KeyboardEvent) -> Option<(isize, isize)> {
+    match event.key().as_str() {
+        _ if event.ctrl_key() || event.meta_key() || event.alt_key() => None,
+        "ArrowLeft" => Some((0, -1)),
+        "ArrowRight" => Some((0, 1)),
+        "ArrowUp" => Some((-1, 0)),
+        "ArrowDown" => Some((1, 0)),
+        _ => None,
+    }
+}
 
 /// Moves the keyboard focus to the next visible matrix cell that has a button or link. `step` is the direction, as
 /// (rows, columns). Returns whether the focus moved.
@@ -43,6 +56,6 @@ impl SavedFocus {
     }
 }
 
-fn element_by_id(id: &str) -> Option<HtmlElement> {
+pub(crate) fn element_by_id(id: &str) -> Option<HtmlElement> {
     document().get_element_by_id(id)?.dyn_into().ok()
 }

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use crate::ui::root::Root;
 
 mod cell;
-mod focus;
+pub(crate) mod focus;
 pub mod place;
 mod state;
 mod view;
@@ -84,7 +84,7 @@ pub struct Race {
 }
 
 /// The indices of a cell's row and column.
-type Position = (usize, usize);
+pub type Position = (usize, usize);
 
 impl MatrixPage {
     fn cells(&self) -> impl Iterator<Item = &ShownCell> {

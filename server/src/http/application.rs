@@ -1,14 +1,17 @@
-//! Handlers for the page of the application that `aegis serve --app` names.
+//! Handlers for the page of the application that `aegis serve --app` names, and for those of the gallery.
 //!
 //! | route | purpose |
 //! |---|---|
 //! | `GET /app` | the page; without `--app`, it says how to get there |
 //! | `POST /app` | runs the fault that the field `fault` names, or all if it is missing |
 //! | `GET /api/app` | the page's data |
+//! | `GET /systems?cell=` | the gallery's recorded results, and other real systems |
+//! | `GET /systems/{name}/{fault}` | redirects to a recorded run of the gallery |
 
 use app::Page;
 use app::application::ApplicationPage;
-use axum::extract::State;
+use app::lesson::pages::{LessonPage, systems};
+use axum::extract::{Path, Query, State};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use axum::{Form, Json, Router};
@@ -19,11 +22,39 @@ use super::App;
 use super::learner::Learner;
 use super::pages::{problem, show};
 use super::problem::ApiError;
+use crate::application::recorded;
 
 const MISSING: ApiError = ApiError::NotFound("application");
 
 pub fn router() -> Router<App> {
-    Router::new().route("/app", get(page).post(press)).route("/api/app", get(data))
+    Router::new()
+        .route("/app", get(page).post(press))
+        .route("/api/app", get(data))
+        .route("/systems", get(gallery))
+        .route("/systems/{name}/{fault}", get(recorded_run))
+}
+
+#[derive(Deserialize)]
+struct Selection {
+    cell: Option<String>,
+}
+
+async fn gallery(Query(selection): Query<Selection>) -> Response {
+    let grid = systems::grid(&recorded::TESTED, selection.cell.as_deref());
+    show(Page::Lesson(LessonPage::Systems(Box::new(grid))))
+}
+
+async fn recorded_run(State(app): State<App>, Path((name, fault)): Path<(String, String)>) -> Response {
+    store_recorded(&app, &name, &fault)
+        .await
+        .map_or_else(problem, |id| Redirect::to(&format!("/runs/{id}")).into_response())
+}
+
+/// The run belongs to nobody, so no visitor can rename or delete it for the others.
+async fn store_recorded(app: &App, name: &str, fault: &str) -> Result<String, ApiError> {
+    let packed = Trial::every().find(|trial| trial.name() == fault).and_then(|trial| recorded::packed(name, trial));
+    let events = recorded::unpack(packed.ok_or(ApiError::NotFound("run"))?).map_err(ApiError::lab)?;
+    Ok(app.archive.save(None, &events).await?)
 }
 
 async fn page(State(app): State<App>) -> Response {

@@ -6,7 +6,6 @@
 //! | `GET /matrix?guard=&retry=&cell=&fault=&rows=&columns=` | the grid |
 //! | `GET /matrix?race=&guard=&retry=&columns=` | the race of a fault or a run |
 //! | `GET /matrix/recorded/{name}` | redirects to a run that `aegis matrix` or `aegis lock test` has recorded |
-//! | `GET /systems` | real systems, each with links to its cells |
 //! | `POST /matrix?…` | a button of the page |
 //! | `GET /api/matrix/page?…`, `POST /api/matrix/page?…` | the hydrated page's data; one of its buttons |
 //! | `GET /api/matrix?guard=&retry=` | the learner's cells |
@@ -17,7 +16,6 @@
 //! | `GET /api/matrix/events` | an event stream that notifies of changes |
 
 use app::Page;
-use app::lesson::pages::LessonPage;
 use app::matrix::{CellName, Extent, Guess, MatrixPage, MatrixQuery, Retry};
 use axum::extract::{Path, Query, State};
 use axum::http::{StatusCode, header};
@@ -54,7 +52,6 @@ pub fn router() -> Router<App> {
     let changes = rate_limited(changes, BURST, 1000 / PER_SECOND);
     Router::new()
         .route("/matrix", get(page))
-        .route("/systems", get(async || show(Page::Lesson(LessonPage::Systems))))
         .route("/api/matrix", get(cells))
         .route("/matrix/recorded/{name}", get(recorded))
         .route("/api/matrix/page", get(page_data))

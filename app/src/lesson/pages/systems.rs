@@ -1,46 +1,57 @@
 //! The page `/systems`: measured schedulers, the families of locks, the real systems in each, and the
 //! strategies' commands side by side.
 
+mod measured;
+
 use leptos::prelude::*;
 use locks::event::CommandName;
 use locks::strategy::{self, Info, LockAt};
-use schedulers::gallery::{Gallery, Results};
 
-use crate::ui::html::Html;
+pub use self::measured::{Tested, grid};
+use crate::application::gallery::{self, GalleryGrid};
 use crate::ui::markup::{Claim, Markup};
-
-const MEASURED: &str = include_str!("../../../../server/applications/measured.json");
 
 /// Returns the page's HTML, its claims about which strategy covers which fault, and any markup errors.
 pub fn text() -> (String, Vec<Claim>, Vec<String>) {
     let (mut claims, mut problems) = (Vec::new(), Vec::new());
-    let html = Markup { terms: &[] }.html(include_str!("systems.md"), &mut problems, &mut claims);
-    let gallery: Gallery = serde_json::from_str(MEASURED).unwrap_or_default();
-    let html =
-        gallery.iter().fold(html, |html, (name, results)| html.replace(&format!("{{{name}}}"), &listed(results)));
-    if html.contains('{') {
-        problems.push("a scheduler has no recorded results".to_owned());
+    let mut html = Markup { terms: &[] }.html(include_str!("systems.md"), &mut problems, &mut claims);
+    // The grid links to the row that describes a scheduler.
+    for name in measured::names() {
+        let plain = format!("<code>{name}</code>");
+        if !html.contains(&plain) {
+            problems.push(format!("the scheduler {name} is not described"));
+        }
+        html = html.replacen(&plain, &format!("<code id=\"{name}\">{name}</code>"), 1);
     }
     (html, claims, problems)
 }
 
-/// The results of one scheduler. They replace its name in braces.
-fn listed(results: &Results) -> String {
-    let mut html = Html::new();
-    html.class("dl", "systems-results");
-    for (result, faults) in results.by_result() {
-        html.open("div").element("dt", "", &result).element("dd", "", &faults.join(", ")).close();
-    }
-    html.close().element("span", "ink2", &format!("Last measured on {}", results.date));
-    html.finish()
+pub(super) fn main(grid: GalleryGrid) -> AnyView {
+    let intro = intro(grid.facts.clone());
+    view! { <main id="main"><div class="mx-page systems-top">{intro}{gallery::ROOT.render(grid)}</div>{tables()}</main> }
+        .into_any()
 }
 
-pub(super) fn main() -> AnyView {
+fn intro(facts: Vec<(String, String)>) -> AnyView {
+    let facts = facts.into_iter().map(|(name, value)| view! { <div><dt>{name}</dt><dd>{value}</dd></div> });
+    view! {
+        <header class="mx-intro">
+            <div class="grow">
+                <h1>"How do real schedulers pay?"</h1>
+                <p>"Each cell comes from a real run. A fault may strike several times, and you see the worst that happened."</p>
+            </div>
+            <dl class="run-facts">{facts.collect_view()}</dl>
+            <a class="btn" href="/app">"Test your own application"</a>
+        </header>
+    }
+    .into_any()
+}
+
+fn tables() -> AnyView {
     let rows = strategy::ALL.iter().copied().filter(|info| !info.uses.is_empty()).map(commands).collect_view();
     let headings = ["Strategy", "Acquire", "Hold", "Release"].map(|name| view! { <th scope="col">{name}</th> });
     view! {
-        <main id="main" class="plain systems">
-            <h1>"The locks of real systems"</h1>
+        <div class="plain systems">
             <div class="systems-text" inner_html=text().0></div>
             <div class="scroll-x" tabindex="0" role="group" aria-label="Commands of each strategy">
                 <table class="systems-commands">
@@ -48,7 +59,7 @@ pub(super) fn main() -> AnyView {
                     <tbody>{rows}</tbody>
                 </table>
             </div>
-        </main>
+        </div>
     }
     .into_any()
 }

@@ -51,13 +51,7 @@ fn handle_key(state: MatrixState, position: Position, event: &KeyboardEvent) {
         state.submit(vec![("predict".to_owned(), guess_value(&cell.name, *outcome))]);
         Some(())
     };
-    let is_handled = match event.key().as_str() {
-        "ArrowLeft" => move_focus((0, -1)),
-        "ArrowRight" => move_focus((0, 1)),
-        "ArrowUp" => move_focus((-1, 0)),
-        "ArrowDown" => move_focus((1, 0)),
-        key => guess(key).is_some(),
-    };
+    let is_handled = focus::arrow_step(event).map_or_else(|| guess(&event.key()).is_some(), move_focus);
     if is_handled {
         event.prevent_default();
     }

@@ -4,18 +4,19 @@ use leptos::prelude::*;
 
 use crate::run::data::AppResult;
 use crate::ui::outcome::{self, Chip};
+use crate::ui::with_code;
 
 #[component]
 pub(crate) fn AppSummary(result: AppResult) -> impl IntoView {
     match result.outcome {
         Some(summary) => outcome::with_details(&summary, &result.details),
         None if result.is_inconclusive => Chip::Inconclusive.view(),
-        None => view! { <span class="ink2">{result.summary}</span> }.into_any(),
+        None => view! { <span class="og-none">{result.summary}</span> }.into_any(),
     }
 }
 
 #[component]
 pub(crate) fn AppSentences(result: AppResult) -> impl IntoView {
     let remarks = result.remarks.into_iter().map(|remark| view! { <p class="app-remark ink2">{remark}</p> });
-    view! { <p class="app-remark">{result.sentences}</p>{remarks.collect_view()} }.into_any()
+    view! { <p class="app-remark">{with_code(&result.sentences)}</p>{remarks.collect_view()} }.into_any()
 }

@@ -1,0 +1,230 @@
+//! The grid of `/systems`: how well-known schedulers paid under each fault. Its cells are links, so it works without
+//! scripts. On a phone, the style sheet shows one fault at a time.
+
+use leptos::ev::{KeyboardEvent, MouseEvent};
+use leptos::prelude::*;
+use locks::application::Trial;
+use serde::{Deserialize, Serialize};
+use wasm_bindgen::JsValue;
+
+use crate::matrix::{Position, focus};
+use crate::run::components::app_result::AppSummary;
+use crate::run::data::AppResult;
+use crate::ui::icons::Icon;
+use crate::ui::root::Root;
+use crate::ui::{client, with_code};
+
+pub(crate) const ROOT: Root<GalleryGrid> = Root { id: "gallery-grid", view: grid };
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct GalleryGrid {
+    /// What all runs have in common, as names and values.
+    pub facts: Vec<(String, String)>,
+    pub faults: Vec<Trial>,
+    pub columns: Vec<Column>,
+    pub selected: Position,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Column {
+    pub name: String,
+    pub title: String,
+    /// The version and the store.
+    pub subtitle: String,
+    pub retries: bool,
+    /// One for each fault.
+    pub cells: Vec<GalleryCell>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct GalleryCell {
+    pub finding: Finding,
+    /// Explains the finding in whole sentences.
+    pub text: String,
+    pub has_run: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum Finding {
+    NotApplicable,
+    NotMeasured,
+    Outdated(AppResult),
+    Current(AppResult),
+}
+
+impl GalleryGrid {
+    /// The name of a cell in addresses, such as `quartz/pause`.
+    fn name(&self, (row, column): Position) -> Option<String> {
+        Some(format!("{}/{}", self.columns.get(column)?.name, self.faults.get(row)?.name()))
+    }
+
+    pub fn position(&self, name: &str) -> Option<Position> {
+        let (application, fault) = name.split_once('/')?;
+        let row = self.faults.iter().position(|trial| trial.name() == fault)?;
+        Some((row, self.columns.iter().position(|column| column.name == application)?))
+    }
+}
+
+#[derive(Clone, Copy)]
+struct State {
+    grid: StoredValue<GalleryGrid>,
+    selected: RwSignal<Position>,
+    /// Once the arrow keys work, the grid is a single stop of the Tab key.
+    has_keys: RwSignal<bool>,
+}
+
+impl State {
+    fn name(self, position: Position) -> String {
+        self.grid.read_value().name(position).unwrap_or_default()
+    }
+
+    fn href(self, position: Position) -> String {
+        format!("/systems?cell={}", self.name(position))
+    }
+
+    fn select(self, position: Position) {
+        self.selected.set(position);
+        let href = self.href(position);
+        _ = window().history().and_then(|history| history.replace_state_with_url(&JsValue::NULL, "", Some(&href)));
+    }
+
+    fn click(self, position: Position, event: &MouseEvent) {
+        if !(event.ctrl_key() || event.meta_key() || event.shift_key() || event.alt_key()) {
+            event.prevent_default();
+            self.select(position);
+        }
+    }
+
+    fn press(self, (row, column): Position, event: &KeyboardEvent) {
+        let next = focus::arrow_step(event)
+            .and_then(|(down, right)| row.checked_add_signed(down).zip(column.checked_add_signed(right)));
+        if let Some(next) = next
+            && let Some(link) = focus::element_by_id(&self.name(next))
+        {
+            event.prevent_default();
+            self.select(next);
+            // On a phone, the row has to appear first.
+            request_animation_frame(move || _ = link.focus());
+        }
+    }
+}
+
+fn grid(grid: GalleryGrid) -> AnyView {
+    let heads: Vec<AnyView> = grid.columns.iter().map(head).collect();
+    let rows = 0..grid.faults.len();
+    let state =
+        State { selected: RwSignal::new(grid.selected), grid: StoredValue::new(grid), has_keys: RwSignal::new(false) };
+    Effect::new(move |_| {
+        state.has_keys.set(true);
+        // Going back may bring the page as it was first loaded.
+        if let Some(position) = client::query_parameter("cell").and_then(|name| state.grid.read_value().position(&name))
+        {
+            state.selected.set(position);
+            request_animation_frame(|| client::reveal("main:not(:has(:target)) .og .selected"));
+        }
+    });
+    view! {
+        {pager(state)}
+        <section class="panel og-box" aria-label="Outcomes by fault and scheduler">
+            <table class="og">
+                <thead><tr><th scope="col">"Fault"</th>{heads}</tr></thead>
+                <tbody>{rows.map(|index| row(state, index)).collect_view()}</tbody>
+            </table>
+        </section>
+        <section class="panel og-detail mx-wide" aria-label="Selected cell" aria-live="polite">
+            {move || bar(state, state.selected.get())}
+        </section>
+    }
+    .into_any()
+}
+
+fn head(column: &Column) -> AnyView {
+    let retry = if column.retries { "Retries" } else { "No retry" };
+    view! { <th scope="col">{column.title.clone()}<small>{column.subtitle.clone()}</small><small><b>{retry}</b></small></th> }
+        .into_any()
+}
+
+fn row(state: State, row: usize) -> AnyView {
+    let trial = state.grid.read_value().faults[row];
+    let columns = 0..state.grid.read_value().columns.len();
+    view! {
+        <tr class:current=move || state.selected.get().0 == row>
+            <th scope="row" title=trial.detail()>{trial.title()}</th>
+            {columns.map(|column| cell(state, (row, column))).collect_view()}
+        </tr>
+    }
+    .into_any()
+}
+
+fn cell(state: State, position: Position) -> AnyView {
+    let grid = state.grid.read_value();
+    let column = &grid.columns[position.1];
+    let is_selected = Memo::new(move |_| state.selected.get() == position);
+    let inline = move || view! { <div class="og-inline mx-narrow">{text_and_buttons(state, position)}</div> };
+    view! {
+        <td class:selected=is_selected>
+            <b class="mx-narrow">{column.title.clone()}<small>{column.subtitle.clone()}</small></b>
+            <a class="og-link" id=state.name(position) href=state.href(position)
+                aria-current=move || is_selected.get().then_some("true")
+                tabindex=move || (state.has_keys.get() && !is_selected.get()).then_some("-1")
+                on:click=move |event| state.click(position, &event)
+                on:keydown=move |event| state.press(position, &event)>
+                <span class="og-outcome">{outcome(&column.cells[position.0].finding)}</span>
+            </a>
+            {move || is_selected.get().then(inline)}
+        </td>
+    }
+    .into_any()
+}
+
+fn outcome(finding: &Finding) -> AnyView {
+    match finding.clone() {
+        Finding::NotApplicable => view! { <span class="og-none">"not applicable"</span> }.into_any(),
+        Finding::NotMeasured => view! { <span class="og-none">"not measured"</span> }.into_any(),
+        Finding::Outdated(result) => view! { <AppSummary result /><i class="oc-notes">" outdated"</i> }.into_any(),
+        Finding::Current(result) => view! { <AppSummary result /> }.into_any(),
+    }
+}
+
+fn bar(state: State, position: Position) -> Option<AnyView> {
+    let grid = state.grid.read_value();
+    let column = grid.columns.get(position.1)?;
+    let title = format!("{} · {}", column.title, grid.faults[position.0].title());
+    let head = view! { <div class="oc-big"><h2>{title}</h2>{outcome(&column.cells[position.0].finding)}</div> };
+    Some(view! { {head}{text_and_buttons(state, position)} }.into_any())
+}
+
+fn text_and_buttons(state: State, position: Position) -> AnyView {
+    let grid = state.grid.read_value();
+    let column = &grid.columns[position.1];
+    let cell = &column.cells[position.0];
+    let href = format!("/systems/{}", state.name(position));
+    let watch =
+        cell.has_run.then(|| view! { <a class="btn btn-main" href=href><Icon name="play" />"Watch the run"</a> });
+    view! {
+        <p>{with_code(&cell.text)}</p>
+        <div class="og-buttons"><a class="btn" href=format!("#{}", column.name)>"How it locks"</a>{watch}</div>
+    }
+    .into_any()
+}
+
+/// Names the one fault that a phone shows, between links to its neighbours.
+fn pager(state: State) -> AnyView {
+    let count = state.grid.read_value().faults.len();
+    let row = move || state.selected.get().0;
+    let trial = move || state.grid.read_value().faults[row()];
+    let link = move |ahead: usize, label: &'static str| {
+        let target = move || ((row() + ahead) % count, state.selected.get().1);
+        let click = move |event| state.click(target(), &event);
+        view! { <a class="btn btn-quiet" href=move || state.href(target()) aria-label=label on:click=click><Icon name="right" /></a> }
+    };
+    let detail = move || format!("Fault {} of {count} · {}", row() + 1, trial().detail());
+    view! {
+        <nav class="panel og-pager" aria-label="Faults">
+            {link(count - 1, "Previous fault")}
+            <div aria-live="polite"><h2>{move || trial().title()}</h2><small>{detail}</small></div>
+            {link(1, "Next fault")}
+        </nav>
+    }
+    .into_any()
+}
