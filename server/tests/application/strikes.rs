@@ -88,7 +88,8 @@ fn faults_strike_a_leader_that_never_runs_the_job() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn a_kill_also_strikes_the_leader() {
-    assert_eq!(words(&results(REDIS, "leader", "kill-in-job")[0]), ["lost", "skipped"]);
+    let skips = |design| words(&results(REDIS, design, "kill-in-job")[0]).contains(&"skipped");
+    assert_eq!(["leader", "claim"].map(skips), [true, false]);
 }
 
 #[test]

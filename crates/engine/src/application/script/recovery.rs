@@ -13,6 +13,8 @@ pub(super) struct Progress {
     pub(super) ticks: Vec<i64>,
     /// When the newest has ended.
     healed_ms: Option<i64>,
+    /// How long the newest restart of a replica took.
+    pub(super) restart_ms: Option<i64>,
 }
 
 impl Progress {

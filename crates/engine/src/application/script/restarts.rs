@@ -58,8 +58,10 @@ impl Script {
         self.begin_strike(Strike::RestartAtTick, Some(name), tick_ms);
         self.terminate(name).await?;
         let _turn = self.replicas.turn(1).await;
+        // The first start is often the slowest, because all replicas share the CPU in it.
+        let first_ms = self.replicas.start_took().as_millis() as i64;
         let start_ms = match moment {
-            BeforeTick::ComesUp => self.replicas.start_took().as_millis() as i64,
+            BeforeTick::ComesUp => self.progress().restart_ms.map_or(first_ms, |ms| ms.min(first_ms)),
             BeforeTick::IsLaunched => 0,
         };
         let lead_ms = start_ms + self.profile.period_ms() / 10;
@@ -114,9 +116,11 @@ impl Script {
 
     /// If the replica does not come back, no further strike follows, and the verdict names the replica.
     pub(super) async fn start_again(&self, name: &str) -> Result<(), ActError> {
+        let since_ms = now_ms();
         self.replicas.start(name).await?;
         self.env.end_faults(|open| open.replica() == Some(name));
         self.all_up(self.replicas.start_limit()).await;
+        self.progress().restart_ms = Some(now_ms() - since_ms);
         Ok(())
     }
 
