@@ -352,7 +352,11 @@ impl History {
         let Some(healed_ms) = self.healed_ms else { return false };
         let jobs = self.jobs();
         let is_new = |job: &&Job| job.has_paid() && job.began_ms > healed_ms && self.is_on_time(job);
-        let done: BTreeSet<i64> = jobs.iter().filter(is_new).map(|job| job.tick).collect();
+        let mut done: BTreeSet<i64> = jobs.iter().filter(is_new).map(|job| job.tick).collect();
+        // Judging may have begun between two items of a tick.
+        for job in jobs.iter().take_while(|job| Some(job.began_ms) < self.watching_ms()) {
+            done.remove(&job.tick);
+        }
         let period_ms = self.profile.period_ms();
         let is_steady = if self.profile.is_aligned {
             let latest = ticks::latest(&self.profile, now_ms);

@@ -6,9 +6,9 @@ use locks::item;
 
 /// A duration in whole seconds, or in tenths below ten seconds.
 pub(crate) fn seconds(ms: i64) -> String {
-    let tenths = (ms + 50) / 100;
+    let tenths = ms.saturating_add(50) / 100;
     if tenths >= 100 || tenths % 10 == 0 {
-        format!("{} s", (ms + 500) / 1000)
+        format!("{} s", ms.saturating_add(500) / 1000)
     } else {
         format!("{}.{} s", tenths / 10, tenths % 10)
     }

@@ -14,10 +14,11 @@ fn calling(commands: &str) -> Folder {
 fn each_item_is_paid_once() {
     let folder = calling(r#"curl -fsSL "$AEGIS_JOB_URL/run?slot=$1&item=invoice-[1-6]""#);
     let report = folder.test(0, "--require healthy");
-    assert_says(&report["faults"][0]["sentences"].to_string(), &["items in", "was paid once"]);
+    assert_says(&report["faults"][0]["sentences"].to_string(), &["Each item of", "was paid once"]);
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn an_item_that_repeats_or_is_missing_is_named() {
     let folder =
         calling(r#"job=$(curl -fsS "$AEGIS_JOB_URL/begin?slot=$1"); curl -fsS "$job/effect?item={a,b,b}" "$job/end""#);
@@ -30,7 +31,6 @@ fn an_item_that_repeats_or_is_missing_is_named() {
 }
 
 #[test]
-#[ignore = "scripts/test --all"]
 fn several_payments_without_items_are_told_to_name_them() {
     let text = calling(r#"curl -fsSL "$AEGIS_JOB_URL/run?slot=$1&invoice={a,b}""#).run(0, "app check");
     assert_says(&text, &["Without a fault: twice", "One replica pays several times", "`item`"]);

@@ -132,7 +132,7 @@ fn with_items(due: &'static [&'static str], missing_a: &[f64], missing_b: &[f64]
 
 #[test]
 fn each_item_is_judged_alone_and_skipped_only_if_it_is_due() {
-    assert_tells(Trial::Pause, with_items(&[], &[], &[]).verdict(), &["Each of 14 items in 7 ticks was paid once"]);
+    assert_tells(Trial::Pause, with_items(&[], &[], &[]).verdict(), &["Each item of 7 ticks was paid once"]);
     assert_eq!(with_items(&["a"], &[], &[20.0]).verdict().summary(), "once");
     assert_tells(Trial::Pause, with_items(&["b"], &[], &[20.0]).verdict(), &["item `b` of 00:00:20 was not run"]);
     assert_eq!(with_items(&["a", "b"], &[20.0], &[20.0]).verdict().skipped, 1);

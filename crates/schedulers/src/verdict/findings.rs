@@ -27,7 +27,7 @@ pub(super) struct Run<'a> {
     pub jobs: Vec<Job<'a>>,
     /// The judge's results for the ticks that count, one for each item.
     pub results: Vec<TickResult>,
-    /// The first tick that a job began after judging began.
+    /// The earliest tick whose first job came after judging began.
     pub first_tick_ms: Option<i64>,
     overlaps: Vec<locks::judge::Finding>,
 }
@@ -36,10 +36,11 @@ impl<'a> Run<'a> {
     pub fn new(history: &'a History, watching_ms: i64) -> Run<'a> {
         let jobs = history.jobs();
         let mut seen = BTreeSet::new();
-        let first = jobs.iter().find(|job| seen.insert(job.tick) && job.began_ms >= watching_ms);
-        let first_tick_ms = first.map(|job| job.tick);
+        let firsts: Vec<&Job> =
+            jobs.iter().filter(|job| seen.insert(job.tick) && job.began_ms >= watching_ms).collect();
+        let first_tick_ms = firsts.iter().map(|job| job.tick).min();
         let struck_ms = history.strikes.first().map(|strike| strike.at_ms);
-        let disturbed_ms = struck_ms.into_iter().chain(first.map(|job| job.began_ms)).min();
+        let disturbed_ms = struck_ms.into_iter().chain(firsts.first().map(|job| job.began_ms)).min();
         let watching_ms = disturbed_ms.filter(|_| history.trial != Trial::Healthy).unwrap_or(watching_ms);
 
         let new: BTreeSet<i64> = jobs.iter().filter(|job| job.began_ms >= watching_ms).map(|job| job.tick).collect();

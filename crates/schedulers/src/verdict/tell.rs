@@ -90,7 +90,7 @@ fn all_paid(run: &Run, blame: &Blame) -> String {
     }
     let ticks: BTreeSet<i64> = run.results.iter().map(|result| result.slot.fire_ms).collect();
     match run.results.iter().any(|result| item::of(&result.slot).is_some()) {
-        true => format!("Each of {} items in {} ticks was paid once.", run.results.len(), ticks.len()),
+        true => format!("Each item of {} ticks was paid once.", ticks.len()),
         false => format!("Each of {} ticks was paid once.", ticks.len()),
     }
 }
@@ -141,6 +141,8 @@ fn summary(run: &Run, verdict: &Verdict, outcome: TickOutcome) -> Summary {
         let worst = ticks.entry(result.slot.fire_ms).or_default();
         *worst = result.outcome.max(*worst);
     }
+    // Without a fault, a repeat from before the judging counts too.
+    ticks.extend(run.repeats().map(|repeat| (repeat.last.slot.fire_ms, Some(TickOutcome::Twice))));
     match ticks.values().filter(|worst| **worst == Some(outcome) && !outcome.is_good()).count() {
         0 => Summary { outcome, notes, count: 1, ticks: 1 },
         count => Summary { outcome, notes, count: count as u32, ticks: ticks.len() as u32 },
