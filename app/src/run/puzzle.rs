@@ -53,8 +53,7 @@ pub struct PuzzleState {
     pub run: Option<String>,
     /// The event at which the scene was first set.
     pub opening_seq: u64,
-    /// Whether "Show me" has made the moves.
-    pub is_shown: bool,
+    pub round: Round,
     pub stand: Stand,
     /// Takes the place of the last frame's caption.
     pub text: Option<String>,
@@ -81,6 +80,16 @@ pub enum Stand {
     OtherHarm,
     DeadEnd,
     Prevented,
+}
+
+/// Where a run's moves come from.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Round {
+    #[default]
+    Own,
+    Shown,
+    /// The winning moves are played against another check at the bank.
+    Remedy,
 }
 
 impl PuzzleState {

@@ -16,9 +16,10 @@ use engine::run::runner::script_hash;
 use engine::run::undo::StepRunner;
 use engine::run::{actions, script};
 use futures_util::future::join_all;
-use locks::action::Action;
+use locks::action::{Action, Wait};
 use locks::event::{EndReason, Kind, Problem};
 use locks::incident::Incident;
+use locks::judge::Judge;
 use locks::setup::{Gated, Setup, SetupChange};
 use scenario::Scenario;
 use tokio::time::{Instant, sleep, timeout};
@@ -35,6 +36,9 @@ const SETTLE_LIMIT: Duration = Duration::from_millis(500);
 
 /// How long an event from a replica, a store or the simulated bank may take to reach the event log.
 pub const REPORT_DELAY: Duration = Duration::from_millis(150);
+
+/// A little longer than the judge waits for a payment that got no answer.
+const LOST_AFTER_MS: u64 = 600;
 
 /// What a session is opened for.
 pub(super) enum Purpose {
@@ -281,9 +285,22 @@ impl LiveSession {
         let names = self.env.replicas.names();
         // A paused or crashed replica answers with an error, and is at rest too.
         let replicas = join_all(names.iter().map(|name| actions::has_move(&self.env, name, None)));
-        self.ending.run_until_cancelled(replicas).await;
+        let Some(moves) = self.ending.run_until_cancelled(replicas).await else { return };
         // A paused store cannot be read.
         _ = timeout(SETTLE_LIMIT, self.settle()).await;
+        if !moves.iter().any(|has_move| matches!(has_move, Ok(true))) && self.has_open_tick() {
+            // The judge's clock moves only with events. Step number 0 marks an internal step.
+            _ = self
+                .ending
+                .run_until_cancelled(actions::step(&self.env, 0, &Action::Wait(Wait::Ms(LOST_AFTER_MS))))
+                .await;
+        }
+    }
+
+    fn has_open_tick(&self) -> bool {
+        let mut judge = Judge::default();
+        self.log().after(0).iter().for_each(|event| judge.push(event));
+        judge.verdict().ticks.iter().any(|tick| tick.outcome.is_none())
     }
 
     /// Executes an action. If the action is part of a script, `script` holds the `undo_count` from when that script

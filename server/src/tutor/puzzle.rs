@@ -6,7 +6,7 @@ mod game;
 use std::sync::Arc;
 use std::time::Duration;
 
-use app::run::puzzle::{Click, Command, PuzzleState, Stand};
+use app::run::puzzle::{Click, Command, PuzzleState, Round, Stand};
 use app::run::state::RunState;
 use app::theatre::screening::RunStatus;
 use course::lesson::puzzle::{Puzzle, Standing};
@@ -18,7 +18,7 @@ use locks::event::{Event, Kind};
 use serde::Deserialize;
 use tokio::time::timeout;
 
-use self::game::{Game, Round};
+use self::game::Game;
 use super::line::{Driver, Order};
 use super::service::{Tutor, TutorError};
 use crate::live::{LiveSession, SessionLabel};
@@ -192,7 +192,7 @@ impl Turn<'_> {
         Ok(PuzzleState {
             run: Some(record.run),
             opening_seq: opening.last().map_or(0, |event| event.seq),
-            is_shown: self.game.round == Round::Shown,
+            round: self.game.round,
             stand,
             text,
             moves: self.game.moves.iter().map(|one| (one.replica.clone(), one.label.clone())).collect(),

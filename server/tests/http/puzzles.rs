@@ -109,6 +109,7 @@ fn a_lost_reply_blocks_the_tick_and_a_lost_request_does_not() {
     board.ends("undo undo undo undo reply:B A B", Stand::Solved, "B never heard it");
     board.ends("again A B A reply:A A", Stand::DeadEnd, "The bank has the money");
     board.ends("undo undo request:A A", Stand::Solved, "the payment never arrived");
+    board.ends("again A B A A request:A", Stand::DeadEnd, "A paid");
 }
 
 #[test]
@@ -116,7 +117,7 @@ fn the_lease_pays_twice_in_three_ways() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
     let board = Board(&learner, "pay-twice");
-    board.ends("kill:A kill:B", Stand::OtherHarm, "Nobody has paid");
+    board.ends("kill:A start:A kill:B", Stand::OtherHarm, "Nobody has paid");
     board.ends("again A B A A A", Stand::DeadEnd, "A paid");
     assert!(!board.counts());
     let crashed = board.ends("undo kill:A lease B B B", Stand::Solved, "got no further");

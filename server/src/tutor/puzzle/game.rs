@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use app::run::puzzle::{self, Click, PuzzleState, sends_message};
+use app::run::puzzle::{self, Click, PuzzleState, Round, sends_message};
 use app::run::state::RunState;
 use course::lesson::puzzle::{Move, Puzzle, Remedy, Standing, Way};
 use locks::action::Action;
@@ -29,14 +29,6 @@ pub(super) struct Game {
     /// The moves that last reached the goal.
     winning: Vec<Move>,
     has_seen_remedy: bool,
-}
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Round {
-    #[default]
-    Own,
-    Shown,
-    Remedy,
 }
 
 enum Sequel {

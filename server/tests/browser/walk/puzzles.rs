@@ -21,6 +21,8 @@ pub async fn play(one: &Learner, id: &str) {
 async fn press(one: &Learner, css: &str) {
     let button = format!(".pz[data-ready] {css}:not([aria-disabled])");
     one.sees(&button).await;
+    // On a phone, the goal and the caption cover the edges of the window.
+    one.script(&format!("document.querySelector({button:?}).scrollIntoView({{ block: 'nearest' }})")).await;
     one.press_by(&button).await;
 }
 

@@ -5,7 +5,7 @@ use leptos::prelude::*;
 
 use super::{Board, Hooks};
 use crate::run::components::button::{button, face, when};
-use crate::run::puzzle::{Command, PuzzleState, Stand, Way};
+use crate::run::puzzle::{Command, PuzzleState, Round, Stand, Way};
 use crate::ui::icons::Icon;
 use crate::ui::rebuilt;
 
@@ -32,7 +32,7 @@ pub(super) fn bar(board: Board, hooks: Hooks) -> AnyView {
     };
     let onward = move || view! { <div class="pz-onward">{hooks.onward.map(|onward| onward.run(()))}</div> }.into_any();
     view! {
-        <section class="panel pz-goal" class:won=is_won node_ref=bar tabindex="-1" aria-label="Your goal">
+        <section class="panel pz-goal" class:won=is_won class:pz-remedy=move || shown.read().round == Round::Remedy node_ref=bar tabindex="-1" aria-label="Your goal">
             <div class="pz-aim">
                 <p class="pz-kicker" role="status">{rebuilt(is_won, icon)}{kicker}</p>
                 {when(move || !shown.read().goal.is_empty(), move || view! { <h2>{move || shown.read().goal.clone()}</h2> }.into_any())}
@@ -51,9 +51,10 @@ pub(super) fn bar(board: Board, hooks: Hooks) -> AnyView {
 
 fn kicker(state: &PuzzleState) -> &'static str {
     match state.stand {
-        Stand::Solved if state.is_shown => "That’s how",
+        Stand::Solved if state.round == Round::Shown => "That’s how",
         Stand::Solved => "You did it",
         Stand::Prevented => "No harm done",
+        _ if state.round == Round::Remedy => "Watch",
         Stand::Open | Stand::OtherHarm | Stand::DeadEnd => "Your goal",
     }
 }

@@ -5,7 +5,7 @@ use leptos::prelude::*;
 use super::Board;
 use crate::run::components::button::{button, face, when};
 use crate::run::components::caption::chip;
-use crate::run::puzzle::{Command, Stand};
+use crate::run::puzzle::{Command, Round, Stand};
 use crate::theatre::controls::scrubber;
 use crate::theatre::marks::badge;
 use crate::ui::icons::Icon;
@@ -54,17 +54,19 @@ pub(super) fn caption(board: Board) -> AnyView {
 pub(super) fn moves_and_hints(board: Board) -> AnyView {
     let moves = Memo::new(move |_| board.latest.read().moves.clone());
     let item = |(replica, label): (Option<String>, String)| view! { <li>{replica.as_deref().map(badge)}{label}</li> };
-    let title = move || match board.latest.read().is_shown {
+    let title = move || match board.latest.read().round {
         _ if moves.read().is_empty() => "No moves yet",
-        true => "The moves",
-        false => "Your moves",
+        Round::Shown | Round::Remedy => "The moves",
+        Round::Own => "Your moves",
     };
     let commands = move || {
         let address = move || format!("/runs/{}?tab=commands", board.stage.id.get());
         view! { <a class="btn btn-quiet" href=address target="_blank"><Icon name="term" />"See the real commands"</a> }
             .into_any()
     };
-    let texts = move || board.shown.with(|now| if now.is_won() { Vec::new() } else { now.hints.clone() });
+    let texts = move || {
+        board.shown.with(|now| if now.is_won() || now.round == Round::Remedy { Vec::new() } else { now.hints.clone() })
+    };
     view! {
         <div class="pz-played">
             <span class="lab-kicker" id="pz-moves">{title}</span>

@@ -51,7 +51,7 @@ impl Board {
         let shown = Memo::new(move |before: Option<&PuzzleState>| match (before, latest.get()) {
             (Some(before), now) if !stage.player.is_at_end() && before.run == now.run => before.clone(),
             (Some(before), now) if !stage.player.is_at_end() => {
-                PuzzleState { goal: now.goal, stand: Default::default(), ..before.clone() }
+                PuzzleState { goal: now.goal, round: now.round, stand: Default::default(), ..before.clone() }
             }
             (_, now) => now,
         });

@@ -13,7 +13,7 @@ use crate::lesson::record::AttemptRecord;
 
 pub(super) const PUZZLE: Puzzle = Puzzle {
     id: "forgetful-node",
-    goal: "Let both replicas hold the lock at once, and pay",
+    goal: "Give both replicas a majority at once, and pay twice",
     situation: "Nodes 4 and 5 were down when A asked, so A holds the lock with three of five votes. Now they are back, and B is about to ask.",
     setup: || without_retry("redlock"),
     opening,
@@ -28,7 +28,7 @@ const RESTART: Way = Way {
     title: "A node forgets",
     hints: &[
         "B needs three votes, and only two nodes are free.",
-        "These nodes keep their keys only in memory.",
+        "After a restart, a node no longer knows that it has voted for A.",
         "Restart node 3 before B asks. Then step B until it has paid, and step A.",
     ],
     solution: Some(|| [vec![Move::restart(3)], steps(B, &[ACQUIRE, Run, Pay]), steps(A, &[Pay])].concat()),

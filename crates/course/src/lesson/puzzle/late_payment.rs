@@ -8,13 +8,13 @@ use locks::setup::Setup;
 use locks::tool::Tool;
 
 use super::moves::{fire, step, strike};
-use super::{A, B, Move, Play, Puzzle, Remedy, Standing, Way};
+use super::{A, B, Move, Play, Puzzle, Remedy, Standing, Way, nightly};
 
 pub(super) const PUZZLE: Puzzle = Puzzle {
     id: "late-payment",
     goal: "Get A’s late payment past the bank’s check, and pay twice",
     situation: "A was paused just before paying, with fencing token 1. Its lease ran out, and B has taken over with token 2.",
-    setup: || Setup { guard: vec![Guard::MaxSeen], ..Setup::by_hand() },
+    setup: || Setup { guard: vec![Guard::MaxSeen], ..nightly() },
     opening,
     tools: &[Tool::Pause],
     ways: &[FIRST],

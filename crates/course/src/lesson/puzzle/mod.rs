@@ -21,6 +21,7 @@ use locks::tool::Tool;
 pub use moves::Move;
 use play::Play;
 
+use super::scripts::CRON;
 use super::{Check, LessonStep, Record, STEPS, Task};
 
 pub const ALL: &[Puzzle] = &[
@@ -32,6 +33,8 @@ pub const ALL: &[Puzzle] = &[
     break_it::REDLOCK,
 ];
 
+/// It lies in the past, because the judge never gives up on a lost payment before its tick is due.
+const NIGHT: &str = "2025-01-15T02:00:00Z";
 const A: &str = "A";
 const B: &str = "B";
 
@@ -129,6 +132,13 @@ impl Way {
     }
 }
 
+/// The lab's set-up by hand, with the lesson's nightly job.
+fn nightly() -> Setup {
+    let mut setup = Setup { start_time: Some(NIGHT.to_owned()), ..Setup::by_hand() };
+    setup.schedules.iter_mut().for_each(|schedule| CRON.clone_into(&mut schedule.cron));
+    setup
+}
+
 fn without_retry(strategy: &str) -> Setup {
-    Setup { strategy: strategy.into(), retry: false, ..Setup::by_hand() }
+    Setup { strategy: strategy.into(), retry: false, ..nightly() }
 }

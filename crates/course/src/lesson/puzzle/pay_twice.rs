@@ -2,18 +2,17 @@
 
 use locks::action::Action;
 use locks::action::NextMove::{Pay, Release, Retry, Run};
-use locks::setup::Setup;
 use locks::tool::Tool;
 
 use super::moves::{ACQUIRE, fire, steps, strike};
 use super::play::Cause;
-use super::{A, B, Move, Play, Puzzle, Standing, Way};
+use super::{A, B, Move, Play, Puzzle, Standing, Way, nightly};
 
 pub(super) const PUZZLE: Puzzle = Puzzle {
     id: "pay-twice",
     goal: "Make this lease pay twice",
     situation: "Both replicas have the tick. You decide who moves next, who stops, and when the lease runs out.",
-    setup: Setup::by_hand,
+    setup: nightly,
     opening: || vec![fire()],
     tools: &[Tool::Pause, Tool::Crash, Tool::Lease],
     ways: &[PAUSE, CRASH, TIMER],

@@ -9,7 +9,7 @@ const SECOND: &str = "A.1.1";
 /// B has got the lock, unlike in the solutions.
 fn begun() -> Log {
     let mut log = Log::new("", Setup::by_hand());
-    log.due(10, FIRST, 1).due(10, SECOND, 1).granted(20, FIRST, &[]).entered(21, FIRST);
+    log.due(10, FIRST, 1).due(10, SECOND, 1).granted(20, FIRST, &[Endpoint::Postgres]).entered(21, FIRST);
     log
 }
 
@@ -18,7 +18,7 @@ fn pay<'a>(log: &'a mut Log, ms: u64, attempt: &str) -> &'a mut Log {
 }
 
 fn take_over(log: &mut Log, ms: u64) {
-    pay(log.granted(ms, SECOND, &[]).entered(ms + 1, SECOND), ms + 2, SECOND);
+    pay(log.granted(ms, SECOND, &[Endpoint::Postgres]).entered(ms + 1, SECOND), ms + 2, SECOND);
 }
 
 fn standing(id: &str, log: &Log) -> Standing {
