@@ -1,10 +1,13 @@
 //! Strikes on a replica that keeps its memory: it is paused, cut off from the stores, or loses its connections.
 
+use std::collections::BTreeSet;
+
 use locks::application::{Note, Store, Strike};
 use locks::event::Fault;
 use locks::ids::Endpoint;
 use schedulers::history::History;
 use schedulers::strikes::{self, Absence};
+use tokio::time::sleep;
 
 use super::moments::{missed_moment, sleep_until_ms, time_until};
 use super::{PATIENCE, REDIS, Script};
@@ -17,6 +20,9 @@ use crate::run::ActError;
 const LEAST_LATE_MS: i64 = 1100;
 /// How long a replica gets after its job to release the lock.
 const RELEASE_MS: i64 = 300;
+/// How long the lab may take to resume a replica and to hear that it has.
+const RESUME_MS: i64 = 400;
+const LATE_TIMER_TRIES: usize = 2;
 
 impl Script {
     pub(super) async fn absent_in_job(&self, absence: Absence) -> Result<(), ActError> {
@@ -47,8 +53,21 @@ impl Script {
         }
     }
 
-    /// Stops a replica across a tick until another has finished that tick, but for a quarter of a period at most.
+    /// Makes a replica's timer late. On a busy machine the others may not finish the tick in time, so it tries again.
     pub(super) async fn delay_timer(&self, name: &str) -> Result<(), ActError> {
+        for _ in 0..LATE_TIMER_TRIES {
+            let is_after_job = self.delay_timer_once(name).await?;
+            self.end_strike();
+            if is_after_job || !self.recover().await {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Stops a replica across a tick until another has finished that tick, but for a quarter of a period at most.
+    /// Returns whether another had.
+    async fn delay_timer_once(&self, name: &str) -> Result<bool, ActError> {
         let tick_ms = self.pause_before_tick(name).await?;
         let latest_ms = tick_ms + self.profile.period_ms() / 4;
         let finished = |history: &History| finished_ms(history, tick_ms);
@@ -62,19 +81,33 @@ impl Script {
         }
         let is_after_job = self.watch.look(finished).is_some();
         self.note(Note::TimerLate { replica: name.to_owned(), late_ms: now_ms() - tick_ms, is_after_job });
+        self.resume_timer(name, tick_ms).await.map(|()| is_after_job)
+    }
+
+    /// If the lab itself is slow, the timer is later than the fault allows. Harm to that tick would be a false alarm.
+    async fn resume_timer(&self, name: &str, tick_ms: i64) -> Result<(), ActError> {
         self.replicas.resume(name).await;
-        Ok(())
+        if now_ms() <= tick_ms + self.profile.period_ms() / 4 + RESUME_MS {
+            return Ok(());
+        }
+        sleep(self.period() / 2).await;
+        let ran_once = self.watch.look(|history| {
+            let mut jobs = history.jobs();
+            jobs.retain(|job| job.tick == tick_ms);
+            !jobs.is_empty() && jobs.iter().map(|job| job.item).collect::<BTreeSet<_>>().len() == jobs.len()
+        });
+        if ran_once { Ok(()) } else { Err(missed_moment("the machine was too slow to let a late timer go on in time")) }
     }
 
     async fn pause_before_tick(&self, name: &str) -> Result<i64, ActError> {
         for _ in 0..PATIENCE {
-            let tick_ms = self.just_before_tick().await?;
+            let tick_ms = self.before_tick((self.profile.period_ms() / 5).min(1000)).await?;
             self.replicas.pause(name).await?;
             if now_ms() < tick_ms {
                 self.begin_strike(Strike::AcrossTick, Some(name), tick_ms);
                 return Ok(tick_ms);
             }
-            self.replicas.resume(name).await;
+            self.resume_timer(name, tick_ms).await?;
         }
         Err(missed_moment("the machine was too slow to stop a replica before its tick"))
     }
