@@ -86,7 +86,7 @@ pub(crate) fn page() -> AnyView {
                 {SHOW.clone().map(|show| ROOT.render(show))}
             </div>
             <div class="ways">
-                {way(LESSON, "btn btn-main btn-l", format!("{} steps and a finale, about {minutes} minutes", STEPS.len()))}
+                {way(LESSON, "btn btn-main btn-l", format!("{} steps, about {minutes} minutes", STEPS.len()))}
                 {way(LAB, "btn btn-l", "Nobody asks you questions".to_owned())}
                 {way(OWN_LOCK, "btn btn-l", "A small adapter, in any language".to_owned())}
             </div>
@@ -108,6 +108,12 @@ fn way(Way { icon, title, text, href, button }: Way, class: &'static str, note: 
 
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn the_way_to_an_own_lock_leads_to_its_commands() {
+        assert!(crate::document(crate::Page::Start).contains("href=\"/own-lock\""));
+        assert!(crate::document(crate::Page::OwnLock).contains("aegis serve --lock"));
+    }
+
     #[test]
     fn the_recorded_run_is_complete_without_a_script() {
         let page = crate::document(crate::Page::Start);

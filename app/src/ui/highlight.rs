@@ -36,7 +36,7 @@ const COMMAND: Syntax = Syntax {
 const JAVA: Syntax = Syntax {
     spans: &[("//", "\n", "com"), ("/*", "*/", "com"), ("\"\"\"", "\"\"\"", "str"), ("\"", "\"", "str")],
     keywords: "void var if return null true false Scheduled package import class record private static final new try \
-               finally throw throws this int long Component EnableScheduling",
+               finally throw throws this int long public Bean Component EnableScheduling SchedulerLock",
     is_sql: false,
 };
 

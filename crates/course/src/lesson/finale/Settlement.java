@@ -19,7 +19,7 @@ import org.springframework.scheduling.support.CronExpression;
  */
 abstract class Settlement {
   // ----
-  @Scheduled(cron = NIGHTLY, zone = "UTC")
+  @Scheduled(cron = NIGHTLY, zone = "UTC") // 0 0 2 * * *
   @SchedulerLock(name = "settle", // if lock
       lockAtLeastFor = "1m", // if at-least
       lockAtMostFor = "10m") // if lock
@@ -31,7 +31,9 @@ abstract class Settlement {
   }
 
   @Scheduled(cron = "0 5/5 2 * * *", zone = "UTC") // if retry
-  @SchedulerLock(name = "settle", lockAtMostFor = "10m") // if retry
+  @SchedulerLock(name = "settle", // if retry
+      lockAtLeastFor = "1m", // if at-least // if retry
+      lockAtMostFor = "10m") // if retry
   public void retry() { // if retry
     if (!ticks.isDone(plannedTick())) settleInvoices(); // if retry
   } // if retry

@@ -24,13 +24,13 @@ pub fn of(switches: Switches) -> Vec<Line> {
 }
 
 fn line(source: &str, switches: Switches) -> Option<Line> {
-    let Some((code, condition)) = source.split_once(" // if ") else {
+    let Some((code, condition)) = source.rsplit_once(" // if ") else {
         return Some(Line { text: source.to_owned(), switch: None });
     };
     let mut parts = condition.split(" else ");
     let switch = parts.next()?.parse().ok().filter(|switch| switches.allows(*switch))?;
     if switches.has(switch) {
-        return Some(Line { text: code.to_owned(), switch: Some(switch) });
+        return Some(Line { switch: Some(switch), ..line(code, switches)? });
     }
     let needs_lock = !Switches::default().allows(switch);
     Some(Line { text: code.replace(code.trim_start(), parts.next()?), switch: needs_lock.then_some(Switch::Lock) })

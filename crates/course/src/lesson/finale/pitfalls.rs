@@ -38,14 +38,14 @@ pub const ALL: [Pitfall; 6] = [
     },
     Pitfall {
         title: "Each replica has a lock of its own",
-        cause: "Only the same name in the same store is the same lock. A host name in it is enough to break that, and so \
-                is an in-memory provider left over from the tests.",
+        cause: "Only the same name in the same store is the same lock. A lock named after the host breaks that, and so \
+                does an in-memory provider left over from the tests.",
         sign: "Both replicas log “Locked”, and neither logs “Not executing”.",
         source: ("ShedLock: Behavior", "https://github.com/lukas-krecan/ShedLock#behavior"),
     },
     Pitfall {
         title: "The table has no primary key",
-        cause: "A replica first tries to insert the lock’s row. Unless `name` is the primary key, that works for all of them.",
+        cause: "A replica first tries to insert the lock’s row. Unless `name` is the primary key, that can work for all of them.",
         sign: "The table has several rows with the same name.",
         source: ("ShedLock: Troubleshooting", "https://github.com/lukas-krecan/ShedLock#troubleshooting"),
     },

@@ -131,7 +131,7 @@ impl Review {
         let has_lock = self.switches.has(Switch::Lock);
         Some(match (night, summary.outcome) {
             _ if summary.notes.contains(&TickNote::RepeatIgnored) => {
-                "Both sent the payment, but the bank knew the key the second time."
+                "Both sent the payment, but the bank knew the key."
             }
             (_, TickOutcome::Twice) if !has_lock => "Nothing kept B from running the same tick as A.",
             (Incident::CrashBeforePaying, TickOutcome::Once) => "That was luck: both ran, and only B lived to pay.",
