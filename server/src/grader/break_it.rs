@@ -14,6 +14,7 @@ use locks::judge::Verdict;
 use scenario::Scenario;
 
 use super::Progress;
+use super::graded::last_move;
 
 /// Grades all three parts of the exercise. Parts 1 and 2 are run as scenarios. Part 3 asks why a guard would prevent
 /// the failure in part 1, so its model answer is run with the guard.
@@ -160,11 +161,6 @@ fn last_rejected_effect(events: &[Arc<Event>]) -> u64 {
     let is_rejected =
         |event: &&Arc<Event>| matches!(&event.kind, Kind::EffectSettled { answer: EffectAnswer::Rejected(_), .. });
     events.iter().rev().find(is_rejected).map_or(0, |event| event.seq)
-}
-
-/// The end of the last move. After it, the log only shows how the lab shuts its replicas down.
-fn last_move(events: &[Arc<Event>]) -> u64 {
-    events.iter().rfind(|event| matches!(event.kind, Kind::StepEnded { .. })).map_or(0, |event| event.seq)
 }
 
 fn lock_title(part: &Part) -> String {

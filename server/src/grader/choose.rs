@@ -16,6 +16,7 @@ use scenario::{Problem, Scenario};
 use tokio::sync::Semaphore;
 
 use super::Progress;
+use super::graded::last_move;
 
 const MISSED: &str = "missed";
 const TAKEOVER: &str = "takeover";
@@ -95,7 +96,7 @@ async fn play_story(
                     why: "The scenario could not continue, because a replica never reached an expected state.",
                     expected: "The scenario runs to its end.".to_owned(),
                     observed: format!("{what}."),
-                    at: last_event(&finished.events),
+                    at: last_move(&finished.events),
                 };
                 return Err(failed(number, story, choice, scenario.to_toml(), violation, &finished.events));
             }
@@ -152,7 +153,11 @@ fn missing_store(story: &Story, choice: &Choice) -> Option<Violation> {
     }
     if nodes > story.redis_nodes {
         let observed = format!("{lock} needs {nodes} independent nodes, and the story has {}.", story.redis_nodes);
-        return violation("This story's system has too few Redis nodes.", "A lock that needs no more nodes.", observed);
+        return violation(
+            "This story's system has too few Redis nodes.",
+            "A lock that works with the story's nodes.",
+            observed,
+        );
     }
     None
 }
@@ -160,7 +165,7 @@ fn missing_store(story: &Story, choice: &Choice) -> Option<Violation> {
 /// Returns the first requirement of the use case that the run violated.
 fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
     let Finished { verdict, events, .. } = finished;
-    let end = last_event(events);
+    let end = last_move(events);
     let violation = |reason, why, expected: &str, observed: String, at| {
         Some(Violation { reason, why, expected: expected.to_owned(), observed, at })
     };
@@ -240,10 +245,6 @@ fn redis_commands(events: &[Arc<Event>]) -> usize {
     };
     let sent: Vec<_> = events.iter().filter_map(sent).collect();
     if sent.iter().any(|name| *name == CommandName::Release) { sent.len() } else { 0 }
-}
-
-fn last_event(events: &[Arc<Event>]) -> u64 {
-    events.last().map_or(0, |event| event.seq)
 }
 
 fn failed(

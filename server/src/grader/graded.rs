@@ -7,6 +7,7 @@ use std::time::Duration;
 use course::homework::reason::{BrokenRule, Reason, Violation};
 use course::homework::schedule::Schedule;
 use course::homework::{Failure, Graded, Mistake};
+use locks::event::{Event, Kind};
 use tokio::time::timeout;
 
 use super::evidence::Evidence;
@@ -86,6 +87,11 @@ fn timed_out(ran_us: u64) -> Graded {
         still_running: Some("your code, which had not finished all test cases".to_owned()),
         ..Mistake::default()
     })
+}
+
+/// The event that ends a run's last step. After it, the log only shows how the lab shuts its replicas down.
+pub fn last_move(events: &[Arc<Event>]) -> u64 {
+    events.iter().rfind(|event| matches!(event.kind, Kind::StepEnded { .. })).map_or(0, |event| event.seq)
 }
 
 /// Turns each line of `text` into a TOML comment.

@@ -14,6 +14,7 @@ use locks::event::{CommandName, Event, Kind, Param, Reply, RunKind};
 use locks::judge::Verdict;
 use scenario::{Problem, Scenario};
 
+use super::graded::last_move;
 use super::{Progress, commented};
 
 /// The maximum number of times that a scenario is run to get the expected result.
@@ -64,7 +65,7 @@ async fn with_run(lab: &Lab, failure: Failure, answer: &Formulas) -> Failure {
     let Some((scenario, finished)) = play(lab, file, strategy, timeout_ms, is_shown).await else { return failure };
     let overlap = finished.verdict.overlaps.iter().find(|found| found.certain);
     let overlap_event = overlap.and_then(|found| found.events.last().copied());
-    let at = overlap_event.or(finished.events.last().map(|event| event.seq)).unwrap_or_default();
+    let at = overlap_event.unwrap_or_else(|| last_move(&finished.events));
     let evidence = finished.events.iter().map(Arc::as_ref).cloned().collect();
     Failure { steps: format!("{}\n{}", commented(&failure.steps), scenario.to_toml()), evidence, at, ..failure }
 }
@@ -125,7 +126,7 @@ async fn check_against_pause(lab: &Lab, answer: &Formulas) -> Result<String, Box
             expected: "Acquiring fails, because the keys have expired and another replica got the lock.".to_owned(),
             observed: format!("{numbers}. The lease is only {LEASE_MS} ms, yet your answer accepts the lock."),
             steps: scenario.to_toml(),
-            at: finished.events.last().map_or(0, |event| event.seq),
+            at: last_move(&finished.events),
             evidence: finished.events.iter().map(Arc::as_ref).cloned().collect(),
             run: None,
         }));
