@@ -233,7 +233,7 @@ fn typed_answers_fill_the_forms_which_work_without_scripts() {
 
     assert!(learner.page("/homework/break").contains("data-puzzle=\"break-set-nx\""));
     learner.draft("break", break_it::EXERCISE.model);
-    assert!(learner.page("/homework/break").contains("<li>Step A until it is about to pay.</li>"));
+    assert!(learner.page("/homework/break").replace("<!>", "").contains("<li>Step A until it is about to pay.</li>"));
 }
 
 #[test]
@@ -251,7 +251,10 @@ fn moves_from_the_stage_pass_although_they_waited_for_a_timeout_and_were_undone(
     }
     act(json!({ "step": "A" }));
     until_some("A's timeout", || {
-        learner.page(&format!("/api/runs/{run}/steps")).contains("at gate enter").then_some(())
+        learner
+            .page(&format!("/api/runs/{run}/steps?at=1000000&schedule=settle-invoices"))
+            .contains("at gate enter")
+            .then_some(())
     });
     act(json!({ "step": "A" }));
     act(json!({ "step": "B" }));

@@ -18,7 +18,7 @@ pub(super) fn page(session: Session, parts: Vec<StagePart>, question: Field) -> 
     let has_result = session.results.read_untracked().shown.is_some() && !session.is_outdated.get_untracked();
     let open = RwSignal::new(unplayed.filter(|_| !has_result).unwrap_or(parts.len()));
     let titles = parts.iter().map(|part| (Some(part.name.clone()), part.title.clone()));
-    let titles = titles.chain([(None, "Explain and hand in".to_owned())]);
+    let titles = titles.chain([(None, "Hand in".to_owned())]);
     let tabs = titles.enumerate().map(|(index, (part, title))| tab(session, open, index, part, title)).collect_view();
     let content = move |index: usize| match parts.get(index) {
         Some(part) => play(session, open, part),
@@ -27,7 +27,7 @@ pub(super) fn page(session: Session, parts: Vec<StagePart>, question: Field) -> 
     view! {
         <div class="hw-top">
             {heading(session)}
-            <p class="ink2 grow">"You decide who runs when. A former holder is a replica that pays after the other got the lock."</p>
+            <p class="ink2 grow">"You decide who runs when. A former holder is a replica whose lock has gone to the other."</p>
             <div class="hw-tabs with-scripts" role="group" aria-label="Parts">{tabs}</div>
             <p class="without-scripts">"The stage needs JavaScript. Without it, use "<code>"aegis grade break FILE"</code>"."</p>
         </div>

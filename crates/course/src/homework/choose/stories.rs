@@ -56,7 +56,7 @@ pub const STORIES: [Story; 6] = [
         name: "story1",
         title: "digest mail",
         text: "You have one Redis and no Postgres. A duplicate mail is cheap. When a holder crashes, another \
-            replica must get the lock within 3 s. A tick may cost at most 3 Redis commands.",
+            replica must get the lock within 3 seconds. A tick may cost at most 3 Redis commands.",
         scenarios: &[ONCE_MORE, HOLDER_DIES],
         has_postgres: false,
         max_takeover_ms: Some(3000),
@@ -68,7 +68,7 @@ pub const STORIES: [Story; 6] = [
         name: "story2",
         title: "the ledger, and long pauses",
         text: "You have only Postgres. After a long pause, a former holder may write before the new one does, \
-            and that must be refused. Another replica must get the lock within 10 s.",
+            and that must be refused. Another replica must get the lock within 10 seconds.",
         scenarios: &[STALE_FIRST],
         redis_nodes: 0,
         max_takeover_ms: Some(10_000),
@@ -87,8 +87,8 @@ pub const STORIES: [Story; 6] = [
     Story {
         name: "story4",
         title: "long work",
-        text: "The job takes 4 s and cannot be stopped. Two replicas must never run it at once. When a holder \
-            crashes, another replica must get the lock within 3 s.",
+        text: "The job takes 4 seconds and cannot be stopped. Two replicas must never run it at once. When a holder \
+            crashes, another replica must get the lock within 3 seconds.",
         scenarios: &[LONG_WORK, HOLDER_DIES],
         max_takeover_ms: Some(3000),
         forbids_overlaps: true,
@@ -97,7 +97,7 @@ pub const STORIES: [Story; 6] = [
     Story {
         name: "story5",
         title: "many small ticks",
-        text: "60 ticks of 50 ms each are due at once. Three replicas must finish them within 2 s, and pay \
+        text: "60 ticks of 50 ms each are due at once. Three replicas must finish them within 2 seconds, and pay \
             each one once.",
         scenarios: &[SLOT_BESIDE_SLOT, BOTH_CLAIM],
         forbids_duplicates: true,
