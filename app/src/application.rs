@@ -119,6 +119,7 @@ fn FaultRow(row: Memo<Row>, is_busy: Memo<bool>) -> impl IntoView {
     };
     let finished = move || Some(row.get()).filter(|row| !row.is_running);
     let sentences = move || finished()?.shown.map(|result| view! { <AppSentences result /> });
+    let date = move || finished()?.recorded.map(|run| view! { <small>{format!("Tested on {}", run.time)}</small> });
     let link = move || {
         let Row { run, recorded, .. } = finished()?;
         let (href, title) = match recorded {
@@ -137,7 +138,7 @@ fn FaultRow(row: Memo<Row>, is_busy: Memo<bool>) -> impl IntoView {
         <tr class="current">
             <th scope="row">{trial.title()}" "<code>{trial.name()}</code><small>{trial.detail()}</small></th>
             <td><span class="og-outcome">{outcome}</span></td>
-            <td class="ink2">{sentences}</td>
+            <td class="ink2">{sentences}{date}</td>
             <td><div class="og-buttons">{button}{link}</div></td>
         </tr>
     }

@@ -14,9 +14,9 @@ use engine::run::export::Export;
 use futures_util::future::join_all;
 use locks::application::{Store, Trial};
 use locks::event::Kind;
-use schedulers::advice;
 use schedulers::history::History;
 use schedulers::verdict::Verdict;
+use schedulers::{advice, check};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -72,7 +72,20 @@ fn read_recorded(lab: &Lab, application: &Application, trial: Trial) -> Option<(
     let Kind::Began { setup, wall_ms, .. } = &events.first()?.kind else { return None };
     let time = chrono::DateTime::from_timestamp_millis(*wall_ms)?.format("%F %R UTC").to_string();
     let is_same = history.profile == application.profile && setup.replicas.len() == application.replicas;
-    (is_same && history.trial == trial).then(|| (Verdict::of(&history), Recorded { stem, time }))
+    (is_same && history.trial == trial)
+        .then(|| (with_caveats(Verdict::of(&history), &history), Recorded { stem, time }))
+}
+
+/// Adds the warnings about the set-up, or that the run is from a release whose faults struck only once.
+fn with_caveats(mut verdict: Verdict, history: &History) -> Verdict {
+    if history.trial == Trial::Healthy {
+        verdict.remarks.extend(check::warnings(history));
+    } else if verdict.is_measured() && verdict.untried == 0 && verdict.strikes.iter().all(|one| one.strike.is_none()) {
+        verdict
+            .remarks
+            .push("This result is outdated, because an earlier release made the run. Run it again.".to_owned());
+    }
+    verdict
 }
 
 impl Table {
@@ -99,12 +112,14 @@ impl Table {
     /// Starts the runs of these faults, which are then stored for `learner`.
     pub fn start(self: &Arc<Self>, trials: &[Trial], learner: String) -> Result<(), Busy> {
         let applicable = trials.iter().copied().filter(|trial| self.application.not_applicable(*trial).is_none());
-        let trials: BTreeSet<Trial> = applicable.collect();
+        let mut trials: BTreeSet<Trial> = applicable.collect();
         let mut state = self.state();
         if !state.running.is_empty() {
             return Err(Busy);
         }
         if !trials.is_empty() {
+            // The run without a fault goes on beside any other, and no result can be trusted without it.
+            trials.insert(Trial::Healthy);
             state.running.clone_from(&trials);
             state.problem = None;
             self.tasks.spawn(self.clone().run(trials, learner));
@@ -133,6 +148,10 @@ impl Table {
             true => None,
             false => Some(self.archive.save(Some(learner), &measured.events).await),
         };
+        let verdict = match measured.history() {
+            Some(history) => with_caveats(measured.verdict, &history),
+            None => measured.verdict,
+        };
         let mut state = self.state();
         state.runs.remove(&trial);
         state.recorded.remove(&trial);
@@ -143,7 +162,7 @@ impl Table {
             }
             None => {}
         }
-        state.verdicts.insert(trial, measured.verdict);
+        state.verdicts.insert(trial, verdict);
         state.running.remove(&trial);
     }
 

@@ -111,6 +111,7 @@ impl State {
 
 fn grid(grid: GalleryGrid) -> AnyView {
     let heads: Vec<AnyView> = grid.columns.iter().map(head).collect();
+    let corner = format!("{} faults", grid.faults.len());
     let rows = 0..grid.faults.len();
     let state =
         State { selected: RwSignal::new(grid.selected), grid: StoredValue::new(grid), has_keys: RwSignal::new(false) };
@@ -127,7 +128,7 @@ fn grid(grid: GalleryGrid) -> AnyView {
         {pager(state)}
         <section class="panel og-box" aria-label="Outcomes by fault and scheduler">
             <table class="og">
-                <thead><tr><th scope="col">"Fault"</th>{heads}</tr></thead>
+                <thead><tr><th scope="col">{corner}</th>{heads}</tr></thead>
                 <tbody>{rows.map(|index| row(state, index)).collect_view()}</tbody>
             </table>
         </section>
@@ -202,7 +203,7 @@ fn text_and_buttons(state: State, position: Position) -> AnyView {
     let watch =
         cell.has_run.then(|| view! { <a class="btn btn-main" href=href><Icon name="play" />"Watch the run"</a> });
     view! {
-        <p>{with_code(&cell.text)}</p>
+        <p><small class="mx-wide">{format!("{}. ", grid.faults[position.0].detail())}</small>{with_code(&cell.text)}</p>
         <div class="og-buttons"><a class="btn" href=format!("#{}", column.name)>"How it locks"</a>{watch}</div>
     }
     .into_any()

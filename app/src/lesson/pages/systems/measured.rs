@@ -51,12 +51,11 @@ impl Tested {
     }
 
     fn cell(&self, trial: Trial) -> GalleryCell {
-        let fault = trial.detail();
         let (finding, text) = match (self.not_applicable(trial), self.results.get(trial)) {
             (Some(verdict), _) => (Finding::NotApplicable, verdict.sentences.join(" ")),
             (None, None) => {
                 let command = format!("aegis app gallery {}", self.name);
-                (Finding::NotMeasured, format!("{fault}. No result is recorded for this. `{command}` measures it."))
+                (Finding::NotMeasured, format!("No result is recorded for this. `{command}` measures it."))
             }
             (None, Some(recorded)) => {
                 let mut result = AppResult { remarks: Vec::new(), ..AppResult::of(&recorded.verdict) };
