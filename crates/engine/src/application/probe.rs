@@ -36,6 +36,13 @@ impl Family {
         self.0.iter().filter_map(|pid| Some(ticks(read(*pid, "stat"))? * TICK_MS)).reduce(|sum, ms| sum + ms)
     }
 
+    /// Whether one of its threads runs, or waits for a core.
+    pub(super) fn is_runnable(&self) -> bool {
+        let threads = self.0.iter().flat_map(|pid| fs::read_dir(format!("/proc/{pid}/task"))).flatten().flatten();
+        let mut stats = threads.filter_map(|thread| fs::read_to_string(thread.path().join("stat")).ok());
+        stats.any(|stat| stat.rsplit_once(')').is_some_and(|(_, fields)| fields.starts_with(" R")))
+    }
+
     pub(super) fn bytes(&self) -> u64 {
         self.0.iter().filter_map(|pid| bytes_in(&read(*pid, "status"), "VmRSS:")).sum()
     }

@@ -17,7 +17,8 @@ use crate::clock::now_us;
 use crate::run::log::Log;
 
 const BEAT: Duration = Duration::from_millis(100);
-/// A replica is busy if it uses `BUSY_MS` of CPU time within this many beats.
+/// A replica is busy if it uses `BUSY_MS` of CPU time within this many beats. On a loaded machine it gets less than
+/// that, so waiting for a core counts too.
 const BEATS_PER_SAMPLE: usize = 10;
 const BUSY_MS: i64 = 150;
 
@@ -78,7 +79,8 @@ impl Startup {
             for name in self.look(|starts| starts.down()) {
                 let pids = replicas.pids(&name);
                 let cpu_ms = probe::look(pids.clone(), Family::cpu_ms).await.unwrap_or(0);
-                if cpu_ms - used_ms.insert(pids, cpu_ms).unwrap_or(0) >= BUSY_MS {
+                let new_ms = cpu_ms - used_ms.insert(pids.clone(), cpu_ms).unwrap_or(0);
+                if new_ms >= BUSY_MS || probe::look(pids, Family::is_runnable).await {
                     self.look(|starts| starts.saw_busy(&name, monotonic_ms()));
                 }
             }

@@ -72,7 +72,9 @@ impl Survey<'_> {
                 self.bank.desk().mishap(Mishap::SharesSomething, check::shares_something(&self.application.profile));
             }
         }
-        self.set_pace().await;
+        if self.queue.pace().is_none() {
+            self.set_pace().await;
+        }
     }
 
     async fn look_at_connections(&mut self) {
