@@ -161,8 +161,8 @@ fn play_step(step: u8, is_extra: bool) {
         "step {step} takes {:.1} min",
         needed_ms / 60_000.0
     );
-    // Step 8 also has the quiz.
-    let is_done = !is_extra && step != 8;
+    // Step 8 also has the quiz. The extras of step 4 are the scenes that finished it in earlier releases.
+    let is_done = if is_extra { step == 4 } else { step != 8 };
     assert_eq!(progress[usize::from(step) - 1].is_done, is_done);
     let page = learner.page(&format!("/lesson/{step}"));
     for exercise in course::homework::exercises_of_step(step) {
