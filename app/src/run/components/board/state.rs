@@ -13,7 +13,7 @@ use crate::run::puzzle::{Command, PuzzleState};
 use crate::theatre::player::Pace;
 use crate::theatre::screening::RunStatus;
 use crate::ui::client::http::{self, Body};
-use crate::ui::client::{performance_ms, sleep};
+use crate::ui::client::{performance_ms, reveal, sleep};
 
 /// How often a board asks for what has happened without a move, such as a timeout.
 const LOOK_INTERVAL: Duration = Duration::from_secs(2);
@@ -195,6 +195,7 @@ impl Board {
             Command::ShowMe | Command::Sequel => {
                 stage.player.jump(stage.frame_of(answer.opening_seq).unwrap_or(0));
                 stage.player.pace.set(Pace::Reading);
+                reveal(".pz");
             }
             _ => {}
         }
