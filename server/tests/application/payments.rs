@@ -67,6 +67,18 @@ fn a_row_is_rolled_back_with_its_transaction() {
     assert_verdicts(&report, &["kill-after-effect: late", "failover: late", "bank-error: late"]);
 }
 
+/// Postgres ends the transaction of the held job. Its insert then fails, so it never calls `/end`.
+#[test]
+#[ignore = "scripts/test --all"]
+fn a_job_that_was_rolled_back_neither_overlaps_nor_runs_for_ever() {
+    let folder = writing_rows("");
+    folder.edit("rows.sh", "begin;", "set idle_in_transaction_session_timeout = '3s'; begin;");
+    folder.edit("aegis.toml", "recover_s = 2", "recover_s = 5");
+    let report = folder.test(0, "--require pause,long-job");
+    assert_verdicts(&report, &["pause: late", "long-job: late"]);
+    assert_eq!(report["faults"][0]["strikes_left_out"], 0, "{report:#}");
+}
+
 #[test]
 #[ignore = "scripts/test --all"]
 fn a_row_outside_the_transaction_is_paid_twice() {

@@ -11,6 +11,7 @@
 //! A job that pays by a row of the `table` calls no `/effect`. Faults that strike just before a payment get it at
 //! `/begin`, and those just after one at `/end`.
 
+use std::convert::Infallible;
 use std::io;
 use std::net::Ipv4Addr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -58,7 +59,21 @@ impl Bank {
         let reading = tokio::sync::Mutex::default();
         let bank = Arc::new(Bank { port: listener.local_addr()?.port(), profile, trial, desk, reading });
         let router = Router::new().fallback(handle).with_state(bank.clone());
-        Ok((bank, AbortOnDropHandle::new(tokio::spawn(axum::serve(listener, router).into_future()))))
+        let served = bank.clone();
+        let serve = async move {
+            tokio::select! {
+                ended = axum::serve(listener, router).into_future() => ended,
+                never = served.end_silent_jobs() => match never {},
+            }
+        };
+        Ok((bank, AbortOnDropHandle::new(tokio::spawn(serve))))
+    }
+
+    async fn end_silent_jobs(&self) -> Infallible {
+        loop {
+            sleep(millis(self.profile.work_ms())).await;
+            self.desk().end_silent_jobs(now_ms());
+        }
     }
 
     /// The value of `AEGIS_JOB_URL`.
@@ -84,13 +99,18 @@ impl Bank {
             [replica, "begin"] => {
                 let job = self.begin(replica, call).await?;
                 self.hold_row_job(job, HoldAt::Payment).await?;
+                self.desk().await_call(job, now_ms());
                 job_url(replica, job).into_response()
             }
             [replica, "run"] => {
                 let job = self.begin(replica, call).await?;
                 Redirect::to(&format!("{}/effect/{ONWARD}", job_url(replica, job))).into_response()
             }
-            [_, "jobs", job, "effect"] => self.effect(number(job)?, call).await?.into_response(),
+            [_, "jobs", job, "effect"] => {
+                let text = self.effect(number(job)?, call).await?;
+                self.desk().await_call(number(job)?, now_ms());
+                text.into_response()
+            }
             [replica, "jobs", job, "effect", ONWARD] => {
                 self.effect(number(job)?, call).await?;
                 Redirect::to(&format!("{}/end", job_url(replica, number(job)?))).into_response()

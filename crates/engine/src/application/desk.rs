@@ -20,6 +20,9 @@ const MAX_CALLS: usize = 1000;
 /// The same for all items together. This bounds the size of a run's log.
 pub(super) const MAX_CALLS_OF_RUN: usize = 10_000;
 
+/// A job that makes no further call for this many periods has given up, as after an error in its own code.
+const SILENT_PERIODS: i64 = 2;
+
 /// Where a job is held: before its work, when it asks for its effect, or before it learns that the effect is done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum HoldAt {
@@ -96,6 +99,8 @@ impl Refusal {
 
 struct Job {
     began_ms: i64,
+    /// Since when the job runs its own code between two calls.
+    silent_since_ms: Option<i64>,
     attempt: AttemptId,
     slot: Slot,
     naming: Naming,
@@ -108,7 +113,7 @@ struct Job {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum JobState {
     Running,
-    /// The bank has answered 500. The client may give up without a word, so the attempt has ended in the log.
+    /// It has got a 500, or has been silent for long. Its attempt has ended in the log, but it may still call again.
     Failed,
     /// It has called `/end`.
     Ended,
@@ -194,6 +199,7 @@ impl Desk {
         self.attempts += 1;
         let job = Job {
             began_ms: now_ms,
+            silent_since_ms: None,
             attempt: AttemptId { replica: replica.to_owned(), incarnation, n: self.attempts },
             slot: Slot { schedule, fire_ms },
             naming,
@@ -225,12 +231,13 @@ impl Desk {
         first.filter(|first| first.slot != job.slot).map_or(0, |first| job.began_ms - first.began_ms)
     }
 
-    /// A job that asks again after a 500 makes a new attempt.
+    /// A job that asks again after a 500, or after a long silence, makes a new attempt.
     pub(super) fn resume(&mut self, number: usize) {
         let Some(job) = self.jobs.get_mut(number).filter(|job| job.state == JobState::Failed) else { return };
         self.attempts += 1;
         job.attempt.n = self.attempts;
         job.answer = None;
+        job.silent_since_ms = None;
         job.state = JobState::Running;
         self.log_begin(&self.jobs[number]);
     }
@@ -374,6 +381,22 @@ impl Desk {
         }
     }
 
+    /// Notes that a job has got its answer, and makes the next call when it likes.
+    pub(super) fn await_call(&mut self, number: usize, now_ms: i64) {
+        self.jobs[number].silent_since_ms = Some(now_ms);
+    }
+
+    /// Otherwise a job that never calls `/end` would seem to run for ever, and the application never to recover.
+    pub(super) fn end_silent_jobs(&mut self, now_ms: i64) {
+        let limit_ms = now_ms - SILENT_PERIODS * self.profile.period_ms();
+        for number in 0..self.jobs.len() {
+            if self.running(number).is_ok_and(|job| job.silent_since_ms.is_some_and(|since_ms| since_ms < limit_ms)) {
+                self.finish(number, Outcome::Failed, LoggedWhy::Other("it made no further call".to_owned()));
+                self.jobs[number].state = JobState::Failed;
+            }
+        }
+    }
+
     fn finish(&self, number: usize, outcome: Outcome, why: LoggedWhy) {
         let slot = self.jobs[number].slot.clone();
         self.report(number, |attempt| Kind::Left { attempt, lock: slot.schedule.clone(), why: why.clone() });
@@ -407,6 +430,7 @@ impl Desk {
         let replica = job.attempt.replica.clone();
         let tick = job.slot.fire_ms;
         let trap = self.trap.take_if(|trap| trap.at == at && tick > trap.after_tick)?;
+        self.jobs[number].silent_since_ms = None;
         let (fails, released) = oneshot::channel();
         trap.caught.send(Held { replica, job: number, tick, fails }).ok()?;
         self.report(number, |attempt| Kind::GateReached {

@@ -92,6 +92,16 @@ fn a_request_is_not_blamed_for_what_its_rehearsal_did_too() {
 }
 
 #[test]
+fn an_overlap_that_the_lab_causes_by_delaying_a_kill_does_not_count() {
+    let words = |strike| {
+        let mut log = without(Trial::KillInJob, &[20.0]);
+        log.job("A", 20.0, 20.0..30.0, Fate::Cancelled).job("B", 20.0, 26.0..27.0, Fate::Pays);
+        log.strike(20.0, strike, "A").verdict().summary()
+    };
+    assert_eq!([Strike::LateRetry, Strike::InJob].map(words), ["late", "overlap, late"]);
+}
+
+#[test]
 fn a_report_says_what_was_not_tried() {
     let late = Note::TimerLate { replica: "B".to_owned(), late_ms: 1240, is_after_job: true };
     let verdict = without(Trial::LateTimer, &[]).note(21.2, late).verdict();

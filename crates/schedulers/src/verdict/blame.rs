@@ -19,9 +19,11 @@ pub(super) struct Blame<'a> {
 
 impl<'a> Blame<'a> {
     pub fn new(run: &'a Run<'a>) -> Blame<'a> {
-        let all = run.findings();
+        let mut all = run.findings();
         let strikes = &run.history.strikes;
         let strike_of = |finding: &Finding| strikes.get(index_at(strikes, finding.at_ms)).map(|aimed| &aimed.strike);
+        // To delay the retry, the lab holds the doomed job, perhaps for longer than its lock lasts.
+        all.retain(|finding| finding.word != Word::Overlap || strike_of(finding) != Some(&Strike::LateRetry));
         let rehearsed = all.iter().filter_map(|finding| match strike_of(finding)? {
             Strike::Rehearsal { phase } => Some((*phase, finding.word)),
             _ => None,

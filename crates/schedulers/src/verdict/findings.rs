@@ -199,7 +199,10 @@ impl<'a> Run<'a> {
 
     /// Overlaps of different ticks count only under `long-job`. Other faults hold the job for long, and so cause them.
     pub fn ticks_overlap(&self) -> Option<Finding> {
-        let (long, next) = self.at_once().find(|(one, other)| one.tick != other.tick)?;
+        let pays_by_rows = self.history.pays_by_rows();
+        let is_rolled_back = |job: &Job| pays_by_rows && !job.has_paid();
+        let mut pairs = self.at_once().filter(|(one, other)| !is_rolled_back(one) && !is_rolled_back(other));
+        let (long, next) = pairs.find(|(one, other)| one.tick != other.tick)?;
         let sentence = format!(
             "{} began the {} while {} was still running that of {}.",
             next.replica,
