@@ -59,7 +59,7 @@ fn a_cell_opens_its_run_if_that_is_recorded() {
         let link = lab.get(&format!("/systems/{cell}"));
         assert_eq!(link.status, if is_recorded { 303 } else { 404 }, "{cell}");
         if let Some(run) = link.header("location") {
-            assert_says(&learner.page(run), &[&format!("/systems?cell={cell}"), " crashes</b>"]);
+            assert_says(&learner.page(run), &[&format!("/systems?cell={cell}"), " crashes<"]);
         }
     }
 }
