@@ -339,6 +339,17 @@ impl History {
         jobs.iter().filter(is_new).map(|job| job.tick).find(|tick| is_over(*tick))
     }
 
+    /// Whether the jobs since `since_ms` have shortened a backlog by a period or more. A schedule that `setup` has stored
+    /// has a long one if its run had to wait.
+    pub fn is_catching_up(&self, since_ms: i64) -> bool {
+        let jobs = self.jobs();
+        let recent = jobs.iter().filter(|job| job.is_complete && job.began_ms >= since_ms);
+        let behind_ms: Vec<i64> = recent.map(|job| job.began_ms - job.tick).collect();
+        let before = jobs.iter().filter(|job| job.began_ms < since_ms).map(|job| job.began_ms - job.tick);
+        let least_before_ms = before.chain(behind_ms.first().copied()).min();
+        least_before_ms.zip(behind_ms.last()).is_some_and(|(before, now)| before - now >= self.profile.period_ms())
+    }
+
     /// How many ticks in a row must run on time before the run may end.
     pub fn ticks_to_see(&self) -> i64 {
         let after_fault = if self.profile.period_s.get() >= 60 { 1 } else { 2 };

@@ -159,6 +159,16 @@ fn a_run_waits_for_the_items_that_are_due() {
 }
 
 #[test]
+fn a_backlog_is_waited_for_only_while_it_shrinks() {
+    let is_catching_up = |tick_s| {
+        let mut log = Log::up(PROFILE, Trial::Healthy);
+        log.job("A", -100.0, 2.0..3.0, Fate::Pays).job("A", tick_s, 12.0..13.0, Fate::Pays);
+        log.until(15.0).is_catching_up(ms(1.0))
+    };
+    assert_eq!([-50.0, -90.0].map(is_catching_up), [true, false]);
+}
+
+#[test]
 fn a_row_that_a_failover_loses_was_never_paid() {
     let mut log = without(Trial::Failover, &[20.0]);
     log.on_time(&[20.0]);
