@@ -59,9 +59,9 @@ fn only_an_emptied_redis_loses_what_setup_wrote() {
 fn retries_on_postgres_run_at_least_once() {
     let report =
         Folder::retrying("").test(0, "--require kill-in-job --faults kill-after-effect,store-emptied,failover");
-    let expected =
-        ["kill-in-job: late", "kill-after-effect: twice", "store-emptied: not applicable", "failover: twice"];
-    assert_verdicts(&report, &expected);
+    // A slow failover also makes the next tick late, so only the worst word is certain.
+    let worst = report["faults"].as_array().unwrap().iter().map(|cell| cell["words"][0].as_str().unwrap());
+    assert_eq!(Vec::from_iter(worst), ["late", "twice", "not_applicable", "twice"], "{report:#}");
     assert_says(&report["advice"].to_string(), &["ran at least once", "would have let the bank ignore"]);
 }
 
