@@ -111,11 +111,17 @@ impl Script {
             return Ok(false);
         }
         let up_ms = now_ms();
-        let has_run = self.watch.until(self.patience(), |history| {
-            // An application that bypasses the links may be writing to a real store, so it is stopped at once.
-            if history.bypasses_links() { Some(false) } else { history.completed_since(up_ms).map(|_| true) }
-        });
-        Ok(has_run.await == Some(true))
+        loop {
+            let since_ms = now_ms();
+            let has_run = self.watch.until(self.patience(), |history| {
+                // An application that bypasses the links may be writing to a real store, so it is stopped at once.
+                if history.bypasses_links() { Some(false) } else { history.completed_since(up_ms).map(|_| true) }
+            });
+            let has_run = has_run.await;
+            if has_run.is_some() || !self.watch.look(|history| history.is_catching_up(since_ms)) {
+                return Ok(has_run == Some(true));
+            }
+        }
     }
 
     async fn strike_in_turn(&self) -> Result<(), ActError> {
