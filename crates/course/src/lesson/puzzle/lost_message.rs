@@ -55,7 +55,7 @@ fn judge(play: &Play) -> Standing {
     if play.is_never_paid() {
         return match lost[..] {
             [Fault::LoseReply { replica, .. }] => REPLY.solved(format!(
-                "Redis said yes, but {replica} never heard it, so its key kept everybody out. No answer doesn’t mean no, and that’s why {replica} releases just in case."
+                "Redis said yes, but {replica} never heard it, so its key kept everybody out. No answer doesn’t mean no, so after a timeout the lock library releases just in case, as a finally block would."
             )),
             [Fault::Cut { replica, .. }] => PAYMENT.solved(format!(
                 "The lock worked, but the payment never arrived. {replica} can’t simply send it again, because a lost reply would look just the same."
