@@ -39,7 +39,7 @@ abstract class Settlement {
   } // if retry
 
   @Bean static LockProvider locks(JdbcTemplate db) { // if lock
-    return new KeepAliveLockProvider(leases(db), TIMER); // if renew else return leases(db);
+    return new KeepAliveLockProvider(jdbc(db), EXECUTOR); // if renew else return jdbc(db); // a JdbcTemplateLockProvider
   } // if lock
 
   ZonedDateTime plannedTick() { // 02:00, even in a late run
@@ -49,7 +49,7 @@ abstract class Settlement {
   // ----
 
   static final String NIGHTLY = "0 0 2 * * *";
-  static final ScheduledExecutorService TIMER = Executors.newSingleThreadScheduledExecutor();
+  static final ScheduledExecutorService EXECUTOR = Executors.newSingleThreadScheduledExecutor();
 
   private final Bank bank;
   private final Ticks ticks;
@@ -61,7 +61,7 @@ abstract class Settlement {
 
   abstract long sumInvoices(ZonedDateTime tick);
 
-  static JdbcTemplateLockProvider leases(JdbcTemplate db) {
+  static JdbcTemplateLockProvider jdbc(JdbcTemplate db) {
     return new JdbcTemplateLockProvider(Configuration.builder().withJdbcTemplate(db).usingDbTime().build());
   }
 

@@ -90,7 +90,7 @@ impl Review {
                  dies, nobody else pays."
             }
             _ => {
-                "Nothing is paid twice, and this is as far as ShedLock goes. B asks once and then skips the tick, so who \
+                "Nothing is paid twice, but ShedLock never retries. B asks once and then skips the tick, so who \
                  runs it when A has died?"
             }
         }
