@@ -27,7 +27,10 @@ pub(super) fn page(session: Session, parts: Vec<StagePart>, question: Field) -> 
     view! {
         <div class="hw-top">
             {heading(session)}
-            <p class="ink2 grow">"You decide who runs when. A former holder is a replica whose lock has gone to the other."</p>
+            <p class="ink2 grow">
+                "A former holder is a replica whose lock has gone to the other. Fewer moves give a better score, and \
+                 steps of one replica in a row count as one."
+            </p>
             <div class="hw-tabs with-scripts" role="group" aria-label="Parts">{tabs}</div>
             <p class="without-scripts">"The stage needs JavaScript. Without it, use "<code>"aegis grade break FILE"</code>"."</p>
         </div>

@@ -36,6 +36,6 @@ pub const SET_NX_HINTS: [&str; 3] = [
 /// The hints on the stage of part 2.
 pub const REDLOCK_HINTS: [&str; 3] = [
     "B needs three of the five nodes. How can a node lose A's key early?",
-    "Each node has a menu. A key is gone if the node's clock jumps past the lease.",
+    "Each node has a menu. Crash it and start it again, or let its clock jump past the lease.",
     "Step A twice, let three nodes' clocks jump by 600,000 ms, and let B and then A pay.",
 ];
