@@ -5,6 +5,7 @@ use app::theatre::screening::RunStatus;
 use course::lesson::scene::Ending;
 use course::lesson::{Check, Evaluation, LessonStep, Proof, Record, Scene, scripts};
 use engine::clock;
+use engine::run::ActError;
 use engine::run::log::Log;
 use film::turns::{self, Turn};
 use film::{Film, Picture, RunResult, Show};
@@ -15,6 +16,9 @@ use scenario::Scenario;
 use crate::live::REPORT_DELAY;
 
 const UNEXPECTED: &str = "The run didn’t go as the script meant it to, which can happen on a busy machine.";
+
+/// The line ends a learner's run when that learner starts another.
+pub(super) const CLOSED: &str = "The run was closed early. That happens if you start another scene in any tab, look away for a minute, or stop the lab.";
 
 /// One run, as far as it has come.
 pub(crate) struct Recording {
@@ -63,14 +67,13 @@ fn status(film: &Film, record: &Record, turns: Vec<Turn>, scenario: &Scenario) -
     let is_script_over = film.steps >= steps;
     let can_step = turns.iter().any(|turn| turn.until.is_some());
     match &record.failed_step {
+        Some((_, why)) if *why == ActError::Ended.problem().text => RunStatus::Failed(CLOSED.to_owned()),
         Some((step, why)) if *step <= steps => RunStatus::Failed(format!("The script could not go on: {why}.")),
         _ if !film.is_over && is_script_over && can_step => {
             RunStatus::Waiting { can_undo: turns.iter().any(|turn| turn.has_moved), turns }
         }
         _ if !film.is_over => RunStatus::Playing,
-        _ if !is_script_over || can_step => {
-            RunStatus::Failed("The run was closed early, because you left it or the lab was stopped.".to_owned())
-        }
+        _ if !is_script_over || can_step => RunStatus::Failed(CLOSED.to_owned()),
         _ => RunStatus::Ended,
     }
 }
@@ -90,6 +93,10 @@ impl Playback {
     pub(super) fn visible(&self, must_stop: bool) -> (Show, RunStatus) {
         let mut show = self.show();
         let status = self.status();
+        // The captions of several runs come from the text, and are only true of runs that went as planned.
+        if self.runs.len() > 1 && matches!(status, RunStatus::Failed(_)) {
+            show.end_at(0);
+        }
         let stop = self.stop_in(&show);
         if let Some((cut, caption)) = stop.zip(self.text.stop_captions.get(self.scene.id)) {
             show.cuts[cut].caption.clone_from(caption);

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use app::lesson::scenes::data::{LearnerState, OpenRun, SceneData, StoredResult};
 use app::theatre::screening::RunStatus;
+use course::lesson::trial::Trial;
 use course::lesson::{LessonStep, scripts};
 use engine::error::LabError;
 use engine::run::log::new_run_id;
@@ -16,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
 use super::line::{Driver, Order};
-use super::playback::{Playback, Recording};
+use super::playback::{CLOSED, Playback, Recording};
 use super::progress::{self, Results};
 use super::service::{LESSON, Tutor, TutorError, bad, text};
 use super::{tasks, trial};
@@ -120,6 +121,8 @@ impl Tutor {
     pub async fn open(&self, learner: &str, step: &'static LessonStep, script: &str) -> Result<(), TutorError> {
         let scene = text(step)?
             .scene_of(script)
+            // The runs of a test are named after the learner's choices.
+            .or_else(|| Trial::of_script(script).and(trial::test_scene(step).ok()))
             .ok_or_else(|| bad("This lesson step has no such scenario. Reload the page."))?;
         let driver = if scene.picture == Picture::ByHand { Driver::Learner } else { Driver::Script };
         let runs = self.start(learner, &step.number.to_string(), self.scripts(learner, scene).await?, driver)?;
@@ -259,7 +262,9 @@ impl Tutor {
             },
         };
         let recording = log.and_then(|log| Recording::of(&log, scenario.as_ref().filter(|_| is_new), picture));
-        let missing = || RunStatus::Failed("This run is not stored on this server.".to_owned());
+        // A new run has no log if it was closed while it waited in the line.
+        let why = if is_new { CLOSED } else { "This run is not stored on this server." };
+        let missing = || RunStatus::Failed(why.to_owned());
         Ok(recording.unwrap_or_else(|| Recording::before(&setup, missing())))
     }
 

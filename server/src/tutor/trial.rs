@@ -38,7 +38,7 @@ impl Tutor {
     }
 }
 
-fn test_scene(step: &LessonStep) -> Result<&'static SceneData, TutorError> {
+pub(super) fn test_scene(step: &LessonStep) -> Result<&'static SceneData, TutorError> {
     let scene = text(step)?.page.scenes.iter().find(|scene| scene.picture == Picture::Test);
     scene.ok_or_else(|| bad("This step has no test to build. Step 7 has one."))
 }

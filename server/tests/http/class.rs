@@ -40,6 +40,13 @@ fn runs_wait_in_a_line_and_a_new_run_ends_the_previous_one() {
     until_some("the second run", || is_waiting(&second));
     assert_eq!(run(&third, 3).status, RunStatus::InLine(1));
     until_some("a scripted run beside it", || (run(&first, 1).status == RunStatus::Ended).then_some(()));
+
+    // The first learner's run was replaced while it was open, and the third one's while it waited.
+    open(&third, 1, "alone");
+    for learner in [&first, &third] {
+        let status = run(learner, 3).status;
+        assert!(matches!(&status, RunStatus::Failed(why) if why.contains("start another scene")), "{status:?}");
+    }
 }
 
 #[test]

@@ -276,3 +276,17 @@ async fn own_scenario_can_be_stopped() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn an_interrupted_test_says_why_and_can_be_run_again() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    assert_eq!(learner.press("/lesson/7", "test=run&bug=no-check&strike=pause&gap=pay&promise=once").status, 303);
+    assert_eq!(learner.press("/lesson/1", "open=alone").status, 303);
+    let run = || learned(&learner, 7)["run"].take();
+    until("the test is closed", || run()["status"]["Failed"].is_string()).await;
+    assert!(learner.page("/lesson/7").contains("start another scene"), "{}", run());
+    assert_eq!(learned(&learner, 7)["show"]["cuts"].as_array().unwrap().len(), 1);
+    assert_eq!(learner.press("/lesson/7", &form(&[("open", run()["stage"].as_str().unwrap())])).status, 303);
+    until("the test has run", || run()["status"] == "Ended").await;
+}

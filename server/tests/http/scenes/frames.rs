@@ -13,7 +13,7 @@ pub fn compare(learner: &Learner, run: &str, reel: &Reel, name: &str) {
     count_ignored_repeats_as_executed(&mut log);
     let frames = &reel.frames;
     assert!(frames.len() > 4, "{name} has only {} frames", frames.len());
-    assert_eq!(frames[1].tick_name(0), "02:00", "{name}");
+    assert_eq!(frames.last().unwrap().tick_name(0), "02:00", "{name}");
     for frame in &frames[1..] {
         let event = log.iter().find(|event| event.seq == frame.seq).unwrap();
         let place = format!("{name}, at event {}: {}", frame.seq, frame.caption);
