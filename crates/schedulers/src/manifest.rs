@@ -124,6 +124,10 @@ fn stores(node: &Node, problems: &mut Problems) -> Option<StoreSet> {
             problems.add(&node.span, format!("the lab has no {name}, but it can start yours"), OTHER_STORE);
             None
         }
+        Value::Text(names) if names.contains(',') => {
+            problems.add(&node.span, "several stores need a list", r#"store = ["postgres", "redis"]"#);
+            None
+        }
         _ => values::word(node, "store", &words, problems),
     };
     let stores: Vec<Store> = elements(node).iter().map(store).collect::<Option<_>>()?;
@@ -144,6 +148,14 @@ fn store_commands(node: &Node, problems: &mut Problems) -> Option<StoreCommands<
     if run.is_none() {
         problems.add(&node.span, "[other_store] needs `run`", OTHER_STORE);
     }
+    for key in ["setup", "period_s", "aligned", "recover_s", "start_s", "items"] {
+        // `get` alone would offer the key among those that the table allows.
+        if table.has(key)
+            && let Some(node) = table.get(key)
+        {
+            problems.add(&node.span, format!("`{key}` must stand above the line [other_store]"), "");
+        }
+    }
     table.done(problems);
     Some(StoreCommands { prepare, run: run.flatten()? })
 }
@@ -151,6 +163,10 @@ fn store_commands(node: &Node, problems: &mut Problems) -> Option<StoreCommands<
 fn items(node: &Node, problems: &mut Problems) -> Vec<String> {
     let mut items = Vec::new();
     for node in elements(node) {
+        if !matches!(node.value, Value::Text(_)) {
+            problems.add(&node.span, "`items` must list names", r#"items = ["invoice-1", "invoice-2"]"#);
+            continue;
+        }
         let Some(name) = values::text(node, "items", problems) else { continue };
         if !item::is_valid(&name) {
             problems.add(
