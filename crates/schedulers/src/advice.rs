@@ -29,7 +29,12 @@ pub fn sentences(verdicts: &BTreeMap<Trial, Verdict>) -> Vec<String> {
     }
     let never_back = measured.names(|verdict| !verdict.never_back.is_empty());
     sentences.extend(never_back.map(|names| format!("A replica never came back under {names}.")));
-    sentences.extend(measured.first_change().map(|change| format!("Change this first: {change}")));
+    let first = measured.first_change();
+    sentences.extend(first.map(|change| format!("Change this first: {change}")));
+    // These have causes of their own, which the first change does not remove.
+    let others = [measured.against_stops(), measured.against_deployment_losses()];
+    let others = others.into_iter().filter(|change| *change != first).flatten();
+    sentences.extend(others.map(|change| format!("After that: {change}")));
     sentences
         .extend((!measured.pays_by_rows() && !measured.shows(Cause::SeveralPayments)).then(|| measured.idempotency()));
     if measured.0.values().any(|verdict| verdict.is_by_arrival) {
@@ -214,9 +219,15 @@ impl Measured<'_> {
         Some(if self.shows(Cause::KeyReused) {
             "the bank ignored a payment because another had the same idempotency key. Make the key from the planned time \
              of the tick and from its item."
+        } else if self.shows(Cause::UnknownItem) {
+            "`items` lists a name that the job never paid. Write each name exactly as the job sends it, as in \
+             items = [\"invoice-1\", \"invoice-2\"]."
         } else if self.has(Trial::Healthy, Word::Skipped) || self.has(Trial::Healthy, Word::Lost) {
             "a payment goes missing even without a fault. Check that no lock lasts into the next tick, and that `items` \
              lists only what the job pays at every tick."
+        } else if self.shows(Cause::PartlyPaid) {
+            "a tick can end with only some of its items paid. Run an unfinished tick again, and send an idempotency key \
+             for each item, or the retry repeats the payments that were already made."
         } else if self.under(&[Word::Lost, Word::Gap]).is_none() {
             "decide whether you can do without a tick. One that no replica could take at its time is never made up for. \
              If it must run, record the last finished tick, and run all ticks since then. The recipes in examples/ show how."

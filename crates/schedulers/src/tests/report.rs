@@ -153,6 +153,31 @@ fn each_item_is_judged_alone_and_skipped_only_if_it_is_due() {
 }
 
 #[test]
+fn a_tick_that_is_paid_in_part_needs_a_key_for_its_retry() {
+    let verdict = with_items(&["a", "b"], &[], &[20.0, 30.0]).verdict();
+    assert_tells(Trial::Pause, verdict, &["2 items were skipped", "00:00:20 was paid in part", "key for each item"]);
+    assert!(with_items(&["a", "b"], &[20.0], &[20.0]).verdict().causes.is_empty());
+}
+
+#[test]
+fn a_misspelt_item_is_shown_beside_what_the_job_paid() {
+    let verdict = with_items(&["a", "B"], &[], &[]).verdict();
+    assert_tells(
+        Trial::Healthy,
+        verdict,
+        &["lists `B`, which the job never paid. It did pay `b`.", "exactly as the job"],
+    );
+}
+
+#[test]
+fn a_loss_in_a_deployment_gets_advice_beside_a_repeat() {
+    let results = [(Trial::LateTimer, Word::Twice), (Trial::RollingRestart, Word::Lost)];
+    let verdicts = results.map(|(trial, word)| (trial, Verdict { words: [word].into(), ..Verdict::default() }));
+    let text = crate::advice::sentences(&verdicts.into()).join(" ");
+    assert!(text.contains("lockAtLeastFor") && text.contains("SIGTERM"), "{text}");
+}
+
+#[test]
 fn a_run_waits_for_the_items_that_are_due() {
     assert!(with_items(&["a"], &[], &[80.0]).until(82.0).has_recovered(ms(82.0)));
     assert!(!with_items(&["b"], &[], &[80.0]).until(82.0).has_recovered(ms(82.0)));

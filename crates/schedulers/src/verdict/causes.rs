@@ -3,15 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use locks::application::{Mishap, Naming, Trial};
+use locks::item;
 use serde::{Deserialize, Serialize};
 
 use super::Word;
 use super::findings::{Finding, Repeat, Run};
 use crate::history::Job;
-use crate::words::{seconds, tick_of};
+use crate::words::{clock, listed, seconds, tick_of};
 
 /// A claim belongs to a job that begins within this time.
 const CLAIM_BEFORE_MS: i64 = 1500;
+const MAX_ITEMS_NAMED: usize = 5;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -29,6 +31,10 @@ pub enum Cause {
     SigtermNotPassedOn,
     IgnoredSigterm,
     KeyReused,
+    /// Some items of a tick were paid, and others were not.
+    PartlyPaid,
+    /// `aegis.toml` lists an item that the job never paid.
+    UnknownItem,
 }
 
 /// The causes of the findings, each with a sentence that gives its evidence.
@@ -49,6 +55,8 @@ pub(super) fn of(run: &Run, findings: &[Finding]) -> BTreeMap<Cause, Option<Stri
                         just like this, so send the planned time.";
         causes.insert(Cause::CurrentTime, Some(sentence.to_owned()));
     }
+    let of_items = unknown_item(run).or_else(|| partly_paid(run, findings));
+    causes.extend(of_items.map(|(cause, sentence)| (cause, Some(sentence))));
     // The remarks have the evidence for these.
     let mishaps = run.history.mishaps.iter().filter_map(|(mishap, _)| match mishap {
         Mishap::SigtermNotPassedOn => Some(Cause::SigtermNotPassedOn),
@@ -60,6 +68,26 @@ pub(super) fn of(run: &Run, findings: &[Finding]) -> BTreeMap<Cause, Option<Stri
         causes.extend(mishaps.map(|cause| (cause, None)));
     }
     causes
+}
+
+fn unknown_item(run: &Run) -> Option<(Cause, String)> {
+    let due = &run.history.due_items;
+    let paid: BTreeSet<&str> = run.history.payments.iter().filter_map(|payment| item::of(&payment.slot)).collect();
+    let unknown = due.iter().find(|name| !paid.contains(name.as_str()))?;
+    let mut sentence = format!("`items` lists `{unknown}`, which the job never paid.");
+    let unlisted = paid.into_iter().filter(|name| due.iter().all(|due| due != name));
+    let unlisted: Vec<String> = unlisted.take(MAX_ITEMS_NAMED).map(|name| format!("`{name}`")).collect();
+    if !unlisted.is_empty() {
+        sentence += &format!(" It did pay {}.", listed(unlisted.iter().map(String::as_str)));
+    }
+    Some((Cause::UnknownItem, sentence))
+}
+
+fn partly_paid(run: &Run, findings: &[Finding]) -> Option<(Cause, String)> {
+    let paid: BTreeSet<i64> = run.history.payments.iter().map(|payment| payment.slot.fire_ms).collect();
+    let mut unpaid = findings.iter().filter(|finding| matches!(finding.word, Word::Lost | Word::Skipped));
+    let tick_ms = unpaid.find(|finding| paid.contains(&finding.tick_ms))?.tick_ms;
+    Some((Cause::PartlyPaid, format!("The tick of {} was paid in part.", clock(tick_ms))))
 }
 
 fn has_same_payer(repeat: &Repeat) -> bool {

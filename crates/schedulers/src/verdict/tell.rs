@@ -45,7 +45,7 @@ pub(super) fn verdict(run: &Run) -> Verdict {
         ..Verdict::default()
     };
     for alike in blame.findings.chunk_by(|one, other| one.word == other.word) {
-        verdict = verdict.with(alike[0].word, sentence(&blame, alike, strikes.len()));
+        verdict = verdict.with(alike[0].word, sentence(run, &blame, alike, strikes.len()));
     }
     if verdict.words.is_empty() {
         verdict = verdict.with(Word::Once, all_paid(run, &blame));
@@ -66,7 +66,7 @@ fn count_ticks<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> usize {
 }
 
 /// Tells the first of some findings with the same word, and counts the others.
-fn sentence(blame: &Blame, alike: &[Finding], strikes: usize) -> String {
+fn sentence(run: &Run, blame: &Blame, alike: &[Finding], strikes: usize) -> String {
     let first = &alike[0];
     let mut text = first.sentence.clone();
     if let Some(aimed) = blame.strike_of(first).filter(|_| strikes > 1 && !first.word.is_good()) {
@@ -80,7 +80,7 @@ fn sentence(blame: &Blame, alike: &[Finding], strikes: usize) -> String {
         Word::Late => "late",
         _ => return text,
     };
-    let things = if count_ticks(alike) < alike.len() { "items" } else { "ticks" };
+    let things = if count_ticks(alike) < alike.len() || !run.history.due_items.is_empty() { "items" } else { "ticks" };
     if alike.len() > 1 { format!("{text} In all, {} {things} were {what}.", alike.len()) } else { text }
 }
 
