@@ -99,6 +99,8 @@ mod tests {
             for &trial in runs {
                 let bytes = packed(name, trial).unwrap();
                 total += bytes.len();
+                let text = io::read_to_string(GzDecoder::new(bytes)).unwrap();
+                assert!(!text.contains("/home/") && !text.contains("/root/"), "{name} under {trial:?} names a home");
                 let judged = Verdict::of(&History::of(unpack(bytes).unwrap().iter().map(Arc::as_ref)).unwrap());
                 if results.is_settled(trial) {
                     assert_eq!(judged.label(), results.faults[&trial].verdict.label(), "{name} under {trial:?}");

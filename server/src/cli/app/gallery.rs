@@ -185,7 +185,9 @@ impl Session {
         let measured = measured.clone();
         let file = file.to_owned();
         let run = recorded::run_file(&file, &name, trial);
-        let folders = [task.folder.clone(), self.lab.data_dir().root().to_owned()];
+        let mut folders = vec![task.folder.clone(), self.lab.data_dir().root().to_owned()];
+        // A stack trace may name a runtime in the home folder. In some containers that folder is `/`.
+        folders.extend(std::env::home_dir().filter(|home| home.parent().is_some()));
         let change = move |results: &mut Results| add(results, trial, &measured, &run, &folders);
         let written = tokio::task::spawn_blocking(move || results_file::update(&file, &name, change));
         written.await.map_err(|error| error.to_string())?
