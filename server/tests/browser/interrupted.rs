@@ -14,11 +14,12 @@ async fn learner_continues_after_interruptions_and_is_isolated() {
     for chrome in [&one, &other] {
         chrome.to_step(&lab, 3).await;
     }
+    one.to_scene("alone").await;
     one.submit("choice", "yes").await;
     one.step("AAAA").await;
     // The page saves the result automatically. Wait for that to finish.
     one.at_moment("keep").await;
-    one.submit("scene", "both").await;
+    one.to_scene("both").await;
     one.press("Just run it").await;
     one.step("A").await;
     let has_looked = async || one.reads("[data-hydrated] .st-step[value=A]", "SET").await;
@@ -36,7 +37,7 @@ async fn learner_continues_after_interruptions_and_is_isolated() {
     one.to_step(&lab, 4).await;
     one.client.back().await.unwrap();
     has_looked().await;
-    one.press_by(".scene-tab[value=orders]").await;
+    one.to_scene("orders").await;
     one.at_moment("predict").await;
     one.press_by(".scene-tab[value=both]").await;
     has_looked().await;
