@@ -28,7 +28,7 @@ pub struct Sources {
     pub style: PathBuf,
     /// A folder of static files that are served from `/`. The folder need not exist.
     pub assets: PathBuf,
-    /// Whether to add compressed copies (`.br`, `.gz`). They only help over a network.
+    /// Whether the wasm gets compressed copies (`.br`, `.gz`) too. They only help over a network.
     pub compress: bool,
     /// Binaryen's wasm-opt, which makes the wasm smaller.
     pub wasm_opt: Option<PathBuf>,
@@ -59,7 +59,8 @@ pub fn pack(sources: &Sources, out: &Path) -> Result<Packed> {
     if sources.assets.is_dir() {
         copy_files(&sources.assets, &fresh)?;
     }
-    let mut files = if sources.compress { precompress::folder(&fresh)? } else { Vec::new() };
+    let extensions = if sources.compress { precompress::ALL } else { precompress::QUICK };
+    let mut files = precompress::folder(&fresh, extensions)?;
     for file in &mut files {
         file.path = file.path.strip_prefix(&fresh).unwrap_or(&file.path).to_owned();
     }

@@ -11,7 +11,9 @@ use anyhow::{Context, Result};
 use flate2::{Compression, write::GzEncoder};
 
 /// Extensions of files to compress. Others, such as images and fonts, are already compressed.
-const EXTENSIONS: [&str; 7] = ["css", "html", "js", "json", "svg", "txt", "wasm"];
+pub const ALL: &[&str] = &["css", "html", "js", "json", "svg", "txt", "wasm"];
+/// Those that even a quick build has the time to compress.
+pub const QUICK: &[&str] = &["css", "js"];
 
 #[derive(Debug)]
 pub struct Compressed {
@@ -22,8 +24,8 @@ pub struct Compressed {
     pub brotli_bytes: usize,
 }
 
-/// Writes a `.br` and a `.gz` copy of each file in a folder and its subfolders.
-pub fn folder(folder: &Path) -> Result<Vec<Compressed>> {
+/// Writes a `.br` and a `.gz` copy of each file with one of the `extensions`, in a folder and its subfolders.
+pub fn folder(folder: &Path, extensions: &[&str]) -> Result<Vec<Compressed>> {
     let mut done = Vec::new();
     let entries = fs::read_dir(folder).with_context(|| format!("read {}", folder.display()))?;
     let mut paths = entries.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
@@ -31,8 +33,8 @@ pub fn folder(folder: &Path) -> Result<Vec<Compressed>> {
     for path in paths {
         let ending = path.extension().and_then(|ending| ending.to_str());
         if path.is_dir() {
-            done.extend(self::folder(&path)?);
-        } else if ending.is_some_and(|ending| EXTENSIONS.contains(&ending)) {
+            done.extend(self::folder(&path, extensions)?);
+        } else if ending.is_some_and(|ending| extensions.contains(&ending)) {
             let compressed = file(&path).with_context(|| format!("compress {}", path.display()))?;
             done.push(compressed);
         }
@@ -73,7 +75,7 @@ mod tests {
         fs::write(folder.path().join("pkg/aegis.css"), &text).unwrap();
         fs::write(folder.path().join("icon.png"), [1, 2, 3]).unwrap();
 
-        let done = self::folder(folder.path()).unwrap();
+        let done = self::folder(folder.path(), ALL).unwrap();
 
         assert_eq!(done.len(), 1);
         assert!(done[0].brotli_bytes < done[0].bytes);
