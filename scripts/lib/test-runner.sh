@@ -15,6 +15,8 @@ group_of() {
     # Each of these tests already runs many labs in parallel. Run it alone, because delays caused by other tests would
     # look like faults.
     *:scenarios::every_* | *:matrix::every_cell_* | *:matrix::sample_* | *::thirty_*) echo alone ;;
+    # With a period of 4 s, a delay of two seconds changes what these applications pay.
+    *:application::verdicts::example_* | *:application::verdicts::retries_*) echo alone ;;
     # `aegis lock test` plays twenty runs at once.
     *:own::lock_test::*_found* | *:own::homework::model_answer_passes) echo alone ;;
     # About two hundred runs in a row need the longest time limit.
