@@ -49,7 +49,7 @@ async fn learner_continues_after_interruptions_and_is_isolated() {
     one.reads(".dock [role=alert]", "not answer").await;
     lab.start_again();
     one.reads(".dock:not(:has([role=alert]))", "closed early").await;
-    one.reads(".scene-tab[value=alone]", "Paid once").await;
+    one.reads(".scene-tab[value=alone]", "Solved").await;
     one.submit("open", "look-then-take").await;
     one.step("ABA").await;
     one.at_moment("stop").await;
