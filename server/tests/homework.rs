@@ -46,7 +46,7 @@ macro_rules! test_store_exercises {
     };
 }
 
-test_store_exercises!(release lease claim fence renew rescue pay);
+test_store_exercises!(release pay lease fence claim rescue renew);
 
 /// The number of submissions to grade concurrently. This matches the lab's own limit.
 const CONCURRENT: usize = 2;
