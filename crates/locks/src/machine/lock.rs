@@ -26,12 +26,3 @@ impl LockState {
         }
     }
 }
-
-/// The legal transitions: from, event, to.
-pub const LOCK_TRANSITIONS: &[(LockState, &str, LockState)] = &[
-    (LockState::Free, "grant", LockState::Held),
-    (LockState::Held, "renew", LockState::Held),
-    (LockState::Held, "release", LockState::Free),
-    (LockState::Held, "time to live over", LockState::Expired),
-    (LockState::Expired, "take over", LockState::Held),
-];

@@ -1,8 +1,7 @@
 //! The two state machines that the web UI draws: the lock as the store sees it, and the task as the replica sees it.
-//! Each has a table of its legal transitions.
 
 mod lock;
 mod task;
 
-pub use lock::{LOCK_TRANSITIONS, LockState};
+pub use lock::LockState;
 pub use task::{Outcome, TASK_TRANSITIONS, TaskState};

@@ -85,12 +85,6 @@ impl Scale {
         Scale { segments, per_us }
     }
 
-    /// Create a linear scale that maps `from_us..to_us` to `width` pixels.
-    pub fn linear(from_us: u64, to_us: u64, width: f64) -> Scale {
-        let per_us = width / to_us.saturating_sub(from_us).max(1) as f64;
-        Scale { segments: vec![Segment { from_us, to_us, x: 0.0, x_to: width, gap: false }], per_us }
-    }
-
     /// Convert a time to an x position.
     pub fn x(&self, at_us: u64) -> f64 {
         let i = self.segments.partition_point(|segment| segment.to_us < at_us).min(self.segments.len() - 1);
