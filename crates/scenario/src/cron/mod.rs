@@ -20,3 +20,4 @@ pub use crate::write::catalog as to_toml;
 pub use error::{InvalidCatalog, InvalidSchedule};
 pub use timetable::check;
 pub use warning::{Warning, warnings};
+pub use words::nickname;

@@ -112,6 +112,12 @@ impl Timetable {
         Timetable { clock_change: ClockChange::FollowsClock, ..self }
     }
 
+    /// Fires a skipped local time right after the gap, and a repeated one only the first time, whatever the dialect.
+    #[must_use]
+    pub fn once_at_clock_changes(self) -> Timetable {
+        Timetable { clock_change: ClockChange::FiresOnce, ..self }
+    }
+
     /// The part of the expression that its scheduler accepts, but does not read.
     pub(super) fn ignored(&self) -> Option<&str> {
         if let Rule::Java(pattern) = &self.rule { pattern.ignored.as_deref() } else { None }

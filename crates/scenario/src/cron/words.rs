@@ -29,7 +29,7 @@ const NICKNAMES: [(&str, &str); 7] = [
 ];
 
 /// The six fields that a nickname such as `@daily` stands for.
-pub(super) fn nickname(word: &str) -> Option<&'static str> {
+pub fn nickname(word: &str) -> Option<&'static str> {
     NICKNAMES.iter().find(|(name, _)| name.eq_ignore_ascii_case(word)).map(|(_, fields)| *fields)
 }
 

@@ -73,7 +73,7 @@ impl Zone {
         self.at(ms).map(|at| at.naive_local())
     }
 
-    pub(super) fn offset_s(self, ms: i64) -> i32 {
+    pub fn offset_s(self, ms: i64) -> i32 {
         self.at(ms).map_or(0, |at| at.offset().fix().local_minus_utc())
     }
 
@@ -176,12 +176,15 @@ fn offset(name: &str) -> Option<FixedOffset> {
     }
 }
 
+/// The names of all zones that are called after a place, such as `Europe/Berlin`.
+pub fn places() -> impl Iterator<Item = &'static str> {
+    TZ_VARIANTS.iter().map(|zone| zone.name()).filter(|name| name.contains('/') && !name.starts_with("Etc/"))
+}
+
 /// The zone that `wanted` stands for beyond doubt: a city without its region, or a full name with one slip. A name that
 /// is merely similar is often hours away, like `EST` from `IST`, or `Asia/Dubai` from `Asia/Mumbai`.
 fn suggestion(wanted: &str) -> Option<&'static str> {
-    let places =
-        TZ_VARIANTS.iter().map(|zone| zone.name()).filter(|name| name.contains('/') && !name.starts_with("Etc/"));
-    let matches: Vec<&str> = places
+    let matches: Vec<&str> = places()
         .filter(|name| {
             let name = name.to_ascii_lowercase();
             name.rsplit('/').next() == Some(wanted) || is_one_slip_apart(name.as_bytes(), wanted.as_bytes())
