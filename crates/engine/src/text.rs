@@ -6,13 +6,23 @@ use std::borrow::Cow;
 
 use serde::de::{DeserializeOwned, IgnoredAny};
 
+#[derive(Debug, thiserror::Error)]
+pub enum EncodingError {
+    #[error("line {line} is not valid UTF-8 (byte 0x{byte:02x}); save the file as UTF-8")]
+    Utf8 { line: usize, byte: u8 },
+    #[error("the text is not valid UTF-16; save the file as UTF-8")]
+    Utf16,
+    #[error("this is a binary file, such as a picture or an archive; choose a text file")]
+    Binary,
+}
+
 /// Decodes a UTF-8 or UTF-16 file. The error message suggests a fix and, for UTF-8, names the invalid line.
-pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, String> {
+pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, EncodingError> {
     let utf16 = |bytes: &[u8], order: fn([u8; 2]) -> u16| {
         let (pairs, rest) = bytes.as_chunks::<2>();
         let text: Result<String, _> = char::decode_utf16(pairs.iter().copied().map(order)).collect();
         let text = text.ok().filter(|_| rest.is_empty());
-        text.map(Cow::Owned).ok_or_else(|| "the text is not valid UTF-16; save the file as UTF-8".to_owned())
+        text.map(Cow::Owned).ok_or(EncodingError::Utf16)
     };
     match bytes {
         [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
@@ -56,7 +66,7 @@ pub fn shortened(text: &str, max_chars: usize) -> String {
 #[derive(Debug, thiserror::Error)]
 pub enum JsonError {
     #[error("it cannot be read as text: {0}")]
-    Encoding(String),
+    Encoding(EncodingError),
     #[error("it is empty or cut off")]
     CutOff,
     #[error("it is not valid JSON in line {0}")]
@@ -81,15 +91,15 @@ pub fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, JsonError> {
     })
 }
 
-fn utf8(bytes: &[u8]) -> Result<Cow<'_, str>, String> {
+fn utf8(bytes: &[u8]) -> Result<Cow<'_, str>, EncodingError> {
     str::from_utf8(bytes).map(Cow::Borrowed).map_err(|error| {
         if bytes.contains(&0) {
-            return "this is a binary file, such as a picture or an archive; choose a text file".to_owned();
+            return EncodingError::Binary;
         }
         let (before, wrong) = bytes.split_at(error.valid_up_to());
         let line = before.iter().filter(|byte| **byte == b'\n').count() + 1;
         let byte = wrong.first().copied().unwrap_or_default();
-        format!("line {line} is not valid UTF-8 (byte 0x{byte:02x}); save the file as UTF-8")
+        EncodingError::Utf8 { line, byte }
     })
 }
 
@@ -129,10 +139,10 @@ mod tests {
 
     #[test]
     fn other_encodings_are_refused_with_the_line() {
-        let why = decode(b"a\nb\nf\xfcr").unwrap_err();
+        let why = decode(b"a\nb\nf\xfcr").unwrap_err().to_string();
         assert_eq!(why, "line 3 is not valid UTF-8 (byte 0xfc); save the file as UTF-8");
-        assert!(decode(b"\x89PNG\r\n\x1a\n\0").unwrap_err().contains("binary file"));
-        assert!(decode(b"\xff\xfea\0b").unwrap_err().contains("UTF-16"));
+        assert!(decode(b"\x89PNG\r\n\x1a\n\0").unwrap_err().to_string().contains("binary file"));
+        assert!(decode(b"\xff\xfea\0b").unwrap_err().to_string().contains("UTF-16"));
     }
 
     #[test]

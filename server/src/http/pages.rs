@@ -20,7 +20,7 @@ use super::headers::PAGE_POLICY;
 use super::learner::Learner;
 use super::live::{only_in_files, owned};
 use super::problem::ApiError;
-use super::runs::{is_owner, named_events};
+use super::runs::{is_owner, named_events, quick_compression};
 use crate::live::OpenError;
 
 pub fn router() -> Router<App> {
@@ -30,7 +30,7 @@ pub fn router() -> Router<App> {
         .route("/lab/moves", get(moves).post(play_moves))
         .route("/runs", get(runs))
         .route("/runs/compare", get(compare))
-        .route("/runs/{id}", get(run))
+        .route("/runs/{id}", get(run).layer(quick_compression()))
         .route("/runs/{id}/end", post(end_run))
         .route("/runs/{id}/latest", get(latest))
         .route("/api/lab/line", post(wait_in_queue))
@@ -65,7 +65,8 @@ struct Moves {
 
 impl Moves {
     fn read(&self) -> Result<(Setup, Vec<Action>), ApiError> {
-        let (setup, actions) = decisions::parse_address(&self.setup, &self.moves).map_err(ApiError::Bad)?;
+        let (setup, actions) =
+            decisions::parse_address(&self.setup, &self.moves).map_err(|error| ApiError::Bad(error.to_string()))?;
         match actions.iter().find_map(only_in_files) {
             Some(why) => Err(ApiError::Bad(why.to_owned())),
             None => Ok((setup, actions)),

@@ -47,7 +47,7 @@ async fn write(
     });
     let written = match timeout(LIMIT, writing).await {
         Ok(written) => written.map_err(ApiError::lab)?,
-        Err(_) => Err(RegressionError::NotRepeated(format!("the test takes more than {} s", LIMIT.as_secs()))),
+        Err(_) => Err(RegressionError::NotRepeated(regression::ReplayError::OverLimit(LIMIT))),
     };
     let test = written.map_err(|error| ApiError::Conflict(error.to_string()))?;
     Ok(Json(TestFile { name: format!("{}.toml", test.name), text: test.toml }))

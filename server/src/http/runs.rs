@@ -21,6 +21,7 @@ use locks::event::{EndReason, Event};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
+use tower_http::compression::{CompressionLayer, CompressionLevel};
 
 use super::App;
 use super::learner::Learner;
@@ -41,7 +42,7 @@ pub fn router() -> Router<App> {
     Router::new()
         .route("/api/runs", get(list))
         .route("/api/runs/{id}", delete(delete_run))
-        .route("/api/runs/{id}/log", get(log))
+        .route("/api/runs/{id}/log", get(log).layer(quick_compression()))
         .route("/api/runs/{id}/name", put(rename))
         .route("/api/runs/{id}/machine", get(machine))
         .route("/api/runs/{id}/steps", get(steps))
@@ -49,6 +50,11 @@ pub fn router() -> Router<App> {
         .route("/api/runs/{id}/scenario", get(scenario))
         .route("/api/runs/{id}/export", get(export))
         .route(IMPORT_PATH, post(import).layer(DefaultBodyLimit::max(IMPORT_LIMIT)))
+}
+
+/// For answers that grow with a run. At the usual level, compressing them takes longer than computing them.
+pub(super) fn quick_compression() -> CompressionLayer {
+    CompressionLayer::new().quality(CompressionLevel::Fastest)
 }
 
 /// The log of a live or stored run.
@@ -106,7 +112,7 @@ async fn log(State(app): State<App>, Path(id): Path<String>, Query(page): Query<
     let log = find_log(&app, &id).await?;
     let events = log.page(page.after, page.limit.unwrap_or(PAGE).min(PAGE));
     let events: Vec<&Event> = events.iter().map(Arc::as_ref).collect();
-    Ok(if page.packed { locks::packed::pack_text(&events).into_response() } else { Json(events).into_response() })
+    Ok(if page.packed { locks::packed::pack_events(&events).into_response() } else { Json(events).into_response() })
 }
 
 #[derive(Deserialize)]
@@ -195,7 +201,7 @@ async fn import(
 
 async fn import_file(app: &App, learner: &Learner, body: Bytes) -> Result<(StatusCode, Json<Value>), ApiError> {
     let parsed = tokio::task::spawn_blocking(move || {
-        let text = text::decode(&body).map_err(ApiError::Bad)?;
+        let text = text::decode(&body).map_err(|error| ApiError::Bad(error.to_string()))?;
         let export = Export::read(text.as_bytes()).map_err(invalid)?;
         let scenario = export.scenario.clone();
         // Use a new id, because the id in the file may belong to another run, even to a live one.

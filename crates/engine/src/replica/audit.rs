@@ -35,6 +35,18 @@ pub(super) struct Audit {
     timeout: Duration,
 }
 
+#[derive(Debug, thiserror::Error)]
+pub(super) enum CatalogError {
+    #[error(transparent)]
+    Json(serde_json::Error),
+    #[error("the catalog of schedules has an unexpected format")]
+    Format,
+    #[error("{0:?}")]
+    NoRows(Reply),
+    #[error("the session ended")]
+    SessionEnded,
+}
+
 impl Audit {
     /// Opens the audit session. The returned receiver completes after the first successful connection.
     pub(super) fn open(
@@ -103,16 +115,16 @@ impl Audit {
     }
 
     /// Loads the schedules from Postgres. Fails if the reply is missing or malformed.
-    pub(super) async fn catalog(&self) -> Result<Vec<Schedule>, String> {
+    pub(super) async fn catalog(&self) -> Result<Vec<Schedule>, CatalogError> {
         let (answer, answered) = oneshot::channel();
         self.call(CATALOG, Vec::new(), move |reply| drop(answer.send(reply)));
         match answered.await {
             Ok(Reply::Rows { row, .. }) => match row.first() {
-                Some(Param::Text(json)) => serde_json::from_str(json).map_err(|error| error.to_string()),
-                _ => Err("the catalog of schedules has an unexpected format".to_owned()),
+                Some(Param::Text(json)) => serde_json::from_str(json).map_err(CatalogError::Json),
+                _ => Err(CatalogError::Format),
             },
-            Ok(reply) => Err(format!("{reply:?}")),
-            Err(_) => Err("the session ended".to_owned()),
+            Ok(reply) => Err(CatalogError::NoRows(reply)),
+            Err(_) => Err(CatalogError::SessionEnded),
         }
     }
 

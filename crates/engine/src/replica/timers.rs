@@ -8,6 +8,7 @@ use std::iter::successors;
 use locks::catalog::{Misfire, Schedule};
 use locks::ids::Slot;
 use locks::setup::{LOCAL_TIME, NO_MEMORY, PROCESS_START, Setup};
+use scenario::cron::InvalidSchedule;
 use scenario::cron::timetable::Timetable;
 
 /// A slot that is less late than this is on time. It is also the default grace time of the misfire rule `skip`.
@@ -68,10 +69,9 @@ pub(super) struct Due {
 }
 
 impl BoundSchedule {
-    fn new(schedule: &Schedule, timers: &Timers) -> Result<BoundSchedule, String> {
+    fn new(schedule: &Schedule, timers: &Timers) -> Result<BoundSchedule, InvalidSchedule> {
         let zone = timers.zone_rules.get(&schedule.time_zone).unwrap_or(&schedule.time_zone);
-        let mut timetable = Timetable::in_dialect(&schedule.cron, zone, schedule.dialect)
-            .map_err(|error| format!("schedule {}: {error}", schedule.name))?;
+        let mut timetable = Timetable::in_dialect(&schedule.cron, zone, schedule.dialect)?;
         if timers.ignores_clock_changes {
             timetable = timetable.ignoring_clock_changes();
         }
@@ -149,7 +149,7 @@ impl Timers {
         for schedule in catalog.iter().filter(|schedule| !schedule.paused) {
             match BoundSchedule::new(schedule, self) {
                 Ok(one) => bound.push(one),
-                Err(problem) => problems.push(problem),
+                Err(error) => problems.push(format!("schedule {}: {error}", schedule.name)),
             }
         }
         self.bound = bound;

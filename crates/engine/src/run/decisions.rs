@@ -8,7 +8,7 @@ use locks::action::{Action, Advance};
 use locks::ids::Gate;
 use locks::machine::{LockState, Outcome};
 use locks::setup::{Gated, Setup};
-use scenario::{Expect, LIMIT_MS, Scenario, Step};
+use scenario::{Expect, LIMIT_MS, Problem, Scenario, Step};
 
 use super::state::RunState;
 
@@ -92,27 +92,41 @@ impl Decisions {
     }
 }
 
+#[derive(Debug, thiserror::Error)]
+pub enum AddressError {
+    #[error("The URL must list 1 to {MAX_MOVES} moves to replay, but it lists {0}.")]
+    MoveCount(usize),
+    #[error("{}", list(.0))]
+    Invalid(Vec<Problem>),
+    #[error("Moves can only be replayed by hand: set `gated = true` and `cron = false`.")]
+    NotByHand,
+    #[error("A lab can have {} replicas at most.", Setup::MAX_LIVE_REPLICAS)]
+    TooManyReplicas,
+}
+
+fn list(problems: &[Problem]) -> String {
+    let texts = problems.iter().map(|problem| format!("{} (allowed: {})", problem.what, problem.allowed));
+    texts.collect::<Vec<_>>().join("; ")
+}
+
 /// Parses the set-up and the moves of a URL made by [`Decisions::address`], and validates them like a scenario file.
-pub fn parse_address(setup: &str, moves: &str) -> Result<(Setup, Vec<Action>), String> {
+pub fn parse_address(setup: &str, moves: &str) -> Result<(Setup, Vec<Action>), AddressError> {
     let mut text = format!("name = \"moves\"\ntitle = \"Moves\"\n\n[setup]\n{setup}\n");
     let words: Vec<&str> = moves.split(';').map(str::trim).filter(|word| !word.is_empty()).collect();
     if words.is_empty() || words.len() > MAX_MOVES {
-        return Err(format!("The URL must list 1 to {MAX_MOVES} moves to replay, but it lists {}.", words.len()));
+        return Err(AddressError::MoveCount(words.len()));
     }
     for word in words {
         let is_name = word.chars().all(|letter| letter.is_alphanumeric());
         let line = if is_name { format!("advance = {{ replica = \"{word}\" }}") } else { word.to_owned() };
         text.push_str(&format!("\n[[step]]\n{line}\n"));
     }
-    let scenario = Scenario::parse(&text).map_err(|problems| {
-        let texts = problems.iter().map(|problem| format!("{} (allowed: {})", problem.what, problem.allowed));
-        texts.collect::<Vec<_>>().join("; ")
-    })?;
+    let scenario = Scenario::parse(&text).map_err(AddressError::Invalid)?;
     if scenario.setup.gated == Gated::No || scenario.setup.cron {
-        return Err("Moves can only be replayed by hand: set `gated = true` and `cron = false`.".to_owned());
+        return Err(AddressError::NotByHand);
     }
     if scenario.setup.replicas.len() > Setup::MAX_LIVE_REPLICAS {
-        return Err(format!("A lab can have {} replicas at most.", Setup::MAX_LIVE_REPLICAS));
+        return Err(AddressError::TooManyReplicas);
     }
     Ok((scenario.setup, scenario.steps.into_iter().map(|step| step.action).collect()))
 }
@@ -203,7 +217,7 @@ mod tests {
             ("gated = false", "fire = { schedule = \"settle-invoices\" }", "gated"),
             ("", "dance = \"A\"", "dance"),
         ] {
-            let error = parse_address(setup, moves).unwrap_err();
+            let error = parse_address(setup, moves).unwrap_err().to_string();
             assert!(error.contains(expected), "{setup} {moves}: {error}");
         }
     }

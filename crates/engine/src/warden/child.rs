@@ -95,6 +95,17 @@ struct ManagedProcess {
     exit: Option<Exit>,
 }
 
+/// Why the warden cannot do what the server asks.
+#[derive(Debug, thiserror::Error)]
+enum Refusal {
+    #[error("{program}: {error}")]
+    Spawn { program: PathBuf, error: io::Error },
+    #[error(transparent)]
+    Signal(Errno),
+    #[error("the process is gone")]
+    Gone,
+}
+
 /// A pending request to pause a process.
 struct Stopping {
     request: Id,
@@ -128,7 +139,7 @@ impl Processes {
                         self.outbox.push(WardenMessage::Spawned { request, pid });
                         return;
                     }
-                    Err(error) => Err(format!("{}: {error}", program.display())),
+                    Err(error) => Err(Refusal::Spawn { program, error }),
                 }
             }
             Operation::Stop { process } => match self.signal(process, Signal::SIGSTOP) {
@@ -161,21 +172,21 @@ impl Processes {
                 }
                 Ok(())
             }
-            Operation::Signal { process, signal } => Signal::try_from(signal)
-                .map_err(|error| error.to_string())
-                .and_then(|signal| self.signal(process, signal)),
+            Operation::Signal { process, signal } => {
+                Signal::try_from(signal).map_err(Refusal::Signal).and_then(|signal| self.signal(process, signal))
+            }
         };
         self.outbox.push(match result {
             Ok(()) => WardenMessage::Done { request },
-            Err(why) => WardenMessage::Failed { request, why },
+            Err(why) => WardenMessage::Failed { request, why: why.to_string() },
         });
     }
 
     /// Sends a signal to a process that was not reaped yet.
-    fn signal(&self, process: Id, signal: Signal) -> Result<(), String> {
+    fn signal(&self, process: Id, signal: Signal) -> Result<(), Refusal> {
         match self.managed.get(&process) {
-            Some(ManagedProcess { pid, exit: None }) => kill(*pid, signal).map_err(|error| error.to_string()),
-            _ => Err("the process is gone".to_owned()),
+            Some(ManagedProcess { pid, exit: None }) => kill(*pid, signal).map_err(Refusal::Signal),
+            _ => Err(Refusal::Gone),
         }
     }
 

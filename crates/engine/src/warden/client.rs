@@ -114,7 +114,7 @@ impl Drop for Inner {
 /// The channels of callers that await a reply from the warden or the exit of a process.
 #[derive(Default)]
 struct Pending {
-    answers: HashMap<Id, oneshot::Sender<Result<u32, String>>>,
+    answers: HashMap<Id, oneshot::Sender<Result<u32, WardenError>>>,
     exits: HashMap<Id, watch::Sender<Option<Exit>>>,
     /// The pids of killed orphans, the newest first.
     orphans: VecDeque<u32>,
@@ -261,11 +261,7 @@ impl Warden {
             if self.is_gone() || self.inner.channel.send(&Request { id, operation }, descriptors).await.is_err() {
                 return Err(WardenError::Gone);
             }
-            match answer.await {
-                Ok(Ok(pid)) => Ok(pid),
-                Ok(Err(why)) => Err(WardenError::Refused(why)),
-                Err(_) => Err(WardenError::Gone),
-            }
+            answer.await.unwrap_or(Err(WardenError::Gone))
         };
         let result = timeout(ANSWER_LIMIT, asked).await.unwrap_or(Err(WardenError::Silent(ANSWER_LIMIT)));
         self.inner.pending().answers.remove(&id);
@@ -295,7 +291,7 @@ async fn handle_messages(
             }
             WardenMessage::Spawned { request, pid } => (request, Ok(pid)),
             WardenMessage::Done { request } => (request, Ok(0)),
-            WardenMessage::Failed { request, why } => (request, Err(why)),
+            WardenMessage::Failed { request, why } => (request, Err(WardenError::Refused(why))),
             WardenMessage::Exited { process, exit } => {
                 if let Some(sender) = pending.exits.remove(&process) {
                     sender.send_replace(Some(exit));

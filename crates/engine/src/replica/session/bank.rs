@@ -13,7 +13,7 @@ use locks::ids::Endpoint;
 use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
 
-use super::{Client, with_limit};
+use super::{Client, ConnectionError, with_limit};
 use crate::protocol::bank::{BankReply, SETTLEMENTS_PATH};
 use crate::protocol::session::SESSION_HEADER;
 use crate::replica::context::Context;
@@ -53,26 +53,25 @@ impl Client for Bank {
     const NOT_SENT: EffectAnswer = EffectAnswer::Unknown;
     const UNKNOWN: EffectAnswer = EffectAnswer::Unknown;
 
-    async fn open(&self, limit: Duration) -> Result<Conn, String> {
+    async fn open(&self, limit: Duration) -> Result<Conn, ConnectionError> {
         let stream = with_limit(limit, TcpStream::connect(("127.0.0.1", self.port))).await?;
-        stream.set_nodelay(true).map_err(|error| error.to_string())?;
+        stream.set_nodelay(true)?;
         let (requests, connection) = with_limit(limit, handshake(TokioIo::new(stream))).await?;
         Ok(Conn { requests, io: tokio::task::spawn_local(connection) })
     }
 
-    async fn call(&self, conn: &mut Conn, settlement: String) -> Result<EffectAnswer, String> {
+    async fn call(&self, conn: &mut Conn, settlement: String) -> Result<EffectAnswer, ConnectionError> {
         let request = Request::builder()
             .method(Method::POST)
             .uri(SETTLEMENTS_PATH)
             .header(header::HOST, "bank")
             .header(header::CONTENT_TYPE, "application/json")
             .header(SESSION_HEADER, &self.name)
-            .body(Full::from(settlement))
-            .map_err(|error| error.to_string())?;
-        let response = conn.requests.send_request(request).await.map_err(|error| error.to_string())?;
+            .body(Full::from(settlement))?;
+        let response = conn.requests.send_request(request).await?;
         let status = response.status().as_u16();
         let body =
-            Limited::new(response.into_body(), MAX_REPLY_BYTES).collect().await.map_err(|error| error.to_string())?;
+            Limited::new(response.into_body(), MAX_REPLY_BYTES).collect().await.map_err(ConnectionError::HttpBody)?;
         Ok(BankReply::parse(status, &body.to_bytes()).map_or(EffectAnswer::Unknown, |reply| reply.effect_answer()))
     }
 

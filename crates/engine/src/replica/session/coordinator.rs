@@ -7,7 +7,7 @@ use locks::ids::Endpoint;
 use tokio::sync::Mutex;
 
 use super::postgres::Call;
-use super::{Client, with_limit};
+use super::{Client, ConnectionError, with_limit};
 use crate::link::Upstream;
 use crate::replica::context::Context;
 use crate::stores::coordinators::etcd::Etcd;
@@ -42,18 +42,18 @@ impl Client for Coordinator {
     const NOT_SENT: Reply = Reply::NotSent;
     const UNKNOWN: Reply = Reply::Unknown;
 
-    async fn open(&self, limit: Duration) -> Result<Option<Etcd>, String> {
+    async fn open(&self, limit: Duration) -> Result<Option<Etcd>, ConnectionError> {
         let Coordinator::Etcd { link, name, prefix } = self else { return Ok(None) };
         with_limit(limit, Etcd::connect(link, name, prefix)).await.map(Some)
     }
 
-    async fn call(&self, conn: &mut Option<Etcd>, Call { text, params }: Call) -> Result<Reply, String> {
+    async fn call(&self, conn: &mut Option<Etcd>, Call { text, params }: Call) -> Result<Reply, ConnectionError> {
         let reply = match (self, conn) {
             (Coordinator::ZooKeeper(client), _) => client.lock().await.execute(text, &params).await,
             (_, Some(etcd)) => etcd.execute(text, &params).await,
             (_, None) => Ok(Reply::NotSent),
         };
-        reply.map_err(|error| error.to_string())
+        Ok(reply?)
     }
 
     async fn closed(&self, conn: &mut Option<Etcd>) -> String {

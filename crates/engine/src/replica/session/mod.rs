@@ -5,6 +5,7 @@
 pub(super) mod adapter;
 pub(super) mod bank;
 pub(super) mod coordinator;
+mod error;
 mod peer;
 pub(super) mod postgres;
 pub(super) mod redis;
@@ -21,6 +22,7 @@ use locks::ids::Endpoint;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
+use self::error::ConnectionError;
 use super::context::Context;
 
 /// The protocol-specific part of a session, implemented for each store and the bank.
@@ -33,9 +35,13 @@ pub(super) trait Client: 'static {
     /// The result of a call that was sent but got no reply. The call may or may not have been executed.
     const UNKNOWN: Self::Answer;
     /// Connects, and prepares any statements or scripts. `limit` is the timeout for each round trip.
-    fn open(&self, limit: Duration) -> impl Future<Output = Result<Self::Conn, String>>;
+    fn open(&self, limit: Duration) -> impl Future<Output = Result<Self::Conn, ConnectionError>>;
     /// Sends a call and waits for the answer. An error means that the connection was lost.
-    fn call(&self, conn: &mut Self::Conn, call: Self::Call) -> impl Future<Output = Result<Self::Answer, String>>;
+    fn call(
+        &self,
+        conn: &mut Self::Conn,
+        call: Self::Call,
+    ) -> impl Future<Output = Result<Self::Answer, ConnectionError>>;
     /// Waits until the other side closes the idle connection, and returns the reason.
     fn closed(&self, conn: &mut Self::Conn) -> impl Future<Output = String>;
 }
@@ -162,7 +168,7 @@ struct SessionTask<C: Client> {
 
 enum CallResult<C: Client> {
     Answered(C::Answer),
-    Lost(String),
+    Lost(ConnectionError),
     TimedOut,
     Discarded,
     Abandoned,
@@ -244,7 +250,7 @@ impl<C: Client> SessionTask<C> {
                     drop(conn);
                     (pending.answer)(C::UNKNOWN);
                     (self.spec.on_lost)();
-                    return Some(why);
+                    return Some(why.to_string());
                 }
                 CallResult::Discarded => {
                     drop(conn);
@@ -298,11 +304,12 @@ async fn sleep_until_deadline(instant: Option<Instant>) {
 async fn await_answer<C: Client>(
     inbox: &mut mpsc::UnboundedReceiver<Request<C>>,
     queue: &mut VecDeque<PendingCall<C>>,
-    answer: impl Future<Output = Result<C::Answer, String>>,
+    answer: impl Future<Output = Result<C::Answer, ConnectionError>>,
     deadline: Instant,
 ) -> CallResult<C> {
     let mut answer = pin!(answer);
-    let answered = |answer: Result<C::Answer, String>| answer.map_or_else(CallResult::Lost, CallResult::Answered);
+    let answered =
+        |answer: Result<C::Answer, ConnectionError>| answer.map_or_else(CallResult::Lost, CallResult::Answered);
     loop {
         tokio::select! {
             biased;
@@ -325,9 +332,9 @@ async fn await_answer<C: Client>(
 }
 
 /// Applies a timeout to one step of opening a connection.
-async fn with_limit<T, E: ToString>(limit: Duration, step: impl Future<Output = Result<T, E>>) -> Result<T, String> {
-    match timeout(limit, step).await {
-        Ok(done) => done.map_err(|error| error.to_string()),
-        Err(_) => Err("no answer in time".to_owned()),
-    }
+async fn with_limit<T, E: Into<ConnectionError>>(
+    limit: Duration,
+    step: impl Future<Output = Result<T, E>>,
+) -> Result<T, ConnectionError> {
+    timeout(limit, step).await.map_err(|_| ConnectionError::Timeout)?.map_err(Into::into)
 }

@@ -14,7 +14,7 @@ use sqlx::{Arguments, AssertSqlSafe, Column, ConnectOptions, Either, Executor, R
 use tokio_stream::StreamExt;
 
 use super::peer::Socket;
-use super::{Client, with_limit};
+use super::{Client, ConnectionError, with_limit};
 use crate::protocol::session::POOLER_SETTING;
 use crate::replica::context::Context;
 
@@ -112,7 +112,7 @@ impl Client for Postgres {
     const NOT_SENT: Reply = Reply::NotSent;
     const UNKNOWN: Reply = Reply::Unknown;
 
-    async fn open(&self, limit: Duration) -> Result<Conn, String> {
+    async fn open(&self, limit: Duration) -> Result<Conn, ConnectionError> {
         let (mut postgres, socket) = {
             let _alone = self.context.connecting.lock().await;
             let before = Socket::connected_to(self.port);
@@ -130,13 +130,13 @@ impl Client for Postgres {
         Ok(Conn { postgres, statements, socket })
     }
 
-    async fn call(&self, conn: &mut Conn, call: Call) -> Result<Reply, String> {
+    async fn call(&self, conn: &mut Conn, call: Call) -> Result<Reply, ConnectionError> {
         let Some(statement) = conn.statements.get(call.text) else {
             return Ok(refused("unprepared", "the statement was not prepared when the session was opened"));
         };
         let arguments = match encode(statement, &call.params) {
             Ok(arguments) => arguments,
-            Err(message) => return Ok(refused("parameter", &message)),
+            Err(error) => return Ok(refused("parameter", &error.to_string())),
         };
         let mut results = conn.postgres.fetch_many(statement.query_with(arguments));
         let (mut affected, mut first) = (0, None);
@@ -166,31 +166,43 @@ fn refused(code: &str, message: &str) -> Reply {
 }
 
 /// Converts a database error into a `Reply`. Returns `Err` if the connection is lost.
-fn reply_from_error(error: sqlx::Error) -> Result<Reply, String> {
-    let sqlx::Error::Database(refusal) = &error else { return Err(error.to_string()) };
-    let code = refusal.code().unwrap_or_default();
+fn reply_from_error(error: sqlx::Error) -> Result<Reply, ConnectionError> {
+    let sqlx::Error::Database(refusal) = error else { return Err(error.into()) };
+    let code = refusal.code().unwrap_or_default().into_owned();
     match &*code {
         "40001" | "40P01" | "55P03" => Ok(Reply::Busy),
         // Treat these errors as a lost connection: the Postgres backend is terminating, or it did not receive the whole
         // message.
         gone if gone.starts_with("08") || gone.starts_with("57P") || gone == "25P03" => {
-            Err(refusal.message().to_owned())
+            Err(ConnectionError::Terminated(refusal))
         }
         _ => Ok(refused(&code, refusal.message())),
     }
 }
 
+#[derive(Debug, thiserror::Error)]
+enum ParameterError {
+    #[error("Postgres did not report the parameter types of the prepared statement")]
+    NoTypes,
+    #[error("got {params} parameters for {placeholders} placeholders")]
+    Count { params: usize, placeholders: usize },
+    #[error("{param:?} is not {wanted}")]
+    Type { param: Param, wanted: String },
+    #[error(transparent)]
+    Encoding(sqlx::error::BoxDynError),
+}
+
 /// Encodes the parameters with the types of the prepared statement.
-fn encode(statement: &PgStatement, params: &[Param]) -> Result<PgArguments, String> {
+fn encode(statement: &PgStatement, params: &[Param]) -> Result<PgArguments, ParameterError> {
     let Some(Either::Left(types)) = statement.parameters() else {
-        return Err("Postgres did not report the parameter types of the prepared statement".to_owned());
+        return Err(ParameterError::NoTypes);
     };
     if types.len() != params.len() {
-        return Err(format!("got {} parameters for {} placeholders", params.len(), types.len()));
+        return Err(ParameterError::Count { params: params.len(), placeholders: types.len() });
     }
     let mut arguments = PgArguments::default();
     for (param, wanted) in params.iter().zip(types) {
-        let unsuitable = || format!("{param:?} is not {}", wanted.name());
+        let unsuitable = || ParameterError::Type { param: param.clone(), wanted: wanted.name().to_owned() };
         let added = match (param, wanted.name()) {
             (Param::Null, _) => arguments.add(None::<i64>),
             (Param::Int(int), "INT8") => arguments.add(*int),
@@ -203,7 +215,7 @@ fn encode(statement: &PgStatement, params: &[Param]) -> Result<PgArguments, Stri
             }
             _ => return Err(unsuitable()),
         };
-        added.map_err(|error| error.to_string())?;
+        added.map_err(ParameterError::Encoding)?;
     }
     Ok(arguments)
 }

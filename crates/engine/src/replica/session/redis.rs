@@ -13,7 +13,7 @@ use strategies::Language;
 use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
 
-use super::{Client, with_limit};
+use super::{Client, ConnectionError, with_limit};
 use crate::replica::context::Context;
 
 /// Error code of Redis for an unknown script.
@@ -88,24 +88,23 @@ impl Redis {
 
     /// Refuses to start on a node that may evict keys, because an evicted key is a lost lock. Accepts a node that does
     /// not reveal its policy, because many managed nodes do not.
-    async fn check_policy(&self, redis: &mut MultiplexedConnection, limit: Duration) -> Result<(), String> {
+    async fn check_policy(&self, redis: &mut MultiplexedConnection, limit: Duration) {
         let mut get = redis::cmd("CONFIG");
         get.arg("GET").arg("maxmemory-policy");
         let found: Vec<String> = match with_limit(limit, get.query_async(redis)).await {
             Ok(found) => found,
             Err(error) => {
                 tracing::debug!("{}: {error}", self.endpoint);
-                return Ok(());
+                return;
             }
         };
-        match found.get(1).filter(|policy| *policy != NO_EVICTION) {
-            Some(policy) => self.context.refuse(format!(
+        if let Some(policy) = found.get(1).filter(|policy| *policy != NO_EVICTION) {
+            self.context.refuse(format!(
                 "{replica} does not start: {node} may evict keys (maxmemory-policy {policy}), which would lose locks. \
                  Set maxmemory-policy to {NO_EVICTION}",
                 replica = self.context.name,
                 node = self.endpoint
-            )),
-            None => Ok(()),
+            ));
         }
     }
 }
@@ -117,9 +116,9 @@ impl Client for Redis {
     const NOT_SENT: Reply = Reply::NotSent;
     const UNKNOWN: Reply = Reply::Unknown;
 
-    async fn open(&self, limit: Duration) -> Result<Conn, String> {
+    async fn open(&self, limit: Duration) -> Result<Conn, ConnectionError> {
         let stream = with_limit(limit, TcpStream::connect(("127.0.0.1", self.port))).await?;
-        stream.set_nodelay(true).map_err(|error| error.to_string())?;
+        stream.set_nodelay(true)?;
         let config = AsyncConnectionConfig::new().set_response_timeout(None).set_connection_timeout(None);
         let made = MultiplexedConnection::new_with_config(&self.login, stream, config);
         let (redis, io) = with_limit(limit, made).await?;
@@ -127,7 +126,7 @@ impl Client for Redis {
         let redis = &mut conn.redis;
         with_limit(limit, redis::cmd("CLIENT").arg("SETNAME").arg(&self.name).query_async::<()>(redis)).await?;
         if self.needs_all_keys {
-            self.check_policy(redis, limit).await?;
+            self.check_policy(redis, limit).await;
         }
         for (script, _) in &self.scripts {
             with_limit(limit, redis::cmd("SCRIPT").arg("LOAD").arg(script).query_async::<()>(redis)).await?;
@@ -135,7 +134,7 @@ impl Client for Redis {
         Ok(conn)
     }
 
-    async fn call(&self, conn: &mut Conn, call: Call) -> Result<Reply, String> {
+    async fn call(&self, conn: &mut Conn, call: Call) -> Result<Reply, ConnectionError> {
         let Call { language, text, params, keys } = call;
         let whole = match language {
             Language::Redis | Language::Sql | Language::Etcd | Language::ZooKeeper => {
@@ -196,7 +195,7 @@ fn argument(param: &Param) -> String {
 }
 
 /// Converts a Redis result into a `Reply`. Returns `Err` if the connection is lost.
-fn reply(answer: Result<Value, RedisError>) -> Result<Reply, String> {
+fn reply(answer: Result<Value, RedisError>) -> Result<Reply, ConnectionError> {
     let refused = |code: &str, message: Option<&str>| Reply::Refused {
         code: code.to_owned(),
         message: message.unwrap_or_default().to_owned(),
@@ -206,7 +205,7 @@ fn reply(answer: Result<Value, RedisError>) -> Result<Reply, String> {
         Ok(value) => Ok(Reply::Redis(param(value))),
         Err(error) => match error.code() {
             Some(code) => Ok(refused(code, error.detail())),
-            None => Err(error.to_string()),
+            None => Err(error.into()),
         },
     }
 }

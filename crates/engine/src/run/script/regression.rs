@@ -2,12 +2,13 @@
 //! if it reproduces the incident. The results of this trial run become the test's expectations.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use locks::action::Action;
 use locks::event::{EffectAnswer, Event, Kind};
 use locks::judge::{Finding, Verdict};
 use locks::setup::Setup;
-use scenario::{Bound, Expect, Scenario, Step};
+use scenario::{Bound, Expect, Problem, Scenario, Step};
 use tokio_util::sync::CancellationToken;
 
 use super::incident::{self, Incident, IncidentAttempt, findings};
@@ -37,7 +38,28 @@ pub enum RegressionError {
         "The lab could not reproduce this incident: {0}. You can still copy the run's steps from the Scenario tab, \
          but without an `[expect]` table."
     )]
-    NotRepeated(String),
+    NotRepeated(ReplayError),
+}
+
+#[derive(Debug, thiserror::Error)]
+pub enum ReplayError {
+    #[error("its log has no beginning")]
+    NoBeginning,
+    #[error("it involves more than {} replicas", Setup::MAX_LIVE_REPLICAS)]
+    TooManyReplicas,
+    #[error("{}", .0.first().map_or("", |problem| &problem.what))]
+    Invalid(Vec<Problem>),
+    #[error("the test took too long")]
+    Interrupted,
+    #[error("the test takes more than {} s", .0.as_secs())]
+    OverLimit(Duration),
+    /// The replay ended without a verdict.
+    #[error("{why}")]
+    Unfinished { why: String },
+    #[error("{original} in the original run, but {replay} in the replay")]
+    OtherHolders { original: String, replay: String },
+    #[error("the original run's {kind} did not happen in the replay")]
+    NoViolation { kind: &'static str },
 }
 
 pub async fn write(
@@ -68,7 +90,7 @@ pub async fn write(
             Err(why) => {
                 tracing::debug!(
                     scenario = scenario.to_toml(),
-                    why,
+                    %why,
                     "the generated test did not reproduce the incident"
                 );
                 return Err(RegressionError::NotRepeated(why));
@@ -92,17 +114,16 @@ fn played_by_hand(events: &[Arc<Event>]) -> Option<(Setup, Vec<Action>)> {
 
 /// Builds the scenario that reproduces the incident. Validates it like a scenario file, because an imported log may
 /// contain invalid values.
-fn scenario(events: &[Arc<Event>], setup: Setup, steps: Vec<Action>) -> Result<Scenario, String> {
+fn scenario(events: &[Arc<Event>], setup: Setup, steps: Vec<Action>) -> Result<Scenario, ReplayError> {
     let Some(Kind::Began { title, .. }) = events.first().map(|event| &event.kind) else {
-        return Err("its log has no beginning".to_owned());
+        return Err(ReplayError::NoBeginning);
     };
     if setup.replicas.len() > Setup::MAX_LIVE_REPLICAS {
-        return Err(format!("it involves more than {} replicas", Setup::MAX_LIVE_REPLICAS));
+        return Err(ReplayError::TooManyReplicas);
     }
     let steps = steps.into_iter().map(|action| Step { span: 0..0, action }).collect();
     let scenario = Scenario { name: file_name(title), title: title.clone(), timed: false, setup, steps, ..of_log(&[]) };
-    Scenario::parse(&scenario.to_toml())
-        .map_err(|problems| problems.into_iter().take(1).map(|problem| problem.what).collect())
+    Scenario::parse(&scenario.to_toml()).map_err(ReplayError::Invalid)
 }
 
 fn file_name(title: &str) -> String {
@@ -113,25 +134,24 @@ fn file_name(title: &str) -> String {
 
 /// Returns the verdict if the run reproduced the incident: the same replicas entered the critical section, the same
 /// effects were accepted, and each kind of violation occurred again.
-fn check(incident: &Incident, finished: Finished) -> Result<Verdict, String> {
+fn check(incident: &Incident, finished: Finished) -> Result<Verdict, ReplayError> {
     match finished.outcome {
         Outcome::Held | Outcome::Failed => {}
-        Outcome::Interrupted => return Err("the test took too long".to_owned()),
+        Outcome::Interrupted => return Err(ReplayError::Interrupted),
         Outcome::BadScenario(why)
         | Outcome::Inconclusive(why)
         | Outcome::NotApplicable(why)
-        | Outcome::LabFailed(why) => return Err(why),
+        | Outcome::LabFailed(why) => return Err(ReplayError::Unfinished { why }),
     }
     let replayed = incident::attempts(&finished.events);
     let (before, now) = (holders(&incident.attempts), holders(&replayed));
     if before != now {
-        let (original, replay) = (describe(&before), describe(&now));
-        return Err(format!("{original} in the original run, but {replay} in the replay"));
+        return Err(ReplayError::OtherHolders { original: describe(&before), replay: describe(&now) });
     }
     let kinds = ["overlap", "payment by a former holder", "foreign release"].into_iter().zip(incident.violations);
     for ((kind, is_wanted), found) in kinds.zip(findings(&finished.verdict)) {
         if is_wanted && !found.iter().any(|finding| finding.certain) {
-            return Err(format!("the original run's {kind} did not happen in the replay"));
+            return Err(ReplayError::NoViolation { kind });
         }
     }
     Ok(finished.verdict)
