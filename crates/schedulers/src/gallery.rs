@@ -1,13 +1,12 @@
-//! The recorded results of the gallery's applications. `aegis app gallery` writes them, and `/systems` shows them.
+//! The recorded results of applications. `/systems` shows those of `aegis app gallery`, and the lesson's last page those
+//! of `aegis app recipes`.
 
 pub mod excerpt;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use locks::application::Trial;
-use locks::outcome::{Summary, TickNote, TickOutcome};
-use serde::de::IntoDeserializer;
-use serde::de::value::{Error, StrDeserializer};
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
 use crate::verdict::{RULES, Verdict, Word};
@@ -19,16 +18,30 @@ pub const TAG: &str = "gallery";
 pub type Gallery = BTreeMap<String, Results>;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
+#[serde(from = "StoredResults")]
 pub struct Results {
-    /// The day on which `verdicts` were measured.
-    #[serde(skip_serializing_if = "String::is_empty")]
-    pub date: String,
-    /// Verdicts in the words of `--json`, as the recipes have them, and the gallery before its rules had a version.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub verdicts: BTreeMap<Trial, BTreeSet<String>>,
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    /// The SHA-256 of the files that were measured. Only recipes have one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub digest: Option<String>,
     pub faults: BTreeMap<Trial, Recorded>,
+}
+
+/// Earlier releases wrote a date, and verdicts in words. Such a file can be updated, and its faults count as open.
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct StoredResults {
+    digest: Option<String>,
+    faults: BTreeMap<Trial, Recorded>,
+    #[serde(rename = "date")]
+    _date: IgnoredAny,
+    #[serde(rename = "verdicts")]
+    _verdicts: IgnoredAny,
+}
+
+impl From<StoredResults> for Results {
+    fn from(StoredResults { digest, faults, .. }: StoredResults) -> Results {
+        Results { digest, faults }
+    }
 }
 
 /// The result of one run.
@@ -52,13 +65,15 @@ impl Recorded {
 }
 
 impl Results {
-    /// The latest result of a fault. Of several verdicts in words, the worst counts.
     pub fn get(&self, trial: Trial) -> Option<Recorded> {
-        self.faults.get(&trial).cloned().or_else(|| {
-            let verdicts = self.verdicts.get(&trial)?.iter().filter_map(|words| from_words(trial, words));
-            let harm = |verdict: &Verdict| verdict.outcome.as_ref().map(|all| (all.outcome, all.notes.len()));
-            Some(Recorded { rules: 0, date: self.date.clone(), verdict: verdicts.max_by_key(harm)? })
-        })
+        self.faults.get(&trial).cloned()
+    }
+
+    /// Forgets all results, unless they were measured with the files that have this digest.
+    pub fn keep_only(&mut self, digest: Option<String>) {
+        if self.digest != digest {
+            *self = Results { digest, faults: BTreeMap::new() };
+        }
     }
 
     /// Whether today's rules have given this fault a conclusive result.
@@ -72,67 +87,30 @@ impl Results {
             return false;
         }
         self.faults.insert(trial, recorded);
-        self.verdicts.remove(&trial);
-        if self.verdicts.is_empty() {
-            self.date.clear();
-        }
         true
     }
-}
-
-/// Reads a verdict such as "twice, skipped", which has no counts.
-fn from_words(trial: Trial, text: &str) -> Option<Verdict> {
-    let word = |name: StrDeserializer<Error>| Word::deserialize(name).ok();
-    let words: BTreeSet<Word> = text.split(", ").filter_map(|name| word(name.into_deserializer())).collect();
-    let outcome = |word: &Word| match word {
-        Word::Stopped => TickOutcome::Stopped,
-        Word::Twice => TickOutcome::Twice,
-        Word::Lost => TickOutcome::Never,
-        Word::Skipped if !trial.strikes_one_tick() => TickOutcome::Never,
-        Word::Late => TickOutcome::Late,
-        _ => TickOutcome::Once,
-    };
-    let note = |word: &Word| match word {
-        Word::Skipped | Word::Gap => Some(TickNote::TicksSkipped),
-        Word::Overlap if trial == Trial::LongJob => Some(TickNote::TicksOverlap),
-        Word::Overlap => Some(TickNote::BothRan),
-        _ => None,
-    };
-    let notes = words.iter().filter_map(note).collect();
-    let summary = Summary { outcome: words.iter().map(outcome).max()?, notes, count: 1, ticks: 1 };
-    Some(Verdict { outcome: Some(summary), words, ..Verdict::default() })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn in_words(verdicts: &[&str]) -> Results {
-        let verdicts = [(Trial::Cut, verdicts.iter().map(|text| (*text).to_owned()).collect())].into();
-        Results { date: "2026-12-28".to_owned(), verdicts, ..Results::default() }
-    }
-
     fn fresh(word: Word) -> Recorded {
         Recorded::new(&Verdict { words: [word].into(), ..Verdict::default() }, "2027-01-01".to_owned())
     }
 
     #[test]
-    fn verdicts_in_words_are_outdated_and_show_their_worst() {
-        let cases = [
-            (["gap", "once"], "paid once (ticks skipped)"),
-            (["stopped", "twice"], "stopped"),
-            (["late", "overlap, late"], "paid late (both ran)"),
-        ];
-        for (verdicts, label) in cases {
-            let recorded = in_words(&verdicts).get(Trial::Cut).unwrap();
-            assert!(recorded.is_outdated());
-            assert_eq!(recorded.verdict.label(), label);
-        }
+    fn results_of_other_files_are_forgotten() {
+        let mut results = Results { digest: Some("a".to_owned()), faults: [(Trial::Cut, fresh(Word::Once))].into() };
+        results.keep_only(Some("a".to_owned()));
+        assert!(results.is_settled(Trial::Cut));
+        results.keep_only(Some("b".to_owned()));
+        assert_eq!(results, Results { digest: Some("b".to_owned()), ..Results::default() });
     }
 
     #[test]
     fn only_a_conclusive_result_of_todays_rules_settles_a_fault() {
-        let mut results = in_words(&["twice"]);
+        let mut results = Results::default();
         for open in [fresh(Word::Inconclusive), Recorded { rules: RULES - 1, ..fresh(Word::Twice) }] {
             assert!(results.record(Trial::Cut, open));
             assert!(!results.is_settled(Trial::Cut));

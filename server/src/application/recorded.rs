@@ -1,10 +1,12 @@
-//! The gallery's results and runs that are built into the program, and the format of a recorded run.
+//! The results and runs of the gallery and the recipes that are built into the program, and the format of a recorded run.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
 
+use app::lesson::pages::guide::nights;
 use app::lesson::pages::systems::Tested;
+use course::lesson::advice::recipe::Form;
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
@@ -13,33 +15,78 @@ use locks::application::Trial;
 use locks::event::{Event, Kind};
 use schedulers::gallery::{self, Gallery, excerpt};
 use schedulers::manifest::{self, Manifest};
+use sha2::{Digest, Sha256};
 
 /// The source of each application, in a folder with its name.
 pub static APPLICATIONS: Dir = include_dir!("$CARGO_MANIFEST_DIR/applications");
 static RECORDED: Dir = include_dir!("$CARGO_MANIFEST_DIR/recorded");
-const RESULTS: &str = "measured.json";
-/// How much the runs of all applications may take together.
-const MAX_BYTES: usize = 2_000_000;
 /// More commands and lines of output than this never fit into a run's share.
 const MAX_DETAILS: usize = 1000;
 
 pub static TESTED: LazyLock<Vec<Tested>> = LazyLock::new(|| {
-    let mut gallery = results().unwrap_or_default();
-    let tested = |folder: &Dir| {
-        let name = folder.path().to_str()?;
-        let manifest = Manifest::parse(folder.get_file(folder.path().join(manifest::FILE))?.contents_utf8()?).ok()?;
-        Some(Tested {
-            name: name.to_owned(),
-            profile: manifest.profile,
-            results: gallery.remove(name).unwrap_or_default(),
-            runs: Trial::every().filter(|trial| packed(name, *trial).is_some()).collect(),
-        })
-    };
-    APPLICATIONS.dirs().filter_map(tested).collect()
+    Set::Gallery.tested(APPLICATIONS.dirs().filter_map(|folder| {
+        let manifest = folder.get_file(folder.path().join(manifest::FILE))?.contents_utf8()?;
+        Some((folder.path().to_str()?.to_owned(), Manifest::parse(manifest).ok()?))
+    }))
 });
 
-fn results() -> serde_json::Result<Gallery> {
-    serde_json::from_slice(RECORDED.get_file(RESULTS).map(|file| file.contents()).unwrap_or_default())
+static RECIPES: LazyLock<Vec<Tested>> = LazyLock::new(|| {
+    Set::Recipes.tested(Form::all().filter(|form| form.is_measured()).filter_map(|form| {
+        let manifest = form.files().into_iter().find(|file| file.path == manifest::FILE)?;
+        Some((form.name(), Manifest::parse(&manifest.text).ok()?))
+    }))
+});
+
+/// The applications whose results share a file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Set {
+    Gallery,
+    Recipes,
+}
+
+impl Set {
+    fn file(self) -> &'static Path {
+        Path::new(match self {
+            Set::Gallery => "measured.json",
+            Set::Recipes => "recipes.json",
+        })
+    }
+
+    /// How many bytes the run of a fault may take, or `None` if only its result is kept. All runs must fit into 2 MB,
+    /// so a recipe keeps those of the finale's nights, and those in which its store loses data.
+    pub fn share(self, trial: Trial) -> Option<usize> {
+        let loses_data = matches!(trial, Trial::Failover | Trial::StoreEmptied);
+        match self {
+            Set::Gallery => Some(10_700),
+            Set::Recipes => (nights::is_night(trial) || loses_data).then_some(5_800),
+        }
+    }
+
+    fn results(self) -> serde_json::Result<Gallery> {
+        serde_json::from_slice(RECORDED.get_file(self.file()).map(|file| file.contents()).unwrap_or_default())
+    }
+
+    fn tested(self, applications: impl Iterator<Item = (String, Manifest)>) -> Vec<Tested> {
+        let mut gallery = self.results().unwrap_or_default();
+        let tested = |(name, manifest): (String, Manifest)| Tested {
+            profile: manifest.profile,
+            results: gallery.remove(&name).unwrap_or_default(),
+            runs: Trial::every().filter(|trial| packed(&name, *trial).is_some()).collect(),
+            name,
+        };
+        applications.map(tested).collect()
+    }
+}
+
+/// An application of the gallery, or a recipe that is measured.
+pub fn find(name: &str) -> Option<&'static Tested> {
+    TESTED.iter().chain(RECIPES.iter()).find(|tested| tested.name == name)
+}
+
+/// The SHA-256 of the paths and texts of a recipe's files.
+pub fn digest(form: Form) -> String {
+    let parts: Vec<String> = form.files().into_iter().flat_map(|file| [file.path.to_owned(), file.text]).collect();
+    Sha256::digest(parts.join("\0")).iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// Where the run is that belongs to a result in the file `results`.
@@ -48,12 +95,12 @@ pub fn run_file(results: &Path, name: &str, trial: Trial) -> PathBuf {
 }
 
 pub fn packed(name: &str, trial: Trial) -> Option<&'static [u8]> {
-    Some(RECORDED.get_file(run_file(Path::new(RESULTS), name, trial))?.contents())
+    let file = |set: Set| RECORDED.get_file(run_file(set.file(), name, trial));
+    Some(file(Set::Gallery).or_else(|| file(Set::Recipes))?.contents())
 }
 
-/// Compresses the longest excerpt of a run that fits its share of [`MAX_BYTES`]. `redact` gets its JSON first.
-pub fn pack(events: &[Arc<Event>], redact: impl Fn(String) -> String) -> io::Result<Vec<u8>> {
-    let share = MAX_BYTES / (APPLICATIONS.dirs().count() * Trial::ALL.len());
+/// Compresses the longest excerpt of a run that fits into `share` bytes. `redact` gets its JSON first.
+pub fn pack(events: &[Arc<Event>], share: usize, redact: impl Fn(String) -> String) -> io::Result<Vec<u8>> {
     let log: Vec<&Event> = events.iter().map(Arc::as_ref).collect();
     let mut details = MAX_DETAILS;
     loop {
@@ -86,16 +133,20 @@ mod tests {
 
     use super::*;
 
+    /// How much the runs of all applications may take together.
+    const MAX_BYTES: usize = 2_000_000;
+
     #[test]
     fn each_application_has_a_column_and_each_result_an_application() {
         assert_eq!(systems::grid(&TESTED, None).columns.len(), APPLICATIONS.dirs().count());
-        assert!(results().unwrap().keys().all(|name| APPLICATIONS.contains(name)));
+        assert!(Set::Gallery.results().unwrap().keys().all(|name| APPLICATIONS.contains(name)));
+        assert!(Set::Recipes.results().unwrap().keys().all(|name| find(name).is_some()));
     }
 
     #[test]
     fn each_recorded_run_proves_its_result_and_all_fit_the_limit() {
         let mut total = 0;
-        for Tested { name, results, runs, .. } in TESTED.iter() {
+        for Tested { name, results, runs, .. } in TESTED.iter().chain(RECIPES.iter()) {
             for &trial in runs {
                 let bytes = packed(name, trial).unwrap();
                 total += bytes.len();
@@ -113,13 +164,28 @@ mod tests {
     #[test]
     #[ignore = "scripts/test --all"]
     fn no_recorded_result_is_missing_outdated_or_inconclusive() {
-        let mut open = Vec::new();
-        for tested in TESTED.iter() {
-            let applicable = Trial::ALL.into_iter().filter(|trial| tested.not_applicable(*trial).is_none());
-            let unsettled =
-                applicable.filter(|trial| !tested.results.is_settled(*trial) || !tested.runs.contains(trial));
-            open.extend(unsettled.map(|trial| format!("{}/{}", tested.name, trial.name())));
+        for (set, command, all) in [(Set::Gallery, "gallery", &*TESTED), (Set::Recipes, "recipes", &*RECIPES)] {
+            let mut open = Vec::new();
+            for tested in all {
+                let lacks_run = |trial: Trial| set.share(trial).is_some() && !tested.runs.contains(&trial);
+                let applicable = Trial::ALL.into_iter().filter(|trial| tested.not_applicable(*trial).is_none());
+                let unsettled = applicable.filter(|trial| !tested.results.is_settled(*trial) || lacks_run(*trial));
+                open.extend(unsettled.map(|trial| format!("{}/{}", tested.name, trial.name())));
+            }
+            let file = set.file().display();
+            assert!(open.is_empty(), "run `aegis app {command} --update server/recorded/{file} --resume` for {open:?}");
         }
-        assert!(open.is_empty(), "run `aegis app gallery --update server/recorded/{RESULTS} --resume` for {open:?}");
+    }
+
+    #[test]
+    #[ignore = "scripts/test --all"]
+    fn no_recipe_has_changed_since_its_measurement() {
+        let has_changed = |form: &Form| find(&form.name()).unwrap().results.digest != Some(digest(*form));
+        let changed: Vec<_> =
+            Form::all().filter(|form| form.is_measured()).filter(has_changed).map(Form::name).collect();
+        assert!(
+            changed.is_empty(),
+            "run `aegis app recipes --update server/recorded/recipes.json --resume` for {changed:?}"
+        );
     }
 }

@@ -39,6 +39,23 @@ fn resuming_measures_only_what_is_outdated_or_inconclusive() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
+fn resuming_skips_a_recipe_only_if_its_files_are_the_measured_ones() {
+    let folder = Folder(common::data_dir());
+    let recorded: Gallery = serde_json::from_str(include_str!("../../recorded/recipes.json")).unwrap();
+    let runs = folder.0.path().join("results.runs/redis-claim-go");
+    fs::create_dir_all(&runs).unwrap();
+    Trial::ALL.into_iter().for_each(|trial| fs::write(runs.join(format!("{}.json.gz", trial.name())), "").unwrap());
+    let mut resume = folder.command("app recipes redis-claim-go --update results.json --resume");
+    // Nothing can be installed into a file, so a new measurement ends as soon as it begins.
+    resume.env("XDG_CACHE_HOME", folder.0.path().join("results.json"));
+    for (measured, status, says) in [("redis-claim-go", 0, "up to date"), ("redis-claim-node", 3, "writable folder")] {
+        folder.write("results.json", &serde_json::json!({ "redis-claim-go": recorded[measured] }).to_string());
+        assert_says(&common::output_with_status(&mut resume, status), &[says]);
+    }
+}
+
+#[test]
 fn a_file_with_other_content_is_left_alone() {
     let folder = Folder(common::data_dir());
     let other = r#"{"scripts": {"start": "node app.js"}}"#;

@@ -4,11 +4,11 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use course::lesson::advice::recipe::{self, Recipe};
+use course::lesson::advice::recipe::Form;
 use engine::output;
 use include_dir::{Dir, File};
 
-use crate::application::recorded::APPLICATIONS;
+use crate::application::recorded::{self, APPLICATIONS};
 use crate::cli::language::Language;
 
 pub(super) const DEFAULT: &str = "shell";
@@ -18,23 +18,26 @@ pub(super) struct Example {
     pub name: String,
     /// Each path within the application's folder, with its content.
     pub files: Vec<(PathBuf, Vec<u8>)>,
+    /// What a recipe's results are recorded with.
+    pub digest: Option<String>,
 }
 
 pub(super) fn gallery() -> Vec<Example> {
     let example = |folder: &'static Dir<'static>| {
         let within = |file: &File| file.path().strip_prefix(folder.path()).unwrap_or(file.path()).to_owned();
         let files = files_in(folder).into_iter().map(|file| (within(file), file.contents().to_vec()));
-        Example { name: folder.path().display().to_string(), files: files.collect() }
+        Example { name: folder.path().display().to_string(), files: files.collect(), digest: None }
     };
     APPLICATIONS.dirs().map(example).collect()
 }
 
 pub(super) fn recipes() -> Vec<Example> {
-    let example = |recipe: Recipe, language| Example {
-        name: recipe.name(language),
-        files: recipe.files(language).into_iter().map(|file| (file.path.into(), file.text.into())).collect(),
+    let example = |form: Form| Example {
+        name: form.name(),
+        files: form.files().into_iter().map(|file| (file.path.into(), file.text.into())).collect(),
+        digest: Some(recorded::digest(form)),
     };
-    Recipe::ALL.into_iter().flat_map(|recipe| recipe::Language::ALL.map(|language| example(recipe, language))).collect()
+    Form::all().map(example).collect()
 }
 
 pub(super) fn find(among: &[Example], name: &str) -> Result<Example, String> {

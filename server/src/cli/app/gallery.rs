@@ -15,12 +15,13 @@ use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
 use locks::application::Trial;
 use schedulers::gallery::{Gallery, Recorded, Results};
-use schedulers::verdict::{Verdict, Word};
+use schedulers::verdict::Word;
 use tokio_util::sync::CancellationToken;
 
 use super::examples::{self, Example};
 use super::{file, test};
-use crate::application::{recorded, stem};
+use crate::application::recorded::{self, Set};
+use crate::application::stem;
 use crate::cli::command::{self, EXIT_INCONCLUSIVE, EXIT_OK};
 use crate::cli::gallery;
 use crate::matrix::report::default_folder;
@@ -33,11 +34,11 @@ const STOPPED: &str = "the test was stopped";
 pub struct Args {
     /// The applications to test (default: all).
     names: Vec<String>,
-    /// Record their results in this JSON file, such as examples/measured.json. The gallery records each result as it
-    /// arrives, and its run in a folder beside the file.
+    /// Record each result in this JSON file as it arrives, and the runs in a folder beside the file.
     #[arg(long, value_name = "FILE")]
     update: Option<PathBuf>,
-    /// Try only the faults whose result in that file is missing, outdated or inconclusive (gallery only).
+    /// Try only the faults whose result in that file is missing, outdated or inconclusive. A change to a recipe
+    /// outdates its results.
     #[arg(long, requires = "update")]
     resume: bool,
     /// How many applications to test at once. Each may need 8 GB of memory.
@@ -47,18 +48,11 @@ pub struct Args {
     lab: LabConfig,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Set {
-    /// Each result is recorded by itself, with its run.
-    Gallery,
-    /// A recipe has one result for each fault, which replaces the recorded one.
-    Recipes,
-}
-
 /// An installed application, and the faults to try.
 struct Task {
     application: Application,
     folder: PathBuf,
+    digest: Option<String>,
     trials: Vec<Trial>,
 }
 
@@ -79,16 +73,14 @@ pub(super) fn main(args: Args, set: Set) -> ExitCode {
 fn plan(args: &Args, set: Set) -> Result<Vec<Result<Task, String>>, String> {
     let all = match set {
         Set::Gallery => examples::gallery(),
-        Set::Recipes if args.resume => {
-            return Err("only the gallery has --resume; name the recipes that are left".to_owned());
-        }
         Set::Recipes => examples::recipes(),
     };
     let named = args.names.iter().map(|name| examples::find(&all, name)).collect::<Result<Vec<_>, _>>()?;
     let earlier = args.update.as_deref().map(results_file::read).transpose()?.unwrap_or_default();
-    let chosen = if named.is_empty() { all } else { named };
+    let usual = all.into_iter().filter(|example| recorded::find(&example.name).is_some());
+    let chosen = if named.is_empty() { usual.collect() } else { named };
     let task = |example: &Example| {
-        let trials = open_trials(args, &earlier, &example.name);
+        let trials = open_trials(args, set, &earlier, example);
         if trials.is_empty() {
             output::line(format_args!("{}: all results are up to date", example.name));
             return None;
@@ -98,13 +90,17 @@ fn plan(args: &Args, set: Set) -> Result<Vec<Result<Task, String>>, String> {
     Ok(chosen.iter().filter_map(task).collect())
 }
 
-fn open_trials(args: &Args, earlier: &Gallery, name: &str) -> Vec<Trial> {
-    let resumed = args.update.as_deref().filter(|_| args.resume).zip(earlier.get(name));
-    let tested = recorded::TESTED.iter().find(|tested| tested.name == name);
+fn open_trials(args: &Args, set: Set, earlier: &Gallery, example: &Example) -> Vec<Trial> {
+    let name = &example.name;
+    let results = earlier.get(name).filter(|results| results.digest == example.digest);
+    let resumed = args.update.as_deref().filter(|_| args.resume).zip(results);
     let is_done = |trial: Trial| {
-        resumed
-            .is_some_and(|(file, results)| results.is_settled(trial) && recorded::run_file(file, name, trial).exists())
-            || tested.is_some_and(|tested| tested.not_applicable(trial).is_some())
+        let lacks_run = |file: &Path| set.share(trial).is_some() && !recorded::run_file(file, name, trial).exists();
+        let is_recorded = |(file, results): (&Path, &Results)| {
+            results.is_settled(trial) && (!lacks_run(file) || results.faults[&trial].verdict.has(Word::NotApplicable))
+        };
+        resumed.is_some_and(is_recorded)
+            || recorded::find(name).is_some_and(|tested| tested.not_applicable(trial).is_some())
     };
     Trial::ALL.into_iter().filter(|trial| !is_done(*trial)).collect()
 }
@@ -118,7 +114,7 @@ fn install(example: &Example, trials: Vec<Trial>) -> Result<Task, String> {
         example.install(&folder)?;
         fs::write(folder.join(INSTALLED), "").map_err(|error| format!("{}: {error}", folder.display()))?;
     }
-    Ok(Task { application: file::read(&folder, file::REPLICAS)?, folder, trials })
+    Ok(Task { application: file::read(&folder, file::REPLICAS)?, folder, digest: example.digest.clone(), trials })
 }
 
 impl Session {
@@ -147,18 +143,11 @@ impl Session {
             }
         };
         let runs = join_all(task.trials.iter().map(|trial| self.measure(task, &prepared, *trial)));
-        let (verdicts, ()) = tokio::join!(runs, forecast);
-        let verdicts = verdicts.into_iter().collect::<Result<Vec<_>, _>>()?;
-        let (Set::Recipes, Some(file)) = (self.set, &self.args.update) else { return Ok(()) };
-        let measured = task.trials.iter().zip(verdicts).filter(|(_, verdict)| verdict.is_measured());
-        let verdicts = measured.map(|(trial, verdict)| (*trial, [verdict.summary()].into())).collect();
-        results_file::update(file, name, |results| {
-            *results = Results { date: today(), verdicts, ..Results::default() };
-            Ok(())
-        })
+        let (ends, ()) = tokio::join!(runs, forecast);
+        ends.into_iter().collect()
     }
 
-    async fn measure(&self, task: &Task, prepared: &Prepared, trial: Trial) -> Result<Verdict, String> {
+    async fn measure(&self, task: &Task, prepared: &Prepared, trial: Trial) -> Result<(), String> {
         let name = &task.application.name;
         let measured = prepared.measure(trial, &self.cancel).await;
         let is_inconclusive = measured.verdict.has(Word::Inconclusive);
@@ -169,13 +158,13 @@ impl Session {
         if let Some(flaw) = measured.flaw {
             return Err(flaw);
         }
-        if let (Set::Gallery, Some(file)) = (self.set, &self.args.update) {
+        if let Some(file) = &self.args.update {
             self.record(task, trial, &measured, file).await?;
         }
         output::line(format_args!("{name}, {}: {}", trial.name(), measured.verdict.label()));
         match is_inconclusive {
             true => Err(format!("{} is inconclusive. {}", trial.name(), measured.verdict.sentences.join(" "))),
-            false => Ok(measured.verdict),
+            false => Ok(()),
         }
     }
 
@@ -188,19 +177,32 @@ impl Session {
         let mut folders = vec![task.folder.clone(), self.lab.data_dir().root().to_owned()];
         // A stack trace may name a runtime in the home folder. In some containers that folder is `/`.
         folders.extend(std::env::home_dir().filter(|home| home.parent().is_some()));
-        let change = move |results: &mut Results| add(results, trial, &measured, &run, &folders);
+        let digest = task.digest.clone();
+        let share = self.set.share(trial).filter(|_| !measured.events.is_empty());
+        let change = move |results: &mut Results| {
+            results.keep_only(digest);
+            add(results, trial, &measured, &run, share, &folders)
+        };
         let written = tokio::task::spawn_blocking(move || results_file::update(&file, &name, change));
         written.await.map_err(|error| error.to_string())?
     }
 }
 
-/// Records a result, and writes its run to the file `run`. Neither names the `folders` of this machine.
-fn add(results: &mut Results, trial: Trial, measured: &Measured, run: &Path, folders: &[PathBuf]) -> io::Result<()> {
+/// Records a result, and writes its run to the file `run` if that has a `share`. Neither names the `folders` of this
+/// machine.
+fn add(
+    results: &mut Results,
+    trial: Trial,
+    measured: &Measured,
+    run: &Path,
+    share: Option<usize>,
+    folders: &[PathBuf],
+) -> io::Result<()> {
     let redact = |text: String| folders.iter().fold(text, |text, folder| text.replace(&*folder.to_string_lossy(), "."));
     let verdict = serde_json::from_str(&redact(serde_json::to_string(&measured.verdict)?))?;
-    match results.record(trial, Recorded::new(&verdict, today())) {
-        true if !measured.events.is_empty() => results_file::replace(run, &recorded::pack(&measured.events, redact)?),
-        true if run.exists() => fs::remove_file(run),
+    match (results.record(trial, Recorded::new(&verdict, today())), share) {
+        (true, Some(share)) => results_file::replace(run, &recorded::pack(&measured.events, share, redact)?),
+        (true, None) if run.exists() => fs::remove_file(run),
         _ => Ok(()),
     }
 }

@@ -25,6 +25,7 @@ use schedulers::{advice, check};
 use tokio_util::sync::CancellationToken;
 
 use super::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK, EXIT_USAGE};
+use crate::application::recorded::Set;
 
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
@@ -49,7 +50,7 @@ pub enum Command {
     Test(Box<test::Args>),
     /// Install the gallery's applications, and test each of them.
     Gallery(Box<gallery::Args>),
-    /// Install the recipes in all four languages, with and without their key, and test each of them.
+    /// Install the recipes in all four languages, and those without their key in Go, and test each of them.
     Recipes(Box<gallery::Args>),
 }
 
@@ -69,8 +70,8 @@ pub fn main(command: Command) -> ExitCode {
             })
         }
         Command::Test(args) => test::main(*args),
-        Command::Gallery(args) => gallery::main(*args, gallery::Set::Gallery),
-        Command::Recipes(args) => gallery::main(*args, gallery::Set::Recipes),
+        Command::Gallery(args) => gallery::main(*args, Set::Gallery),
+        Command::Recipes(args) => gallery::main(*args, Set::Recipes),
     }
 }
 

@@ -53,6 +53,13 @@ mod tests {
     use super::*;
 
     #[test]
+    fn verdicts_in_words_of_an_earlier_release_leave_their_faults_open() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&file, r#"{"shell": {"date": "2026-12-28", "verdicts": {"cut": ["twice"]}}}"#).unwrap();
+        assert_eq!(read(file.path()).unwrap()["shell"], Results::default());
+    }
+
+    #[test]
     fn writers_side_by_side_lose_nothing() {
         let folder = tempfile::tempdir().unwrap();
         let file = &folder.path().join("results.json");
