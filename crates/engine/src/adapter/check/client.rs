@@ -6,6 +6,7 @@ use locks::event::Param;
 use locks::strategy::own::protocol::{self, AdapterReply, expected};
 use tokio::time::timeout;
 
+use super::mistake::Mistake;
 use crate::adapter::{Adapter, Failure, Message};
 use crate::protocol::adapter::{Addresses, Program};
 use crate::text::shortened;
@@ -18,6 +19,8 @@ const START_MS: u64 = 10_000;
 
 pub(super) struct Client {
     pub(super) adapter: Adapter,
+    /// The name of the lock that the requests are for.
+    lock: &'static str,
     sent: String,
     pub(super) received: String,
     /// The adapter's non-protocol output since the latest request.
@@ -27,39 +30,51 @@ pub(super) struct Client {
 }
 
 impl Client {
-    pub(super) async fn start(name: &str, program: &Program, addresses: &Addresses) -> Result<Client, String> {
-        let adapter = Adapter::start(program).map_err(|failure| format!("The adapter {failure}."))?;
-        let mut client =
-            Client { adapter, sent: String::new(), received: String::new(), output: Vec::new(), hangs: false };
+    pub(super) async fn start(name: &str, program: &Program, addresses: &Addresses) -> Result<Client, Mistake> {
+        let adapter = Adapter::start(program).map_err(Mistake::Start)?;
+        let mut client = Client {
+            adapter,
+            lock: LOCK,
+            sent: String::new(),
+            received: String::new(),
+            output: Vec::new(),
+            hangs: false,
+        };
         match client.ask("hello", addresses.hello(name, name), START_MS).await?.success {
             Some(true) => Ok(client),
             _ => Err(client.mistake("The adapter did not accept hello.", expected("hello").1)),
         }
     }
 
-    pub(super) async fn acquire(&mut self, lease_ms: u64, wait_ms: u64) -> Result<AdapterReply, String> {
+    /// Directs the following requests to the lock with this name.
+    pub(super) fn on(&mut self, lock: &'static str) -> &mut Client {
+        self.lock = lock;
+        self
+    }
+
+    pub(super) async fn acquire(&mut self, lease_ms: u64, wait_ms: u64) -> Result<AdapterReply, Mistake> {
         self.ask_for_lock(lease_ms, wait_ms, Param::Bool(false)).await
     }
 
     /// Tries once to acquire the lock, for a job that wants its lease renewed.
-    pub(super) async fn acquire_with_renewal(&mut self, lease_ms: u64) -> Result<AdapterReply, String> {
+    pub(super) async fn acquire_with_renewal(&mut self, lease_ms: u64) -> Result<AdapterReply, Mistake> {
         self.ask_for_lock(lease_ms, 0, Param::Bool(true)).await
     }
 
-    async fn ask_for_lock(&mut self, lease_ms: u64, wait_ms: u64, renew: Param) -> Result<AdapterReply, String> {
-        let params = [lock(), int(lease_ms), int(wait_ms), renew];
+    async fn ask_for_lock(&mut self, lease_ms: u64, wait_ms: u64, renew: Param) -> Result<AdapterReply, Mistake> {
+        let params = [self.lock(), int(lease_ms), int(wait_ms), renew];
         self.ask("acquire", protocol::request(protocol::ACQUIRE, &params), wait_ms).await
     }
 
-    pub(super) async fn renew(&mut self, lease_ms: u64) -> Result<AdapterReply, String> {
-        self.ask("renew", protocol::request(protocol::RENEW, &[lock(), int(lease_ms)]), 0).await
+    pub(super) async fn renew(&mut self, lease_ms: u64) -> Result<AdapterReply, Mistake> {
+        self.ask("renew", protocol::request(protocol::RENEW, &[self.lock(), int(lease_ms)]), 0).await
     }
 
-    pub(super) async fn release(&mut self) -> Result<AdapterReply, String> {
-        self.ask("release", protocol::request(protocol::RELEASE, &[lock()]), 0).await
+    pub(super) async fn release(&mut self) -> Result<AdapterReply, Mistake> {
+        self.ask("release", protocol::request(protocol::RELEASE, &[self.lock()]), 0).await
     }
 
-    async fn ask(&mut self, op: &'static str, request: String, wait_ms: u64) -> Result<AdapterReply, String> {
+    async fn ask(&mut self, op: &'static str, request: String, wait_ms: u64) -> Result<AdapterReply, Mistake> {
         self.adapter.send(op, &request).await;
         (self.sent, self.received, self.output) = (request, "no answer".to_owned(), Vec::new());
         let limit = ANSWER_LIMIT + Duration::from_millis(wait_ms);
@@ -99,26 +114,30 @@ impl Client {
                     return Ok(answer);
                 }
                 Message::Output(line) => self.output.push(line),
-                Message::Lost => {}
+                Message::Lost(_) => {}
             }
         }
     }
 
-    pub(super) fn mistake(&self, text: &str, expected: &str) -> String {
-        let (sent, received) = (&self.sent, shortened(&self.received, 500));
+    pub(super) fn mistake(&self, text: &str, expected: &str) -> Mistake {
         let mut output = self.output.clone();
         output.dedup();
-        let output: String = output.iter().map(|line| format!("\n    output:   {line}")).collect();
-        format!("{text}\n    sent:     {sent}\n    received: {received}\n    expected: {expected}{output}")
+        Mistake::Answer {
+            text: text.to_owned(),
+            sent: self.sent.clone(),
+            received: shortened(&self.received, 500),
+            expected: expected.to_owned(),
+            output,
+        }
+    }
+
+    fn lock(&self) -> Param {
+        Param::Text(self.lock.to_owned())
     }
 }
 
 fn is_broken_json(line: &str) -> bool {
     line.starts_with('{') && serde_json::from_str::<serde::de::IgnoredAny>(line).is_err()
-}
-
-fn lock() -> Param {
-    Param::Text(LOCK.to_owned())
 }
 
 fn int(ms: u64) -> Param {

@@ -3,6 +3,8 @@
 //! `aegis adapter-check` under the warden, which kills leftover processes.
 
 mod client;
+mod mistake;
+mod several;
 
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
@@ -15,6 +17,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use self::client::{Client, LOCK};
+use self::mistake::Mistake;
 use crate::output;
 use crate::protocol::adapter::{Addresses, Program};
 use crate::text::shortened;
@@ -50,7 +53,8 @@ pub fn main() -> ExitCode {
         let (program, addresses, for_reading) = serde_json::from_str(&line)?;
         let mut report = Report::default();
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        report.failure = runtime.block_on(report.check(&program, &addresses, &for_reading)).err();
+        let checked = runtime.block_on(report.check(&program, &addresses, &for_reading));
+        report.failure = checked.err().map(|mistake| mistake.to_string());
         Ok(serde_json::to_string(&report)?)
     };
     run().map(output::line).map_err(output::error).map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS)
@@ -62,11 +66,16 @@ impl Report {
         self.profile.info().uses.iter().copied().find(|store| store.is_coordinator())
     }
 
-    async fn check(&mut self, program: &Program, addresses: &Addresses, for_reading: &Addresses) -> Result<(), String> {
+    async fn check(
+        &mut self,
+        program: &Program,
+        addresses: &Addresses,
+        for_reading: &Addresses,
+    ) -> Result<(), Mistake> {
         let mut a = Client::start("A", program, addresses).await?;
         self.profile = profile(&a)?;
         if let Some(store) = self.coordinator().filter(|store| !for_reading.ports.contains_key(store)) {
-            return Err(format!("{store} is not running."));
+            return Err(Mistake::NoStore(store));
         }
         let mut b = Client::start("B", program, addresses).await?;
         self.passed.push(format!("hello: {}", self.profile.title));
@@ -76,7 +85,9 @@ impl Report {
             return Err(a.mistake("Client A did not get the lock, although it was free.", GRANTED));
         }
         self.passed.push("A acquires the free lock".to_owned());
-        self.problems.extend(unknown_field(&a));
+        if let Some(mistake) = unknown_field(&a) {
+            self.note(mistake);
+        }
         self.profile.has_lease = !first.never_expires;
         self.profile.has_deadline = first.valid_until_ms.is_some();
         self.profile.has_fence = first.fence.is_some();
@@ -118,12 +129,22 @@ impl Report {
             }
             self.check_self_renewed_expiry(&mut a, &mut b, restart).await?;
         }
+        if self.profile.several_locks {
+            match several::check(&mut a, &mut b).await? {
+                None => self.passed.push("A holds two locks at once, and releases them one by one".to_owned()),
+                Some(mistake) => self.note(mistake),
+            }
+        }
         self.check_exit(a, b).await;
         Ok(())
     }
 
-    fn expect(&mut self, holds: bool, passed: &str, mistake: String) {
-        if holds { self.passed.push(passed.to_owned()) } else { self.problems.push(mistake) }
+    fn expect(&mut self, holds: bool, passed: &str, mistake: Mistake) {
+        if holds { self.passed.push(passed.to_owned()) } else { self.note(mistake) }
+    }
+
+    fn note(&mut self, mistake: Mistake) {
+        self.problems.push(mistake.to_string());
     }
 
     /// Reads the Redis key in which the adapter says it stores the lock. If the key has no string value, reports a
@@ -150,8 +171,8 @@ impl Report {
     async fn check_busy(
         &mut self,
         b: &mut Client,
-        restart: impl AsyncFn() -> Result<Client, String>,
-    ) -> Result<(), String> {
+        restart: impl AsyncFn() -> Result<Client, Mistake>,
+    ) -> Result<(), Mistake> {
         let granted = b.acquire(LONG_MS, 0).await?.success;
         let mistake = b.mistake("Client B's acquire was not refused, although client A held the lock.", REFUSED);
         self.expect(granted == Some(false), "B is refused while A holds the lock", mistake);
@@ -163,14 +184,13 @@ impl Report {
         if b.hangs {
             let text = "Client B went on waiting for the busy lock long after wait_ms had passed. Pass wait_ms to the \
                 library, in its unit. If the adapter does that, the library ignores its time limit.";
-            self.problems.push(b.mistake(text, &format!("{REFUSED} after about {SHORT_MS} ms")));
+            self.note(b.mistake(text, &format!("{REFUSED} after about {SHORT_MS} ms")));
             b.adapter.kill().await;
             *b = restart().await?;
             return Ok(());
         }
         if waited?.success == Some(true) {
-            self.problems
-                .push(b.mistake("Client B got the lock by waiting, although client A still held it.", REFUSED));
+            self.note(b.mistake("Client B got the lock by waiting, although client A still held it.", REFUSED));
             return b.release().await.map(drop);
         }
         if began.elapsed() < Duration::from_millis(SHORT_MS / 3) {
@@ -189,10 +209,10 @@ impl Report {
         &mut self,
         a: &mut Client,
         b: &mut Client,
-        restart: impl AsyncFn() -> Result<Client, String>,
-    ) -> Result<(), String> {
+        restart: impl AsyncFn() -> Result<Client, Mistake>,
+    ) -> Result<(), Mistake> {
         if a.acquire(SHORT_MS, 0).await?.success != Some(true) {
-            self.problems.push(a.mistake(NOT_FREE, GRANTED));
+            self.note(a.mistake(NOT_FREE, GRANTED));
             return Ok(());
         }
         a.adapter.kill().await;
@@ -212,8 +232,8 @@ impl Report {
         &mut self,
         a: &mut Client,
         b: &mut Client,
-        restart: impl AsyncFn() -> Result<Client, String>,
-    ) -> Result<(), String> {
+        restart: impl AsyncFn() -> Result<Client, Mistake>,
+    ) -> Result<(), Mistake> {
         for (held_for_leases, op, passed) in [
             (0, "acquire", "a killed holder's lease expires"),
             (1, "the library's renewal", "a lease that the library has renewed expires too"),
@@ -239,7 +259,7 @@ impl Report {
         Ok(())
     }
 
-    async fn check_expiry(&mut self, a: &mut Client, b: &mut Client) -> Result<(), String> {
+    async fn check_expiry(&mut self, a: &mut Client, b: &mut Client) -> Result<(), Mistake> {
         let short = a.acquire(SHORT_MS, 0).await?;
         if short.success != Some(true) {
             return Err(a.mistake(NOT_FREE, GRANTED));
@@ -254,7 +274,7 @@ impl Report {
         }
         if a.renew(SHORT_MS).await?.success == Some(true) {
             let text = "Client A renewed the lock while B held it. Renew only if the store still has your own token.";
-            self.problems.push(a.mistake(text, r#"{"held":false}"#));
+            self.note(a.mistake(text, r#"{"held":false}"#));
         }
         a.release().await?;
         let is_kept = a.acquire(LONG_MS, 0).await?.success != Some(true);
@@ -277,7 +297,7 @@ impl Report {
     }
 
     /// Checks that B gets the lock when the short lease has ended that A's request `op` asked for.
-    async fn takes_over(&mut self, b: &mut Client, op: &str, passed: &str) -> Result<bool, String> {
+    async fn takes_over(&mut self, b: &mut Client, op: &str, passed: &str) -> Result<bool, Mistake> {
         let has_expired = b.acquire(LONG_MS, 4 * SHORT_MS).await?.success == Some(true);
         // Redis has no sessions, so a lock there that never expires is a bug.
         let exception = match self.profile.info().uses {
@@ -293,7 +313,7 @@ impl Report {
     }
 
     /// Renews A's lock several times, and checks that B cannot acquire it while the renewed lease is valid.
-    async fn check_renewal(&mut self, a: &mut Client, b: &mut Client, lease: Duration) -> Result<(), String> {
+    async fn check_renewal(&mut self, a: &mut Client, b: &mut Client, lease: Duration) -> Result<(), Mistake> {
         for _ in 0..4 {
             let asked = Instant::now();
             if a.renew(SHORT_MS).await?.success != Some(true) {
@@ -305,7 +325,7 @@ impl Report {
                 if asked.elapsed() < lease {
                     let text = "Client B got the lock right after client A had renewed it. Renew must extend the \
                         lease in the store.";
-                    self.problems.push(b.mistake(text, REFUSED));
+                    self.note(b.mistake(text, REFUSED));
                 }
                 return b.release().await.map(drop);
             }
@@ -321,7 +341,10 @@ impl Report {
             "The adapter does not exit when its standard input is closed{ignores}, so the lab had to kill it. Make \
              the adapter exit on end of file."
         );
-        self.expect(signal.is_none(), "the adapter exits when its standard input is closed", mistake);
+        match signal {
+            None => self.passed.push("the adapter exits when its standard input is closed".to_owned()),
+            Some(_) => self.problems.push(mistake),
+        }
         let is_alive = |pid: &u32| processes::stat(*pid).is_some_and(|stat| stat.state != 'Z');
         if processes::descendants_of(std::process::id()).iter().any(is_alive) {
             self.problems.push(
@@ -334,7 +357,7 @@ impl Report {
 }
 
 /// Reports an unknown field in the answer to `acquire`. A misspelt field would otherwise be silently ignored.
-fn unknown_field(client: &Client) -> Option<String> {
+fn unknown_field(client: &Client) -> Option<Mistake> {
     const FIELDS: [&str; 7] = ["granted", "valid_until_ms", "fence", "lease_ms", "renews", "reason", "error"];
     let grant: serde_json::Map<_, _> = serde_json::from_str(&client.received).ok()?;
     let name = shortened(grant.keys().find(|name| !FIELDS.contains(&name.as_str()))?, 80);
@@ -345,7 +368,7 @@ fn unknown_field(client: &Client) -> Option<String> {
 }
 
 /// Builds the lock's [`Profile`] from the adapter's answer to the `hello` request.
-fn profile(client: &Client) -> Result<Profile, String> {
+fn profile(client: &Client) -> Result<Profile, Mistake> {
     let hello: Value = serde_json::from_str(&client.received).unwrap_or_default();
     let uses: Vec<Endpoint> = serde_json::from_value(hello["uses"].clone()).unwrap_or_default();
     let nodes: Vec<u8> = (1..=Endpoint::REDIS_NODES).filter(|node| uses.contains(&Endpoint::Redis(*node))).collect();
@@ -360,5 +383,13 @@ fn profile(client: &Client) -> Result<Profile, String> {
     }
     let title = shortened(hello["lock"].as_str().unwrap_or("unnamed lock"), 80);
     let key = hello["keys"][0].as_str().filter(|_| !nodes.is_empty()).map(|key| shortened(key, 200));
-    Ok(Profile { title, uses, key, can_cancel: hello["cancel"] == true, ..Profile::default() })
+    let several_locks = match hello["several_locks"] {
+        Value::Null => false,
+        Value::Bool(several) => several,
+        _ => {
+            let text = "\"several_locks\" must be true or false, without quotes.";
+            return Err(client.mistake(text, r#""several_locks":true"#));
+        }
+    };
+    Ok(Profile { title, uses, key, several_locks, can_cancel: hello["cancel"] == true, ..Profile::default() })
 }

@@ -1,0 +1,20 @@
+//! What the protocol check can find wrong with an adapter.
+
+use locks::ids::Endpoint;
+
+use crate::adapter::Failure;
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Mistake {
+    #[error("The adapter {0}.")]
+    Start(Failure),
+    #[error("{0} is not running.")]
+    NoStore(Endpoint),
+    /// A request got a wrong answer, or none.
+    #[error("{text}\n    sent:     {sent}\n    received: {received}\n    expected: {expected}{}", quote(.output))]
+    Answer { text: String, sent: String, received: String, expected: String, output: Vec<String> },
+}
+
+fn quote(output: &[String]) -> String {
+    output.iter().map(|line| format!("\n    output:   {line}")).collect()
+}
