@@ -1,14 +1,10 @@
-//! One run that the server plays for a page: a tick in the lab, or a case on the lesson's last page.
+//! One run that the server plays for a page, and how far it has got.
 
 use film::Show;
 use film::turns::Turn;
-use leptos::prelude::*;
 use serde::{Deserialize, Serialize};
 
-use super::controls::Controls;
 pub use super::player::cut_ms;
-use super::player::{Pace, Player};
-use super::stage::Stage;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Screening {
@@ -62,32 +58,4 @@ impl RunStatus {
             _ => return None,
         })
     }
-}
-
-/// Plays a screening, and starts over when its run changes.
-pub(crate) fn screening(current: Memo<Screening>) -> AnyView {
-    let player = Player::new(current.read_untracked().show.clone(), Pace::Reading);
-    Effect::new(move |_| untrack(|| player.start()));
-    Effect::new(move |before: Option<String>| {
-        let Screening { run, show, .. } = current.get();
-        player.update(show);
-        if before.is_some_and(|before| before != run) {
-            player.rewind(Pace::Reading);
-            crate::ui::client::reveal(".theatre");
-        }
-        run
-    });
-    let is_complete = Signal::derive(move || current.read().status.poll_ms().is_none());
-    let run = Signal::derive(move || {
-        current.with(|now| (now.status.has_begun() && !now.run.is_empty()).then(|| now.run.clone()))
-    });
-    let notice = move || current.read().status.notice().map(|text| view! { <p class="st-notice">{text}</p> });
-    view! {
-        <section class="panel theatre" aria-label="The run">
-            <Stage player />
-            <div role="status">{notice}</div>
-            <Controls player is_complete run />
-        </section>
-    }
-    .into_any()
 }

@@ -6,7 +6,7 @@
 //! | `POST /app` | runs the fault that the field `fault` names, or all if it is missing |
 //! | `GET /api/app` | the page's data |
 //! | `GET /systems?cell=` | the gallery's recorded results, and other real systems |
-//! | `GET /systems/{name}/{fault}` | redirects to a recorded run of the gallery |
+//! | `GET /systems/{name}/{fault}?tick=` | redirects to a recorded run of the gallery or of a recipe |
 
 use app::Page;
 use app::application::ApplicationPage;
@@ -16,6 +16,7 @@ use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use axum::{Form, Json, Router};
 use locks::application::Trial;
+use locks::event::Kind;
 use serde::Deserialize;
 
 use super::App;
@@ -44,17 +45,27 @@ async fn gallery(Query(selection): Query<Selection>) -> Response {
     show(Page::Lesson(LessonPage::Systems(Box::new(grid))))
 }
 
-async fn recorded_run(State(app): State<App>, Path((name, fault)): Path<(String, String)>) -> Response {
-    store_recorded(&app, &name, &fault)
-        .await
-        .map_or_else(problem, |id| Redirect::to(&format!("/runs/{id}")).into_response())
+#[derive(Deserialize)]
+struct Opening {
+    /// The planned time of the tick at which the run opens, instead of its worst.
+    tick: Option<i64>,
 }
 
-/// The run belongs to nobody, so no visitor can rename or delete it for the others.
-async fn store_recorded(app: &App, name: &str, fault: &str) -> Result<String, ApiError> {
+async fn recorded_run(
+    State(app): State<App>,
+    Path((name, fault)): Path<(String, String)>,
+    Query(opening): Query<Opening>,
+) -> Response {
+    store_recorded(&app, &name, &fault, opening).await.map_or_else(problem, |path| Redirect::to(&path).into_response())
+}
+
+/// Returns the run's address. The run belongs to nobody, so no visitor can rename or delete it for the others.
+async fn store_recorded(app: &App, name: &str, fault: &str, opening: Opening) -> Result<String, ApiError> {
     let packed = Trial::every().find(|trial| trial.name() == fault).and_then(|trial| recorded::packed(name, trial));
     let events = recorded::unpack(packed.ok_or(ApiError::NotFound("run"))?).map_err(ApiError::lab)?;
-    Ok(app.archive.save(None, &events).await?)
+    let is_asked = |kind: &Kind| matches!(kind, Kind::SlotDue { slot, .. } if Some(slot.fire_ms) == opening.tick);
+    let at = events.iter().find(|event| is_asked(&event.kind)).map(|event| format!("?at={}", event.seq));
+    Ok(format!("/runs/{}{}", app.archive.save(None, &events).await?, at.unwrap_or_default()))
 }
 
 async fn page(State(app): State<App>) -> Response {

@@ -28,7 +28,7 @@ use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Form, Json, Router};
 use course::lesson::LessonStep;
-use course::lesson::advice::QUESTIONS;
+use course::lesson::advice::Job;
 use course::lesson::trial::Trial;
 use engine::text;
 
@@ -120,7 +120,8 @@ async fn press_in_guide(
     headers: HeaderMap,
     Form(mut fields): Form<BTreeMap<String, String>>,
 ) -> Response {
-    let is_about_job = fields.keys().any(|name| name == "see" || QUESTIONS.iter().any(|known| known.field == name));
+    let answers = serde_json::json!(Job::default());
+    let is_about_job = fields.keys().any(|name| name == "see" || answers.get(name).is_some());
     let done = if is_about_job {
         run_guide_form(&app, &learner.0, fields).await
     } else {
@@ -137,16 +138,16 @@ async fn press_in_guide(
     }
 }
 
-/// Stores the answers about the learner's job. `see` names the case to run, and is empty to go back.
+/// Stores the answers about the learner's job. Pages of earlier releases also send `see`, which is ignored.
 async fn run_guide_form(app: &App, learner: &str, mut fields: BTreeMap<String, String>) -> Result<(), TutorError> {
-    let see = fields.remove("see");
+    fields.remove("see");
     if !fields.is_empty() {
         let job = serde_json::from_value(serde_json::json!(fields));
         let job =
             job.map_err(|error| TutorError::Bad(format!("The answers cannot be read: {error}. Reload the page.")))?;
         app.tutor.describe_job(learner, job).await?;
     }
-    app.tutor.see_case(learner, &see.unwrap_or_default()).await
+    Ok(())
 }
 
 async fn step(
@@ -282,7 +283,7 @@ async fn export(State(app): State<App>, learner: Learner) -> Result<impl IntoRes
 }
 
 async fn import(State(app): State<App>, learner: Learner, file: Bytes) -> Result<StatusCode, ApiError> {
-    let file = text::decode(&file).map_err(ApiError::Bad)?;
+    let file = text::decode(&file).map_err(|error| ApiError::Bad(error.to_string()))?;
     app.tutor.import(&learner.0, file.as_bytes()).await?;
     Ok(StatusCode::NO_CONTENT)
 }

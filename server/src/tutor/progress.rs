@@ -114,7 +114,7 @@ impl File {
     /// Merges the file into the learner's progress atomically. Existing entries are never overwritten.
     pub async fn add(&self, control: &Control, learner: &str) -> Result<(), LabError> {
         let results = self.results.iter().map(|(step, results)| (results_key(*step), json!(results)));
-        let job = self.job.map(|job| (JOB_KEY.to_owned(), json!(job)));
+        let job = self.job.as_ref().map(|job| (JOB_KEY.to_owned(), json!(job)));
         let values: Vec<_> = results.chain([(DECISION_KEY.to_owned(), json!(self.decision))]).chain(job).collect();
         control.import_progress(learner, &self.answers, &self.proofs, &values, &self.homework).await
     }

@@ -174,19 +174,22 @@ fn answers_about_the_own_job_give_a_recommendation_and_move_with_the_progress() 
     let lab = Served::start();
     let (learner, other) = (Learner::new(&lab), Learner::new(&lab));
     assert_eq!(learner.press("/lesson/guide", "job=%3Cb%3Email").status, 303);
-    assert_eq!(learner.press("/lesson/guide", "worse=twice&store=postgres&key=no&length=hour").status, 303);
-    for (body, says) in [("worse=both", "cannot be read"), ("see=meet@redlock", "no such run")] {
-        let refused = learner.press("/lesson/guide", body);
-        assert!(refused.status == 422 && refused.body.contains(says), "{says}: {}", refused.body);
-    }
+    assert_eq!(
+        learner.press("/lesson/guide", "worse=twice&store=postgres&key=no&length=hour&zone=Asia/Tokyo").status,
+        303
+    );
+    let refused = learner.press("/lesson/guide", "worse=both");
+    assert!(refused.status == 422 && refused.body.contains("cannot be read"), "{}", refused.body);
+    assert_eq!(learner.press("/lesson/guide", "see=meet@pg-claim").status, 303, "a button of an earlier release");
     let first = other.json::<app::lesson::job::JobPage>("/api/lesson/guide");
-    assert!(first.advice.title.contains("Use a database lease"));
-    assert!(first.code.job.text.contains("LEASE = Duration.ofSeconds(1800)") && first.code.job.html.contains("<mark>"));
-    assert!(first.code.others[0].text.contains("create table if not exists shedlock"));
+    assert!(first.advice_html.contains("Use a database lease"));
+    assert!(first.code.job.text.contains("Duration.ofSeconds(1800)") && first.code.job.html.contains("<mark "));
+    assert!(first.code.others[1].text.contains("create table"));
     let file = learner.page("/api/lesson/progress");
     assert_eq!(other.ask("POST", "/api/lesson/progress", "application/json", &file).status, 204);
     let page = other.page("/lesson/guide");
     assert!(page.contains("Claim each tick in Postgres") && page.contains("&lt;b&gt;mail"), "{page}");
+    assert!(page.contains("02:00:00 +09:00"), "{page}");
     assert!(page.contains("app example claim-per-tick-java ") && !page.contains("Idempotency-Key"), "{page}");
 }
 

@@ -6,6 +6,7 @@ mod catalog;
 mod class;
 mod end;
 mod finale;
+mod guide;
 mod homework;
 mod incident;
 mod lab;

@@ -11,7 +11,9 @@ use crate::ui::icons::Icon;
 pub struct Code {
     pub languages: Picks,
     pub job: Listing,
-    /// The tables, libraries and settings that the job needs, and the commands that test it.
+    /// What the code leaves to the learner.
+    pub notes_html: String,
+    /// The helper, tables and libraries that the job needs, and the commands that test it.
     pub others: Vec<Listing>,
 }
 
@@ -37,14 +39,10 @@ pub(super) fn panel(code: Memo<Code>) -> AnyView {
             <div class="recipe-head">
                 <div class="seg" role="radiogroup" aria-label="Language">{tabs.collect_view()}</div>
                 <span>{move || code.read().job.title.clone()}</span>
-                {move || copy_button("btn btn-main", "Copy the code", code.read().job.clone())}
+                {move || copy_button("btn btn-main", "Copy the job", code.read().job.clone())}
             </div>
-            <p class="recipe-note">
-                "This replaces your job’s cron line and lock. It asks the store which tick is due, because a timer doesn’t \
-                 notice a tick that it missed. Put your own work into "<code>"pay"</code>", and set the period, which is 10 \
-                 seconds here. "<code>"examples/README.md"</code>" has the rest, and says how to test your own copy."
-            </p>
             {move || text(code.get().job)}
+            <div class="recipe-notes" inner_html=move || code.read().notes_html.clone()></div>
             {others}
         </section>
     }
@@ -60,7 +58,7 @@ fn other(listing: Listing) -> AnyView {
 }
 
 fn text(Listing { title, html, .. }: Listing) -> AnyView {
-    view! { <pre tabindex="0" role="group" aria-label=title><code inner_html=html></code></pre> }.into_any()
+    view! { <pre role="group" aria-label=title><code inner_html=html></code></pre> }.into_any()
 }
 
 /// The button appears only where the browser offers its clipboard.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use course::lesson::{Check, STEPS, advice, scripts};
+use course::lesson::{Check, STEPS, scripts};
 use film::Picture;
 
 use super::{Lesson, LessonProgress, ProofAt};
@@ -28,7 +28,7 @@ fn words(text: &str) -> usize {
 fn the_texts_open_every_scenario_and_no_other() {
     let scenes = lesson().steps.values().flat_map(|text| &text.page.scenes);
     let runs = scenes.filter(|scene| scene.picture != Picture::Test).flat_map(|scene| &scene.runs);
-    let names = runs.map(|run| run.script.clone()).chain(advice::all_cases().into_iter().map(|case| case.script));
+    let names = runs.map(|run| run.script.clone());
     let mut unused: BTreeSet<&str> = scripts::files().map(|(name, _)| *name).collect();
     for name in names {
         assert!(scripts::find(&name).is_some(), "there is no scenario {name}");

@@ -10,9 +10,9 @@ use locks::incident::Incident;
 use locks::setup::{Setup, StrategyName};
 use scenario::Scenario;
 
+use super::STEPS;
 use super::record::SCHEDULE;
 use super::trial::Trial;
-use super::{STEPS, advice};
 
 /// Every run of the lesson fires at this time, on a scripted clock.
 pub const TICK: &str = "2027-01-15T02:00:00Z";
@@ -131,7 +131,7 @@ fn file_name(script: &str) -> &str {
 /// The name and text of every scenario file. Two scenes that play the same file give it two names, because results are
 /// stored by name.
 pub fn files() -> impl Iterator<Item = &'static (&'static str, &'static str)> {
-    STEPS.iter().flat_map(|step| step.scripts).chain(advice::SCRIPTS)
+    STEPS.iter().flat_map(|step| step.scripts)
 }
 
 pub fn file(name: &str) -> Option<&'static str> {

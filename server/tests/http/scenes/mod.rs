@@ -2,12 +2,9 @@
 
 pub mod frames;
 
-use app::lesson::job::JobPage;
 use app::lesson::pages::Lesson;
 use app::lesson::scenes::data::{Activity, LearnerState, SceneData};
 use app::theatre::screening::{RunStatus, cut_ms};
-use course::lesson::advice::recipe::Key;
-use course::lesson::advice::{Job, Store, Worse, all_cases};
 use film::{Picture, Show};
 use locks::machine::TaskState;
 
@@ -231,32 +228,4 @@ fn a_test_counts_only_if_it_tells_the_locks_apart() {
     let file = learner.press("/lesson/7", "save=test");
     assert_eq!(file.header("content-disposition"), Some("attachment; filename=\"my-test.toml\""));
     assert!(file.body.contains("foreign_releases = 0") && file.body.contains("plain-del"), "{}", file.body);
-}
-
-#[test]
-#[ignore = "takes two minutes: scripts/test --all runs it"]
-fn each_line_of_each_recommendation_is_what_its_run_shows() {
-    let lab = Served::start();
-    let learner = Learner::new(&lab);
-    let jobs = [Worse::Twice, Worse::Miss].into_iter().flat_map(|worse| {
-        let stores = [Store::Postgres, Store::Redis].into_iter();
-        stores.flat_map(move |store| [Key::Yes, Key::No].map(|key| Job { worse, store, key, ..Job::default() }))
-    });
-    let jobs: Vec<Job> = jobs.collect();
-    for case in all_cases() {
-        let job = jobs.iter().find(|job| job.advice().recipe.cases().contains(&case)).unwrap();
-        let answers = serde_json::json!(job);
-        let fields = answers.as_object().unwrap().iter().map(|(name, value)| (name.as_str(), value.as_str().unwrap()));
-        let fields: Vec<_> = fields.chain([("see", case.script.as_str())]).collect();
-        let mut tries = (0..TRIES).map(|_| {
-            assert_eq!(learner.press("/lesson/guide", &form(&fields)).status, 303);
-            until_some(&case.script, || {
-                let (_, screening) = learner.json::<JobPage>("/api/lesson/guide").watched.unwrap();
-                matches!(screening.status, RunStatus::Ended | RunStatus::Failed(_)).then_some(screening)
-            })
-        });
-        let screening = tries.find(|screening| screening.status == RunStatus::Ended);
-        let screening = screening.unwrap_or_else(|| panic!("{} does not end as {:?}", case.script, case.ending));
-        frames::compare(&learner, &screening.run, &screening.show.reels[0], &case.script);
-    }
 }

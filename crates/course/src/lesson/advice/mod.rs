@@ -1,25 +1,24 @@
-//! The end of the lesson: four answers about the learner's own job give a recommendation.
+//! The end of the lesson: a few answers about the learner's own job give a recommendation, and code to copy.
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | [`recipe`] | the code to copy, from `examples/` |
-//! | [`results`] | what each recipe covers and leaves open, and the runs that show it |
+//! | [`plan`] | the smallest change that meets the answers, and what the page says about it |
+//! | [`recipe`], `shedlock` | the code to copy: from `examples/`, or an annotation for Spring |
+//! | [`schedule`] | reads the learner's schedule and zone, and computes their ticks |
+//! | [`library`] | writes that schedule for each language's cron library |
 
+pub mod library;
+pub mod plan;
 pub mod recipe;
-pub mod results;
+pub mod schedule;
+mod shedlock;
 
 use serde::{Deserialize, Serialize};
 
-use self::recipe::{Key, Language, Recipe};
-use self::results::Case;
-
-pub(super) const SCRIPTS: &[(&str, &str)] = &[
-    ("postgres-failover", include_str!("postgres-failover.toml")),
-    ("redis-restart", include_str!("redis-restart.toml")),
-];
+use self::recipe::{Key, Language};
 
 /// The learner's answers. They are stored with the learner's progress, hence the fixed names.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Job {
     pub worse: Worse,
@@ -27,6 +26,42 @@ pub struct Job {
     pub key: Key,
     pub length: Length,
     pub language: Language,
+    pub cron: Typed,
+    pub zone: Typed,
+}
+
+impl Default for Job {
+    fn default() -> Job {
+        Job {
+            worse: Worse::default(),
+            store: Store::default(),
+            key: Key::default(),
+            length: Length::default(),
+            language: Language::default(),
+            cron: Typed(super::scripts::CRON.to_owned()),
+            zone: Typed("UTC".to_owned()),
+        }
+    }
+}
+
+/// A short text that the learner has typed. It is kept even if it is wrong, so that they can correct it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "String")]
+pub struct Typed(pub String);
+
+impl Typed {
+    pub const MAX_CHARS: usize = 200;
+}
+
+impl TryFrom<String> for Typed {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Typed, String> {
+        match text.chars().count() > Typed::MAX_CHARS || text.contains('\0') {
+            true => Err(format!("a schedule or zone may have at most {} characters, and no NUL", Typed::MAX_CHARS)),
+            false => Ok(Typed(text)),
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,6 +70,8 @@ pub enum Worse {
     #[default]
     Twice,
     Miss,
+    /// The job can bear a rare miss or repeat.
+    Neither,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -67,24 +104,22 @@ pub const QUESTIONS: [JobQuestion; 4] = [
         field: "worse",
         text: "Which would be worse for this job?",
         choices: &[
-            ("twice", "It runs twice", "It moves money, ships goods or writes to customers"),
-            ("miss", "It misses a tick", "It makes a backup or a report, or fills a cache"),
+            ("twice", "It runs twice", "It moves money or writes to customers"),
+            ("miss", "It misses a tick", "It makes a backup or a daily report"),
+            ("neither", "Neither, if it’s rare", "It cleans up, or fills a cache"),
         ],
     },
     JobQuestion {
         field: "store",
         text: "What can all your replicas reach?",
-        choices: &[
-            ("postgres", "Postgres", "And perhaps Redis as well"),
-            ("redis", "Only Redis", "They share no SQL database"),
-        ],
+        choices: &[("postgres", "Postgres", ""), ("redis", "Only Redis", "")],
     },
     JobQuestion {
         field: "key",
-        text: "Does its “bank”, the receiver, spot a repeat?",
+        text: "Does its “bank” spot a repeat?",
         choices: &[
-            ("yes", "Yes, by an idempotency key", "A payment API, or your own table with a unique index"),
-            ("no", "No, it takes everything", "A mail server, a plain webhook, a shared folder"),
+            ("yes", "Yes, by an idempotency key", "A payment API, or a unique index"),
+            ("no", "No, it takes everything", "A mail server, or a plain webhook"),
         ],
     },
     JobQuestion {
@@ -93,70 +128,6 @@ pub const QUESTIONS: [JobQuestion; 4] = [
         choices: &[("seconds", "Seconds", ""), ("minutes", "Minutes", ""), ("hour", "An hour", "")],
     },
 ];
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Advice {
-    pub recipe: Recipe,
-    pub title: &'static str,
-    pub why: &'static str,
-    pub lease_s: u32,
-    /// Explains that lease. A claim has none.
-    pub timing: Option<&'static str>,
-}
-
-impl Job {
-    pub fn advice(self) -> Advice {
-        let recipe = match (self.store, self.key, self.worse) {
-            (Store::Postgres, Key::No, Worse::Twice) => Recipe::ClaimPerTick,
-            (Store::Postgres, key, _) => Recipe::DatabaseLease(key),
-            (Store::Redis, key, _) => Recipe::RedisLease(key),
-        };
-        let title = match recipe {
-            Recipe::ClaimPerTick => "Claim each tick in Postgres",
-            Recipe::DatabaseLease(Key::Yes) => "Use a database lease, and send an idempotency key",
-            Recipe::DatabaseLease(Key::No) => "Use a database lease, and expect a rare double",
-            Recipe::RedisLease(Key::Yes) => "Use Redis SET NX, and send an idempotency key",
-            Recipe::RedisLease(Key::No) => "Use Redis SET NX, and expect a rare double",
-        };
-        let (lease_s, timing) = match self.length {
-            Length::Seconds => (60, "The code starts you with a lease of one minute."),
-            Length::Minutes => (1800, "The code has a lease of 30 minutes; aim for three times your slowest run."),
-            Length::Hour => (10_800, "The code has a lease of three hours, so a crash delays the tick by that much."),
-        };
-        let timing = (recipe != Recipe::ClaimPerTick).then_some(timing);
-        Advice { recipe, title, why: self.why(recipe), lease_s, timing }
-    }
-
-    fn why(self, recipe: Recipe) -> &'static str {
-        match (self.key, self.worse) {
-            _ if recipe == Recipe::ClaimPerTick => {
-                "A repeat is what hurts you most, and the receiver will not catch it. So the job writes down that it \
-                 is about to send, and after that nobody retries without a person having looked."
-            }
-            (Key::Yes, Worse::Twice) => {
-                "On most nights the lease keeps the second replica out. On the night when it doesn’t, the receiver \
-                 sees the same key again and ignores it."
-            }
-            (Key::Yes, Worse::Miss) => {
-                "With the key, running a tick again does no harm, so you can retry until it works. The lease is only \
-                 there to save you the double work."
-            }
-            (Key::No, Worse::Twice) => {
-                "This is the best that these parts can do, and it is not enough for you. If you can, get an \
-                 idempotency key at the receiver, or a database in which to claim each tick."
-            }
-            (Key::No, Worse::Miss) => {
-                "The lease makes doubles rare, and lets you retry after a crash. Nothing here rules a double out, so \
-                 make sure that whoever is on call knows."
-            }
-        }
-    }
-}
-
-/// Every case of every recommendation.
-pub fn all_cases() -> Vec<Case> {
-    Recipe::ALL.into_iter().flat_map(Recipe::cases).collect()
-}
 
 #[cfg(test)]
 mod tests {
@@ -175,11 +146,10 @@ mod tests {
     }
 
     #[test]
-    fn a_claim_is_recommended_only_where_nothing_else_stops_a_double() {
-        let title = |worse, store, key| Job { worse, store, key, ..Job::default() }.advice().title;
-        assert!(title(Worse::Twice, Store::Postgres, Key::No).starts_with("Claim"));
-        assert!(title(Worse::Twice, Store::Postgres, Key::Yes).contains("idempotency key"));
-        assert!(title(Worse::Miss, Store::Postgres, Key::No).contains("rare double"));
-        assert!(title(Worse::Twice, Store::Redis, Key::No).contains("rare double"));
+    fn answers_of_an_earlier_release_keep_their_nightly_tick() {
+        let stored = json!({ "worse": "miss", "store": "redis", "key": "no", "length": "hour", "language": "go" });
+        let job: Job = from_value(stored).unwrap();
+        assert_eq!(job.plan().name(), "redis-lease-go-no-key");
+        assert_eq!([job.cron.0, job.zone.0], ["0 0 2 * * *", "UTC"]);
     }
 }

@@ -3,16 +3,39 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::Store;
+
 /// A recipe without its key lacks the line that contains this.
 pub const KEY_HEADER: &str = "Idempotency-Key";
-/// The lease in the files, in seconds. It is short, so that a test takes minutes.
-pub const TESTED_LEASE: &str = "12";
+/// The schedule and the zone in a job's file, with their quotes.
+const TESTED_CRON: &str = "\"*/10 * * * * *\"";
+const TESTED_ZONE: &str = "\"UTC\"";
+/// The lease in a job's file. It is short, so that a test takes minutes.
+pub const TESTED_LEASE_S: u32 = 12;
+const TESTED_LONGEST_RUN_S: u32 = 300;
+/// The lease in the code to copy. The helper renews it, so it does not depend on the job's length.
+pub const LEASE_S: u32 = 60;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Recipe {
-    DatabaseLease(Key),
-    ClaimPerTick,
-    RedisLease(Key),
+    /// Runs each tick at least once.
+    Lease(Store, Key),
+    /// Runs each tick at most once.
+    Claim(Store),
+}
+
+/// A recipe in one language.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Form {
+    pub recipe: Recipe,
+    pub language: Language,
+}
+
+/// What the page fills into a job's file.
+pub struct Settings {
+    pub cron: String,
+    pub zone: String,
+    pub longest_run_s: u32,
 }
 
 /// Whether the receiver takes an idempotency key.
@@ -49,14 +72,25 @@ impl Language {
     pub fn name(self) -> String {
         self.title().to_ascii_lowercase()
     }
+
+    /// How a job's file writes a number of seconds.
+    fn seconds(self, count: u32) -> String {
+        match self {
+            Language::Java => format!("ofSeconds({count})"),
+            Language::Python => format!("seconds={count}"),
+            Language::Node => format!("Seconds: {count}"),
+            Language::Go => format!("{count} * time.Second"),
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
     Job,
+    /// Copied once, for any number of jobs.
+    Helper,
     Tables,
     Libraries,
-    Settings,
     /// Needed only to start the recipe on its own.
     Frame,
 }
@@ -83,52 +117,82 @@ macro_rules! files {
                 $recipe,
                 "java",
                 Job "src/main/java/com/example/demo/SettleInvoices.java",
+                Helper "src/main/java/com/example/demo/Ticks.java",
                 $(Tables $tables,)?
                 Libraries "pom.xml",
-                Settings "src/main/resources/application.properties",
+                Frame "src/main/resources/application.properties",
                 Frame "src/main/java/com/example/demo/DemoApplication.java",
                 Frame "aegis.toml"
             ),
-            Language::Python => {
-                folder!($recipe, "python", Job "job.py", $(Tables $tables,)? Libraries "requirements.txt", Frame "aegis.toml")
-            }
-            Language::Node => {
-                folder!($recipe, "node", Job "job.mjs", $(Tables $tables,)? Libraries "package.json", Frame "aegis.toml")
-            }
-            Language::Go => folder!($recipe, "go", Job "job.go", $(Tables $tables,)? Libraries "go.mod", Frame "aegis.toml"),
+            Language::Python => folder!(
+                $recipe,
+                "python",
+                Job "job.py",
+                Helper "ticks.py",
+                $(Tables $tables,)?
+                Libraries "requirements.txt",
+                Frame "aegis.toml"
+            ),
+            Language::Node => folder!(
+                $recipe,
+                "node",
+                Job "job.mjs",
+                Helper "ticks.mjs",
+                $(Tables $tables,)?
+                Libraries "package.json",
+                Frame "aegis.toml"
+            ),
+            Language::Go => folder!(
+                $recipe,
+                "go",
+                Job "job.go",
+                Helper "ticks/ticks.go",
+                $(Tables $tables,)?
+                Libraries "go.mod",
+                Frame "aegis.toml"
+            ),
         }
     };
 }
 
-impl Recipe {
-    pub const ALL: [Recipe; 5] = [
-        Recipe::DatabaseLease(Key::Yes),
-        Recipe::DatabaseLease(Key::No),
-        Recipe::ClaimPerTick,
-        Recipe::RedisLease(Key::Yes),
-        Recipe::RedisLease(Key::No),
-    ];
+impl Form {
+    pub fn all() -> impl Iterator<Item = Form> {
+        let on = |store| [Recipe::Lease(store, Key::Yes), Recipe::Lease(store, Key::No), Recipe::Claim(store)];
+        let recipes = [Store::Postgres, Store::Redis].into_iter().flat_map(on);
+        recipes.flat_map(|recipe| Language::ALL.map(|language| Form { recipe, language }))
+    }
 
     /// The name for `aegis app example`, such as `redis-lease-go-no-key`.
-    pub fn name(self, language: Language) -> String {
-        let folder = match self {
-            Recipe::DatabaseLease(_) => "database-lease",
-            Recipe::ClaimPerTick => "claim-per-tick",
-            Recipe::RedisLease(_) => "redis-lease",
+    pub fn name(self) -> String {
+        let folder = match self.recipe {
+            Recipe::Lease(Store::Postgres, _) => "database-lease",
+            Recipe::Claim(Store::Postgres) => "claim-per-tick",
+            Recipe::Lease(Store::Redis, _) => "redis-lease",
+            Recipe::Claim(Store::Redis) => "redis-claim",
         };
-        format!("{folder}-{}{}", language.name(), if self.drops_key() { "-no-key" } else { "" })
+        format!("{folder}-{}{}", self.language.name(), if self.drops_key() { "-no-key" } else { "" })
     }
 
     fn drops_key(self) -> bool {
-        matches!(self, Recipe::DatabaseLease(Key::No) | Recipe::RedisLease(Key::No))
+        matches!(self.recipe, Recipe::Lease(_, Key::No))
+    }
+
+    /// The form whose results stand for this one. Without its key, a recipe is measured only in Go.
+    pub fn measured(self) -> Form {
+        if self.drops_key() { Form { language: Language::Go, ..self } } else { self }
+    }
+
+    pub fn is_measured(self) -> bool {
+        self.measured() == self
     }
 
     /// The whole application, as it is measured.
-    pub fn files(self, language: Language) -> Vec<File> {
-        let files: &[(Role, &str, &str)] = match self {
-            Recipe::DatabaseLease(_) => files!("database-lease", language, "schema.sql"),
-            Recipe::ClaimPerTick => files!("claim-per-tick", language, "schema.sql"),
-            Recipe::RedisLease(_) => files!("redis-lease", language),
+    pub fn files(self) -> Vec<File> {
+        let files: &[(Role, &str, &str)] = match self.recipe {
+            Recipe::Lease(Store::Postgres, _) => files!("database-lease", self.language, "schema.sql"),
+            Recipe::Claim(Store::Postgres) => files!("claim-per-tick", self.language, "schema.sql"),
+            Recipe::Lease(Store::Redis, _) => files!("redis-lease", self.language),
+            Recipe::Claim(Store::Redis) => files!("redis-claim", self.language),
         };
         let is_kept = |line: &&str| !(self.drops_key() && line.contains(KEY_HEADER));
         let file = |&(role, path, text): &(Role, &'static str, &str)| File {
@@ -139,18 +203,26 @@ impl Recipe {
         files.iter().map(file).collect()
     }
 
-    /// What a learner copies into a project of their own, with a lease of `lease_s`.
-    pub fn to_copy(self, language: Language, lease_s: u32) -> Vec<File> {
+    /// What a learner copies into a project of their own.
+    pub(super) fn to_copy(self, settings: &Settings) -> Vec<File> {
         let cut = |file: File| {
-            let text = match (file.role, language) {
+            let text = match (file.role, self.language) {
                 (Role::Frame, _) => return None,
-                (Role::Job, _) => file.text.replace(TESTED_LEASE, &lease_s.to_string()),
+                (Role::Job, _) => self.filled(&file.text, settings),
                 (Role::Libraries, Language::Java) => dependencies(&file.text),
                 _ => return Some(file),
             };
             Some(File { text, ..file })
         };
-        self.files(language).into_iter().filter_map(cut).collect()
+        self.files().into_iter().filter_map(cut).collect()
+    }
+
+    fn filled(self, job: &str, settings: &Settings) -> String {
+        let seconds = |count| self.language.seconds(count);
+        job.replace(&seconds(TESTED_LEASE_S), &seconds(LEASE_S))
+            .replace(&seconds(TESTED_LONGEST_RUN_S), &seconds(settings.longest_run_s))
+            .replace(TESTED_ZONE, &format!("{:?}", settings.zone))
+            .replace(TESTED_CRON, &format!("{:?}", settings.cron))
     }
 }
 
@@ -164,34 +236,50 @@ fn dependencies(pom: &str) -> String {
 mod tests {
     use super::*;
 
+    fn settings() -> Settings {
+        Settings { cron: "0 0 2 * * *".to_owned(), zone: "Asia/Tokyo".to_owned(), longest_run_s: 1800 }
+    }
+
     #[test]
-    fn the_code_to_copy_differs_from_the_measured_file_only_in_its_lease() {
-        for (recipe, language) in Recipe::ALL.into_iter().flat_map(|one| Language::ALL.map(|other| (one, other))) {
-            let measured = &recipe.files(language)[0].text;
-            let shown = &recipe.to_copy(language, 1800)[0].text;
-            assert_eq!(measured.lines().count(), shown.lines().count());
-            let changed = shown.lines().zip(measured.lines()).filter(|(one, other)| one != other);
-            let changed: Vec<String> = changed.map(|(line, _)| line.to_ascii_lowercase()).collect();
-            assert_eq!(changed.len(), usize::from(recipe != Recipe::ClaimPerTick), "{}", recipe.name(language));
-            assert!(changed.iter().all(|line| line.contains("lease") && line.contains("1800")), "{changed:?}");
+    fn each_setting_has_one_place_in_the_job_and_the_helper_is_copied_as_measured() {
+        for form in Form::all() {
+            let measured = form.files();
+            let shown = form.to_copy(&settings());
+            let added = |text: &str| shown[0].text.matches(text).count() - measured[0].text.matches(text).count();
+            let times = usize::from(matches!(form.recipe, Recipe::Lease(..)));
+            let counts = ["\"0 0 2 * * *\"", "\"Asia/Tokyo\"", "1800", &form.language.seconds(LEASE_S)].map(added);
+            assert_eq!(counts, [1, 1, times, times], "{}", form.name());
+            assert_eq!((shown[1].role, &shown[1]), (Role::Helper, &measured[1]));
         }
     }
 
     #[test]
     fn the_form_without_a_key_lacks_one_line_and_never_speaks_of_it() {
-        for (lease, language) in [Recipe::DatabaseLease, Recipe::RedisLease]
-            .into_iter()
-            .flat_map(|lease| Language::ALL.map(|language| (lease, language)))
+        for form in Form::all() {
+            let Recipe::Lease(store, Key::No) = form.recipe else { continue };
+            let with = Form { recipe: Recipe::Lease(store, Key::Yes), ..form }.files();
+            let without = form.files();
+            assert_eq!(with[0].text.lines().count(), without[0].text.lines().count() + 1);
+            assert!(!without[0].text.to_ascii_lowercase().contains("idempoten"), "{}", form.name());
+            assert_eq!(with[1..], without[1..]);
+        }
+    }
+
+    #[test]
+    fn the_names_of_earlier_releases_remain() {
+        let names: Vec<String> = Form::all().map(Form::name).collect();
+        for old in
+            ["database-lease-*", "database-lease-*-no-key", "claim-per-tick-*", "redis-lease-*", "redis-lease-*-no-key"]
         {
-            let [with, without] = [Key::Yes, Key::No].map(|key| lease(key).files(language).remove(0).text);
-            assert_eq!(with.lines().count(), without.lines().count() + 1);
-            assert!(!without.to_ascii_lowercase().contains("idempoten"));
+            for language in ["java", "python", "node", "go"] {
+                assert!(names.contains(&old.replace('*', language)), "{old} in {language}");
+            }
         }
     }
 
     #[test]
     fn only_the_dependencies_are_cut_from_a_pom() {
-        let files = Recipe::ClaimPerTick.to_copy(Language::Java, 60);
+        let files = Form { recipe: Recipe::Claim(Store::Postgres), language: Language::Java }.to_copy(&settings());
         let pom = &files.iter().find(|file| file.role == Role::Libraries).unwrap().text;
         assert!(pom.starts_with("<dependency>\n  <groupId>") && pom.ends_with("\n</dependency>\n"), "{pom}");
     }

@@ -1,0 +1,175 @@
+//! The recorded results of the recommended code: first the six nights of the finale, then the other faults.
+
+use std::cmp::Reverse;
+
+use course::lesson::advice::plan::Plan;
+use course::lesson::advice::{Job, Length, Store};
+use leptos::prelude::*;
+use locks::application::{Strike, Trial};
+use locks::incident::Incident;
+use locks::outcome::{Summary, TickNote};
+use schedulers::verdict::{Struck, Verdict, Word};
+
+use crate::lesson::pages::systems::Tested;
+use crate::ui::icons::Icon;
+use crate::ui::outcome;
+
+/// Each night of the finale, the fault of `aegis app test` that plays it, and what happens there.
+const NIGHTS: [(Incident, Trial, &str); 6] = [
+    (Incident::WakeTogether, Trial::Race, "A and B get the tick at once"),
+    (Incident::LateTimer, Trial::LateTimer, "B wakes just after A has finished"),
+    (Incident::LongJob, Trial::LongJob, "It still runs when the next tick is due"),
+    (Incident::CrashBeforePaying, Trial::KillInJob, "A replica dies with the total in hand"),
+    (Incident::CrashAfterPaying, Trial::KillAfterEffect, "A replica dies before it can finish"),
+    (Incident::LongPause, Trial::Pause, "A replica freezes in the middle of its job"),
+];
+
+pub fn is_night(trial: Trial) -> bool {
+    NIGHTS.iter().any(|(_, played, _)| *played == trial)
+}
+
+struct Row {
+    title: &'static str,
+    detail: &'static str,
+    /// The chip and its notes. `None` if nothing was measured that holds for this job.
+    result: Option<(Summary, Vec<String>)>,
+    /// The address of the recorded run.
+    path: Option<String>,
+}
+
+impl Row {
+    fn of(tested: &Tested, trial: Trial) -> Row {
+        let result = verdict(tested, trial).and_then(|verdict| {
+            let summary = Summary { count: 1, ticks: 1, ..verdict.outcome.clone()? };
+            // The finale has no strikes, so their count is left to the run's page.
+            let notes = Verdict { outcome: Some(summary.clone()), strikes: Vec::new(), ..verdict.clone() }.details();
+            Some((summary, notes))
+        });
+        let path = tested.runs.contains(&trial).then(|| format!("/systems/{}/{}", tested.name, trial.name()));
+        Row { title: trial.title(), detail: trial.detail(), result, path }
+    }
+
+    /// Narrows the row to one strike of its run.
+    fn only(self, struck: &Struck) -> Row {
+        let notes = struck.words.contains(&Word::Skipped).then_some(TickNote::TicksSkipped).into_iter().collect();
+        let summary = Summary { outcome: struck.outcome, notes, count: 1, ticks: 1 };
+        let path = self.path.zip(struck.tick_ms).map(|(path, ms)| format!("{path}?tick={ms}"));
+        Row { result: Some((summary.clone(), summary.details())), path, ..self }
+    }
+
+    fn view(self) -> AnyView {
+        let result = match self.result {
+            Some((summary, notes)) => outcome::with_details(&summary, &notes),
+            None => view! { <span class="oc oc-unsure"><Icon name="help" />"Not measured"</span> }.into_any(),
+        };
+        let content = view! { <span><b>{self.title}</b><small>{self.detail}</small></span>{result} };
+        match self.path {
+            Some(path) => view! { <li><a href=path>{content}<Icon name="right" /></a></li> }.into_any(),
+            None => view! { <li><div>{content}</div></li> }.into_any(),
+        }
+    }
+}
+
+fn verdict(tested: &Tested, trial: Trial) -> Option<&Verdict> {
+    Some(&tested.results.faults.get(&trial).filter(|recorded| !recorded.is_outdated())?.verdict)
+}
+
+/// The finale strikes only the replica that runs the job, but the test also one that waits for its tick. Returns the
+/// worst strike of each kind, if the second ends worse than the first.
+fn holder_and_waiter(verdict: &Verdict) -> Option<(&Struck, &Struck)> {
+    let (waiters, holders): (Vec<_>, Vec<_>) =
+        verdict.strikes.iter().partition(|struck| struck.strike == Some(Strike::AcrossTick));
+    let [holder, waiter] = [holders, waiters].map(|all| all.into_iter().min_by_key(|struck| Reverse(struck.outcome)));
+    holder.zip(waiter).filter(|(holder, waiter)| waiter.outcome > holder.outcome)
+}
+
+/// The rows of the nights, and those of the other faults, the worst first.
+fn rows(job: &Job, tested: &Tested) -> (Vec<Row>, Vec<Row>) {
+    let mut nights = Vec::new();
+    let mut others = Vec::new();
+    for (night, trial, detail) in NIGHTS {
+        let row = Row { title: night.title(), detail, ..Row::of(tested, trial) };
+        let Some((holder, waiter)) = verdict(tested, trial).and_then(holder_and_waiter) else {
+            nights.push(row);
+            continue;
+        };
+        let (title, detail) = match trial {
+            Trial::Pause => {
+                ("Pause before the tick", "A replica freezes while it waits, and wakes long after the tick")
+            }
+            _ => ("Crash before the tick", "A replica dies while it waits, and comes back after the tick"),
+        };
+        nights.push(row.only(holder));
+        others.push(Row { title, detail, ..Row::of(tested, trial) }.only(waiter));
+    }
+    for trial in Trial::ALL.into_iter().filter(|trial| !is_night(*trial) && *trial != Trial::Healthy) {
+        match beyond_the_test(job, trial) {
+            Some(detail) => others.push(Row { title: trial.title(), detail, result: None, path: None }),
+            None if tested.not_applicable(trial).is_some() => {}
+            None => others.push(Row::of(tested, trial)),
+        }
+    }
+    others.sort_by_key(|row| {
+        let outcome = row.result.as_ref().map(|(summary, _)| summary.outcome);
+        (outcome.is_some_and(|outcome| outcome.is_good()), Reverse(outcome))
+    });
+    (nights, others)
+}
+
+/// Why the recorded result of a fault says nothing about this job.
+fn beyond_the_test(job: &Job, trial: Trial) -> Option<&'static str> {
+    match trial {
+        Trial::RollingRestart if job.length != Length::Seconds => {
+            Some("A job as long as yours may outlast the grace period, and then it’s a crash")
+        }
+        Trial::Cut | Trial::StoreRestart | Trial::StoreEmptied | Trial::Failover | Trial::ConnectionReset
+            if job.plan() == Plan::ShedLock(Store::Redis) =>
+        {
+            Some("We haven’t measured ShedLock on Redis")
+        }
+        _ => None,
+    }
+}
+
+fn method(job: &Job, tested: &Tested) -> String {
+    let limit = match job.length {
+        Length::Seconds => "",
+        Length::Minutes => " We haven’t measured a job of minutes.",
+        Length::Hour => " We haven’t measured a job of an hour.",
+    };
+    let code = job.plan().measured_code();
+    format!("We ran {code}. The job took seconds, and ticked every {} s.{limit}", tested.profile.period_s)
+}
+
+pub(super) fn panels(job: &Job, tested: &Tested) -> AnyView {
+    let (nights, others) = rows(job, tested);
+    let mut results = nights.iter().filter_map(|row| row.result.as_ref());
+    let skipped = results
+        .any(|(summary, _)| summary.notes.contains(&TickNote::TicksSkipped))
+        .then_some(" Later ticks were skipped because they came so quickly.");
+    let list = |rows: Vec<Row>| view! { <ul>{rows.into_iter().map(Row::view).collect_view()}</ul> };
+    view! {
+        <section class="panel">
+            <header><h2>"The same six nights"</h2><small class="no-print">"Click one to watch it."</small></header>
+            <p>{method(job, tested)}{skipped}</p>
+            {list(nights)}
+        </section>
+        <section class="panel">
+            <header><h2>"What else we tried"</h2><small>"These weren’t in “Fix the job”."</small></header>
+            {list(others)}
+        </section>
+    }
+    .into_any()
+}
+
+#[cfg(test)]
+mod tests {
+    use course::lesson::finale;
+
+    use super::*;
+
+    #[test]
+    fn the_nights_are_those_of_the_finale() {
+        assert_eq!(NIGHTS.map(|(night, ..)| night), finale::NIGHTS);
+    }
+}

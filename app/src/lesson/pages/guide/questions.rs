@@ -1,0 +1,72 @@
+//! The questions about the learner's job, and the next ticks of their schedule.
+
+use course::lesson::advice::schedule::{Clock, Schedule, Unreadable};
+use course::lesson::advice::{Job, JobQuestion, QUESTIONS, Typed};
+use leptos::prelude::*;
+use locks::catalog::Dialect;
+use scenario::cron::zone;
+
+use crate::lesson::scenes::data::{Choice, Picks};
+use crate::lesson::scenes::view::controls::radios;
+use crate::ui::with_code;
+
+const ZONES: &str = "own-zones";
+
+pub(super) fn form(job: &Job) -> AnyView {
+    let answers = serde_json::json!(job);
+    let question = |(number, question): (u8, &JobQuestion)| {
+        let choices = question.choices.iter().map(|&(value, html, note)| Choice {
+            value: value.to_owned(),
+            html: html.to_owned(),
+            note: note.to_owned(),
+            right: false,
+        });
+        let chosen = answers[question.field].as_str().unwrap_or_default().to_owned();
+        let picks = Picks { field: question.field.to_owned(), choices: choices.collect(), chosen };
+        radios(&format!("{number}. {}", question.text), &picks)
+    };
+    view! {
+        <h1>"Now for your own job"</h1>
+        <p class="lede">"We’ve filled in a typical job. Change the answers until they fit yours."</p>
+        {(1..).zip(&QUESTIONS).map(question).collect_view()}
+        <fieldset class="radios own-when">
+            <legend>{format!("{}. When does it run?", QUESTIONS.len() + 1)}</legend>
+            <div>{field("Cron expression", "cron", &job.cron, None)}{field("Time zone", "zone", &job.zone, Some(ZONES))}</div>
+        </fieldset>
+    }
+    .into_any()
+}
+
+fn field(label: &'static str, name: &'static str, typed: &Typed, list: Option<&'static str>) -> AnyView {
+    view! {
+        <label>
+            {label}
+            <input type="text" name=name value=typed.0.clone() list=list maxlength=Typed::MAX_CHARS
+                spellcheck="false" autocapitalize="off" aria-describedby="own-ticks" />
+        </label>
+    }
+    .into_any()
+}
+
+/// What the field for the zone suggests.
+pub(super) fn zones() -> AnyView {
+    let options = ["UTC"].into_iter().chain(zone::places()).map(|name| view! { <option value=name></option> });
+    view! { <datalist id=ZONES>{options.collect_view()}</datalist> }.into_any()
+}
+
+pub(super) fn ticks(job: &Job, read: &Result<Schedule, Unreadable>, now_ms: i64) -> AnyView {
+    let schedule = match read {
+        Ok(schedule) => schedule,
+        Err(error) => {
+            let field = if error.is_about_zone() { "zone" } else { "cron" };
+            return view! { <p class="bad" data-field=field>{with_code(&error.to_string())}</p> }.into_any();
+        }
+    };
+    let clock = job.plan().clock();
+    let reader = if schedule.dialect == Dialect::Spring { "Spring" } else { "a crontab" };
+    let ticks = schedule.next_ticks(clock, now_ms, 3).into_iter().map(|tick| view! { <li>{tick}</li> });
+    let changes = (clock == Clock::Helper && schedule.has_clock_changes(now_ms))
+        .then(|| view! { <p>"A daily tick also comes exactly once on the days when the clocks change."</p> });
+    view! { <p>{format!("Read as in {reader}, its next three ticks are:")}</p><ol>{ticks.collect_view()}</ol>{changes} }
+        .into_any()
+}

@@ -1,0 +1,239 @@
+//! Writes a schedule so that a language's cron library gives it the same ticks. What all libraries read alike stays as
+//! the learner typed it, and anything else becomes a list of its values.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use chrono::{DateTime, Datelike, Timelike, Utc};
+use locks::catalog::Dialect;
+use scenario::cron::timetable::Timetable;
+
+use super::recipe::Language;
+use super::schedule::Schedule;
+
+/// The last second of 1999. Each field goes through all of its values from here on.
+const BEFORE_JANUARY_MS: i64 = 946_684_799_000;
+const WEEKDAYS: [&str; 7] = ["SUN", "MON", "TUE", "WED", "THU", "FRI", "SAT"];
+
+/// What a library has no way to say.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Inexpressible {
+    Part(String),
+    DayAndWeekday,
+    DayOrWeekday,
+}
+
+impl fmt::Display for Inexpressible {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Inexpressible::Part(part) => write!(f, "`{part}`"),
+            Inexpressible::DayAndWeekday => f.write_str("that both the day of the month and the weekday must match"),
+            Inexpressible::DayOrWeekday => f.write_str("that either the day of the month or the weekday may match"),
+        }
+    }
+}
+
+pub fn name(language: Language) -> &'static str {
+    match language {
+        Language::Java => "Spring",
+        Language::Python => "Python’s cronsim",
+        Language::Node => "Node’s croner",
+        Language::Go => "Go’s go-cron",
+    }
+}
+
+/// Returns six fields, the seconds first.
+pub fn write(schedule: &Schedule, language: Language) -> Result<String, Inexpressible> {
+    let dialect = schedule.dialect;
+    if (dialect, language) == (Dialect::Spring, Language::Java) {
+        return Ok(schedule.fields.join(" "));
+    }
+    let written = |field: Field| Writer { field, dialect, language }.list(&schedule.fields[field as usize]);
+    let day = written(Field::Day)?;
+    let mut weekday = written(Field::Weekday)?;
+    if day != "*" && weekday != "*" {
+        let [.., typed_day, _, typed_weekday] = &schedule.fields;
+        let needs_both =
+            dialect == Dialect::Spring || typed_day.starts_with('*') || typed_weekday.starts_with(['*', '+']);
+        match (needs_both, language) {
+            (false, Language::Java) => return Err(Inexpressible::DayOrWeekday),
+            (false, _) | (true, Language::Java) => {}
+            (true, Language::Node) => weekday.insert(0, '+'),
+            (true, Language::Python) if day.starts_with('*') => {}
+            (true, Language::Python | Language::Go) => return Err(Inexpressible::DayAndWeekday),
+        }
+    }
+    let time = [written(Field::Second)?, written(Field::Minute)?, written(Field::Hour)?].join(" ");
+    Ok([time, day, written(Field::Month)?, weekday].join(" "))
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Field {
+    Second,
+    Minute,
+    Hour,
+    Day,
+    Month,
+    Weekday,
+}
+
+impl Field {
+    /// An expression that fires once for each value of `item`.
+    fn alone(self, item: &str) -> String {
+        match self {
+            Field::Second => format!("{item} * * * * *"),
+            Field::Minute => format!("0 {item} * * * *"),
+            Field::Hour => format!("0 0 {item} * * *"),
+            Field::Day => format!("0 0 0 {item} * *"),
+            Field::Month => format!("0 0 0 1 {item} *"),
+            Field::Weekday => format!("0 0 0 * * {item}"),
+        }
+    }
+
+    fn of(self, time: DateTime<Utc>) -> u32 {
+        match self {
+            Field::Second => time.second(),
+            Field::Minute => time.minute(),
+            Field::Hour => time.hour(),
+            Field::Day => time.day(),
+            Field::Month => time.month(),
+            Field::Weekday => time.weekday().num_days_from_sunday(),
+        }
+    }
+}
+
+struct Writer {
+    field: Field,
+    dialect: Dialect,
+    language: Language,
+}
+
+impl Writer {
+    fn list(&self, text: &str) -> Result<String, Inexpressible> {
+        let text = text.trim_start_matches('+');
+        if matches!(text, "*" | "?") {
+            return Ok("*".to_owned());
+        }
+        // Within a list, some libraries take a star for the whole field.
+        let write = |item: &str| match item != text && item.starts_with('*') {
+            true => self.values(item).map(|values| self.spelled_out(&values)),
+            false => self.item(item),
+        };
+        let items = text.split(',').map(|item| write(item).ok_or_else(|| Inexpressible::Part(item.to_owned())));
+        Ok(items.collect::<Result<Vec<_>, _>>()?.join(","))
+    }
+
+    fn item(&self, item: &str) -> Option<String> {
+        match self.field {
+            Field::Day if item.contains(['L', 'W']) => self.special_day(item),
+            Field::Weekday if item.contains(['L', '#']) => self.special_weekday(item),
+            _ => {
+                let values = self.values(item)?;
+                Some(if self.is_read_alike(item, &values) { item.to_owned() } else { self.spelled_out(&values) })
+            }
+        }
+    }
+
+    /// Libraries differ on `5/10`, on a step that leaves its range, on long names, and on where a week begins.
+    fn is_read_alike(&self, item: &str, values: &BTreeSet<u32>) -> bool {
+        let is_number = |word: &str| (1..=2).contains(&word.len()) && word.chars().all(|c| c.is_ascii_digit());
+        let is_name = |word: &str| word.len() == 3 && word.chars().all(|c| c.is_ascii_uppercase());
+        match item.split_once('/') {
+            Some((range, step)) => {
+                let is_range = range == "*" || (range.contains('-') && range.split('-').all(is_number));
+                self.field != Field::Weekday && is_range && is_number(step) && values.len() > 1
+            }
+            None if self.field == Field::Weekday && item.contains('-') && values.contains(&0) => false,
+            None => item.split('-').all(is_number) || item.split('-').all(is_name),
+        }
+    }
+
+    /// Asks the parser of the learner's dialect. No field has more than 60 values.
+    fn values(&self, item: &str) -> Option<BTreeSet<u32>> {
+        let timetable = Timetable::in_dialect(&self.field.alone(item), "UTC", self.dialect).ok()?;
+        let mut values = BTreeSet::new();
+        for ms in timetable.times_after(BEFORE_JANUARY_MS).take(60) {
+            if !values.insert(self.field.of(DateTime::from_timestamp_millis(ms)?)) {
+                break;
+            }
+        }
+        Some(values)
+    }
+
+    fn spelled_out(&self, values: &BTreeSet<u32>) -> String {
+        let word = |value: &u32| match self.field {
+            Field::Weekday => WEEKDAYS[*value as usize].to_owned(),
+            _ => value.to_string(),
+        };
+        values.iter().map(word).collect::<Vec<_>>().join(",")
+    }
+
+    /// `L`, `LW`, `L-3` or `15W`.
+    fn special_day(&self, item: &str) -> Option<String> {
+        let is_number = |word: &str| word.parse::<u8>().is_ok();
+        let is_read = match self.language {
+            _ if matches!(item, "L" | "LW") => true,
+            Language::Java | Language::Go => item.strip_prefix("L-").or(item.strip_suffix('W')).is_some_and(is_number),
+            Language::Node => item.strip_suffix('W').is_some_and(is_number),
+            Language::Python => false,
+        };
+        is_read.then(|| item.to_owned())
+    }
+
+    /// `FRI#2`, or the last Friday as `FRIL` or `FRI#L`.
+    fn special_weekday(&self, item: &str) -> Option<String> {
+        let (days, nth) = item.split_once('#').or_else(|| Some((item.strip_suffix('L')?, "L")))?;
+        let suffix = match (nth, self.language) {
+            ("L", Language::Java | Language::Python) => "L".to_owned(),
+            ("L" | "1" | "2" | "3" | "4" | "5", _) => format!("#{nth}"),
+            _ => return None,
+        };
+        let days = self.values(Some(days).filter(|days| !days.is_empty())?)?;
+        Some(days.iter().map(|day| format!("{day}{suffix}")).collect::<Vec<_>>().join(","))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::schedule::Clock;
+    use super::*;
+    use crate::lesson::scripts::TICK_MS;
+
+    #[test]
+    fn each_library_gets_the_form_that_it_reads() {
+        const NONE: &str = "";
+        // In the order Java, Python, Node, Go.
+        let cases = [
+            ("*/15 9-17 * * mon-fri", ["0 */15 9-17 * * MON-FRI"; 4]),
+            ("@daily", ["0 0 0 * * *"; 4]),
+            ("5/20 */24 * january 6-7", ["0 5,25,45 0 * 1 SUN,SAT"; 4]),
+            ("0 0 2 ? * */4", ["0 0 2 ? * */4", "0 0 2 * * MON,FRI", "0 0 2 * * MON,FRI", "0 0 2 * * MON,FRI"]),
+            ("0 0 2 * * FRIL", ["0 0 2 * * FRIL", "0 0 2 * * 5L", "0 0 2 * * 5#L", "0 0 2 * * 5#L"]),
+            ("0 0 2 L-3 * *", ["0 0 2 L-3 * *", NONE, NONE, "0 0 2 L-3 * *"]),
+            ("0 0 2 1-7 * MON", ["0 0 2 1-7 * MON", NONE, "0 0 2 1-7 * +MON", NONE]),
+            ("0 2 1 * MON", [NONE, "0 0 2 1 * MON", "0 0 2 1 * MON", "0 0 2 1 * MON"]),
+        ];
+        for (cron, expected) in cases {
+            let schedule = Schedule::read(cron, "UTC").unwrap();
+            assert_eq!(Language::ALL.map(|language| write(&schedule, language).unwrap_or_default()), expected);
+        }
+    }
+
+    #[test]
+    fn a_crontab_line_keeps_its_ticks_in_spring() {
+        let ticks = |schedule: &Schedule| schedule.next_ticks(Clock::Helper, TICK_MS, 20);
+        for day in ["*", "*/2", "3/10", "1,*/20", "10-20/3", "31", "L", "15W"] {
+            for weekday in ["*", "*/2", "0", "7", "5-7", "sun-tue", "1/2", "friday", "0#2", "5L", "+mon"] {
+                let typed = Schedule::read(&format!("30 2 {day} * {weekday}"), "Europe/Berlin").unwrap();
+                match write(&typed, Language::Java) {
+                    Ok(cron) => {
+                        assert_eq!(ticks(&Schedule::read(&cron, "Europe/Berlin").unwrap()), ticks(&typed), "{cron}")
+                    }
+                    Err(why) => {
+                        assert!(why == Inexpressible::DayOrWeekday && day != "*" && weekday != "*", "{typed:?}")
+                    }
+                }
+            }
+        }
+    }
+}

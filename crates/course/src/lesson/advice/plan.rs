@@ -1,0 +1,244 @@
+//! The smallest change that meets the learner's answers, and what the page says about it. In all texts, code stands
+//! between backticks.
+
+use super::library;
+use super::recipe::{File, Form, Key, LEASE_S, Language, Recipe, Settings, TESTED_LEASE_S};
+use super::schedule::{Clock, Schedule};
+use super::{Job, Length, Store, Worse, shedlock};
+
+/// These stand in the code while there is nothing right to fill in. No library accepts them, so the job cannot run at
+/// a wrong time.
+const NO_CRON: &str = "YOUR SCHEDULE";
+const NO_ZONE: &str = "YOUR ZONE";
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Plan {
+    /// The job keeps its `@Scheduled`, and gets a `@SchedulerLock`.
+    ShedLock(Store),
+    Recipe(Form),
+}
+
+/// A scheduler of the gallery.
+pub struct Scheduler {
+    pub name: &'static str,
+    pub title: &'static str,
+}
+
+impl Plan {
+    /// The name for `aegis app example`.
+    pub fn name(self) -> String {
+        match self {
+            Plan::ShedLock(_) => "spring-shedlock".to_owned(),
+            Plan::Recipe(form) => form.name(),
+        }
+    }
+
+    /// The application whose recorded results the page shows.
+    pub fn measured_name(self) -> String {
+        match self {
+            Plan::ShedLock(_) => self.name(),
+            Plan::Recipe(form) => form.measured().name(),
+        }
+    }
+
+    fn recipe(self) -> Option<Recipe> {
+        match self {
+            Plan::ShedLock(_) => None,
+            Plan::Recipe(form) => Some(form.recipe),
+        }
+    }
+
+    pub fn clock(self) -> Clock {
+        match self {
+            Plan::ShedLock(_) => Clock::Spring,
+            Plan::Recipe(_) => Clock::Helper,
+        }
+    }
+
+    pub fn title(self) -> &'static str {
+        match self.recipe() {
+            None => "Add @SchedulerLock, and set both of its times",
+            Some(Recipe::Claim(Store::Postgres)) => "Claim each tick in Postgres",
+            Some(Recipe::Claim(Store::Redis)) => "Claim each tick in Redis",
+            Some(Recipe::Lease(Store::Postgres, Key::Yes)) => "Use a database lease, and send an idempotency key",
+            Some(Recipe::Lease(Store::Postgres, Key::No)) => "Use a database lease, and expect a rare double",
+            Some(Recipe::Lease(Store::Redis, Key::Yes)) => "Use a lease in Redis, and send an idempotency key",
+            Some(Recipe::Lease(Store::Redis, Key::No)) => "Use a lease in Redis, and expect a rare double",
+        }
+    }
+
+    /// A measured scheduler for the same language and store that, like the helper, retries a tick after a crash.
+    pub fn scheduler(self) -> Option<Scheduler> {
+        let Plan::Recipe(Form { recipe: Recipe::Lease(store, _), language }) = self else { return None };
+        let (name, title) = match (store, language) {
+            (Store::Postgres, Language::Java) => ("db-scheduler", "db-scheduler"),
+            (Store::Postgres, Language::Node) => ("pg-boss", "pg-boss"),
+            (Store::Postgres, Language::Go) => ("river", "River"),
+            (Store::Redis, Language::Node) => ("bullmq", "BullMQ"),
+            _ => return None,
+        };
+        Some(Scheduler { name, title })
+    }
+
+    /// What was measured, as in "this code with a lease of 12 s".
+    pub fn measured_code(self) -> String {
+        match self {
+            Plan::ShedLock(Store::Postgres) => "ShedLock with times of a few seconds".to_owned(),
+            Plan::ShedLock(Store::Redis) => {
+                "ShedLock on Postgres, not on Redis, with times of a few seconds".to_owned()
+            }
+            Plan::Recipe(Form { recipe: Recipe::Claim(_), .. }) => "this code".to_owned(),
+            Plan::Recipe(form) if form.is_measured() => format!("this code with a lease of {TESTED_LEASE_S} s"),
+            Plan::Recipe(form) => {
+                format!("this recipe in {} with a lease of {TESTED_LEASE_S} s", form.measured().language.title())
+            }
+        }
+    }
+}
+
+impl Length {
+    /// About three times the slowest run, in seconds and in words.
+    fn limit(self) -> (u32, &'static str) {
+        match self {
+            Length::Seconds => (180, "three minutes"),
+            Length::Minutes => (1800, "30 minutes"),
+            Length::Hour => (10_800, "three hours"),
+        }
+    }
+}
+
+impl Job {
+    pub fn plan(&self) -> Plan {
+        let recipe = match (self.worse, self.key) {
+            (Worse::Neither, _) if self.language == Language::Java => return Plan::ShedLock(self.store),
+            (Worse::Neither, _) | (Worse::Twice, Key::No) => Recipe::Claim(self.store),
+            (Worse::Twice | Worse::Miss, key) => Recipe::Lease(self.store, key),
+        };
+        Plan::Recipe(Form { recipe, language: self.language })
+    }
+
+    pub fn why(&self) -> &'static str {
+        match (self.worse, self.key) {
+            (Worse::Neither, _) if self.plan().recipe().is_none() => {
+                "Your job can bear a rare miss or repeat, so the first two switches of “Fix the job” are enough. It \
+                 keeps its `@Scheduled`, and nothing retries a tick."
+            }
+            (Worse::Neither, _) => {
+                "Your job can bear a rare miss, so take the simplest recipe. The first replica to claim a tick runs \
+                 it, and nothing retries."
+            }
+            (Worse::Twice, Key::No) => {
+                "A repeat is what hurts you most, and your bank won’t catch it. So a replica writes down that it is \
+                 about to pay, and after that nobody retries. The price is that a crash can lose a tick."
+            }
+            (Worse::Twice, Key::Yes) => {
+                "This is the job that you fixed. On most nights the lease keeps the second replica out. When a tick \
+                 does run again, your bank sees the same key and doesn’t pay again."
+            }
+            (Worse::Miss, Key::Yes) => {
+                "With the key, running a tick again does no harm, so you can retry until it works. The lease is only \
+                 there to save you the double work."
+            }
+            (Worse::Miss, Key::No) => {
+                "The lease makes doubles rare, and lets you retry after a crash. Nothing here rules a double out, so \
+                 make sure that whoever is on call knows."
+            }
+        }
+    }
+
+    /// The files to copy, the job first. `schedule` is `None` while the learner's cannot be read.
+    pub fn files(&self, schedule: Option<&Schedule>) -> Vec<File> {
+        let cron = schedule.and_then(|schedule| library::write(schedule, self.language).ok());
+        let settings = Settings {
+            cron: cron.unwrap_or_else(|| NO_CRON.to_owned()),
+            zone: schedule.map_or_else(|| NO_ZONE.to_owned(), |schedule| schedule.zone.to_string()),
+            longest_run_s: self.length.limit().0,
+        };
+        match self.plan() {
+            Plan::ShedLock(store) => shedlock::files(store, &settings, schedule.and_then(Schedule::shortest_gap_ms)),
+            Plan::Recipe(form) => form.to_copy(&settings),
+        }
+    }
+
+    /// What the code cannot do for the learner.
+    pub fn duties(&self) -> Vec<String> {
+        let recipe = self.plan().recipe();
+        let (_, limit) = self.length.limit();
+        let timing = match recipe {
+            None => format!(
+                "Keep `lockAtMostFor` well above your slowest run. After a crash, no tick runs for up to {limit}. A \
+                 replica whose timer is later than `lockAtLeastFor` can repeat the tick."
+            ),
+            Some(Recipe::Lease(..)) => format!(
+                "The helper renews the lease for up to {limit}, so keep that well above your slowest run. After a \
+                 crash, the tick waits about {LEASE_S} seconds for another replica."
+            ),
+            Some(Recipe::Claim(_)) => {
+                "Nobody retries a tick that has failed, so raise an alarm when its payment is missing.".to_owned()
+            }
+        };
+        let others = [
+            (
+                recipe.is_some(),
+                "Remove your job’s old timer and lock, and deploy between two ticks. The first start waits for the next tick.",
+            ),
+            (
+                recipe.is_some(),
+                "A deployment kills a job that outlasts its grace period, which is 30 seconds in Kubernetes unless you raise it.",
+            ),
+            (
+                recipe.is_none(),
+                "In a deployment, Spring and Kubernetes wait 30 seconds for a running job. Raise both limits if yours needs longer.",
+            ),
+            (
+                matches!(recipe, Some(Recipe::Lease(_, Key::Yes))),
+                "If a tick makes several payments, give each a key of its own, and find out how long your bank keeps keys.",
+            ),
+            (
+                self.store == Store::Redis,
+                "Run Redis with `appendonly yes`, `appendfsync always` and `maxmemory-policy noeviction`.",
+            ),
+        ];
+        let others = others.into_iter().filter(|(holds, _)| *holds).map(|(_, text)| text.to_owned());
+        [timing].into_iter().chain(others).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_smallest_change_that_meets_the_answers_is_recommended() {
+        let cases = [
+            (Worse::Twice, Store::Postgres, Key::Yes, Language::Java, "database-lease-java"),
+            (Worse::Twice, Store::Postgres, Key::No, Language::Java, "claim-per-tick-java"),
+            (Worse::Twice, Store::Redis, Key::No, Language::Node, "redis-claim-node"),
+            (Worse::Miss, Store::Redis, Key::No, Language::Java, "redis-lease-java-no-key"),
+            (Worse::Neither, Store::Postgres, Key::Yes, Language::Java, "spring-shedlock"),
+            (Worse::Neither, Store::Postgres, Key::Yes, Language::Go, "claim-per-tick-go"),
+        ];
+        for (worse, store, key, language, name) in cases {
+            assert_eq!(Job { worse, store, key, language, ..Job::default() }.plan().name(), name);
+        }
+    }
+
+    #[test]
+    fn shedlock_keeps_its_lock_for_less_than_the_time_to_the_next_tick() {
+        let job = Job { worse: Worse::Neither, length: Length::Hour, ..Job::default() };
+        for (cron, at_least) in
+            [("@daily", "1m"), ("* * * * *", "30s"), ("*/59 * * * *", "30s"), ("0,1 0 2 * * *", "500ms")]
+        {
+            let text = job.files(Some(&Schedule::read(cron, "UTC").unwrap())).remove(0).text;
+            assert!(text.contains(&format!("lockAtMostFor = \"3h\", lockAtLeastFor = \"{at_least}\"")), "{text}");
+        }
+    }
+
+    #[test]
+    fn the_code_never_has_another_schedule_than_the_learners() {
+        let job = Job { language: Language::Python, ..Job::default() };
+        for schedule in [None, Some(&Schedule::read("0 0 2 15W * *", "UTC").unwrap())] {
+            assert!(job.files(schedule)[0].text.contains(NO_CRON));
+        }
+    }
+}

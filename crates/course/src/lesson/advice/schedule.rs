@@ -1,0 +1,172 @@
+//! Reads the learner's schedule and zone, and computes the ticks that the recommended code will have. Six fields mean
+//! what they mean in Spring, and five what they mean in a crontab, whichever language is chosen.
+
+use std::fmt;
+
+use locks::catalog::Dialect;
+use scenario::cron::timetable::Timetable;
+use scenario::cron::zone::Zone;
+use scenario::cron::{InvalidSchedule, nickname};
+
+const DAY_MS: i64 = 86_400_000;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Schedule {
+    /// Second, minute, hour, day, month and weekday, in capitals.
+    pub(super) fields: [String; 6],
+    pub dialect: Dialect,
+    pub zone: Zone,
+}
+
+/// Who computes the ticks. They differ when the clocks change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Clock {
+    Spring,
+    Helper,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Unreadable {
+    Cron(InvalidSchedule),
+    Interval,
+    ZoneInCron,
+    Zone,
+    /// An offset or an abbreviation, which the four languages do not read alike.
+    NoPlace,
+}
+
+impl Unreadable {
+    pub fn is_about_zone(&self) -> bool {
+        matches!(self, Unreadable::Zone | Unreadable::NoPlace)
+    }
+}
+
+impl fmt::Display for Unreadable {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Unreadable::Cron(InvalidSchedule::Nickname(name)) => {
+                write!(f, "We don’t know `{name}`. Use a cron expression, or a name such as `@hourly` or `@daily`.")
+            }
+            Unreadable::Cron(error) => write!(f, "We can’t read the schedule: {error}."),
+            Unreadable::Interval => {
+                f.write_str("The code needs a cron expression, not an interval. `0 */5 * * * *` is every five minutes.")
+            }
+            Unreadable::ZoneInCron => f.write_str("Move the time zone from the schedule into the field beside it."),
+            Unreadable::Zone => {
+                f.write_str("We don’t know this time zone. Use a name such as `Europe/Berlin`, or `UTC`.")
+            }
+            Unreadable::NoPlace => f.write_str(
+                "Not all libraries read an offset or a short name alike. Use a name such as `Europe/Berlin`, or `UTC`.",
+            ),
+        }
+    }
+}
+
+impl Schedule {
+    pub fn read(cron: &str, zone: &str) -> Result<Schedule, Unreadable> {
+        let (fields, dialect) = read_cron(unquoted(cron))?;
+        let zone = Zone::parse(unquoted(zone)).map_err(|_| Unreadable::Zone)?;
+        let name = zone.to_string();
+        if !name.contains('/') && !["UTC", "GMT"].contains(&name.as_str()) {
+            return Err(Unreadable::NoPlace);
+        }
+        Ok(Schedule { fields, dialect, zone })
+    }
+
+    fn timetable(&self, clock: Clock) -> Option<Timetable> {
+        let timetable = Timetable::in_dialect(&self.fields.join(" "), &self.zone.to_string(), self.dialect).ok()?;
+        let [_, _, hour, ..] = &self.fields;
+        Some(match clock {
+            Clock::Helper if hour != "*" => timetable.once_at_clock_changes(),
+            Clock::Helper | Clock::Spring => timetable.ignoring_clock_changes(),
+        })
+    }
+
+    pub fn next_ticks(&self, clock: Clock, now_ms: i64, count: usize) -> Vec<String> {
+        self.timetable(clock).map(|timetable| timetable.preview(now_ms, count)).unwrap_or_default()
+    }
+
+    /// Whether the zone's clocks change within a year.
+    pub fn has_clock_changes(&self, now_ms: i64) -> bool {
+        (1..=366).any(|day| self.zone.offset_s(now_ms + day * DAY_MS) != self.zone.offset_s(now_ms))
+    }
+
+    /// The shortest time between two ticks, if it is a matter of minutes. Such gaps show within the first two rounds of
+    /// seconds or minutes.
+    pub(super) fn shortest_gap_ms(&self) -> Option<i64> {
+        let [second, minute, ..] = &self.fields;
+        let hourly = Timetable::in_dialect(&format!("{second} {minute} * * * *"), "UTC", self.dialect).ok()?;
+        let ticks: Vec<i64> = hourly.times_after(0).take(121).collect();
+        ticks.windows(2).map(|pair| pair[1] - pair[0]).min()
+    }
+}
+
+/// People paste both answers from their code.
+fn unquoted(text: &str) -> &str {
+    text.trim_matches(|c: char| c.is_whitespace() || "\"'`“”‘’\u{feff}".contains(c))
+}
+
+fn read_cron(text: &str) -> Result<([String; 6], Dialect), Unreadable> {
+    let text = nickname(text).unwrap_or(text);
+    let capitals = text.to_ascii_uppercase();
+    if capitals.starts_with("@EVERY") {
+        return Err(Unreadable::Interval);
+    }
+    if capitals.contains("TZ=") {
+        return Err(Unreadable::ZoneInCron);
+    }
+    let mut words: Vec<String> = capitals.split_whitespace().map(str::to_owned).collect();
+    let found = words.len();
+    let dialect = if found == 6 { Dialect::Spring } else { Dialect::Cron };
+    if let Err(error) = Timetable::in_dialect(&capitals, "UTC", dialect) {
+        // The reader of crontabs recognises what else people paste along with five fields.
+        return Err(match Timetable::in_dialect(text, "UTC", Dialect::Cron) {
+            Err(InvalidSchedule::HasZone(_)) => Unreadable::ZoneInCron,
+            Err(other @ InvalidSchedule::HasCommand(_)) => Unreadable::Cron(other),
+            _ => Unreadable::Cron(Timetable::in_dialect(text, "UTC", dialect).err().unwrap_or(error)),
+        });
+    }
+    if dialect == Dialect::Cron {
+        words.insert(0, "0".to_owned());
+    }
+    let fields = words.try_into().map_err(|_| Unreadable::Cron(InvalidSchedule::FieldCount { dialect, found }))?;
+    Ok((fields, dialect))
+}
+
+#[cfg(test)]
+mod tests {
+    use scenario::cron::timetable::parse_time;
+
+    use super::*;
+
+    #[test]
+    fn the_helper_has_one_tick_on_the_days_when_spring_has_none_or_two() {
+        let schedule = Schedule::read(" “0 30 2 * * *”\r\n", "europe/berlin").unwrap();
+        let ticks = |clock, day: &str| {
+            let all = schedule.next_ticks(clock, parse_time(day).unwrap() - DAY_MS, 4);
+            all.iter().filter(|tick| tick.contains(day)).map(|tick| tick[15..30].to_owned()).collect::<Vec<_>>()
+        };
+        assert_eq!(ticks(Clock::Helper, "2027-03-28"), ["03:00:00 +02:00"]);
+        assert_eq!(ticks(Clock::Helper, "2027-10-31"), ["02:30:00 +02:00"]);
+        assert_eq!(["2027-03-28", "2027-10-31"].map(|day| ticks(Clock::Spring, day).len()), [0, 2]);
+    }
+
+    #[test]
+    fn a_wrong_answer_gets_its_remedy() {
+        let cases = [
+            ("", "UTC", "five fields"),
+            ("0 0 25 * * *", "UTC", "0 to 23"),
+            ("0 2 * * * /bin/pay", "UTC", "leave the command out"),
+            ("@every 5m", "UTC", "not an interval"),
+            ("CRON_TZ=Asia/Tokyo 0 2 * * *", "UTC", "Move the time zone"),
+            ("0 2 * * * Asia/Tokyo", "UTC", "Move the time zone"),
+            ("@daily", "Mars", "don’t know this time zone"),
+            ("@daily", "+08:00", "an offset"),
+            ("@daily", "EST", "a short name"),
+        ];
+        for (cron, zone, remedy) in cases {
+            let said = Schedule::read(cron, zone).unwrap_err().to_string();
+            assert!(said.contains(remedy), "{cron}: {said}");
+        }
+    }
+}

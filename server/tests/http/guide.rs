@@ -1,0 +1,82 @@
+//! The lesson's last page: the schedule in its code, and the recorded results beside it.
+
+use app::lesson::job::JobPage;
+use locks::application::Trial;
+use schedulers::gallery::Gallery;
+
+use crate::common::learner::{Learner, form};
+use crate::common::served::Served;
+
+fn answer(learner: &Learner, fields: &[(&str, &str)]) -> JobPage {
+    assert_eq!(learner.press("/lesson/guide", &form(fields)).status, 303);
+    learner.json("/api/lesson/guide")
+}
+
+fn row<'a>(page: &'a JobPage, title: &str) -> &'a str {
+    let found = page.nights_html.split("<li>").find(|row| row.contains(&format!("<b>{title}</b>")));
+    found.unwrap_or_else(|| panic!("no {title} in {}", page.nights_html))
+}
+
+/// The address to which a row's link leads in the end.
+fn run_of(lab: &Served, row: &str) -> String {
+    lab.get(row.split('"').nth(1).unwrap()).header("location").unwrap().to_owned()
+}
+
+#[test]
+fn the_schedule_is_filled_in_or_the_page_says_why_not() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let page = answer(&learner, &[("cron", "30 6 * * mon"), ("zone", "asia/tokyo")]);
+    assert!(page.code.job.text.contains(r#""0 30 6 * * MON", "Asia/Tokyo""#), "{}", page.code.job.text);
+    assert_eq!(["<li>Mon ", "06:30:00 +09:00"].map(|text| page.ticks_html.matches(text).count()), [3, 3]);
+
+    let page = answer(&learner, &[("cron", "0 0 2 15W * *"), ("language", "python")]);
+    assert!(page.advice_html.contains("can’t express <code>15W") && !page.code.job.text.contains("15W"));
+
+    let page = answer(&learner, &[("cron", "0 a\"><hr> * * *"), ("zone", "\"><hr>")]);
+    assert!(page.ticks_html.contains("can’t read") && !page.code.job.text.contains("<hr>"));
+    assert!(!learner.page("/lesson/guide").to_lowercase().contains("<hr>"));
+    for cron in ["1".repeat(201), "\0".to_owned()] {
+        let refused = learner.press("/lesson/guide", &form(&[("cron", &cron)]));
+        assert!(refused.status == 422 && refused.body.contains("200 characters"), "{}", refused.body);
+    }
+}
+
+#[test]
+fn the_chips_are_the_recorded_results_and_open_their_runs() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let recorded: Gallery = serde_json::from_str(include_str!("../../recorded/recipes.json")).unwrap();
+    let cases = [
+        ("twice", "postgres", "yes", "database-lease-java"),
+        ("twice", "redis", "no", "redis-claim-java"),
+        ("miss", "redis", "no", "redis-lease-go-no-key"),
+    ];
+    for (worse, store, key, name) in cases {
+        let page = answer(&learner, &[("worse", worse), ("store", store), ("key", key), ("length", "seconds")]);
+        for trial in [Trial::KillInJob, Trial::KillAfterEffect, Trial::Failover, Trial::RollingRestart] {
+            let outcome = recorded[name].faults[&trial].verdict.outcome.as_ref().unwrap().outcome;
+            assert!(row(&page, trial.title()).contains(outcome.title()), "{name} under {trial:?}");
+        }
+        let run = learner.page(&run_of(&lab, row(&page, "Crash after paying")));
+        assert!(run.contains(name) && run.contains("/lesson/guide"), "{run}");
+    }
+    let page = answer(&learner, &[("length", "hour")]);
+    assert!(row(&page, "Deployment").contains("Not measured"));
+    assert!(page.nights_html.contains("haven’t measured a job of an hour"));
+}
+
+#[test]
+fn shedlock_ends_the_six_nights_as_in_the_finale() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let page = answer(&learner, &[("worse", "neither"), ("zone", "Europe/Berlin")]);
+    let chips = ["Paid once", "Paid once", "Paid once", "Never paid", "Paid once", "Paid late"];
+    for (night, chip) in course::lesson::finale::NIGHTS.into_iter().zip(chips) {
+        assert!(row(&page, night.title()).contains(chip), "{night:?}");
+    }
+    assert!(row(&page, "Pause before the tick").contains("Paid twice"));
+    let [holder, waiter] = ["Long pause", "Pause before the tick"].map(|title| run_of(&lab, row(&page, title)));
+    assert!(holder.contains("?at=") && holder != waiter, "{holder}");
+    assert!(page.advice_html.contains("They do change in Europe/Berlin"));
+}
