@@ -43,20 +43,6 @@ pub fn read_text(file: &Path, max_bytes: usize) -> Result<String, String> {
     Ok(text::decode(&bytes).map_err(|why| format!("{name}: {why}"))?.into_owned())
 }
 
-/// Checks up front that the results can be written, so that no finished test is lost. The JUnit report says that
-/// nothing was measured until the test replaces it.
-pub fn check_outputs(record: Option<&Path>, junit: Option<&Path>) -> Result<(), String> {
-    if let Some(folder) = record {
-        let refuse = |error| format!("--record {}: {error}; choose a writable folder", folder.display());
-        super::run::can_record_in(folder).map_err(refuse)?;
-    }
-    if let Some(file) = junit {
-        let refuse = |error| format!("--junit {}: {error}; choose a writable file", file.display());
-        std::fs::write(file, super::junit::NOT_MEASURED).map_err(refuse)?;
-    }
-    Ok(())
-}
-
 /// Open a lab and call `work` with the checked input. If the input has problems, print them and start nothing. The
 /// token that `work` gets is cancelled when the user stops the program.
 pub fn run<I, F: Future<Output = u8>>(

@@ -61,7 +61,7 @@ pub(super) fn suite(cases: &[Case]) -> String {
     xml + "\n</testsuite>\n"
 }
 
-pub(super) fn report(matrix: &Matrix) -> String {
+pub(super) fn matrix_cases(matrix: &Matrix) -> Vec<Case> {
     let cells = matrix.cells.iter().map(|measured| {
         let cell = &measured.cell;
         let result = if matrix.misses_requirement(measured) { shortfall(measured) } else { describe(measured) };
@@ -80,7 +80,7 @@ pub(super) fn report(matrix: &Matrix) -> String {
         verdict: Verdict::Failure,
         lines: vec![lock.problems.join(" ")],
     });
-    suite(&cells.chain(rejected).collect::<Vec<_>>())
+    cells.chain(rejected).collect()
 }
 
 /// An uncovered fault that is not in `--require` is reported as skipped, so that it neither fails the build nor looks

@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 use std::pin::pin;
 use std::process::ExitCode;
 use std::sync::Arc;
-use std::time::Duration;
 
 use clap::Args as ClapArgs;
 use engine::lab::{Lab, LabConfig};
@@ -18,7 +17,7 @@ use engine::matrix::timing::Timing;
 use engine::matrix::trial::CellError;
 use engine::run::export::Export;
 use engine::{output, own};
-use indicatif::{ProgressBar, ProgressStyle};
+use indicatif::ProgressBar;
 use locks::guard::Guard;
 use locks::matrix::Coverage;
 use locks::setup::StrategyName;
@@ -28,11 +27,13 @@ use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
 
 use super::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK};
+use super::junit::{self, Case};
 use super::lock_options::{LockOptions, Programs};
-use crate::matrix::address::recorded_url;
-use crate::matrix::report::{Matrix, default_folder, tally};
+use super::tester::{self, Recordings, TesterOptions};
+use crate::matrix::report::{Matrix, tally};
 
 #[derive(Clone, Debug, ClapArgs)]
+#[command(mut_arg("jobs", |jobs| jobs.help("How many cells to run in parallel (default: four per core)")))]
 pub struct Args {
     /// Strategies, separated by commas; `strategy/mutant` for a broken variant (default: all strategies).
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
@@ -51,21 +52,11 @@ pub struct Args {
     /// --faults names them.
     #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
     require: Vec<String>,
-    /// Also write the results to this file as a JUnit report.
-    #[arg(long, value_name = "FILE")]
-    junit: Option<PathBuf>,
-    /// Print the results as one JSON object.
-    #[arg(long, conflicts_with = "markdown")]
-    json: bool,
     /// Print Markdown (the default).
-    #[arg(long)]
+    #[arg(long, conflicts_with = "json")]
     markdown: bool,
-    /// Write the run of each cell as a JSON file into this folder (default: `matrix` in the data folder).
-    #[arg(long, value_name = "FOLDER")]
-    record: Option<PathBuf>,
-    /// How many cells to run in parallel (default: four per core).
-    #[arg(long, value_name = "NUMBER")]
-    jobs: Option<NonZeroUsize>,
+    #[command(flatten)]
+    tester: TesterOptions,
     #[command(flatten)]
     locks: LockOptions,
     #[command(flatten)]
@@ -165,12 +156,8 @@ impl Selection {
         }
         guards.sort();
         guards.dedup();
-        if let Some(file) = args.junit.as_ref().filter(|_| problems.is_empty())
-            && let Err(error) = std::fs::write(file, "")
-        {
-            problems.push(format!("--junit {}: {error}; choose a writable file", file.display()));
-        }
         if problems.is_empty() {
+            args.tester.begin_junit().map_err(|error| vec![error])?;
             Ok(Selection { strategies, faults, guards, retry: args.retry, programs, timing: args.timing })
         } else {
             Err(problems)
@@ -196,19 +183,15 @@ impl Selection {
 
 async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: CancellationToken) -> u8 {
     if let Err(status) = super::lock::load_or_close(&lab, &selection.programs, &cancel).await {
-        if let Some(file) = &args.junit
-            && let Err(error) = std::fs::write(file, super::junit::NOT_MEASURED)
-        {
-            output::error(format_args!("{}: {error}", file.display()));
-        }
         return status;
     }
     let cores = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
-    let jobs = args.jobs.map_or(cores * CELLS_PER_CORE, NonZeroUsize::get);
+    let jobs = args.tester.jobs.map_or(cores * CELLS_PER_CORE, NonZeroUsize::get);
     let cells = selection.cells(&lab);
+    let recordings = args.tester.recordings(&lab);
     let mut results = Results {
-        folder: args.record.clone().unwrap_or_else(|| default_folder(&lab)),
-        bar: progress(cells.len(), "cells"),
+        folder: recordings.folder.clone(),
+        bar: tester::progress(cells.len(), "cells"),
         status: EXIT_OK,
         measured: Vec::new(),
     };
@@ -225,7 +208,7 @@ async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: Cancel
     }
     lab.close().await;
     results.bar.finish_and_clear();
-    let Results { mut status, mut measured, .. } = results;
+    let Results { status, mut measured, .. } = results;
     let row = |fault: &Fault| faults::ALL.iter().position(|other| other.name == fault.name);
     let column = |cell: &Cell| selection.strategies.iter().position(|name| *name == cell.strategy);
     measured.sort_by_key(|measured| (measured.cell.guard, row(measured.cell.fault), column(&measured.cell)));
@@ -235,38 +218,43 @@ async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: Cancel
         cells: measured,
         own_locks: own::all(&lab),
         required: args.require.iter().flat_map(|name| named(name)).map(|fault| fault.name).collect(),
-        link: Some(args.record.as_ref().map_or_else(
-            || (recorded_url(lab.data_dir().root()), ""),
-            |folder| (folder.join("").display().to_string(), ".json"),
-        )),
+        link: Some(recordings.affixes()),
     };
-    if matrix.cells.iter().any(|measured| matrix.misses_requirement(measured))
-        || matrix.rejected_locks().next().is_some()
-    {
-        status = status.max(EXIT_MISMATCH);
-    }
-    if let Some(file) = &args.junit
-        && let Err(error) = std::fs::write(file, super::junit::report(&matrix))
-    {
-        output::error(format_args!("{}: {error}", file.display()));
-        status = EXIT_INCONCLUSIVE;
-    }
-    if args.json {
-        output::line(matrix.json());
-    } else {
-        output::line(matrix.markdown().trim_end());
+    args.tester.publish(&Report { matrix, recordings, status })
+}
+
+struct Report {
+    matrix: Matrix,
+    recordings: Recordings,
+    /// The highest exit code of all cells.
+    status: u8,
+}
+
+impl tester::Report for Report {
+    fn text(&self) -> String {
+        let matrix = &self.matrix;
+        let mut paragraphs = vec![matrix.markdown().trim_end().to_owned()];
         if matrix.cells.iter().any(|measured| !matrix.explanation(measured).is_empty()) {
-            output::line(match args.record {
-                Some(_) => "\nTo see a run, import its file on the lab's page /runs.",
-                None => {
-                    "\nThe links in this report work while `aegis serve` runs with the same data folder. If you start \
-                     it on another port, change the port in the links."
-                }
-            });
+            paragraphs.push(self.recordings.how_to_open().to_owned());
         }
-        output::line(format_args!("\n{}", summary(&matrix.cells)));
+        paragraphs.push(summary(&matrix.cells));
+        paragraphs.join("\n\n")
     }
-    status
+
+    fn json(&self) -> serde_json::Value {
+        self.matrix.json()
+    }
+
+    fn cases(&self) -> Vec<Case> {
+        junit::matrix_cases(&self.matrix)
+    }
+
+    fn exit_code(&self) -> u8 {
+        let matrix = &self.matrix;
+        let falls_short = matrix.cells.iter().any(|measured| matrix.misses_requirement(measured))
+            || matrix.rejected_locks().next().is_some();
+        if falls_short { self.status.max(EXIT_MISMATCH) } else { self.status }
+    }
 }
 
 /// Counts the measured cells whose result was as expected. If no measured cell has an expected result, counts the
@@ -302,8 +290,7 @@ impl Results {
         self.bar.set_message(format!("{} · {}", cell.cell.fault.title, cell.cell.strategy));
         self.status = self.status.max(status_of(&cell));
         if let Err(error) = record(&self.folder, &cell) {
-            let folder = self.folder.display().to_string();
-            self.failed(format_args!("{folder}: {error}"));
+            self.failed(error);
         }
         self.measured.push(Measured { run: None, longer_run: None, ..cell });
     }
@@ -335,14 +322,6 @@ fn start(
     running
 }
 
-pub(super) fn progress(count: usize, things: &'static str) -> ProgressBar {
-    let bar = ProgressBar::new(count as u64).with_prefix(things);
-    let style = ProgressStyle::with_template("{bar:30} {pos}/{len} {prefix}, {elapsed} {wide_msg}");
-    bar.set_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()));
-    bar.enable_steady_tick(Duration::from_millis(500));
-    bar
-}
-
 fn status_of(measured: &Measured) -> u8 {
     if measured.differs() {
         EXIT_MISMATCH
@@ -354,13 +333,11 @@ fn status_of(measured: &Measured) -> u8 {
 }
 
 /// Write the runs of a cell as files, replacing those of an earlier measurement.
-pub fn record(folder: &Path, measured: &Measured) -> std::io::Result<()> {
+fn record(folder: &Path, measured: &Measured) -> Result<(), String> {
     let name = measured.cell.file_stem();
-    for (run, file) in [(&measured.run, format!("{name}.json")), (&measured.longer_run, format!("{name}--beyond.json"))]
-    {
+    for (run, suffix) in [(&measured.run, ""), (&measured.longer_run, "--beyond")] {
         let Some((scenario, events)) = run else { continue };
-        std::fs::create_dir_all(folder)?;
-        std::fs::write(folder.join(file), Export::new(scenario.clone(), events.clone()).to_json()?)?;
+        tester::save_run(folder, &format!("{name}{suffix}"), &Export::new(scenario.clone(), events.clone()))?;
     }
     Ok(())
 }

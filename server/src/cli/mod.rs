@@ -10,7 +10,6 @@ mod junit;
 mod language;
 mod lock;
 mod lock_options;
-mod lock_report;
 mod lock_test;
 mod log_levels;
 mod log_repeats;
@@ -19,6 +18,7 @@ mod run;
 pub mod run_report;
 mod schedule;
 mod serve;
+mod tester;
 
 use std::io::IsTerminal;
 use std::process::ExitCode;
@@ -202,7 +202,8 @@ mod tests {
         // These variables are not read by clap.
         let mut variables = BTreeSet::from(["AEGIS_LOG", "AEGIS_WASM_TOOLCHAIN", "DATABASE_URL"].map(str::to_owned));
         for command in visible_commands() {
-            let names = command.get_arguments().filter_map(Arg::get_env);
+            // The tables of options have the variables of the visible ones.
+            let names = command.get_arguments().filter(|arg| arg.is_hide_set()).filter_map(Arg::get_env);
             variables.extend(names.map(|name| name.to_string_lossy().into_owned()));
         }
         assert_eq!(table("Environment variables", 1), variables.into_iter().map(|name| vec![name]).collect());

@@ -10,7 +10,9 @@ use schedulers::verdict::{RULES, Verdict, Word};
 use serde_json::{Value, json};
 
 use crate::application::describe;
+use crate::cli::command::{EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK, EXIT_USAGE};
 use crate::cli::junit::{self, Case};
+use crate::cli::tester;
 
 pub(super) struct Report<'a> {
     pub application: &'a Application,
@@ -21,12 +23,11 @@ pub(super) struct Report<'a> {
     pub warnings: Vec<String>,
     /// The faults that had no result yet when the user stopped the test.
     pub broken_off: BTreeSet<Trial>,
-    /// Why a run could not be saved.
-    pub unsaved: Option<String>,
+    pub has_unsaved_run: bool,
     pub required: &'a [Trial],
     /// A link to each run, or its file.
     pub runs: BTreeMap<Trial, String>,
-    pub has_links: bool,
+    pub how_to_open: &'static str,
 }
 
 impl<'a> Report<'a> {
@@ -37,10 +38,10 @@ impl<'a> Report<'a> {
             flaw: None,
             warnings: Vec::new(),
             broken_off: BTreeSet::new(),
-            unsaved: None,
+            has_unsaved_run: false,
             required: &[],
             runs: BTreeMap::new(),
-            has_links: false,
+            how_to_open: "",
         }
     }
 
@@ -53,7 +54,7 @@ impl<'a> Report<'a> {
     }
 
     /// A required fault that does not apply was not tested, so it fails too.
-    pub fn misses_requirement(&self, trial: Trial) -> bool {
+    fn misses_requirement(&self, trial: Trial) -> bool {
         let is_bad = |verdict: &Verdict| !verdict.is_good() && !verdict.has(Word::Inconclusive);
         self.required.contains(&trial) && self.verdicts.get(&trial).is_some_and(is_bad)
     }
@@ -62,7 +63,23 @@ impl<'a> Report<'a> {
         self.runs.get(&trial).map(|run| format!("Run: {run}"))
     }
 
-    pub fn text(&self) -> String {
+    /// Explains each result. A remark that several runs share is made once.
+    fn details(&self) -> Vec<String> {
+        let mut said = BTreeSet::new();
+        let mut lines = Vec::new();
+        for (trial, verdict) in self.finished() {
+            lines.push(format!("{}: {}.", trial.name(), trial.detail()));
+            lines.extend(verdict.sentences.iter().map(|sentence| format!("    {sentence}")));
+            let remarks = verdict.remarks.iter().filter(|remark| said.insert(*remark)).cloned();
+            lines.extend(remarks.chain(self.run_line(*trial)).map(|line| format!("    {line}")));
+        }
+        lines.push(String::new());
+        lines
+    }
+}
+
+impl tester::Report for Report<'_> {
+    fn text(&self) -> String {
         let mut lines = vec![format!("{}: {}\n", self.application.name, describe(self.application))];
         if let Some(flaw) = &self.flaw {
             lines.extend(self.warning_lines());
@@ -86,30 +103,13 @@ impl<'a> Report<'a> {
             format!("--require {} fails, because the result is: {}.\n", trial.name(), verdict.label())
         }));
         lines.extend(self.details());
-        lines.extend((!self.runs.is_empty()).then(|| match self.has_links {
-            true => "The links work while `aegis serve` runs with the same data folder.\n".to_owned(),
-            false => "To see a run, import its file on the lab's page /runs.\n".to_owned(),
-        }));
+        lines.extend((!self.runs.is_empty()).then(|| format!("{}\n", self.how_to_open)));
         lines.extend(advice::sentences(&self.verdicts));
         lines.extend(self.warning_lines());
         lines.join("\n")
     }
 
-    /// Explains each result. A remark that several runs share is made once.
-    fn details(&self) -> Vec<String> {
-        let mut said = BTreeSet::new();
-        let mut lines = Vec::new();
-        for (trial, verdict) in self.finished() {
-            lines.push(format!("{}: {}.", trial.name(), trial.detail()));
-            lines.extend(verdict.sentences.iter().map(|sentence| format!("    {sentence}")));
-            let remarks = verdict.remarks.iter().filter(|remark| said.insert(*remark)).cloned();
-            lines.extend(remarks.chain(self.run_line(*trial)).map(|line| format!("    {line}")));
-        }
-        lines.push(String::new());
-        lines
-    }
-
-    pub fn json(&self) -> Value {
+    fn json(&self) -> Value {
         let faults = self.verdicts.iter().map(|(trial, verdict)| {
             json!({
                 "fault": trial,
@@ -145,7 +145,7 @@ impl<'a> Report<'a> {
 
     /// A bad result that is not required is reported as skipped, so that it neither fails the build nor looks like a
     /// pass.
-    pub fn cases(&self) -> Vec<Case> {
+    fn cases(&self) -> Vec<Case> {
         let class = format!("app/{}", self.application.name);
         if let Some(flaw) = &self.flaw {
             let lines = flaw.lines().map(str::to_owned).chain(self.warning_lines()).collect();
@@ -172,5 +172,19 @@ impl<'a> Report<'a> {
             }
         };
         self.verdicts.iter().map(case).collect()
+    }
+
+    fn exit_code(&self) -> u8 {
+        if self.has_unsaved_run {
+            EXIT_INCONCLUSIVE
+        } else if self.flaw.is_some() {
+            EXIT_USAGE
+        } else if self.verdicts.values().any(|verdict| verdict.has(Word::Inconclusive)) {
+            EXIT_INCONCLUSIVE
+        } else if self.verdicts.keys().any(|trial| self.misses_requirement(*trial)) {
+            EXIT_MISMATCH
+        } else {
+            EXIT_OK
+        }
     }
 }

@@ -3,7 +3,6 @@
 //! is inconclusive.
 
 use std::collections::BTreeSet;
-use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -16,18 +15,18 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use locks::application::Trial;
 use schedulers::check;
-use schedulers::verdict::Word;
 use tokio_util::sync::CancellationToken;
 
 use super::file;
 use super::report::Report;
-use crate::cli::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK, EXIT_USAGE};
-use crate::cli::{junit, matrix};
-use crate::matrix::address::recorded_url;
-use crate::matrix::report::default_folder;
+use crate::cli::command::{self, EXIT_INCONCLUSIVE, EXIT_USAGE};
+use crate::cli::tester::{self, TesterOptions};
+
+const JOBS_HELP: &str =
+    "How many faults run at the same time (default: derived from how long the application takes to start)";
 
 #[derive(Debug, clap::Args)]
-#[command(after_help = faults_help())]
+#[command(after_help = faults_help(), mut_arg("jobs", |jobs| jobs.help(JOBS_HELP)))]
 pub struct Args {
     /// The application's aegis.toml, or its folder.
     #[arg(default_value = schedulers::manifest::FILE)]
@@ -38,9 +37,6 @@ pub struct Args {
     /// Also fail and stall single store requests, one after the other. This takes much longer.
     #[arg(long)]
     thorough: bool,
-    /// How many faults run at the same time (default: derived from how long the application takes to start).
-    #[arg(long, value_name = "NUMBER", value_parser = jobs)]
-    jobs: Option<NonZeroUsize>,
     /// How many copies of the application run.
     #[arg(long, value_name = "NUMBER", default_value_t = file::REPLICAS,
           value_parser = clap::value_parser!(u8).range(1..=Application::MAX_REPLICAS as i64))]
@@ -49,15 +45,8 @@ pub struct Args {
     /// only if --faults names them.
     #[arg(long, value_name = "FAULTS", value_delimiter = ',', value_parser = trial)]
     require: Vec<Trial>,
-    /// Print the results as one JSON object.
-    #[arg(long)]
-    json: bool,
-    /// Also write the results to this file as a JUnit report.
-    #[arg(long, value_name = "FILE")]
-    junit: Option<PathBuf>,
-    /// Write the run of each fault as a JSON file into this folder (default: `matrix` in the data folder).
-    #[arg(long, value_name = "FOLDER")]
-    record: Option<PathBuf>,
+    #[command(flatten)]
+    tester: TesterOptions,
     #[command(flatten)]
     lab: LabConfig,
 }
@@ -80,10 +69,6 @@ fn trial(name: &str) -> Result<Trial, String> {
     found.ok_or_else(|| format!("choose from {}", Vec::from_iter(Trial::every().map(Trial::name)).join(", ")))
 }
 
-fn jobs(text: &str) -> Result<NonZeroUsize, &'static str> {
-    text.parse().map_err(|_| "write a whole number, 1 or more")
-}
-
 fn faults_help() -> String {
     let width = Trial::every().map(|trial| trial.name().len()).max().unwrap_or(0);
     let line = |trial: Trial| format!("  {:width$}  {}", trial.name(), trial.detail());
@@ -96,21 +81,21 @@ fn faults_help() -> String {
 }
 
 pub fn main(args: Args) -> ExitCode {
-    let outputs = || command::check_outputs(args.record.as_deref(), args.junit.as_deref());
-    let application = file::read(&args.file, args.replicas).and_then(|application| outputs().map(|()| application));
-    let application = application.map(|application| Application { jobs: args.jobs, ..application });
+    let application =
+        file::read(&args.file, args.replicas).and_then(|application| args.tester.check().map(|()| application));
+    let application = application.map(|application| Application { jobs: args.tester.jobs, ..application });
     let config = LabConfig { no_spare_arena: true, ..args.lab.clone() };
     command::run(application.map_err(|error| vec![error]), config, async |application, lab, cancel| {
         let status = match super::prepare(application.clone(), &lab, &cancel).await {
-            Some(Ok(prepared)) => write(&args, &measure(&args, &application, &lab, &prepared, &cancel).await),
+            Some(Ok(prepared)) => args.tester.publish(&measure(&args, &application, &lab, &prepared, &cancel).await),
             Some(Err(error @ PrepareError::Setup(_))) => {
-                write(&args, &Report { flaw: Some(error.to_string()), ..Report::new(&application) })
+                args.tester.publish(&Report { flaw: Some(error.to_string()), ..Report::new(&application) })
             }
-            Some(Err(error)) => Ok(print_error(&error)),
-            None => Ok(EXIT_INCONCLUSIVE),
+            Some(Err(error)) => print_error(&error),
+            None => EXIT_INCONCLUSIVE,
         };
         lab.close().await;
-        status.map_err(output::error).unwrap_or(EXIT_INCONCLUSIVE)
+        status
     })
 }
 
@@ -127,7 +112,9 @@ async fn measure<'a>(
     cancel: &CancellationToken,
 ) -> Report<'a> {
     let trials = args.trials();
-    let mut report = Report { required: &args.require, has_links: args.record.is_none(), ..Report::new(application) };
+    let recordings = args.tester.recordings(lab);
+    let mut report =
+        Report { required: &args.require, how_to_open: recordings.how_to_open(), ..Report::new(application) };
     let mut applicable = Vec::new();
     for trial in trials {
         match application.not_applicable(trial) {
@@ -139,7 +126,7 @@ async fn measure<'a>(
         return report;
     }
     output::error(format_args!("starting {}, and measuring how long that takes ...", application.name));
-    let bar = matrix::progress(applicable.len(), "faults");
+    let bar = tester::progress(applicable.len(), "faults");
     let say = |text: String| bar.suspend(|| output::error(text));
     let forecast = async {
         if let Some(forecast) = prepared.forecast(&applicable, cancel).await {
@@ -165,9 +152,13 @@ async fn measure<'a>(
                 // Its run would replace that of an earlier test.
                 report.broken_off.insert(trial);
             } else {
-                match record(args, application, lab, trial, &measured) {
-                    Ok(run) => report.runs.extend(run.map(|run| (trial, run))),
-                    Err(error) => report.unsaved = Some(error),
+                let stem = crate::application::stem(application, trial);
+                match save(&measured, &recordings.folder, &stem) {
+                    Ok(file) => report.runs.extend(file.map(|_| (trial, recordings.locate(&stem)))),
+                    Err(error) => {
+                        say(error);
+                        report.has_unsaved_run = true;
+                    }
                 }
                 if measured.flaw.is_none() {
                     say(format!(
@@ -189,49 +180,10 @@ async fn measure<'a>(
     report
 }
 
-/// Saves a run, and returns its link or its file.
-fn record(
-    args: &Args,
-    application: &Application,
-    lab: &Lab,
-    trial: Trial,
-    measured: &Measured,
-) -> Result<Option<String>, String> {
-    let stem = crate::application::stem(application, trial);
-    Ok(match &args.record {
-        Some(folder) => save(measured, folder, &stem)?.map(|file| file.display().to_string()),
-        None => save(measured, &default_folder(lab), &stem)?.map(|_| recorded_url(lab.data_dir().root()) + &stem),
-    })
-}
-
-/// Prints the report, writes it for JUnit, and returns the exit code.
-fn write(args: &Args, report: &Report) -> Result<u8, String> {
-    output::line(if args.json { report.json().to_string() } else { report.text() });
-    if let Some(file) = &args.junit {
-        std::fs::write(file, junit::suite(&report.cases())).map_err(|error| format!("{}: {error}", file.display()))?;
-    }
-    if let Some(error) = &report.unsaved {
-        return Err(error.clone());
-    }
-    Ok(if report.flaw.is_some() {
-        EXIT_USAGE
-    } else if report.verdicts.values().any(|verdict| verdict.has(Word::Inconclusive)) {
-        EXIT_INCONCLUSIVE
-    } else if report.verdicts.keys().any(|trial| report.misses_requirement(*trial)) {
-        EXIT_MISMATCH
-    } else {
-        EXIT_OK
-    })
-}
-
 /// Writes a run into `folder`, and returns its file. Returns `None` if no run has begun.
 pub(super) fn save(measured: &Measured, folder: &Path, stem: &str) -> Result<Option<PathBuf>, String> {
     if measured.events.is_empty() {
         return Ok(None);
     }
-    let file = folder.join(format!("{stem}.json"));
-    let export = Export::new(script::of_log(&measured.events), measured.events.clone());
-    let written = std::fs::create_dir_all(folder).and_then(|()| std::fs::write(&file, export.to_json()?));
-    written.map_err(|error| format!("{}: {error}", file.display()))?;
-    Ok(Some(file))
+    tester::save_run(folder, stem, &Export::new(script::of_log(&measured.events), measured.events.clone())).map(Some)
 }

@@ -1,0 +1,131 @@
+//! What `aegis matrix`, `aegis lock test` and `aegis app test` have in common: their options, their progress bar, and
+//! the writing of reports and runs.
+
+use std::num::NonZeroUsize;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use std::{fs, io};
+
+use engine::lab::Lab;
+use engine::output;
+use engine::run::export::Export;
+use indicatif::{ProgressBar, ProgressStyle};
+
+use super::command::EXIT_INCONCLUSIVE;
+use super::junit::{self, Case};
+use crate::matrix::address::recorded_url;
+use crate::matrix::report::default_folder;
+
+#[derive(Clone, Debug, clap::Args)]
+pub(super) struct TesterOptions {
+    /// Print the results as one JSON object.
+    #[arg(long)]
+    json: bool,
+    /// Also write the results to this file as a JUnit report.
+    #[arg(long, value_name = "FILE")]
+    junit: Option<PathBuf>,
+    /// Save the runs that the report names in this folder (default: `matrix` in the data folder).
+    #[arg(long, value_name = "FOLDER")]
+    record: Option<PathBuf>,
+    // Each command has a default of its own, and names it in its own help text.
+    #[arg(long, value_name = "NUMBER", value_parser = jobs)]
+    pub jobs: Option<NonZeroUsize>,
+}
+
+fn jobs(text: &str) -> Result<NonZeroUsize, &'static str> {
+    text.parse().map_err(|_| "write a whole number, 1 or more")
+}
+
+/// The result of a test, in each form in which a user can get it.
+pub(super) trait Report {
+    fn text(&self) -> String;
+    fn json(&self) -> serde_json::Value;
+    fn cases(&self) -> Vec<Case>;
+    fn exit_code(&self) -> u8;
+}
+
+impl TesterOptions {
+    /// Checks up front that the results can be written, so that no finished test is lost.
+    pub fn check(&self) -> Result<(), String> {
+        if let Some(folder) = &self.record {
+            let refuse = |error| format!("--record {}: {error}; choose a writable folder", folder.display());
+            super::run::can_record_in(folder).map_err(refuse)?;
+        }
+        self.begin_junit()
+    }
+
+    /// The JUnit report says that nothing was measured until the test replaces it.
+    pub fn begin_junit(&self) -> Result<(), String> {
+        let Some(file) = &self.junit else { return Ok(()) };
+        fs::write(file, junit::NOT_MEASURED)
+            .map_err(|error| format!("--junit {}: {error}; choose a writable file", file.display()))
+    }
+
+    pub fn recordings(&self, lab: &Lab) -> Recordings {
+        match &self.record {
+            Some(folder) => Recordings { folder: folder.clone(), url: None },
+            None => Recordings { folder: default_folder(lab), url: Some(recorded_url(lab.data_dir().root())) },
+        }
+    }
+
+    /// Prints the report, writes it for JUnit, and returns the exit code.
+    pub fn publish(&self, report: &dyn Report) -> u8 {
+        output::line(if self.json { report.json().to_string() } else { report.text() });
+        if let Some(file) = &self.junit
+            && let Err(error) = fs::write(file, junit::suite(&report.cases()))
+        {
+            output::error(format_args!("{}: {error}", file.display()));
+            return EXIT_INCONCLUSIVE;
+        }
+        report.exit_code()
+    }
+}
+
+/// Where a test saves its runs, and how the user opens them.
+pub(super) struct Recordings {
+    pub folder: PathBuf,
+    /// The start of each link, if `aegis serve` can show the folder's runs.
+    url: Option<String>,
+}
+
+impl Recordings {
+    /// What stands before and after a run's name in its link or file.
+    pub fn affixes(&self) -> (String, &'static str) {
+        self.url.clone().map_or_else(|| (self.folder.join("").display().to_string(), ".json"), |url| (url, ""))
+    }
+
+    /// The link to a run, or its file.
+    pub fn locate(&self, stem: &str) -> String {
+        let (before, after) = self.affixes();
+        format!("{before}{stem}{after}")
+    }
+
+    /// Like [`Self::locate`], but a link opens the run at one event.
+    pub fn locate_event(&self, stem: &str, seq: u64) -> String {
+        let run = self.locate(stem);
+        if self.url.is_some() { format!("{run}?at={seq}") } else { run }
+    }
+
+    pub fn how_to_open(&self) -> &'static str {
+        match self.url {
+            Some(_) => "The links work while `aegis serve` runs with the same data folder.",
+            None => "To see a run, import its file on the lab's page /runs.",
+        }
+    }
+}
+
+/// Writes a run into `folder`, replacing that of an earlier test, and returns its file.
+pub(super) fn save_run(folder: &Path, stem: &str, run: &Export) -> Result<PathBuf, String> {
+    let file = folder.join(format!("{stem}.json"));
+    let written: io::Result<()> = fs::create_dir_all(folder).and_then(|()| fs::write(&file, run.to_json()?));
+    written.map_err(|error| format!("{}: {error}", file.display()))?;
+    Ok(file)
+}
+
+pub(super) fn progress(count: usize, things: &'static str) -> ProgressBar {
+    let bar = ProgressBar::new(count as u64).with_prefix(things);
+    let style = ProgressStyle::with_template("{bar:30} {pos}/{len} {prefix}, {elapsed} {wide_msg}");
+    bar.set_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()));
+    bar.enable_steady_tick(Duration::from_millis(500));
+    bar
+}
