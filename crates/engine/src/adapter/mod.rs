@@ -8,7 +8,7 @@ pub(crate) mod shebang;
 use std::process::Stdio;
 use std::time::Duration;
 
-use locks::strategy::own::protocol::{AdapterReply, CANCEL};
+use locks::strategy::own::protocol::{AdapterReply, CANCEL, Loss};
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -75,8 +75,8 @@ pub enum Message {
         line: String,
         answer: AdapterReply,
     },
-    /// The adapter reports that its lock library has lost the lock.
-    Lost,
+    /// The adapter reports that its lock library has lost a lock, and may say which.
+    Lost(Option<String>),
     /// A line that is not part of the protocol.
     Output(String),
 }
@@ -140,7 +140,9 @@ impl Adapter {
             }
             let output = match self.stdout.next_line() {
                 Some(line) => match serde_json::from_str::<Map<String, Value>>(&line) {
-                    Ok(object) if object.get("lost") == Some(&Value::Bool(true)) => return Ok(Message::Lost),
+                    Ok(object) if object.get("lost") == Some(&Value::Bool(true)) => {
+                        return Ok(Message::Lost(Loss::parse(&line).and_then(|loss| loss.lock)));
+                    }
                     Ok(_) => return self.answer(line),
                     Err(_) => Some(line),
                 },

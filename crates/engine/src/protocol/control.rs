@@ -50,7 +50,7 @@ pub enum Control {
     /// Applies the misfire rules of `schedules` to the slots missed since the replica was killed at `since_ms`.
     CatchUp { schedules: Vec<String>, since_ms: i64 },
     /// Sends a request to the adapter of the first schedule, and logs it under the number `command`.
-    Call { request: Request, command: CommandId },
+    Call { request: Request, lock: LockName, command: CommandId },
     /// Cancels all attempts under way.
     Cancel,
     /// Makes running handlers finish immediately, as if their work were done. Used to replay a learner's recorded

@@ -150,9 +150,9 @@ impl Process {
             Control::Pass { attempt, gate } => self.send_to_all(|| Message::Pass(attempt.clone(), gate.clone())),
             Control::Set { setup } => self.set(*setup)?,
             Control::Rebind => self.read_catalog(),
-            Control::Call { request, command } => {
+            Control::Call { request, lock, command } => {
                 match self.catalog.first().and_then(|schedule| self.drivers.get(&schedule.name)) {
-                    Some(driver) => driver.send(Message::Call(request, command)),
+                    Some(driver) => driver.send(Message::Call(request, lock, command)),
                     None => self.report_problem("`call` needs a schedule, whose name is that of the lock".to_owned()),
                 }
             }

@@ -17,6 +17,9 @@ pub struct Call {
     /// Whether the step ends as soon as the request is sent.
     #[serde(default)]
     pub background: bool,
+    /// The lock's name. `None`: that of the first schedule.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lock: Option<String>,
 }
 
 /// A request of the adapter protocol, without the lock's name.

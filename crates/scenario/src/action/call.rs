@@ -1,6 +1,7 @@
 //! `call = { replica, op, ... }`: send one request to the adapter of an own lock.
 
 use super::prelude::*;
+use locks::strategy::own::is_valid_name;
 
 use crate::toml_text::{TomlTable, quoted};
 
@@ -16,6 +17,7 @@ pub(super) fn write(call: &Call) -> String {
     let mut table = TomlTable::default();
     table.add("replica", quoted(&call.replica));
     table.add("op", quoted(call.request.name().as_str()));
+    table.add_some("lock", call.lock.as_deref().map(quoted));
     if let Request::Acquire { lease_ms, .. } | Request::Renew { lease_ms } = call.request {
         table.add("lease_ms", lease_ms.to_string());
     }
@@ -40,6 +42,16 @@ pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
         *renew = table.flag("renew", problems).unwrap_or_default();
     }
     let background = table.flag("background", problems).unwrap_or_default();
+    let lock = table.get("lock").and_then(|node| lock_name(node, problems));
     table.done(problems);
-    Some(Action::Call(Call { replica: name?, request, background }))
+    Some(Action::Call(Call { replica: name?, request, background, lock }))
+}
+
+fn lock_name(node: &Node, problems: &mut Problems) -> Option<String> {
+    let name = text(node, "lock", problems)?;
+    if !is_valid_name(&name) {
+        let allowed = "up to 30 lower-case letters, digits, `-` and `_`";
+        problems.add(&node.span, format!("`lock`: {name:?} is not a lock's name"), allowed);
+    }
+    Some(name)
 }

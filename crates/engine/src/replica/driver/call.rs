@@ -2,7 +2,7 @@
 
 use locks::action::Request;
 use locks::event::{Kind, LoggedName, StoreCommand};
-use locks::ids::{CommandId, Endpoint};
+use locks::ids::{CommandId, Endpoint, LockName};
 use locks::strategy::own;
 use strategies::{Session, Strategy};
 
@@ -10,10 +10,9 @@ use super::{Driver, Store};
 use crate::clock::now_us;
 
 impl<S: Strategy> Driver<S> {
-    pub(super) fn call_adapter(&self, request: Request, command: CommandId) {
+    pub(super) fn call_adapter(&self, request: Request, lock: LockName, command: CommandId) {
         let Some(Store::Adapter(adapter)) = self.stores.get(&Session(own::SESSION)) else { return };
         let context = self.context.clone();
-        let lock = self.schedule.clone();
         let line = request.line(&lock);
         let name = LoggedName::from(request.name());
         let store = self.setup.info(&self.setup.strategy).and_then(|info| info.uses.first().copied());
@@ -24,7 +23,7 @@ impl<S: Strategy> Driver<S> {
                 command,
                 name: name.clone(),
                 to: store.unwrap_or(Endpoint::Postgres),
-                session: format!("{lock}/{}", own::SESSION),
+                session: format!("{}/{}", self.schedule, own::SESSION),
                 text: line.clone(),
                 params: Vec::new(),
                 timeout_ms: request.wait_ms(),

@@ -57,7 +57,7 @@ pub(super) enum Message {
     /// Resumes an attempt at the given gate or, if `None`, at the one where it has waited longest.
     Pass(AttemptId, Option<Gate>),
     /// The request of a `call` step.
-    Call(Request, CommandId),
+    Call(Request, LockName, CommandId),
     /// Cancels the current attempt.
     Cancel,
     /// Makes the running handler finish now, as if its work were done.
@@ -180,7 +180,7 @@ impl<S: Strategy> Driver<S> {
                     }
                 }
             }
-            Message::Call(request, command) => self.call_adapter(request, command),
+            Message::Call(request, lock, command) => self.call_adapter(request, lock, command),
             Message::Cancel => {
                 if let Some(attempt) = self.attempt.as_ref().map(|attempt| attempt.id.clone()) {
                     self.inputs.push_back(Input::Cancel { attempt: attempt.clone() });

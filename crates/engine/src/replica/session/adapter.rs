@@ -1,11 +1,12 @@
 //! The session of a user-supplied lock. It talks to an adapter process instead of a store. If the adapter exits or
 //! violates the protocol, the replica exits too, as if the lock library had crashed inside the replica.
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use locks::event::{Kind, Reply};
 use locks::ids::At;
-use locks::strategy::own::protocol::LOST;
+use locks::strategy::own::protocol::Loss;
 use tokio::sync::{Notify, mpsc, oneshot};
 
 use super::Spec;
@@ -18,6 +19,13 @@ struct Request {
     op: &'static str,
     line: String,
     answer: Box<dyn FnOnce(Reply)>,
+}
+
+impl Request {
+    fn lock(&self) -> Option<String> {
+        let request: serde_json::Value = serde_json::from_str(&self.line).ok()?;
+        request["lock"].as_str().map(str::to_owned)
+    }
 }
 
 /// A session with an adapter process. Dropping the session ends that process.
@@ -72,7 +80,10 @@ async fn serve(
     cancels: &Notify,
     spec: &Spec,
 ) {
-    let (mut open, mut is_lost) = (None::<Request>, false);
+    let mut open = None::<Request>;
+    let mut asked_for = BTreeSet::new();
+    // The losses since the latest answer. A library may report one many times.
+    let mut reported = BTreeSet::new();
     loop {
         let message = tokio::select! {
             biased;
@@ -80,6 +91,7 @@ async fn serve(
             request = inbox.recv(), if open.is_none() => {
                 let Some(request) = request else { return };
                 adapter.send(request.op, &request.line).await;
+                asked_for.extend(request.lock());
                 open = Some(request);
                 continue;
             }
@@ -92,11 +104,13 @@ async fn serve(
         };
         match message {
             Message::Output(text) => _ = context.emit(Kind::AdapterOutput { text }),
-            Message::Lost if is_lost => {}
-            Message::Lost => {
-                is_lost = true;
-                context.emit(Kind::AdapterOutput { text: LOST.to_owned() });
-                (spec.on_lost)();
+            Message::Lost(lock) => {
+                // An adapter for one name may write anything here, such as its key in the store.
+                let lock = lock.filter(|lock| asked_for.contains(lock));
+                if reported.insert(lock.clone()) {
+                    context.emit(Kind::AdapterOutput { text: Loss { lock }.line() });
+                    (spec.on_lost)();
+                }
             }
             Message::Answer { line, answer } => {
                 let Some(request) = open.take() else { continue };
@@ -107,7 +121,7 @@ async fn serve(
                     }
                     context.emit(Kind::AdapterOutput { text });
                 }
-                is_lost = false;
+                reported.clear();
                 (request.answer)(Reply::Adapter { line, valid_until: answer.valid_until_ms.map(on_lease_clock) });
             }
         }

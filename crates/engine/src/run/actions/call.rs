@@ -18,22 +18,30 @@ const ANSWER_LIMIT: Duration = Duration::from_millis(ANSWER_LIMIT_MS);
 pub(super) async fn run(env: &Environment, call: &Call) -> Result<(), ActError> {
     let name = &call.replica;
     let strategy = env.state().setup.of_replica(name).strategy;
-    let Some(can_cancel) = env.state().setup.profile(&strategy).map(|profile| profile.can_cancel) else {
+    let Some(profile) = env.state().setup.profile(&strategy).cloned() else {
         let text = "`call` sends a request to the adapter of an own lock; set strategy = \"own/NAME\", and name the \
                     adapter with --lock";
         return Err(ActError::BadValue(text.to_owned()));
     };
-    if call.request == Request::Cancel && !can_cancel {
+    if call.request == Request::Cancel && !profile.can_cancel {
         return Err(ActError::NotApplicable("the adapter's answer to hello does not say \"cancel\":true"));
     }
     env.check_runs(name)?;
     let before = env.state_watch.look(|run| run.adapters.callers.of(name));
-    if !before.would_send(call.request) {
+    let Some(lock) = call.lock.clone().or_else(|| Some(env.state().catalog.first()?.name.clone())) else {
+        return Err(ActError::BadValue("`call` needs a schedule, whose name is that of the lock".to_owned()));
+    };
+    if !before.would_send(call.request, &lock) {
         return Ok(());
+    }
+    if call.request != Request::Cancel && !profile.several_locks && before.other_lock(&lock).is_some() {
+        return Err(ActError::NotApplicable(
+            "one replica asks for two lock names, but the adapter's answer to hello does not say \"several_locks\":true",
+        ));
     }
     // The page pairs a request with its answer by this number. A position in the log is never used twice.
     let command = CommandId(u32::MAX - u32::try_from(env.recorder.log().newest()).unwrap_or_default());
-    env.replicas.send_control(name, Control::Call { request: call.request, command })?;
+    env.replicas.send_control(name, Control::Call { request: call.request, lock, command })?;
     if !until(env, name, ANSWER_LIMIT, |caller| caller.sent > before.sent).await {
         return Err(ActError::Inconclusive(format!("{name} did not pass the call on to its adapter")));
     }

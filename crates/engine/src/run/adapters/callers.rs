@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 
 use locks::action::Request;
 use locks::event::{Event, Kind, ProcessName, ProcessState, Reply};
+use locks::ids::LockName;
 use locks::strategy::own;
 use locks::strategy::own::protocol::AdapterReply;
 
 #[derive(Clone, Debug, Default)]
 pub struct Callers(BTreeMap<String, Caller>);
 
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Caller {
     /// The unanswered call, and when its `wait_ms` is over.
     pub open: Option<(Request, u64)>,
@@ -18,7 +19,8 @@ pub struct Caller {
     pub sent: u64,
     /// How many of its store requests a link has held back.
     pub held: u64,
-    belief: Belief,
+    /// One entry for each name that the process has been asked for.
+    beliefs: BTreeMap<LockName, Belief>,
 }
 
 /// What a program would conclude from the answers so far.
@@ -32,29 +34,36 @@ enum Belief {
 }
 
 impl Caller {
-    pub fn would_send(self, request: Request) -> bool {
+    pub fn would_send(&self, request: Request, lock: &str) -> bool {
+        let belief = self.beliefs.get(lock).copied().unwrap_or_default();
         match request {
             Request::Cancel => self.open.is_some(),
             _ if self.open.is_some() => false,
-            Request::Acquire { .. } => self.belief != Belief::Holding,
-            Request::Renew { .. } => self.belief == Belief::Holding,
-            Request::Release => self.belief != Belief::Outside,
+            Request::Acquire { .. } => belief != Belief::Holding,
+            Request::Renew { .. } => belief == Belief::Holding,
+            Request::Release => belief != Belief::Outside,
         }
     }
 
-    fn take_answer(&mut self, answer: &AdapterReply) {
-        self.belief = match self.open.take() {
+    /// A name other than `lock` that the process has been asked for.
+    pub fn other_lock(&self, lock: &str) -> Option<&LockName> {
+        self.beliefs.keys().find(|other| *other != lock)
+    }
+
+    fn take_answer(&mut self, lock: &str, answer: &AdapterReply) {
+        let belief = self.beliefs.entry(lock.to_owned()).or_default();
+        *belief = match self.open.take() {
             Some((Request::Acquire { .. }, _)) if answer.success == Some(true) => Belief::Holding,
             Some((Request::Release, _)) if answer.is_error => Belief::Unsure,
             Some((Request::Acquire { .. } | Request::Release, _)) => Belief::Outside,
-            _ => self.belief,
+            _ => *belief,
         };
     }
 }
 
 impl Callers {
     pub fn of(&self, replica: &str) -> Caller {
-        self.0.get(replica).copied().unwrap_or_default()
+        self.0.get(replica).cloned().unwrap_or_default()
     }
 
     pub(super) fn push(&mut self, event: &Event) {
@@ -66,14 +75,14 @@ impl Callers {
                 let request = serde_json::from_str(&command.text).ok().filter(|request| *request != Request::Cancel);
                 caller.open = request.map(|request| (request, event.at_us + command.timeout_ms * 1000)).or(caller.open);
             }
-            Kind::Answered { attempt: None, name, reply: Reply::Adapter { line, .. }, .. } => {
-                self.entry(replica).take_answer(&AdapterReply::parse(name.as_str(), line).unwrap_or_default());
+            Kind::Answered { attempt: None, lock, name, reply: Reply::Adapter { line, .. }, .. } => {
+                self.entry(replica).take_answer(lock, &AdapterReply::parse(name.as_str(), line).unwrap_or_default());
             }
             Kind::AdapterTraffic { is_held: true, .. } => self.entry(replica).held += 1,
             Kind::Process { process: ProcessName::Replica(_), state: ProcessState::Gone, .. } => {
                 let caller = self.entry(replica);
                 caller.open = None;
-                caller.belief = Belief::Outside;
+                caller.beliefs.clear();
             }
             _ => {}
         }

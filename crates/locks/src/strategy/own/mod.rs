@@ -40,6 +40,9 @@ pub struct Profile {
     /// Whether the adapter ends a call when it gets `cancel`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub can_cancel: bool,
+    /// Whether one adapter process takes several lock names, and can hold them at the same time.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub several_locks: bool,
 }
 
 impl Profile {

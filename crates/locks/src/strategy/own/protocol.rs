@@ -32,6 +32,25 @@ pub fn request(template: &str, params: &[Param]) -> String {
     line
 }
 
+/// An adapter's report that its library has lost a lock.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Loss {
+    /// `None`: every lock of the process.
+    pub lock: Option<String>,
+}
+
+impl Loss {
+    pub fn parse(line: &str) -> Option<Loss> {
+        let value: Value = serde_json::from_str(line).ok()?;
+        (value["lost"] == true).then(|| Loss { lock: value["lock"].as_str().map(str::to_owned) })
+    }
+
+    /// How the log records the report.
+    pub fn line(&self) -> String {
+        self.lock.as_ref().map_or_else(|| LOST.to_owned(), |lock| format!(r#"{{"lost":true,"lock":{}}}"#, json!(lock)))
+    }
+}
+
 /// An adapter's answer to any request.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AdapterReply {
