@@ -30,7 +30,7 @@ pub enum Command {
         #[command(flatten)]
         lab: Box<LabConfig>,
     },
-    /// Find the bugs of a lock, by striking at each of its store requests: aegis lock test -- python3 my_lock.py
+    /// Find the bugs of a lock, with faults at its store requests: aegis lock test -- python3 my_lock.py
     Test(Box<super::lock_test::Args>),
     /// List the gallery: ready-made adapters for well-known lock libraries.
     List,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use course::homework::own_lock::FAULTS;
 use course::homework::{Failure, Graded};
 use engine::lab::Lab;
-use engine::lock_test::{self, Finding, TestError, Tested};
+use engine::lock_test::{self, Finding, Options, Source, TestError, Tested};
 use engine::matrix::cell::Cell;
 use engine::matrix::faults;
 use engine::matrix::trial::TrialResult;
@@ -66,18 +66,26 @@ pub async fn grade_program(lab: &Lab, name: &str, program: &Program, progress: &
     };
     // This case comes last and alone, because it plays many runs at once.
     let cancel = CancellationToken::new();
-    let test = Box::pin(lock_test::test(lab, &lock, None, &|_, _| {}, &cancel));
+    // How many histories fit into a budget depends on the machine, and a grade must not.
+    let options = Options { only: Some(Source::Strike), ..Options::default() };
+    let test = Box::pin(lock_test::test(lab, &lock, &options, &|_| {}, &cancel));
     match progress.track(PROMISES_ROW, PROMISES_TITLE, test).await {
-        Ok(Tested { findings, inconclusive, .. }) => {
-            match (findings.into_iter().next(), inconclusive.into_iter().next()) {
-                (Some(finding), _) => Graded::Failed(Box::new(broken_promise(finding))),
-                (None, Some(why)) => Graded::LabFailed { why },
-                (None, None) => Graded::passed(2 + survived),
-            }
-        }
+        Ok(tested) => objection(tested).unwrap_or_else(|| Graded::passed(2 + survived)),
         Err(error @ TestError::LongLease(_)) => Graded::mistake(error.to_string()),
         Err(error) => Graded::LabFailed { why: error.to_string() },
     }
+}
+
+/// Why the test of the promises does not let the lock pass.
+fn objection(tested: Tested) -> Option<Graded> {
+    let missed = tested.most_strikes_missed().then(|| "Most faults missed the request that they aimed at.".to_owned());
+    if let Some(finding) = tested.findings.into_iter().next() {
+        return Some(Graded::Failed(Box::new(broken_promise(finding))));
+    }
+    let unconfirmed =
+        tested.unconfirmed.iter().map(|seen| format!("Seen, but not reproduced reliably: {}", seen.sentence));
+    let why = unconfirmed.chain(tested.inconclusive).chain(missed).next()?;
+    Some(Graded::LabFailed { why })
 }
 
 fn broken_promise(finding: Finding) -> Failure {
@@ -85,7 +93,7 @@ fn broken_promise(finding: Finding) -> Failure {
         schedule: PROMISES_ROW.to_owned(),
         title: PROMISES_TITLE.to_owned(),
         reason: finding.promise.name().to_owned(),
-        why: finding.remedy,
+        why: finding.remedy.unwrap_or_else(|| format!("The lock breaks the promise “{}”.", finding.promise.title())),
         expected: format!("In every run, {}.", finding.promise.meaning()),
         observed: finding.sentence,
         steps: finding.scenario.to_toml(),

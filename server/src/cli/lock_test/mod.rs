@@ -1,0 +1,184 @@
+//! `aegis lock test`: plays scripted strikes and generated histories against a lock, and reports the promises that it
+//! breaks. Exit codes are those of `aegis run`: 0 no finding, 1 a finding or a mistake in the protocol check, 2 wrong
+//! usage, 3 inconclusive or the lab failed.
+//!
+//! | module | content |
+//! |---|---|
+//! | `progress` | what the user sees meanwhile |
+//! | `report` | the result as text, JSON, JUnit and exit code |
+//! | `scope` | what was tried, and what was not |
+
+mod progress;
+mod report;
+mod scope;
+
+use std::path::Path;
+use std::process::ExitCode;
+use std::sync::Arc;
+use std::time::Duration;
+
+use engine::lab::{Lab, LabConfig};
+use engine::lock_test::{self, DEFAULT_BUDGET_S, DEFAULT_SEED, Finding, Options, Source, Tested};
+use engine::output;
+use engine::own::{self, OwnLock};
+use engine::protocol::adapter::Program;
+use engine::run::export::Export;
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+
+use self::report::{Report, Saved};
+use super::command::{self, EXIT_INCONCLUSIVE};
+use super::tester::{self, Recordings, TesterOptions};
+use super::{gallery, lock_options};
+
+/// The name of a lock that is given by its command.
+const NAME: &str = "mine";
+const MAX_BUDGET_S: u64 = 86_400;
+const EXIT_CODES: &str = "Exit codes:
+  0  no finding
+  1  a finding, or a mistake in the protocol check
+  2  wrong usage, or an adapter that cannot be run
+  3  no finding, but the test is incomplete";
+
+#[derive(Debug, clap::Args)]
+#[command(override_usage = "aegis lock test [OPTIONS] -- <COMMAND>...\n       aegis lock test [OPTIONS] --lock <NAME>")]
+#[command(mut_arg("jobs", |jobs| jobs.help("How many runs to play in parallel (default: ten per core)")))]
+#[command(after_help = EXIT_CODES)]
+pub struct Args {
+    /// The adapter's program and its arguments.
+    #[arg(required_unless_present = "lock", conflicts_with = "lock", trailing_var_arg = true)]
+    command: Vec<String>,
+    /// Test a ready-made adapter from `aegis lock list` instead.
+    #[arg(long, value_name = "NAME")]
+    lock: Option<String>,
+    /// Another seed generates other histories.
+    #[arg(long, value_name = "NUMBER", default_value_t = DEFAULT_SEED, value_parser = seed, allow_negative_numbers = true)]
+    seed: u64,
+    /// How long to play generated histories. The scripted runs, and shrinking a finding, take time of their own.
+    #[arg(long, value_name = "SECONDS", default_value_t = DEFAULT_BUDGET_S, value_parser = budget,
+          allow_negative_numbers = true)]
+    budget: u64,
+    /// Play only the scripted strikes, or only the generated histories.
+    #[arg(long, value_name = "PART", ignore_case = true)]
+    only: Option<Part>,
+    #[command(flatten)]
+    tester: TesterOptions,
+    #[command(flatten)]
+    lab: LabConfig,
+}
+
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+enum Part {
+    Strikes,
+    Histories,
+}
+
+fn seed(text: &str) -> Result<u64, String> {
+    text.parse().map_err(|_| format!("write a whole number from 0 to {}", u64::MAX))
+}
+
+fn budget(text: &str) -> Result<u64, String> {
+    let seconds = text.parse().ok().filter(|seconds| *seconds <= MAX_BUDGET_S);
+    seconds.ok_or_else(|| format!("write whole seconds from 0 to {MAX_BUDGET_S}, without a unit, such as 300"))
+}
+
+pub fn main(args: Args) -> ExitCode {
+    let input = args.read().map_err(|error| vec![error]);
+    let config = LabConfig { no_spare_arena: true, ..args.lab.clone() };
+    command::run(input, config, |(program, options), lab, cancel| test(args, program, options, lab, cancel))
+}
+
+impl Args {
+    fn read(&self) -> Result<(Program, Options), String> {
+        let input = (self.program()?, self.options()?);
+        self.tester.check()?;
+        Ok(input)
+    }
+
+    fn options(&self) -> Result<Options, String> {
+        let (only, seconds) = match self.only {
+            None => (None, self.budget),
+            Some(Part::Strikes) => (Some(Source::Strike), 0),
+            Some(Part::Histories) if self.budget == 0 => {
+                return Err("--only histories with --budget 0 would try nothing; raise the budget".to_owned());
+            }
+            Some(Part::Histories) => (Some(Source::History), self.budget),
+        };
+        Ok(Options { jobs: self.tester.jobs, seed: self.seed, budget: Duration::from_secs(seconds), only })
+    }
+
+    fn program(&self) -> Result<Program, String> {
+        let Some(name) = &self.lock else { return lock_options::program(&self.command, Path::new(".")) };
+        match name.split_once('=') {
+            Some((_, command)) => Err(format!("write the command after two dashes: aegis lock test -- {command}")),
+            None => gallery::find(name)?.program(),
+        }
+    }
+
+    /// The value of `--lock` with which other commands get this lock.
+    fn lock_option(&self) -> String {
+        self.lock.clone().unwrap_or_else(|| super::lock::as_option(self.command.iter().map(String::as_str)))
+    }
+}
+
+async fn test(args: Args, program: Program, options: Options, lab: Arc<Lab>, cancel: CancellationToken) -> u8 {
+    let name = args.lock.as_deref().unwrap_or(NAME);
+    output::error("checking the protocol ...");
+    let lock = match cancel.run_until_cancelled(own::load(&lab, name, &program)).await {
+        Some(Ok(lock)) => lock,
+        failed => {
+            lab.close().await;
+            return failed.and_then(Result::err).map_or(EXIT_INCONCLUSIVE, |error| super::lock::print_error(&error));
+        }
+    };
+    let (sender, receiver) = watch::channel(None);
+    let (tested, ()) = tokio::join!(play(&lab, &lock, &options, sender, &cancel), progress::show(receiver));
+    let recordings = args.tester.recordings(&lab);
+    // A finding whose files cannot be written is still reported.
+    let saved = tested.findings.iter().chain(&tested.unconfirmed).filter_map(|finding| {
+        let saved = save(finding, name, &recordings).map_err(output::error).ok()?;
+        Some((finding.scenario.name.clone(), saved))
+    });
+    let status = args.tester.publish(&Report {
+        profile: &lock.profile,
+        strategy: lock.strategy(),
+        lock_option: args.lock_option(),
+        mistakes: &lock.problems,
+        options: &options,
+        tested: &tested,
+        saved: saved.collect(),
+        how_to_open: recordings.how_to_open(),
+    });
+    lab.close().await;
+    status
+}
+
+/// A test that cannot go on is inconclusive, so that the mistakes of the protocol check are reported all the same.
+async fn play(
+    lab: &Lab,
+    lock: &OwnLock,
+    options: &Options,
+    progress: watch::Sender<Option<lock_test::Progress>>,
+    cancel: &CancellationToken,
+) -> Tested {
+    let progress = move |now| _ = progress.send_replace(Some(now));
+    let mut test = Box::pin(lock_test::test(lab, lock, options, &progress, cancel));
+    let mut result = cancel.run_until_cancelled(&mut test).await;
+    if result.is_none() {
+        lab.finish_or_kill(async { result = Some(test.await) }).await;
+    }
+    match result {
+        Some(Ok(tested)) => tested,
+        Some(Err(error)) => Tested { inconclusive: vec![error.to_string()], ..Tested::default() },
+        None => Tested { interrupted: true, ..Tested::default() },
+    }
+}
+
+/// Writes a finding's run and its scenario file, replacing those of an earlier test.
+fn save(finding: &Finding, lock: &str, recordings: &Recordings) -> Result<Saved, String> {
+    let stem = format!("{}--own.{lock}", finding.scenario.name);
+    let run = Export::new(finding.scenario.clone(), finding.events.clone());
+    let file = tester::save_run(&recordings.folder, &stem, &run)?.with_extension("toml");
+    std::fs::write(&file, finding.scenario.to_toml()).map_err(|error| format!("{}: {error}", file.display()))?;
+    Ok(Saved { scenario: file.display().to_string(), run: recordings.locate_event(&stem, finding.at) })
+}

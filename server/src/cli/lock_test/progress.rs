@@ -1,0 +1,45 @@
+//! Shows on standard error how far the test is: one line that changes in a terminal, and otherwise a line now and then.
+
+use std::mem::discriminant;
+use std::time::{Duration, Instant};
+
+use engine::lock_test::{Phase, Progress};
+use engine::output;
+use indicatif::ProgressBar;
+use tokio::sync::watch;
+use tokio::time::timeout;
+
+/// The longest silence without a terminal.
+const SILENCE: Duration = Duration::from_secs(15);
+const REDRAW: Duration = Duration::from_millis(250);
+
+/// Ends when the sender is dropped.
+pub(super) async fn show(mut progress: watch::Receiver<Option<Progress>>) {
+    let spinner = ProgressBar::new_spinner();
+    let began = Instant::now();
+    let mut printed_at = began;
+    let mut announced = Vec::new();
+    while !matches!(timeout(REDRAW, progress.changed()).await, Ok(Err(_))) {
+        let Some(now) = *progress.borrow_and_update() else { continue };
+        let line = format!("[{} s] {}", began.elapsed().as_secs(), describe(now));
+        let news = (discriminant(&now.phase), now.breaches);
+        if !spinner.is_hidden() {
+            spinner.set_message(line);
+            spinner.tick();
+        } else if !announced.contains(&news) || printed_at.elapsed() >= SILENCE {
+            output::error(line);
+            announced.push(news);
+            printed_at = Instant::now();
+        }
+    }
+    spinner.finish_and_clear();
+}
+
+fn describe(Progress { phase, breaches }: Progress) -> String {
+    let doing = match phase {
+        Phase::Strikes { finished, known } => format!("scripted runs: {finished} of {known}"),
+        Phase::Histories { played } => format!("generated histories: {played}"),
+        Phase::Confirming => "shrinking and replaying".to_owned(),
+    };
+    if breaches == 0 { doing } else { format!("{doing}; breaches seen: {breaches}") }
+}

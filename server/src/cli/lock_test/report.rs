@@ -1,0 +1,335 @@
+//! Renders the result of `aegis lock test`. Text, JSON, JUnit and the exit code all read one [`Standing`] per promise.
+
+use std::collections::BTreeMap;
+
+use engine::lock_test::{Finding, Options, Source, Tested};
+use locks::promise::Promise;
+use locks::setup::StrategyName;
+use locks::strategy::own::Profile;
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::scope;
+use crate::cli::command::{EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK};
+use crate::cli::junit::{Case, Verdict};
+use crate::cli::tester;
+
+pub(super) struct Report<'a> {
+    pub profile: &'a Profile,
+    pub strategy: StrategyName,
+    /// The value of `--lock` that names this lock.
+    pub lock_option: String,
+    /// What the protocol check has found.
+    pub mistakes: &'a [String],
+    pub options: &'a Options,
+    pub tested: &'a Tested,
+    /// The files of the findings, by the name of their scenario.
+    pub saved: BTreeMap<String, Saved>,
+    pub how_to_open: &'static str,
+}
+
+/// Where a finding's files are.
+pub(super) struct Saved {
+    pub scenario: String,
+    pub run: String,
+}
+
+/// What the test knows of one promise, or of the whole lock. The worst comes last.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "kebab-case")]
+enum Standing {
+    Ok,
+    Inconclusive,
+    Broken,
+}
+
+impl Report<'_> {
+    fn standing(&self, promise: Promise) -> Standing {
+        let is_among = |findings: &[Finding]| findings.iter().any(|finding| finding.promise == promise);
+        if is_among(&self.tested.findings) {
+            Standing::Broken
+        } else if is_among(&self.tested.unconfirmed) || !self.gaps().is_empty() {
+            Standing::Inconclusive
+        } else {
+            Standing::Ok
+        }
+    }
+
+    fn overall(&self) -> Standing {
+        let protocol = if self.mistakes.is_empty() { Standing::Ok } else { Standing::Broken };
+        Promise::ALL.into_iter().map(|promise| self.standing(promise)).fold(protocol, Standing::max)
+    }
+
+    /// Why the test is incomplete. What was not played could have broken any promise.
+    fn gaps(&self) -> Vec<String> {
+        let Tested { missed, strikes, .. } = self.tested;
+        let mut gaps = self.tested.inconclusive.clone();
+        if self.tested.most_strikes_missed() {
+            gaps.push(format!(
+                "{missed} of {strikes} strikes missed, because the library did not send the requests of its healthy \
+                 runs again. Switch off what makes its traffic vary, such as a cache or health checks."
+            ));
+        }
+        if self.tested.interrupted {
+            gaps.push("The test was stopped before its end.".to_owned());
+        }
+        if gaps.is_empty() && self.options.only == Some(Source::History) && self.tested.histories == 0 {
+            gaps.push("No history was played to its end. Raise --budget.".to_owned());
+        }
+        gaps
+    }
+
+    /// The lines that follow a finding's sentence.
+    fn details(&self, finding: &Finding) -> Vec<String> {
+        let mut lines: Vec<String> = finding.excerpt.iter().map(|line| format!("    {line}")).collect();
+        lines.extend(finding.remedy.iter().map(|remedy| format!("What helps: {remedy}")));
+        if let Some(saved) = self.saved.get(&finding.scenario.name) {
+            let file = shlex::try_quote(&saved.scenario).unwrap_or_default();
+            lines.push(format!("Run: {}", saved.run));
+            lines.push(format!("Regression test: aegis run {file} --lock {}", self.lock_option));
+        }
+        lines
+    }
+
+    fn finding_lines(&self, finding: &Finding) -> Vec<String> {
+        let mut lines = vec![finding.sentence.clone()];
+        lines.extend(self.details(finding));
+        if !finding.repeated {
+            let text = "The order of events in this run proves the breach. No replay has repeated it, so the regression \
+                test may pass.";
+            lines.push(text.to_owned());
+        }
+        lines
+    }
+
+    fn unconfirmed_lines(&self, finding: &Finding) -> Vec<String> {
+        let mut lines = vec![unconfirmed_sentence(finding)];
+        lines.extend(self.details(finding));
+        lines.push("This rests on a time limit, so it counts only if a punctual replay repeats it.".to_owned());
+        lines
+    }
+
+    fn tried(&self) -> Vec<String> {
+        scope::tried(self.options, self.tested)
+    }
+
+    fn not_tried(&self) -> Vec<String> {
+        scope::not_tried(self.profile, self.options, self.tested)
+    }
+
+    fn scope(&self) -> String {
+        format!("Tried:\n  - {}\nNot tried:\n  - {}", self.tried().join("\n  - "), self.not_tried().join("\n  - "))
+    }
+
+    fn promise_line(&self, promise: Promise) -> String {
+        let word = match self.standing(promise) {
+            Standing::Ok => "ok",
+            Standing::Inconclusive => "UNSURE",
+            Standing::Broken => "BROKEN",
+        };
+        format!("{word:7}{:11} {}", promise.name(), promise.meaning())
+    }
+
+    fn conclusion(&self) -> String {
+        let mut sentences = match self.overall() {
+            Standing::Ok => vec![format!(
+                "No finding. A larger --budget or another --seed looks further. Next, see which failures a lock of \
+                 this kind leaves open:\n    aegis matrix --lock {} --strategies {}",
+                self.lock_option, self.strategy
+            )],
+            Standing::Inconclusive => vec!["The test is inconclusive.".to_owned()],
+            Standing::Broken => {
+                [("Findings", self.tested.findings.len()), ("Mistakes in the protocol check", self.mistakes.len())]
+                    .into_iter()
+                    .filter(|(_, count)| *count > 0)
+                    .map(|(what, count)| format!("{what}: {count}."))
+                    .collect()
+            }
+        };
+        sentences.extend((!self.saved.is_empty()).then(|| self.how_to_open.to_owned()));
+        sentences.join(" ")
+    }
+
+    fn finding_json(&self, finding: &Finding) -> Value {
+        let saved = self.saved.get(&finding.scenario.name);
+        let source = match finding.source {
+            Source::Strike => "strike",
+            Source::History => "history",
+        };
+        json!({
+            "promise": finding.promise,
+            "name": finding.scenario.name,
+            "sentence": finding.sentence,
+            "commands": finding.excerpt,
+            "remedy": finding.remedy.as_deref().unwrap_or_default(),
+            "run": saved.map(|saved| &saved.run),
+            "scenario": saved.map(|saved| &saved.scenario),
+            "source": source,
+            "repeated": finding.repeated,
+        })
+    }
+
+    fn promise_case(&self, promise: Promise) -> Case {
+        let is_ours = |finding: &&Finding| finding.promise == promise;
+        let findings = self.tested.findings.iter().filter(is_ours).flat_map(|one| self.finding_lines(one));
+        let unconfirmed = self.tested.unconfirmed.iter().filter(is_ours).flat_map(|one| self.unconfirmed_lines(one));
+        let (verdict, lines) = match self.standing(promise) {
+            Standing::Broken => (Verdict::Failure, findings.chain(unconfirmed).collect()),
+            Standing::Inconclusive => (Verdict::Error, unconfirmed.chain(self.gaps()).collect()),
+            Standing::Ok => (Verdict::Passed, vec![promise.meaning().to_owned(), self.scope()]),
+        };
+        self.case(promise.name(), verdict, &lines)
+    }
+
+    fn case(&self, name: &str, verdict: Verdict, texts: &[String]) -> Case {
+        let lines = texts.iter().flat_map(|text| text.lines()).map(str::to_owned).collect();
+        Case { class: self.strategy.to_string(), name: name.to_owned(), verdict, lines }
+    }
+}
+
+fn unconfirmed_sentence(finding: &Finding) -> String {
+    format!("Seen, but not reproduced reliably: {}", finding.sentence)
+}
+
+impl tester::Report for Report<'_> {
+    fn text(&self) -> String {
+        let promises = Promise::ALL.map(|promise| self.promise_line(promise));
+        let mut paragraphs = vec![self.profile.title.clone(), promises.join("\n")];
+        paragraphs.extend(self.mistakes.iter().map(|mistake| format!("WRONG  protocol check: {mistake}")));
+        for (number, finding) in (1..).zip(&self.tested.findings) {
+            let lines = self.finding_lines(finding).join("\n   ");
+            paragraphs.push(format!("{number}. {}: {lines}", finding.promise.name()));
+        }
+        for finding in &self.tested.unconfirmed {
+            let lines = self.unconfirmed_lines(finding).join("\n   ");
+            paragraphs.push(format!("INCONCLUSIVE  {}: {lines}", finding.promise.name()));
+        }
+        let gaps = Vec::from_iter(self.gaps().iter().map(|gap| format!("INCONCLUSIVE  {gap}")));
+        paragraphs.extend((!gaps.is_empty()).then(|| gaps.join("\n")));
+        paragraphs.extend([self.scope(), self.conclusion()]);
+        paragraphs.join("\n\n")
+    }
+
+    fn json(&self) -> Value {
+        let tested = self.tested;
+        let promises = Promise::ALL.map(|promise| {
+            let standing = self.standing(promise);
+            json!({ "promise": promise, "broken": standing == Standing::Broken, "result": standing })
+        });
+        let list = |findings: &[Finding]| Value::from_iter(findings.iter().map(|one| self.finding_json(one)));
+        json!({
+            "lock": self.profile,
+            "result": self.overall(),
+            "promises": promises,
+            "findings": list(&tested.findings),
+            "unconfirmed": list(&tested.unconfirmed),
+            "inconclusive": Value::from_iter(tested.unconfirmed.iter().map(unconfirmed_sentence).chain(self.gaps())),
+            "check_problems": self.mistakes,
+            "interrupted": tested.interrupted,
+            "seed": self.options.seed,
+            "budget_s": self.options.budget.as_secs(),
+            "runs": tested.runs,
+            "strikes": tested.strikes,
+            "missed": tested.missed,
+            "histories": tested.histories,
+            "calls": tested.calls,
+            "restarts": tested.restarts,
+            "faults": BTreeMap::from_iter(tested.faults.iter().map(|(kind, count)| (kind.name(), count))),
+            "tried": self.tried(),
+            "not_tried": self.not_tried(),
+        })
+    }
+
+    fn cases(&self) -> Vec<Case> {
+        let protocol =
+            (!self.mistakes.is_empty()).then(|| self.case("protocol check", Verdict::Failure, self.mistakes));
+        Promise::ALL.into_iter().map(|promise| self.promise_case(promise)).chain(protocol).collect()
+    }
+
+    fn exit_code(&self) -> u8 {
+        match self.overall() {
+            Standing::Ok => EXIT_OK,
+            Standing::Inconclusive => EXIT_INCONCLUSIVE,
+            Standing::Broken => EXIT_MISMATCH,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use engine::run::script;
+
+    use super::*;
+    use crate::cli::tester::Report as _;
+
+    fn seen_once(promise: Promise) -> Vec<Finding> {
+        vec![Finding {
+            promise,
+            sentence: "B got the lock.".to_owned(),
+            remedy: None,
+            excerpt: Vec::new(),
+            scenario: script::of_log(&[]),
+            events: Vec::new(),
+            at: 0,
+            source: Source::History,
+            repeated: false,
+        }]
+    }
+
+    /// Checks that all forms agree. Returns the exit code, and the numbers of failed and of undecided test cases.
+    fn result(tested: &Tested, mistakes: &[String]) -> (u8, usize, usize) {
+        let report = Report {
+            profile: &Profile::default(),
+            strategy: "own/mine".into(),
+            lock_option: String::new(),
+            mistakes,
+            options: &Options::default(),
+            tested,
+            saved: BTreeMap::new(),
+            how_to_open: "",
+        };
+        let text = report.text();
+        let json = report.json();
+        let cases = report.cases();
+        for (case, promise) in cases.iter().zip(json["promises"].as_array().unwrap()) {
+            let (word, result) = match case.verdict {
+                Verdict::Failure => ("BROKEN", "broken"),
+                Verdict::Error => ("UNSURE", "inconclusive"),
+                _ => ("ok", "ok"),
+            };
+            assert!(text.contains(&format!("{word:7}{}", case.name)), "{text}");
+            assert_eq!(promise["result"], result);
+            assert_eq!(promise["broken"], case.verdict == Verdict::Failure);
+        }
+        let is_clean = ["findings", "inconclusive", "check_problems"].iter().all(|field| json[field] == json!([]));
+        let passes = report.exit_code() == EXIT_OK;
+        assert_eq!([is_clean, text.contains("No finding"), json["result"] == "ok"], [passes; 3], "{text}");
+        assert!(text.contains("threads that share a lock object") && !text.contains("What helps"), "{text}");
+        let count = |verdict| cases.iter().filter(|case| case.verdict == verdict).count();
+        (report.exit_code(), count(Verdict::Failure), count(Verdict::Error))
+    }
+
+    #[test]
+    fn a_test_with_gaps_vouches_for_no_promise() {
+        assert_eq!(result(&Tested { strikes: 10, missed: 4, ..Tested::default() }, &[]), (0, 0, 0));
+        for tested in [
+            Tested { strikes: 10, missed: 6, ..Tested::default() },
+            Tested { interrupted: true, ..Tested::default() },
+            Tested { inconclusive: vec!["too slow".to_owned()], ..Tested::default() },
+        ] {
+            assert_eq!(result(&tested, &[]), (3, 0, 7));
+            assert_eq!(result(&tested, &["wrong".to_owned()]), (1, 1, 7));
+            assert_eq!(result(&Tested { findings: seen_once(Promise::OneHolder), ..tested }, &[]), (1, 1, 6));
+        }
+    }
+
+    #[test]
+    fn an_unconfirmed_breach_leaves_only_its_own_promise_open() {
+        assert_eq!(result(&Tested { unconfirmed: seen_once(Promise::Freed), ..Tested::default() }, &[]), (3, 0, 1));
+    }
+
+    #[test]
+    fn a_mistake_in_the_protocol_check_fails_by_itself() {
+        assert_eq!(result(&Tested::default(), &["wrong".to_owned()]), (1, 1, 0));
+    }
+}

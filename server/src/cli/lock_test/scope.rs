@@ -1,0 +1,75 @@
+//! Says what a test has tried and what it has not, so that "no finding" is not read as more than it is.
+
+use engine::lock_test::{Options, Source, Tested};
+use locks::action::StoreError;
+use locks::ids::Endpoint;
+use locks::strategy::own::Profile;
+use promises::transcript::FaultKind;
+
+/// What the protocol has no words for, and the faults that the test never plays.
+const NEVER: [&str; 3] = [
+    "threads that share a lock object, and acquiring a lock that the process holds already",
+    "clocks that differ or jump",
+    "a paused process, and a store that restarts or fails over; `aegis matrix` tries these",
+];
+
+pub(super) fn tried(options: &Options, tested: &Tested) -> Vec<String> {
+    let mut lines = vec![counted(tested.runs, "scripted run", "scripted runs")];
+    if tested.histories > 0 {
+        let histories = counted(tested.histories, "generated history", "generated histories");
+        lines.push(format!("{histories} (--seed {} --budget {})", options.seed, options.budget.as_secs()));
+    }
+    let names = counted(tested.names, "lock name", "lock names");
+    lines.push(format!("{} in all, on up to {names} in one run", counted(tested.calls, "call", "calls")));
+    if !tested.faults.is_empty() {
+        let faults = tested.faults.iter().map(|(kind, count)| format!("{} {count}", kind.name()));
+        lines.push(format!("faults that struck: {}", Vec::from_iter(faults).join(", ")));
+    }
+    if tested.restarts > 0 {
+        let restarts = counted(tested.restarts, "restart", "restarts");
+        lines.push(format!("{restarts} of a process that kept failing after a reset, which is no finding"));
+    }
+    lines
+}
+
+pub(super) fn not_tried(profile: &Profile, options: &Options, tested: &Tested) -> Vec<String> {
+    let mut lines = Vec::new();
+    if options.only == Some(Source::History) {
+        lines.push("a scripted strike at each request".to_owned());
+    }
+    if tested.histories == 0 {
+        lines.push("generated histories".to_owned());
+    }
+    if tested.missed > 0 {
+        lines.push(format!("{} whose request the library did not send", counted(tested.missed, "strike", "strikes")));
+    }
+    let is_left = |kind: &FaultKind| can_strike(*kind, profile) && !tested.faults.contains_key(kind);
+    let left: Vec<_> = FaultKind::ALL.into_iter().filter(is_left).map(FaultKind::name).collect();
+    if !left.is_empty() {
+        lines.push(format!("faults that never struck: {}", left.join(", ")));
+    }
+    if !can_strike(FaultKind::ErrorReply, profile) {
+        lines.push("error replies, which the test has only for Redis and Postgres".to_owned());
+    }
+    if !profile.can_cancel {
+        lines.push(r#"cancelled calls, because the answer to hello lacks "cancel":true"#.to_owned());
+    }
+    if !profile.several_locks {
+        lines.push(r#"two locks in one process, because the answer to hello lacks "several_locks":true"#.to_owned());
+    }
+    lines.extend(NEVER.map(str::to_owned));
+    lines
+}
+
+fn can_strike(kind: FaultKind, profile: &Profile) -> bool {
+    match kind {
+        FaultKind::Cancel => profile.can_cancel,
+        FaultKind::ErrorReply => profile.uses.iter().any(|store| !StoreError::of(*store).is_empty()),
+        FaultKind::ScriptsForgotten => profile.uses.contains(&Endpoint::Redis(1)),
+        _ => true,
+    }
+}
+
+fn counted(count: usize, one: &str, many: &str) -> String {
+    format!("{count} {}", if count == 1 { one } else { many })
+}
