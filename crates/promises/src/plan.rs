@@ -1,11 +1,11 @@
 //! Plans the runs. Rehearsals play healthy workloads, and show the store requests of each call. Every further run
 //! strikes at one of these requests with one fault.
 
-use locks::action::Request;
+use locks::action::{Request, StoreError};
 use locks::ids::Endpoint;
 use locks::strategy::own::Profile;
 
-use crate::transcript::{Call, Message, Transcript};
+use crate::transcript::{Call, FaultKind, Message, Transcript};
 
 /// The lease that the scripts ask for.
 pub const LEASE_MS: u64 = 2000;
@@ -43,6 +43,8 @@ pub(crate) enum Workload {
     GiveUp,
     /// B dies while A waits.
     Inherit,
+    /// A and C both wait for B.
+    Compete,
 }
 
 /// What a rehearsal has shown about A's grants.
@@ -126,6 +128,8 @@ pub(crate) enum Fault {
     CancelBefore,
     /// The call is cancelled after the store has run the request.
     CancelAfter,
+    /// The store answers the request with an error, and does not run it.
+    ErrorReply,
 }
 
 const ON_ANY_REQUEST: &[Fault] = &[
@@ -139,12 +143,13 @@ const ON_ANY_REQUEST: &[Fault] = &[
     Fault::ScriptsForgotten,
     Fault::CancelBefore,
     Fault::CancelAfter,
+    Fault::ErrorReply,
 ];
 const ON_FAILURE: &[Fault] = &[Fault::LostReply, Fault::LostRequest, Fault::CancelBefore, Fault::CancelAfter];
 const ON_FIRST_USE: &[Fault] = &[Fault::Kill, Fault::LateRequest, Fault::LostReply];
 const ON_HOLDING: &[Fault] =
     &[Fault::Kill, Fault::LateRequest, Fault::PasserBy, Fault::LostRequest, Fault::ScriptsForgotten];
-const ON_WAITER: &[Fault] = &[Fault::Kill, Fault::LateRequest, Fault::LostReply, Fault::CancelAfter];
+const ON_WAITER: &[Fault] = &[Fault::Kill, Fault::LateRequest, Fault::SlowReply, Fault::LostReply, Fault::CancelAfter];
 const ON_SOME_NODES: &[Fault] = &[Fault::LateRequest, Fault::LostReply];
 
 /// The library's real lease is too long to wait for.
@@ -189,8 +194,54 @@ pub fn strikes(
     let giving_up = Rehearsal { transcript: giving_up, ..plain };
     plan.strike(&giving_up, Moment::GiveUp, &giving_up.wait(), &[Fault::LateRequest]);
     plan.add(&plain, Moment::Waiting, None, Fault::LateRequest, plan.stores);
-    plan.trials.push(Trial { play: Play::Healthy(Workload::Inherit), renew: false, habits: plain.habits });
+    for workload in [Workload::Inherit, Workload::Compete] {
+        plan.trials.push(Trial { play: Play::Healthy(workload), renew: false, habits: plain.habits });
+    }
     Ok(plan.trials)
+}
+
+/// What the rehearsals have shown about a lock. Generated histories aim their faults by it.
+#[derive(Clone, Debug)]
+pub struct Survey {
+    pub(crate) profile: Profile,
+    pub(crate) plain: Habits,
+    /// The habits of a lock that is asked to renew by itself.
+    pub(crate) renewing: Habits,
+    pub(crate) requests: Requests,
+    pub(crate) uses_cached_scripts: bool,
+}
+
+/// How many store requests each call has.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Requests {
+    pub first_acquire: usize,
+    pub acquire: usize,
+    /// Up to the point at which a polling loop only repeats itself.
+    pub wait: usize,
+    pub renew: usize,
+    pub release: usize,
+}
+
+impl Survey {
+    pub fn of(profile: &Profile, [plain, renewing, waiting, _]: [&Transcript; 4]) -> Result<Survey, LongLease> {
+        let stores = profile.info().uses;
+        let plain = Rehearsal::of(plain, false, stores)?;
+        let waiting = Rehearsal { transcript: waiting, ..plain };
+        let polls: Vec<&str> = waiting.wait().into_iter().map(Message::command).collect();
+        Ok(Survey {
+            profile: profile.clone(),
+            plain: plain.habits,
+            renewing: Rehearsal::of(renewing, true, stores)?.habits,
+            requests: Requests {
+                first_acquire: plain.acquire(0).len(),
+                acquire: plain.acquire(1).len(),
+                wait: places(&polls, true).last().map_or(0, |place| place.nth as usize),
+                renew: plain.renewal(RENEWALS - 1).len(),
+                release: plain.requests(1, |request| *request == Request::Release).len(),
+            },
+            uses_cached_scripts: plain.uses_cached_scripts(),
+        })
+    }
 }
 
 #[derive(Clone, Copy)]
@@ -317,6 +368,7 @@ impl Plan {
                     Fault::LostReplyAndRetry => moment == Moment::Acquire,
                     Fault::ScriptsForgotten => is_cached_script(&place.command),
                     Fault::CancelBefore | Fault::CancelAfter => can_cancel,
+                    Fault::ErrorReply => !StoreError::of(self.stores[0]).is_empty(),
                     _ => true,
                 };
                 if !applies {
@@ -354,8 +406,14 @@ impl Trial {
         }
     }
 
-    /// Whether the run means something only if a link has held a message back.
+    /// Whether the run means something only if its fault has met a request.
     pub fn aims_at_a_request(&self) -> bool {
         self.strike().is_some_and(|strike| strike.place.is_some())
+    }
+
+    /// Whether the library did not send the request that the fault was aimed at.
+    pub fn has_missed(&self, transcript: &Transcript) -> bool {
+        let has_hit = transcript.has_held_message() || transcript.landed().contains(&FaultKind::ErrorReply);
+        self.aims_at_a_request() && !has_hit
     }
 }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use locks::action::{Action, Call, Direction, EventPattern, Links, NodeAction, Request, Wait};
+use locks::action::{Action, Call, Direction, EventPattern, Links, NodeAction, Request, StoreError, Wait};
 use locks::promise::Promise;
 use locks::setup::{Setup, StrategyName};
 use scenario::{Expect, Scenario, Step};
@@ -13,40 +13,55 @@ use scenario::{Expect, Scenario, Step};
 use crate::plan::{Fault, LEASE_MS, Moment, Play, RENEWALS, Renewal, Strike, Trial, Workload};
 
 /// The lease of B and C. It outlasts every run, so that only a bug can end it.
-const LONG_LEASE_MS: u64 = 120_000;
+pub(crate) const LONG_LEASE_MS: u64 = 120_000;
 /// How long after the end of a lease a script looks at the lock. It exceeds the rules' grace.
-const BEYOND_MS: u64 = 900;
+pub(crate) const BEYOND_MS: u64 = 900;
 /// The `wait_ms` of an acquire that should find the lock free.
-const PROBE_MS: u64 = 400;
+pub(crate) const PROBE_MS: u64 = 400;
 const GIVE_UP_MS: u64 = 1000;
 /// How long a waiter stays after the lock should be free. It exceeds the time for which the rules let it sleep.
 const PATIENCE_MS: u64 = 6000;
 /// The time for something that the log cannot show, such as a call reaching its library's queue.
-const MOMENT_MS: u64 = 150;
+pub(crate) const MOMENT_MS: u64 = 150;
+
+pub(crate) const REPLICAS: [&str; 3] = ["A", "B", "C"];
+
+/// A scenario with these steps, and with the replicas that they name.
+pub(crate) fn scenario(strategy: StrategyName, title: String, steps: Vec<Action>) -> Scenario {
+    let is_named = |name: &&str| steps.iter().any(|step| replica_of(step) == Some(*name));
+    let setup = Setup {
+        strategy,
+        lease_ms: LEASE_MS,
+        replicas: REPLICAS.into_iter().filter(is_named).map(str::to_owned).collect(),
+        // Each schedule would cost an adapter process in every replica.
+        schedules: locks::catalog::defaults()[..1].to_vec(),
+        ..Setup::default()
+    };
+    Scenario {
+        name: "lock-test".to_owned(),
+        title,
+        timed: false,
+        setup,
+        steps: steps.into_iter().map(|action| Step { span: 0..0, action }).collect(),
+        expect: Expect::default(),
+        homework: None,
+    }
+}
+
+/// The replica that a step of this crate is about. No such step names more than one.
+pub(crate) fn replica_of(step: &Action) -> Option<&str> {
+    match step {
+        Action::Call(Call { replica, .. }) | Action::Wait(Wait::Answer { replica }) => Some(replica),
+        Action::Kill(names) | Action::Start(names) => names.first().map(String::as_str),
+        _ => step.links()?.replica.first().map(String::as_str),
+    }
+}
 
 impl Trial {
     /// The scenario, which expects the lock to keep `promises`.
     pub fn scenario(&self, strategy: StrategyName, promises: &[Promise]) -> Scenario {
-        let steps = self.steps();
-        let is_named =
-            |name: &&str| steps.iter().any(|step| matches!(step, Action::Call(call) if call.replica == *name));
-        let setup = Setup {
-            strategy,
-            lease_ms: LEASE_MS,
-            replicas: ["A", "B", "C"].into_iter().filter(is_named).map(str::to_owned).collect(),
-            // Each schedule would cost an adapter process in every replica.
-            schedules: locks::catalog::defaults()[..1].to_vec(),
-            ..Setup::default()
-        };
-        Scenario {
-            name: "lock-test".to_owned(),
-            title: self.title(),
-            timed: false,
-            setup,
-            steps: steps.into_iter().map(|action| Step { span: 0..0, action }).collect(),
-            expect: Expect { promises: promises.to_vec(), ..Expect::default() },
-            homework: None,
-        }
+        let expect = Expect { promises: promises.to_vec(), ..Expect::default() };
+        Scenario { expect, ..scenario(strategy, self.title(), self.steps()) }
     }
 
     pub(crate) fn steps(&self) -> Vec<Action> {
@@ -100,6 +115,20 @@ impl Script<'_> {
                 self.answer("C");
                 self.release("C");
             }
+            Workload::Compete => {
+                self.take("B", 0);
+                self.start("A", self.request(self.patience_ms()));
+                self.start("C", self.request(self.patience_ms()));
+                self.sleep(2 * MOMENT_MS);
+                self.release("B");
+                // Either may win. The release of the one that still waits is skipped.
+                self.sleep(4 * MOMENT_MS);
+                self.release("C");
+                for waiter in ["A", "C"] {
+                    self.answer(waiter);
+                    self.release(waiter);
+                }
+            }
             Workload::Inherit => {
                 self.call("B", self.request(0));
                 self.start("A", self.request(self.patience_ms()));
@@ -117,9 +146,14 @@ impl Script<'_> {
         let links = Links { replica: vec!["A".to_owned()], endpoint: strike.links.clone() };
         self.prepare(strike.moment);
         match (&strike.place, strike.fault) {
+            (Some(place), Fault::ErrorReply) => {
+                let error = StoreError::of(strike.links[0])[0];
+                self.steps.push(Action::ErrorReply { links: links.clone(), error, nth: Some(place.nth) });
+                self.run_into_fault(strike);
+            }
             (Some(place), fault) => {
                 self.steps.push(Action::Hold { links: links.clone(), what: fault.holds(), nth: Some(place.nth) });
-                self.run_into_hold(strike.moment);
+                self.run_into_fault(strike);
                 if strike.links.len() > 1 || strike.is_subset {
                     self.sleep(MOMENT_MS);
                 }
@@ -159,14 +193,19 @@ impl Script<'_> {
         }
     }
 
-    /// Goes on until the link holds a message of A.
-    fn run_into_hold(&mut self, moment: Moment) {
-        match moment {
+    /// Goes on until the fault has met a request of A.
+    fn run_into_fault(&mut self, strike: &Strike) {
+        match strike.moment {
             Moment::FirstAcquire | Moment::Acquire => self.acquire(0),
             Moment::Renew | Moment::LaterRenew => self.renew(),
             Moment::Release => self.release("A"),
             Moment::Wait => self.acquire(self.patience_ms()),
             Moment::GiveUp => self.acquire(GIVE_UP_MS),
+            Moment::OwnRenewal if strike.fault == Fault::ErrorReply => {
+                let event = EventPattern { kind: "fault_ended".to_owned(), replica: None, fields: BTreeMap::new() };
+                self.steps.push(Action::Wait(Wait::Event { event, count: 1, limit_ms: 3 * self.lease_ms() }));
+                self.sleep(MOMENT_MS);
+            }
             Moment::OwnRenewal => {
                 let fields = BTreeMap::from([("is_held".to_owned(), true.into())]);
                 let event = EventPattern { kind: "adapter_traffic".to_owned(), replica: Some("A".to_owned()), fields };
@@ -181,8 +220,7 @@ impl Script<'_> {
             Fault::Kill => {
                 self.steps.push(Action::Kill(vec!["A".to_owned()]));
                 self.free_link(strike, links);
-                self.outlast_lease();
-                self.take("B", PROBE_MS);
+                self.check_expiry();
             }
             Fault::SlowReply if strike.moment == Moment::OwnRenewal => {
                 self.start("A", Request::Release);
@@ -205,6 +243,14 @@ impl Script<'_> {
                 self.visit("B", 0);
                 self.release("A");
                 self.take("B", PROBE_MS);
+            }
+            Fault::ErrorReply => {
+                self.resume(strike, links);
+                self.visit("B", 0);
+                self.await_own_renewal();
+                self.visit("B", 0);
+                self.renew();
+                self.check_recovery();
             }
             Fault::LostReply | Fault::LostRequest => {
                 self.reset(links);
@@ -238,7 +284,7 @@ impl Script<'_> {
                 self.release("A");
                 self.release("A");
                 if strike.moment != Moment::Release {
-                    self.outlast_lease();
+                    return self.check_expiry();
                 }
                 self.take("B", PROBE_MS);
             }
@@ -251,8 +297,7 @@ impl Script<'_> {
                 self.steps.push(Action::Kill(vec!["A".to_owned()]));
                 self.free_link(strike, links);
                 self.release("B");
-                self.outlast_lease();
-                return self.take("B", PROBE_MS);
+                return self.check_expiry();
             }
             (Fault::CancelAfter, _) => {
                 self.cancel(strike, links);
@@ -264,6 +309,14 @@ impl Script<'_> {
                 self.sleep(2 * MOMENT_MS);
                 self.release("B");
                 self.answer("A");
+            }
+            (Fault::SlowReply, _) => {
+                self.release("B");
+                // A notice of the release overtakes the reply.
+                self.sleep(MOMENT_MS);
+                self.resume(strike, links);
+                self.release("A");
+                return self.take("B", PROBE_MS);
             }
             (_, Moment::Waiting) => {
                 self.outlast_lease();
@@ -285,7 +338,7 @@ impl Script<'_> {
         }
         self.release("A");
         if strike.fault != Fault::LateRequest || strike.moment == Moment::GiveUp {
-            self.outlast_lease();
+            return self.check_expiry();
         }
         self.take("B", PROBE_MS);
     }
@@ -312,9 +365,25 @@ impl Script<'_> {
         self.release("A");
         self.outlast_lease();
         self.acquire(PROBE_MS);
-        self.acquire(PROBE_MS);
+        self.acquire(self.watch_ms());
         self.release("A");
-        self.take("B", PROBE_MS);
+        self.take_over();
+    }
+
+    /// Checks that whatever A has left in the store ends with its lease.
+    fn check_expiry(&mut self) {
+        self.outlast_lease();
+        self.take_over();
+    }
+
+    /// B asks with A's lease, because some libraries measure the holder's lease by their own.
+    fn take_over(&mut self) {
+        self.call("B", Request::Acquire { lease_ms: LEASE_MS, wait_ms: self.watch_ms(), renew: false });
+    }
+
+    /// A wait that is long enough for a library which takes over only after it has watched the lock for a lease.
+    fn watch_ms(&self) -> u64 {
+        2 * self.lease_ms() + 1500
     }
 
     fn cancel(&mut self, strike: &Strike, links: &Links) {
@@ -419,11 +488,11 @@ impl Script<'_> {
     }
 
     fn call(&mut self, replica: &str, request: Request) {
-        self.steps.push(Action::Call(Call { replica: replica.to_owned(), request, background: false }));
+        self.steps.push(Action::Call(Call { replica: replica.to_owned(), request, background: false, lock: None }));
     }
 
     fn start(&mut self, replica: &str, request: Request) {
-        self.steps.push(Action::Call(Call { replica: replica.to_owned(), request, background: true }));
+        self.steps.push(Action::Call(Call { replica: replica.to_owned(), request, background: true, lock: None }));
     }
 
     fn answer(&mut self, replica: &str) {
@@ -442,6 +511,7 @@ impl Fault {
             | Fault::PasserBy
             | Fault::LostRequest
             | Fault::ScriptsForgotten
+            | Fault::ErrorReply
             | Fault::CancelBefore => Direction::Request,
         }
     }

@@ -94,46 +94,9 @@ pub async fn run_paced(
         Some(starts) => starts.acquire().await.ok(),
         None => None,
     };
-    if cancel.is_cancelled() {
-        return not_started(scenario, Outcome::Interrupted);
-    }
-    if scenario.homework.is_some() {
-        // Homework scenarios have their own kinds of steps, which only `homework::run_scenario` can execute.
-        let text = "a homework scenario needs the homework runner; run it with `aegis run FILE`";
-        return not_started(scenario, Outcome::BadScenario(text.to_owned()));
-    }
-    if let Some(error) = unknown_zone(scenario) {
-        return not_started(scenario, Outcome::BadScenario(error));
-    }
-    if let Err(error) = check_minimum(scenario) {
-        return not_started(scenario, Outcome::NotApplicable(error.with_remedy()));
-    }
-    if let Err(error) = connections::check_size(&scenario.setup) {
-        return not_started(scenario, Outcome::BadScenario(error.to_string()));
-    }
-    let plan = Plan {
-        id: new_run_id(),
-        name: scenario.name.clone(),
-        title: scenario.title.clone(),
-        tag,
-        script: script_hash(scenario),
-        setup: scenario.setup.clone(),
-        pairs: nodes_with_replica(scenario),
-        live: false,
-    };
-    let reservation = lab.new_reservation();
-    match cancel.run_until_cancelled(reservation.grow_to(connections::of_scenario(scenario))).await {
-        Some(Ok(())) => {}
-        Some(Err(error)) => return not_started(scenario, Outcome::LabFailed(error.to_string())),
-        None => return not_started(scenario, Outcome::Interrupted),
-    }
-    let env = match Environment::open_reserved(lab, plan, reservation).await {
+    let env = match open(lab, scenario, tag, cancel).await {
         Ok(env) => env,
-        Err(error @ ActError::NotApplicable(_)) => {
-            return not_started(scenario, Outcome::NotApplicable(error.to_string()));
-        }
-        Err(error @ ActError::NoOwnLock(_)) => return not_started(scenario, Outcome::BadScenario(error.to_string())),
-        Err(error) => return not_started(scenario, Outcome::LabFailed(error.to_string())),
+        Err(outcome) => return not_started(scenario, outcome),
     };
     drop(starting);
     let played = cancel.run_until_cancelled(play(&env, scenario)).await;
@@ -154,6 +117,53 @@ pub async fn run_paced(
         false => outcome(stopped, &events, &checks),
     };
     Finished { scenario: scenario.clone(), outcome, verdict, checks, events }
+}
+
+/// Starts the stores and replicas of a scenario. The caller plays the steps, and must end the environment.
+pub(crate) async fn open(
+    lab: &Lab,
+    scenario: &Scenario,
+    tag: Option<String>,
+    cancel: &CancellationToken,
+) -> Result<Environment, Outcome> {
+    if cancel.is_cancelled() {
+        return Err(Outcome::Interrupted);
+    }
+    if scenario.homework.is_some() {
+        // Homework scenarios have their own kinds of steps, which only `homework::run_scenario` can execute.
+        let text = "a homework scenario needs the homework runner; run it with `aegis run FILE`";
+        return Err(Outcome::BadScenario(text.to_owned()));
+    }
+    if let Some(error) = unknown_zone(scenario) {
+        return Err(Outcome::BadScenario(error));
+    }
+    if let Err(error) = check_minimum(scenario) {
+        return Err(Outcome::NotApplicable(error.with_remedy()));
+    }
+    if let Err(error) = connections::check_size(&scenario.setup) {
+        return Err(Outcome::BadScenario(error.to_string()));
+    }
+    let plan = Plan {
+        id: new_run_id(),
+        name: scenario.name.clone(),
+        title: scenario.title.clone(),
+        tag,
+        script: script_hash(scenario),
+        setup: scenario.setup.clone(),
+        pairs: nodes_with_replica(scenario),
+        live: false,
+    };
+    let reservation = lab.new_reservation();
+    match cancel.run_until_cancelled(reservation.grow_to(connections::of_scenario(scenario))).await {
+        Some(Ok(())) => {}
+        Some(Err(error)) => return Err(Outcome::LabFailed(error.to_string())),
+        None => return Err(Outcome::Interrupted),
+    }
+    Environment::open_reserved(lab, plan, reservation).await.map_err(|error| match error {
+        ActError::NotApplicable(_) => Outcome::NotApplicable(error.to_string()),
+        ActError::NoOwnLock(_) => Outcome::BadScenario(error.to_string()),
+        _ => Outcome::LabFailed(error.to_string()),
+    })
 }
 
 /// Returns an error message if a replica has an unknown time zone. Postgres would refuse that replica's connections.
