@@ -39,10 +39,10 @@ fn examples() -> Vec<&'static str> {
     FORMAT.split("```toml\n").skip(1).filter_map(|rest| rest.split("```").next()).collect()
 }
 
-/// Finds the table with this header in the manual, and returns its rows.
+/// Finds the tables with this header in the manual, and returns their rows.
 fn table(header: &str) -> Vec<&'static str> {
-    let lines = FORMAT.lines().skip_while(|line| *line != header).skip(2);
-    let rows: Vec<&str> = lines.take_while(|line| line.starts_with('|')).collect();
+    let tables = FORMAT.split("\n\n").filter(|block| block.starts_with(header));
+    let rows: Vec<&str> = tables.flat_map(|table| table.lines().skip(2)).collect();
     assert!(!rows.is_empty(), "no table {header}");
     rows
 }
