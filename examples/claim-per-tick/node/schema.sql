@@ -1,8 +1,11 @@
--- One row for each tick that a replica has claimed. Raise an alarm if the newest
--- finished tick is too old, and look at unfinished ones: they may have paid.
-create table claims (
-    job text,
-    tick timestamptz,
-    finished boolean not null default false,
-    primary key (job, tick)
+-- One row for each job, which the helper inserts.
+create table ticks_claims (
+    name text primary key,
+    -- The cron expression and zone in force, and when a replica last used them.
+    schedule text not null,
+    seen_at timestamptz not null default clock_timestamp(),
+    -- The oldest unclaimed tick. Raise an alarm if it is more than a minute old.
+    next_tick timestamptz(0) not null,
+    -- The random id of the latest claim.
+    owner text
 );

@@ -17,11 +17,6 @@
       <groupId>org.postgresql</groupId>
       <artifactId>postgresql</artifactId>
     </dependency>
-    <dependency>
-      <groupId>net.javacrumbs.shedlock</groupId>
-      <artifactId>shedlock-provider-jdbc-template</artifactId>
-      <version>7.10.1</version>
-    </dependency>
   </dependencies>
   <build>
     <finalName>app</finalName>

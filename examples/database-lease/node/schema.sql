@@ -1,7 +1,15 @@
--- One row for each job: its first unfinished tick, and the lease.
--- Raise an alarm if next_tick lies further in the past than a run takes.
-create table jobs (
+-- One row for each job, which the helper inserts.
+create table ticks_leases (
     name text primary key,
-    next_tick timestamptz not null,
-    locked_until timestamptz not null
+    -- The cron expression and zone in force, and when a replica last used them.
+    schedule text not null,
+    seen_at timestamptz not null default clock_timestamp(),
+    -- The first tick of that schedule.
+    first_tick timestamptz(0) not null,
+    -- The oldest unfinished tick. Raise an alarm if it is older than a run takes.
+    next_tick timestamptz(0) not null,
+    attempts integer not null default 0,
+    -- The lease or, without an owner, the wait before the next attempt.
+    locked_until timestamptz not null default clock_timestamp(),
+    owner text
 );

@@ -3,6 +3,6 @@ module job
 go 1.26.0
 
 require (
-	github.com/go-redsync/redsync/v4 v4.18.1
+	github.com/netresearch/go-cron v0.19.0
 	github.com/redis/go-redis/v9 v9.24.0
 )

@@ -1,10 +1,7 @@
-// Runs each tick at least once. A replica takes the lease, runs the first unfinished tick and records it.
-// If it dies, another replica runs that tick again when the lease has run out.
 package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log"
 	"net/http"
@@ -13,100 +10,43 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/go-redsync/redsync/v4"
-	"github.com/go-redsync/redsync/v4/redis/goredis/v9"
-	"github.com/redis/go-redis/v9"
+	"job/ticks"
 )
 
-const (
-	job = "settle-invoices"
-	// With a period of one day, the ticks are at 02:00 UTC. The first start runs the latest tick.
-	period = 10 * time.Second
-	offset = 2 * time.Hour
-	// Longer than your slowest run. It is also how long a crash delays the tick.
-	lease = 12 * time.Second
-)
-
-// dueTick returns the first unfinished tick, and whether it is due by the clock of Redis.
-func dueTick(ctx context.Context, store *redis.Client) (time.Time, bool, error) {
-	now, err := store.Time(ctx).Result()
-	if err != nil {
-		return time.Time{}, false, err
-	}
-	latest := now.Add(-offset).Truncate(period).Add(offset)
-	if err := store.ZAddNX(ctx, "next-tick", redis.Z{Score: float64(latest.Unix()), Member: job}).Err(); err != nil {
-		return time.Time{}, false, err
-	}
-	score, err := store.ZScore(ctx, "next-tick", job).Result()
-	if err != nil {
-		return time.Time{}, false, err
-	}
-	tick := time.Unix(int64(score), 0)
-	if tick.Before(latest) {
-		log.Printf("the tick of %s is more than a period late", tick)
-	}
-	return tick, !tick.After(now), nil
+var job = ticks.Job{
+	Name:       "settle-invoices",
+	Cron:       "*/10 * * * * *",
+	Zone:       "UTC",
+	Lease:      12 * time.Second, // how long a crash delays the tick
+	LongestRun: 300 * time.Second,
+	Run:        settleInvoices,
 }
 
-func runDueTick(ctx context.Context, store *redis.Client) error {
-	if _, due, err := dueTick(ctx, store); !due {
-		return err
-	}
-	lock := redsync.New(goredis.NewPool(store)).NewMutex("lock:"+job, redsync.WithExpiry(lease))
-	var taken *redsync.ErrTaken
-	if err := lock.TryLockContext(ctx); errors.As(err, &taken) {
-		return nil
-	} else if err != nil {
-		return err
-	}
-	defer lock.UnlockContext(ctx)
-	// Read the tick again, because another replica may have finished it just now.
-	tick, due, err := dueTick(ctx, store)
-	if !due {
-		return err
-	}
-	if err := pay(tick); err != nil {
-		return err
-	}
-	// GT keeps a replica that has overstayed its lease from undoing later ticks.
-	return store.ZAddGT(ctx, "next-tick", redis.Z{Score: float64(tick.Add(period).Unix()), Member: job}).Err()
-}
-
-// Your job's work goes here. Under `aegis app test`, this request pays at the lab's bank.
-func pay(tick time.Time) error {
+// Your work goes here. Under `aegis app test`, this pays at the lab's bank.
+// A tick can run again. Only 2xx means paid: a 409 may be a payment in progress.
+func settleInvoices(ctx context.Context, tick time.Time) error {
 	url := fmt.Sprintf("%s/run?slot=%d", os.Getenv("AEGIS_JOB_URL"), tick.Unix())
-	request, err := http.NewRequest(http.MethodGet, url, nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, nil)
 	if err != nil {
 		return err
 	}
-	request.Header.Set("Idempotency-Key", fmt.Sprintf("%s-%d", job, tick.Unix())) // "paid before" must count as success
-	response, err := (&http.Client{Timeout: 30 * time.Second}).Do(request)
+	request.Header.Set("Idempotency-Key", fmt.Sprint("settle-invoices-", tick.Unix()))
+	response, err := (&http.Client{Timeout: time.Minute}).Do(request)
 	if err != nil {
 		return err
 	}
 	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
+	if response.StatusCode/100 != 2 {
 		return fmt.Errorf("the bank answered %s", response.Status)
 	}
 	return nil
 }
 
 func main() {
-	options, err := redis.ParseURL(os.Getenv("REDIS_URL"))
-	if err != nil {
+	ctx := context.Background()
+	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
+	defer stop()
+	if err := ticks.Run(ctx, os.Getenv("REDIS_URL"), job); err != nil {
 		log.Fatal(err)
-	}
-	options.DialTimeout, options.ReadTimeout = 5*time.Second, 5*time.Second
-	store := redis.NewClient(options)
-	defer store.Close()
-
-	// A stop ends the loop. The job does not get this context, so it can finish.
-	stopping, cancel := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
-	defer cancel()
-	for stopping.Err() == nil {
-		if err := runDueTick(context.Background(), store); err != nil {
-			log.Printf("%s failed: %v", job, err)
-		}
-		time.Sleep(time.Second)
 	}
 }

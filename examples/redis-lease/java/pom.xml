@@ -13,11 +13,6 @@
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-starter-data-redis</artifactId>
     </dependency>
-    <dependency>
-      <groupId>net.javacrumbs.shedlock</groupId>
-      <artifactId>shedlock-provider-redis-spring</artifactId>
-      <version>7.10.1</version>
-    </dependency>
   </dependencies>
   <build>
     <finalName>app</finalName>

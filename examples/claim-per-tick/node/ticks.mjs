@@ -1,0 +1,229 @@
+// Runs each tick of a job at most once, on any number of replicas. A replica claims the tick before it begins, so a
+// tick that fails or is cut short by a crash is not run again.
+//
+// A new job waits for its next tick. A stop waits for the running jobs, so give a deployment a grace period longer
+// than your slowest run: Kubernetes kills after 30 s by default.
+//
+// If Postgres loses a write, as in a failover to an asynchronous standby, a tick can run again.
+import { randomUUID } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Cron } from "croner";
+import pg from "pg";
+
+/**
+ * @typedef {object} Job
+ * @property {string} name
+ * @property {string} cron
+ * @property {string} zone
+ * @property {(tick: Date) => Promise<void>} run Gets the planned time, and throws on failure.
+ */
+/** @typedef {Record<string, string | number>} Values */
+
+// After an outage only the latest tick runs, and only if it is no older than this.
+const MAX_DELAY_SECONDS = 3600;
+
+// Keeps our schedule in force. Returns the time, when the stored schedule was last used, and the next tick, which is
+// 0 if the store has another schedule or none.
+const POLL = `
+  with ours as (
+    update ticks_claims set seen_at = clock_timestamp()
+    where name = @name and schedule = @schedule returning next_tick)
+  select floor(extract(epoch from now()))::bigint,
+    floor(extract(epoch from coalesce(max(seen_at), now())))::bigint,
+    coalesce((select extract(epoch from next_tick) from ours), 0)::bigint
+  from ticks_claims where name = @name`;
+// Stores our schedule. It replaces another only when that has been unused for 10 s, so a rolling deployment never
+// runs both.
+const PLAN = `
+  insert into ticks_claims as job (name, schedule, next_tick)
+  values (@name, @schedule, to_timestamp(@first))
+  on conflict (name) do update
+  set schedule = @schedule, seen_at = clock_timestamp(), next_tick = excluded.next_tick
+  where job.schedule <> @schedule
+    and job.seen_at < least(now() - interval '10 s', excluded.next_tick)
+  returning 1`;
+// Only one replica can move the next tick on. If its answer is lost, it asks again and finds itself the owner.
+const CLAIM = `
+  update ticks_claims set owner = @owner, seen_at = clock_timestamp(),
+    next_tick = case when owner = @owner then next_tick else to_timestamp(@following) end
+  where name = @name and (owner = @owner or (schedule = @schedule and next_tick = to_timestamp(@due)))
+  returning 1`;
+
+/**
+ * Runs the jobs side by side. Resolves when `stopping` has aborted and the running jobs have ended.
+ * @param {string | undefined} url
+ * @param {Job[]} jobs
+ * @param {AbortSignal} stopping
+ */
+export async function runJobs(url, jobs, stopping) {
+  if (!url) throw new Error("the store's URL is missing");
+  if (new Set(jobs.map((job) => job.name)).size < jobs.length) throw new Error("each job needs a name of its own");
+  for (const job of jobs) {
+    if (!job.name || !job.zone) throw new Error("a job needs a name and a zone");
+    next(job, Math.floor(Date.now() / 1000)); // a bad schedule stops the start
+  }
+  const store = new pg.Pool({ connectionString: url, max: 4, connectionTimeoutMillis: 5000, query_timeout: 5000 });
+  store.on("error", (error) => console.warn(`ticks: the connection failed: ${error}`));
+  await Promise.all(jobs.map((job) => new Runner(store, job, stopping).run()));
+  await store.end();
+}
+
+/** @param {number} seconds */
+const date = (seconds) => new Date(seconds * 1000);
+
+/**
+ * Returns the first tick after a time, both in seconds since 1970. When the clocks change, a missing local time moves
+ * to the end of the gap, and a repeated one counts the first time. A job with * as its hour keeps its pace instead.
+ * @param {Job} job
+ * @param {number} after
+ */
+export function next({ cron, zone }, after) {
+  const everyHour = /^@hourly$|\s\*(\s+\S+){3}$/.test(cron.trim());
+  const times = new Cron(cron, { mode: "5-or-6-parts", ...(everyHour ? { timezone: zone } : { utcOffset: 0 }) });
+  /** @param {number} time */
+  const match = (time) => {
+    const found = times.nextRun(date(time));
+    if (!found) throw new Error(`${cron} has no next tick`);
+    return found.getTime() / 1000;
+  };
+  if (everyHour) return match(after);
+
+  const format = new Intl.DateTimeFormat("en", { timeZone: zone, timeZoneName: "longOffset" });
+  /** @param {number} time */
+  const offset = (time) => {
+    const [, sign, hours, minutes] = /GMT(.)(\d\d):(\d\d)/.exec(format.format(date(time))) ?? [];
+    return sign ? (sign === "+" ? 60 : -60) * (Number(hours) * 60 + Number(minutes)) : 0;
+  };
+  for (let local = match(after + offset(after)); ; local = match(local)) {
+    // Find the first moment at which the zone's clocks show this time or a later one.
+    const minute = local - (local % 60);
+    let tick = minute - Math.max(offset(local - 86400), offset(local + 86400));
+    while (tick + offset(tick) < minute) tick += 60;
+    tick = Math.max(tick, local - offset(tick));
+    if (tick > after) return tick;
+  }
+}
+
+/** Runs one job. Times are seconds since 1970, by the store's clock. */
+class Runner {
+  started = 0;
+
+  /**
+   * @param {pg.Pool} store
+   * @param {Job} job
+   * @param {AbortSignal} stopping
+   */
+  constructor(store, job, stopping) {
+    this.store = store;
+    this.job = job;
+    this.stopping = AbortSignal.any([stopping]); // Node warns if many jobs listen to one signal
+  }
+
+  async run() {
+    while (!this.stopping.aborted) {
+      const ran = await this.poll().catch((error) => this.warn(`the poll failed: ${error}`));
+      if (!ran) await pause(this.stopping);
+    }
+  }
+
+  /** Returns whether it ran a tick. */
+  async poll() {
+    const [now, seen, due] = await this.ask(POLL, {});
+    this.started ||= now;
+    if (due === 0) {
+      const first = next(this.job, Math.max(seen, this.started));
+      const [planned] = await this.ask(PLAN, { first });
+      if (planned) this.warn(`new schedule, first tick ${date(first).toISOString()}`);
+      return false;
+    }
+    return due <= now && this.runDue(due, now);
+  }
+
+  /**
+   * @param {number} due
+   * @param {number} now
+   */
+  async runDue(due, now) {
+    let latest = due;
+    let following = next(this.job, Math.max(due, now - MAX_DELAY_SECONDS));
+    while (following <= now) {
+      latest = following;
+      following = next(this.job, latest);
+    }
+    if (!(await this.insist(CLAIM, { due, following, owner: randomUUID() }))) return false;
+    const tooLate = now - latest > MAX_DELAY_SECONDS;
+    if (tooLate || latest !== due) this.warn(`missed ticks from ${date(due).toISOString()} on`);
+    if (tooLate) return false;
+    try {
+      await this.work(date(latest));
+    } catch (error) {
+      this.warn(`tick ${date(latest).toISOString()} failed, and is not run again:`, error);
+    }
+    return true;
+  }
+
+  /**
+   * Runs the job, and keeps its schedule in force meanwhile.
+   * @param {Date} tick
+   */
+  async work(tick) {
+    const ended = new AbortController();
+    const keepAlive = async () => {
+      while (await pause(ended.signal)) {
+        await this.ask(POLL, {}).catch((error) => this.warn(`the poll failed: ${error}`));
+      }
+    };
+    void keepAlive();
+    try {
+      await this.job.run(tick);
+    } finally {
+      ended.abort();
+    }
+  }
+
+  /**
+   * Asks until the store answers, because a claim that timed out may still have been stored.
+   * @param {string} statement
+   * @param {Values} values
+   */
+  async insist(statement, values) {
+    for (let tries = 1; ; tries++) {
+      try {
+        return (await this.ask(statement, values)).length > 0;
+      } catch (error) {
+        this.warn(`the claim has no answer yet: ${error}`);
+        if (this.stopping.aborted && tries >= 5) throw error;
+        await sleep(1000);
+      }
+    }
+  }
+
+  /**
+   * Returns the statement's row, which is empty if its condition did not hold.
+   * @param {string} statement
+   * @param {Values} values
+   * @returns {Promise<number[]>}
+   */
+  async ask(statement, values) {
+    const { name, cron, zone } = this.job;
+    /** @type {Values} */
+    const params = { name, schedule: `${cron} ${zone}`, ...values };
+    const filled = statement.replace(/@(\w+)/g, (_, key) => pg.escapeLiteral(String(params[key])));
+    // One message is one transaction, so the timeout also works through PgBouncer and affects nobody else.
+    const results = await this.store.query({ text: `set local statement_timeout = '3s'; ${filled}`, rowMode: "array" });
+    return [results].flat().flatMap(({ rows }) => rows.flat().map(Number));
+  }
+
+  /** @param {unknown[]} message */
+  warn(...message) {
+    console.warn(`${this.job.name}:`, ...message);
+  }
+}
+
+/**
+ * Waits for a second. Returns false as soon as the signal aborts.
+ * @param {AbortSignal} signal
+ */
+function pause(signal) {
+  return sleep(1000, true, { signal }).catch(() => false);
+}

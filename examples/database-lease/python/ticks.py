@@ -1,0 +1,224 @@
+"""
+Runs each tick of a job at least once, on any number of replicas. A replica takes the job's lease, runs the oldest
+unfinished tick and records it. After a failure or a crash that tick runs again, and later ticks wait for it. A
+replica that is paused or cut off for longer than the lease may still be running it then.
+
+A new job waits for its next tick. A stop waits for the running jobs, so give a deployment a grace period longer than
+your slowest run: Kubernetes kills after 30 s by default.
+
+If Postgres loses a write, as in a failover to an asynchronous standby, a tick can run again.
+"""
+
+import inspect
+import logging
+import threading
+import time
+import uuid
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from zoneinfo import ZoneInfo
+
+from cronsim import CronSim
+from psycopg import ClientCursor
+from psycopg import Error as StoreError
+from psycopg_pool import ConnectionPool
+
+log = logging.getLogger(__name__)
+
+# Keeps our schedule in force. Returns the time, when the stored schedule was last used, and the next tick, which is 0
+# if the store has another schedule or none.
+POLL = """
+    with ours as (
+      update ticks_leases set seen_at = clock_timestamp()
+      where name = %(name)s and schedule = %(schedule)s returning next_tick)
+    select floor(extract(epoch from now()))::bigint,
+      floor(extract(epoch from coalesce(max(seen_at), now())))::bigint,
+      coalesce((select extract(epoch from next_tick) from ours), 0)::bigint
+    from ticks_leases where name = %(name)s"""
+# Stores our schedule. It replaces another only when that has been unused for 10 s, so a rolling deployment never runs
+# both. A tick that has begun is kept.
+PLAN = """
+    insert into ticks_leases as job (name, schedule, first_tick, next_tick)
+    values (%(name)s, %(schedule)s, to_timestamp(%(first)s), to_timestamp(%(first)s))
+    on conflict (name) do update
+    set schedule = %(schedule)s, seen_at = clock_timestamp(), first_tick = excluded.first_tick,
+      next_tick = case when job.attempts > 0 then job.next_tick else excluded.next_tick end
+    where job.schedule <> %(schedule)s
+      and job.seen_at < least(now() - interval '10 s', excluded.next_tick)
+    returning 1"""
+# Takes the lease, unless another replica has it or has just finished the tick.
+TAKE = """
+    update ticks_leases set owner = %(owner)s, attempts = attempts + 1,
+      locked_until = clock_timestamp() + make_interval(secs => %(lease)s)
+    where name = %(name)s and schedule = %(schedule)s and next_tick = to_timestamp(%(due)s)
+      and locked_until <= clock_timestamp()
+    returning 1"""
+# Extends the lease if it is still ours.
+RENEW = """
+    update ticks_leases
+    set seen_at = clock_timestamp(), locked_until = clock_timestamp() + make_interval(secs => %(lease)s)
+    where name = %(name)s and owner = %(owner)s
+    returning 1"""
+# Records the tick as done. That holds even if the lease is lost, but it must not undo later ticks.
+FINISH = """
+    update ticks_leases set owner = null, attempts = 0, locked_until = clock_timestamp(),
+      next_tick = case when next_tick < first_tick then first_tick else to_timestamp(%(following)s) end
+    where name = %(name)s and next_tick = to_timestamp(%(due)s)
+    returning 1"""
+# After a failure, all replicas wait 2 s, then 4 s, and so on up to 256 s.
+BACK_OFF = """
+    update ticks_leases
+    set owner = null, locked_until = clock_timestamp() + make_interval(secs => 2 ^ least(attempts, 8))
+    where name = %(name)s and owner = %(owner)s
+    returning 1"""
+
+
+@dataclass(frozen=True)
+class Job:
+    name: str
+    cron: str
+    zone: str
+    # How long the other replicas wait for one that has gone silent.
+    lease: timedelta
+    # After this time the lease is left to run out. Python cannot stop a thread, so give the job's calls timeouts.
+    longest_run: timedelta
+    # Gets the planned time, and raises if the work has failed.
+    run: Callable[[datetime], None]
+
+    def __post_init__(self) -> None:
+        self.next(int(time.time()))  # a bad schedule stops the start
+        if inspect.iscoroutinefunction(self.run):
+            raise TypeError("nothing would await this job: wrap it in a function that calls asyncio.run")
+        if self.lease < timedelta(seconds=3):
+            raise ValueError("a lease must be at least 3 s")
+
+    def next(self, after: int) -> int:
+        """
+        Returns the first tick after a time, both in seconds since 1970. When the clocks change, a missing local time
+        moves to the end of the gap, and a repeated one counts the first time. A job with * as its hour keeps its pace
+        instead.
+        """
+        zone = ZoneInfo(self.zone)
+        start = datetime.fromtimestamp(after, zone)
+        every_hour = self.cron.split()[-4:-3] == ["*"]
+        for match in CronSim(self.cron, start if every_hour else start.replace(tzinfo=None)):
+            local = match.replace(tzinfo=zone)
+            while datetime.fromtimestamp(local.timestamp(), zone) != local:
+                local = local.replace(second=0) + timedelta(minutes=1)
+            if local.timestamp() > after:
+                return int(local.timestamp())
+        raise ValueError(f"{self.cron} has no next tick")
+
+
+def run_jobs(url: str, jobs: Sequence[Job], stopping: threading.Event) -> None:
+    """Runs each job on a thread of its own. Returns when `stopping` is set and the running jobs have ended."""
+    if len({job.name for job in jobs}) < len(jobs):
+        raise ValueError("each job needs a name of its own")
+    settings = {"autocommit": True, "connect_timeout": 5, "tcp_user_timeout": 5000, "keepalives_idle": 5}
+    with ConnectionPool(url, kwargs=settings, min_size=1, max_size=4, timeout=5, reconnect_timeout=5) as store:
+        threads = [threading.Thread(target=_Runner(store, job, stopping).run, name=job.name) for job in jobs]
+        for thread in threads:
+            thread.start()
+        try:
+            for thread in threads:
+                thread.join()
+        finally:
+            stopping.set()
+
+
+def _utc(seconds: int) -> datetime:
+    return datetime.fromtimestamp(seconds, UTC)
+
+
+@dataclass
+class _Runner:
+    """Runs one job. Times are seconds since 1970, by the store's clock."""
+
+    store: ConnectionPool
+    job: Job
+    stopping: threading.Event
+    started: int = 0
+
+    def run(self) -> None:
+        while not self.stopping.is_set():
+            try:
+                if self.poll():
+                    continue
+            except Exception:
+                log.warning("%s: the poll failed", self.job.name, exc_info=True)
+            self.stopping.wait(1)
+
+    def poll(self) -> bool:
+        """Returns whether it ran a tick."""
+        now, seen, due = self.ask(POLL, {})
+        self.started = self.started or now
+        if due == 0:
+            first = self.job.next(max(seen, self.started))
+            if self.ask(PLAN, {"first": first}):
+                log.warning("%s: new schedule, first tick %s", self.job.name, _utc(first))
+            return False
+        return due <= now and self.run_due(due, now)
+
+    def run_due(self, due: int, now: int) -> bool:
+        job = self.job
+        following = job.next(due)
+        attempt = {"due": due, "following": following, "owner": str(uuid.uuid4()), "lease": job.lease.total_seconds()}
+        if not self.ask(TAKE, attempt):
+            return False
+        tick = _utc(due)
+        if following <= now:
+            log.warning("%s: tick %s is more than a period late", job.name, tick)
+        outcome = FINISH
+        try:
+            self.work(tick, attempt)
+        except BaseException:  # sys.exit in a job must not end this thread
+            log.exception("%s: tick %s failed", job.name, tick)
+            outcome = BACK_OFF
+        if not self.insist(outcome, attempt):
+            log.warning("%s: tick %s was changed in the store while it ran", job.name, tick)
+        return True
+
+    def work(self, tick: datetime, attempt: Mapping[str, object]) -> None:
+        """Runs the job, and renews the lease each second."""
+        ended = threading.Event()
+        deadline = time.monotonic() + self.job.longest_run.total_seconds()
+
+        def keep_alive() -> None:
+            while not ended.wait(1):
+                if time.monotonic() >= deadline:
+                    log.error("%s: the job has exceeded its longest run", self.job.name)
+                    return
+                try:
+                    if not self.ask(RENEW, attempt) and not ended.is_set():
+                        log.warning("%s: the lease is lost", self.job.name)
+                except StoreError as error:
+                    log.warning("%s: the lease was not renewed: %s", self.job.name, error)
+
+        threading.Thread(target=keep_alive, daemon=True).start()
+        try:
+            self.job.run(tick)
+        finally:
+            ended.set()
+
+    def insist(self, statement: str, values: Mapping[str, object]) -> bool:
+        """Asks until the store answers, because a tick that is not recorded runs again."""
+        tries = 0
+        while True:
+            tries += 1
+            try:
+                return bool(self.ask(statement, values))
+            except StoreError as error:
+                log.warning("%s: the tick's outcome is not recorded yet: %s", self.job.name, error)
+                if self.stopping.is_set() and tries >= 5:
+                    raise
+                time.sleep(1)
+
+    def ask(self, statement: str, values: Mapping[str, object]) -> list[int]:
+        """Returns the statement's row, which is empty if its condition did not hold."""
+        params = {"name": self.job.name, "schedule": f"{self.job.cron} {self.job.zone}", **values}
+        with self.store.connection() as connection, ClientCursor(connection) as cursor:
+            # One message is one transaction, so the timeout also works through PgBouncer and affects nobody else.
+            cursor.execute(f"set local statement_timeout = '3s'; {statement}", params)
+            cursor.nextset()
+            return list(cursor.fetchone() or ())

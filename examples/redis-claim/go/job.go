@@ -1,0 +1,49 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"net/http"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"job/ticks"
+)
+
+var job = ticks.Job{
+	Name: "settle-invoices",
+	Cron: "*/10 * * * * *",
+	Zone: "UTC",
+	Run:  settleInvoices,
+}
+
+// Your work goes here. Under `aegis app test`, this pays at the lab's bank.
+// Use no client or proxy that retries, or one run can pay twice.
+func settleInvoices(ctx context.Context, tick time.Time) error {
+	url := fmt.Sprintf("%s/run?slot=%d", os.Getenv("AEGIS_JOB_URL"), tick.Unix())
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, nil)
+	if err != nil {
+		return err
+	}
+	response, err := (&http.Client{Timeout: time.Minute}).Do(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if response.StatusCode/100 != 2 {
+		return fmt.Errorf("the bank answered %s", response.Status)
+	}
+	return nil
+}
+
+func main() {
+	ctx := context.Background()
+	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
+	defer stop()
+	if err := ticks.Run(ctx, os.Getenv("REDIS_URL"), job); err != nil {
+		log.Fatal(err)
+	}
+}

@@ -1,0 +1,23 @@
+import { runJobs } from "./ticks.mjs";
+
+/** @type {import("./ticks.mjs").Job} */
+const settleInvoices = {
+  name: "settle-invoices",
+  cron: "*/10 * * * * *",
+  zone: "UTC",
+
+  // Your work goes here. Under `aegis app test`, this pays at the lab's bank.
+  // Use no client or proxy that retries, or one run can pay twice.
+  async run(tick) {
+    const slot = tick.getTime() / 1000;
+    const response = await fetch(`${process.env.AEGIS_JOB_URL}/run?slot=${slot}`, {
+      method: "POST",
+      signal: AbortSignal.timeout(60_000),
+    });
+    if (!response.ok) throw new Error(`the bank answered ${response.status}`);
+  },
+};
+
+const stopping = new AbortController();
+for (const stop of ["SIGTERM", "SIGINT"]) process.on(stop, () => stopping.abort());
+await runJobs(process.env.REDIS_URL, [settleInvoices], stopping.signal);

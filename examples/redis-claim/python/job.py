@@ -1,0 +1,29 @@
+import os
+import signal
+import threading
+from datetime import datetime
+from urllib.request import Request, urlopen
+
+from ticks import Job, run_jobs
+
+
+def settle_invoices(tick: datetime) -> None:
+    # Your work goes here. Under `aegis app test`, this pays at the lab's bank.
+    # Use no client or proxy that retries, or one run can pay twice.
+    slot = int(tick.timestamp())
+    request = Request(f"{os.environ['AEGIS_JOB_URL']}/run?slot={slot}", method="POST")
+    urlopen(request, timeout=60).close()  # raises unless the answer is 2xx
+
+
+JOB = Job(
+    name="settle-invoices",
+    cron="*/10 * * * * *",
+    zone="UTC",
+    run=settle_invoices,
+)
+
+if __name__ == "__main__":
+    stopping = threading.Event()
+    for stop in (signal.SIGTERM, signal.SIGINT):
+        signal.signal(stop, lambda *_: stopping.set())
+    run_jobs(os.environ["REDIS_URL"], [JOB], stopping)

@@ -1,0 +1,310 @@
+// Package ticks runs each tick of a job at least once, on any number of replicas. A replica takes the job's lease,
+// runs the oldest unfinished tick and records it. After a failure or a crash that tick runs again, and later ticks
+// wait for it. A replica that is paused or cut off for longer than the lease may still be running it then.
+//
+// A new job waits for its next tick. A stop waits for the running jobs, so give a deployment a grace period longer
+// than your slowest run: Kubernetes kills after 30 s by default.
+//
+// Redis needs `appendonly yes`, `appendfsync always` and `maxmemory-policy noeviction`. If it comes back with older
+// data, from a snapshot or a standby, a tick can run again. If it comes back empty, due ticks are forgotten.
+package ticks
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"log/slog"
+	"regexp"
+	"runtime/debug"
+	"strings"
+	"sync"
+	"time"
+	_ "time/tzdata" // small images have no zones
+
+	"github.com/netresearch/go-cron"
+	"github.com/redis/go-redis/v9"
+)
+
+// A Job is work on a schedule. Its name identifies it in the store.
+type Job struct {
+	Name string
+	Cron string
+	Zone string
+	// Lease is how long the other replicas wait for one that has gone silent.
+	Lease time.Duration
+	// After LongestRun the job's context is cancelled, and its lease is left to run out.
+	LongestRun time.Duration
+	// Run gets the planned time.
+	Run func(ctx context.Context, tick time.Time) error
+}
+
+// Begins each script. A job is one hash, and the arguments are pairs of name and value.
+const prelude = `
+	local function named(list)
+	  local map = {}
+	  for i = 1, #list, 2 do map[list[i]] = list[i + 1] end
+	  return map
+	end
+	local function set(...) redis.call('HSET', KEYS[1], ...) return {1} end
+	local job = named(redis.call('HGETALL', KEYS[1]))
+	local arg = named(ARGV)
+	local time = redis.call('TIME')
+	local now = time[1] + time[2] / 1e6`
+
+// Keeps our schedule in force. Returns the time, when the stored schedule was last used, and the next tick, which is
+// 0 if the store has another schedule or none.
+const poll = `
+	if job.schedule ~= arg.schedule then return {now, tonumber(job.seen_at or now), 0} end
+	set('seen_at', now)
+	local due = assert(tonumber(job.next_tick), 'next_tick must be in seconds since 1970')
+	return {now, now, due}`
+
+// Stores our schedule. It replaces another only when that has been unused for 10 s, so a rolling deployment never
+// runs both. A tick that has begun is kept.
+const plan = `
+	if job.schedule == arg.schedule then return {} end
+	if tonumber(job.seen_at or 0) >= math.min(now - 10, arg.first) then return {} end
+	if tonumber(job.attempts or 0) == 0 then set('next_tick', arg.first, 'attempts', 0, 'locked_until', 0) end
+	return set('schedule', arg.schedule, 'seen_at', now, 'first_tick', arg.first)`
+
+// Takes the lease, unless another replica has it or has just finished the tick.
+const take = `
+	if job.schedule ~= arg.schedule or job.next_tick ~= arg.due then return {} end
+	if tonumber(job.locked_until) > now then return {} end
+	return set('owner', arg.owner, 'attempts', job.attempts + 1, 'locked_until', now + arg.lease)`
+
+// Extends the lease if it is still ours.
+const renew = `
+	if job.owner ~= arg.owner then return {} end
+	return set('seen_at', now, 'locked_until', now + arg.lease)`
+
+// Records the tick as done. That holds even if the lease is lost, but it must not undo later ticks.
+const finish = `
+	if job.next_tick ~= arg.due then return {} end
+	local following = tonumber(arg.due) < tonumber(job.first_tick) and job.first_tick or arg.following
+	return set('owner', '', 'attempts', 0, 'locked_until', 0, 'next_tick', following)`
+
+// After a failure, all replicas wait 2 s, then 4 s, and so on up to 256 s.
+const backOff = `
+	if job.owner ~= arg.owner then return {} end
+	return set('owner', '', 'locked_until', now + 2 ^ math.min(job.attempts, 8))`
+
+// Run runs the jobs side by side. It returns when stopping is done and the running jobs have ended.
+func Run(stopping context.Context, url string, jobs ...Job) error {
+	names := map[string]bool{}
+	for _, job := range jobs {
+		if job.Name == "" || names[job.Name] {
+			return fmt.Errorf("job %q needs a name of its own", job.Name)
+		}
+		names[job.Name] = true
+		if job.Lease < 3*time.Second || job.LongestRun <= 0 {
+			return fmt.Errorf("job %q needs a longest run, and a lease of at least 3 s", job.Name)
+		}
+		if _, err := job.Next(time.Now().Unix()); err != nil {
+			return fmt.Errorf("job %q: %w", job.Name, err)
+		}
+	}
+	settings, err := redis.ParseURL(url)
+	if err != nil {
+		return err
+	}
+	settings.ContextTimeoutEnabled = true
+	store := redis.NewClient(settings)
+	defer store.Close()
+	var running sync.WaitGroup
+	for _, job := range jobs {
+		r := &runner{store: store, job: job, stopping: stopping.Done(), log: slog.With("job", job.Name)}
+		running.Go(r.run)
+	}
+	running.Wait()
+	return nil
+}
+
+var (
+	parser = cron.MustNewParser(cron.SecondOptional | cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow |
+		cron.Descriptor | cron.Extended | cron.DowOrDom | cron.LenientSteps | cron.DSTSkip)
+	everyHour = regexp.MustCompile(`^@hourly|^@every|\s\*(\s+\S+){3}\s*$`)
+)
+
+// Next returns the first tick after a time, both in seconds since 1970. When the clocks change, a missing local time
+// moves to the end of the gap, and a repeated one counts the first time. A job with * as its hour keeps its pace
+// instead.
+func (job Job) Next(after int64) (int64, error) {
+	if strings.Contains(job.Cron, "TZ=") {
+		return 0, fmt.Errorf("move the zone of %q to the field Zone", job.Cron)
+	}
+	times, err := parser.Parse(job.Cron)
+	if err != nil {
+		return 0, err
+	}
+	zone, err := time.LoadLocation(job.Zone)
+	if err != nil {
+		return 0, err
+	}
+	if everyHour.MatchString(job.Cron) {
+		if tick := times.Next(utc(after).In(zone)); !tick.IsZero() {
+			return tick.Unix(), nil
+		}
+	}
+	offset := func(at int64) int64 {
+		_, seconds := utc(at).In(zone).Zone()
+		return int64(seconds)
+	}
+	for local := times.Next(utc(after + offset(after))); !local.IsZero(); local = times.Next(local) {
+		// Find the first moment at which the zone's clocks show this time or a later one.
+		minute := local.Truncate(time.Minute).Unix()
+		tick := minute - max(offset(minute-86400), offset(minute+86400))
+		for tick+offset(tick) < minute {
+			tick += 60
+		}
+		if tick = max(tick, local.Unix()-offset(tick)); tick > after {
+			return tick, nil
+		}
+	}
+	return 0, fmt.Errorf("%s has no next tick", job.Cron)
+}
+
+func utc(seconds int64) time.Time { return time.Unix(seconds, 0).UTC() }
+
+type values = map[string]any
+
+// A runner runs one job. Times are seconds since 1970, by the store's clock.
+type runner struct {
+	store    *redis.Client
+	job      Job
+	stopping <-chan struct{}
+	log      *slog.Logger
+	started  int64
+}
+
+func (r *runner) run() {
+	for !r.isStopping() {
+		ran, err := r.poll()
+		if err != nil {
+			r.log.Warn("the poll failed", "error", err)
+		}
+		if !ran {
+			pause(r.stopping)
+		}
+	}
+}
+
+func (r *runner) poll() (ran bool, err error) {
+	state, err := r.ask(poll, nil)
+	if err != nil {
+		return false, err
+	}
+	now, seen, due := state[0], state[1], state[2]
+	r.started = cmp.Or(r.started, now)
+	switch {
+	case due == 0:
+		return false, r.plan(max(seen, r.started))
+	case due <= now:
+		return r.runDue(due, now)
+	}
+	return false, nil
+}
+
+func (r *runner) plan(after int64) error {
+	first, err := r.job.Next(after)
+	if err != nil {
+		return err
+	}
+	planned, err := r.ask(plan, values{"first": first})
+	if len(planned) > 0 {
+		r.log.Warn("new schedule", "first", utc(first))
+	}
+	return err
+}
+
+func (r *runner) runDue(due, now int64) (ran bool, err error) {
+	following, err := r.job.Next(due)
+	if err != nil {
+		return false, err
+	}
+	attempt := values{"due": due, "following": following, "owner": rand.Text(), "lease": r.job.Lease.Seconds()}
+	if taken, err := r.ask(take, attempt); len(taken) == 0 {
+		return false, err
+	}
+	tick := utc(due)
+	if following <= now {
+		r.log.Warn("the tick is more than a period late", "tick", tick)
+	}
+	outcome := finish
+	if err := r.work(tick, attempt); err != nil {
+		r.log.Error("the tick failed", "tick", tick, "error", err)
+		outcome = backOff
+	}
+	recorded, err := r.insist(outcome, attempt)
+	if err == nil && !recorded {
+		r.log.Warn("the tick was changed in the store while it ran", "tick", tick)
+	}
+	return true, err
+}
+
+// work runs the job, and renews the lease each second.
+func (r *runner) work(tick time.Time, attempt values) (err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), r.job.LongestRun)
+	defer cancel()
+	go func() {
+		for pause(ctx.Done()) {
+			if renewed, err := r.ask(renew, attempt); err != nil {
+				r.log.Warn("the lease was not renewed", "error", err)
+			} else if len(renewed) == 0 && ctx.Err() == nil {
+				r.log.Warn("the lease is lost")
+			}
+		}
+		if ctx.Err() == context.DeadlineExceeded {
+			r.log.Error("the job has exceeded its longest run")
+		}
+	}()
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("panic: %v\n%s", cause, debug.Stack())
+		}
+	}()
+	return r.job.Run(ctx, tick)
+}
+
+// insist asks until the store answers, because a tick that is not recorded runs again.
+func (r *runner) insist(script string, given values) (bool, error) {
+	for tries := 1; ; tries++ {
+		answer, err := r.ask(script, given)
+		if err == nil || r.isStopping() && tries >= 5 {
+			return len(answer) > 0, err
+		}
+		r.log.Warn("the tick's outcome is not recorded yet", "error", err)
+		time.Sleep(time.Second)
+	}
+}
+
+// ask returns the script's answer, which is empty if its condition did not hold.
+func (r *runner) ask(script string, given values) ([]int64, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	args := []any{"schedule", r.job.Cron + " " + r.job.Zone}
+	for key, value := range given {
+		args = append(args, key, value)
+	}
+	return r.store.Eval(ctx, prelude+script, []string{"ticks:lease:" + r.job.Name}, args...).Int64Slice()
+}
+
+func (r *runner) isStopping() bool {
+	select {
+	case <-r.stopping:
+		return true
+	default:
+		return false
+	}
+}
+
+// pause waits for a second. It returns false as soon as done is closed.
+func pause(done <-chan struct{}) bool {
+	select {
+	case <-done:
+		return false
+	case <-time.After(time.Second):
+		return true
+	}
+}

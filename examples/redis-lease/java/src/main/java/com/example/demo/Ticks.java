@@ -1,0 +1,283 @@
+package com.example.demo;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneId;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.UUID;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.context.SmartLifecycle;
+import org.springframework.data.redis.connection.RedisConnectionFactory;
+import org.springframework.data.redis.core.StringRedisTemplate;
+import org.springframework.data.redis.core.script.RedisScript;
+import org.springframework.scheduling.support.CronExpression;
+import org.springframework.stereotype.Component;
+import org.springframework.util.Assert;
+
+/**
+ * Runs each tick of a job at least once, on any number of replicas. A replica takes the job's lease, runs the oldest
+ * unfinished tick and records it. After a failure or a crash that tick runs again, and later ticks wait for it. A
+ * replica that is paused or cut off for longer than the lease may still be running it then.
+ *
+ * A new job waits for its next tick. A stop waits for the running jobs, so give a deployment a grace period longer
+ * than your slowest run: Kubernetes kills after 30 s by default.
+ *
+ * Redis needs `appendonly yes`, `appendfsync always` and `maxmemory-policy noeviction`. If it comes back with older
+ * data, from a snapshot or a standby, a tick can run again. If it comes back empty, due ticks are forgotten.
+ */
+@Component
+public class Ticks implements SmartLifecycle {
+    /** Each bean of this type is run on a thread of its own. */
+    public interface Job {
+        Schedule schedule();
+
+        /** Gets the planned time, and throws if the work has failed. */
+        void run(Instant tick) throws Exception;
+    }
+
+    /**
+     * @param lease how long the other replicas wait for one that has gone silent
+     * @param longestRun after this time the job is interrupted, and its lease is left to run out
+     */
+    public record Schedule(String name, String cron, String zone, Duration lease, Duration longestRun) {
+        /**
+         * Returns the first tick after a time, both in seconds since 1970. When the clocks change, a missing local
+         * time moves to the end of the gap, and a repeated one counts the first time. A job with * as its hour keeps
+         * its pace instead.
+         */
+        long next(long after) {
+            var times = CronExpression.parse(cron);
+            boolean everyHour = cron.strip().matches("@hourly|.*\\s\\*(\\s+\\S+){3}");
+            var rules = ZoneId.of(zone).getRules();
+            var from = Instant.ofEpochSecond(after);
+            var local = from.atOffset(rules.getOffset(from)).toLocalDateTime();
+            while (true) {
+                local = Objects.requireNonNull(times.next(local), cron + " has no next tick");
+                if (everyHour) {
+                    long tick = local.toEpochSecond(rules.getOffset(from));
+                    var change = rules.nextTransition(from);
+                    if (change == null || tick < change.toEpochSecond()) return tick;
+                    // The clocks change first, so search again from there.
+                    from = change.getInstant();
+                    local = change.getDateTimeAfter().minusSeconds(1);
+                } else {
+                    var change = rules.getTransition(local);
+                    boolean missing = change != null && change.isGap();
+                    long tick = missing ? change.toEpochSecond() : local.toEpochSecond(rules.getOffset(local));
+                    if (tick > after) return tick;
+                }
+            }
+        }
+    }
+
+    private static final Logger log = LoggerFactory.getLogger(Ticks.class);
+
+    // Begins each script. A job is one hash, and the arguments are pairs of name and value.
+    private static final String PRELUDE = """
+            local function named(list)
+              local map = {}
+              for i = 1, #list, 2 do map[list[i]] = list[i + 1] end
+              return map
+            end
+            local function set(...) redis.call('HSET', KEYS[1], ...) return {1} end
+            local job = named(redis.call('HGETALL', KEYS[1]))
+            local arg = named(ARGV)
+            local time = redis.call('TIME')
+            local now = time[1] + time[2] / 1e6
+            """;
+    // Keeps our schedule in force. Returns the time, when the stored schedule was last used, and the next tick, which
+    // is 0 if the store has another schedule or none.
+    private static final String POLL = """
+            if job.schedule ~= arg.schedule then return {now, tonumber(job.seen_at or now), 0} end
+            set('seen_at', now)
+            local due = assert(tonumber(job.next_tick), 'next_tick must be in seconds since 1970')
+            return {now, now, due}
+            """;
+    // Stores our schedule. It replaces another only when that has been unused for 10 s, so a rolling deployment never
+    // runs both. A tick that has begun is kept.
+    private static final String PLAN = """
+            if job.schedule == arg.schedule then return {} end
+            if tonumber(job.seen_at or 0) >= math.min(now - 10, arg.first) then return {} end
+            if tonumber(job.attempts or 0) == 0 then set('next_tick', arg.first, 'attempts', 0, 'locked_until', 0) end
+            return set('schedule', arg.schedule, 'seen_at', now, 'first_tick', arg.first)
+            """;
+    // Takes the lease, unless another replica has it or has just finished the tick.
+    private static final String TAKE = """
+            if job.schedule ~= arg.schedule or job.next_tick ~= arg.due then return {} end
+            if tonumber(job.locked_until) > now then return {} end
+            return set('owner', arg.owner, 'attempts', job.attempts + 1, 'locked_until', now + arg.lease)
+            """;
+    // Extends the lease if it is still ours.
+    private static final String RENEW = """
+            if job.owner ~= arg.owner then return {} end
+            return set('seen_at', now, 'locked_until', now + arg.lease)
+            """;
+    // Records the tick as done. That holds even if the lease is lost, but it must not undo later ticks.
+    private static final String FINISH = """
+            if job.next_tick ~= arg.due then return {} end
+            local following = tonumber(arg.due) < tonumber(job.first_tick) and job.first_tick or arg.following
+            return set('owner', '', 'attempts', 0, 'locked_until', 0, 'next_tick', following)
+            """;
+    // After a failure, all replicas wait 2 s, then 4 s, and so on up to 256 s.
+    private static final String BACK_OFF = """
+            if job.owner ~= arg.owner then return {} end
+            return set('owner', '', 'locked_until', now + 2 ^ math.min(job.attempts, 8))
+            """;
+
+    private final List<Runner> runners;
+    private final StringRedisTemplate redis;
+    private List<Thread> threads = List.of();
+    private volatile CountDownLatch stopping = new CountDownLatch(0);
+
+    Ticks(List<Job> jobs, RedisConnectionFactory connections) {
+        runners = jobs.stream().map(Runner::new).toList();
+        long names = runners.stream().map(runner -> runner.name).distinct().count();
+        Assert.isTrue(names == jobs.size(), "each job needs a name of its own");
+        // A template of its own, which takes no part in the application's transactions.
+        redis = new StringRedisTemplate(connections);
+    }
+
+    @Override
+    public void start() {
+        stopping = new CountDownLatch(1);
+        threads = runners.stream().map(runner -> new Thread(runner, "ticks-" + runner.name)).toList();
+        threads.forEach(Thread::start);
+    }
+
+    /** Blocks until the running jobs have ended, so that Spring does not close the beans that they use. */
+    @Override
+    public void stop() {
+        stopping.countDown();
+        try {
+            for (var thread : threads) thread.join();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    @Override
+    public boolean isRunning() {
+        return stopping.getCount() > 0;
+    }
+
+    /** Runs one job. Times are seconds since 1970, by the store's clock. */
+    private class Runner implements Runnable {
+        private final Job job;
+        private final Schedule schedule;
+        private final String name;
+        private long started;
+
+        Runner(Job job) {
+            this.job = job;
+            schedule = job.schedule();
+            name = schedule.name();
+            schedule.next(Instant.now().getEpochSecond()); // a bad schedule stops the start
+            Assert.isTrue(schedule.lease().toSeconds() >= 3, "a lease must be at least 3 s");
+        }
+
+        @Override
+        public void run() {
+            try {
+                while (isRunning()) {
+                    try {
+                        if (poll()) continue;
+                    } catch (RuntimeException | Error e) {
+                        log.warn("{}: the poll failed", name, e);
+                    }
+                    stopping.await(1, TimeUnit.SECONDS);
+                }
+            } catch (InterruptedException e) {
+                log.error("{}: interrupted, so this replica no longer runs the job", name);
+            }
+        }
+
+        /** Returns whether it ran a tick. */
+        private boolean poll() throws InterruptedException {
+            var state = ask(POLL, Map.of());
+            long now = state.get(0);
+            long seen = state.get(1);
+            long due = state.get(2);
+            if (started == 0) started = now;
+            if (due == 0) {
+                long first = schedule.next(Math.max(seen, started));
+                if (!ask(PLAN, Map.of("first", first)).isEmpty()) {
+                    log.warn("{}: new schedule, first tick {}", name, Instant.ofEpochSecond(first));
+                }
+                return false;
+            }
+            return due <= now && runDue(due, now);
+        }
+
+        private boolean runDue(long due, long now) throws InterruptedException {
+            long following = schedule.next(due);
+            var attempt = Map.of("due", due, "following", following,
+                    "owner", UUID.randomUUID().toString(), "lease", schedule.lease().toSeconds());
+            if (ask(TAKE, attempt).isEmpty()) return false;
+            var tick = Instant.ofEpochSecond(due);
+            if (following <= now) log.warn("{}: tick {} is more than a period late", name, tick);
+            String outcome = FINISH;
+            try {
+                work(tick, attempt);
+            } catch (ExecutionException e) {
+                log.error("{}: tick {} failed", name, tick, e.getCause());
+                outcome = BACK_OFF;
+            }
+            if (!insist(outcome, attempt)) log.warn("{}: tick {} was changed in the store while it ran", name, tick);
+            return true;
+        }
+
+        /** Runs the job, and renews the lease each second. */
+        private void work(Instant tick, Map<String, ?> attempt) throws InterruptedException, ExecutionException {
+            var task = new FutureTask<Void>(() -> {
+                job.run(tick);
+                return null;
+            });
+            var worker = new Thread(task, name);
+            long began = System.nanoTime();
+            worker.start();
+            for (worker.join(1000); worker.isAlive(); worker.join(1000)) {
+                if (System.nanoTime() - began >= schedule.longestRun().toNanos()) {
+                    log.error("{}: the job has exceeded its longest run", name);
+                    worker.interrupt();
+                    break;
+                }
+                try {
+                    if (ask(RENEW, attempt).isEmpty()) log.warn("{}: the lease is lost", name);
+                } catch (RuntimeException e) {
+                    log.warn("{}: the lease was not renewed", name, e);
+                }
+            }
+            task.get();
+        }
+
+        /** Asks until the store answers, because a tick that is not recorded runs again. */
+        private boolean insist(String script, Map<String, ?> values) throws InterruptedException {
+            for (int tries = 1; ; tries++) {
+                try {
+                    return !ask(script, values).isEmpty();
+                } catch (RuntimeException e) {
+                    log.warn("{}: the tick's outcome is not recorded yet", name, e);
+                    if (!isRunning() && tries >= 5) throw e;
+                    Thread.sleep(1000);
+                }
+            }
+        }
+
+        /** Returns the script's answer, which is empty if its condition did not hold. */
+        private List<Long> ask(String script, Map<String, ?> values) {
+            var args = new ArrayList<>(List.of("schedule", schedule.cron() + " " + schedule.zone()));
+            values.forEach((key, value) -> args.addAll(List.of(key, value.toString())));
+            var keys = List.of("ticks:lease:" + name);
+            List<?> answer = redis.execute(RedisScript.of(PRELUDE + script, List.class), keys, args.toArray());
+            return answer.stream().map(Long.class::cast).toList();
+        }
+    }
+}

@@ -1,0 +1,259 @@
+// Runs each tick of a job at least once, on any number of replicas. A replica takes the job's lease, runs the oldest
+// unfinished tick and records it. After a failure or a crash that tick runs again, and later ticks wait for it. A
+// replica that is paused or cut off for longer than the lease may still be running it then.
+//
+// A new job waits for its next tick. A stop waits for the running jobs, so give a deployment a grace period longer
+// than your slowest run: Kubernetes kills after 30 s by default.
+//
+// Redis needs `appendonly yes`, `appendfsync always` and `maxmemory-policy noeviction`. If it comes back with older
+// data, from a snapshot or a standby, a tick can run again. If it comes back empty, due ticks are forgotten.
+import { randomUUID } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Cron } from "croner";
+import { Redis } from "ioredis";
+
+/**
+ * @typedef {object} Job
+ * @property {string} name
+ * @property {string} cron
+ * @property {string} zone
+ * @property {number} leaseSeconds How long the other replicas wait for one that has gone silent. A job that blocks
+ *   the event loop for this long loses its lease.
+ * @property {number} longestRunSeconds After this time the job's signal aborts, and its lease is left to run out.
+ * @property {(tick: Date, signal: AbortSignal) => Promise<void>} run Gets the planned time, and throws on failure.
+ */
+/** @typedef {Record<string, string | number>} Values */
+
+// Begins each script. A job is one hash, and the arguments are pairs of name and value.
+const PRELUDE = `
+  local function named(list)
+    local map = {}
+    for i = 1, #list, 2 do map[list[i]] = list[i + 1] end
+    return map
+  end
+  local function set(...) redis.call('HSET', KEYS[1], ...) return {1} end
+  local job = named(redis.call('HGETALL', KEYS[1]))
+  local arg = named(ARGV)
+  local time = redis.call('TIME')
+  local now = time[1] + time[2] / 1e6`;
+// Keeps our schedule in force. Returns the time, when the stored schedule was last used, and the next tick, which is
+// 0 if the store has another schedule or none.
+const POLL = `
+  if job.schedule ~= arg.schedule then return {now, tonumber(job.seen_at or now), 0} end
+  set('seen_at', now)
+  local due = assert(tonumber(job.next_tick), 'next_tick must be in seconds since 1970')
+  return {now, now, due}`;
+// Stores our schedule. It replaces another only when that has been unused for 10 s, so a rolling deployment never
+// runs both. A tick that has begun is kept.
+const PLAN = `
+  if job.schedule == arg.schedule then return {} end
+  if tonumber(job.seen_at or 0) >= math.min(now - 10, arg.first) then return {} end
+  if tonumber(job.attempts or 0) == 0 then set('next_tick', arg.first, 'attempts', 0, 'locked_until', 0) end
+  return set('schedule', arg.schedule, 'seen_at', now, 'first_tick', arg.first)`;
+// Takes the lease, unless another replica has it or has just finished the tick.
+const TAKE = `
+  if job.schedule ~= arg.schedule or job.next_tick ~= arg.due then return {} end
+  if tonumber(job.locked_until) > now then return {} end
+  return set('owner', arg.owner, 'attempts', job.attempts + 1, 'locked_until', now + arg.lease)`;
+// Extends the lease if it is still ours.
+const RENEW = `
+  if job.owner ~= arg.owner then return {} end
+  return set('seen_at', now, 'locked_until', now + arg.lease)`;
+// Records the tick as done. That holds even if the lease is lost, but it must not undo later ticks.
+const FINISH = `
+  if job.next_tick ~= arg.due then return {} end
+  local following = tonumber(arg.due) < tonumber(job.first_tick) and job.first_tick or arg.following
+  return set('owner', '', 'attempts', 0, 'locked_until', 0, 'next_tick', following)`;
+// After a failure, all replicas wait 2 s, then 4 s, and so on up to 256 s.
+const BACK_OFF = `
+  if job.owner ~= arg.owner then return {} end
+  return set('owner', '', 'locked_until', now + 2 ^ math.min(job.attempts, 8))`;
+
+/**
+ * Runs the jobs side by side. Resolves when `stopping` has aborted and the running jobs have ended.
+ * @param {string | undefined} url
+ * @param {Job[]} jobs
+ * @param {AbortSignal} stopping
+ */
+export async function runJobs(url, jobs, stopping) {
+  if (!url) throw new Error("the store's URL is missing");
+  if (new Set(jobs.map((job) => job.name)).size < jobs.length) throw new Error("each job needs a name of its own");
+  for (const job of jobs) {
+    if (!job.name || !job.zone) throw new Error("a job needs a name and a zone");
+    if (!(job.leaseSeconds >= 3 && job.longestRunSeconds > 0)) {
+      throw new Error("a job needs a longest run, and a lease of at least 3 s");
+    }
+    next(job, Math.floor(Date.now() / 1000)); // a bad schedule stops the start
+  }
+  const store = new Redis(url, {
+    commandTimeout: 5000,
+    socketTimeout: 5000,
+    reconnectOnError: (error) => error.message.includes("READONLY"), // after a failover
+  });
+  store.on("error", (error) => console.warn(`ticks: the connection failed: ${error}`));
+  await Promise.all(jobs.map((job) => new Runner(store, job, stopping).run()));
+  store.disconnect();
+}
+
+/** @param {number} seconds */
+const date = (seconds) => new Date(seconds * 1000);
+
+/**
+ * Returns the first tick after a time, both in seconds since 1970. When the clocks change, a missing local time moves
+ * to the end of the gap, and a repeated one counts the first time. A job with * as its hour keeps its pace instead.
+ * @param {Job} job
+ * @param {number} after
+ */
+export function next({ cron, zone }, after) {
+  const everyHour = /^@hourly$|\s\*(\s+\S+){3}$/.test(cron.trim());
+  const times = new Cron(cron, { mode: "5-or-6-parts", ...(everyHour ? { timezone: zone } : { utcOffset: 0 }) });
+  /** @param {number} time */
+  const match = (time) => {
+    const found = times.nextRun(date(time));
+    if (!found) throw new Error(`${cron} has no next tick`);
+    return found.getTime() / 1000;
+  };
+  if (everyHour) return match(after);
+
+  const format = new Intl.DateTimeFormat("en", { timeZone: zone, timeZoneName: "longOffset" });
+  /** @param {number} time */
+  const offset = (time) => {
+    const [, sign, hours, minutes] = /GMT(.)(\d\d):(\d\d)/.exec(format.format(date(time))) ?? [];
+    return sign ? (sign === "+" ? 60 : -60) * (Number(hours) * 60 + Number(minutes)) : 0;
+  };
+  for (let local = match(after + offset(after)); ; local = match(local)) {
+    // Find the first moment at which the zone's clocks show this time or a later one.
+    const minute = local - (local % 60);
+    let tick = minute - Math.max(offset(local - 86400), offset(local + 86400));
+    while (tick + offset(tick) < minute) tick += 60;
+    tick = Math.max(tick, local - offset(tick));
+    if (tick > after) return tick;
+  }
+}
+
+/** Runs one job. Times are seconds since 1970, by the store's clock. */
+class Runner {
+  started = 0;
+
+  /**
+   * @param {Redis} store
+   * @param {Job} job
+   * @param {AbortSignal} stopping
+   */
+  constructor(store, job, stopping) {
+    this.store = store;
+    this.job = job;
+    this.stopping = AbortSignal.any([stopping]); // Node warns if many jobs listen to one signal
+  }
+
+  async run() {
+    while (!this.stopping.aborted) {
+      const ran = await this.poll().catch((error) => this.warn(`the poll failed: ${error}`));
+      if (!ran) await pause(this.stopping);
+    }
+  }
+
+  /** Returns whether it ran a tick. */
+  async poll() {
+    const [now, seen, due] = await this.ask(POLL, {});
+    this.started ||= now;
+    if (due === 0) {
+      const first = next(this.job, Math.max(seen, this.started));
+      const [planned] = await this.ask(PLAN, { first });
+      if (planned) this.warn(`new schedule, first tick ${date(first).toISOString()}`);
+      return false;
+    }
+    return due <= now && this.runDue(due, now);
+  }
+
+  /**
+   * @param {number} due
+   * @param {number} now
+   */
+  async runDue(due, now) {
+    const following = next(this.job, due);
+    const attempt = { due, following, owner: randomUUID(), lease: this.job.leaseSeconds };
+    const [taken] = await this.ask(TAKE, attempt);
+    if (!taken) return false;
+    const tick = date(due).toISOString();
+    if (following <= now) this.warn(`tick ${tick} is more than a period late`);
+    let outcome = FINISH;
+    try {
+      await this.work(date(due), attempt);
+    } catch (error) {
+      this.warn(`tick ${tick} failed:`, error);
+      outcome = BACK_OFF;
+    }
+    if (!(await this.insist(outcome, attempt))) this.warn(`tick ${tick} was changed in the store while it ran`);
+    return true;
+  }
+
+  /**
+   * Runs the job, and renews the lease each second.
+   * @param {Date} tick
+   * @param {Values} attempt
+   */
+  async work(tick, attempt) {
+    const ended = new AbortController();
+    const overdue = AbortSignal.timeout(this.job.longestRunSeconds * 1000);
+    const keepAlive = async () => {
+      while (await pause(ended.signal)) {
+        if (overdue.aborted) return this.warn("the job has exceeded its longest run");
+        try {
+          const [renewed] = await this.ask(RENEW, attempt);
+          if (!renewed && !ended.signal.aborted) this.warn("the lease is lost");
+        } catch (error) {
+          this.warn(`the lease was not renewed: ${error}`);
+        }
+      }
+    };
+    void keepAlive();
+    try {
+      await this.job.run(tick, overdue);
+    } finally {
+      ended.abort();
+    }
+  }
+
+  /**
+   * Asks until the store answers, because a tick that is not recorded runs again.
+   * @param {string} script
+   * @param {Values} values
+   */
+  async insist(script, values) {
+    for (let tries = 1; ; tries++) {
+      try {
+        return (await this.ask(script, values)).length > 0;
+      } catch (error) {
+        this.warn(`the tick's outcome is not recorded yet: ${error}`);
+        if (this.stopping.aborted && tries >= 5) throw error;
+        await sleep(1000);
+      }
+    }
+  }
+
+  /**
+   * Returns the script's answer, which is empty if its condition did not hold.
+   * @param {string} script
+   * @param {Values} values
+   * @returns {Promise<number[]>}
+   */
+  async ask(script, values) {
+    const { name, cron, zone } = this.job;
+    const args = Object.entries({ schedule: `${cron} ${zone}`, ...values }).flat();
+    return /** @type {number[]} */ (await this.store.eval(PRELUDE + script, 1, `ticks:lease:${name}`, ...args));
+  }
+
+  /** @param {unknown[]} message */
+  warn(...message) {
+    console.warn(`${this.job.name}:`, ...message);
+  }
+}
+
+/**
+ * Waits for a second. Returns false as soon as the signal aborts.
+ * @param {AbortSignal} signal
+ */
+function pause(signal) {
+  return sleep(1000, true, { signal }).catch(() => false);
+}

@@ -1,0 +1,218 @@
+"""
+Runs each tick of a job at least once, on any number of replicas. A replica takes the job's lease, runs the oldest
+unfinished tick and records it. After a failure or a crash that tick runs again, and later ticks wait for it. A
+replica that is paused or cut off for longer than the lease may still be running it then.
+
+A new job waits for its next tick. A stop waits for the running jobs, so give a deployment a grace period longer than
+your slowest run: Kubernetes kills after 30 s by default.
+
+Redis needs `appendonly yes`, `appendfsync always` and `maxmemory-policy noeviction`. If it comes back with older
+data, from a snapshot or a standby, a tick can run again. If it comes back empty, due ticks are forgotten.
+"""
+
+import inspect
+import logging
+import threading
+import time
+import uuid
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from zoneinfo import ZoneInfo
+
+from cronsim import CronSim
+from redis import Redis
+from redis import RedisError as StoreError
+
+log = logging.getLogger(__name__)
+
+# Begins each script. A job is one hash, and the arguments are pairs of name and value.
+PRELUDE = """
+    local function named(list)
+      local map = {}
+      for i = 1, #list, 2 do map[list[i]] = list[i + 1] end
+      return map
+    end
+    local function set(...) redis.call('HSET', KEYS[1], ...) return {1} end
+    local job = named(redis.call('HGETALL', KEYS[1]))
+    local arg = named(ARGV)
+    local time = redis.call('TIME')
+    local now = time[1] + time[2] / 1e6"""
+# Keeps our schedule in force. Returns the time, when the stored schedule was last used, and the next tick, which is 0
+# if the store has another schedule or none.
+POLL = """
+    if job.schedule ~= arg.schedule then return {now, tonumber(job.seen_at or now), 0} end
+    set('seen_at', now)
+    local due = assert(tonumber(job.next_tick), 'next_tick must be in seconds since 1970')
+    return {now, now, due}"""
+# Stores our schedule. It replaces another only when that has been unused for 10 s, so a rolling deployment never runs
+# both. A tick that has begun is kept.
+PLAN = """
+    if job.schedule == arg.schedule then return {} end
+    if tonumber(job.seen_at or 0) >= math.min(now - 10, arg.first) then return {} end
+    if tonumber(job.attempts or 0) == 0 then set('next_tick', arg.first, 'attempts', 0, 'locked_until', 0) end
+    return set('schedule', arg.schedule, 'seen_at', now, 'first_tick', arg.first)"""
+# Takes the lease, unless another replica has it or has just finished the tick.
+TAKE = """
+    if job.schedule ~= arg.schedule or job.next_tick ~= arg.due then return {} end
+    if tonumber(job.locked_until) > now then return {} end
+    return set('owner', arg.owner, 'attempts', job.attempts + 1, 'locked_until', now + arg.lease)"""
+# Extends the lease if it is still ours.
+RENEW = """
+    if job.owner ~= arg.owner then return {} end
+    return set('seen_at', now, 'locked_until', now + arg.lease)"""
+# Records the tick as done. That holds even if the lease is lost, but it must not undo later ticks.
+FINISH = """
+    if job.next_tick ~= arg.due then return {} end
+    local following = tonumber(arg.due) < tonumber(job.first_tick) and job.first_tick or arg.following
+    return set('owner', '', 'attempts', 0, 'locked_until', 0, 'next_tick', following)"""
+# After a failure, all replicas wait 2 s, then 4 s, and so on up to 256 s.
+BACK_OFF = """
+    if job.owner ~= arg.owner then return {} end
+    return set('owner', '', 'locked_until', now + 2 ^ math.min(job.attempts, 8))"""
+
+
+@dataclass(frozen=True)
+class Job:
+    name: str
+    cron: str
+    zone: str
+    # How long the other replicas wait for one that has gone silent.
+    lease: timedelta
+    # After this time the lease is left to run out. Python cannot stop a thread, so give the job's calls timeouts.
+    longest_run: timedelta
+    # Gets the planned time, and raises if the work has failed.
+    run: Callable[[datetime], None]
+
+    def __post_init__(self) -> None:
+        self.next(int(time.time()))  # a bad schedule stops the start
+        if inspect.iscoroutinefunction(self.run):
+            raise TypeError("nothing would await this job: wrap it in a function that calls asyncio.run")
+        if self.lease < timedelta(seconds=3):
+            raise ValueError("a lease must be at least 3 s")
+
+    def next(self, after: int) -> int:
+        """
+        Returns the first tick after a time, both in seconds since 1970. When the clocks change, a missing local time
+        moves to the end of the gap, and a repeated one counts the first time. A job with * as its hour keeps its pace
+        instead.
+        """
+        zone = ZoneInfo(self.zone)
+        start = datetime.fromtimestamp(after, zone)
+        every_hour = self.cron.split()[-4:-3] == ["*"]
+        for match in CronSim(self.cron, start if every_hour else start.replace(tzinfo=None)):
+            local = match.replace(tzinfo=zone)
+            while datetime.fromtimestamp(local.timestamp(), zone) != local:
+                local = local.replace(second=0) + timedelta(minutes=1)
+            if local.timestamp() > after:
+                return int(local.timestamp())
+        raise ValueError(f"{self.cron} has no next tick")
+
+
+def run_jobs(url: str, jobs: Sequence[Job], stopping: threading.Event) -> None:
+    """Runs each job on a thread of its own. Returns when `stopping` is set and the running jobs have ended."""
+    if len({job.name for job in jobs}) < len(jobs):
+        raise ValueError("each job needs a name of its own")
+    with Redis.from_url(url, socket_timeout=5, socket_connect_timeout=5) as store:
+        threads = [threading.Thread(target=_Runner(store, job, stopping).run, name=job.name) for job in jobs]
+        for thread in threads:
+            thread.start()
+        try:
+            for thread in threads:
+                thread.join()
+        finally:
+            stopping.set()
+
+
+def _utc(seconds: int) -> datetime:
+    return datetime.fromtimestamp(seconds, UTC)
+
+
+@dataclass
+class _Runner:
+    """Runs one job. Times are seconds since 1970, by the store's clock."""
+
+    store: Redis
+    job: Job
+    stopping: threading.Event
+    started: int = 0
+
+    def run(self) -> None:
+        while not self.stopping.is_set():
+            try:
+                if self.poll():
+                    continue
+            except Exception:
+                log.warning("%s: the poll failed", self.job.name, exc_info=True)
+            self.stopping.wait(1)
+
+    def poll(self) -> bool:
+        """Returns whether it ran a tick."""
+        now, seen, due = self.ask(POLL, {})
+        self.started = self.started or now
+        if due == 0:
+            first = self.job.next(max(seen, self.started))
+            if self.ask(PLAN, {"first": first}):
+                log.warning("%s: new schedule, first tick %s", self.job.name, _utc(first))
+            return False
+        return due <= now and self.run_due(due, now)
+
+    def run_due(self, due: int, now: int) -> bool:
+        job = self.job
+        following = job.next(due)
+        attempt = {"due": due, "following": following, "owner": str(uuid.uuid4()), "lease": job.lease.total_seconds()}
+        if not self.ask(TAKE, attempt):
+            return False
+        tick = _utc(due)
+        if following <= now:
+            log.warning("%s: tick %s is more than a period late", job.name, tick)
+        outcome = FINISH
+        try:
+            self.work(tick, attempt)
+        except BaseException:  # sys.exit in a job must not end this thread
+            log.exception("%s: tick %s failed", job.name, tick)
+            outcome = BACK_OFF
+        if not self.insist(outcome, attempt):
+            log.warning("%s: tick %s was changed in the store while it ran", job.name, tick)
+        return True
+
+    def work(self, tick: datetime, attempt: Mapping[str, object]) -> None:
+        """Runs the job, and renews the lease each second."""
+        ended = threading.Event()
+        deadline = time.monotonic() + self.job.longest_run.total_seconds()
+
+        def keep_alive() -> None:
+            while not ended.wait(1):
+                if time.monotonic() >= deadline:
+                    log.error("%s: the job has exceeded its longest run", self.job.name)
+                    return
+                try:
+                    if not self.ask(RENEW, attempt) and not ended.is_set():
+                        log.warning("%s: the lease is lost", self.job.name)
+                except StoreError as error:
+                    log.warning("%s: the lease was not renewed: %s", self.job.name, error)
+
+        threading.Thread(target=keep_alive, daemon=True).start()
+        try:
+            self.job.run(tick)
+        finally:
+            ended.set()
+
+    def insist(self, script: str, values: Mapping[str, object]) -> bool:
+        """Asks until the store answers, because a tick that is not recorded runs again."""
+        tries = 0
+        while True:
+            tries += 1
+            try:
+                return bool(self.ask(script, values))
+            except StoreError as error:
+                log.warning("%s: the tick's outcome is not recorded yet: %s", self.job.name, error)
+                if self.stopping.is_set() and tries >= 5:
+                    raise
+                time.sleep(1)
+
+    def ask(self, script: str, values: Mapping[str, object]) -> list[int]:
+        """Returns the script's answer, which is empty if its condition did not hold."""
+        params = {"schedule": f"{self.job.cron} {self.job.zone}", **values}
+        args = [str(part) for pair in params.items() for part in pair]
+        return list(self.store.eval(PRELUDE + script, 1, f"ticks:lease:{self.job.name}", *args))
