@@ -1,5 +1,11 @@
 import js from "@eslint/js";
 
-const globals = { AbortSignal: "readonly", console: "readonly", fetch: "readonly", process: "readonly" };
+const globals = {
+  AbortController: "readonly",
+  AbortSignal: "readonly",
+  console: "readonly",
+  fetch: "readonly",
+  process: "readonly",
+};
 
 export default [js.configs.recommended, { languageOptions: { globals } }];

@@ -6,12 +6,14 @@ MYPY_VERSION=2.5.0
 PYTHON_CHECKERS=("ruff==$RUFF_VERSION" "mypy==$MYPY_VERSION")
 PYTHON_CHECKERS_FOLDER=$CACHE/ruff-$RUFF_VERSION-mypy-$MYPY_VERSION
 PYTHON_SOURCES=(server/adapters/redis_py_asyncio.py server/applications/{apscheduler/scheduler,celery-redbeat/tasks}.py)
+PYTHON_SOURCES+=(server/tests/own/several.py)
 PYTHON_TESTS=(server/tests/own/advisory.py server/tests/own/planted.py)
-RECIPES=(database-lease claim-per-tick redis-lease)
+RECIPES=(database-lease claim-per-tick redis-lease redis-claim)
 # Version 10.17 needs Node 22.
 ESLINT_VERSION=10.8.0
 ESLINT_PACKAGES=("eslint@$ESLINT_VERSION" @eslint/js@10.0.1)
 ESLINT_FOLDER=$CACHE/eslint-$ESLINT_VERSION
+TYPESCRIPT_PACKAGES=(typescript@7.1.2 @types/node@20 @types/pg@8.23.1)
 
 check_languages() {
     if get_python_checkers; then
@@ -24,6 +26,7 @@ check_languages() {
     check_applications "Java applications" mvn fetch_jars lint_java spring-scheduled spring-shedlock{,-mariadb} quartz db-scheduler \
         "${RECIPES[@]/%//java}"
     check_applications "Go applications" go fetch_modules lint_go river "${RECIPES[@]/%//go}"
+    check_applications "Types of the Node recipes" npm fetch_typings check_node_types "${RECIPES[@]/%//node}"
     if [ -x "$ESLINT_FOLDER/node_modules/.bin/eslint" ] ||
         quietly within 300 npm install --no-audit --no-fund --engine-strict --prefix "$ESLINT_FOLDER" "${ESLINT_PACKAGES[@]}"; then
         check "JavaScript" lint_javascript
@@ -38,12 +41,13 @@ get_python_checkers() {
 }
 
 lint_python() {
-    local recipes=(examples/*/python/job.py) recipe
+    local recipe
     "$PYTHON_CHECKERS_FOLDER/bin/ruff" check --no-cache --line-length 120 "${PYTHON_SOURCES[@]}" "${PYTHON_TESTS[@]}" \
-        "${recipes[@]}"
+        examples/*/python/*.py examples/tests
     check_types "${PYTHON_SOURCES[@]}"
-    # The recipes have the same module name, so mypy takes only one at a time.
-    for recipe in "${recipes[@]}"; do check_types "$recipe"; done
+    # The recipes have the same module names, so mypy takes only one at a time.
+    for recipe in "${RECIPES[@]}"; do check_types "examples/$recipe/python/"*.py; done
+    check_types examples/tests/*.py examples/tests/drivers/driver.py examples/database-lease/python/ticks.py
 }
 
 check_types() {
@@ -79,6 +83,11 @@ check_applications() {
     cp -r "$ROOT"/server/applications/* "$ROOT"/examples/*/ "$copies"
     # The listing of the finale needs the same libraries as this application.
     cp "$ROOT/crates/course/src/lesson/finale/Settlement.java" "$copies/spring-shedlock"
+    # The drivers of the recipes' tests are written for this recipe.
+    mkdir -p "$copies/database-lease/go/driver"
+    cp "$copies"/tests/drivers/*.go "$copies/database-lease/go/driver"
+    cp "$copies"/tests/drivers/*.java "$copies/database-lease/java"
+    cp "$copies"/tests/drivers/*.mjs "$copies/database-lease/node"
     if ! have "$tool"; then
         skip "$title" "$tool is not installed"
     elif (in_each "$copies" "$fetch" "$@"); then
@@ -104,16 +113,22 @@ fetch_jars() {
 
 fetch_modules() { quietly within 600 go list -mod=mod -deps .; }
 
+fetch_typings() { quietly within 300 npm install --no-audit --no-fund --prefer-offline "${TYPESCRIPT_PACKAGES[@]}"; }
+
+check_node_types() {
+    node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --module nodenext --types node ./*.mjs
+}
+
 # The three lints that are left out concern the libraries' jars.
 lint_java() { javac -Xlint:all,-path,-processing,-classfile -Werror -cp 'lib/*' ./*.java; }
 
 lint_go() {
-    gofmt -d . | awk '{ print } END { exit NR > 0 }' && go vet .
+    gofmt -d . | awk '{ print } END { exit NR > 0 }' && go vet ./...
 }
 
 # ESLint finds its packages from the folder of its configuration.
 lint_javascript() {
     cp "$ROOT/scripts/lib/eslint.config.mjs" "$ESLINT_FOLDER"
     "$ESLINT_FOLDER/node_modules/.bin/eslint" --config "$ESLINT_FOLDER/eslint.config.mjs" \
-        server/applications/*/*.mjs examples/*/node/*.mjs
+        server/applications/*/*.mjs examples/*/node/*.mjs examples/tests/drivers/*.mjs
 }

@@ -1,0 +1,78 @@
+"""Checks the ticks that a helper computes, above all on the days when the clocks change."""
+
+from collections.abc import Iterator
+from datetime import datetime, timedelta
+from itertools import pairwise, product
+from zoneinfo import ZoneInfo
+
+from lab import AWKWARD_SETTINGS, Lab
+from programs import Job, output
+
+# Consecutive ticks in Berlin, written in UTC.
+KNOWN = [
+    ("0 0 2 * * *", "2027-03-27T01:00 2027-03-28T01:00 2027-03-29T00:00"),
+    ("15 30 2 * * *", "2027-03-27T01:30:15 2027-03-28T01:00 2027-03-29T00:30:15"),
+    ("0 0 2 * * *", "2026-10-24T00:00 2026-10-25T00:00 2026-10-26T01:00"),
+    ("*/10 * * * * *", "2026-10-25T00:59:50 2026-10-25T01:00 2026-10-25T01:00:10"),
+    ("*/10 * * * * *", "2027-03-28T00:59:50 2027-03-28T01:00 2027-03-28T01:00:10"),
+    ("0 0 2 1 * *", "2027-02-01T01:00 2027-03-01T01:00 2027-04-01T00:00"),
+    ("0 0 2 L * *", "2028-01-31T01:00 2028-02-29T01:00 2028-03-31T00:00"),
+    ("0 0 2 LW * *", "2027-01-29T01:00 2027-02-26T01:00"),
+    ("0 0 2 * * MON", "2027-03-22T01:00 2027-03-29T00:00"),
+    ("0 0 2 * * MON#2", "2027-01-11T01:00 2027-02-08T01:00"),
+    ("0 0 2 * * 7", "2027-03-21T01:00 2027-03-28T01:00 2027-04-04T00:00"),
+]
+# Santiago skips midnight, Nuuk the hour before it, and Lord Howe only half an hour.
+CHANGES = {
+    "Europe/Berlin": ["2025-03-30T01:00", "2025-10-26T01:00"],
+    "America/New_York": ["2025-03-09T07:00", "2025-11-02T06:00"],
+    "America/Santiago": ["2025-04-06T03:00", "2025-09-07T04:00"],
+    "America/Nuuk": ["2025-03-30T01:00", "2025-10-26T01:00"],
+    "Australia/Lord_Howe": ["2025-04-05T15:00", "2025-10-04T15:30"],
+}
+MINUTES_AND_HOURS = [("0", "2"), ("0", "0"), ("30", "23"), ("10,40", "1,2,3"), ("0", "*"), ("0,20,40", "*")]
+
+
+def seconds(utc: str) -> int:
+    return int(datetime.fromisoformat(f"{utc}Z").timestamp())
+
+
+def watch_the_clock(minutes: str, hours: str, zone: str, around: int) -> Iterator[int]:
+    """Finds the ticks without a cron library, by reading the local time once a minute."""
+
+    def matches(local: datetime) -> bool:
+        return str(local.minute) in minutes.split(",") and (hours == "*" or str(local.hour) in hours.split(","))
+
+    passed = None
+    for time in range(around - 86400, around + 2 * 86400, 60):
+        local = datetime.fromtimestamp(time, ZoneInfo(zone)).replace(tzinfo=None)
+        passed = passed or local
+        new = []
+        while passed < local:
+            passed += timedelta(minutes=1)
+            new.append(passed)
+        if any(map(matches, [local] if hours == "*" else new)):
+            yield time
+
+
+def questions() -> Iterator[tuple[Job, int]]:
+    """Each job's name is the time after which its next tick is asked for."""
+    for cron, times in KNOWN:
+        for after, tick in pairwise(map(seconds, times.split())):
+            yield Job(str(after), cron, "Europe/Berlin"), tick
+    for zone, changes in CHANGES.items():
+        for change, (minutes, hours) in product(map(seconds, changes), MINUTES_AND_HOURS):
+            ticks = list(watch_the_clock(minutes, hours, zone, change))
+            for after in [change - 80000, *range(change - 4200, change + 4800, 600)]:
+                yield Job(str(after), f"0 {minutes} {hours} * * *", zone), min(tick for tick in ticks if tick > after)
+
+
+QUESTIONS = dict(questions())
+
+
+def ticks_follow_the_calendar_and_the_clock_changes(lab: Lab) -> None:
+    lines = "\n".join(map(str, QUESTIONS))
+    answers = output(*lab.program.driver, folder=lab.program.folder, QUESTIONS=lines, **AWKWARD_SETTINGS).split()
+    compared = zip(QUESTIONS.items(), map(int, answers), strict=True)
+    wrong = [f"{job}: {answer - tick} s off" for (job, tick), answer in compared if answer != tick]
+    assert not wrong, "\n".join(wrong)

@@ -1,0 +1,280 @@
+"""The conditions of production that a recipe must bear. Each test has a job of its own, so that they share replicas."""
+
+import time
+from collections.abc import Callable
+from dataclasses import replace
+from datetime import UTC, datetime
+from itertools import pairwise
+from zoneinfo import ZoneInfo
+
+from clock import seconds, ticks_follow_the_calendar_and_the_clock_changes
+from lab import Lab
+from network import HANG_UP, Fate, Trap
+from processes import PATIENCE_S, until
+from programs import Job, Language, Program
+from stores import Postgres, Redis
+
+Test = Callable[[Lab], None]
+
+HOUR = datetime.now(UTC).hour
+NIGHTLY = Job("nightly", f"0 0 {(HOUR - 3) % 24} * * *")
+FREQUENT = Job("frequent", "*/2 * * * * *")
+JOBS = [
+    NIGHTLY,
+    FREQUENT,
+    replace(NIGHTLY, name="outage"),
+    Job("berlin", "0 0 2 25-31 3,10 *", "Europe/Berlin"),
+    Job("hanging", longest_run_s=2),
+    *(Job(name) for name in ("failing", "long", "manual", "poison", "emptied", "unanswered", "stopped", "begun")),
+    *(Job(name, lease_s=60) for name in ("unrecorded", "stuck")),
+]
+
+
+def the_first_start_waits_for_the_next_tick(lab: Lab) -> None:
+    lab.start("A", JOBS)
+    lab.start("B", JOBS)
+    lab.expect("nightly", [])
+    assert lab.next_tick("nightly") % 86400 == (HOUR - 3) % 24 * 3600
+
+
+def the_shipped_job_posts_and_accepts_only_2xx(lab: Lab) -> None:
+    account = lab.account("run")
+    account.statuses = [409, HANG_UP, 201, 202, 204] if lab.is_lease else [HANG_UP, 204]
+    count = len(account.statuses) + 1
+    lab.launch("shipped", lab.program.shipped, lab.store.pooled())
+    lab.await_payments("run", count)
+    ticks = account.ticks[:count]
+    assert [tick - ticks[0] for tick in ticks] == ([0, 0, 0, 10, 20, 30] if lab.is_lease else [0, 10, 20]), ticks
+    assert all(one.key == (f"settle-invoices-{one.tick}" if lab.is_lease else None) for one in account.payments)
+    lab.replicas["shipped"].terminate()
+    lab.replicas["shipped"].wait(15)
+
+
+def only_a_lease_retries_and_it_backs_off(lab: Lab) -> None:
+    account = lab.account("failing")
+    account.statuses = [500] * 3
+    lab.expect("failing", [lab.make_due("failing")] * (4 if lab.is_lease else 1))
+    waits = [later.at - earlier.at for earlier, later in pairwise(account.payments)]
+    assert all(2**number <= wait < 2**number + 6 for number, wait in enumerate(waits, 1)), waits
+
+
+def a_job_may_take_longer_than_its_lease(lab: Lab) -> None:
+    lab.account("long").gate.clear()
+    tick = lab.make_due("long")
+    lab.await_payments("long", 1)
+    lab.let_poll("long", 12)
+    lab.account("long").gate.set()
+    lab.expect("long", [tick])
+
+
+def a_hanging_job_is_run_again_after_its_longest_run(lab: Lab) -> None:
+    account = lab.account("hanging")
+    account.gate.clear()
+    tick = lab.make_due("hanging")
+    lab.await_payments("hanging", 2)
+    account.gate.set()
+    until("the tick's end", lambda: lab.next_tick("hanging") > tick)
+    assert set(account.ticks) == {tick}
+
+
+def run_now_runs_once_and_keeps_the_schedule(lab: Lab) -> None:
+    planned = lab.next_tick("manual")
+    lab.store.operate("run one now", "manual")
+    lab.await_payments("manual", 1)
+    lab.expect("manual", lab.account("manual").ticks[:1])
+    assert lab.next_tick("manual") == planned
+
+
+def a_failing_tick_can_be_skipped(lab: Lab) -> None:
+    account = lab.account("poison")
+    account.statuses = [500]
+    account.gate.clear()
+    tick = lab.make_due("poison")
+    lab.await_payments("poison", 1)
+    lab.store.operate("skip a tick", "poison", tick + 1)
+    account.gate.set()
+    lab.expect("poison", [tick, tick + 1])
+
+
+def a_lease_can_be_freed(lab: Lab) -> None:
+    lab.store.set_time("stuck", "locked_until", int(time.time()) + 3600)
+    tick = lab.make_due("stuck")
+    lab.let_poll("stuck")
+    assert not lab.account("stuck").payments
+    lab.store.operate("free a lease", "stuck")
+    lab.expect("stuck", [tick])
+
+
+def an_emptied_store_repeats_nothing(lab: Lab) -> None:
+    tick = lab.make_due("emptied")
+    lab.expect("emptied", [tick])
+    for job in ("emptied", "frequent", "nightly"):
+        lab.store.forget(job)
+    lab.expect("emptied", [tick])
+    lab.expect("nightly", [])
+    lab.await_payments("frequent", len(lab.account("frequent").payments) + 2)
+    no_frequent_tick_was_repeated(lab)
+
+
+def no_frequent_tick_was_repeated(lab: Lab) -> None:
+    ticks = lab.account("frequent").ticks
+    assert len(ticks) == len(set(ticks)), ticks
+
+
+def only_a_lease_runs_old_ticks_after_an_outage(lab: Lab) -> None:
+    planned = lab.next_tick("outage")
+    missed = list(range(planned - 3 * 86400, planned, 86400))
+    if lab.is_lease:
+        lab.store.set_time("outage", "first_tick", missed[0])
+    lab.make_due("outage", missed[0])
+    lab.expect("outage", missed if lab.is_lease else [])
+    assert lab.next_tick("outage") == planned
+
+
+def each_day_of_a_clock_change_is_paid_once(lab: Lab) -> None:
+    first = seconds("2025-03-25T01:00")
+    lab.store.set_time("berlin", "first_tick", first)
+    lab.make_due("berlin", first)
+    lab.await_payments("berlin", 14)
+    paid = [datetime.fromtimestamp(tick, ZoneInfo("Europe/Berlin")) for tick in lab.account("berlin").ticks[:14]]
+    days = [(month, day, 3 if (month, day) == (3, 30) else 2) for month in (3, 10) for day in range(25, 32)]
+    assert [(tick.month, tick.day, tick.hour) for tick in paid] == days, paid
+
+
+def a_transactional_job_may_be_slow_and_roll_back(lab: Lab) -> None:
+    assert isinstance(lab.store, Postgres)
+    account = lab.account("transaction")
+    account.gate.clear()
+    committed = lab.make_due("transaction")
+    lab.await_payments("transaction", 1)
+    lab.let_poll("transaction", 6)
+    account.gate.set()
+    lab.expect("transaction", [committed])
+    account.statuses = [500]
+    failed = lab.make_due("transaction")
+    retry = [failed] if lab.is_lease else []
+    lab.expect("transaction", [committed, failed, *retry])
+    assert list(map(int, lab.store.sql("select tick from invoices order by 1").split())) == [committed, *retry]
+
+
+def set_trap(lab: Lab, tick: int, fate: Fate) -> Trap:
+    lab.link.trap = Trap(str(tick), fate)
+    return lab.link.trap
+
+
+def unique_tick() -> int:
+    """A time that no other job's requests contain: it is odd, and the frequent job's ticks are even."""
+    return int(time.time()) | 1
+
+
+def a_race_with_lost_answers_pays_once(lab: Lab) -> None:
+    tick = unique_tick()
+    trap = set_trap(lab, tick, Fate.ANSWER_LOST)
+    lab.make_due("unanswered", tick)
+    until("the requests of both replicas", lambda: trap.caught >= 2)
+    trap.released.set()
+    lab.expect("unanswered", [tick])
+
+
+def a_lost_record_of_a_paid_tick_is_sent_again(lab: Lab) -> None:
+    account = lab.account("unrecorded")
+    account.gate.clear()
+    tick = lab.make_due("unrecorded")
+    lab.await_payments("unrecorded", 1)
+    trap = set_trap(lab, tick, Fate.REQUEST_LOST)
+    account.gate.set()
+    until("the requests of both replicas", lambda: trap.caught >= 2)
+    trap.released.set()
+    lab.expect("unrecorded", [tick])
+
+
+def a_locked_table_loses_no_tick_and_piles_up_no_sessions(lab: Lab) -> None:
+    assert isinstance(lab.store, Postgres)
+    before = lab.account("unanswered").ticks
+    tick = unique_tick()
+    trap = set_trap(lab, tick, Fate.DELIVERED)
+    lab.make_due("unanswered", tick)
+    until("a request for the tick", lambda: trap.caught)
+    with lab.store.locked():
+        trap.released.set()
+        time.sleep(14)
+        abandoned = lab.store.sql(
+            "select count(*) from pg_stat_activity where datname = current_database() "
+            "and wait_event_type = 'Lock' and query_start < now() - interval '10 s'"
+        )
+    assert abandoned == "0", f"{abandoned} sessions were left waiting"
+    lab.expect("unanswered", [*before, tick])
+
+
+def a_killed_redis_repeats_nothing(lab: Lab) -> None:
+    assert isinstance(lab.store, Redis)
+    ticks = [*lab.account("unanswered").ticks, lab.make_due("unanswered")]
+    lab.expect("unanswered", ticks)
+    lab.store.process.kill()
+    lab.store.process.wait()
+    lab.store.start()
+    lab.expect("unanswered", ticks)
+
+
+def a_deployment_finishes_the_job_and_then_changes_the_schedule(lab: Lab) -> None:
+    frequent = lab.account("frequent")
+    until("the frequent job to catch up", lambda: lab.next_tick("frequent") > time.time() - 2)
+    frequent.payments.clear()
+    moved = replace(NIGHTLY, cron=f"0 0 {(HOUR - 1) % 24} * * *")
+    for job in ("stopped", "begun"):
+        lab.account(job).gate.clear()
+    lab.account("begun").statuses = [500]
+    stopped = lab.make_due("stopped")
+    begun = lab.make_due("begun", int(time.time()) - (2 * 86400 if lab.is_lease else 0))
+    for job in ("stopped", "begun"):
+        lab.await_payments(job, 1)
+
+    lab.start("C", [moved, replace(moved, name="begun"), replace(FREQUENT, cron="1-59/2 * * * * *"), Job("stopped")])
+    lab.let_poll("C", 11)
+    assert {tick % 2 for tick in frequent.ticks} == {0}, f"both schedules ran: {frequent.ticks}"
+
+    for replica in "AB":
+        lab.replicas[replica].terminate()
+    until("the new schedule", lambda: frequent.ticks[-1] % 2)
+    assert lab.replicas[lab.account("stopped").payments[0].replica].poll() is None, "the stop cut the job short"
+    for job in ("stopped", "begun"):
+        lab.account(job).gate.set()
+    for replica in "AB":
+        lab.replicas[replica].wait(PATIENCE_S)
+
+    lab.expect("stopped", [stopped])
+    lab.expect("nightly", [])
+    lab.expect("begun", [begun] * (2 if lab.is_lease else 1))
+    assert lab.next_tick("nightly") % 86400 == (HOUR - 1) % 24 * 3600
+    assert min(tick for tick in frequent.ticks if tick % 2) > max(tick for tick in frequent.ticks if tick % 2 == 0)
+    no_frequent_tick_was_repeated(lab)
+
+
+def stages(program: Program) -> list[list[Test]]:
+    """The tests of a stage run at the same time. One that disturbs the whole store or a replica runs alone."""
+    together: list[Test] = [
+        ticks_follow_the_calendar_and_the_clock_changes,
+        the_shipped_job_posts_and_accepts_only_2xx,
+        only_a_lease_retries_and_it_backs_off,
+        only_a_lease_runs_old_ticks_after_an_outage,
+        a_job_may_take_longer_than_its_lease,
+        run_now_runs_once_and_keeps_the_schedule,
+        an_emptied_store_repeats_nothing,
+    ]
+    alone: list[Test] = [a_race_with_lost_answers_pays_once]
+    if program.recipe.is_lease:
+        together += [
+            a_hanging_job_is_run_again_after_its_longest_run,
+            a_failing_tick_can_be_skipped,
+            a_lease_can_be_freed,
+            each_day_of_a_clock_change_is_paid_once,
+        ]
+        alone.append(a_lost_record_of_a_paid_tick_is_sent_again)
+    if program.recipe.on_postgres:
+        alone.append(a_locked_table_loses_no_tick_and_piles_up_no_sessions)
+        if program.language is Language.JAVA:
+            together.append(a_transactional_job_may_be_slow_and_roll_back)
+    else:
+        alone.append(a_killed_redis_repeats_nothing)
+    alone.append(a_deployment_finishes_the_job_and_then_changes_the_schedule)
+    return [[the_first_start_waits_for_the_next_tick], together, *([test] for test in alone)]

@@ -1,0 +1,61 @@
+package com.example.demo;
+
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.time.Duration; // lease only
+import java.time.Instant;
+import org.springframework.boot.SpringApplication;
+import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
+import org.springframework.context.support.GenericApplicationContext;
+import org.springframework.scheduling.annotation.EnableScheduling;
+import org.springframework.scheduling.annotation.Scheduled;
+
+/** Runs the jobs in $JOBS, or prints the next tick for each line of $QUESTIONS. */
+@EnableAutoConfiguration
+@EnableScheduling
+public class Driver {
+    private static final HttpClient HTTP = HttpClient.newHttpClient();
+
+    record Payment(String line) implements Ticks.Job {
+        @Override
+        public Ticks.Schedule schedule() {
+            var fields = line.split("\\|");
+            return new Ticks.Schedule(fields[0], fields[1], fields[2]
+                    , Duration.ofSeconds(Long.parseLong(fields[3])) // lease only
+                    , Duration.ofSeconds(Long.parseLong(fields[4])) // lease only
+            );
+        }
+
+        @Override
+        public void run(Instant tick) throws IOException, InterruptedException {
+            var url = URI.create(System.getenv("AEGIS_JOB_URL") + "/" + schedule().name() + "?slot=" + tick);
+            var request = HttpRequest.newBuilder(url).POST(HttpRequest.BodyPublishers.noBody()).build();
+            int status = HTTP.send(request, HttpResponse.BodyHandlers.discarding()).statusCode();
+            if (status != 200) throw new IOException("status " + status);
+        }
+    }
+
+    @Scheduled(fixedDelay = 1)
+    void occupyTheSchedulerThread() throws InterruptedException {
+        Thread.sleep(Long.MAX_VALUE);
+    }
+
+    public static void main(String[] args) {
+        if (System.getenv("QUESTIONS") != null) {
+            System.getenv("QUESTIONS").lines().map(line -> new Payment(line).schedule())
+                    .forEach(schedule -> System.out.println(schedule.next(Long.parseLong(schedule.name()))));
+            return;
+        }
+        var application = new SpringApplication(Driver.class, Ticks.class);
+        application.addInitializers((GenericApplicationContext context) -> {
+            for (var line : System.getenv("JOBS").split("\n")) {
+                context.registerBean(line, Payment.class, () -> new Payment(line));
+            }
+            context.registerBean(SlowTransaction.class); // Postgres only
+        });
+        application.run(args);
+    }
+}

@@ -1,0 +1,27 @@
+package com.example.demo;
+
+import java.time.Instant;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.transaction.annotation.Transactional;
+
+/** A job that is slower than the helper's timeouts, and holds the application's only connection. */
+class SlowTransaction implements Ticks.Job {
+    private final Ticks.Job payment = new Driver.Payment("transaction|0 0 2 29 2 *|UTC|8|300");
+    private final JdbcTemplate db;
+
+    SlowTransaction(JdbcTemplate db) {
+        this.db = db;
+    }
+
+    @Override
+    public Ticks.Schedule schedule() {
+        return payment.schedule();
+    }
+
+    @Override
+    @Transactional(rollbackFor = Exception.class)
+    public void run(Instant tick) throws Exception {
+        db.update("insert into invoices select ? from pg_sleep(6)", tick.getEpochSecond());
+        payment.run(tick);
+    }
+}

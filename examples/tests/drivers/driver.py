@@ -1,0 +1,37 @@
+"""Runs the jobs in $JOBS, or prints the next tick for each line of $QUESTIONS."""
+
+import os
+import signal
+import threading
+from datetime import (
+    datetime,
+    timedelta,  # lease only
+)
+from urllib.request import urlopen
+
+from ticks import Job, run_jobs
+
+
+def job(line: str) -> Job:
+    fields = line.split("|")
+
+    def run(tick: datetime) -> None:
+        urlopen(f"{os.environ['AEGIS_JOB_URL']}/{fields[0]}?slot={int(tick.timestamp())}", data=b"").close()
+
+    return Job(
+        name=fields[0],
+        cron=fields[1],
+        zone=fields[2],
+        lease=timedelta(seconds=int(fields[3])),  # lease only
+        longest_run=timedelta(seconds=int(fields[4])),  # lease only
+        run=run,
+    )
+
+
+if "QUESTIONS" in os.environ:
+    for question in map(job, os.environ["QUESTIONS"].splitlines()):
+        print(question.next(int(question.name)))
+else:
+    stopping = threading.Event()
+    signal.signal(signal.SIGTERM, lambda *_: stopping.set())
+    run_jobs(os.environ["STORE_URL"], [job(line) for line in os.environ["JOBS"].splitlines()], stopping)

@@ -1,0 +1,74 @@
+"""One recipe with its store, its bank and its replicas."""
+
+import threading
+import time
+from collections.abc import Iterable
+from contextlib import ExitStack
+
+from network import Account, Bank, Link
+from processes import Process, running, until
+from programs import Job, Program
+from stores import Postgres, Redis
+
+# Settings of the application, on which the helper must not depend.
+AWKWARD_SETTINGS = {
+    "TZ": "America/Los_Angeles",
+    "SPRING_DATASOURCE_HIKARI_AUTOCOMMIT": "false",
+    "SPRING_DATASOURCE_HIKARI_MAXIMUMPOOLSIZE": "1",
+    "SPRING_LIFECYCLE_TIMEOUTPERSHUTDOWNPHASE": "1s",
+}
+
+
+class Lab:
+    def __init__(self, program: Program, postgres_port: int, stack: ExitStack) -> None:
+        self.program = program
+        self.is_lease = program.recipe.is_lease
+        self.stack = stack
+        self.store = Postgres(program, postgres_port, stack) if program.recipe.on_postgres else Redis(program, stack)
+        self.bank = Bank()
+        self.link = Link(self.store.port)
+        self.replicas: dict[str, Process] = {}
+        for server in (self.bank, self.link):
+            stack.enter_context(server)
+            threading.Thread(target=server.serve_forever, daemon=True).start()
+            stack.callback(server.shutdown)
+
+    def launch(self, replica: str, command: list[str], variables: dict[str, str]) -> None:
+        bank = {"AEGIS_JOB_URL": f"http://127.0.0.1:{self.bank.server_port}/{replica}"}
+        log = self.program.folder / f"{replica}.log"
+        self.replicas[replica] = self.stack.enter_context(running(command, log, AWKWARD_SETTINGS | bank | variables))
+
+    def start(self, replica: str, jobs: Iterable[Job]) -> None:
+        """Returns when the replica polls, which a job shows that only it has."""
+        lines = "\n".join(str(job) for job in [*jobs, Job(replica)])
+        self.launch(replica, self.program.driver, self.store.variables(self.link.server_address[1]) | {"JOBS": lines})
+        until(f"the start of {replica}", lambda: self.next_tick(replica) or self.replicas[replica].poll() is not None)
+        assert self.replicas[replica].poll() is None, f"{replica} did not start"
+
+    def account(self, job: str) -> Account:
+        return self.bank.accounts[job]
+
+    def next_tick(self, job: str) -> int:
+        return int(self.store.time(job, "next_tick"))
+
+    def make_due(self, job: str, tick: int | None = None) -> int:
+        tick = tick or int(time.time())
+        until(f"the plan of {job}", lambda: self.next_tick(job))
+        self.store.set_time(job, "next_tick", tick)
+        return tick
+
+    def await_payments(self, job: str, count: int) -> None:
+        until(f"{count} payments of {job}", lambda: len(self.account(job).payments) >= count)
+
+    def let_poll(self, job: str, seconds: int = 2) -> None:
+        """Gives the replicas this long to do something wrong, and makes sure that they were polling."""
+        end = time.time() + seconds
+        time.sleep(seconds + 1)
+        until(f"a poll of {job}", lambda: self.store.time(job, "seen_at") > end)
+
+    def expect(self, job: str, ticks: list[int]) -> None:
+        """The job comes to rest with exactly these payments."""
+        self.await_payments(job, len(ticks))
+        until(f"{job} to finish", lambda: self.next_tick(job) > time.time())
+        self.let_poll(job)
+        assert self.account(job).ticks == ticks, f"{job} paid {self.account(job).ticks} instead of {ticks}"

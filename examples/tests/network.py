@@ -1,0 +1,123 @@
+"""A bank that checks no key, and a link to the store that can hold or lose a message."""
+
+import socket
+import threading
+import time
+from collections import defaultdict
+from contextlib import suppress
+from dataclasses import dataclass, field
+from datetime import datetime
+from enum import Enum, auto
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from socketserver import BaseRequestHandler, ThreadingTCPServer
+
+HANG_UP = 0
+
+
+@dataclass(frozen=True)
+class Payment:
+    replica: str
+    tick: int
+    key: str | None
+    at: float
+
+
+class Account:
+    """What the bank knows of one job."""
+
+    def __init__(self) -> None:
+        self.payments: list[Payment] = []
+        # The next answers. After them, it answers 200.
+        self.statuses: list[int] = []
+        self.gate = threading.Event()
+        self.gate.set()
+
+    @property
+    def ticks(self) -> list[int]:
+        return [payment.tick for payment in self.payments]
+
+
+class Bank(ThreadingHTTPServer):
+    """Takes POST /REPLICA/JOB?slot=TICK, and no other method."""
+
+    request_queue_size = 64
+
+    def __init__(self) -> None:
+        super().__init__(("127.0.0.1", 0), Teller)
+        self.accounts: defaultdict[str, Account] = defaultdict(Account)
+
+
+class Teller(BaseHTTPRequestHandler):
+    server: Bank
+
+    def do_POST(self) -> None:
+        path, slot = self.path.split("?slot=")
+        _, replica, job = path.split("/")
+        tick = int(slot if slot.isdigit() else datetime.fromisoformat(slot).timestamp())
+        account = self.server.accounts[job]
+        status = account.statuses.pop(0) if account.statuses else 200
+        account.payments.append(Payment(replica, tick, self.headers["Idempotency-Key"], time.time()))
+        account.gate.wait()
+        if status != HANG_UP:
+            with suppress(OSError):
+                self.send_response_only(status)
+                self.send_header("Content-Length", "0")
+                self.send_header("Connection", "close")
+                self.end_headers()
+
+
+class Fate(Enum):
+    DELIVERED = auto()
+    ANSWER_LOST = auto()
+    REQUEST_LOST = auto()
+
+
+@dataclass
+class Trap:
+    """Catches the requests that contain `text`, until it is released. Then they meet their fate."""
+
+    text: str
+    fate: Fate
+    caught: int = 0
+    released: threading.Event = field(default_factory=threading.Event)
+
+
+class Link(ThreadingTCPServer):
+    daemon_threads = True
+    request_queue_size = 64
+
+    def __init__(self, store_port: int) -> None:
+        super().__init__(("127.0.0.1", 0), Relay)
+        self.store_port = store_port
+        self.trap: Trap | None = None
+
+    def fate_of(self, request: bytes) -> Fate:
+        trap = self.trap
+        if trap is None or trap.released.is_set() or trap.text.encode() not in request:
+            return Fate.DELIVERED
+        trap.caught += 1
+        trap.released.wait()
+        return trap.fate
+
+
+class Relay(BaseRequestHandler):
+    server: Link
+    fate = Fate.DELIVERED
+
+    def handle(self) -> None:
+        with suppress(OSError), socket.create_connection(("127.0.0.1", self.server.store_port)) as store:
+            threading.Thread(target=self.answer, args=[store], daemon=True).start()
+            while request := self.request.recv(65536):
+                if self.fate is Fate.DELIVERED:
+                    self.fate = self.server.fate_of(request)
+                if self.fate is Fate.REQUEST_LOST:
+                    break
+                store.sendall(request)
+            store.shutdown(socket.SHUT_RDWR)
+
+    def answer(self, store: socket.socket) -> None:
+        with suppress(OSError):
+            while (answer := store.recv(65536)) and self.fate is Fate.DELIVERED:
+                self.request.sendall(answer)
+        with suppress(OSError):
+            self.request.shutdown(socket.SHUT_RDWR)

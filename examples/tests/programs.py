@@ -1,0 +1,121 @@
+"""Builds a recipe outside the checkout: as it is shipped, and with a driver that gives its helper many jobs."""
+
+import hashlib
+import os
+import shutil
+import subprocess
+import sys
+from dataclasses import dataclass
+from enum import Enum
+from pathlib import Path
+
+EXAMPLES = Path(__file__).resolve().parent.parent
+CACHE = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "aegis/recipe-libraries"
+
+
+class Recipe(Enum):
+    DATABASE_LEASE = "database-lease"
+    CLAIM_PER_TICK = "claim-per-tick"
+    REDIS_LEASE = "redis-lease"
+    REDIS_CLAIM = "redis-claim"
+
+    @property
+    def is_lease(self) -> bool:
+        return self in (Recipe.DATABASE_LEASE, Recipe.REDIS_LEASE)
+
+    @property
+    def on_postgres(self) -> bool:
+        return self in (Recipe.DATABASE_LEASE, Recipe.CLAIM_PER_TICK)
+
+
+class Language(Enum):
+    JAVA = "java"
+    PYTHON = "python"
+    NODE = "node"
+    GO = "go"
+
+    @property
+    def tool(self) -> str:
+        return {Language.JAVA: "mvn", Language.PYTHON: "python3", Language.NODE: "npm", Language.GO: "go"}[self]
+
+
+@dataclass(frozen=True)
+class Job:
+    """A job of the driver. By default it is practically never due, so that the test decides when it runs."""
+
+    name: str
+    cron: str = "0 0 2 29 2 *"
+    zone: str = "UTC"
+    lease_s: int = 8
+    longest_run_s: int = 300
+
+    def __str__(self) -> str:
+        return f"{self.name}|{self.cron}|{self.zone}|{self.lease_s}|{self.longest_run_s}"
+
+
+@dataclass(frozen=True)
+class Program:
+    recipe: Recipe
+    language: Language
+    folder: Path
+    shipped: list[str]
+    driver: list[str]
+
+
+def output(*command: str | Path, folder: Path | None = None, **variables: str) -> str:
+    ended = subprocess.run(
+        command, cwd=folder, env=os.environ | variables, capture_output=True, text=True, timeout=600, check=False
+    )
+    assert ended.returncode == 0, f"{command[0]} failed:\n{ended.stdout}{ended.stderr}"
+    return ended.stdout.strip()
+
+
+def libraries(manifest: Path, *install: str) -> Path:
+    """Installs each manifest once."""
+    folder = CACHE / hashlib.sha256(manifest.read_bytes() + sys.version.encode()).hexdigest()[:16]
+    if not (folder / "complete").exists():
+        shutil.rmtree(folder, ignore_errors=True)
+        folder.mkdir(parents=True)
+        shutil.copy(manifest, folder)
+        output(*install, folder=folder)
+        (folder / "complete").touch()
+    return folder
+
+
+def add_driver(name: str, recipe: Recipe, folder: Path) -> None:
+    lines = (EXAMPLES / "tests/drivers" / name).read_text().splitlines()
+    lines = [line for line in lines if recipe.is_lease or not line.endswith("lease only")]
+    lines = [line for line in lines if recipe.on_postgres or not line.endswith("Postgres only")]
+    folder.mkdir(exist_ok=True)
+    (folder / name).write_text("\n".join(lines))
+
+
+def build(recipe: Recipe, language: Language, folder: Path) -> Program:
+    built = shutil.ignore_patterns("node_modules", "lib", "target", "app")
+    shutil.copytree(EXAMPLES / recipe.value / language.value, folder, ignore=built)
+    match language:
+        case Language.JAVA:
+            jars = libraries(folder / "pom.xml", "mvn", "-B", "-DoutputDirectory=lib", "dependency:copy-dependencies")
+            add_driver("Driver.java", recipe, folder)
+            if recipe.on_postgres:
+                add_driver("SlowTransaction.java", recipe, folder)
+            path = f"classes:src/main/resources:{jars}/lib/*"
+            sources = folder.rglob("*.java")
+            output("javac", "-J-XX:TieredStopAtLevel=1", "-cp", path, "-d", "classes", *sources, folder=folder)
+            java = ["java", "-Xmx128m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", path]
+            commands = [[*java, f"com.example.demo.{name}"] for name in ("DemoApplication", "Driver")]
+        case Language.PYTHON:
+            pip = [sys.executable, "-m", "pip", "install", "--target", "lib", "-r", "requirements.txt"]
+            path = f"PYTHONPATH={libraries(folder / 'requirements.txt', *pip)}/lib"
+            add_driver("driver.py", recipe, folder)
+            commands = [["env", path, sys.executable, name] for name in ("job.py", "driver.py")]
+        case Language.NODE:
+            modules = libraries(folder / "package.json", "npm", "install", "--no-audit", "--ignore-scripts")
+            (folder / "node_modules").symlink_to(modules / "node_modules")
+            add_driver("driver.mjs", recipe, folder)
+            commands = [["node", "job.mjs"], ["node", "driver.mjs"]]
+        case Language.GO:
+            add_driver("driver.go", recipe, folder / "driver")
+            output("go", "build", "-mod=mod", "-buildvcs=false", "-ldflags=-s", "-o", "bin/", "./...", folder=folder)
+            commands = [["bin/job"], ["bin/driver"]]
+    return Program(recipe, language, folder, *commands)

@@ -1,0 +1,79 @@
+"""Tests the recipes under conditions of production, on a Postgres and a Redis of its own. Needs Python 3.11."""
+
+import argparse
+import shutil
+import sys
+import tempfile
+import traceback
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from functools import partial
+from itertools import product
+from pathlib import Path
+from subprocess import SubprocessError
+
+from conditions import Test, stages
+from lab import Lab
+from programs import Language, Program, Recipe, build
+from stores import PGBOUNCER, postgres_server
+
+
+def passes(lab: Lab, test: Test) -> bool:
+    name = f"{lab.program.folder.name}::{test.__name__}"
+    try:
+        test(lab)
+    except (AssertionError, OSError, SubprocessError):
+        print(f"test {name} ... FAILED\n{traceback.format_exc()}", flush=True)
+        return False
+    print(f"test {name} ... ok\n", end="", flush=True)
+    return True
+
+
+def test_program(program: Program, postgres_port: int) -> list[bool]:
+    """Ends after a stage that has failed, because the later ones build on it."""
+    results: list[bool] = []
+    with ExitStack() as stack:
+        lab = Lab(program, postgres_port, stack)
+        for stage in stages(program):
+            with ThreadPoolExecutor(len(stage)) as threads:
+                results += threads.map(partial(passes, lab), stage)
+            if not all(results):
+                for log in sorted(program.folder.glob("*.log")):
+                    lines = [line for line in log.read_text().splitlines() if line[:1].strip()]
+                    print(f"-- {program.folder.name}/{log.name}", *lines[-12:], sep="\n", flush=True)
+                break
+    return results
+
+
+def main() -> int:
+    forms = {f"{recipe.value}-{language.value}": (recipe, language) for recipe, language in product(Recipe, Language)}
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("parts", nargs="*", metavar="PART", help="a part of a name, such as java or redis-claim-go")
+    parts = parser.parse_args().parts or [""]
+    names = [name for name in forms if any(part in name for part in parts)]
+    if not names:
+        parser.error(f"no recipe has such a name. There are: {', '.join(forms)}")
+    if not PGBOUNCER:
+        print("skipped: PgBouncer is not installed, so all replicas connect directly")
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        ExitStack() as stack,
+        ThreadPoolExecutor(8) as threads,
+    ):
+        Path(folder).chmod(0o755)
+        port = stack.enter_context(postgres_server(Path(folder, "postgres")))
+        runs = []
+        for name in names:
+            recipe, language = forms[name]
+            if shutil.which(language.tool):
+                runs.append(threads.submit(test_program, build(recipe, language, Path(folder, name)), port))
+            else:
+                print(f"skipped: {name} needs {language.tool}")
+        results = [result for run in runs for result in run.result()]
+    failed = results.count(False)
+    print(f"test result: {'FAILED' if failed else 'ok'}. {results.count(True)} passed; {failed} failed")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

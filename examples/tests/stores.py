@@ -1,0 +1,142 @@
+"""The tests' own Postgres and Redis, and what an operator does to a job in them."""
+
+import os
+import re
+import shutil
+import signal
+import subprocess
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+
+from processes import SERVER_USER, free_port, is_open, running, until
+from programs import EXAMPLES, Program, output
+
+PGBOUNCER = shutil.which("pgbouncer", path=f"{os.environ['PATH']}:/usr/sbin")
+
+
+def postgres_program(name: str) -> Path:
+    found = shutil.which("initdb") or max(Path("/usr/lib/postgresql").glob("*/bin/initdb"), default=None)
+    assert found, "Postgres was not found: put the folder of its initdb on the PATH"
+    return Path(found).resolve().with_name(name)
+
+
+@contextmanager
+def postgres_server(folder: Path) -> Iterator[int]:
+    folder.mkdir()
+    if SERVER_USER:
+        shutil.chown(folder, SERVER_USER)
+    log = folder / "postgres.log"
+    with running([postgres_program("initdb"), "-NUlab", "-Atrust", "-EUTF8", "data"], log, user=SERVER_USER) as initdb:
+        assert initdb.wait() == 0, log.read_text()
+    port = free_port()
+    settings = ["-Ddata", "-F", "-N200", "-h127.0.0.1", f"-p{port}", "-k", "", "--timezone=Europe/Berlin"]
+    with running([postgres_program("postgres"), *settings], log, user=SERVER_USER, stop=signal.SIGQUIT):
+        until("Postgres", lambda: "ready to accept connections" in log.read_text())
+        yield port
+
+
+def documented(task: str) -> list[str]:
+    """The commands for Postgres and Redis in this row of the README's table."""
+    [row] = [line for line in (EXAMPLES / "README.md").read_text().splitlines() if line.startswith(f"| {task} |")]
+    return re.findall(r"`(.+?)`", row)
+
+
+class Postgres:
+    """A database whose tables only those clients find that keep the search path of their URL."""
+
+    def __init__(self, program: Program, port: int, stack: ExitStack) -> None:
+        self.port = port
+        self.folder = program.folder
+        self.stack = stack
+        self.database = program.folder.name.replace("-", "_")
+        self.table = "ticks_leases" if program.recipe.is_lease else "ticks_claims"
+        output(postgres_program("createdb"), "-h127.0.0.1", f"-p{port}", "-Ulab", self.database)
+        self.psql = [str(postgres_program("psql")), "-XAtq", self.variables(port)["STORE_URL"]]
+        self.sql("create schema app; create table invoices (tick bigint);" + (self.folder / "schema.sql").read_text())
+
+    def variables(self, port: int, options: str = "&options=-csearch_path%3Dapp") -> dict[str, str]:
+        url = f"postgresql://127.0.0.1:{port}/{self.database}?user=lab&sslmode=disable{options}"
+        # With parameters as text, the link can recognise a request.
+        jdbc = f"jdbc:{url}&prepareThreshold=0&binaryTransfer=false"
+        return {"STORE_URL": url, "DATABASE_URL": url, "JDBC_DATABASE_URL": jdbc}
+
+    def pooled(self) -> dict[str, str]:
+        """Starts a PgBouncer in transaction mode that keeps nothing of a session, if one is installed."""
+        if not PGBOUNCER:
+            return self.variables(self.port)
+        port = free_port()
+        user = f"{self.database}_pooled"
+        self.sql(f"create user {user} superuser; alter user {user} set search_path = app")
+        (self.folder / "pgbouncer.ini").write_text(
+            f"[databases]\n{self.database} = host=127.0.0.1 port={self.port} user={user}\n"
+            f"[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\nauth_type = any\n"
+            "pool_mode = transaction\nserver_reset_query_always = 1\nignore_startup_parameters = extra_float_digits\n"
+        )
+        self.stack.enter_context(running([PGBOUNCER, "pgbouncer.ini"], self.folder / "pgbouncer.log", user=SERVER_USER))
+        until("PgBouncer", lambda: is_open(port))
+        return self.variables(port, options="")
+
+    def sql(self, statement: str) -> str:
+        return output(*self.psql, "-c", statement)
+
+    def time(self, job: str, field: str) -> float:
+        return float(self.sql(f"select extract(epoch from {field}) from {self.table} where name = '{job}'") or 0)
+
+    def set_time(self, job: str, field: str, seconds: int) -> None:
+        self.sql(f"update {self.table} set {field} = to_timestamp({seconds}) where name = '{job}'")
+
+    def forget(self, job: str) -> None:
+        self.sql(f"delete from {self.table} where name = '{job}'")
+
+    def operate(self, task: str, job: str, time: int = 0) -> None:
+        statement = documented(task)[0].replace("ticks_leases", self.table)
+        self.sql(statement.replace("NAME", job).replace("TIME", str(time)))
+
+    @contextmanager
+    def locked(self) -> Iterator[None]:
+        """Locks the table, as a migration does."""
+        with subprocess.Popen(self.psql, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as session:
+            assert session.stdin and session.stdout
+            print(f"begin; lock table {self.table}; select 1;", file=session.stdin, flush=True)
+            session.stdout.readline()
+            yield
+
+
+class Redis:
+    """A server with the settings that the recipes ask for."""
+
+    def __init__(self, program: Program, stack: ExitStack) -> None:
+        self.port = free_port()
+        self.folder = program.folder
+        self.stack = stack
+        self.prefix = "ticks:lease:" if program.recipe.is_lease else "ticks:claim:"
+        self.product = "redis" if shutil.which("redis-server") else "valkey"
+        self.start()
+
+    def start(self) -> None:
+        command = f"{self.product}-server --bind 127.0.0.1 --port {self.port} --appendonly yes --appendfsync always"
+        self.process = self.stack.enter_context(running(command.split(), self.folder / "redis.log"))
+        until("Redis", lambda: is_open(self.port) and self.call("PING") == "PONG")
+
+    def variables(self, port: int) -> dict[str, str]:
+        return dict.fromkeys(("STORE_URL", "REDIS_URL"), f"redis://127.0.0.1:{port}")
+
+    def pooled(self) -> dict[str, str]:
+        return self.variables(self.port)
+
+    def call(self, *words: str) -> str:
+        return output(f"{self.product}-cli", "-p", str(self.port), *words)
+
+    def time(self, job: str, field: str) -> float:
+        return float(self.call("HGET", self.prefix + job, field) or 0)
+
+    def set_time(self, job: str, field: str, seconds: int) -> None:
+        self.call("HSET", self.prefix + job, field, str(seconds))
+
+    def forget(self, job: str) -> None:
+        self.call("DEL", self.prefix + job)
+
+    def operate(self, task: str, job: str, time: int = 0) -> None:
+        command = documented(task)[1].replace("ticks:lease:NAME", self.prefix + job).replace("TIME", str(time))
+        self.call(*command.replace("NOW", self.call("TIME").split()[0]).split())
