@@ -148,5 +148,5 @@ async fn strategy_that_keeps_a_replica_out_has_a_result() {
     assert!(page.contains("oc oc-twice"), "{page}");
     let others = locks::strategy::ALL.len() - 1;
     assert_eq!(page.matches("B was kept out").count(), others, "{page}");
-    assert_eq!(page.matches("oc oc-once").count(), others, "{page}");
+    assert_eq!(page.matches(r#"og-outcome"><span class="oc oc-once"#).count(), others, "{page}");
 }
