@@ -32,7 +32,7 @@ pub fn sentences(verdicts: &BTreeMap<Trial, Verdict>) -> Vec<String> {
     let first = measured.first_change();
     sentences.extend(first.map(|change| format!("Change this first: {change}")));
     // These have causes of their own, which the first change does not remove.
-    let others = [measured.against_stops(), measured.against_deployment_losses()];
+    let others = [measured.against_stops(), measured.against_lost_races(), measured.against_deployment_losses()];
     let others = others.into_iter().filter(|change| *change != first).flatten();
     sentences.extend(others.map(|change| format!("After that: {change}")));
     sentences
@@ -73,6 +73,11 @@ impl Measured<'_> {
 
     fn has(&self, trial: Trial, word: Word) -> bool {
         self.0.get(&trial).is_some_and(|verdict| verdict.has(word))
+    }
+
+    fn skips_because_of(&self, trial: Trial) -> bool {
+        let skips_anyway = self.has(Trial::Healthy, Word::Skipped) || self.shows(Cause::UnknownItem);
+        self.has(trial, Word::Skipped) && !skips_anyway
     }
 
     fn sends_key(&self) -> bool {
@@ -120,6 +125,7 @@ impl Measured<'_> {
         let changes = [
             self.against_everyday_repeats(),
             self.against_stops(),
+            self.against_lost_races(),
             self.against_deployment_losses(),
             self.against_repeats(),
             self.against_missing_ticks(),
@@ -173,8 +179,23 @@ impl Measured<'_> {
         })
     }
 
+    fn against_lost_races(&self) -> Option<&'static str> {
+        self.skips_because_of(Trial::Race).then_some(
+            "when two replicas ask at the same moment, each leaves the tick to the other. Claim it in one step, such as \
+             SET with NX or an insert with a unique key, and let the answer to that request decide.",
+        )
+    }
+
     fn against_deployment_losses(&self) -> Option<&'static str> {
-        self.has(Trial::RollingRestart, Word::Lost).then(|| {
+        let is_lost = self.has(Trial::RollingRestart, Word::Lost);
+        if !is_lost && self.skips_because_of(Trial::RollingRestart) {
+            return Some(
+                "a deployment can skip a tick. Check in the run whether a replica still takes the tick while it shuts \
+                 down, and then fails, or whether no replica takes over in time. On SIGTERM, stop the timer before \
+                 anything that the job needs, and give up any lock or leadership.",
+            );
+        }
+        is_lost.then(|| {
             if self.shows(Cause::SigtermNotPassedOn) {
                 "each deployment can lose a tick, because SIGTERM goes to the command in `run` and does not reach the \
                  processes that it has started. Start your program directly, as with `node app.js` instead of `npm \
@@ -223,8 +244,8 @@ impl Measured<'_> {
             "`items` lists a name that the job never paid. Write each name exactly as the job sends it, as in \
              items = [\"invoice-1\", \"invoice-2\"]."
         } else if self.has(Trial::Healthy, Word::Skipped) || self.has(Trial::Healthy, Word::Lost) {
-            "a payment goes missing even without a fault. Check that no lock lasts into the next tick, and that `items` \
-             lists only what the job pays at every tick."
+            "a payment goes missing even without a fault. Check that no lock lasts into the next tick, that replicas \
+             claim a tick in one step, and that `items` lists only what the job pays at every tick."
         } else if self.shows(Cause::PartlyPaid) {
             "a tick can end with only some of its items paid. Run an unfinished tick again, and send an idempotency key \
              for each item, or the retry repeats the payments that were already made."

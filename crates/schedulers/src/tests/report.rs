@@ -217,7 +217,10 @@ fn a_claim_under_another_name_is_told_from_a_short_lock() {
 fn advice_follows_the_cause() {
     for (trial, word, cause, part) in [
         (Trial::Race, Word::Twice, None, "in one step"),
+        (Trial::Race, Word::Skipped, None, "in one step"),
+        (Trial::Race, Word::Skipped, Some(Cause::UnknownItem), "`items` lists a name"),
         (Trial::LateTimer, Word::Twice, None, "lockAtLeastFor"),
+        (Trial::RollingRestart, Word::Skipped, None, "while it shuts down"),
         (Trial::BankError, Word::Stopped, None, "Catch every error"),
         (Trial::ConnectionReset, Word::Stopped, None, "connect again"),
         (Trial::BankErrorAfterPaying, Word::Twice, None, "the bank may have paid"),
