@@ -1,79 +1,88 @@
-//! A claim is one acquire, together with the renewals and releases that follow it. The rules ask two things of it: when
-//! its replica surely held the lock, and from when the lock must be free of it. Both answers favour the lock, so that
-//! only a bug contradicts them.
+//! A claim is one acquire, together with the renewals and releases of that name that follow it in its process. The rules
+//! ask two things of it: when its replica surely held the lock, and from when the lock must be free of it. Both answers
+//! favour the lock, so that only a bug contradicts them.
+
+mod end;
+mod tenure;
+
+use std::collections::BTreeMap;
 
 use locks::action::{Direction, Request};
 
-use crate::transcript::{Answer, Call, Message, NEVER, Transcript, first_us};
+pub(crate) use self::end::End;
+pub(crate) use self::tenure::{Askers, Tenure};
+use crate::transcript::{Answer, Call, Loss, MAX_LAG_US, Message, NEVER, Process, Spans, Transcript, micros};
+
+/// How long after a fault a client may still be busy with it.
+const RECOVERY_US: u64 = 1_000_000;
 
 pub(crate) struct Claim<'a> {
-    transcript: &'a Transcript,
+    pub transcript: &'a Transcript,
     pub acquire: &'a Call,
-    /// The replica's calls up to its next acquire.
+    /// The process's calls for this name up to its next acquire.
     pub later: Vec<&'a Call>,
+    pub losses: Vec<&'a Loss>,
     /// When that next acquire was sent.
     pub next_us: u64,
+    /// The real lease of the acquire.
     pub lease_us: u64,
+    /// Whether the process's previous claim may still have been in the store. A reentrant lock then counts both.
+    pub has_leftover: bool,
+    pub end: End,
 }
 
-/// A time in which a replica surely held the lock, if `call` told the truth.
-#[derive(Clone, Copy)]
-pub(crate) struct Tenure<'a> {
-    pub call: &'a Call,
-    pub answer: &'a Answer,
-    pub until_us: u64,
-}
-
-/// From when the lock must be free of a claim.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum End {
-    /// A release has answered, or an undisturbed acquire was refused.
-    AtOnce(u64),
-    /// A lease has passed since the replica could last have extended it.
-    Expiry(u64),
-    Never,
-}
-
-impl End {
-    pub fn at_us(self) -> u64 {
-        match self {
-            End::AtOnce(at_us) | End::Expiry(at_us) => at_us,
-            End::Never => NEVER,
-        }
-    }
-}
-
+/// The claims in the order of their acquires.
 pub(crate) fn all(transcript: &Transcript) -> Vec<Claim<'_>> {
-    let calls = &transcript.calls;
-    let claim = |index: usize| {
-        let acquire = &calls[index];
-        let following = || calls[index + 1..].iter().filter(|call| call.replica == acquire.replica);
-        Some(Claim {
-            transcript,
-            acquire,
-            later: following().take_while(|call| !call.is_acquire()).collect(),
-            next_us: following().find(|call| call.is_acquire()).map_or(NEVER, |call| call.sent_us),
-            lease_us: lease_ms(calls, acquire)?.saturating_mul(1000),
-        })
-    };
-    (0..calls.len()).filter_map(claim).collect()
-}
-
-/// The real lease of an acquire. A failed one reports none, so a grant for the same requested lease stands in.
-fn lease_ms(calls: &[Call], acquire: &Call) -> Option<u64> {
     let asked = |call: &Call| match call.request {
         Request::Acquire { lease_ms, renew, .. } => Some((lease_ms, renew)),
         _ => None,
     };
-    let (asked_ms, _) = asked(acquire)?;
-    let alike = calls.iter().filter(|call| asked(call) == asked(acquire));
-    let reported = [acquire].into_iter().chain(alike).find_map(|call| call.answer.as_ref()?.reply.lease_ms);
-    Some(reported.unwrap_or(asked_ms))
+    let reported = |call: &Call| call.answer.as_ref()?.reply.lease_ms;
+    // A failed acquire reports no lease, so a grant for the same request stands in.
+    let leases: BTreeMap<_, _> = transcript.calls.iter().filter_map(|call| asked(call).zip(reported(call))).collect();
+    let mut losses: BTreeMap<usize, Vec<&Loss>> = BTreeMap::new();
+    for loss in &transcript.losses {
+        losses.entry(loss.acquire).or_default().push(loss);
+    }
+    let mut claims: Vec<Claim> = Vec::new();
+    let mut latest: BTreeMap<(usize, &str), usize> = BTreeMap::new();
+    for (index, call) in transcript.calls.iter().enumerate() {
+        let key = (call.process, call.lock.as_str());
+        let previous = latest.get(&key).map(|index| &mut claims[*index]);
+        let Some(request @ (asked_ms, _)) = asked(call) else {
+            previous.into_iter().for_each(|claim| claim.later.push(call));
+            continue;
+        };
+        let has_leftover = previous.is_some_and(|previous| {
+            previous.next_us = call.sent_us;
+            previous.may_outlast(call.sent_us)
+        });
+        latest.insert(key, claims.len());
+        claims.push(Claim {
+            transcript,
+            acquire: call,
+            later: Vec::new(),
+            losses: losses.remove(&index).unwrap_or_default(),
+            next_us: NEVER,
+            lease_us: micros(reported(call).or(leases.get(&request).copied()).unwrap_or(asked_ms)),
+            has_leftover,
+            end: End::Expiry(NEVER),
+        });
+    }
+    claims.into_iter().map(|claim| Claim { end: claim.find_end(), ..claim }).collect()
 }
 
 impl<'a> Claim<'a> {
     pub fn replica(&self) -> &'a str {
         &self.acquire.replica
+    }
+
+    pub fn process(&self) -> &'a Process {
+        self.transcript.process_of(self.acquire)
+    }
+
+    pub fn troubles(&self) -> &'a Spans {
+        self.transcript.troubles_of(self.replica())
     }
 
     pub fn grant(&self) -> Option<&'a Answer> {
@@ -85,8 +94,12 @@ impl<'a> Claim<'a> {
     }
 
     /// Whether the lock lasts without calls: the library renews it, or it lives in a session.
-    fn lasts(&self) -> bool {
+    pub fn lasts(&self) -> bool {
         self.grant().is_some_and(|grant| grant.reply.renews || grant.reply.never_expires)
+    }
+
+    pub fn lives_in_session(&self) -> bool {
+        self.transcript.has_sessions() || self.grant().is_some_and(|grant| grant.reply.never_expires)
     }
 
     pub fn renewals(&self) -> impl Iterator<Item = &'a Call> {
@@ -97,112 +110,77 @@ impl<'a> Claim<'a> {
         self.later.iter().copied().filter(|call| call.request == Request::Release)
     }
 
+    /// The calls whose answer says whether the lock is still held. A repeated release may speak for its first try.
+    pub fn checks(&self) -> impl Iterator<Item = &'a Call> {
+        self.renewals().chain(self.releases().next())
+    }
+
+    pub fn last_call(&self) -> &'a Call {
+        self.later.last().copied().unwrap_or(self.acquire)
+    }
+
+    /// The acquire's lease, and others that renewals asked for. A library may follow either.
+    fn leases_us(&self) -> impl Iterator<Item = u64> {
+        let other = |call: &Call| match (call.request, self.acquire.request) {
+            (Request::Renew { lease_ms }, Request::Acquire { lease_ms: first_ms, .. }) if lease_ms != first_ms => {
+                Some(micros(lease_ms))
+            }
+            _ => None,
+        };
+        self.renewals().filter_map(other).chain([self.lease_us])
+    }
+
     /// The last renewal that can have set the expiry. It need not have answered.
     pub fn last_renewal(&self) -> Option<&'a Call> {
         let has_run = |call: &&Call| {
             let lost_its_reply = self.transcript.messages_of(call).any(|one| one.held == Some(Direction::Reply));
-            call.success() == Some(true) || lost_its_reply || (call.answer.is_none() && self.died_us() != NEVER)
+            call.success() == Some(true) || lost_its_reply || (call.answer.is_none() && self.process().death.is_some())
         };
         self.renewals().filter(has_run).last()
     }
 
-    /// The store requests that the library sent by itself during this claim.
-    pub fn own_messages(&self) -> impl Iterator<Item = &'a Message> {
-        let during = self.acquire.sent_us..self.next_us;
-        let messages = self.transcript.messages.iter().filter(move |message| during.contains(&message.at_us));
-        messages.filter(|message| message.replica == self.replica() && message.call.is_none())
-    }
-
-    pub fn died_us(&self) -> u64 {
-        first_us(&self.transcript.deaths, self.replica(), self.acquire.sent_us)
-    }
-
-    /// When the adapter first said that the lock is lost.
-    pub fn told_us(&self) -> u64 {
-        let refused = self.renewals().find(|call| call.success() == Some(false));
-        let reported = first_us(&self.transcript.losses, self.replica(), self.acquire.sent_us);
-        reported.min(refused.map_or(NEVER, Call::end_us))
+    /// The store requests that the library sent by itself in a part of this claim's time.
+    pub fn own_messages(&self, from_us: u64, until_us: u64) -> impl Iterator<Item = &'a Message> {
+        let until_us = until_us.min(self.next_us).min(self.process().died_us());
+        self.transcript.messages_between(from_us, until_us).iter().filter(|message| {
+            message.call.is_none()
+                && message.replica == self.replica()
+                && !message.is_chore()
+                && !self.transcript.is_elsewhere(message, &self.acquire.lock)
+        })
     }
 
     /// When the replica stopped relying on the lock.
     pub fn left_us(&self) -> u64 {
-        let released = self.releases().next().map_or(NEVER, |call| call.sent_us);
-        released.min(self.told_us()).min(self.died_us())
+        let released = self.releases().next().map(|call| call.sent_us);
+        let refused = self.renewals().find(|call| call.success() == Some(false)).map(Call::end_us);
+        let reported = self.losses.first().map(|loss| loss.at_us);
+        // A crash is logged only after the adapter's connections have closed.
+        let death = self.process().death;
+        let died = death.map(|death| death.at_us.saturating_sub(if death.is_crash { MAX_LAG_US } else { 0 }));
+        [released, refused, reported, died].into_iter().flatten().fold(self.next_us, u64::min)
     }
 
-    /// When the last fault on the replica's links ended, or 0 if there was none.
-    pub fn healed_us(&self) -> u64 {
-        let blocks = self.transcript.blocks_of(self.replica(), self.acquire.sent_us, self.next_us);
-        blocks.map(|block| block.until_us).max().unwrap_or_default()
+    /// Whether the process may have a dead connection at `at_us`. It can meet one long after the reset.
+    pub fn was_ever_reset(&self, at_us: u64) -> bool {
+        self.process().resets.touches(0, at_us)
     }
 
-    pub fn was_reset(&self) -> bool {
-        first_us(&self.transcript.resets, self.replica(), self.acquire.sent_us) < self.next_us
+    /// Whether the replica's links had no fault from shortly before the acquire until `until_us`.
+    pub fn has_healthy_links(&self, until_us: u64) -> bool {
+        !self.troubles().touches(self.acquire.sent_us.saturating_sub(RECOVERY_US), until_us)
     }
 
-    /// One tenure for the grant, and one for each renewal that answered "held".
-    pub fn tenures(&self) -> impl Iterator<Item = Tenure<'a>> {
-        let calls = self.grant().into_iter().flat_map(|_| [self.acquire].into_iter().chain(self.renewals()));
-        calls.filter(|call| call.success() == Some(true)).filter_map(|call| {
-            let answer = call.answer.as_ref()?;
-            let until_us = self.trusted_until_us(call, answer).min(self.left_us()).min(self.doubted_us(answer.at_us));
-            (answer.at_us < until_us).then_some(Tenure { call, answer, until_us })
-        })
+    /// Whether Redis lacked a script that the replica ran between the acquire and `until_us`.
+    pub fn has_missed_script(&self, until_us: u64) -> bool {
+        let mut messages = self.transcript.messages_between(self.acquire.sent_us, until_us).iter();
+        self.transcript.flushes.touches(0, until_us)
+            && (self.transcript.omits_messages
+                || messages.any(|one| one.replica == self.replica() && one.misses_script()))
     }
 
-    /// The earliest time at which the lease of a successful call may end. The margin allows for rounding.
-    pub fn lease_end_us(&self, call: &Call) -> u64 {
-        call.sent_us.saturating_add(self.lease_us / 10 * 9)
-    }
-
-    fn trusted_until_us(&self, call: &Call, answer: &Answer) -> u64 {
-        if self.lasts() && !self.transcript.is_disturbed(call) {
-            return NEVER;
-        }
-        answer.valid_until_us.map_or(self.lease_end_us(call), |until_us| until_us.saturating_sub(self.lease_us / 20))
-    }
-
-    /// The first event after `from_us` by which a correct lock may be lost early.
-    fn doubted_us(&self, from_us: u64) -> u64 {
-        let transcript = self.transcript;
-        let failed = self.renewals().filter(|call| call.is_error()).map(|call| call.sent_us);
-        let blocked = transcript.blocks_of(self.replica(), from_us, NEVER).map(|block| block.from_us.max(from_us));
-        let unrenewed = blocked.chain(transcript.flushes.iter().copied()).filter(|_| self.lasts());
-        let reset = first_us(&transcript.resets, self.replica(), from_us);
-        failed.chain(unrenewed).filter(|at_us| *at_us >= from_us).fold(reset, u64::min)
-    }
-
-    /// The release that must have freed the lock at once.
-    pub fn clean_release(&self) -> Option<&'a Call> {
-        let release = self.releases().find(|call| call.answer.is_some() && !call.is_error())?;
-        let repeats_a_cancelled_one = self.releases().any(|call| call.was_cancelled && call.seq < release.seq);
-        let is_in_doubt = release.success() == Some(false)
-            || release.was_cancelled
-            || self.was_reset()
-            || self.healed_us() > release.end_us()
-            || !self.transcript.flushes.is_empty();
-        (repeats_a_cancelled_one || !is_in_doubt).then_some(release)
-    }
-
-    /// Whether the acquire was refused on a healthy link, and so has left nothing in the store.
-    pub fn was_simply_refused(&self) -> bool {
-        self.acquire.success() == Some(false) && !self.transcript.is_disturbed(self.acquire)
-    }
-
-    pub fn end(&self) -> End {
-        if self.was_simply_refused() {
-            return End::AtOnce(self.acquire.end_us());
-        }
-        if let Some(release) = self.clean_release() {
-            return End::AtOnce(release.end_us());
-        }
-        let died_us = self.died_us();
-        let is_kept = self.lasts() && self.releases().next().is_none();
-        let last_call = self.later.last().copied().unwrap_or(self.acquire);
-        let active_us = if is_kept { died_us } else { last_call.end_us().min(died_us) };
-        match active_us.max(self.healed_us()) {
-            NEVER => End::Never,
-            at_us => End::Expiry(at_us.saturating_add(self.lease_us)),
-        }
+    /// Whether no fault gave the library a reason for caution until `until_us`.
+    pub fn is_calm(&self, until_us: u64) -> bool {
+        self.has_healthy_links(until_us) && !self.was_ever_reset(until_us) && !self.has_missed_script(until_us)
     }
 }

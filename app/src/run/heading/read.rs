@@ -1,5 +1,6 @@
 //! Reads the heading of a run from its log.
 
+use course::lesson::advice::recipe::Form;
 use locks::event::{Event, Kind, RunKind};
 use promises::transcript::Transcript;
 use schedulers::history::History;
@@ -39,7 +40,10 @@ impl Heading {
         let back = match log.first().map(|first| &first.kind) {
             Some(Kind::Began { tag: Some(tag), .. }) if tag == schedulers::gallery::TAG => {
                 facts.push(pair("Commands and output", "Kept only around the worst strike"));
-                pair(&format!("/systems?cell={name}/{}", history.trial.name()), "All schedulers")
+                match Form::all().any(|form| form.name() == name) {
+                    true => pair("/lesson/guide", "Your own job"),
+                    false => pair(&format!("/systems?cell={name}/{}", history.trial.name()), "All schedulers"),
+                }
             }
             _ => {
                 facts.insert(1, pair("Lock", "Your application’s"));
@@ -58,9 +62,10 @@ impl Heading {
     }
 
     fn of_calls(self, run: &RunState, transcript: &Transcript) -> Heading {
-        let first = promises::judge::first_breach(transcript);
-        let advice = first.as_ref().map(|breach| breach.remedy());
-        let breaches = first.into_iter().chain(promises::judge::breaches(transcript)).map(|breach| {
+        let all = promises::judge::scenario(transcript).breaches;
+        let first = promises::judge::first_breach(transcript).or_else(|| all.first().cloned());
+        let advice = first.as_ref().and_then(|breach| breach.remedy(transcript));
+        let breaches = first.into_iter().chain(all).map(|breach| {
             let mut sentence = breach.consequence() + ".";
             sentence.get_mut(..1).into_iter().for_each(str::make_ascii_uppercase);
             Breach { promise: breach.symptom.promise(), seq: breach.seq, sentence }

@@ -11,13 +11,17 @@ pub(super) fn check(promises: &[Promise], events: &[Event]) -> Vec<Checked> {
         return Vec::new();
     }
     let transcript = Transcript::of(events);
-    let breaches = judge::breaches(&transcript);
+    let verdict = judge::scenario(&transcript);
     let check = |promise: &Promise| {
-        let breach = breaches.iter().find(|breach| breach.symptom.promise() == *promise);
+        let broken = verdict.breaches.iter().filter(|breach| breach.symptom.promise() == *promise);
+        let breach = broken.min_by_key(|breach| !breach.counts());
         let doubt = match breach {
-            Some(_) if transcript.was_too_slow() => Some("the machine was too slow for this run"),
+            Some(breach) if !breach.counts() => Some("the machine was too slow for this run"),
             None if transcript.is_cut_short => Some("a step that the rules do not know, such as a fault of the store"),
             None if !transcript.has_calls() => Some("no `call` step"),
+            None if verdict.ends_in_doubt && *promise == Promise::Freed => Some(
+                "a last acquire that gave up too soon to tell; give it the holder's lease_ms, and a wait_ms of three leases",
+            ),
             _ => None,
         };
         Checked {

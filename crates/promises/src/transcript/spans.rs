@@ -1,0 +1,57 @@
+//! A set of times, which answers the rules' questions by binary search.
+
+use super::NEVER;
+
+/// Both ends belong to it, so a moment is a span too.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Span {
+    pub from_us: u64,
+    pub until_us: u64,
+}
+
+/// Sorted and disjoint.
+#[derive(Debug, Default)]
+pub(crate) struct Spans(Vec<Span>);
+
+impl Spans {
+    pub const NONE: &'static Spans = &Spans(Vec::new());
+
+    /// Spans must be added in the order in which they end.
+    pub fn add(&mut self, mut from_us: u64, until_us: u64) {
+        while let Some(last) = self.0.pop_if(|last| last.until_us >= from_us) {
+            from_us = from_us.min(last.from_us);
+        }
+        self.0.push(Span { from_us, until_us });
+    }
+
+    /// The spans that are not over before `from_us`.
+    pub fn since(&self, from_us: u64) -> &[Span] {
+        &self.0[self.0.partition_point(|span| span.until_us < from_us)..]
+    }
+
+    /// The spans that overlap the given time.
+    pub fn within(&self, from_us: u64, until_us: u64) -> &[Span] {
+        let later = self.since(from_us);
+        &later[..later.partition_point(|span| span.from_us <= until_us)]
+    }
+
+    pub fn touches(&self, from_us: u64, until_us: u64) -> bool {
+        !self.within(from_us, until_us).is_empty()
+    }
+
+    /// The first moment of the set at or after `from_us`.
+    pub fn next_us(&self, from_us: u64) -> u64 {
+        self.since(from_us).first().map_or(NEVER, |span| span.from_us.max(from_us))
+    }
+
+    /// The start of the first gap at or after `from_us` that is longer than `length_us`.
+    pub fn gap_us(&self, mut from_us: u64, length_us: u64) -> u64 {
+        for span in self.since(from_us) {
+            if span.from_us > from_us + length_us {
+                break;
+            }
+            from_us = span.until_us;
+        }
+        from_us
+    }
+}
