@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
+use engine::clock;
 use engine::run::decisions::{self, Decision, Decisions, Position};
 use engine::run::environment::{Environment, Plan};
 use engine::run::error::ActError;
@@ -36,9 +37,6 @@ const SETTLE_LIMIT: Duration = Duration::from_millis(500);
 
 /// How long an event from a replica, a store or the simulated bank may take to reach the event log.
 pub const REPORT_DELAY: Duration = Duration::from_millis(150);
-
-/// A little longer than the judge waits for a payment that got no answer.
-const LOST_AFTER_MS: u64 = 600;
 
 /// What a session is opened for.
 pub(super) enum Purpose {
@@ -285,22 +283,24 @@ impl LiveSession {
         let names = self.env.replicas.names();
         // A paused or crashed replica answers with an error, and is at rest too.
         let replicas = join_all(names.iter().map(|name| actions::has_move(&self.env, name, None)));
-        let Some(moves) = self.ending.run_until_cancelled(replicas).await else { return };
+        self.ending.run_until_cancelled(replicas).await;
         // A paused store cannot be read.
         _ = timeout(SETTLE_LIMIT, self.settle()).await;
-        if !moves.iter().any(|has_move| matches!(has_move, Ok(true))) && self.has_open_tick() {
-            // The judge's clock moves only with events. Step number 0 marks an internal step.
-            _ = self
-                .ending
-                .run_until_cancelled(actions::step(&self.env, 0, &Action::Wait(Wait::Ms(LOST_AFTER_MS))))
-                .await;
-        }
+        self.wait_for_judge().await;
     }
 
-    fn has_open_tick(&self) -> bool {
+    /// Nothing reports that a payment is lost: the judge concludes it when the log shows that enough time has passed.
+    /// If the judge waits for that, this waits as long, and logs that it did.
+    pub(super) async fn wait_for_judge(&self) {
         let mut judge = Judge::default();
         self.log().after(0).iter().for_each(|event| judge.push(event));
-        judge.verdict().ticks.iter().any(|tick| tick.outcome.is_none())
+        let Some(until_us) = judge.waits_until_us() else { return };
+        sleep(Duration::from_micros(until_us.saturating_sub(clock::now_us()))).await;
+        let _between_actions = self.history.lock().await;
+        if !self.is_over() {
+            // Step number 0 marks an internal step.
+            _ = actions::step(&self.env, 0, &Action::Wait(Wait::Ms(0))).await;
+        }
     }
 
     /// Executes an action. If the action is part of a script, `script` holds the `undo_count` from when that script

@@ -1,5 +1,5 @@
-//! The background task of a live session. It pauses and closes idle sessions, and starts a new log segment when the
-//! current one is full.
+//! The background task of a live session. It pauses and closes idle sessions, starts a new log segment when the
+//! current one is full, and lets the judge decide the ticks of a lab that has gone quiet.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,12 +28,28 @@ impl Activity {
 }
 
 pub(super) async fn supervise(live: Arc<LiveSession>) {
+    tokio::join!(keep_within_limits(&live), decide_quiet_ticks(&live));
+}
+
+/// Timers keep the log moving by themselves, and a puzzle waits for the judge as part of each move.
+async fn decide_quiet_ticks(live: &LiveSession) {
+    let mut judged_seq = 0;
+    while live.tag().is_none() && live.ending.run_until_cancelled(sleep(IDLE_CHECK_INTERVAL)).await.is_some() {
+        let newest = live.log().newest();
+        if newest != judged_seq && !live.setup().cron {
+            judged_seq = newest;
+            live.wait_for_judge().await;
+        }
+    }
+}
+
+async fn keep_within_limits(live: &LiveSession) {
     while !live.is_over() {
         let Some(shared) = live.shared.upgrade() else { return };
         let mut grown = live.log().changed();
         tokio::select! {
             () = live.ending.cancelled() => {}
-            () = sleep(IDLE_CHECK_INTERVAL) => pause_or_close_if_idle(&live, &shared).await,
+            () = sleep(IDLE_CHECK_INTERVAL) => pause_or_close_if_idle(live, &shared).await,
             true = async { grown.wait_for(|newest| *newest >= shared.limits.segment).await.is_ok() } => {
                 live.new_segment().await;
             }

@@ -98,6 +98,21 @@ fn a_double_payment_by_hand_can_be_shared_saved_and_undone() {
 }
 
 #[test]
+fn a_lost_payment_is_decided_without_another_move() {
+    let served = Served::start();
+    let learner = Learner::new(&served);
+    let run = Run::start(&learner, json!({ "set": { "retry": false } }));
+    run.step("ABA");
+    run.act(json!({ "cut": { "replica": "A", "endpoint": "bank" } }));
+    run.step("A");
+    run.act(json!({ "kill": "A" }));
+    assert_eq!(run.verdict().summary(), None, "the wire may still deliver the payment");
+    run.act(json!({ "heal": { "replica": "A", "endpoint": "bank", "drop": true } }));
+    assert_eq!(run.summary().outcome, TickOutcome::Never);
+    assert_eq!(run.post("back", json!({}), 202)["left"], 6, "waiting for the judge is no move");
+}
+
+#[test]
 fn an_incident_is_undone_move_by_move_and_leaves_the_set_up_alone() {
     let served = Served::start();
     let learner = Learner::new(&served);

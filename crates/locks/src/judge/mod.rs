@@ -100,6 +100,15 @@ impl Judge {
         Verdict { ticks: ticks::judge(&self.facts, &verdict), ..verdict }
     }
 
+    /// The judge's clock moves only with events. If a slot is open only because a payment or a replica may be a moment
+    /// late, this is the time from which any event decides it.
+    pub fn waits_until_us(&self) -> Option<u64> {
+        let mut later = self.facts.clone();
+        later.now_us = later.now_us.saturating_add(outcomes::GRACE_US);
+        let open_slots = |facts| outcomes::slots_without_effect(&View::new(facts, 0, 0)).1;
+        (open_slots(&later) != open_slots(&self.facts)).then_some(later.now_us)
+    }
+
     /// The number of attempts in the log so far.
     pub fn attempts(&self) -> usize {
         self.facts.attempts.len()

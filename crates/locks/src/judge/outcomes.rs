@@ -9,7 +9,7 @@ use crate::machine::Outcome;
 
 /// The grace period before a slot counts as missed in a live run. It allows one replica to start its attempt this much
 /// later than the others.
-const GRACE_US: u64 = 500_000;
+pub(super) const GRACE_US: u64 = 500_000;
 
 /// Each replica's outcomes, ordered by slot and then by attempt.
 pub(super) fn by_replica(view: &View) -> BTreeMap<String, Vec<Outcome>> {

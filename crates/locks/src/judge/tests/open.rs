@@ -65,9 +65,12 @@ fn slot_stays_open_while_a_link_holds_the_effect_of_a_killed_sender() {
     log.process(20, "A.1.1", ProcessState::Gone);
     later(&mut log, 5000);
     assert_eq!(slots(&log), (vec![], vec![slot(1)]));
+    assert_eq!(log.judge().waits_until_us(), None, "time alone decides nothing");
     log.add(5001, Source::Runner, Kind::FaultEnded { fault: 1, what: hold });
     assert_eq!(slots(&log), (vec![], vec![slot(1)]), "the effect is on its way");
-    later(&mut log, 6000);
+    assert_eq!(log.judge().waits_until_us(), Some(5_501_000));
+    later(&mut log, 5501);
+    assert_eq!(log.judge().waits_until_us(), None);
     assert_eq!(slots(&log), (vec![slot(1)], vec![]), "the effect would have arrived");
 }
 
