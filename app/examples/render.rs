@@ -21,7 +21,7 @@ use axum::extract::{Path, Query};
 use axum::response::Html;
 use axum::routing::get;
 use locks::event::{Blame, EndReason, Event};
-use locks::packed::pack_text;
+use locks::packed::pack_events;
 
 fn events(id: &str) -> Option<Vec<Event>> {
     Some(match id {
@@ -78,9 +78,9 @@ struct LogQuery {
     limit: u64,
 }
 
-async fn log(Path(id): Path<String>, Query(query): Query<LogQuery>) -> String {
+async fn log(Path(id): Path<String>, Query(query): Query<LogQuery>) -> Vec<u8> {
     let events = events(&id).unwrap_or_default();
-    pack_text(&events.into_iter().skip(query.after as usize).take(query.limit as usize).collect::<Vec<_>>())
+    pack_events(&events.iter().skip(query.after as usize).take(query.limit as usize).collect::<Vec<_>>())
 }
 
 #[tokio::main]

@@ -32,28 +32,38 @@ pub(crate) enum Body<'a> {
 /// Sends a request and returns the response body. The `Accept` header asks for JSON, because some routes can also
 /// return HTML.
 pub(crate) async fn send(method: &str, path: &str, body: Body<'_>) -> Result<String, Notice> {
-    answer(fetch(method, path, body)).await
+    text_of(&accepted(fetch(method, path, body)).await?).await
 }
 
 /// Sends a GET request at once, so that the server works on it before the response is awaited.
-pub(crate) fn get_ahead(path: &str) -> impl Future<Output = Result<String, Notice>> + use<> {
-    answer(fetch("GET", path, Body::Empty))
+pub(crate) fn get_ahead(path: &str) -> impl Future<Output = Result<Vec<u8>, Notice>> + use<> {
+    let sent = fetch("GET", path, Body::Empty);
+    async {
+        let body = accepted(sent).await?.array_buffer().map_err(no_answer)?;
+        Ok(js_sys::Uint8Array::new(&JsFuture::from(body).await.map_err(no_answer)?).to_vec())
+    }
 }
 
 fn fetch(method: &str, path: &str, body: Body<'_>) -> Result<JsFuture, JsValue> {
     Ok(window().fetch_with_request(&request(method, path, body)?).into())
 }
 
-async fn answer(sent: Result<JsFuture, JsValue>) -> Result<String, Notice> {
-    let unreachable = |_: JsValue| Notice {
+async fn accepted(sent: Result<JsFuture, JsValue>) -> Result<web_sys::Response, Notice> {
+    let response = sent.map_err(no_answer)?.await.map_err(no_answer)?;
+    let response: web_sys::Response = response.dyn_into().map_err(no_answer)?;
+    if response.ok() { Ok(response) } else { Err(refusal(response.status(), &text_of(&response).await?)) }
+}
+
+async fn text_of(response: &web_sys::Response) -> Result<String, Notice> {
+    let text = JsFuture::from(response.text().map_err(no_answer)?).await.map_err(no_answer)?;
+    Ok(text.as_string().unwrap_or_default())
+}
+
+fn no_answer(_: JsValue) -> Notice {
+    Notice {
         title: "The lab did not answer".to_owned(),
         detail: "The server may have stopped. Start it again, then reload this page.".to_owned(),
-    };
-    let response = sent.map_err(unreachable)?.await.map_err(unreachable)?;
-    let response: web_sys::Response = response.dyn_into().map_err(unreachable)?;
-    let text = JsFuture::from(response.text().map_err(unreachable)?).await.map_err(unreachable)?;
-    let text = text.as_string().unwrap_or_default();
-    if response.ok() { Ok(text) } else { Err(refusal(response.status(), &text)) }
+    }
 }
 
 /// Like [`send`], but parses the response as JSON.

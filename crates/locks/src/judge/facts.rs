@@ -8,6 +8,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::Deref;
+use std::sync::Arc;
 
 use borsh::{BorshDeserialize, BorshSerialize};
 
@@ -172,8 +173,8 @@ pub(super) struct Facts {
     pub end_reason: Option<EndReason>,
     /// The start of the run as `(monotonic microseconds, wall-clock milliseconds)`.
     began: Option<(u64, i64)>,
-    /// The facts about each attempt. They are boxed, so that the map's unused capacity takes little memory.
-    pub attempts: BTreeMap<AttemptId, Box<AttemptFacts>>,
+    /// The facts about each attempt. Checkpoints share the attempts that have not changed between them.
+    pub attempts: BTreeMap<AttemptId, Arc<AttemptFacts>>,
     pub processes: Processes,
     pub accepted: Vec<SettledEffect>,
     pub faults: Faults,
@@ -342,8 +343,8 @@ impl Facts {
     }
 
     fn attempt_mut(&mut self, id: &AttemptId, at: Moment) -> &mut AttemptFacts {
-        let new = || Box::new(AttemptFacts { began_us: at.at_us, ..AttemptFacts::default() });
-        let attempt = self.attempts.entry(id.clone()).or_insert_with(new);
+        let new = || Arc::new(AttemptFacts { began_us: at.at_us, ..AttemptFacts::default() });
+        let attempt = Arc::make_mut(self.attempts.entry(id.clone()).or_insert_with(new));
         attempt.began_us = attempt.began_us.min(at.at_us);
         attempt
     }
@@ -373,6 +374,7 @@ pub(super) fn disabled_replica(fault: &Fault) -> Option<&str> {
         | Fault::Delay { replica, .. }
         | Fault::Hold { replica, .. }
         | Fault::LoseReply { replica, .. }
+        | Fault::ErrorReply { replica, .. }
         | Fault::Terminate { replica } => Some(replica),
         Fault::Pause { .. }
         | Fault::Kill { .. }

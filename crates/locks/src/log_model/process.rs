@@ -23,12 +23,12 @@ pub struct Process {
 /// All processes of all replicas, by the replica's name and the incarnation.
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct Processes {
-    by_id: BTreeMap<(String, u32), Process>,
+    by_id: BTreeMap<String, BTreeMap<u32, Process>>,
 }
 
 impl Processes {
     pub fn get(&self, replica: &str, incarnation: u32) -> Option<&Process> {
-        self.by_id.get(&(replica.to_owned(), incarnation))
+        self.by_id.get(replica)?.get(&incarnation)
     }
 
     /// The process in which an attempt runs.
@@ -38,7 +38,9 @@ impl Processes {
 
     /// All processes, each with its replica's name and its incarnation.
     pub fn iter(&self) -> impl Iterator<Item = (&str, u32, &Process)> {
-        self.by_id.iter().map(|((replica, incarnation), process)| (replica.as_str(), *incarnation, process))
+        self.by_id.iter().flat_map(|(replica, processes)| {
+            processes.iter().map(|(incarnation, process)| (replica.as_str(), *incarnation, process))
+        })
     }
 
     pub fn apply(&mut self, event: &Event) {
@@ -61,6 +63,6 @@ impl Processes {
     }
 
     fn get_mut(&mut self, replica: &str, incarnation: u32) -> &mut Process {
-        self.by_id.entry((replica.to_owned(), incarnation)).or_default()
+        self.by_id.entry(replica.to_owned()).or_default().entry(incarnation).or_default()
     }
 }

@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use leptos::prelude::*;
 use leptos::task::spawn_local;
 use locks::event::Event;
-use locks::packed::unpack_text;
+use locks::packed::unpack_events;
 use locks::setup::Setup;
 use serde_json::{Value, json};
 
@@ -220,5 +220,5 @@ impl ViewState {
 fn events_after(id: &str, after: u64) -> impl Future<Output = Result<Vec<Event>, Notice>> + use<> {
     let path = format!("/api/runs/{id}/log?after={after}&limit={EVENTS_PER_REQUEST}&packed=true");
     let answer = http::get_ahead(&path);
-    async { unpack_text(&answer.await?).map_err(|_| ViewState::unreadable_log()) }
+    async { unpack_events(&answer.await?).map_err(|_| ViewState::unreadable_log()) }
 }
