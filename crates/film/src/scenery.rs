@@ -110,9 +110,9 @@ impl Scenery {
         let stores = info.map_or(&[][..], |info| info.uses);
         Scenery {
             strategy: setup.strategy.to_string(),
-            lines: lines(job, setup.every_s, body, checks, &setup.guard),
+            lines: lines(job, setup, body, checks, &setup.guard),
             schedule: job.name.clone(),
-            cron: expression(job, setup.every_s),
+            cron: expression(job, setup),
             replicas: setup.replicas.clone(),
             store,
             store_name: store_name(stores, cast),
@@ -152,8 +152,8 @@ impl Scenery {
 }
 
 /// Puts the annotation and the signature before `body`. Without `checks`, the payment is unconditional.
-fn lines(job: &Schedule, every_s: u64, body: listing::Listing, checks: bool, guards: &[Guard]) -> Vec<Line> {
-    let cron = expression(job, every_s);
+fn lines(job: &Schedule, setup: &Setup, body: listing::Listing, checks: bool, guards: &[Guard]) -> Vec<Line> {
+    let cron = expression(job, setup);
     let annotation = match (cron.strip_prefix("@every "), job.time_zone.as_str()) {
         (Some(period), _) => format!("@Scheduled(fixedRateString = \"{period}\")"),
         (None, "UTC") => format!("@Scheduled(cron = \"{cron}\")"),
@@ -178,9 +178,12 @@ fn payment(guards: &[Guard]) -> String {
 }
 
 /// The job's schedule. A built-in one follows the clock, so it is written as a cron expression if one fits.
-fn expression(job: &Schedule, every_s: u64) -> String {
+fn expression(job: &Schedule, setup: &Setup) -> String {
+    let every_s = setup.every_s;
     match every_s {
         _ if !job.follows_every_s() => job.cron.clone(),
+        // No timer keeps the period, so the listing names none.
+        _ if !setup.cron => "${job.cron}".to_owned(),
         1..60 if 60 % every_s == 0 => format!("*/{every_s} * * * * *"),
         60..3600 if every_s.is_multiple_of(60) && 3600 % every_s == 0 => format!("0 */{} * * * *", every_s / 60),
         _ => format!("@every {every_s}s"),
@@ -208,6 +211,12 @@ fn store_name(stores: &[Endpoint], cast: Cast) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_run_on_timers_shows_the_built_in_period() {
+        assert_eq!(Scenery::of(&Setup { cron: true, ..Setup::by_hand() }).cron, "*/5 * * * * *");
+        assert_eq!(Scenery::of(&Setup::by_hand()).cron, "${job.cron}");
+    }
 
     #[test]
     fn every_listing_sends_what_the_bank_checks() {

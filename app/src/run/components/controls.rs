@@ -2,7 +2,6 @@
 
 use leptos::prelude::*;
 use locks::action::Direction;
-use locks::machine::LockState;
 use locks::tool::Tool;
 use serde_json::json;
 
@@ -155,13 +154,8 @@ fn step_button(state: ViewState, name: StoredValue<String>) -> AnyView {
 }
 
 fn of_store(state: ViewState) -> AnyView {
-    // Some locks are not readable, and some leave keys behind although nobody holds them.
-    let may_expire = |run: &RunState| {
-        run.locks.values().any(|lock| lock.state == LockState::Held)
-            || run.replicas.values().flat_map(|replica| replica.attempts.values()).any(|attempt| attempt.asked > 0)
-                && run.verdict.ticks.iter().any(|tick| !tick.is_over)
-    };
-    let look = move || face("ff", "Let the lease run out").enabled_if(can_act(state) && with_shown(state, may_expire));
+    let may_expire = move || with_shown(state, RunState::may_have_lease);
+    let look = move || face("ff", "Let the lease run out").enabled_if(can_act(state) && may_expire());
     let pass = move || button("lab-lease", look, move || state.act(json!({ "pass_lease": true })));
     let has_lease = move || state.player.show.read().reels.iter().any(|reel| reel.scenery.has_lease);
     (state.offers(Tool::Lease).then(|| when(has_lease, pass)), more(state, "btn lab-more", Target::Store)).into_any()

@@ -22,6 +22,7 @@ impl RunState {
         self.seq = event.seq;
         self.at_us = self.at_us.max(event.at_us);
         self.judge.push(event);
+        self.track_lease(&event.kind);
         match &event.source {
             Source::Runner => self.push_of_runner(event),
             Source::Replica { name, incarnation } => self.push_replica_event(event, name, *incarnation),
@@ -32,6 +33,17 @@ impl RunState {
                 self.wire.push_adapter_event(event, replica, *endpoint, &self.catalog);
             }
         }
+    }
+
+    fn track_lease(&mut self, kind: &Kind) {
+        self.has_lease_passed = match kind {
+            Kind::StepBegan { action: Action::PassLease, .. } => true,
+            Kind::Sent { command, .. } if command.name != CommandName::Release => false,
+            Kind::AdapterTraffic { .. }
+            | Kind::Key { value: Some(_), .. }
+            | Kind::StepEnded { problem: Some(_), .. } => false,
+            _ => return,
+        };
     }
 
     fn push_of_runner(&mut self, event: &Event) {

@@ -24,6 +24,7 @@ use locks::event::{EndReason, Event, Problem, Schedule};
 use locks::ids::{Endpoint, LockName, Slot};
 use locks::incident::Incident;
 use locks::judge::{Finding, Judge, Verdict};
+use locks::machine::LockState;
 use locks::setup::{Gated, Setup};
 use locks::strategy::Info;
 
@@ -76,6 +77,8 @@ pub struct RunState {
     pub replicas: BTreeMap<String, Replica>,
     /// Locks as their stores report them.
     pub locks: BTreeMap<LockName, Lock>,
+    /// Whether a lease has passed since a replica last asked a store for anything but a release.
+    has_lease_passed: bool,
     /// The latest slot of each cron schedule, by the schedule's name.
     pub slots: BTreeMap<String, Slot>,
     pub track: Track,
@@ -146,6 +149,15 @@ impl RunState {
     /// The stores in the middle of the stage. Without a lock that is Postgres, which has the schedules.
     pub fn lock_stores(&self) -> &'static [Endpoint] {
         self.strategy().map(|info| info.uses).filter(|stores| !stores.is_empty()).unwrap_or(&[Endpoint::Postgres])
+    }
+
+    /// Whether there may be a lease left to run out. Some locks are not readable, and some leave keys behind although
+    /// nobody holds them.
+    pub fn may_have_lease(&self) -> bool {
+        let mut attempts = self.replicas.values().flat_map(|replica| replica.attempts.values());
+        let has_asked = !self.has_lease_passed && attempts.any(|attempt| attempt.asked > 0);
+        self.locks.values().any(|lock| lock.state == LockState::Held)
+            || (has_asked && self.verdict.ticks.iter().any(|tick| !tick.is_over))
     }
 
     /// Whether copies of a user's application ran in place of the lab's replicas.
