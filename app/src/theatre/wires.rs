@@ -102,6 +102,7 @@ fn label(fault: &Fault) -> Option<String> {
         Fault::Hold { direction: Direction::Request, .. } => "holds requests".to_owned(),
         Fault::Hold { direction: Direction::Reply, .. } => "holds replies".to_owned(),
         Fault::LoseReply { .. } => "loses a reply".to_owned(),
+        Fault::ErrorReply { .. } => "error".to_owned(),
         Fault::Pause { .. }
         | Fault::Kill { .. }
         | Fault::Restart { .. }

@@ -82,6 +82,7 @@ pub fn link_of(fault: &Fault) -> Option<(&str, Endpoint)> {
         Fault::Cut { replica, endpoint }
         | Fault::Delay { replica, endpoint, .. }
         | Fault::Hold { replica, endpoint, .. }
+        | Fault::ErrorReply { replica, endpoint, .. }
         | Fault::LoseReply { replica, endpoint } => Some((replica, *endpoint)),
         Fault::Pause { .. }
         | Fault::Kill { .. }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use locks::action::{
     Action, Advance, Assert, Direction, Drain, EventPattern, Fire, Links, NodeAction, PostgresAction, Role, RoleStep,
-    Wait,
+    StoreError, Wait,
 };
 use locks::catalog::{Change, Edit, Misfire};
 use locks::event::CommandName;
@@ -268,7 +268,15 @@ fn action() -> impl Strategy<Value = Action> {
         (names(), -9000_i64..9000).prop_map(|(replica, shift_ms)| Action::Clock { replica, shift_ms }),
         on_stores(),
         call(),
+        error_reply(),
     ]
+}
+
+fn error_reply() -> impl Strategy<Value = Action> {
+    (names(), select(StoreError::ALL.to_vec()), of(1..9_u64)).prop_map(|(replica, error, nth)| {
+        let endpoint = Endpoint::of_replicas().filter(|store| StoreError::of(*store).contains(&error)).collect();
+        Action::ErrorReply { links: Links { replica, endpoint }, error, nth }
+    })
 }
 
 fn call() -> impl Strategy<Value = Action> {
@@ -284,11 +292,12 @@ fn call() -> impl Strategy<Value = Action> {
         select(vec![Request::Release, Request::Cancel]),
     ];
     prop_oneof![
-        (name(), request, any::<bool>()).prop_map(|(replica, request, background)| Action::Call(Call {
-            replica,
-            request,
-            background
-        })),
+        (name(), request, any::<bool>(), of(Just("mail-007".to_owned()))).prop_map(
+            |(replica, request, background, lock)| {
+                let lock = lock.filter(|_| request != Request::Cancel);
+                Action::Call(Call { replica, request, background, lock })
+            }
+        ),
         name().prop_map(|replica| Action::Wait(Wait::Answer { replica })),
     ]
 }

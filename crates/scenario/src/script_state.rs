@@ -66,6 +66,8 @@ pub(super) struct ScriptState {
     stores: BTreeMap<Endpoint, Status>,
     cut: BTreeSet<(String, Endpoint)>,
     held: BTreeSet<(String, Endpoint, Direction)>,
+    /// The links with an `error_reply` that `let_go` may withdraw.
+    failing: BTreeSet<(String, Endpoint)>,
     /// Whether an earlier step failed to parse or named an unknown replica. The simulated state may then differ from
     /// what the scenario's author intended.
     pub(super) is_uncertain: bool,
@@ -83,6 +85,7 @@ impl ScriptState {
             stores: BTreeMap::new(),
             cut: BTreeSet::new(),
             held: BTreeSet::new(),
+            failing: BTreeSet::new(),
             is_uncertain: false,
             problems: Vec::new(),
         }
@@ -133,6 +136,10 @@ impl ScriptState {
             Action::Hold { links, what, .. } => {
                 self.check_exist(&links.replica);
                 self.held.extend(links.each().into_iter().map(|(name, endpoint)| (name, endpoint, *what)));
+            }
+            Action::ErrorReply { links, .. } => {
+                self.check_exist(&links.replica);
+                self.failing.extend(links.each());
             }
             Action::LetGo { links, what } => self.let_go(links, *what),
             Action::Node(node) => self.node(node),
@@ -381,6 +388,7 @@ impl ScriptState {
             self.has_slot.remove(name);
             self.cut.retain(|(of, _)| of != name);
             self.held.retain(|(of, _, _)| of != name);
+            self.failing.retain(|(of, _)| of != name);
             self.removed.insert(name.clone());
         }
     }
@@ -444,7 +452,7 @@ impl ScriptState {
     fn let_go(&mut self, links: &Links, what: Option<Direction>) {
         self.check_exist(&links.replica);
         for (name, endpoint) in links.each() {
-            let mut has_released = false;
+            let mut has_released = what.is_none() && self.failing.remove(&(name.clone(), endpoint));
             for way in [Direction::Request, Direction::Reply] {
                 has_released |= what.is_none_or(|what| what == way) && self.held.remove(&(name.clone(), endpoint, way));
             }
@@ -492,6 +500,7 @@ impl ScriptState {
         self.stores.clear();
         self.cut.clear();
         self.held.clear();
+        self.failing.clear();
     }
 
     /// Applies a change to a store's state. If no change is given, only checks that the store is running.

@@ -4,6 +4,7 @@ mod checkpoint;
 mod close;
 mod cut;
 mod delay_and_hold;
+mod error_reply;
 mod harness;
 mod order;
 mod redis;

@@ -14,10 +14,10 @@ use tokio::time::{sleep, timeout};
 use crate::link::harness::{A, LIMIT, SILENCE};
 
 /// A Redis for this test, killed when dropped.
-struct Redis(Child);
+pub(super) struct Redis(Child);
 
 impl Redis {
-    async fn start(folder: &Path) -> Redis {
+    pub(super) async fn start(folder: &Path) -> Redis {
         let socket = folder.join("redis");
         let child = Command::new("redis-server")
             .args(["--port", "0", "--save", "", "--unixsocket"])

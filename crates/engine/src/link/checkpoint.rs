@@ -1,10 +1,12 @@
 //! Stops single requests on the links, so that a fault can delay one, fail it, or choose the order of several. A
 //! waiting request blocks only its own connection. Whatever is dropped lets its requests pass, so none is left waiting.
 
+use locks::action::StoreError;
 use locks::ids::Endpoint;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
+use super::decoder::Target;
 use super::{Decoded, LinkId};
 
 /// While this exists, each request on the adapter ports of some replicas waits here.
@@ -35,7 +37,8 @@ pub struct WaitingRequest {
     /// Also true for a request that the link cannot read, or that is pipelined with a write.
     pub may_write: bool,
     pub since: Instant,
-    failure: oneshot::Sender<()>,
+    target: Option<Target>,
+    failure: oneshot::Sender<Failure>,
     reply: Reply,
 }
 
@@ -46,8 +49,25 @@ impl WaitingRequest {
 
     /// Resets the request's connection instead of forwarding the request.
     pub fn fail(self) {
-        _ = self.failure.send(());
+        _ = self.failure.send(Failure::Reset);
     }
+
+    /// Whether a real store might answer this request with `error`, and the link can still keep it from running.
+    pub fn can_get(&self, error: StoreError) -> bool {
+        self.target.as_ref().is_some_and(|target| target.command.can_get(error))
+    }
+
+    /// Makes the store answer with `error` instead of running the request. A request that cannot get it passes.
+    pub fn answer_with(self, error: StoreError) {
+        if let Some(target) = self.target.filter(|target| target.command.can_get(error)) {
+            _ = self.failure.send(Failure::Error(target, error));
+        }
+    }
+}
+
+pub(super) enum Failure {
+    Reset,
+    Error(Target, StoreError),
 }
 
 /// The store's reply to a request. The end of the connection counts as a reply.
@@ -79,7 +99,7 @@ impl Eq for Entrance {}
 #[derive(Default)]
 pub(super) struct Checked {
     /// One for each waiting request. It gets a value if the request fails, and is closed if the request may pass.
-    pub(super) failures: Vec<oneshot::Receiver<()>>,
+    pub(super) failures: Vec<oneshot::Receiver<Failure>>,
     /// By the number of the request. Dropping an entry announces its reply.
     unanswered: Vec<(u64, oneshot::Receiver<()>)>,
 }
@@ -94,6 +114,7 @@ impl Checked {
             text: request.text.clone(),
             may_write,
             since: Instant::now(),
+            target: request.target.clone(),
             failure,
             reply: Reply(reply),
         };

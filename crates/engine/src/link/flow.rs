@@ -1,8 +1,9 @@
 //! The queue of one direction of one connection: chunks that were read but not passed on yet, each with the earliest
-//! time at which it may pass. Bytes are never reordered, dropped or invented, and the end of the stream is queued like
-//! a chunk. This module does no I/O and reads no clock: time and rules are arguments.
+//! time at which it may pass. Bytes are never reordered, only `replace` changes them, and the end of the stream is
+//! queued like a chunk. This module does no I/O and reads no clock: time and rules are arguments.
 
 use std::collections::VecDeque;
+use std::ops::Range;
 
 use locks::action::Direction;
 
@@ -52,6 +53,8 @@ pub(super) struct Flow {
     direction: Direction,
     queue: VecDeque<QueuedChunk>,
     bytes_queued: usize,
+    /// How many bytes were pushed in all.
+    bytes_pushed: usize,
     /// The earliest time for forwarding the last queued chunk. Later chunks must not overtake it.
     last_due_us: u64,
     /// The time at which unread bytes were first noticed in the kernel's socket buffer.
@@ -66,6 +69,7 @@ impl Flow {
             direction,
             queue: VecDeque::new(),
             bytes_queued: 0,
+            bytes_pushed: 0,
             last_due_us: 0,
             waiting_since_us: None,
             has_ended: false,
@@ -95,7 +99,36 @@ impl Flow {
 
     pub(super) fn push(&mut self, bytes: &[u8], now_us: u64, rules: &Rules) {
         self.bytes_queued += bytes.len();
+        self.bytes_pushed += bytes.len();
         self.enqueue(Item::Bytes { bytes: bytes.to_vec(), passed: 0 }, now_us, rules);
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.bytes_queued == 0
+    }
+
+    /// Whether the bytes from this position of the pushed stream on are all still queued.
+    pub(super) fn has_all_from(&self, position: usize) -> bool {
+        self.bytes_pushed - position <= self.bytes_queued
+    }
+
+    /// Replaces a queued part of the pushed stream. It must lie behind every part that was replaced before.
+    pub(super) fn replace(&mut self, part: Range<usize>, substitute: &[u8]) {
+        let mut end = self.bytes_pushed;
+        for chunk in self.queue.iter_mut().rev() {
+            let Item::Bytes { bytes, .. } = &mut chunk.item else { continue };
+            let length = bytes.len();
+            let index = |position: usize| length.saturating_sub(end.saturating_sub(position));
+            let within = index(part.start)..index(part.end);
+            if end - part.start <= length {
+                bytes.splice(within, substitute.iter().copied());
+                break;
+            }
+            bytes.drain(within);
+            end -= length;
+        }
+        self.queue.retain(|chunk| !matches!(&chunk.item, Item::Bytes { bytes, .. } if bytes.is_empty()));
+        self.bytes_queued = self.bytes_queued - part.len() + substitute.len();
     }
 
     pub(super) fn push_end(&mut self, end: End, now_us: u64, rules: &Rules) {
@@ -165,6 +198,26 @@ mod tests {
         flow.consume(2, 12);
         assert_eq!(flow.next(12, &rules), Next::End(End::Fin));
         assert!(!flow.may_read(&rules), "nothing is read after the end");
+    }
+
+    #[test]
+    fn parts_are_replaced_wherever_the_chunks_end() {
+        let rules = Rules::default();
+        for size in 1..=10 {
+            let mut flow = flow();
+            b"0123456789".chunks(size).for_each(|chunk| flow.push(chunk, 0, &rules));
+            flow.consume(1, 0);
+            assert!(flow.has_all_from(1) && !flow.has_all_from(0));
+            flow.replace(1..3, b"longer");
+            flow.replace(4..9, b"-");
+            let mut passed = Vec::new();
+            while let Next::Bytes(bytes) = flow.next(0, &rules) {
+                passed.push(bytes[0]);
+                flow.consume(1, 0);
+            }
+            assert_eq!(passed, b"longer3-9");
+            assert!(flow.is_empty());
+        }
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Links are TCP proxies on 127.0.0.1, one per replica and endpoint. Every connection from a replica to a store or the
 //! bank goes through one. A link does only what a real network could do: it never changes or reorders bytes, and drops
-//! them only with their connection.
+//! them only with their connection. The one exception is `error_reply`, which stands for a fault of the store.
 //!
 //! | file | responsibility |
 //! |---|---|
@@ -9,6 +9,7 @@
 //! | `sniffer` | finds out which session a connection belongs to |
 //! | `decoder` | reads the commands of own locks' adapters |
 //! | `checkpoint` | stops single requests |
+//! | `error_reply` | makes the store answer a stopped request with an error |
 //! | `pump`, `socket` | reads and writes the sockets |
 //! | `thread` | the thread that all links run on |
 //! | [`cost`] | measures the latency that a link adds |
@@ -20,6 +21,7 @@ mod checkpoint;
 pub mod cost;
 mod decoder;
 mod delay;
+mod error_reply;
 mod flow;
 mod pump;
 mod rules;
@@ -278,6 +280,18 @@ impl Links {
             link.rules.send_modify(|rules| rules.checkpoint = Some(entrance.clone()));
         }
         checkpoint
+    }
+
+    /// Like [`Links::checkpoint`], for one link.
+    pub fn checkpoint_on(&self, replica: &str, endpoint: Endpoint) -> Result<Checkpoint, LinkError> {
+        let (entrance, checkpoint) = Checkpoint::open();
+        self.change(replica, endpoint, |rules| rules.checkpoint = Some(entrance))?;
+        Ok(checkpoint)
+    }
+
+    /// Sends no more requests of this link to its checkpoint.
+    pub fn close_checkpoint(&self, replica: &str, endpoint: Endpoint) -> Result<(), LinkError> {
+        self.change(replica, endpoint, |rules| rules.checkpoint = None)
     }
 
     /// Drops the next reply to a command or an effect, and resets its connection. The returned value then turns true.

@@ -9,11 +9,12 @@ use std::time::Duration;
 
 use locks::action::Direction;
 use tokio::net::TcpStream;
-use tokio::sync::{Notify, watch};
+use tokio::sync::{Notify, oneshot, watch};
 use tokio::time::{sleep, timeout};
 
-use super::checkpoint::Checked;
+use super::checkpoint::{Checked, Failure};
 use super::decoder::{Decoded, Decoder};
+use super::error_reply::ReplyEditor;
 use super::flow::{End, Flow, Next};
 use super::rules::{Hold, Rules};
 use super::sniffer::Sniffer;
@@ -86,6 +87,10 @@ struct Connection {
     /// Decodes the traffic of a user-supplied lock's adapter. `None` on all other connections.
     decoder: Option<RefCell<Decoder>>,
     checked: RefCell<Checked>,
+    /// Set once a request has been made to fail with an error.
+    editor: RefCell<Option<ReplyEditor>>,
+    /// Whether the next byte from the store is known to begin a message.
+    is_between_replies: watch::Sender<bool>,
     /// Notified when the replica's FIN has been passed on.
     replica_closed: Notify,
 }
@@ -139,6 +144,8 @@ pub(super) async fn serve(
         conversation,
         decoder,
         checked,
+        editor: RefCell::default(),
+        is_between_replies: watch::Sender::new(true),
         replica_closed,
     };
     let requests = async {
@@ -178,10 +185,13 @@ impl Connection {
                 let step = self.forward(direction, target, &mut flow, &rules)?;
                 (step, flow.should_watch(&rules))
             };
+            if let (Direction::Reply, Some(decoder)) = (direction, &self.decoder) {
+                self.is_between_replies.send_replace(flow.is_empty() && decoder.borrow().is_between_replies());
+            }
             let wait = match step {
                 AfterRound::Done => return Ok(()),
                 AfterRound::Stopped => {
-                    self.wait_at_checkpoint(&mut rules).await?;
+                    self.wait_at_checkpoint(&mut flow, &mut rules).await?;
                     was_stopped = true;
                     continue;
                 }
@@ -197,17 +207,24 @@ impl Connection {
         }
     }
 
-    async fn wait_at_checkpoint(&self, rules: &mut watch::Receiver<Rules>) -> Result<(), Broken> {
+    async fn wait_at_checkpoint(&self, flow: &mut Flow, rules: &mut watch::Receiver<Rules>) -> Result<(), Broken> {
         let failures = std::mem::take(&mut self.checked.borrow_mut().failures);
         for failure in failures {
-            let is_broken = tokio::select! {
-                failed = failure => failed.is_ok(),
-                _ = rules.wait_for(|rules| !rules.is_alive(self.accepted_at)) => true,
-            };
-            if is_broken {
-                return Err(Broken);
+            tokio::select! {
+                done = self.obey(failure, flow) => done?,
+                _ = rules.wait_for(|rules| !rules.is_alive(self.accepted_at)) => return Err(Broken),
             }
         }
+        Ok(())
+    }
+
+    /// Carries out what the checkpoint decides about one request.
+    async fn obey(&self, failure: oneshot::Receiver<Failure>, flow: &mut Flow) -> Result<(), Broken> {
+        let Ok(failure) = failure.await else { return Ok(()) };
+        let Failure::Error(target, error) = failure else { return Err(Broken) };
+        self.is_between_replies.subscribe().wait_for(|is_between| *is_between).await.map_err(|_| Broken)?;
+        self.editor.borrow_mut().get_or_insert_with(|| ReplyEditor::new(self.id.endpoint));
+        flow.replace(target.bytes, &target.command.substitute(error));
         Ok(())
     }
 
@@ -216,12 +233,17 @@ impl Connection {
         if flow.may_read(rules) {
             match source.try_read(buffer) {
                 Ok(0) => flow.push_end(End::Fin, now_us(), rules),
-                Ok(count) => {
-                    if direction == Direction::Request {
-                        self.conversation.borrow_mut().sniffer.feed(&buffer[..count]);
-                        self.decode(direction, &buffer[..count], rules);
-                    }
+                Ok(count) if direction == Direction::Request => {
+                    self.conversation.borrow_mut().sniffer.feed(&buffer[..count]);
                     flow.push(&buffer[..count], now_us(), rules);
+                    self.decode(direction, &buffer[..count], flow, rules);
+                }
+                Ok(count) => {
+                    let edited = self.editor.borrow_mut().as_mut().map(|editor| editor.edit(&buffer[..count]));
+                    let bytes = edited.as_deref().unwrap_or(&buffer[..count]);
+                    if !bytes.is_empty() {
+                        flow.push(bytes, now_us(), rules);
+                    }
                 }
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => flow.note_empty(),
                 Err(_) => flow.push_end(End::Reset, now_us(), rules),
@@ -255,7 +277,7 @@ impl Connection {
                 Next::Bytes(bytes) => match target.try_write(bytes) {
                     Ok(count) => {
                         if direction == Direction::Reply {
-                            self.decode(direction, &bytes[..count], rules);
+                            self.decode(direction, &bytes[..count], flow, rules);
                         }
                         let kept_us = flow.consume(count, now_us);
                         self.report(direction, now_us, kept_us);
@@ -321,17 +343,19 @@ impl Connection {
         }
     }
 
-    fn decode(&self, direction: Direction, bytes: &[u8], rules: &Rules) {
+    fn decode(&self, direction: Direction, bytes: &[u8], flow: &Flow, rules: &Rules) {
         let Some(decoder) = &self.decoder else { return };
         let mut decoder = decoder.borrow_mut();
         let mut checked = self.checked.borrow_mut();
-        for message in decoder.feed(direction, bytes, rules) {
+        for mut message in decoder.feed(direction, bytes, rules) {
+            let at_us = now_us();
+            message.target.take_if(|target| !flow.has_all_from(target.bytes.start));
             match (direction, &rules.checkpoint) {
                 (Direction::Request, Some(entrance)) => checked.stop(entrance, &self.id, &message, decoder.is_caught()),
                 (Direction::Request, None) => {}
                 (Direction::Reply, _) => checked.answer(&message),
             }
-            self.send_report(direction, now_us(), 0, Some(message));
+            self.send_report(direction, at_us, 0, Some(message));
         }
     }
 

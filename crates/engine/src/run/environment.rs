@@ -275,6 +275,17 @@ impl Environment {
         });
     }
 
+    /// Returns a function that logs a fault without duration. It does not keep the run alive.
+    pub(super) fn instant_fault_logger(&self, what: Fault) -> impl FnOnce() + use<> {
+        let parts = Arc::downgrade(&self.0);
+        move || {
+            if let Some(parts) = parts.upgrade() {
+                parts.begin_fault(what.clone(), crate::clock::now_us(), None);
+                parts.end_faults(|open| *open == what);
+            }
+        }
+    }
+
     /// Stops all processes, logs their pending events and then `ended`, and removes the run's stores.
     pub async fn end(&self, why: EndReason) {
         self.stores.end();

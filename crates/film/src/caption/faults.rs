@@ -50,6 +50,7 @@ impl Context<'_> {
                 format!("Replies from {far} to {near} are about to get stuck.")
             }
             Fault::LoseReply { .. } => format!("The next reply from {far} to {near} will get lost."),
+            Fault::ErrorReply { error, .. } => format!("{near}’s request to {far} fails with {error}."),
             Fault::Clock { shift_ms, .. } => {
                 let side = if *shift_ms < 0 { "behind" } else { "ahead" };
                 format!("{name}’s clock is now {} {side}.", span(shift_ms.unsigned_abs()))
@@ -91,7 +92,7 @@ impl Context<'_> {
             Fault::LoseReply { .. } => format!("The reply from {far} never reaches {near}."),
             Fault::Clock { replica, .. } => format!("{replica}’s clock is right again."),
             Fault::Failover { node } => format!("The standby has taken over{}.", self.lock_in(*node)),
-            Fault::NodeClock { .. } | Fault::Terminate { .. } => self.fault_begins(fault),
+            Fault::NodeClock { .. } | Fault::Terminate { .. } | Fault::ErrorReply { .. } => self.fault_begins(fault),
         })
     }
 

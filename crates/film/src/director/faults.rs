@@ -44,6 +44,7 @@ impl Director {
             | Fault::Clock { .. }
             | Fault::NodeClock { .. }
             | Fault::Failover { .. }
+            | Fault::ErrorReply { .. }
             | Fault::Terminate { .. } => Change::FaultBegins,
         };
         self.show_fault(change, fault, None);
@@ -60,7 +61,7 @@ impl Director {
             // The replica may notice the loss before the link reports it.
             Fault::LoseReply { .. } if matches!(self.last().change, Change::TimedOut(_)) => return self.complete(),
             // These have no duration.
-            Fault::NodeClock { .. } | Fault::Terminate { .. } => return,
+            Fault::NodeClock { .. } | Fault::Terminate { .. } | Fault::ErrorReply { .. } => return,
             Fault::Pause { process: ProcessName::Store(store) } if self.now.is_down(*store) => return,
             Fault::Kill { process: ProcessName::Store(store) }
             | Fault::Restart { process: ProcessName::Store(store) } => Change::StoreBack(*store),

@@ -16,6 +16,7 @@ fn every_fault_has_a_frame_even_before_the_first_tick() {
         ("delay", "between A and the bank now take 200 ms longer"),
         ("hold", "Replies from the bank to A"),
         ("lose_reply", "next reply from the bank to A"),
+        ("error_reply", "A’s request to the bank fails with BUSY"),
         ("clock", "A’s clock is now 2 s behind"),
         ("node_clock", "its keys expire later"),
         ("failover", "Redis fails over to its standby."),
@@ -23,7 +24,7 @@ fn every_fault_has_a_frame_even_before_the_first_tick() {
     ] {
         let fault = json!({
             "fault_kind": kind, "process": { "store": "postgres" }, "replica": "A", "endpoint": "bank", "ms": 200,
-            "jitter_ms": 0, "direction": "reply", "shift_ms": -2000, "node": "redis-1"
+            "jitter_ms": 0, "direction": "reply", "shift_ms": -2000, "node": "redis-1", "error": "busy"
         });
         let mut log = under("pg-lease");
         assert_says(log.fault(1, &fault), words);

@@ -159,6 +159,10 @@ impl Action {
                 .mark(MarkKind::Cut, format!("lose a reply {}", links.words()))
                 .victims("lost a reply to", &links.replica)
                 .timeouts(Timeouts::Of(&links.replica)),
+            Action::ErrorReply { links, .. } => Description::new("error_reply")
+                .mark(MarkKind::Cut, format!("error reply {}", links.words()))
+                .victims("failed a request of", &links.replica)
+                .timeouts(Timeouts::Of(&links.replica)),
             Action::Reset => Description::new("reset").timeouts(Timeouts::Everywhere),
             Action::Chaos { .. } => Description::new("chaos").timeouts(Timeouts::Everywhere),
             Action::Sql(_) => Description::new("sql"),

@@ -18,6 +18,7 @@ mod description;
 mod links;
 mod pattern;
 mod step;
+mod store_error;
 
 pub use arguments::{Advance, Assert, CatalogUpdate, Drain, Fire, NodeAction, PostgresAction, Role, RoleStep, Wait};
 pub use call::{ANSWER_LIMIT_MS, Call, Request};
@@ -25,6 +26,7 @@ pub use description::{Description, MarkKind, MenuEntry, Timeouts};
 pub use links::{Direction, Links};
 pub use pattern::EventPattern;
 pub use step::{Milestone, NextMove};
+pub use store_error::StoreError;
 
 /// One action. JSON logs use the same names as scenario files. The packed form of the log depends on the order of the
 /// variants and of their fields: add new ones at the end.
@@ -115,6 +117,14 @@ pub enum Action {
     },
     PassLease,
     LoseReply(Links),
+    ErrorReply {
+        #[serde(flatten)]
+        links: Links,
+        error: StoreError,
+        /// The adapter's request that fails, as in `Hold`. If it cannot get this error, the next one that can does.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        nth: Option<u64>,
+    },
 }
 
 impl Action {
@@ -133,6 +143,7 @@ impl Action {
         match self {
             Action::Cut(links)
             | Action::LoseReply(links)
+            | Action::ErrorReply { links, .. }
             | Action::Heal { links, .. }
             | Action::Delay { links, .. }
             | Action::Hold { links, .. }
@@ -159,6 +170,7 @@ impl Action {
             | Action::Clock { replica: names, .. }
             | Action::Cut(Links { replica: names, .. })
             | Action::LoseReply(Links { replica: names, .. })
+            | Action::ErrorReply { links: Links { replica: names, .. }, .. }
             | Action::Heal { links: Links { replica: names, .. }, .. }
             | Action::Delay { links: Links { replica: names, .. }, .. }
             | Action::Hold { links: Links { replica: names, .. }, .. }

@@ -6,7 +6,7 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
 use super::ProcessName;
-use crate::action::Direction;
+use crate::action::{Direction, StoreError};
 use crate::ids::Endpoint;
 
 /// An injected fault. A network fault affects the link between `replica` and `endpoint`. `Display` gives the text for
@@ -65,6 +65,12 @@ pub enum Fault {
         replica: String,
         endpoint: Endpoint,
     },
+    /// The store answers a request with an error, instead of running it. The fault has no duration.
+    ErrorReply {
+        replica: String,
+        endpoint: Endpoint,
+        error: StoreError,
+    },
 }
 
 impl Fault {
@@ -78,6 +84,7 @@ impl Fault {
             | Fault::Delay { replica, .. }
             | Fault::Hold { replica, .. }
             | Fault::LoseReply { replica, .. }
+            | Fault::ErrorReply { replica, .. }
             | Fault::Clock { replica, .. }
             | Fault::Terminate { replica } => Some(replica),
             Fault::Pause { .. }
@@ -98,6 +105,7 @@ impl fmt::Display for Fault {
             Fault::Delay { replica, endpoint, ms, .. } => write!(f, "{replica}–{endpoint} delayed by {ms} ms"),
             Fault::Hold { replica, endpoint, .. } => write!(f, "{replica}–{endpoint} held"),
             Fault::LoseReply { replica, endpoint } => write!(f, "{replica}–{endpoint} loses its next reply"),
+            Fault::ErrorReply { replica, endpoint, error } => write!(f, "{endpoint} answers {replica} with {error}"),
             Fault::Clock { replica, shift_ms } => write!(f, "clock of {replica} {shift_ms:+} ms"),
             Fault::Restart { process } => write!(f, "{process} restarted"),
             Fault::NodeClock { node, shift_ms } => write!(f, "clock of {node} {shift_ms:+} ms"),

@@ -28,6 +28,7 @@ pub enum Disturbance {
     WrongClock,
     StoreDown,
     SessionsEnded,
+    ErrorReply,
 }
 
 impl Disturbance {
@@ -42,6 +43,7 @@ impl Disturbance {
             Disturbance::WrongClock => "Wrong clock",
             Disturbance::StoreDown => "The store is down",
             Disturbance::SessionsEnded => "Ended sessions",
+            Disturbance::ErrorReply => "Error from the store",
         }
     }
 }
@@ -119,6 +121,7 @@ fn of_fault(view: &View, holders: &Holders, span: &FaultSpan) -> Disturbance {
         Fault::Delay { .. } => Disturbance::Delay,
         Fault::Clock { .. } | Fault::NodeClock { .. } => Disturbance::WrongClock,
         Fault::Terminate { .. } => Disturbance::SessionsEnded,
+        Fault::ErrorReply { .. } => Disturbance::ErrorReply,
     }
 }
 

@@ -1,4 +1,4 @@
-//! The actions on links: `cut`, `heal`, `delay`, `hold`, `let_go` and `lose_reply`.
+//! The actions on links: `cut`, `heal`, `delay`, `hold`, `let_go`, `lose_reply` and `error_reply`.
 
 use super::prelude::*;
 use locks::ids::Endpoint;
@@ -124,5 +124,30 @@ pub(super) fn read_lose_reply(node: &Node, problems: &mut Problems) -> Option<Ac
             );
         }
         Some(Action::LoseReply(links))
+    })
+}
+
+pub(super) fn write_error_reply(links: &Links, error: StoreError, nth: Option<u64>) -> String {
+    let mut table = write(links);
+    table.add("error", quoted(error.name()));
+    table.add_some("nth", nth.map(|nth| nth.to_string()));
+    table.inline()
+}
+
+/// `error_reply = { replica, endpoint, error, nth }`: the store answers one request on each link with an error.
+pub(super) fn read_error_reply(node: &Node, problems: &mut Problems) -> Option<Action> {
+    read(node, "`error_reply`", problems, |table, links, problems| {
+        let errors = StoreError::ALL.map(|error| (error.name(), error));
+        let nth = table.get("nth").and_then(|node| number(node, "nth", 1..=1000, problems));
+        let error = table.need("error", problems).and_then(|node| word(node, "error", &errors, problems))?;
+        let links = links?;
+        if let Some(endpoint) = links.endpoint.iter().find(|endpoint| !StoreError::of(**endpoint).contains(&error)) {
+            problems.add(
+                &node.span,
+                format!("{endpoint} never answers with {error}"),
+                "`busy` or `readonly` for a Redis node, `serialization` for Postgres",
+            );
+        }
+        Some(Action::ErrorReply { links, error, nth })
     })
 }

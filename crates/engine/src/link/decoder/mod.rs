@@ -12,12 +12,14 @@ mod redis;
 mod tests;
 mod zookeeper;
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use locks::action::Direction;
 use locks::ids::Endpoint;
 
+use super::error_reply::Fallible;
 use super::rules::{Hold, Rules};
 use crate::text::shortened;
 use crate::wire::{Cursor, Unreadable};
@@ -37,6 +39,14 @@ pub struct Decoded {
     pub text: String,
     /// Whether a `hold` fault starts to block the connection at this request, by holding back the request or its reply.
     pub is_held: bool,
+    pub(super) target: Option<Target>,
+}
+
+/// The first command of a request that can be made to fail, and where it is among all that the client has sent.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Target {
+    pub command: Fallible,
+    pub bytes: Range<usize>,
 }
 
 impl Decoded {
@@ -75,6 +85,16 @@ trait Protocol {
     fn has_hung_up(&self) -> bool {
         false
     }
+
+    /// The command that the client's latest message has completed, with its length in bytes.
+    fn take_fallible(&mut self) -> Option<(Fallible, usize)> {
+        None
+    }
+
+    /// Whether the rest of a long message from the store is still to come.
+    fn skips_a_reply(&self) -> bool {
+        false
+    }
 }
 
 /// How many bytes of a long message are still to be skipped.
@@ -101,6 +121,10 @@ pub(super) struct Decoder {
     /// The sequence number of the latest request that a `hold` fault catches.
     last_caught: u64,
     on_link: RequestCounter,
+    /// How many bytes the client has sent.
+    sent: usize,
+    /// Of the request that is being read.
+    target: Option<Target>,
 }
 
 impl Decoder {
@@ -112,7 +136,16 @@ impl Decoder {
             Endpoint::Other => None,
             _ => Some(Box::<redis::Redis>::default()),
         };
-        Decoder { protocol, unread: Default::default(), requests: 0, replies: 0, last_caught: 0, on_link }
+        Decoder {
+            protocol,
+            unread: Default::default(),
+            requests: 0,
+            replies: 0,
+            last_caught: 0,
+            on_link,
+            sent: 0,
+            target: None,
+        }
     }
 
     /// Whether a request that a `hold` fault catches is still unanswered. The fault blocks this connection only while
@@ -121,8 +154,15 @@ impl Decoder {
         self.last_caught > self.replies
     }
 
+    pub(super) fn is_between_replies(&self) -> bool {
+        self.protocol.as_ref().is_none_or(|protocol| self.unread[1].is_empty() && !protocol.skips_a_reply())
+    }
+
     /// Buffers `bytes` and returns the messages that are now complete.
     pub(super) fn feed(&mut self, direction: Direction, bytes: &[u8], rules: &Rules) -> Vec<Decoded> {
+        if direction == Direction::Request {
+            self.sent += bytes.len();
+        }
         let side = usize::from(direction == Direction::Reply);
         let unread = [&std::mem::take(&mut self.unread[side]), bytes].concat();
         let (mut input, mut messages) = (Cursor(&unread), Vec::new());
@@ -130,7 +170,12 @@ impl Decoder {
             let rest = input.0;
             let message = match direction {
                 Direction::Request => {
-                    protocol.request(&mut input).map(|request| Some(self.count_request(request?, rules)))
+                    let request = protocol.request(&mut input);
+                    if let Some((command, length)) = protocol.take_fallible() {
+                        let end = self.sent - input.0.len();
+                        self.target.get_or_insert(Target { command, bytes: end - length..end });
+                    }
+                    request.map(|request| Some(self.count_request(request?, rules)))
                 }
                 Direction::Reply => protocol.reply(&mut input).map(|reply| self.count_reply(&reply?)),
             };
@@ -143,6 +188,7 @@ impl Decoder {
                 Err(_) => self.protocol = None,
             }
         }
+        self.target = None;
         let text = format!("({} bytes that the lab cannot read)", bytes.len());
         messages.extend(match direction {
             Direction::Request if self.requests > self.replies => None,
@@ -160,7 +206,12 @@ impl Decoder {
         if is_caught {
             self.last_caught = self.requests;
         }
-        Decoded { nth: self.requests, text: shortened(&request.text, REQUEST_CHARS), is_held }
+        Decoded {
+            nth: self.requests,
+            text: shortened(&request.text, REQUEST_CHARS),
+            is_held,
+            target: self.target.take(),
+        }
     }
 
     /// Gives a reply the sequence number of its request. Returns `None` if no request awaits a reply, as with a
@@ -172,7 +223,7 @@ impl Decoder {
         } else {
             self.protocol.as_ref()?.has_hung_up().then_some(Decoded::UNASKED)?
         };
-        Some(Decoded { nth, text: shortened(text, 80), is_held: false })
+        Some(Decoded { nth, text: shortened(text, 80), is_held: false, target: None })
     }
 }
 

@@ -8,6 +8,7 @@ use std::collections::{HashMap, VecDeque};
 use std::rc::Rc;
 
 use super::{Cursor, HEAD_BYTES, Protocol, REQUEST_CHARS, Request, Surplus, Unreadable};
+use crate::link::error_reply::{Fallible, Sql};
 use crate::wire::{postgres, text};
 
 /// The most statements that the decoder remembers. This bounds memory if a client never closes its statements.
@@ -31,6 +32,11 @@ pub(super) struct Postgres {
     awaited: VecDeque<Awaited>,
     /// The first row, the error or the command tag of the current reply.
     result: Option<String>,
+    /// The tag of a statement that only prepares others. It is shown if the reply has no other result.
+    prelude: Option<String>,
+    /// Whether an error has aborted the open transaction, so that statements fail anyway.
+    is_aborted: bool,
+    fallible: Option<(Fallible, usize)>,
     of_request: Surplus,
     of_reply: Surplus,
 }
@@ -39,6 +45,7 @@ pub(super) struct Postgres {
 #[derive(Default)]
 struct Statement {
     request: Request,
+    fallible: Option<Sql>,
     parameter_types: RefCell<Vec<i64>>,
     column_types: RefCell<Vec<i64>>,
 }
@@ -64,10 +71,12 @@ impl Protocol for Postgres {
         if !self.has_started {
             return self.first_packet(input);
         }
+        let available = input.0.len();
         let Some((kind, mut body)) = head(input, &mut self.of_request)? else { return Ok(None) };
         if self.awaited.len() > MAX_AWAITED {
             return Err(Unreadable::Invalid);
         }
+        self.fallible = self.as_fallible(kind, &body).filter(|_| !self.is_aborted).zip(Some(available - input.0.len()));
         // No more of this message will be read, so a missing part must not be waited for.
         self.follow_client(kind, &mut body).map_err(|_| Unreadable::Invalid)?;
         let bare = || Request { text: "(prepare)".to_owned(), may_write: false };
@@ -96,7 +105,11 @@ impl Protocol for Postgres {
                 if matches!(awaited, Some(Awaited::Execute(_))) {
                     self.awaited.pop_front();
                 }
-                self.result = self.result.take().or_else(|| body.string().ok());
+                let tag = body.string().ok();
+                match tag.as_deref() {
+                    Some("BEGIN" | "START TRANSACTION" | "SET" | "SAVEPOINT") => self.prelude = tag,
+                    _ => self.result = self.result.take().or(tag),
+                }
             }
             // Postgres ignores a `Sync` during COPY. The client sends another one behind the data.
             (b'G', Some(Awaited::Execute(_))) if matches!(self.awaited.get(1), Some(Awaited::Sync)) => {
@@ -111,9 +124,10 @@ impl Protocol for Postgres {
                 return Ok(self.result.take_if(|_| self.has_hung_up));
             }
             (b'Z', _) => {
+                self.is_aborted = body.0 == b"E";
                 // After an error, the server has skipped the rest of the request.
                 while let Some(Awaited::Describe(_) | Awaited::Execute(_)) = self.awaited.pop_front() {}
-                return Ok(Some(self.result.take().unwrap_or_else(|| "ready".to_owned())));
+                return Ok(Some(self.result.take().or(self.prelude.take()).unwrap_or_else(|| "ready".to_owned())));
             }
             _ => {}
         }
@@ -123,9 +137,26 @@ impl Protocol for Postgres {
     fn has_hung_up(&self) -> bool {
         self.has_hung_up
     }
+
+    fn take_fallible(&mut self) -> Option<(Fallible, usize)> {
+        self.fallible.take()
+    }
+
+    fn skips_a_reply(&self) -> bool {
+        self.of_reply.0 > 0
+    }
 }
 
 impl Postgres {
+    fn as_fallible(&self, kind: u8, body: &Cursor) -> Option<Fallible> {
+        let string = || Cursor(body.0).string().ok();
+        match kind {
+            b'Q' => sql::fallible(&string()?).map(Fallible::Query),
+            b'E' => self.portal(&string()?).statement.fallible.clone().map(Fallible::Execute),
+            _ => None,
+        }
+    }
+
     fn first_packet(&mut self, input: &mut Cursor) -> Result<Option<Request>, Unreadable> {
         let is_cancel = input.0.get(4..8) == Some(&CANCEL_CODE[..]);
         self.has_started = postgres::startup(input)?.is_some() || is_cancel;
@@ -163,11 +194,12 @@ impl Postgres {
 
     fn parse(&mut self, body: &mut Cursor) -> Result<(), Unreadable> {
         let name = body.string()?;
+        let fallible = Cursor(body.0).string().ok().and_then(|whole| sql::fallible(&whole));
         let request = read_sql(body);
         if self.prepared.len() >= MAX_STATEMENTS {
             self.prepared.clear();
         }
-        let statement = Statement { request, parameter_types: list(body, 4).into(), ..Statement::default() };
+        let statement = Statement { request, fallible, parameter_types: list(body, 4).into(), ..Statement::default() };
         self.prepared.insert(name, Rc::new(statement));
         Ok(())
     }

@@ -2,13 +2,18 @@
 
 use std::collections::VecDeque;
 
-use super::{Cursor, HEAD_BYTES, Protocol, REQUEST_CHARS, Request, Surplus, Unreadable, one_line};
+use super::{Cursor, Fallible, HEAD_BYTES, Protocol, REQUEST_CHARS, Request, Surplus, Unreadable, one_line};
 use crate::wire::redis::{self, Item};
 use crate::wire::text;
 
 /// Commands that set up a connection or only read.
 const READS: &str = "AUTH CLIENT COMMAND CONFIG EXISTS GET HELLO HEXISTS HGET INFO MGET MULTI PING PTTL SCRIPT SELECT \
                      SUBSCRIBE TIME TTL WATCH";
+/// Redis runs these even while a script keeps it busy.
+const NEVER_BUSY: &str = "AUTH DISCARD HELLO MULTI QUIT RESET UNWATCH WATCH";
+/// What a standby accepts, besides `READS` and `SUBSCRIPTIONS`.
+const ALSO_ON_STANDBY: &str = "ECHO EVAL_RO EVALSHA_RO HGETALL HMGET KEYS LINDEX LLEN LRANGE PUBLISH ROLE SCAN SCARD \
+                               SISMEMBER SMEMBERS TYPE WAIT ZCARD ZCOUNT ZRANGE ZRANGEBYSCORE ZRANK ZSCORE";
 
 /// Redis confirms each channel of these commands with a notification of the same name, and sends no other reply.
 const SUBSCRIPTIONS: [&str; 6] =
@@ -24,6 +29,9 @@ pub(super) struct Redis {
     awaited: VecDeque<Awaited>,
     /// In version 2, a notification looks like any list. Only a connection that has subscribed gets them.
     gets_notifications_as_lists: bool,
+    /// How many bytes of the current command have been read.
+    length: usize,
+    fallible: Option<(Fallible, usize)>,
 }
 
 /// What ends a request.
@@ -34,15 +42,18 @@ enum Awaited {
 
 impl Protocol for Redis {
     fn request(&mut self, input: &mut Cursor) -> Result<Option<Request>, Unreadable> {
+        let available = input.0.len();
         // Redis also accepts a command as a plain line.
         let value = match self.requests.is_idle() && !input.0.starts_with(b"*") {
             true => Some(Value::of_line(&text(input.until(b"\n")?))),
             false => self.requests.read(input)?,
         };
+        self.length += available - input.0.len();
         let Some(value) = value.filter(|value| value.count > 0) else { return Ok(None) };
         if self.awaited.len() > MAX_AWAITED {
             return Err(Unreadable::Invalid);
         }
+        self.fallible = value.as_fallible().zip(Some(std::mem::take(&mut self.length)));
         self.awaited.push_back(match value.begins_with(SUBSCRIPTIONS) {
             Some(command) => Awaited::Confirmations { command, missing: value.count - 1 },
             None => Awaited::Reply,
@@ -56,6 +67,14 @@ impl Protocol for Redis {
             self.awaited.pop_front();
             value.words.join(" ")
         }))
+    }
+
+    fn take_fallible(&mut self) -> Option<(Fallible, usize)> {
+        self.fallible.take()
+    }
+
+    fn skips_a_reply(&self) -> bool {
+        self.replies.surplus.0 > 0
     }
 }
 
@@ -101,6 +120,19 @@ impl Value {
         self.count += 1;
         if self.words.len() <= REQUEST_CHARS {
             self.words.push(word);
+        }
+    }
+
+    fn as_fallible(&self) -> Option<Fallible> {
+        let is_in = |names: &'static str| self.begins_with(names.split(' ')).is_some();
+        if is_in(NEVER_BUSY) {
+            None
+        } else if is_in("EXEC") {
+            Some(Fallible::RedisExec)
+        } else if is_in(READS) || is_in(ALSO_ON_STANDBY) || self.begins_with(SUBSCRIPTIONS).is_some() {
+            Some(Fallible::RedisRead)
+        } else {
+            Some(Fallible::RedisWrite)
         }
     }
 

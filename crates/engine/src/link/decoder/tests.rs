@@ -31,6 +31,16 @@ fn hold_waits_for_the_first_redis_write_however_the_bytes_arrive() {
 }
 
 #[test]
+fn begin_does_not_hide_the_row_count_behind_it() {
+    let decoder = &mut Decoder::new(Endpoint::Postgres, RequestCounter::default());
+    let requests = [encode_startup(&[]), message("Q", "begin; update t set a = 1\0"), message("Q", "begin\0")];
+    feed(decoder, Request, &requests.concat(), 9);
+    let replies = [("Z", "I"), ("C", "BEGIN\0"), ("C", "UPDATE 0\0"), ("Z", "T"), ("C", "BEGIN\0"), ("Z", "T")];
+    let replies = replies.map(|(kind, body)| message(kind, body)).concat();
+    assert_eq!(feed(decoder, Reply, &replies, 9), ["ready", "UPDATE 0", "BEGIN"]);
+}
+
+#[test]
 fn numbered_hold_counts_across_connections_and_knows_no_commands() {
     let counter = RequestCounter::default();
     let rules = Rules { hold: Hold { requests: true, replies: false }, first_held: Some(2), ..Rules::default() };

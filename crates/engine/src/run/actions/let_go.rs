@@ -1,4 +1,5 @@
-//! `let_go`: makes the links deliver the messages that the action `hold` has buffered, and stop buffering.
+//! `let_go`: makes the links deliver the messages that the action `hold` has buffered, and stop buffering. Without a
+//! direction, it also withdraws an `error_reply` that has not struck.
 
 use locks::action::{Direction, Links};
 use locks::event::Fault;
@@ -12,6 +13,9 @@ pub(super) async fn run(env: &Environment, links: &Links, what: Option<Direction
     let directions = what.map_or(vec![Direction::Request, Direction::Reply], |one| vec![one]);
     start_pairs(env, links).await?;
     env.each_link(links, |replica, endpoint| {
+        if what.is_none() {
+            env.links.close_checkpoint(replica, endpoint)?;
+        }
         for &direction in &directions {
             let held = Fault::Hold { replica: replica.to_owned(), endpoint, direction };
             env.end_faults(|open| *open == held);

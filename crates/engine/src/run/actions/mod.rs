@@ -23,6 +23,7 @@ mod cut;
 mod delay;
 mod drain;
 mod elapse;
+mod error_reply;
 mod failover;
 mod fire;
 mod heal;
@@ -112,6 +113,7 @@ async fn perform(env: &Environment, action: &Action) -> Result<(), ActError> {
         Action::Step { replica, until } => step::run(env, replica, *until).await,
         Action::PassLease => pass_lease::run(env).await,
         Action::LoseReply(links) => lose_reply::run(env, links),
+        Action::ErrorReply { links, error, nth } => error_reply::run(env, links, *error, *nth),
         Action::Reset => reset::run(env).await,
         Action::Chaos { seed, faults, limit_ms } => chaos::run(env, *seed, *faults, *limit_ms).await,
         Action::Sql(statement) => sql::run(env, statement).await,

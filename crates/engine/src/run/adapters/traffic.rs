@@ -26,7 +26,7 @@ pub struct AdapterTraffic {
 }
 
 impl AdapterTraffic {
-    pub fn record(&mut self, recorder: &Recorder, passed: Passed, Decoded { nth, text, is_held }: Decoded) {
+    pub fn record(&mut self, recorder: &Recorder, passed: Passed, Decoded { nth, text, is_held, .. }: Decoded) {
         let Passed { replica, endpoint, connection, direction, at_us, .. } = passed;
         let is_over_limit = self.busy_until_us > at_us + BURST * INTERVAL_US || recorder.log().newest() > MAX_EVENTS;
         let is_logged = match direction {

@@ -1,11 +1,29 @@
-//! Guesses from its text whether SQL may write.
+//! Guesses from its text whether SQL may write, and whether it can fail with a serialization failure.
 
 use crate::link::decoder::{Request, one_line};
+use crate::link::error_reply::Sql;
 
 /// Classifies SQL by its whole text, and only then shortens it for the log.
 pub(super) fn statement(sql: &str) -> Request {
     let code = without_comments(sql).to_ascii_lowercase();
     Request { text: one_line(sql), may_write: code.split(';').any(may_write) }
+}
+
+/// Finds the first statement that touches rows or commits. Only statements that prepare a transaction may precede it.
+pub(super) fn fallible(sql: &str) -> Option<Sql> {
+    let mut prelude = String::new();
+    for statement in sql.split_inclusive(';') {
+        let code = without_comments(statement).to_ascii_lowercase();
+        match code.split(|c: char| !c.is_alphanumeric()).find(|word| !word.is_empty())? {
+            "select" | "with" | "insert" | "update" | "delete" | "merge" | "call" | "do" | "execute" => {
+                return Some(Sql::Rows { prelude });
+            }
+            "commit" | "end" if prelude.is_empty() => return Some(Sql::Commit),
+            "begin" | "start" | "set" | "savepoint" | "lock" => prelude.push_str(statement),
+            _ => break,
+        }
+    }
+    None
 }
 
 /// Replaces each comment and each string with a space.

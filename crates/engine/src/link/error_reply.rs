@@ -1,0 +1,177 @@
+//! Makes Redis or Postgres answer one request with an error. The link swaps the command for one that the store must
+//! reject, so the store itself aborts the transaction and keeps a pipeline's replies in order. Its complaint quotes a
+//! marker, by which the link finds it among the replies and rewords it. This module does no I/O.
+
+use locks::action::StoreError;
+use locks::ids::Endpoint;
+
+use crate::wire::postgres::{self, encode};
+use crate::wire::redis::{self, Item};
+use crate::wire::{Cursor, Unreadable, text};
+
+/// A failed `EXEC` or `COMMIT` also ends its transaction, so the link rolls back. The client must not see the replies
+/// from this marker up to the next one.
+const ROLLBACK_MARKER: &str = "aegis_error_reply_rollback";
+
+/// A command that a real store may answer with an error.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Fallible {
+    RedisRead,
+    RedisWrite,
+    RedisExec,
+    /// A message of Postgres' simple protocol.
+    Query(Sql),
+    /// A message of the extended protocol. `Parse` and `Bind` succeed, so a prepared statement exists afterwards.
+    Execute(Sql),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Sql {
+    /// Reads or writes rows. `prelude` has the statements in front of it, such as `BEGIN;`, which do run.
+    Rows {
+        prelude: String,
+    },
+    Commit,
+}
+
+impl Fallible {
+    pub(super) fn can_get(&self, error: StoreError) -> bool {
+        match self {
+            Fallible::RedisRead => error == StoreError::Busy,
+            Fallible::RedisWrite | Fallible::RedisExec => matches!(error, StoreError::Busy | StoreError::ReadOnly),
+            Fallible::Query(_) | Fallible::Execute(_) => error == StoreError::Serialization,
+        }
+    }
+
+    /// What the store gets instead. The marker stands where a command, a column or a portal belongs.
+    pub(super) fn substitute(&self, error: StoreError) -> Vec<u8> {
+        let marker = marker(error);
+        let query = |sql: &str| encode(b'Q', format!("{sql}\0").as_bytes());
+        let execute = |portal: &str| encode(b'E', format!("{portal}\0\0\0\0\0").as_bytes());
+        let sync = || encode(b'S', &[]);
+        let rollback = || [execute(ROLLBACK_MARKER), sync(), query("rollback"), execute(&marker)].concat();
+        match self {
+            Fallible::RedisRead | Fallible::RedisWrite => format!("{marker}\r\n").into_bytes(),
+            Fallible::RedisExec => format!("{ROLLBACK_MARKER}\r\nDISCARD\r\n{marker}\r\n").into_bytes(),
+            Fallible::Query(Sql::Rows { prelude }) => query(&format!("{prelude}\nselect {marker}")),
+            Fallible::Query(Sql::Commit) => [rollback(), sync()].concat(),
+            Fallible::Execute(Sql::Rows { .. }) => execute(&marker),
+            Fallible::Execute(Sql::Commit) => rollback(),
+        }
+    }
+}
+
+fn marker(error: StoreError) -> String {
+    format!("aegis_error_reply_{}", error.name())
+}
+
+/// Rewords a store's complaints about markers. It must start between two messages.
+pub(super) struct ReplyEditor {
+    store: Endpoint,
+    incomplete: Vec<u8>,
+    is_rolling_back: bool,
+}
+
+enum Message {
+    Error(String),
+    /// A notification or a changed setting, which the client needs even from the middle of a rollback.
+    Unasked,
+    Other,
+}
+
+impl ReplyEditor {
+    pub(super) fn new(store: Endpoint) -> ReplyEditor {
+        ReplyEditor { store, incomplete: Vec::new(), is_rolling_back: false }
+    }
+
+    /// Takes the store's next bytes, and returns those for the client.
+    pub(super) fn edit(&mut self, bytes: &[u8]) -> Vec<u8> {
+        let mut unread = std::mem::take(&mut self.incomplete);
+        unread.extend(bytes);
+        let mut edited = Vec::new();
+        let mut start = 0;
+        while start < unread.len() {
+            let mut input = Cursor(&unread[start..]);
+            let (message, end) = match self.read(&mut input) {
+                Ok(message) => (message, unread.len() - input.0.len()),
+                Err(Unreadable::Invalid) => (Message::Other, unread.len()),
+                Err(Unreadable::Incomplete) => break,
+            };
+            let quotes = |marker: &str| matches!(&message, Message::Error(text) if text.contains(marker));
+            self.is_rolling_back |= quotes(ROLLBACK_MARKER);
+            if let Some(error) = StoreError::ALL.into_iter().find(|error| quotes(&marker(*error))) {
+                edited.extend(self.wording(error));
+                self.is_rolling_back = false;
+            } else if !self.is_rolling_back || matches!(message, Message::Unasked) {
+                edited.extend(&unread[start..end]);
+            }
+            start = end;
+        }
+        unread.drain(..start);
+        self.incomplete = unread;
+        edited
+    }
+
+    fn read(&self, input: &mut Cursor) -> Result<Message, Unreadable> {
+        Ok(match self.store {
+            Endpoint::Postgres => match postgres::message(input, usize::MAX)? {
+                (b'E', body) => Message::Error(postgres::server_error(body).message),
+                (b'A' | b'S', _) => Message::Unasked,
+                _ => Message::Other,
+            },
+            _ => match redis::item(input)? {
+                Item::Error(line) => Message::Error(text(line)),
+                _ => Message::Other,
+            },
+        })
+    }
+
+    /// The error as the store itself sends it.
+    fn wording(&self, error: StoreError) -> Vec<u8> {
+        let (redis_prefix, postgres_cause) = match self.is_rolling_back {
+            true => ("EXECABORT Transaction discarded because of: ", "read/write dependencies among transactions"),
+            false => ("", "concurrent update"),
+        };
+        let of_redis = |text: &str| format!("-{redis_prefix}{text}\r\n").into_bytes();
+        match error {
+            StoreError::Busy => {
+                of_redis("BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.")
+            }
+            StoreError::ReadOnly => of_redis("READONLY You can't write against a read only replica."),
+            StoreError::Serialization => {
+                let fields = format!("SERROR\0VERROR\0C40001\0Mcould not serialize access due to {postgres_cause}\0\0");
+                encode(b'E', fields.as_bytes())
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn assert_edits(store: Endpoint, replies: &[u8], wanted: &[u8]) {
+        for size in 1..=replies.len() {
+            let mut editor = ReplyEditor::new(store);
+            let edited: Vec<u8> = replies.chunks(size).flat_map(|chunk| editor.edit(chunk)).collect();
+            assert_eq!(text(&edited), text(wanted), "in chunks of {size}");
+        }
+    }
+
+    #[test]
+    fn values_and_other_errors_stay_as_they_are() {
+        let complaint = format!("-ERR unknown command '{}'\r\n", marker(StoreError::ReadOnly));
+        let others = format!("*1\r\n${}\r\n{complaint}\r\n-NOSCRIPT\r\n", complaint.len());
+        let replies = format!("{others}{complaint}:1\r\n");
+        let wanted = format!("{others}-READONLY You can't write against a read only replica.\r\n:1\r\n");
+        assert_edits(Endpoint::Redis(1), replies.as_bytes(), wanted.as_bytes());
+    }
+
+    #[test]
+    fn a_notification_survives_the_hidden_rollback() {
+        let complaint = |marker: &str| encode(b'E', format!("Mportal \"{marker}\" does not exist\0\0").as_bytes());
+        let notification = encode(b'A', b"0001freed\0\0");
+        let hidden = [complaint(ROLLBACK_MARKER), encode(b'Z', b"E"), encode(b'C', b"ROLLBACK\0")].concat();
+        assert_edits(Endpoint::Postgres, &[hidden, notification.clone(), encode(b'Z', b"I")].concat(), &notification);
+    }
+}
