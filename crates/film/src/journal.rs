@@ -8,6 +8,9 @@ pub struct Journal {
     pub traffic: Tail,
     pub output: Tail,
     pub job: Tail,
+    /// The lock of the latest call, if it is not the one that the stage follows.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub other_lock: Option<String>,
 }
 
 /// The latest entries of a list.

@@ -105,7 +105,10 @@ impl Context<'_> {
             Change::Outsider(to) => format!("Somebody else sends a command to {}.", self.title(to)),
             Change::ScriptsLost(node) => format!("The Lua scripts that {} had cached are gone.", self.title(node)),
             Change::SetupChanged => "The set-up changes. A job that has begun keeps its settings.".into(),
-            Change::Calls(call) => format!("{name} calls {call}()."),
+            Change::Calls(call) => match &self.replica.journal.other_lock {
+                Some(lock) => format!("{name} calls {call}() for another lock, “{lock}”."),
+                None => format!("{name} calls {call}()."),
+            },
             Change::Returns(call, answer) => self.returns(call, answer),
             Change::Traffic | Change::TrafficStuck => self.traffic(),
             Change::Struck(blow) => blow.caption(name),

@@ -9,16 +9,20 @@ impl Context<'_> {
     pub(super) fn returns(&self, call: CommandName, answer: Answer) -> String {
         let name = self.name;
         let other = self.frame.replicas.iter().find(|other| other.has_grant && other.name != name && other.is_alive());
+        let (lock, other) = match &self.replica.journal.other_lock {
+            Some(lock) => (format!("the other lock “{lock}”"), None),
+            None => ("the lock".to_owned(), other),
+        };
         match (call, answer, other) {
             (_, Answer::Error, _) => format!("{name}’s {call}() fails."),
             (CommandName::Acquire, Answer::Yes, Some(other)) => {
                 format!("{name} is told that it has the lock, which {} has not released yet.", other.name)
             }
-            (CommandName::Acquire, Answer::Yes, None) => format!("{name} is told that it has the lock."),
-            (CommandName::Acquire, Answer::No, _) => format!("{name} is told that it cannot have the lock."),
-            (CommandName::Renew, Answer::Yes, _) => format!("{name} is told that it still has the lock."),
+            (CommandName::Acquire, Answer::Yes, None) => format!("{name} is told that it has {lock}."),
+            (CommandName::Acquire, Answer::No, _) => format!("{name} is told that it cannot have {lock}."),
+            (CommandName::Renew, Answer::Yes, _) => format!("{name} is told that it still has {lock}."),
             (_, Answer::Yes, _) => format!("{name}’s {call}() returns without an error."),
-            (_, Answer::No, _) => format!("{name} is told that the lock is no longer its own."),
+            (_, Answer::No, _) => format!("{name} is told that {lock} is no longer its own."),
         }
     }
 

@@ -31,7 +31,7 @@ impl Director {
     }
 
     pub(super) fn answer(&mut self, name: &str, id: CommandId, reply: &Reply) {
-        if matches!(reply, Reply::Adapter { line, .. } if line == protocol::LOST) {
+        if matches!(reply, Reply::Adapter { line, .. } if protocol::Loss::parse(line).is_some()) {
             return self.begin_frame(Change::ReportsLoss, Some(name), None);
         }
         let Some((verb, command)) = self.wires.answer(&(name.to_owned(), Some(id))) else { return };

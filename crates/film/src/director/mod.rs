@@ -59,6 +59,8 @@ pub(crate) struct Director {
     extras: BTreeSet<AttemptId>,
     /// The unanswered requests of a user's program, each with the `seq` of its entry in the journal.
     requests: BTreeMap<programs::RequestId, u64>,
+    /// The lock of a call that names none.
+    default_lock: String,
     highest_tokens: BTreeMap<LockName, Option<u64>>,
     /// The event with which the latest step began.
     step_seq: u64,
@@ -107,6 +109,7 @@ impl Director {
             shown: BTreeMap::new(),
             extras: extras(excerpt),
             requests: BTreeMap::new(),
+            default_lock: setup.catalog().into_iter().next().map(|job| job.name).unwrap_or_default(),
             highest_tokens: BTreeMap::new(),
             step_seq: 0,
             is_dropping: false,

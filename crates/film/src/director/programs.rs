@@ -5,7 +5,7 @@ use locks::application::Note;
 use locks::event::{CommandName, Event, Kind, Reply, Source};
 use locks::ids::{AttemptId, Endpoint};
 use locks::machine::TaskState;
-use locks::strategy::own::protocol;
+use locks::strategy::own::protocol::Loss;
 
 use super::Director;
 use crate::pills::{self, span};
@@ -38,10 +38,9 @@ impl Director {
             }
             (Kind::Application { note }, _) => self.follow_note(note),
             (Kind::Answered { reply: Reply::Adapter { line, .. }, .. } | Kind::AdapterOutput { text: line }, _)
-                if line == protocol::LOST =>
+                if Loss::parse(line).is_some() =>
             {
-                self.note_traffic(name, EntryKind::Line, "reports the lock as lost".into());
-                self.begin_frame(Change::ReportsLoss, Some(name), None);
+                self.report_loss(name, Loss::parse(line).and_then(|loss| loss.lock));
             }
             (Kind::Answered { name: command, reply, .. }, _) => {
                 command.known().into_iter().for_each(|command| self.end_call(name, command, reply));
@@ -51,6 +50,14 @@ impl Director {
             }
             (kind, _) => kind.attempt().into_iter().for_each(|attempt| self.follow_job(attempt, kind)),
         }
+    }
+
+    fn report_loss(&mut self, name: &str, lock: Option<String>) {
+        if let Some(other) = lock.filter(|lock| lock != self.focus.job()) {
+            return self.note_traffic(name, EntryKind::Line, format!("reports {other} as lost"));
+        }
+        self.note_traffic(name, EntryKind::Line, "reports the lock as lost".into());
+        self.begin_frame(Change::ReportsLoss, Some(name), None);
     }
 
     /// A replica of an application can run several jobs at once.
@@ -106,15 +113,22 @@ impl Director {
         }
     }
 
-    pub(super) fn call(&mut self, Call { replica, request, .. }: &Call) {
+    pub(super) fn call(&mut self, Call { replica, request, lock, .. }: &Call) {
+        let lock = lock.as_ref().unwrap_or(&self.default_lock);
+        let other_lock = (lock != self.focus.job()).then(|| lock.clone());
         let arguments = match *request {
+            Request::Cancel => String::new(),
+            _ if other_lock.is_some() => lock.clone(),
             Request::Acquire { lease_ms, wait_ms: 0, .. } | Request::Renew { lease_ms } => {
                 format!("lease {}", span(lease_ms))
             }
             Request::Acquire { lease_ms, wait_ms, .. } => format!("{}, wait {}", span(lease_ms), span(wait_ms)),
-            Request::Release | Request::Cancel => String::new(),
+            Request::Release => String::new(),
         };
-        self.replica(replica).has_grant &= *request != Request::Release;
+        self.replica(replica).has_grant &= *request != Request::Release || other_lock.is_some();
+        if *request != Request::Cancel {
+            self.replica(replica).journal.other_lock = other_lock;
+        }
         // A cancel has no answer of its own: it ends the call above it.
         let kind = if *request == Request::Cancel { EntryKind::Line } else { EntryKind::Call };
         self.note_traffic(replica, kind, format!("{}({arguments})", request.name()));
@@ -125,8 +139,10 @@ impl Director {
         let Some(verb) = Verb::of(command) else { return };
         let (text, answer) = pills::reply(verb, reply).unwrap_or(("no answer".into(), Answer::Error));
         let replica = self.replica(name);
-        replica.has_grant =
-            verb != Verb::Release && (answer == Answer::Yes || (answer == Answer::Error && replica.has_grant));
+        if replica.journal.other_lock.is_none() {
+            replica.has_grant =
+                verb != Verb::Release && (answer == Answer::Yes || (answer == Answer::Error && replica.has_grant));
+        }
         if let Some(call) = replica.journal.traffic.latest(|entry| entry.kind == EntryKind::Call) {
             call.result = Some(text);
         }

@@ -41,6 +41,21 @@ fn a_call_lists_its_commands_and_counts_their_repeats() {
 }
 
 #[test]
+fn only_holders_of_the_same_lock_clash() {
+    let mut log = under("own/mine");
+    for (ms, replica, lock) in [(10, "A", "mail"), (20, "B", "backup"), (30, "B", "mail")] {
+        let call = json!({ "replica": replica, "op": "acquire", "lease_ms": 2000, "wait_ms": 0, "renew": false, "lock": lock });
+        let reply = Reply::Adapter { line: r#"{"granted": true}"#.into(), valid_until: None };
+        let answer = json!({ "command": ms, "name": "acquire", "lock": lock, "reply": reply, "took_us": 1 });
+        log.step(ms, json!({ "call": call })).add(ms + 1, &format!("replica {replica}.1"), "answered", answer);
+    }
+    let frames = film(&log).frames;
+    let aside = frames.iter().find(|frame| frame.caption.ends_with("has the other lock “backup”.")).unwrap();
+    assert!(aside.replicas[0].has_grant && !aside.replicas[1].has_grant);
+    assert_says(&log, "which A has not released yet");
+}
+
+#[test]
 fn an_application_shows_its_job_and_its_last_commands() {
     let mut log = application("kill-after-effect");
     (1..=20).for_each(|ms| traffic(&mut log, ms, "PING", "PONG"));
