@@ -7,6 +7,9 @@ import com.google.gson.JsonParser;
 import java.util.List;
 import java.util.Map;
 import java.util.Scanner;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import org.redisson.Redisson;
 import org.redisson.api.RLock;
@@ -17,7 +20,6 @@ final class RedissonAdapter {
     private static final long WATCHDOG_MS = 3000;
 
     private RedissonClient client;
-    private RLock lock;
 
     private Map<String, ?> hello(JsonObject ask) {
         Config config = new Config().setLockWatchdogTimeout(WATCHDOG_MS);
@@ -26,11 +28,12 @@ final class RedissonAdapter {
                 .setAddress(ask.getAsJsonArray("redis").get(0).getAsString())
                 .setConnectionMinimumIdleSize(1);
         client = Redisson.create(config);
-        return Map.of("ok", true, "lock", "Redisson 4.8.0", "uses", List.of("redis-1"));
+        return Map.of("ok", true, "lock", "Redisson 4.8.0", "uses", List.of("redis-1"),
+                "several_locks", true, "cancel", true);
     }
 
     private Map<String, ?> acquire(JsonObject ask) throws InterruptedException {
-        lock = client.getLock(ask.get("lock").getAsString());
+        RLock lock = client.getLock(ask.get("lock").getAsString());
         long waitMs = ask.get("wait_ms").getAsLong();
         if (ask.get("renew").getAsBoolean()) {
             // Without a lease, the watchdog renews the lock. Its timeout belongs to the client.
@@ -40,9 +43,9 @@ final class RedissonAdapter {
         return Map.of("granted", lock.tryLock(waitMs, ask.get("lease_ms").getAsLong(), TimeUnit.MILLISECONDS));
     }
 
-    private Map<String, ?> release() {
+    private Map<String, ?> release(String name) {
         try {
-            lock.unlock();
+            client.getLock(name).unlock();
             return Map.of("released", true);
         } catch (IllegalMonitorStateException lost) {
             return Map.of("released", false);
@@ -54,7 +57,7 @@ final class RedissonAdapter {
             return switch (ask.get("op").getAsString()) {
                 case "hello" -> hello(ask);
                 case "acquire" -> acquire(ask);
-                case "release" -> release();
+                case "release" -> release(ask.get("lock").getAsString());
                 default -> Map.of("unsupported", true);
             };
         } catch (Exception error) {
@@ -65,8 +68,21 @@ final class RedissonAdapter {
     public static void main(String[] args) {
         RedissonAdapter adapter = new RedissonAdapter();
         Gson gson = new Gson();
+        // A lock belongs to a thread, so one thread makes all calls. `cancel` interrupts it.
+        Executor caller = Executors.newSingleThreadExecutor();
+        Thread calling = null;
         for (Scanner input = new Scanner(System.in); input.hasNextLine(); ) {
-            System.out.println(gson.toJson(adapter.answer(JsonParser.parseString(input.nextLine()).getAsJsonObject())));
+            JsonObject ask = JsonParser.parseString(input.nextLine()).getAsJsonObject();
+            if (ask.get("op").getAsString().equals("cancel")) {
+                calling.interrupt();
+                continue;
+            }
+            CompletableFuture<Thread> begun = new CompletableFuture<>();
+            caller.execute(() -> {
+                begun.complete(Thread.currentThread());
+                System.out.println(gson.toJson(adapter.answer(ask)));
+            });
+            calling = begun.join();
         }
         System.exit(0);
     }

@@ -10,6 +10,7 @@ import java.net.URI;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -33,7 +34,7 @@ final class ShedLockAdapter {
     private static final long POLL_MS = 100;
 
     private LockProvider provider;
-    private SimpleLock lock;
+    private final Map<String, SimpleLock> locks = new HashMap<>();
 
     private static DataSource pool(URI url) {
         HikariDataSource pool = new HikariDataSource();
@@ -53,7 +54,7 @@ final class ShedLockAdapter {
                 .withLockedByValue(ask.get("replica").getAsString())
                 .usingDbTime()
                 .build());
-        return Map.of("ok", true, "lock", "ShedLock 7.10.1", "uses", List.of("postgres"));
+        return Map.of("ok", true, "lock", "ShedLock 7.10.1", "uses", List.of("postgres"), "several_locks", true);
     }
 
     /** ShedLock never waits, so the adapter polls. */
@@ -61,21 +62,26 @@ final class ShedLockAdapter {
         Instant limit = Instant.now().plusMillis(ask.get("wait_ms").getAsLong());
         while (true) {
             String name = ask.get("lock").getAsString();
-            lock = provider.lock(new LockConfiguration(Instant.now(), name, lease(ask), Duration.ZERO)).orElse(null);
-            if (lock != null || !Instant.now().isBefore(limit)) {
-                return Map.of("granted", lock != null);
+            Optional<SimpleLock> lock =
+                    provider.lock(new LockConfiguration(Instant.now(), name, lease(ask), Duration.ZERO));
+            locks.put(name, lock.orElse(null));
+            if (lock.isPresent() || !Instant.now().isBefore(limit)) {
+                return Map.of("granted", lock.isPresent());
             }
             Thread.sleep(POLL_MS);
         }
     }
 
     private Map<String, ?> renew(JsonObject ask) {
+        String name = ask.get("lock").getAsString();
+        SimpleLock lock = locks.get(name);
         Optional<SimpleLock> extended = lock == null ? Optional.empty() : lock.extend(lease(ask), Duration.ZERO);
-        lock = extended.orElse(null); // extend uses up the old object, even if it fails
+        locks.put(name, extended.orElse(null)); // extend uses up the old object, even if it fails
         return Map.of("held", extended.isPresent());
     }
 
-    private Map<String, ?> release() {
+    private Map<String, ?> release(String name) {
+        SimpleLock lock = locks.get(name);
         if (lock == null) {
             return Map.of("released", false);
         }
@@ -93,7 +99,7 @@ final class ShedLockAdapter {
                 case "hello" -> hello(ask);
                 case "acquire" -> acquire(ask);
                 case "renew" -> renew(ask);
-                default -> release();
+                default -> release(ask.get("lock").getAsString());
             };
         } catch (Exception error) {
             return Map.of("error", error.toString());

@@ -12,6 +12,9 @@ import java.util.ConcurrentModificationException;
 import java.util.List;
 import java.util.Map;
 import java.util.Scanner;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
 import javax.sql.DataSource;
 import org.springframework.integration.jdbc.lock.DefaultLockRepository;
 import org.springframework.integration.jdbc.lock.JdbcLockRegistry;
@@ -32,7 +35,6 @@ final class SpringJdbcAdapter {
                 primary key (lock_key, region))""";
 
     private JdbcLockRegistry registry;
-    private DistributedLock lock;
 
     private static DataSource pool(URI url) {
         HikariDataSource pool = new HikariDataSource();
@@ -51,11 +53,12 @@ final class SpringJdbcAdapter {
         repository.afterPropertiesSet(); // in an application, Spring calls these two
         repository.afterSingletonsInstantiated();
         registry = new JdbcLockRegistry(repository);
-        return Map.of("ok", true, "lock", "Spring Integration 7.2.0", "uses", List.of("postgres"));
+        return Map.of("ok", true, "lock", "Spring Integration 7.2.0", "uses", List.of("postgres"),
+                "several_locks", true, "cancel", true);
     }
 
     private Map<String, ?> acquire(JsonObject ask) throws InterruptedException {
-        lock = registry.obtain(ask.get("lock").getAsString());
+        DistributedLock lock = registry.obtain(ask.get("lock").getAsString());
         return Map.of("granted", lock.tryLock(Duration.ofMillis(ask.get("wait_ms").getAsLong()), lease(ask)));
     }
 
@@ -68,9 +71,9 @@ final class SpringJdbcAdapter {
         }
     }
 
-    private Map<String, ?> release() {
+    private Map<String, ?> release(String name) {
         try {
-            lock.unlock();
+            registry.obtain(name).unlock();
             return Map.of("released", true);
         } catch (ConcurrentModificationException lost) {
             return Map.of("released", false);
@@ -87,7 +90,7 @@ final class SpringJdbcAdapter {
                 case "hello" -> hello(ask);
                 case "acquire" -> acquire(ask);
                 case "renew" -> renew(ask);
-                default -> release();
+                default -> release(ask.get("lock").getAsString());
             };
         } catch (Exception error) {
             return Map.of("error", error.toString());
@@ -97,8 +100,21 @@ final class SpringJdbcAdapter {
     public static void main(String[] args) {
         SpringJdbcAdapter adapter = new SpringJdbcAdapter();
         Gson gson = new Gson();
+        // A lock belongs to a thread, so one thread makes all calls. `cancel` interrupts it.
+        Executor caller = Executors.newSingleThreadExecutor();
+        Thread calling = null;
         for (Scanner input = new Scanner(System.in); input.hasNextLine(); ) {
-            System.out.println(gson.toJson(adapter.answer(JsonParser.parseString(input.nextLine()).getAsJsonObject())));
+            JsonObject ask = JsonParser.parseString(input.nextLine()).getAsJsonObject();
+            if (ask.get("op").getAsString().equals("cancel")) {
+                calling.interrupt();
+                continue;
+            }
+            CompletableFuture<Thread> begun = new CompletableFuture<>();
+            caller.execute(() -> {
+                begun.complete(Thread.currentThread());
+                System.out.println(gson.toJson(adapter.answer(ask)));
+            });
+            calling = begun.join();
         }
         System.exit(0);
     }

@@ -30,6 +30,10 @@ type answer map[string]any
 type adapter struct {
 	address string
 	client  *clientv3.Client
+	locks   map[string]*lock
+}
+
+type lock struct {
 	session *concurrency.Session
 	mutex   *concurrency.Mutex
 	// Ends the watch for a lost session.
@@ -41,67 +45,81 @@ func send(result answer) {
 	fmt.Println(string(line))
 }
 
-func (a *adapter) hello(ask request) (answer, error) {
+func (a *adapter) hello(_ context.Context, ask request) (answer, error) {
 	a.address = ask.Etcd
-	return answer{"ok": true, "lock": "etcd concurrency.Mutex 3.7.4", "uses": []string{"etcd"}}, nil
+	return answer{"ok": true, "lock": "etcd concurrency.Mutex 3.7.4", "uses": []string{"etcd"},
+		"several_locks": true, "cancel": true}, nil
 }
 
-func (a *adapter) acquire(ask request) (_ answer, err error) {
+func (a *adapter) acquire(ctx context.Context, ask request) (_ answer, err error) {
 	if a.client == nil {
 		if a.client, err = clientv3.New(clientv3.Config{Endpoints: []string{a.address}}); err != nil {
 			return nil, err
 		}
 	}
 	seconds := max((ask.LeaseMs+999)/1000, shortestSeconds)
-	if a.session, err = concurrency.NewSession(a.client, concurrency.WithTTL(int(seconds))); err != nil {
+	var l lock
+	if l.session, err = concurrency.NewSession(a.client, concurrency.WithTTL(int(seconds))); err != nil {
 		return nil, err
 	}
-	a.mutex = concurrency.NewMutex(a.session, "/locks/"+ask.Lock)
-	if err = a.lock(time.Duration(ask.WaitMs) * time.Millisecond); err != nil {
-		_ = a.session.Close() // if this fails, the lease ends by itself
+	l.mutex = concurrency.NewMutex(l.session, "/locks/"+ask.Lock)
+	if err = l.take(ctx, time.Duration(ask.WaitMs)*time.Millisecond); err != nil {
+		_ = l.session.Close() // if this fails, the lease ends by itself
 		if errors.Is(err, concurrency.ErrLocked) || errors.Is(err, context.DeadlineExceeded) {
 			return answer{"granted": false}, nil
 		}
 		return nil, err
 	}
-	a.unwatch = context.AfterFunc(a.session.Ctx(), func() { send(answer{"lost": true}) })
-	return answer{"granted": true, "renews": true, "lease_ms": seconds * 1000, "fence": a.mutex.Header().Revision}, nil
+	l.unwatch = context.AfterFunc(l.session.Ctx(), func() { send(answer{"lost": true, "lock": ask.Lock}) })
+	a.locks[ask.Lock] = &l
+	return answer{"granted": true, "renews": true, "lease_ms": seconds * 1000, "fence": l.mutex.Header().Revision}, nil
 }
 
-func (a *adapter) lock(wait time.Duration) error {
+func (l *lock) take(ctx context.Context, wait time.Duration) error {
 	if wait == 0 {
-		return a.mutex.TryLock(context.Background())
+		return l.mutex.TryLock(ctx)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), wait)
+	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	return a.mutex.Lock(ctx)
+	return l.mutex.Lock(ctx)
 }
 
-func (a *adapter) renew(request) (answer, error) {
+func (a *adapter) renew(context.Context, request) (answer, error) {
 	return answer{"unsupported": true}, nil // the session's keep-alives keep the lock
 }
 
-func (a *adapter) release(request) (answer, error) {
-	a.unwatch()
-	defer a.session.Close()
+func (a *adapter) release(ctx context.Context, ask request) (answer, error) {
+	l := a.locks[ask.Lock]
+	l.unwatch()
+	defer l.session.Close()
 	// The library does not tell whether the key was still there.
-	return answer{"released": nil}, a.mutex.Unlock(context.Background())
+	return answer{"released": nil}, l.mutex.Unlock(ctx)
 }
 
 func main() {
-	var a adapter
-	calls := map[string]func(request) (answer, error){
+	a := adapter{locks: map[string]*lock{}}
+	calls := map[string]func(context.Context, request) (answer, error){
 		"hello": a.hello, "acquire": a.acquire, "renew": a.renew, "release": a.release,
 	}
+	cancelCall := func() {}
+	// Keep reading while a call is under way, because `cancel` comes then.
 	for input := json.NewDecoder(os.Stdin); ; {
 		var ask request
 		if input.Decode(&ask) != nil {
 			return
 		}
-		result, err := calls[ask.Op](ask)
-		if err != nil {
-			result = answer{"error": err.Error()}
+		if ask.Op == "cancel" {
+			cancelCall()
+			continue
 		}
-		send(result)
+		ctx, cancel := context.WithCancel(context.Background())
+		cancelCall = cancel
+		go func() {
+			result, err := calls[ask.Op](ctx, ask)
+			if err != nil {
+				result = answer{"error": err.Error()}
+			}
+			send(result)
+		}()
 	}
 }

@@ -12,24 +12,26 @@ RELEASE = "return redis.call('get', KEYS[1]) == ARGV[1] and redis.call('del', KE
 
 class Adapter:
     def hello(self, ask):
+        self.tokens = {}  # by the name of the lock
         url = urlparse(ask["redis"][0])
         self.server = socket.create_connection((url.hostname, url.port)).makefile("rwb")
-        return {"ok": True, "lock": "my own lock", "uses": ["redis-1"], "keys": ["{lock}"]}
+        return {"ok": True, "lock": "my own lock", "uses": ["redis-1"], "keys": ["{lock}"], "several_locks": True}
 
     def acquire(self, ask):
-        self.token = str(uuid.uuid4())  # a new token for each acquisition, so that only its holder can release
+        token = str(uuid.uuid4())  # a new token for each acquisition, so that only its holder can release
+        self.tokens[ask["lock"]] = token
         give_up = time.monotonic() + ask["wait_ms"] / 1000
-        while self.redis("SET", ask["lock"], self.token, "NX", "PX", ask["lease_ms"]) != "+OK":
+        while self.redis("SET", ask["lock"], token, "NX", "PX", ask["lease_ms"]) != "+OK":
             if time.monotonic() >= give_up:
                 return {"granted": False, "reason": "busy"}
             time.sleep(0.05)
         return {"granted": True}
 
     def renew(self, ask):
-        return {"held": self.redis("EVAL", RENEW, 1, ask["lock"], self.token, ask["lease_ms"]) == ":1"}
+        return {"held": self.redis("EVAL", RENEW, 1, ask["lock"], self.tokens[ask["lock"]], ask["lease_ms"]) == ":1"}
 
     def release(self, ask):
-        return {"released": self.redis("EVAL", RELEASE, 1, ask["lock"], self.token) == ":1"}
+        return {"released": self.redis("EVAL", RELEASE, 1, ask["lock"], self.tokens[ask["lock"]]) == ":1"}
 
     def redis(self, *words):
         """Sends one command and returns its answer, which is a single line: +OK, :1, $-1."""

@@ -7,7 +7,8 @@ const { createInterface } = require('readline')
 
 const RETRY = 200 // ms between two tries: the library's default
 const OPTIONS = process.argv[2] ? { commandTimeout: Number(process.argv[2]) } : {}
-let redlock, lock
+const locks = new Map()
+let redlock
 
 const adapter = {
   async hello(ask) {
@@ -16,19 +17,20 @@ const adapter = {
     redlock = new Redlock(clients)
     redlock.on('clientError', (error) => console.error(error.message))
     const uses = ask.redis.map((_, n) => `redis-${n + 1}`)
-    return { ok: true, lock: `redlock ${require('redlock/package.json').version}`, uses, keys: ['{lock}'] }
+    return { ok: true, lock: `redlock ${require('redlock/package.json').version}`, uses, keys: ['{lock}'], several_locks: true }
   },
   async acquire(ask) {
     redlock.retryCount = Math.floor(ask.wait_ms / RETRY)
-    lock = await redlock.lock(ask.lock, ask.lease_ms)
+    const lock = await redlock.lock(ask.lock, ask.lease_ms)
+    locks.set(ask.lock, lock)
     return { granted: true, valid_until_ms: lock.expiration }
   },
   async renew(ask) {
-    lock = await lock.extend(ask.lease_ms)
+    const lock = await locks.get(ask.lock).extend(ask.lease_ms)
     return { held: true, valid_until_ms: lock.expiration }
   },
-  async release() {
-    await lock.unlock()
+  async release(ask) {
+    await locks.get(ask.lock).unlock()
     return { released: true }
   },
 }

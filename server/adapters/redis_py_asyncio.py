@@ -7,6 +7,7 @@ from typing import Any
 
 import redis
 import redis.asyncio
+from redis.asyncio.lock import Lock
 from redis.exceptions import LockError
 
 Json = dict[str, Any]
@@ -15,22 +16,24 @@ Json = dict[str, Any]
 class Adapter:
     async def hello(self, ask: Json) -> Json:
         self.redis = redis.asyncio.Redis.from_url(ask["redis"][0])
+        self.locks: dict[str, Lock] = {}
+        abilities = {"several_locks": True, "cancel": True}
         title = f"redis.asyncio {redis.__version__}"
-        return {"ok": True, "lock": title, "uses": ["redis-1"], "keys": ["{lock}"], "cancel": True}
+        return {"ok": True, "lock": title, "uses": ["redis-1"], "keys": ["{lock}"], **abilities}
 
     async def acquire(self, ask: Json) -> Json:
-        self.lock = self.redis.lock(ask["lock"], timeout=ask["lease_ms"] / 1000)
-        return {"granted": await self.lock.acquire(blocking_timeout=ask["wait_ms"] / 1000)}
+        lock = self.locks[ask["lock"]] = self.redis.lock(ask["lock"], timeout=ask["lease_ms"] / 1000)
+        return {"granted": await lock.acquire(blocking_timeout=ask["wait_ms"] / 1000)}
 
     async def renew(self, ask: Json) -> Json:
         try:
-            return {"held": await self.lock.reacquire()}
+            return {"held": await self.locks[ask["lock"]].reacquire()}
         except LockError:
             return {"held": False}
 
     async def release(self, ask: Json) -> Json:
         try:
-            await self.lock.release()
+            await self.locks[ask["lock"]].release()
             return {"released": True}
         except LockError:
             return {"released": False}
