@@ -176,7 +176,8 @@ async fn stream_notifies_of_changes_and_a_race_runs_every_strategy() {
     until("the race ends", || !learner.page(&address).contains("data-busy=\"true\"")).await;
     let page = learner.page(&address);
     assert_eq!(page.matches("Watch alone").count(), all, "each lane has a run");
-    assert_eq!(["oc oc-twice", "oc oc-once"].map(|chip| page.matches(chip).count()), [1, all - 1]);
+    let lanes = |outcome| page.matches(&format!(r#"og-outcome"><span class="oc oc-{outcome}"#)).count();
+    assert_eq!(["twice", "once"].map(lanes), [1, all - 1]);
 }
 
 #[test]
