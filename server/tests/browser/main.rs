@@ -22,6 +22,7 @@ mod machine;
 mod matrix;
 mod page;
 mod places;
+mod recording;
 mod runs;
 mod schedules;
 mod shots;
