@@ -39,6 +39,8 @@ pub struct Column {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct GalleryCell {
     pub finding: Finding,
+    /// The one detail that the grid has room for. A selected cell shows them all.
+    pub note: Option<String>,
     /// Explains the finding in whole sentences.
     pub text: String,
     pub has_run: bool,
@@ -161,7 +163,10 @@ fn cell(state: State, position: Position) -> AnyView {
     let grid = state.grid.read_value();
     let column = &grid.columns[position.1];
     let is_selected = Memo::new(move |_| state.selected.get() == position);
-    let inline = move || view! { <div class="og-inline mx-narrow">{text_and_buttons(state, position)}</div> };
+    let inline = move || {
+        let details = all_details(&state.grid.read_value().columns[position.1].cells[position.0]);
+        view! { <div class="og-inline mx-narrow">{details}{text_and_buttons(state, position)}</div> }
+    };
     view! {
         <td class:selected=is_selected>
             <b class="mx-narrow">{column.title.clone()}<small>{column.subtitle.clone()}</small></b>
@@ -170,12 +175,26 @@ fn cell(state: State, position: Position) -> AnyView {
                 tabindex=move || (state.has_keys.get() && !is_selected.get()).then_some("-1")
                 on:click=move |event| state.click(position, &event)
                 on:keydown=move |event| state.press(position, &event)>
-                <span class="og-outcome">{outcome(&column.cells[position.0].finding)}</span>
+                <span class="og-outcome">{outcome(&in_brief(&column.cells[position.0]))}</span>
             </a>
             {move || is_selected.get().then(inline)}
         </td>
     }
     .into_any()
+}
+
+fn in_brief(cell: &GalleryCell) -> Finding {
+    let mut finding = cell.finding.clone();
+    if let Finding::Outdated(result) | Finding::Current(result) = &mut finding {
+        result.details = Vec::from_iter(cell.note.clone());
+    }
+    finding
+}
+
+fn all_details(cell: &GalleryCell) -> Option<AnyView> {
+    let (Finding::Outdated(result) | Finding::Current(result)) = &cell.finding else { return None };
+    let has_more = result.details != cell.note.as_slice();
+    has_more.then(|| view! { <span class="oc-notes">{result.details.join(" · ")}</span> }.into_any())
 }
 
 fn outcome(finding: &Finding) -> AnyView {

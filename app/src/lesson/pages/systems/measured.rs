@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use locks::application::{Profile, Trial};
+use locks::application::{Profile, Strike, Trial};
+use locks::outcome::{TickNote, TickOutcome};
 use schedulers::gallery::Results;
-use schedulers::verdict::Verdict;
+use schedulers::verdict::{Verdict, Word};
 
 use crate::application::gallery::{Column, Finding, GalleryCell, GalleryGrid};
 use crate::run::data::AppResult;
@@ -59,7 +60,8 @@ impl Tested {
             }
             (None, Some(recorded)) => {
                 let mut result = AppResult { remarks: Vec::new(), ..AppResult::of(&recorded.verdict) };
-                let happened = std::mem::take(&mut result.sentences);
+                let happened =
+                    unlike_the_lesson(&recorded.verdict).unwrap_or_default() + &std::mem::take(&mut result.sentences);
                 if recorded.is_outdated() {
                     let caveat = "with earlier faults and rules, so today’s test may find something else";
                     (Finding::Outdated(result), format!("This was measured on {} {caveat}. {happened}", recorded.date))
@@ -68,8 +70,40 @@ impl Tested {
                 }
             }
         };
-        GalleryCell { finding, text, has_run: self.runs.contains(&trial) }
+        let note = self.results.get(trial).and_then(|recorded| main_note(&recorded.verdict));
+        GalleryCell { finding, note, text, has_run: self.runs.contains(&trial) }
     }
+}
+
+/// What the outcome alone would hide comes first.
+fn main_note(verdict: &Verdict) -> Option<String> {
+    let summary = verdict.outcome.as_ref()?;
+    let looks_good = matches!(summary.outcome, TickOutcome::Once | TickOutcome::Late);
+    let (count, all) = verdict.strike_count();
+    Some(if !verdict.never_back.is_empty() {
+        "a replica is gone".to_owned()
+    } else if verdict.repeated_during_start && !verdict.has(Word::Twice) {
+        "repeat at start".to_owned()
+    } else if looks_good && summary.notes.contains(&TickNote::TicksSkipped) {
+        TickNote::TicksSkipped.title().to_owned()
+    } else if all > 1 && count < all {
+        format!("{count} of {all} strikes")
+    } else {
+        summary.notes.last()?.title().to_owned()
+    })
+}
+
+/// The lesson strikes only the replica that runs the job, so the same fault can end better there.
+fn unlike_the_lesson(verdict: &Verdict) -> Option<String> {
+    let worst = verdict.outcome.as_ref()?.outcome;
+    let outcomes = |strike: Strike| {
+        let of_kind = verdict.strikes.iter().filter(move |struck| struck.strike.as_ref() == Some(&strike));
+        of_kind.map(|struck| struck.outcome)
+    };
+    let in_job = outcomes(Strike::InJob).next().filter(|outcome| *outcome != worst)?;
+    outcomes(Strike::AcrossTick).any(|outcome| outcome == worst).then(|| {
+        format!("A strike at the running job, as in the lesson, ended as “{in_job}”, but one at a waiting replica ended worse. ")
+    })
 }
 
 pub(super) fn names() -> impl Iterator<Item = &'static str> {
@@ -113,6 +147,25 @@ mod tests {
     use serde_json::{from_value, json};
 
     use super::*;
+
+    fn paid_twice(in_job: &str) -> Verdict {
+        let struck = |strike, outcome| json!({ "strike": strike, "outcome": outcome, "words": [], "is_good": false });
+        let outcome = json!({ "outcome": "twice", "notes": ["both_ran"], "count": 1, "ticks": 9 });
+        let strikes = [struck("in_job", in_job), struck("across_tick", "twice")];
+        from_value(json!({ "outcome": outcome, "strikes": strikes })).unwrap()
+    }
+
+    #[test]
+    fn a_cell_says_when_the_strike_of_the_lesson_ended_better() {
+        assert!(unlike_the_lesson(&paid_twice("late")).unwrap().contains("“paid late”"));
+        assert_eq!(unlike_the_lesson(&paid_twice("twice")), None);
+    }
+
+    #[test]
+    fn strikes_are_counted_only_if_they_differ() {
+        assert_eq!(main_note(&paid_twice("late")).unwrap(), "1 of 2 strikes");
+        assert_eq!(main_note(&paid_twice("twice")).unwrap(), "both ran");
+    }
 
     #[test]
     fn a_cell_tells_current_outdated_and_missing_results_apart() {
