@@ -131,7 +131,7 @@ async fn test(args: Args, program: Program, options: Options, lab: Arc<Lab>, can
             return failed.and_then(Result::err).map_or(EXIT_INCONCLUSIVE, |error| super::lock::print_error(&error));
         }
     };
-    let (sender, receiver) = watch::channel(None);
+    let (sender, receiver) = watch::channel(progress::START);
     let (tested, ()) = tokio::join!(play(&lab, &lock, &options, sender, &cancel), progress::show(receiver));
     let recordings = args.tester.recordings(&lab);
     // A finding whose files cannot be written is still reported.
@@ -158,10 +158,10 @@ async fn play(
     lab: &Lab,
     lock: &OwnLock,
     options: &Options,
-    progress: watch::Sender<Option<lock_test::Progress>>,
+    progress: watch::Sender<lock_test::Progress>,
     cancel: &CancellationToken,
 ) -> Tested {
-    let progress = move |now| _ = progress.send_replace(Some(now));
+    let progress = move |now| _ = progress.send_replace(now);
     let mut test = Box::pin(lock_test::test(lab, lock, options, &progress, cancel));
     let mut result = cancel.run_until_cancelled(&mut test).await;
     if result.is_none() {

@@ -9,18 +9,19 @@ use indicatif::ProgressBar;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
+pub(super) const START: Progress = Progress { phase: Phase::Strikes { finished: 0, known: 0 }, breaches: 0 };
 /// The longest silence without a terminal.
 const SILENCE: Duration = Duration::from_secs(15);
 const REDRAW: Duration = Duration::from_millis(250);
 
 /// Ends when the sender is dropped.
-pub(super) async fn show(mut progress: watch::Receiver<Option<Progress>>) {
+pub(super) async fn show(mut progress: watch::Receiver<Progress>) {
     let spinner = ProgressBar::new_spinner();
     let began = Instant::now();
     let mut printed_at = began;
     let mut announced = Vec::new();
     while !matches!(timeout(REDRAW, progress.changed()).await, Ok(Err(_))) {
-        let Some(now) = *progress.borrow_and_update() else { continue };
+        let now = *progress.borrow_and_update();
         let line = format!("[{} s] {}", began.elapsed().as_secs(), describe(now));
         let news = (discriminant(&now.phase), now.breaches);
         if !spinner.is_hidden() {
@@ -37,6 +38,7 @@ pub(super) async fn show(mut progress: watch::Receiver<Option<Progress>>) {
 
 fn describe(Progress { phase, breaches }: Progress) -> String {
     let doing = match phase {
+        Phase::Strikes { known: 0, .. } => "starting the scripted runs".to_owned(),
         Phase::Strikes { finished, known } => format!("scripted runs: {finished} of {known}"),
         Phase::Histories { played } => format!("generated histories: {played}"),
         Phase::Confirming => "shrinking and replaying".to_owned(),
