@@ -18,7 +18,7 @@ group_of() {
     # With a period of 4 s, a delay of two seconds changes what these applications pay.
     *:application::verdicts::example_* | *:application::verdicts::retries_*) echo alone ;;
     # `aegis lock test` plays twenty runs at once.
-    *:own::lock_test::*_found* | *:own::homework::model_answer_passes) echo alone ;;
+    *:own::lock_test::*_found* | *:own::histories::*_found* | *:own::homework::model_answer_passes) echo alone ;;
     # About two hundred runs in a row need the longest time limit.
     *:one_outcome::lab_and_matrix_*) echo alone ;;
     # Fifty replicas take both cores.

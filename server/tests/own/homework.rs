@@ -9,6 +9,7 @@ use crate::common::learner::{Learner, form};
 use crate::common::served::Served;
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn model_answer_passes() {
     let folder = Folder::new();
     fs::write(folder.0.path().join("model.py"), EXERCISE.model).unwrap();

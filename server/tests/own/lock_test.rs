@@ -1,5 +1,5 @@
-//! Tests of `aegis lock test`, with one planted bug for each store. The homework's model answer shows that a correct
-//! lock has no finding.
+//! Tests of the scripted strikes of `aegis lock test`, with one planted bug for each store. The homework's model answer
+//! shows that a correct lock has no finding.
 
 use std::fs;
 
@@ -17,8 +17,7 @@ fn folder() -> Folder {
 
 /// Tests a lock with one bug, and returns the only finding.
 fn finding(folder: &Folder, options: &str, lock: &str) -> Value {
-    let text = folder.run(1, &format!("lock test --json {options} -- python3 -S planted.py {lock}"));
-    let report: Value = serde_json::from_str(&text).unwrap();
+    let report = folder.lock_test(1, &format!("--only strikes {options} -- python3 -S planted.py {lock}"));
     assert_eq!(report["findings"].as_array().unwrap().len(), 1, "{report:#}");
     report["findings"][0].clone()
 }
@@ -33,7 +32,7 @@ fn release_in_two_requests_is_found_and_its_run_and_regression_test_work() {
     let folder = folder();
     let found = finding(&folder, "--junit report.xml", "redis look-then-del");
     assert_says(&found, &["hands-off", "Request 2 of A's release (`DEL`)", "freed B's lock", "in one script"]);
-    let report = fs::read_to_string(folder.0.path().join("report.xml")).unwrap();
+    let report = folder.read("report.xml");
     assert!(report.contains(r#"tests="7" failures="1" errors="0""#), "{report}");
 
     let file = found["scenario"].as_str().unwrap();
@@ -61,7 +60,7 @@ fn retry_that_takes_over_an_old_lease_is_found() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn wrong_quorum_count_is_found() {
-    let text = folder().run(1, "lock test -- python3 -S planted.py quorum half-is-enough");
+    let text = folder().run(1, "lock test --jobs 8 --budget 0 -- python3 -S planted.py quorum half-is-enough");
     assert!(
         ["BROKEN one-holder", "of the five nodes", "three of five"].iter().all(|part| text.contains(part)),
         "{text}"
@@ -95,6 +94,11 @@ fn bad_input_is_refused_before_any_run() {
     for (options, remedy) in [
         ("--junit no/report.xml -- python3 lock.py", "choose a writable file"),
         ("--record lock.py -- python3 lock.py", "choose a writable folder"),
+        ("--budget 5m -- python3 lock.py", "without a unit"),
+        ("--budget 86401 -- python3 lock.py", "0 to 86400"),
+        ("--seed -1 -- python3 lock.py", "a whole number from 0"),
+        ("--jobs 0 -- python3 lock.py", "1 or more"),
+        ("--only Histories --budget 0 -- python3 lock.py", "raise the budget"),
         ("--lock redis", "choose from redis-py"),
         ("--lock mine='python3 lock.py'", "aegis lock test -- python3 lock.py"),
         ("--junit report.xml -- python3 lock.py exits", "exited by itself"),
@@ -102,7 +106,7 @@ fn bad_input_is_refused_before_any_run() {
         let text = folder.run(2, &format!("lock test {options}"));
         assert!(text.contains(remedy), "{text}");
     }
-    assert!(fs::read_to_string(folder.0.path().join("report.xml")).unwrap().contains("errors=\"1\""));
+    assert!(folder.read("report.xml").contains("errors=\"1\""));
 }
 
 #[test]

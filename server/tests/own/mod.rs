@@ -1,8 +1,11 @@
 //! Command-line tests of user-supplied locks ("own locks"), using the adapter `lock.py`.
 
+mod error_reply;
 mod false_comfort;
+mod histories;
 mod homework;
 mod lock_test;
+mod names;
 mod pages;
 
 use std::fs;
@@ -35,6 +38,16 @@ impl Folder {
         let text = common::output_with_status(&mut self.command(args), status);
         assert_eq!(common::processes_of(self.0.path()), [], "{args}");
         text
+    }
+
+    fn read(&self, file: &str) -> String {
+        fs::read_to_string(self.0.path().join(file)).unwrap()
+    }
+
+    /// Runs `aegis lock test`, and returns its JSON report.
+    fn lock_test(&self, status: i32, args: &str) -> Value {
+        let text = self.run(status, &format!("lock test --jobs 8 --json {args}"));
+        serde_json::from_str(text.lines().next().unwrap()).unwrap()
     }
 
     /// Runs `aegis matrix` on the adapter `lock.py`, passing it `flags`. Returns the matrix cells of the JSON report.
@@ -85,7 +98,7 @@ fn check_explains_common_mistakes_of_a_first_adapter() {
 fn adapter_that_cannot_be_measured_still_leaves_a_junit_report() {
     let folder = Folder::new();
     folder.run(2, "matrix --lock x='python3 lock.py exits' --strategies x --junit report.xml");
-    assert!(fs::read_to_string(folder.0.path().join("report.xml")).unwrap().contains("errors=\"1\""));
+    assert!(folder.read("report.xml").contains("errors=\"1\""));
 }
 
 const DEFECTS: [(&str, &str); 5] = [
@@ -137,7 +150,7 @@ fn held_links_find_races_after_a_handshake() {
     assert_eq!(results(&folder.cells(0, "", options)), ["covered"; 3]);
     let cells = folder.cells(1, "two-steps late-count", options);
     assert_eq!(results(&cells), ["not-covered"; 3]);
-    let report = fs::read_to_string(folder.0.path().join("report.xml")).unwrap();
+    let report = folder.read("report.xml");
     assert!(
         ["failures=\"3\"", "one atomic command", "valid_until_ms"].iter().all(|part| report.contains(part)),
         "{report}"
@@ -214,7 +227,7 @@ fn late_answer_without_a_fault_is_inconclusive() {
 fn requirement_fails_if_the_check_found_a_mistake_or_nothing_was_tested() {
     let folder = Folder::new();
     assert_eq!(results(&folder.cells(1, "plain-del", "--require two-at-once --junit report.xml")), ["covered"]);
-    let report = fs::read_to_string(folder.0.path().join("report.xml")).unwrap();
+    let report = folder.read("report.xml");
     assert!(report.contains("failures=\"1\"") && report.contains("late release"), "{report}");
     assert_eq!(results(&folder.cells(1, "", "--require postgres-restart")), ["not-applicable"]);
 }

@@ -54,6 +54,8 @@ class Redis:
             if "knows-its-token" in bugs:
                 self.servers = [connect(url) for url in self.urls]
             raise ConnectionError("Redis closed the connection")
+        if answer.startswith("-"):
+            raise OSError(answer)
         return answer
 
     def agree(self, yes, *words):
@@ -105,10 +107,13 @@ class Postgres:
                 send(self.server, struct.pack(">ii", len(login) + 8, 196608) + login)
                 self.row()
             send(self.server, b"Q" + struct.pack(">i", len(sql) + 5) + sql.encode() + b"\0")
-            return self.row() == b"t"
+            value = self.row()
         except OSError:
             self.server = None
             raise
+        if value is None:
+            raise OSError("Postgres answered with an error")
+        return value == b"t"
 
     def take(self, key, lease_ms):
         return self.query("select pg_try_advisory_lock(1)") and {"lease_ms": None}
