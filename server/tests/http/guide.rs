@@ -77,6 +77,6 @@ fn shedlock_ends_the_six_nights_as_in_the_finale() {
     }
     assert!(row(&page, "Pause before the tick").contains("Paid twice"));
     let [holder, waiter] = ["Long pause", "Pause before the tick"].map(|title| run_of(&lab, row(&page, title)));
-    assert!(holder.contains("?at=") && holder != waiter, "{holder}");
-    assert!(page.advice_html.contains("They do change in Europe/Berlin"));
+    assert!(holder.contains("?at=") && !waiter.contains("?at="), "{holder}");
+    assert!(page.advice_html.contains("clocks do change in Europe/Berlin"));
 }

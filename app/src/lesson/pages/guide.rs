@@ -65,7 +65,7 @@ fn advice(job: &Job, schedule: Option<&Schedule>, now_ms: i64) -> AnyView {
 /// Says why the code has no schedule, if it has none.
 fn missing_schedule(job: &Job, schedule: Option<&Schedule>) -> Option<String> {
     let Some(schedule) = schedule else {
-        return Some("The code has no schedule yet, because we can’t read your last answer.".to_owned());
+        return Some("The code has no schedule yet, because we can’t read your answer to question 5.".to_owned());
     };
     let what = library::write(schedule, job.language).err()?;
     Some(format!(
@@ -77,8 +77,10 @@ fn missing_schedule(job: &Job, schedule: Option<&Schedule>) -> Option<String> {
 
 fn clock_changes(schedule: Option<&Schedule>, now_ms: i64) -> String {
     let own = schedule.map(|schedule| match schedule.has_clock_changes(now_ms) {
-        true => format!(" They do change in {}, so keep a daily job out of that hour, or use UTC.", schedule.zone),
-        false => format!(" They don’t change in {}.", schedule.zone),
+        true => {
+            format!(" The clocks do change in {}, so keep a daily job out of that hour, or use UTC.", schedule.zone)
+        }
+        false => format!(" The clocks don’t change in {}.", schedule.zone),
     });
     format!(
         "When the clocks change, Spring skips a tick in the missing hour, and fires twice in the repeated one. The lock \

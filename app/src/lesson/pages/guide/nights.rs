@@ -53,13 +53,15 @@ impl Row {
     fn only(self, struck: &Struck) -> Row {
         let notes = struck.words.contains(&Word::Skipped).then_some(TickNote::TicksSkipped).into_iter().collect();
         let summary = Summary { outcome: struck.outcome, notes, count: 1, ticks: 1 };
-        let path = self.path.zip(struck.tick_ms).map(|(path, ms)| format!("{path}?tick={ms}"));
-        Row { result: Some((summary.clone(), summary.details())), path, ..self }
+        Row { result: Some((summary.clone(), summary.details())), ..self }
     }
 
     fn view(self) -> AnyView {
         let result = match self.result {
-            Some((summary, notes)) => outcome::with_details(&summary, &notes),
+            Some((summary, notes)) => {
+                let unbroken: Vec<String> = notes.iter().map(|note| note.replace(' ', "\u{a0}")).collect();
+                outcome::with_details(&summary, &unbroken)
+            }
             None => view! { <span class="oc oc-unsure"><Icon name="help" />"Not measured"</span> }.into_any(),
         };
         let content = view! { <span><b>{self.title}</b><small>{self.detail}</small></span>{result} };
@@ -99,7 +101,9 @@ fn rows(job: &Job, tested: &Tested) -> (Vec<Row>, Vec<Row>) {
             }
             _ => ("Crash before the tick", "A replica dies while it waits, and comes back after the tick"),
         };
-        nights.push(row.only(holder));
+        // A run opens at its worst tick, which here is the waiting replica's.
+        let path = row.path.as_ref().zip(holder.tick_ms).map(|(path, ms)| format!("{path}?tick={ms}"));
+        nights.push(Row { path, ..row.only(holder) });
         others.push(Row { title, detail, ..Row::of(tested, trial) }.only(waiter));
     }
     for trial in Trial::ALL.into_iter().filter(|trial| !is_night(*trial) && *trial != Trial::Healthy) {
@@ -138,7 +142,7 @@ fn method(job: &Job, tested: &Tested) -> String {
         Length::Hour => " We haven’t measured a job of an hour.",
     };
     let code = job.plan().measured_code();
-    format!("We ran {code}. The job took seconds, and ticked every {} s.{limit}", tested.profile.period_s)
+    format!("We ran {code}. The job was short, and ticked every {} seconds.{limit}", tested.profile.period_s)
 }
 
 pub(super) fn panels(job: &Job, tested: &Tested) -> AnyView {
@@ -146,7 +150,7 @@ pub(super) fn panels(job: &Job, tested: &Tested) -> AnyView {
     let mut results = nights.iter().filter_map(|row| row.result.as_ref());
     let skipped = results
         .any(|(summary, _)| summary.notes.contains(&TickNote::TicksSkipped))
-        .then_some(" Later ticks were skipped because they came so quickly.");
+        .then_some(" A tick is skipped if it comes while the job is still blocked.");
     let list = |rows: Vec<Row>| view! { <ul>{rows.into_iter().map(Row::view).collect_view()}</ul> };
     view! {
         <section class="panel">

@@ -170,11 +170,15 @@ impl Writer {
 
     /// `L`, `LW`, `L-3` or `15W`.
     fn special_day(&self, item: &str) -> Option<String> {
-        let is_number = |word: &str| word.parse::<u8>().is_ok();
+        let is_at_most =
+            |word: Option<&str>, most: u8| word.and_then(|word| word.parse::<u8>().ok()).is_some_and(|n| n <= most);
+        // Only Spring drops `30W` in a month that ends on Sunday the 30th.
+        let involves_spring = self.dialect == Dialect::Spring || self.language == Language::Java;
+        let is_workday = is_at_most(item.strip_suffix('W'), if involves_spring { 27 } else { 31 });
         let is_read = match self.language {
             _ if matches!(item, "L" | "LW") => true,
-            Language::Java | Language::Go => item.strip_prefix("L-").or(item.strip_suffix('W')).is_some_and(is_number),
-            Language::Node => item.strip_suffix('W').is_some_and(is_number),
+            Language::Java | Language::Go => is_workday || is_at_most(item.strip_prefix("L-"), 30),
+            Language::Node => is_workday,
             Language::Python => false,
         };
         is_read.then(|| item.to_owned())
@@ -210,6 +214,7 @@ mod tests {
             ("0 0 2 ? * */4", ["0 0 2 ? * */4", "0 0 2 * * MON,FRI", "0 0 2 * * MON,FRI", "0 0 2 * * MON,FRI"]),
             ("0 0 2 * * FRIL", ["0 0 2 * * FRIL", "0 0 2 * * 5L", "0 0 2 * * 5#L", "0 0 2 * * 5#L"]),
             ("0 0 2 L-3 * *", ["0 0 2 L-3 * *", NONE, NONE, "0 0 2 L-3 * *"]),
+            ("0 0 2 31W * *", ["0 0 2 31W * *", NONE, NONE, NONE]),
             ("0 0 2 1-7 * MON", ["0 0 2 1-7 * MON", NONE, "0 0 2 1-7 * +MON", NONE]),
             ("0 2 1 * MON", [NONE, "0 0 2 1 * MON", "0 0 2 1 * MON", "0 0 2 1 * MON"]),
         ];

@@ -88,9 +88,9 @@ impl Plan {
                 "ShedLock on Postgres, not on Redis, with times of a few seconds".to_owned()
             }
             Plan::Recipe(Form { recipe: Recipe::Claim(_), .. }) => "this code".to_owned(),
-            Plan::Recipe(form) if form.is_measured() => format!("this code with a lease of {TESTED_LEASE_S} s"),
+            Plan::Recipe(form) if form.is_measured() => format!("this code with a lease of {TESTED_LEASE_S} seconds"),
             Plan::Recipe(form) => {
-                format!("this recipe in {} with a lease of {TESTED_LEASE_S} s", form.measured().language.title())
+                format!("this recipe in {} with a lease of {TESTED_LEASE_S} seconds", form.measured().language.title())
             }
         }
     }
@@ -132,7 +132,7 @@ impl Job {
                  about to pay, and after that nobody retries. The price is that a crash can lose a tick."
             }
             (Worse::Twice, Key::Yes) => {
-                "This is the job that you fixed. On most nights the lease keeps the second replica out. When a tick \
+                "As in “Fix the job”, on most nights the lease keeps the second replica out. When a tick \
                  does run again, your bank sees the same key and doesn’t pay again."
             }
             (Worse::Miss, Key::Yes) => {
@@ -174,7 +174,9 @@ impl Job {
                  crash, the tick waits about {LEASE_S} seconds for another replica."
             ),
             Some(Recipe::Claim(_)) => {
-                "Nobody retries a tick that has failed, so raise an alarm when its payment is missing.".to_owned()
+                "Nobody retries a tick that has failed, so raise an alarm when its payment is missing. A claim is \
+                 only as safe as your store: if a failover loses it, the tick can still be paid twice."
+                    .to_owned()
             }
         };
         let others = [
