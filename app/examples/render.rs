@@ -62,8 +62,8 @@ fn runs() -> Html<String> {
             ended: Some(EndReason::Closed),
             outcome: None,
             counted: Some(RunMetrics {
-                overlaps: state.verdict.overlaps.len() as u32,
-                effects_per_slot: state.verdict.most_effects(),
+                overlaps: state.verdict().overlaps.len() as u32,
+                effects_per_slot: state.verdict().most_effects(),
             }),
             judged: true,
             tag: None,

@@ -6,6 +6,7 @@ use app::run::state::history::History;
 use app::run::state::setup_period::{listed, setup_periods};
 use app::run::state::view::rows;
 use app::{Page, document};
+use locks::action::Action;
 use locks::event::{CommandName, Kind, Param, Reply, Source};
 use locks::guard::Guard;
 use locks::ids::{Endpoint, Token};
@@ -41,6 +42,22 @@ fn skipped_slot_does_not_hide_the_attempt_at_work() {
 }
 
 #[test]
+fn a_lease_runs_out_only_once() {
+    let may_have_lease = |log: &Log| RunState::of(&log.events).may_have_lease();
+    let mut log = Log::new(Setup::by_hand());
+    let first = log.due(100.0, "A", SETTLE);
+    let second = log.due(101.0, "B", SETTLE);
+    assert!(!may_have_lease(&log));
+    log.acquire(110.0, &first, Some(1));
+    assert!(may_have_lease(&log));
+    log.step(200.0, Action::PassLease);
+    log.store_says(210.0, &first, LockState::Expired, None);
+    assert!(!may_have_lease(&log));
+    log.acquire(300.0, &second, Some(2));
+    assert!(may_have_lease(&log));
+}
+
+#[test]
 fn seeking_gives_the_same_state_as_replaying_the_log() {
     let log = rejected_effect();
     let mut history = History::default();
@@ -60,6 +77,7 @@ fn checkpoints_do_not_change_the_state() {
     let mut history = History::default();
     log.events.iter().cloned().for_each(|event| history.push(event));
     for seq in [999, 1000, 1001, 1002, 1300] {
+        assert_eq!(history.move_to(seq, Some(history.at(1002))), history.at(seq), "from event 1002 to {seq}");
         assert_eq!(history.at(seq), RunState::of(&log.events[..seq as usize]), "at event {seq}");
     }
 }
@@ -77,8 +95,7 @@ fn repeated_events_are_ignored() {
 fn packed_state_is_small_and_unpacks_unchanged() {
     let run = RunState::of(&paused_holder().events);
     let text = pack_text(&run);
-    let mut back: RunState = unpack_text(&text).unwrap();
-    back.judge();
+    let back: RunState = unpack_text(&text).unwrap();
     assert_eq!(back, run);
     assert!(text.len() < 40_000, "{} bytes", text.len());
 }

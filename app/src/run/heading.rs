@@ -55,7 +55,7 @@ impl Subject {
     pub fn ticks<'a>(&'a self, run: &'a RunState) -> &'a [TickResult] {
         match self {
             Subject::Application { ticks, .. } => ticks,
-            _ => &run.verdict.ticks,
+            _ => &run.verdict().ticks,
         }
     }
 

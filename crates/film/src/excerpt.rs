@@ -1,12 +1,12 @@
 //! Picks the events that a film needs. This only scans the log, so the cost of a film hardly grows with its run.
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet};
 use std::mem::discriminant;
 use std::ops::Range;
 
 use locks::action::Action;
 use locks::application::Note;
-use locks::event::{EffectAnswer, Event, Kind, Param, ProcessName, ProcessState};
+use locks::event::{EffectAnswer, Event, Kind, Param, ProcessName, ProcessState, Reply};
 use locks::ids::{AttemptId, Slot};
 use locks::setup::Setup;
 
@@ -26,7 +26,8 @@ pub(crate) struct Excerpt<'a> {
 /// Tells the events of a film from those of other jobs and ticks.
 struct Subject<'a> {
     focus: &'a Focus,
-    attempts: BTreeSet<&'a AttemptId>,
+    /// Sorted by number first, so that looking up a stranger rarely compares names.
+    attempts: BTreeSet<(u32, &'a AttemptId)>,
     /// How the Redis key of the job's lock ends.
     key: String,
     /// The last event that shows the run going on. The processes that exit after it do so because the run ends.
@@ -40,13 +41,12 @@ impl<'a> Excerpt<'a> {
             Focus::Tick(slot) => log.iter().position(|event| slot_of(&event.kind) == Some(slot)),
         };
         let era = era(log, first.unwrap_or(log.len()));
-        let mut ticks = first_events(log, era.clone());
-        ticks.retain(|(_, slot)| slot.schedule == focus.job());
+        let ticks = first_events(log, era.clone(), |slot| slot.schedule == focus.job());
         let setup = setup_after(&log[..first.or(ticks.last().map(|(index, _)| *index)).unwrap_or(log.len())])?;
         let mut subject = Subject::new(log, era.clone(), focus, &setup);
         let window = first.map_or(era.clone(), |first| subject.window(log, era.clone(), first, &ticks));
         let earlier = &log[era.start..window.start];
-        subject.attempts.extend(unfinished(earlier, focus.job()));
+        subject.attempts.extend(unfinished(earlier, focus.job()).into_iter().map(|id| (id.n, id)));
         let lasting = log[..era.start].iter().copied().filter(|event| outlasts_a_reset(&event.kind));
         Some(Excerpt {
             lead_in: lasting.chain(subject.traces(earlier)).collect(),
@@ -69,7 +69,7 @@ impl<'a> Subject<'a> {
         let own_key = setup.profile(&setup.strategy).and_then(|profile| profile.key_of(focus.job()));
         Subject {
             focus,
-            attempts: own.filter_map(|event| event.kind.attempt()).collect(),
+            attempts: own.filter_map(|event| event.kind.attempt()).map(|id| (id.n, id)).collect(),
             key: own_key.unwrap_or_else(|| format!("{}{}", Param::KEY, focus.job())),
             alive_seq: log.iter().rfind(goes_on).map_or(0, |event| event.seq),
         }
@@ -81,8 +81,12 @@ impl<'a> Subject<'a> {
             if ticks.iter().any(|(index, _)| *index < first) { run_up(log, first).max(era.start) } else { era.start };
         let next = ticks.iter().map(|(index, _)| *index).find(|index| *index > first);
         let next = next.map_or(era.end, |next| run_up(log, next).max(first + 1));
-        let is_own = |event: &&Event| attempt_of(&event.kind).is_some_and(|attempt| self.attempts.contains(attempt));
+        let is_own = |event: &&Event| attempt_of(&event.kind).is_some_and(|attempt| self.follows(attempt));
         start..log[next..era.end].iter().rposition(is_own).map_or(next, |offset| next + offset + 1)
+    }
+
+    fn follows(&self, attempt: &AttemptId) -> bool {
+        self.attempts.contains(&(attempt.n, attempt))
     }
 
     fn has(&self, event: &Event) -> bool {
@@ -90,7 +94,9 @@ impl<'a> Subject<'a> {
             (Kind::Strategy { .. } | Kind::LinkPassed { attempt: None, .. }, ..) => false,
             // The payments of other ticks raise the highest fencing token that the bank has seen.
             (Kind::EffectSettled { slot, .. }, ..) => slot.schedule == self.focus.job(),
-            (_, Some(attempt), _) => self.attempts.contains(attempt),
+            (_, Some(attempt), _) => self.follows(attempt),
+            // A card lists all calls of its replica, because one for another lock may be what breaks this one.
+            (Kind::Answered { reply: Reply::Adapter { .. }, .. }, ..) => true,
             (Kind::SlotFired { slot, .. }, ..) => covers(self.focus, slot),
             (Kind::Key { key, .. }, ..) => key.ends_with(&self.key),
             (Kind::Process { state: ProcessState::Gone, .. }, ..) => event.seq < self.alive_seq,
@@ -102,11 +108,14 @@ impl<'a> Subject<'a> {
 
     /// Those of the `earlier` events that still show: faults, unfinished attempts, and the latest of each reading.
     fn traces(&self, earlier: &[&'a Event]) -> Vec<&'a Event> {
-        let mut seen = HashSet::new();
+        let mut seen = Vec::new();
         let shows = |event: &&'a Event| match &event.kind {
-            kind if attempt_of(kind).is_some_and(|attempt| self.attempts.contains(attempt)) => true,
+            kind if attempt_of(kind).is_some_and(|attempt| self.follows(attempt)) => true,
             Kind::StoreSays { .. } | Kind::Key { .. } | Kind::EffectSettled { answer: EffectAnswer::Accepted, .. } => {
-                self.has(event) && seen.insert((&event.source, discriminant(&event.kind)))
+                let reading = (discriminant(&event.kind), &event.source);
+                let is_latest = !seen.contains(&reading) && self.has(event);
+                seen.extend(is_latest.then_some(reading));
+                is_latest
             }
             Kind::AdapterTraffic { .. }
             | Kind::Application { .. }
@@ -117,6 +126,14 @@ impl<'a> Subject<'a> {
         traces.reverse();
         traces
     }
+}
+
+/// The attempts that the film of a tick may follow: its own, and those that earlier ticks have left unfinished.
+pub(crate) fn attempts_around<'a>(log: &[&'a Event], tick: &Slot) -> Vec<&'a AttemptId> {
+    let is_own = |event: &Event| slot_of(&event.kind) == Some(tick);
+    let Some(first) = log.iter().copied().position(is_own) else { return Vec::new() };
+    let own = log[first..].iter().copied().filter(|event| is_own(event)).filter_map(|event| event.kind.attempt());
+    own.chain(unfinished(&log[..run_up(log, first)], &tick.schedule)).collect()
 }
 
 /// Where the story begins of the tick whose first event has the index `first`. A fault may strike ahead of its tick.

@@ -10,6 +10,9 @@ use locks::judge::Job;
 use locks::outcome::TickResult;
 use serde::{Deserialize, Serialize};
 
+use crate::Index;
+use crate::excerpt::attempt_of;
+
 /// A script with more ticks than this opens at one of them.
 const TICKS_OF_A_STORY: usize = 4;
 
@@ -26,7 +29,7 @@ impl Focus {
     pub fn opening(log: &[Event], results: &[TickResult]) -> Focus {
         let log: Vec<&Event> = log.iter().collect();
         let era = era(&log, log.len());
-        let ticks = first_events(&log, era.clone());
+        let ticks = first_events(&log, era.clone(), |_| true);
         let slots: HashSet<&Slot> = ticks.iter().map(|(_, slot)| *slot).collect();
         let current = results.iter().rev().filter(|result| slots.contains(&result.slot));
         let Some(worst) = current.max_by_key(|result| (result.outcome, result.notes.len())) else {
@@ -45,24 +48,30 @@ impl Focus {
 
     /// The focus that shows the event `seq`. Stays as close to `current` as it can.
     pub fn at(log: &[Event], seq: u64, current: &Focus) -> Focus {
-        let log: Vec<&Event> = log.iter().collect();
-        let Some(index) = log.iter().position(|event| event.seq == seq) else { return current.clone() };
-        let kind = &log[index].kind;
-        let of_attempt = kind.attempt().and_then(|attempt| {
-            let own = log[..=index].iter().rev().filter(|event| event.kind.attempt() == Some(attempt));
-            own.filter_map(|event| slot_of(&event.kind)).next()
-        });
-        let own = slot_of(kind).or(of_attempt);
-        let job = own.map(|slot| slot.schedule.as_str()).or(job_of(kind).map(|job| job.schedule));
-        let job = job.unwrap_or(current.job());
-        let era = era(&log, index);
-        if matches!(current, Focus::Job(_)) && era.end == log.len() {
+        let job = Focus::job_of_event(log, seq).unwrap_or(current.job());
+        Focus::of_job_at(log, &Index::of(log), seq, job, current)
+    }
+
+    pub fn job_of_event(log: &[Event], seq: u64) -> Option<&str> {
+        let at = log.binary_search_by_key(&seq, |event| event.seq).ok()?;
+        let of_tick = tick_of_last(&log[..=at]).map(|slot| slot.schedule.as_str());
+        of_tick.or(job_of(&log[at].kind).map(|job| job.schedule))
+    }
+
+    /// The focus that shows what `job` was doing at the event `seq`, which may belong to another job.
+    pub fn of_job_at(log: &[Event], index: &Index, seq: u64, job: &str, current: &Focus) -> Focus {
+        let Ok(at) = log.binary_search_by_key(&seq, |event| event.seq) else { return current.clone() };
+        if matches!(current, Focus::Job(_)) && !log[at..].iter().any(is_reset) {
             return Focus::Job(job.to_owned());
         }
-        let mut ticks = first_events(&log, era);
-        ticks.retain(|(_, slot)| slot.schedule == job);
-        let latest = ticks.iter().rfind(|(first, _)| *first <= index).or(ticks.first()).map(|(_, slot)| *slot);
-        own.or(latest).map_or_else(|| Focus::Job(job.to_owned()), |slot| Focus::Tick(slot.clone()))
+        let latest = || {
+            let outline = index.outline(log);
+            let era = era(&outline, outline.partition_point(|event| event.seq < seq));
+            let ticks = first_events(&outline, era, |slot| slot.schedule == job);
+            ticks.iter().rfind(|(first, _)| outline[*first].seq <= seq).or(ticks.first()).map(|(_, slot)| *slot)
+        };
+        let own = tick_of_last(&log[..=at]).filter(|slot| slot.schedule == job);
+        own.or_else(latest).map_or_else(|| Focus::Job(job.to_owned()), |slot| Focus::Tick(slot.clone()))
     }
 
     pub fn job(&self) -> &str {
@@ -72,32 +81,58 @@ impl Focus {
         }
     }
 
-    /// The job that has the first tick, or else the first one in the catalog.
+    /// The job that has the first tick, or else the lock of the last call, or else the first job in the catalog.
     pub(crate) fn first_job(log: &[&Event]) -> Focus {
         let fired = log.iter().find_map(|event| slot_of(&event.kind)).map(|slot| slot.schedule.clone());
         let listed = || match &log.first()?.kind {
             Kind::Began { setup, .. } => setup.catalog().into_iter().next().map(|job| job.name),
             _ => None,
         };
-        Focus::Job(fired.or_else(listed).unwrap_or_default())
+        let called = || {
+            log.iter().rev().find_map(|event| match &event.kind {
+                Kind::StepBegan { action: Action::Call(call), .. } => Some(call.lock.clone()),
+                _ => None,
+            })?
+        };
+        Focus::Job(fired.or_else(called).or_else(listed).unwrap_or_default())
     }
+}
+
+/// The tick that the last of these events names, or that its attempt is about.
+fn tick_of_last(events: &[Event]) -> Option<&Slot> {
+    let last = &events.last()?.kind;
+    slot_of(last).or_else(|| {
+        let attempt = attempt_of(last)?;
+        events.iter().rev().find_map(|event| slot_of(&event.kind).filter(|_| event.kind.attempt() == Some(attempt)))
+    })
+}
+
+fn is_reset(event: &Event) -> bool {
+    matches!(event.kind, Kind::StepBegan { action: Action::Reset, .. })
 }
 
 /// The indices of the events between the two resets around `index`. What a reset itself does is left out.
 pub(crate) fn era(log: &[&Event], index: usize) -> Range<usize> {
-    let is_reset = |event: &&Event| matches!(event.kind, Kind::StepBegan { action: Action::Reset, .. });
-    let end = log[index..].iter().position(is_reset).map_or(log.len(), |offset| index + offset);
-    let start = log[..index].iter().rposition(is_reset).map_or(0, |reset| {
+    let end = log[index..].iter().copied().position(is_reset).map_or(log.len(), |offset| index + offset);
+    let start = log[..index].iter().copied().rposition(is_reset).map_or(0, |reset| {
         let ended = log[reset..end].iter().position(|event| matches!(event.kind, Kind::StepEnded { .. }));
         ended.map_or(end, |offset| reset + offset)
     });
     start..end
 }
 
-/// Each tick within `range`, with the index of its first event.
-pub(crate) fn first_events<'a>(log: &[&'a Event], range: Range<usize>) -> Vec<(usize, &'a Slot)> {
+/// Each wanted tick within `range`, with the index of its first event.
+pub(crate) fn first_events<'a>(
+    log: &[&'a Event],
+    range: Range<usize>,
+    is_wanted: impl Fn(&Slot) -> bool,
+) -> Vec<(usize, &'a Slot)> {
     let mut seen = HashSet::new();
-    range.filter_map(|index| Some((index, slot_of(&log[index].kind)?))).filter(|(_, slot)| seen.insert(*slot)).collect()
+    let named = range.filter_map(|index| Some((index, slot_of(&log[index].kind)?)));
+    let mut ticks: Vec<_> = named.filter(|(_, slot)| is_wanted(slot)).collect();
+    ticks.dedup_by_key(|(_, slot)| *slot);
+    ticks.retain(|(_, slot)| seen.insert(*slot));
+    ticks
 }
 
 /// The tick that an event names. A later segment of a log may have only the end of an attempt.

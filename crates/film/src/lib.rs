@@ -3,7 +3,7 @@
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | `focus`, `excerpt` | which job or tick a film shows, and the events that it needs |
+//! | `focus`, `excerpt`, `index` | which job or tick a film shows, and the events that it needs |
 //! | `clock` | the time on the stage |
 //! | `scenery` | what stays the same during a run: the listing, the kind of store, the bank's checks |
 //! | `frame`, `journal` | what the stage shows at one moment |
@@ -26,6 +26,7 @@ mod ending;
 mod excerpt;
 mod focus;
 mod frame;
+mod index;
 mod journal;
 mod names;
 mod order;
@@ -50,6 +51,7 @@ pub use frame::{
     Answer, AuditRow, Bank, Change, Claim, ClaimState, Frame, Health, Message, Node, Payment, Refusal, Replica, Store,
     Tenant, Verb,
 };
+pub use index::Index;
 pub use journal::{Entry, EntryKind, Journal, Tail};
 use locks::event::{Event, Kind};
 use locks::judge::Judge;
@@ -93,7 +95,12 @@ impl Film {
 
     /// Films a part of a log of any length. `results` are the judge's.
     pub fn focused(log: &[Event], focus: &Focus, results: &[TickResult]) -> Option<Film> {
-        Film::of_part(&log.iter().collect::<Vec<_>>(), focus, results)
+        Film::indexed(log, &Index::of(log), focus, results)
+    }
+
+    /// Like [`Film::focused`], for a caller that films one log many times.
+    pub fn indexed(log: &[Event], index: &Index, focus: &Focus, results: &[TickResult]) -> Option<Film> {
+        Film::of_part(&index.part_for(log, focus), focus, results)
     }
 
     fn of_part(log: &[&Event], focus: &Focus, results: &[TickResult]) -> Option<Film> {

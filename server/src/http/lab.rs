@@ -158,7 +158,7 @@ fn tick_json(app: &App, learner: &Learner, position_in_line: Option<usize>) -> V
     let status = match (position_in_line, run.trouble) {
         (Some(position), _) => RunStatus::InLine(position),
         (_, Some((_, problem))) => RunStatus::Failed(problem.text),
-        _ if run.incident.is_none() || run.verdict.ticks.first().is_some_and(|tick| tick.is_over) => RunStatus::Ended,
+        _ if run.incident.is_none() || run.verdict().ticks.first().is_some_and(|tick| tick.is_over) => RunStatus::Ended,
         _ => RunStatus::Playing,
     };
     let fault = FAULTS.iter().find(|(.., incident)| run.incident == Some(*incident)).map_or("", |(name, ..)| name);

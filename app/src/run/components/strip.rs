@@ -25,7 +25,8 @@ pub(super) fn job_tabs(state: ViewState) -> AnyView {
         })
     });
     // The strip cannot show all ticks of a long run, so even a single job gets a tab with their summary.
-    let is_long = state.peek(|run| run.ended.is_some() && !run.is_of_application() && run.verdict.ticks.len() > TICKS);
+    let is_long =
+        state.peek(|run| run.ended.is_some() && !run.is_of_application() && run.verdict().ticks.len() > TICKS);
     let tab = move |job: String| {
         let job = StoredValue::new(job);
         let counts = move |tick: &&TickResult| tick.slot.schedule == *job.read_value();

@@ -125,9 +125,9 @@ pub(super) struct ViewState {
 
 impl ViewState {
     pub(super) fn new(page: RunPage, poster: Poster) -> ViewState {
-        let mut run = page.state;
-        run.judge();
+        let run = page.state;
         let at_us = run.at_us;
+        let history = StoredValue::new(History::with_capacity(run.seq as usize));
         let title = RwSignal::new(run.title.clone());
         let live = RwSignal::new(run);
         let focus = RwSignal::new(poster.focus);
@@ -140,7 +140,7 @@ impl ViewState {
             subject: StoredValue::new(page.heading.subject),
             live,
             scrubbed: RwSignal::new(None),
-            history: StoredValue::default(),
+            history,
             log_complete: RwSignal::new(false),
             stream: RwSignal::new(if page.live { Stream::Open } else { Stream::None }),
             player: Player::new(poster.show, if page.live { Pace::Live } else { Pace::Paused }),

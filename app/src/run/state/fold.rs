@@ -22,6 +22,8 @@ impl RunState {
         self.seq = event.seq;
         self.at_us = self.at_us.max(event.at_us);
         self.judge.push(event);
+        self.verdict.take();
+        self.stale.take();
         self.track_lease(&event.kind);
         match &event.source {
             Source::Runner => self.push_of_runner(event),

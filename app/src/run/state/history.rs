@@ -1,6 +1,7 @@
 //! An in-memory log that supports fast seeking. The run's state is checkpointed every 1,000 events. A seek replays
 //! events from the preceding checkpoint.
 
+use film::Index;
 use locks::event::Event;
 
 use super::RunState;
@@ -12,12 +13,17 @@ const CHECKPOINT_INTERVAL: u64 = 1000;
 #[derive(Clone, Debug, Default)]
 pub struct History {
     events: Vec<Event>,
+    index: Index,
     checkpoints: Vec<RunState>,
     /// The run's state after the last event.
     end: RunState,
 }
 
 impl History {
+    pub fn with_capacity(events: usize) -> History {
+        History { events: Vec::with_capacity(events), ..History::default() }
+    }
+
     /// Append an event. Duplicate and out-of-order events are ignored.
     pub fn push(&mut self, event: Event) {
         if event.seq != self.len() + 1 {
@@ -27,6 +33,7 @@ impl History {
             self.checkpoints.push(self.end.clone());
         }
         self.end.push(&event);
+        self.index.push(&event);
         self.events.push(event);
     }
 
@@ -43,11 +50,21 @@ impl History {
         &self.events
     }
 
+    pub fn index(&self) -> &Index {
+        &self.index
+    }
+
     /// Rebuild the run's state as of event `seq`.
     pub fn at(&self, seq: u64) -> RunState {
+        self.move_to(seq, None)
+    }
+
+    /// Like [`History::at`], but goes on from an `earlier` state of this log if that is closer than a checkpoint.
+    pub fn move_to(&self, seq: u64, earlier: Option<RunState>) -> RunState {
         let seq = seq.min(self.len());
-        let mut run =
-            self.checkpoints.get((seq.saturating_sub(1) / CHECKPOINT_INTERVAL) as usize).cloned().unwrap_or_default();
+        let index = seq.saturating_sub(1) / CHECKPOINT_INTERVAL;
+        let close = earlier.filter(|run| (index * CHECKPOINT_INTERVAL..=seq).contains(&run.seq));
+        let mut run = close.or_else(|| self.checkpoints.get(index as usize).cloned()).unwrap_or_default();
         let from = run.seq as usize;
         run.extend(self.events.get(from..seq as usize).unwrap_or_default());
         run

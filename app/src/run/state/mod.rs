@@ -17,6 +17,7 @@
 //! | [`history`] | a log in memory, with checkpoints for fast seeking |
 
 use std::collections::BTreeMap;
+use std::sync::OnceLock;
 
 use borsh::{BorshDeserialize, BorshSerialize};
 
@@ -86,13 +87,12 @@ pub struct RunState {
     pub tables: Tables,
     pub topology: Topology,
     judge: Judge,
-    /// The violations and metrics since the last Undo. Only updated by [`RunState::judge`].
+    /// These two are computed when they are first read, because the cost grows with the number of attempts.
     #[borsh(skip)]
-    pub verdict: Verdict,
-    /// The stale effects of the whole run, including those that were undone. Only updated by
-    /// [`RunState::judge`].
+    verdict: OnceLock<Verdict>,
+    /// The stale effects of the whole run, including those that were undone.
     #[borsh(skip)]
-    stale: Vec<Finding>,
+    stale: OnceLock<Vec<Finding>>,
     /// The number of the scenario step that began most recently.
     pub steps: u32,
     /// The sequence number of the latest `StepBegan` event.
@@ -111,19 +111,17 @@ impl RunState {
         run
     }
 
-    /// Apply the next events, then recompute the verdict so that it includes them.
+    /// Apply the next events.
     pub fn extend<'a>(&mut self, events: impl IntoIterator<Item = &'a Event>) {
         events.into_iter().for_each(|event| self.push(event));
-        self.judge();
     }
 
-    /// Update the verdict. This is not done for each event, because the cost grows with the number of attempts.
-    pub fn judge(&mut self) {
-        self.verdict = match (self.ended, self.undone_us) {
+    /// The violations and metrics since the last Undo.
+    pub fn verdict(&self) -> &Verdict {
+        self.verdict.get_or_init(|| match (self.ended, self.undone_us) {
             (Some(_), 0) => self.judge.verdict(),
             (_, since_us) => self.judge.verdict_since(since_us, since_us),
-        };
-        self.stale = self.judge.stale_effects();
+        })
     }
 
     /// The verdict on the whole run, including what was undone.
@@ -133,7 +131,8 @@ impl RunState {
 
     /// Whether this event reports a stale effect.
     pub fn is_stale(&self, seq: u64) -> bool {
-        self.stale.iter().any(|found| found.certain && found.events.contains(&seq))
+        let stale = self.stale.get_or_init(|| self.judge.stale_effects());
+        stale.iter().any(|found| found.certain && found.events.contains(&seq))
     }
 
     /// The description of the strategy, or `None` if this build does not contain it.
@@ -157,7 +156,7 @@ impl RunState {
         let mut attempts = self.replicas.values().flat_map(|replica| replica.attempts.values());
         let has_asked = !self.has_lease_passed && attempts.any(|attempt| attempt.asked > 0);
         self.locks.values().any(|lock| lock.state == LockState::Held)
-            || (has_asked && self.verdict.ticks.iter().any(|tick| !tick.is_over))
+            || (has_asked && self.verdict().ticks.iter().any(|tick| !tick.is_over))
     }
 
     /// Whether copies of a user's application ran in place of the lab's replicas.

@@ -33,6 +33,21 @@ fn a_tick_opens_with_what_earlier_ticks_have_left() {
 }
 
 #[test]
+fn the_index_leaves_out_only_what_the_film_does_not_need() {
+    let mut log = under("pg-lease");
+    log.holds(10, "A.1.1", 1).strike(20, "pause", "A");
+    for n in 2..=5_u32 {
+        log.pays(u64::from(n) * 1000, &format!("B.1.{n}"), n.into(), EffectAnswer::Accepted);
+    }
+    let whole: Vec<_> = log.events.iter().collect();
+    for n in 1..=5 {
+        let focus = Focus::Tick(slot(n));
+        assert!(crate::Index::of(&log.events).part_for(&log.events, &focus).len() < whole.len());
+        assert_eq!(Some(tick(&log, n)), Film::of_part(&whole, &focus, &log.results()), "tick {n}");
+    }
+}
+
+#[test]
 fn a_film_leaves_out_other_jobs_and_what_was_undone() {
     let mut log = under("pg-lease");
     log.pays(10, "A.1.1", 1, EffectAnswer::Accepted).step(100, json!("reset")).holds(200, "B.2.1", 2);

@@ -78,6 +78,12 @@ impl Judge {
         self.verdict_of(View::new(&self.facts, began_us, done_us), OpenSections::UntilNow)
     }
 
+    /// The foreign releases and the takeovers, with skips, of [`Judge::verdict_since`]. They cost far less than the rest.
+    pub fn lock_findings_since(&self, since_us: u64) -> (Vec<Finding>, Vec<Option<u64>>) {
+        let view = View::new(&self.facts, since_us, since_us);
+        (foreign::find(&view), view.takeovers_with_skips_ms())
+    }
+
     fn verdict_of(&self, view: View, open: OpenSections) -> Verdict {
         let (missed_slots, open_slots) = outcomes::slots_without_effect(&view);
         let verdict = Verdict {
@@ -87,9 +93,7 @@ impl Judge {
             stale_effects: stale::find(&view),
             foreign_releases: foreign::find(&view),
             takeover_ms: takeover::measure(&view, |from_us, until_us| (until_us - from_us) / 1000),
-            takeover_with_skips_ms: takeover::measure(&view, |from_us, until_us| {
-                self.facts.timing.ms_between(from_us, until_us)
-            }),
+            takeover_with_skips_ms: view.takeovers_with_skips_ms(),
             missed_slots,
             has_unlisted_slots: self.facts.unlisted_us >= Some(view.began_us.max(view.done_us)),
             open_slots,
@@ -177,6 +181,10 @@ impl<'a> View<'a> {
         let began_us = self.began_us;
         let all = self.facts.attempts.iter().map(|(id, attempt)| (id, &**attempt));
         all.filter(move |(_, attempt)| attempt.began_us >= began_us)
+    }
+
+    fn takeovers_with_skips_ms(&self) -> Vec<Option<u64>> {
+        takeover::measure(self, |from_us, until_us| self.facts.timing.ms_between(from_us, until_us))
     }
 
     fn counts(&self, id: &AttemptId) -> bool {

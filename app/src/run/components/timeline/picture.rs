@@ -22,11 +22,11 @@ pub(super) fn Picture(view: View) -> impl IntoView {
         let (zoom, width) = (state.zoom.get(), view.width.get());
         state.with(|run| timeline::scale(run, &shown, now, zoom, width))
     });
-    // Draw the visible range plus a margin on each side. The range moves in steps of half the viewport, so most frames
+    // Draw the visible range plus a margin on each side. The range moves in steps of a quarter of the viewport, so most frames
     // only translate the SVG.
     let window = Memo::new(move |_| {
         let width = view.width.get();
-        let step = (width / 2.0).max(100.0);
+        let step = (width / 4.0).max(160.0);
         let left = scale.read().x(state.now.get()) - view.head();
         let left = (left / step).floor() * step - step;
         (left, left + width + 3.0 * step)
@@ -35,7 +35,7 @@ pub(super) fn Picture(view: View) -> impl IntoView {
         Memo::new(move |_| state.with(|run| timeline::background(run, &scale.read(), &lanes.read(), window.get())));
     let marks = Memo::new(move |_| {
         let (shown, now) = (state.shown_schedules(), state.now.get());
-        state.with(|run| timeline::marks(run, &shown, &scale.read(), &lanes.read(), window.get(), now))
+        bundles(&state.with(|run| timeline::marks(run, &shown, &scale.read(), &lanes.read(), window.get(), now)))
     });
     let scheduled = Memo::new(move |_| {
         let (shown, now) = (state.shown_schedules(), state.now.get());
@@ -152,6 +152,18 @@ pub(super) fn Picture(view: View) -> impl IntoView {
         </div>
     }
     .into_any()
+}
+
+/// Joins neighbouring marks, because starting the browser's parser costs more than parsing a mark. Ids decide where a
+/// bundle ends, so a mark that comes or goes leaves the other bundles as they are.
+fn bundles(marks: &[Mark]) -> Vec<Mark> {
+    const AVERAGE_SIZE: u32 = 7;
+    let ends_bundle = |mark: &Mark| mark.id.bytes().map(u32::from).sum::<u32>().is_multiple_of(AVERAGE_SIZE);
+    let join = |bundle: &[Mark]| Mark {
+        svg: bundle.iter().flat_map(|mark| ["<g>", mark.svg.as_str(), "</g>"]).collect(),
+        ..bundle[0].clone()
+    };
+    marks.split_inclusive(ends_bundle).map(join).collect()
 }
 
 /// A note in the timeline's store row. It explains that the row is empty because the strategy uses no store.

@@ -1,5 +1,6 @@
 //! Playhead movement: seeking, stepping, and playing the log in its own time.
 
+use film::Focus;
 use leptos::prelude::*;
 
 use super::{Playhead, ViewState};
@@ -9,7 +10,7 @@ impl ViewState {
     pub(super) fn place_head(self, head: Playhead) {
         let run = match head {
             Playhead::End => None,
-            Playhead::At(seq) => Some(self.state_at(seq)),
+            Playhead::At(seq) => Some(self.history.read_value().move_to(seq, self.scrubbed.write().take())),
         };
         // Events can arrive out of order, so use the highest timestamp so far, not this event's timestamp. Otherwise
         // the playhead would jump back.
@@ -27,24 +28,33 @@ impl ViewState {
 
     /// Stops at an event, in the drawer and on the stage.
     pub(crate) fn seek(self, seq: u64) {
+        self.stop_at(seq, ViewState::focus_of_event);
+    }
+
+    /// Stops at the moment of an event that the reader has not picked.
+    fn scrub(self, seq: u64) {
+        self.stop_at(seq, ViewState::focus_in_passing);
+    }
+
+    fn stop_at(self, seq: u64, focus_of: fn(ViewState, u64) -> Focus) {
         if self.log_complete.get_untracked() {
             let seq = seq.clamp(1, self.last_seq().max(1));
             self.playing.set(false);
             self.place_head(Playhead::At(seq));
-            self.show_frame_of(seq);
+            self.show_frame_of(seq, focus_of(self, seq));
         }
     }
 
     /// Move the playhead to a time.
     pub(crate) fn seek_us(self, at_us: u64) {
         let seq = self.history.read_value().seq_at(at_us);
-        self.seek(seq);
+        self.scrub(seq);
     }
 
     /// Move the playhead by a number of events. If it reaches the last event, it follows the end of the run again.
     pub(crate) fn step(self, by: i64) {
         let to = self.with(|run| run.seq).saturating_add_signed(by);
-        if to >= self.last_seq() { self.follow() } else { self.seek(to) }
+        if to >= self.last_seq() { self.follow() } else { self.scrub(to) }
     }
 
     /// Start or stop the playhead.
@@ -53,9 +63,9 @@ impl ViewState {
             self.playing.update(|playing| *playing = !*playing);
         } else if self.is_live() {
             // Freeze the display. The run continues on the server.
-            self.seek(self.last_seq());
+            self.scrub(self.last_seq());
         } else {
-            self.seek(1);
+            self.scrub(1);
             self.playing.set(true);
         }
     }
@@ -73,7 +83,7 @@ impl ViewState {
         if at != seq {
             self.scrubbed.write().get_or_insert_default().extend(due);
             self.head.set(Playhead::At(at));
-            self.show_frame_of(at);
+            self.show_frame_of(at, self.focus_in_passing(at));
         }
         self.frame_now.set(to_us);
         true

@@ -5,7 +5,7 @@ use film::{Film, Focus, Show};
 use leptos::prelude::*;
 use locks::ids::Slot;
 
-use super::{Playhead, ViewState};
+use super::{Playhead, Tab, ViewState};
 use crate::run::state::view::catalog;
 use crate::run::story::{self, Ending};
 use crate::theatre::player::Pace;
@@ -20,7 +20,8 @@ impl ViewState {
         let run = self.live.read_untracked();
         let subject = self.subject.read_value();
         self.filmed_seq.set_value(run.seq);
-        let Some(film) = Film::focused(self.history.read_value().events(), &focus, subject.ticks(&run)) else {
+        let history = self.history.read_value();
+        let Some(film) = Film::indexed(history.events(), history.index(), &focus, subject.ticks(&run)) else {
             return false;
         };
         self.ending.set(Ending::of(&film, &focus, &run, &subject));
@@ -70,7 +71,7 @@ impl ViewState {
         self.project(self.peek(|run| story::present(run, job)));
         self.follow();
         let worst = self.peek(|run| {
-            let ticks = run.verdict.ticks.iter().filter(|tick| run.ended.is_some() && tick.slot.schedule == job);
+            let ticks = run.verdict().ticks.iter().filter(|tick| run.ended.is_some() && tick.slot.schedule == job);
             ticks.max_by_key(|tick| tick.outcome).map(|tick| tick.slot.clone())
         });
         if let Some(slot) = worst {
@@ -85,9 +86,26 @@ impl ViewState {
         self.player.rewind(Pace::Quick);
     }
 
+    pub(super) fn focus_of_event(self, seq: u64) -> Focus {
+        self.focus_at(seq, Focus::job_of_event(self.history.read_value().events(), seq))
+    }
+
+    /// A drawer that shows one job stays with it while the playhead passes the events of other jobs.
+    pub(super) fn focus_in_passing(self, seq: u64) -> Focus {
+        if self.all_schedules.get_untracked() || self.tab.get_untracked() == Some(Tab::Log) {
+            return self.focus_of_event(seq);
+        }
+        self.focus_at(seq, None)
+    }
+
+    fn focus_at(self, seq: u64, job: Option<&str>) -> Focus {
+        let history = self.history.read_value();
+        let current = self.focus.read_untracked();
+        Focus::of_job_at(history.events(), history.index(), seq, job.unwrap_or(current.job()), &current)
+    }
+
     /// Puts the frame that shows an event on the stage.
-    pub(super) fn show_frame_of(self, seq: u64) {
-        let focus = Focus::at(self.history.read_value().events(), seq, &self.focus.read_untracked());
+    pub(super) fn show_frame_of(self, seq: u64, focus: Focus) {
         self.project(focus);
         let frame = self.frame_of(seq);
         self.frame_of_head.set_value(frame);

@@ -65,6 +65,21 @@ fn stage_and_drawer_lead_each_other() {
 }
 
 #[test]
+fn scrubbing_keeps_the_job_and_picking_an_event_shows_its_own() {
+    with_lab(Setup::live(), |state, mut log| {
+        log.none_slot(3000.0, "dispatch-orders", &["A"]);
+        log.none_slot(6000.0, SETTLE, &["A"]);
+        receive(state, &log);
+        let of_other_job = state.peek(|run| run.track.effects[2].clone());
+        state.seek_us(of_other_job.at_us);
+        state.step(-1);
+        assert_eq!(state.focus.get(), Focus::Tick(sample::settle_slot(1)));
+        state.seek(of_other_job.seq);
+        assert_eq!(state.focus.get(), Focus::Tick(of_other_job.slot));
+    });
+}
+
+#[test]
 fn undo_takes_back_the_outcome_and_the_commands() {
     with_lab(Setup::default(), |state, mut log| {
         assert_eq!(outcome(state), Some(TickOutcome::Twice));
