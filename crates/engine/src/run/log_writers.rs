@@ -1,5 +1,6 @@
 //! The background tasks that write the links' messages and the bank's payments to a run's event log.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -37,7 +38,8 @@ impl LogWriters {
         let (ending, tasks) = (CancellationToken::new(), TaskTracker::new());
         tasks.spawn(forward(messages, ending.clone(), {
             let (traffic, observer) = (traffic.clone(), observer.clone());
-            move |message| record_message(&traffic, &observer, message)
+            let mut replies = AdapterReplies::default();
+            move |message| record_message(&traffic, &observer, &mut replies, message)
         }));
         tasks.spawn(forward(effects, ending.clone(), {
             let recorder = recorder.clone();
@@ -70,14 +72,27 @@ async fn forward<T>(mut items: mpsc::UnboundedReceiver<T>, ending: CancellationT
     }
 }
 
+/// The latest reply on each link of an adapter. A library that polls gets the same reply many times a second, and to
+/// read all locks after each would cost more than the poll. If a key did change, Redis notifies the observer.
+#[derive(Default)]
+struct AdapterReplies(BTreeMap<(String, Endpoint), String>);
+
+impl AdapterReplies {
+    fn repeats(&mut self, reply: &Passed) -> bool {
+        let Some(decoded) = &reply.decoded else { return false };
+        let before = self.0.insert((reply.replica.clone(), reply.endpoint), decoded.text.clone());
+        before.as_ref() == Some(&decoded.text)
+    }
+}
+
 /// Logs a message that a link has forwarded, unless it is replication traffic. After a store's reply, asks the
 /// observer to read the locks again, because the command may have changed them.
-fn record_message(traffic: &Traffic, observer: &Observer, passed: Passed) {
+fn record_message(traffic: &Traffic, observer: &Observer, replies: &mut AdapterReplies, passed: Passed) {
     if passed.endpoint.primary().is_some() {
         return;
     }
     let is_store = passed.endpoint != Endpoint::Bank;
-    let may_have_changed = is_store && passed.direction == Direction::Reply;
+    let may_have_changed = is_store && passed.direction == Direction::Reply && !replies.repeats(&passed);
     traffic.record_passed(passed);
     if may_have_changed {
         observer.request_read();
