@@ -53,6 +53,13 @@ enum Target {
 
 impl Walk<'_> {
     pub fn strike_somebody(&mut self) {
+        // Without a holder, only an acquire could be struck.
+        if self.holders.is_empty()
+            && self.random.random_ratio(2, 3)
+            && let Some(user) = self.outsider(0)
+        {
+            self.take(user, PROBE_MS);
+        }
         let waiters = self.waiters.iter().copied().filter(|user| !self.absent.contains(user.replica));
         let users = self.ready().into_iter().chain(waiters).collect();
         self.strike_one_of(users);
@@ -69,16 +76,19 @@ impl Walk<'_> {
         }
     }
 
+    /// The targets with their weights. A call of several requests has more places at which it can go wrong.
     fn targets(&self, user: User, fault: Fault) -> Vec<(Target, u32)> {
+        let requests = self.style.requests;
+        let places = |requests: usize| requests.clamp(1, 2) as u32;
         let renewal = self.style.habits.renewal;
         if self.waiters.contains(&user) {
             vec![(Target::Wait, 6)]
         } else if self.claims.contains(&user) {
-            let mut targets = vec![(Target::Release, 8)];
+            let mut targets = vec![(Target::Release, 8 * places(requests.release))];
             match (fault, renewal) {
                 (Fault::Cancel, _) => {}
                 (_, Renewal::ByItself) => targets.push((Target::Hold, 12)),
-                (_, Renewal::OnRequest) => targets.push((Target::Renew, 8)),
+                (_, Renewal::OnRequest) => targets.push((Target::Renew, 8 * places(requests.renew))),
                 (_, Renewal::None) => {}
             }
             targets.push((Target::Hold, 4 * u32::from(matches!(fault, Fault::Cut | Fault::Reset | Fault::Kill))));
@@ -86,7 +96,7 @@ impl Walk<'_> {
         } else if self.holders.contains_key(&user.lock) {
             vec![(Target::Queue, 4 * u32::from(!self.holds_any(user.replica))), (Target::GiveUp, 2)]
         } else {
-            vec![(Target::Take, 2)]
+            vec![(Target::Take, places(requests.acquire))]
         }
     }
 
@@ -118,12 +128,13 @@ impl Walk<'_> {
         }
         self.absent.remove(user.replica);
         if is_waiter && fault != Fault::Cancel {
-            // A holder stays for a moment, in which the waiter must not get in.
-            return if self.holders.contains_key(&user.lock) {
-                self.sleep(2 * MOMENT_MS)
+            if self.holders.contains_key(&user.lock) {
+                // The holder stays for a moment, in which the waiter must not get in.
+                self.sleep(2 * MOMENT_MS);
             } else {
-                self.hand_over(user.lock)
-            };
+                self.hand_over(user.lock);
+            }
+            return self.probe_all();
         }
         self.answer(user);
         self.waiters.remove(&user);
@@ -215,7 +226,10 @@ impl Walk<'_> {
     /// What the others do while `victim` is absent. Mostly, its lock changes hands a few times.
     pub fn go_on_without(&mut self, victim: User) {
         let changes = self.one_of([0, 1, 1, 1, 1, 2, 2, 3]);
-        if changes == 0 || self.random.random_ratio(1, 8) {
+        if self.waiters.contains(&victim) && self.random.random_ratio(1, 2) {
+            // Nobody has to wait for a waiter's lease, but its place in a queue may end with one.
+            self.pass(self.expiry_ms());
+        } else if changes == 0 || self.random.random_ratio(1, 8) {
             let ms = self.one_of([PROBE_MS, self.expiry_ms() / 2, self.expiry_ms()]);
             self.pass(ms);
         }

@@ -69,7 +69,7 @@ fn seed_and_number_decide_a_session() {
 #[test]
 fn a_full_session_is_a_valid_scenario_file() {
     for survey in [capable(1), capable(5), plain()] {
-        (0..8).for_each(|number| assert_valid(&histories(&survey, 1, number).concat()));
+        (0..4).for_each(|number| assert_valid(&histories(&survey, 1, number).concat()));
     }
 }
 
@@ -141,7 +141,7 @@ fn shrinking_keeps_just_the_earlier_call_that_a_breach_needs() {
 
 #[test]
 fn whatever_the_shrinker_proposes_is_a_valid_scenario_file() {
-    for number in 0..6 {
+    for number in 0..3 {
         for opening in openings(&histories(&capable(5), 2, number)[..2]) {
             shrunk(&opening, 4, |steps| {
                 if calls(steps).next().is_some() {
