@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use futures_util::future::join_all;
 use locks::action::Action;
 use promises::history::shrink::{self, Shrinker};
+use promises::transcript::FaultKind;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
@@ -44,24 +45,27 @@ impl Confirmer {
 
     /// Gives every cause its turn, also one that only a replay shows.
     pub async fn catch_up(&mut self, tester: &Tester<'_>) {
+        let mut shrink_limit = SHRINK_LIMIT;
         while !tester.cancel.is_cancelled() && !self.open(tester).is_empty() {
             tester.report(Phase::Confirming);
-            self.take_turn(tester).await;
+            self.take_turn(tester, shrink_limit).await;
+            // What a replay shows is short already, and shrinking it would bring up yet more faces of the same bug.
+            shrink_limit = Duration::ZERO;
         }
     }
 
     /// Works beside a long search until that `is_over`, so that an interruption finds most causes confirmed.
     pub async fn accompany(&mut self, tester: &Tester<'_>, is_over: &CancellationToken) {
         while is_over.run_until_cancelled(sleep(TURN_INTERVAL)).await.is_some() {
-            self.take_turn(tester).await;
+            self.take_turn(tester, SHRINK_LIMIT).await;
         }
     }
 
-    async fn take_turn(&mut self, tester: &Tester<'_>) {
+    async fn take_turn(&mut self, tester: &Tester<'_>, shrink_limit: Duration) {
         let open = self.open(tester);
         self.turns.extend(open.iter().map(|(cause, alike)| (*cause, alike.len())));
         let width = (tester.jobs / open.len().max(1)).clamp(1, SHRINK_WIDTH);
-        let cases = open.into_iter().map(|(cause, alike)| Case { tester, cause, width }.repeat(alike));
+        let cases = open.into_iter().map(|(cause, alike)| Case { tester, cause, width, shrink_limit }.repeat(alike));
         let repeats = join_all(cases).await;
         self.repeats.extend(repeats.into_iter().flatten().map(|repeat| (repeat.breach.cause(), repeat)));
     }
@@ -82,6 +86,11 @@ impl Confirmer {
                 tested.unconfirmed.extend(alike.into_iter().next().map(finding));
             }
         }
+        // In a log, a restart looks like any other kill.
+        if let Some(kills) = tested.faults.get_mut(&FaultKind::Kill) {
+            *kills = kills.saturating_sub(tested.restarts);
+        }
+        tested.faults.retain(|_, count| *count > 0);
         Tested { interrupted: tester.cancel.is_cancelled(), ..tested }
     }
 }
@@ -92,6 +101,7 @@ struct Case<'a> {
     cause: Cause,
     /// How many scripts a round of shrinking has.
     width: usize,
+    shrink_limit: Duration,
 }
 
 impl Case<'_> {
@@ -134,7 +144,7 @@ impl Case<'_> {
         let mut shrinker = Shrinker::new(histories);
         let mut stages = Vec::new();
         let began = Instant::now();
-        while began.elapsed() < SHRINK_LIMIT && !self.tester.cancel.is_cancelled() {
+        while began.elapsed() < self.shrink_limit && !self.tester.cancel.is_cancelled() {
             let scripts = shrinker.propose(self.width);
             if scripts.is_empty() {
                 break;

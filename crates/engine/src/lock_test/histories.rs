@@ -21,8 +21,9 @@ use crate::run::environment::Environment;
 use crate::run::runner::{self, Outcome};
 use crate::run::{ActError, actions};
 
-/// Lanes open only during this time. So an adapter that starts slowly, such as a JVM, gets fewer of them.
-const RAMP_UP: Duration = Duration::from_secs(20);
+/// Lanes open only during the first half of the budget, and for no longer than this. So an adapter that starts slowly,
+/// such as a JVM, gets fewer of them.
+const RAMP_UP: Duration = Duration::from_secs(45);
 /// A session ends once its log has this many events. A much longer log would omit store requests.
 const MAX_EVENTS: u64 = 20_000;
 /// A lane gives up after the lab has failed in this many sessions in a row.
@@ -50,7 +51,7 @@ pub(super) async fn play(tester: &Tester<'_>, survey: &Survey) {
 impl Search<'_> {
     async fn lane(&self) -> Result<(), ActError> {
         let tester = self.tester;
-        let mut latest_start = RAMP_UP.min(tester.options.budget);
+        let mut latest_start = RAMP_UP.min(tester.options.budget / 2);
         let mut failures = 0;
         loop {
             let starting = tester.starts.acquire().await;
