@@ -155,9 +155,9 @@ fn tick_json(app: &App, learner: &Learner, position_in_line: Option<usize>) -> V
     let events = log.iter().flatten().map(Arc::as_ref);
     let run = app::run::state::RunState::of(events.clone());
     let film = run.incident.and_then(|_| Film::of(events)).unwrap_or_else(|| Film::before(&Setup::by_hand(), 0));
-    let status = match (position_in_line, run.trouble) {
+    let status = match (position_in_line, &run.trouble) {
         (Some(position), _) => RunStatus::InLine(position),
-        (_, Some((_, problem))) => RunStatus::Failed(problem.text),
+        (_, Some((_, problem))) => RunStatus::Failed(problem.text.clone()),
         _ if run.incident.is_none() || run.verdict().ticks.first().is_some_and(|tick| tick.is_over) => RunStatus::Ended,
         _ => RunStatus::Playing,
     };
