@@ -14,9 +14,9 @@ const SCENARIO: &str = r#"name = "x"
         { error_reply = { replica = "A", endpoint = "redis-1", error = "busy", nth = 2 } },
         { call = { replica = "A", op = "acquire", lease_ms = 120000, lock = "backup" } },
         { call = { replica = "A", op = "release", lock = "mail" } },
-        { assert = { redis = "EXISTS mail backup", is = 2 } },
+        { assert = { redis = "EXISTS mail backup", node = "redis-1", is = 2 } },
         { call = { replica = "A", op = "release", lock = "mail" } },
-        { assert = { redis = "EXISTS mail backup", is = 1 } },
+        { assert = { redis = "EXISTS mail backup", node = "redis-1", is = 1 } },
     ]
     expect = { event = { kind = "fault_began", min = 1, max = 1 } }"#;
 
