@@ -26,17 +26,29 @@ impl Breach {
         // If the breach is a wait, a reply that came after it would hide what it waited for.
         let is_wait = matches!(self.symptom, Symptom::WaitsInStore | Symptom::Overwaits | Symptom::Hangs);
         let messages = transcript.messages_between(from_us, self.at_us).iter();
-        let shown = messages.filter(|one| one.held.is_some() || !transcript.is_elsewhere(one, &self.lock));
+        let shown = messages.filter(|one| {
+            one.held.is_some()
+                || transcript.call_of(one).is_some_and(|call| self.shows(call))
+                || !transcript.is_elsewhere(one, &self.lock)
+        });
         let mut lines: Vec<Line> =
             shown.map(|one| request_line(one, if is_wait { self.at_us } else { NEVER })).collect();
-        lines.extend(events(transcript).map(|(at_us, text)| Line { at_us, gist: None, text, count: 1 }));
+        lines.extend(events(self, transcript).map(|(at_us, text)| Line { at_us, gist: None, text, count: 1 }));
         lines.retain(|line| (from_us..=self.at_us).contains(&line.at_us));
         lines.sort_by_key(|line| line.at_us);
         let mut texts: Vec<String> = folded(lines).into_iter().map(Line::into_text).collect();
         if texts.len() > MAX_LINES {
             texts.splice(MAX_LINES / 2 - 1..texts.len() - MAX_LINES / 2, ["…".to_owned()]);
         }
+        if transcript.omits_messages {
+            texts.push("(The run had too many requests for its log, so some may be missing.)".to_owned());
+        }
         texts
+    }
+
+    /// The process that is to blame may have mixed its names up.
+    fn shows(&self, call: &Call) -> bool {
+        call.lock == self.lock || call.replica == self.replica
     }
 }
 
@@ -60,10 +72,10 @@ fn folded(lines: Vec<Line>) -> Vec<Line> {
 }
 
 /// The answers, losses and faults.
-fn events(transcript: &Transcript) -> impl Iterator<Item = (u64, String)> {
+fn events(breach: &Breach, transcript: &Transcript) -> impl Iterator<Item = (u64, String)> {
     let name =
         move |call: &Call| if transcript.has_several_locks() { format!(" {}", call.lock) } else { String::new() };
-    let answers = transcript.calls.iter().filter_map(move |call| {
+    let answers = transcript.calls.iter().filter(|call| breach.shows(call)).filter_map(move |call| {
         let answer = call.answer.as_ref()?;
         let took_ms = (answer.at_us - call.sent_us) / 1000;
         let waited = match call.request.wait_ms() {

@@ -1,12 +1,14 @@
 //! Puts a breach into a sentence: which faults struck, and what followed.
 
+use locks::promise::Promise;
+
 use crate::judge::{Breach, Symptom};
 use crate::transcript::{FaultKind, Hit, Message, Transcript};
 
 /// How many faults a sentence names.
 const MAX_FAULTS: usize = 3;
 /// How long before a breach begins a fault still belongs to its story.
-const PRELUDE_US: u64 = 6_000_000;
+const PRELUDE_US: u64 = 3_000_000;
 
 impl Breach {
     /// Names the last faults and the consequence in one sentence.
@@ -29,8 +31,18 @@ impl Breach {
 
     /// The faults that may have led to the breach.
     pub(crate) fn faults<'a>(&self, transcript: &'a Transcript) -> impl Iterator<Item = &'a Hit> {
-        let during = self.from_us.saturating_sub(PRELUDE_US)..=self.at_us;
-        transcript.hits.iter().filter(move |hit| during.contains(&hit.at_us))
+        // A client that does not recover may suffer from a fault of any age.
+        let is_lasting = self.symptom.promise() == Promise::Recovers;
+        transcript.hits.iter().filter(move |hit| {
+            let is_involved = hit.replica.is_empty() || [&self.replica, &self.other].contains(&&hit.replica);
+            let over_us = transcript.troubles_of(&hit.replica).gap_us(hit.at_us, 0);
+            // A delay is over when its message is through. What a failure leaves behind can last for a lease.
+            let is_delay = matches!(hit.kind, FaultKind::Cut | FaultKind::LateRequest | FaultKind::SlowReply)
+                && hit.message.is_none_or(|index| transcript.messages[index].reply.is_some());
+            let is_recent =
+                if is_delay { over_us >= self.from_us } else { is_lasting || over_us + PRELUDE_US >= self.from_us };
+            is_involved && is_recent && hit.at_us <= self.at_us
+        })
     }
 
     /// What went wrong, as the second half of a sentence.

@@ -8,6 +8,9 @@ use super::{Breach, GRACE_US, Part, Symptom};
 use crate::claim::{Askers, Claim, Tenure};
 use crate::transcript::{Call, Message};
 
+/// No client's timeout is this short.
+const PROMPT_US: u64 = 40_000;
+
 pub(super) fn breaches<'a>(claims: &[&'a Claim<'a>]) -> Vec<Breach> {
     let askers = Askers::of(claims);
     let mut tenures: Vec<Tenure> = claims.iter().flat_map(|claim| claim.tenures(&askers)).collect();
@@ -208,5 +211,12 @@ fn denial(grant: Tenure, askers: &Askers) -> Option<Breach> {
         return None;
     }
     let intruder = no.and_then(|call| Some(intruded(tenure, intrusion(tenure, call)?, call)));
-    Some(intruder.unwrap_or(Breach { from_us: tenure.call.sent_us, ..breach }))
+    // A no that follows a prompt reply of the only store, early in the lease, cannot stem from a timeout or an expiry.
+    let is_stores_word = |call: &Call| {
+        claim.transcript.has_reached_store(call) && call.end_us() == at_us && at_us < call.sent_us + PROMPT_US
+    };
+    let is_proved = no.is_some_and(is_stores_word)
+        && claim.transcript.stores.len() == 1
+        && at_us < (tenure.call.sent_us + claim.lease_us / 2).min(askers.ousts_us(claim, tenure.call.sent_us));
+    Some(intruder.unwrap_or(Breach { from_us: tenure.call.sent_us, ..breach }).proved_if(is_proved))
 }

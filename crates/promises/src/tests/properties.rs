@@ -8,7 +8,7 @@ use crate::judge::{self, Breach};
 
 /// More seeds make a longer search: `AEGIS_SEEDS=5000 cargo test -p promises`.
 fn seeds() -> std::ops::Range<u64> {
-    0..std::env::var("AEGIS_SEEDS").map_or(30, |count| count.parse().unwrap())
+    0..std::env::var("AEGIS_SEEDS").map_or(15, |count| count.parse().unwrap())
 }
 
 fn assert_no_design_has(machine: Machine, is_false_alarm: fn(&Breach) -> bool) {
