@@ -57,6 +57,10 @@ def misbehave():
 
 
 def take(lease_ms):
+    if "askers-lease" in flags:
+        # The key tells only its age, and whoever asks compares that with its own lease.
+        script = "if 1e6 - redis.call('pttl', KEYS[1]) > 0 + ARGV[2] then return redis.call('psetex', KEYS[1], '1000000', ARGV[1]) end"
+        return redis("EVAL", script, 1, key, token, lease_ms) == "+OK"
     expiry = [] if "no-lease" in flags else ["EX" if "seconds" in flags else "PX", lease_ms]
     command = ["SET", key, token, *expiry]
     if "two-steps" in flags:

@@ -70,6 +70,13 @@ fn example_passes_the_check() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
+fn check_accepts_a_lock_that_expires_by_the_lease_of_the_asker() {
+    let text = Folder::new().run(0, "lock check -- python3 lock.py askers-lease no-renew");
+    assert!(text.contains("B takes over an expired lease"), "{text}");
+}
+
+#[test]
 fn check_explains_common_mistakes_of_a_first_adapter() {
     let folder = Folder::new();
     fs::write(folder.0.path().join("repr.py"), "while input(): print({'ok': True}, flush=True)").unwrap();

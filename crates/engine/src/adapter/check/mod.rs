@@ -298,7 +298,12 @@ impl Report {
 
     /// Checks that B gets the lock when the short lease has ended that A's request `op` asked for.
     async fn takes_over(&mut self, b: &mut Client, op: &str, passed: &str) -> Result<bool, Mistake> {
-        let has_expired = b.acquire(LONG_MS, 4 * SHORT_MS).await?.success == Some(true);
+        let mut has_expired = b.acquire(LONG_MS, 4 * SHORT_MS).await?.success == Some(true);
+        // Some libraries compare the age of the holder's row with the lease of the one who asks.
+        if !has_expired && b.acquire(SHORT_MS, 0).await?.success == Some(true) {
+            b.release().await?;
+            has_expired = b.acquire(LONG_MS, 4 * SHORT_MS).await?.success == Some(true);
+        }
         // Redis has no sessions, so a lock there that never expires is a bug.
         let exception = match self.profile.info().uses {
             [Endpoint::Redis(_), ..] => "",
