@@ -96,6 +96,8 @@ pub fn main() -> ExitCode {
     };
     let colours = std::io::stderr().is_terminal();
     let log = tracing_subscriber::fmt().with_env_filter(filter).with_ansi(colours).with_writer(std::io::stderr);
+    // Otherwise a message to a closed pipe would panic, and a command that Ctrl-C has stopped would lose its report.
+    let log = log.log_internal_errors(false);
     let fields = debug_fn(|writer, field, value| {
         let value = printable(&format!("{value:?}"));
         if field.name() == "message" { write!(writer, "{value}") } else { write!(writer, "{field}={value}") }
