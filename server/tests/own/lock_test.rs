@@ -47,7 +47,7 @@ fn release_in_two_requests_is_found_and_its_run_and_regression_test_work() {
     let lab = Served::spawn(&mut folder.command("serve --port 0"), folder.0);
     let answer = lab.get(path);
     let location = answer.header("location").unwrap();
-    assert!(location.contains("?at=") && Learner::new(&lab).page(location).contains("own/mine"), "{location}");
+    assert!(location.contains("?at=") && Learner::new(&lab).page(location).contains("Your lock “mine”"), "{location}");
 }
 
 #[test]
