@@ -68,6 +68,16 @@ fn a_retry_in_the_next_period_finds_a_key_from_the_clock() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
+fn a_job_that_does_not_follow_the_clock_is_struck_on_each_replica() {
+    let settings = format!("{REDIS}\naligned = false");
+    let broken = results(&settings, "leader", "cut,late-timer");
+    assert_eq!(words(&broken[0])[0], "gap", "{:#}", broken[0]);
+    assert_eq!(words(&broken[1]), ["not_applicable"]);
+    assert_good(&results(&settings, "claim", "cut")[0]);
+}
+
+#[test]
 fn only_catching_up_survives_all_replicas_being_down() {
     assert_tells_apart("all-down", "claim", "skipped", "claim catch_up");
 }
