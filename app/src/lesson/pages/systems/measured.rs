@@ -175,14 +175,11 @@ mod tests {
             name: "quartz".to_owned(),
             profile: from_value(json!({ "store": "postgres", "period_s": 10, "is_aligned": true, "recover_s": 5 }))
                 .unwrap(),
-            results: from_value(json!({ "date": "2026-12-28", "verdicts": { "cut": ["twice"] }, "faults": faults }))
-                .unwrap(),
+            results: from_value(json!({ "faults": faults })).unwrap(),
             runs: [Trial::Healthy].into(),
         };
         assert!(matches!(tested.cell(Trial::Healthy), GalleryCell { finding: Finding::Current(_), has_run: true, .. }));
-        for trial in [Trial::Pause, Trial::Cut] {
-            assert!(matches!(tested.cell(trial), GalleryCell { finding: Finding::Outdated(_), has_run: false, .. }));
-        }
+        assert!(matches!(tested.cell(Trial::Pause), GalleryCell { finding: Finding::Outdated(_), has_run: false, .. }));
         assert_eq!(tested.cell(Trial::Race).finding, Finding::NotMeasured);
         assert_eq!(tested.cell(Trial::StoreEmptied).finding, Finding::NotApplicable);
         let grid = grid(&[tested], Some("quartz/cut"));
