@@ -158,9 +158,12 @@ async fn data_of_the_third_release_is_complete() {
     let arena = OwnArena::open().await;
     let (served, control) = open(&arena, "stored-v3/control.sql.gz").await;
     let learner = Learner { lab: &served, cookie: stored("stored-v3/cookie.txt").trim().to_owned() };
-    let progress = json(&stored("stored-v3/progress.json"));
+    let mut progress = json(&stored("stored-v3/progress.json"));
     let other = Learner::new(&served);
     assert_eq!(other.post("/api/lesson/progress", &progress).status, 204);
+    // The third release did not ask for a schedule, so the job gets the default.
+    progress["job"]["cron"] = "0 0 2 * * *".into();
+    progress["job"]["zone"] = "UTC".into();
     for learner in [&learner, &other] {
         let now = json(&learner.page("/api/lesson/progress"));
         progress.as_object().unwrap().iter().for_each(|(field, old)| assert_eq!(&now[field], old, "{field}"));
