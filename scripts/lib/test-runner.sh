@@ -32,6 +32,19 @@ group_of() {
     esac
 }
 
+# is_wanted TEST: does the test belong to one of the parts in TEST_PARTS? Without that variable, every test is wanted.
+is_wanted() {
+    local part=lab
+    case $program:$1 in
+    browser:*) part=browser ;;
+    *:homework*) part=homework ;;
+    *:matrix::*) part=matrix ;;
+    *:own::*) part=locks ;;
+    *:application::*) part=schedulers ;;
+    esac
+    [[ " ${TEST_PARTS:-$part} " == *" $part "* ]]
+}
+
 # run_one MINUTES TEST PROGRAM [ARGUMENT...]: prints the test's result and time, and its output if it fails.
 run_one() {
     local minutes=$1 name=$2 log=$RESULTS/$2.log
@@ -50,7 +63,7 @@ run_group() {
     local group=$1 at_a_time=$2 minutes=$3 name
     shift 3
     for name in $tests; do
-        if [ "$(group_of "$name")" = "$group" ]; then echo "$name"; fi
+        if is_wanted "$name" && [ "$(group_of "$name")" = "$group" ]; then echo "$name"; fi
     done | xargs -P "$at_a_time" -I '{}' bash -c 'run_one "$@"' run_one "$minutes" '{}' "$@"
 }
 
@@ -59,7 +72,7 @@ count() { find "$RESULTS" -name "*.$1" | grep -c . || true; }
 program=$(basename "$1")
 program=${program%-*}
 if [ "$program" != integration ] && [ "$program" != browser ]; then
-    within 900 "$@"
+    if is_wanted ''; then within 900 "$@"; fi
     exit
 fi
 
