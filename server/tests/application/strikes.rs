@@ -38,6 +38,7 @@ fn assert_tells_apart(faults: &str, broken: &str, word: &str, correct: &str) -> 
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn a_late_timer_finds_a_lock_that_is_released_at_once() {
     assert_tells_apart("late-timer", "released_lock", "twice", "short_claim");
 }
@@ -78,6 +79,7 @@ fn a_job_that_does_not_follow_the_clock_is_struck_on_each_replica() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn only_catching_up_survives_all_replicas_being_down() {
     assert_tells_apart("all-down", "claim", "skipped", "claim catch_up");
 }

@@ -41,6 +41,7 @@ fn example_runs_at_most_once() {
 
 /// The example's variant stops for good if Redis lacks a key that `setup` has written, and dies on SIGTERM.
 #[test]
+#[ignore = "scripts/test --all"]
 fn only_an_emptied_redis_loses_what_setup_wrote() {
     let folder = Folder::example();
     folder.edit("aegis.toml", "period_s", "setup = \"sh -c 'redis-cli -u $REDIS_URL SET schedule on'\"\nperiod_s");
@@ -56,6 +57,7 @@ fn only_an_emptied_redis_loses_what_setup_wrote() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn retries_on_postgres_run_at_least_once() {
     let report =
         Folder::retrying("").test(0, "--require kill-in-job --faults kill-after-effect,store-emptied,failover");
@@ -66,6 +68,7 @@ fn retries_on_postgres_run_at_least_once() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn page_runs_a_fault_and_a_key_makes_the_bank_ignore_the_repeat() {
     let folder = Folder::retrying("key");
     let lab = Served::spawn(&mut folder.command("serve --port 0 --app aegis.toml"), folder.0);
@@ -86,6 +89,7 @@ fn page_runs_a_fault_and_a_key_makes_the_bank_ignore_the_repeat() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn page_begins_with_the_last_test_and_a_run_opens_at_its_fault() {
     let folder = Folder::example();
     folder.test(0, "--faults kill-in-job");
@@ -109,6 +113,7 @@ fn page_begins_with_the_last_test_and_a_run_opens_at_its_fault() {
 
 /// Each replica runs every tick, with a key of its own that it sends only with the effect.
 #[test]
+#[ignore = "scripts/test --all"]
 fn a_bad_run_without_a_fault_is_shown_unasked() {
     let folder = Folder::example();
     let calls = r#"job=$(curl -fsS "$AEGIS_JOB_URL/begin?slot=$1")
@@ -121,6 +126,7 @@ fn a_bad_run_without_a_fault_is_shown_unasked() {
 
 /// The claim expires after a second, and B comes up only when A has begun another tick.
 #[test]
+#[ignore = "scripts/test --all"]
 fn slow_start_waits_for_a_tick_that_the_new_replica_has_seen() {
     let folder = Folder::example();
     let gate = r#"ticked=ticked.$(echo "$AEGIS_JOB_URL" | cut -d/ -f3)

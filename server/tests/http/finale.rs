@@ -60,6 +60,7 @@ fn runs(page: BenchPage) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn each_switch_changes_the_nights_as_the_lesson_says() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
