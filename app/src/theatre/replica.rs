@@ -85,7 +85,7 @@ pub(super) fn standing(replica: &Replica, frame: &Frame, cast: Cast) -> (Option<
         (_, Cast::Application) if replica.is_running => (None, "Running"),
         (_, Cast::Calls) if replica.has_grant => (None, "Got the lock"),
         (_, Cast::Application) => (None, "Idle"),
-        (_, Cast::Calls) => (None, "No lock"),
+        (_, Cast::Calls) => (None, "Not holding"),
     }
 }
 

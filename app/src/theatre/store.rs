@@ -65,7 +65,7 @@ fn clients(scene: Scene) -> AnyView {
     };
     view! {
         <div class="st-lease"><dl class="st-fields">{move || scene.seats.get().into_iter().map(row).collect_view()}</dl></div>
-        <p class="st-blind">"Aegis sees your application’s commands, but not who holds its lock."</p>
+        <p class="st-blind">"Aegis sees the application’s commands, but not who holds its lock."</p>
     }
 .into_any()
 }

@@ -42,7 +42,7 @@ pub(super) fn slots(state: ViewState) -> Slots {
 
 fn pace_text(state: ViewState) -> &'static str {
     match *state.subject.read_value() {
-        Subject::Application { .. } => "A run of your application",
+        Subject::Application { .. } => "A run of a real application",
         Subject::Calls(_) => "A run that tests your lock",
         _ if !state.is_live() => "A stored run, slowed down for you",
         _ if !state.owner => "You are watching live. Only its owner can change this run",

@@ -47,7 +47,7 @@ impl Heading {
             }
             _ => {
                 facts.insert(1, pair("Lock", "Your application’s"));
-                facts.insert(3, pair("Retry", "Up to your application"));
+                facts.insert(3, pair("Retry", "Up to the application"));
                 self.back
             }
         };
