@@ -236,7 +236,7 @@ impl Connection {
                 Ok(count) if direction == Direction::Request => {
                     self.conversation.borrow_mut().sniffer.feed(&buffer[..count]);
                     flow.push(&buffer[..count], now_us(), rules);
-                    self.decode(direction, &buffer[..count], flow, rules);
+                    self.decode(direction, &buffer[..count], now_us(), flow, rules);
                 }
                 Ok(count) => {
                     let edited = self.editor.borrow_mut().as_mut().map(|editor| editor.edit(&buffer[..count]));
@@ -277,7 +277,7 @@ impl Connection {
                 Next::Bytes(bytes) => match target.try_write(bytes) {
                     Ok(count) => {
                         if direction == Direction::Reply {
-                            self.decode(direction, &bytes[..count], flow, rules);
+                            self.decode(direction, &bytes[..count], now_us, flow, rules);
                         }
                         let kept_us = flow.consume(count, now_us);
                         self.report(direction, now_us, kept_us);
@@ -343,12 +343,12 @@ impl Connection {
         }
     }
 
-    fn decode(&self, direction: Direction, bytes: &[u8], flow: &Flow, rules: &Rules) {
+    /// Reports the messages that `bytes` complete. As for [`Self::report`], take `at_us` before forwarding them.
+    fn decode(&self, direction: Direction, bytes: &[u8], at_us: u64, flow: &Flow, rules: &Rules) {
         let Some(decoder) = &self.decoder else { return };
         let mut decoder = decoder.borrow_mut();
         let mut checked = self.checked.borrow_mut();
         for mut message in decoder.feed(direction, bytes, rules) {
-            let at_us = now_us();
             message.target.take_if(|target| !flow.has_all_from(target.bytes.start));
             match (direction, &rules.checkpoint) {
                 (Direction::Request, Some(entrance)) => checked.stop(entrance, &self.id, &message, decoder.is_caught()),
