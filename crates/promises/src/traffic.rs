@@ -27,6 +27,7 @@ const CHORES: &[&str] = &[
     "ROLLBACK",
     "SHOW",
     "(connect)",
+    "(ping)",
     "(prepare)",
 ];
 

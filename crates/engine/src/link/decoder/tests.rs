@@ -70,6 +70,11 @@ fn postgres_statements_are_shown_with_their_parameters() {
     }
 }
 
+#[test]
+fn an_empty_statement_has_a_name() {
+    assert_eq!(feed(&mut session(), Request, &message("Q", "\0"), 9), ["(ping)"]);
+}
+
 /// A connection to Postgres whose handshake is over.
 fn session() -> Decoder {
     let mut decoder = Decoder::new(Endpoint::Postgres, RequestCounter::default());

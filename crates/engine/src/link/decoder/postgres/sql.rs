@@ -6,7 +6,9 @@ use crate::link::error_reply::Sql;
 /// Classifies SQL by its whole text, and only then shortens it for the log.
 pub(super) fn statement(sql: &str) -> Request {
     let code = without_comments(sql).to_ascii_lowercase();
-    Request { text: one_line(sql), may_write: code.split(';').any(may_write) }
+    // Pools test their connections with an empty statement.
+    let text = if sql.trim().is_empty() { "(ping)".to_owned() } else { one_line(sql) };
+    Request { text, may_write: code.split(';').any(may_write) }
 }
 
 /// Finds the first statement that touches rows or commits. Only statements that prepare a transaction may precede it.
