@@ -119,6 +119,12 @@ impl<'a> Claim<'a> {
         self.later.last().copied().unwrap_or(self.acquire)
     }
 
+    /// Whether the call was told, without any fault, that the lock is gone. It then must not have extended it. On several
+    /// nodes, it may have reached a minority.
+    fn was_turned_down(&self, call: &Call) -> bool {
+        call.success() == Some(false) && self.transcript.stores.len() == 1 && self.is_calm(call.end_us())
+    }
+
     /// The acquire's lease, and others that renewals asked for. A library may follow either.
     fn leases_us(&self) -> impl Iterator<Item = u64> {
         let other = |call: &Call| match (call.request, self.acquire.request) {
@@ -127,7 +133,7 @@ impl<'a> Claim<'a> {
             }
             _ => None,
         };
-        self.renewals().filter_map(other).chain([self.lease_us])
+        self.renewals().filter(|call| !self.was_turned_down(call)).filter_map(other).chain([self.lease_us])
     }
 
     /// The last renewal that can have set the expiry. It need not have answered.

@@ -45,6 +45,8 @@ pub(crate) enum Workload {
     Inherit,
     /// A and C both wait for B.
     Compete,
+    /// B takes over from A and dies. Only then does A renew, and it asks for a long lease.
+    Overstay,
 }
 
 /// What a rehearsal has shown about A's grants.
@@ -194,7 +196,8 @@ pub fn strikes(
     let giving_up = Rehearsal { transcript: giving_up, ..plain };
     plan.strike(&giving_up, Moment::GiveUp, &giving_up.wait(), &[Fault::LateRequest]);
     plan.add(&plain, Moment::Waiting, None, Fault::LateRequest, plan.stores);
-    for workload in [Workload::Inherit, Workload::Compete] {
+    let overstay = (plain.habits.renewal == Renewal::OnRequest).then_some(Workload::Overstay);
+    for workload in [Workload::Inherit, Workload::Compete].into_iter().chain(overstay) {
         plan.trials.push(Trial { play: Play::Healthy(workload), renew: false, habits: plain.habits });
     }
     Ok(plan.trials)

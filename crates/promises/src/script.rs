@@ -129,6 +129,14 @@ impl Script<'_> {
                     self.release(waiter);
                 }
             }
+            Workload::Overstay => {
+                self.acquire(0);
+                self.take_over();
+                self.steps.push(Action::Kill(vec!["B".to_owned()]));
+                self.call("A", Request::Renew { lease_ms: LONG_LEASE_MS });
+                self.outlast_lease();
+                return self.call("C", self.request(self.watch_ms()));
+            }
             Workload::Inherit => {
                 self.call("B", self.request(0));
                 self.start("A", self.request(self.patience_ms()));

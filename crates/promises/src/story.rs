@@ -29,6 +29,7 @@ impl Trial {
                 "Without any fault, A waited for B with a limit of one second".to_owned()
             }
             Play::Healthy(Workload::Compete) => "Without any fault, A and C both waited for B".to_owned(),
+            Play::Healthy(Workload::Overstay) => "A renewed after B had taken over and died".to_owned(),
             Play::Healthy(Workload::Inherit) => "B was killed while A waited for its lock".to_owned(),
         };
         let mut letters = text.chars();

@@ -221,3 +221,14 @@ fn a_refusal_right_after_a_release_needs_no_clock() {
     let refused = holding(GRANTED).call("A", Request::Release, RELEASED).call("B", SHORT, REFUSED);
     assert_eq!(refused.evidence(), Some((Symptom::NotReleased, Evidence::Order)));
 }
+
+#[test]
+fn a_renewal_that_was_turned_down_justifies_no_long_wait() {
+    let verdict = |answer| {
+        let overtaken = holding(GRANTED).sleep(2100).call("B", SHORT, GRANTED);
+        let renewed = overtaken.call("A", Request::Renew { lease_ms: 120_000 }, answer);
+        renewed.sleep(2900).polls("C", WAITS, 8000, REFUSED).verdict().map(|(symptom, _)| symptom)
+    };
+    assert_eq!(verdict(r#"{"held":false}"#), Some(Symptom::DoesNotExpire));
+    assert_eq!(verdict(ERROR), None);
+}
