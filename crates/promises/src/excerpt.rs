@@ -9,6 +9,10 @@ use crate::transcript::{Call, FaultKind, Hit, Message, NEVER, Transcript};
 const MAX_LINES: usize = 16;
 const MAX_WORD: usize = 28;
 const MAX_WORDS: usize = 8;
+/// A silence of this length is shown, because a lease may have ended in it.
+const LONG_SILENCE_US: u64 = 1_000_000;
+/// The commands with which a client opens a connection.
+const GREETINGS: &[&str] = &["AUTH", "CLIENT", "HELLO", "INFO"];
 
 struct Line {
     at_us: u64,
@@ -26,7 +30,8 @@ impl Breach {
         // If the breach is a wait, a reply that came after it would hide what it waited for.
         let is_wait = matches!(self.symptom, Symptom::WaitsInStore | Symptom::Overwaits | Symptom::Hangs);
         let messages = transcript.messages_between(from_us, self.at_us).iter();
-        let shown = messages.filter(|one| {
+        let is_struck = |one: &Message| self.faults(transcript).any(|hit| struck_us(hit) == one.at_us);
+        let shown = messages.filter(|one| !one.is_one_of(GREETINGS) || is_struck(one)).filter(|one| {
             one.held.is_some()
                 || transcript.call_of(one).is_some_and(|call| self.shows(call))
                 || !transcript.is_elsewhere(one, &self.lock)
@@ -36,6 +41,7 @@ impl Breach {
         lines.extend(events(self, transcript).map(|(at_us, text)| Line { at_us, gist: None, text, count: 1 }));
         lines.retain(|line| (from_us..=self.at_us).contains(&line.at_us));
         lines.sort_by_key(|line| line.at_us);
+        note_silences(&mut lines);
         let mut texts: Vec<String> = folded(lines).into_iter().map(Line::into_text).collect();
         if texts.len() > MAX_LINES {
             texts.splice(MAX_LINES / 2 - 1..texts.len() - MAX_LINES / 2, ["…".to_owned()]);
@@ -55,6 +61,15 @@ impl Breach {
 impl Line {
     fn into_text(self) -> String {
         if self.count > 1 { format!("{}  ({} times)", self.text, self.count) } else { self.text }
+    }
+}
+
+fn note_silences(lines: &mut [Line]) {
+    for index in 1..lines.len() {
+        let silence_us = lines[index].at_us - lines[index - 1].at_us;
+        if silence_us >= LONG_SILENCE_US {
+            lines[index].text += &format!("  ({:.1} s later)", silence_us as f64 / 1e6);
+        }
     }
 }
 
@@ -126,11 +141,17 @@ fn request_line(message: &Message, until_us: u64) -> Line {
     }
 }
 
-/// Shortens long words, and leaves out the middle of a script or a statement.
+/// Shortens long words, and leaves out the middle of a statement. A script is shown as the commands that it calls.
 fn brief(text: &str) -> String {
     let mut words: Vec<String> = text.split(' ').map(short).collect();
     if words.len() > MAX_WORDS {
-        words.splice(MAX_WORDS / 2..words.len() - MAX_WORDS / 2, ["…".to_owned()]);
+        let calls: Vec<&str> = text.split("call(").skip(1).filter_map(|call| call.split(['\'', '"']).nth(1)).collect();
+        let (kept, gap) = if calls.is_empty() {
+            (MAX_WORDS / 2, "…".to_owned())
+        } else {
+            (1, format!("[{}] …", calls.join(", ")))
+        };
+        words.splice(kept..words.len() - MAX_WORDS / 2, [gap]);
     }
     words.join(" ")
 }

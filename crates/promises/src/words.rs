@@ -2,7 +2,7 @@
 
 use locks::promise::Promise;
 
-use crate::judge::{Breach, Symptom};
+use crate::judge::{Breach, Part, Symptom};
 use crate::transcript::{FaultKind, Hit, Message, Transcript};
 
 /// How many faults a sentence names.
@@ -52,6 +52,9 @@ impl Breach {
         match self.symptom {
             Symptom::TwoHolders => format!("{replica} was granted the lock while {other} held it"),
             Symptom::RenewalLetsGo => format!("the failing renew let {other} in before it had told {replica}"),
+            Symptom::FreesOthersLock if self.part == Part::Renew => {
+                format!("{replica}'s renew cut {other}'s lease short")
+            }
             Symptom::FreesOthersLock => format!("{replica}'s {part} freed {other}'s lock"),
             Symptom::RenewsLostLock => format!("{replica}'s renew answered \"held\" although {other} had got the lock"),
             Symptom::RenewalDoesNotLast => {

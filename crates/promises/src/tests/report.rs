@@ -43,3 +43,16 @@ fn a_sentence_names_the_faults_that_landed() {
          renew had asked for."
     );
 }
+
+#[test]
+fn an_excerpt_shows_what_a_script_calls_and_how_long_nothing_happened() {
+    let script = "EVAL if redis.call('getex', KEYS[1], 'PX', ARGV[2]) == ARGV[1] then return 1 end 1 job 9c1d 2000";
+    let late = holding(GRANTED).sleep(2100).call("B", LONG, GRANTED).send("A", RENEW).says("A", script);
+    let greeted = late.answer("A", RENEW, r#"{"held":false}"#).says("C", "HELLO 3");
+    let transcript = greeted.sleep(2900).call("C", LONG, GRANTED).transcript();
+    let breach = first_breach(&transcript).unwrap();
+    assert_eq!(breach.consequence(), "A's renew cut B's lease short");
+    let text = breach.excerpt(&transcript).join("\n");
+    assert!(text.contains("A   EVAL [getex] … 1 job 9c1d 2000") && text.contains("(2.9 s later)"), "{text}");
+    assert!(!text.contains("HELLO"), "{text}");
+}
