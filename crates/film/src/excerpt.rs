@@ -9,6 +9,7 @@ use locks::application::Note;
 use locks::event::{EffectAnswer, Event, Kind, Param, ProcessName, ProcessState, Reply};
 use locks::ids::{AttemptId, Slot};
 use locks::setup::Setup;
+use locks::strategy::own;
 
 use crate::Focus;
 use crate::focus::{era, first_events, job_of, slot_of};
@@ -97,6 +98,7 @@ impl<'a> Subject<'a> {
             (_, Some(attempt), _) => self.follows(attempt),
             // A card lists all calls of its replica, because one for another lock may be what breaks this one.
             (Kind::Answered { reply: Reply::Adapter { .. }, .. }, ..) => true,
+            (Kind::Sent { command, .. }, ..) if own::is_session(&command.session) => true,
             (Kind::SlotFired { slot, .. }, ..) => covers(self.focus, slot),
             (Kind::Key { key, .. }, ..) => key.ends_with(&self.key),
             (Kind::Process { state: ProcessState::Gone, .. }, ..) => event.seq < self.alive_seq,

@@ -145,7 +145,7 @@ impl Director {
             Action::Sql(_) => self.begin_frame(Change::Outsider(Endpoint::Postgres), None, None),
             Action::Redis { node, .. } => self.begin_frame(Change::Outsider(*node), None, None),
             Action::Node(NodeAction::ScriptFlush(node)) => self.begin_frame(Change::ScriptsLost(*node), None, None),
-            Action::Call(call) => self.call(call),
+            Action::Call(call) => self.next_call = Some(call.clone()),
             _ => {}
         }
     }

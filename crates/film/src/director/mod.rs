@@ -18,7 +18,7 @@ mod programs;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use locks::action::Action;
+use locks::action::{Action, Call};
 use locks::application::Trial;
 use locks::event::{Event, Kind, LoggedWhy, ProcessName, Why};
 use locks::ids::{AttemptId, LockName, Slot};
@@ -61,6 +61,8 @@ pub(crate) struct Director {
     requests: BTreeMap<programs::RequestId, u64>,
     /// The lock of a call that names none.
     default_lock: String,
+    /// The call of the current step, until it is sent. The engine skips one that a program would not make.
+    next_call: Option<Call>,
     highest_tokens: BTreeMap<LockName, Option<u64>>,
     /// The event with which the latest step began.
     step_seq: u64,
@@ -109,6 +111,7 @@ impl Director {
             shown: BTreeMap::new(),
             extras: extras(excerpt),
             requests: BTreeMap::new(),
+            next_call: None,
             default_lock: setup.catalog().into_iter().next().map(|job| job.name).unwrap_or_default(),
             highest_tokens: BTreeMap::new(),
             step_seq: 0,
@@ -149,7 +152,13 @@ impl Director {
         }
         match &event.kind {
             Kind::StepBegan { action, .. } => self.begin_step(action, event.at_us),
-            Kind::StepEnded { step, .. } => self.film.steps = self.film.steps.max(*step),
+            Kind::StepEnded { step, .. } => {
+                self.film.steps = self.film.steps.max(*step);
+                self.next_call = None;
+            }
+            Kind::Sent { attempt: None, .. } if self.next_call.is_some() => {
+                self.next_call.take().iter().for_each(|call| self.call(call));
+            }
             Kind::Ended { .. } => self.film.is_over = true,
             Kind::Set { .. } if !self.now.ticks.is_empty() => self.begin_frame(Change::SetupChanged, None, None),
             Kind::FaultBegan { what, .. } => self.begin_fault(what),

@@ -9,6 +9,17 @@ fn traffic(log: &mut Log, ms: u64, request: &str, reply: &str) {
     }
 }
 
+fn send_call(log: &mut Log, ms: u64, call: &serde_json::Value) {
+    let command = json!({
+        "command": ms, "name": call["op"], "to": "redis-1", "session": "mail/adapter", "text": "", "params": [], "timeout_ms": 0
+    });
+    let lock = call["lock"].as_str().unwrap_or("mail").to_owned();
+    let sent = Kind::Sent { attempt: None, lock, command: serde_json::from_value(command).unwrap() };
+    let source = format!("replica {}.1", call["replica"].as_str().unwrap());
+    log.add(ms, "runner", "step_began", json!({ "step": 1, "action": { "call": call } }));
+    log.add(ms, &source, "sent", json!(sent));
+}
+
 fn application(trial: &str) -> Log {
     let profile = json!({ "store": "redis", "period_s": 60, "is_aligned": true, "recover_s": 5 });
     let mut log = Log::new(json!({ "strategy": "app/billing", "application": profile }));
@@ -28,10 +39,12 @@ fn rows(tail: &Tail) -> Vec<(&str, Option<&str>, u32)> {
 fn a_call_lists_its_commands_and_counts_their_repeats() {
     let mut log = under("own/mine");
     let call = json!({ "replica": "A", "op": "acquire", "lease_ms": 2000, "wait_ms": 0, "renew": false });
-    log.step(10, json!({ "call": call }));
+    send_call(&mut log, 10, &call);
     (20..50).for_each(|ms| traffic(&mut log, ms, "SET mail c17220d8-fec2-4ad2-a7c1 NX", "(nil)"));
     let reply = Reply::Adapter { line: r#"{"granted": false}"#.into(), valid_until: None };
     log.add(60, "replica A.1", "answered", json!({ "command": 1, "name": "acquire", "reply": reply, "took_us": 1 }));
+    // The engine skips this step, because A has nothing to release.
+    log.step(70, json!({ "call": { "replica": "A", "op": "release" } }));
     assert_eq!(
         rows(&last(&log).replicas[0].journal.traffic),
         [("acquire(lease 2 s)", Some("busy"), 1), ("SET mail c172 NX", Some("(nil)"), 30)]
@@ -47,7 +60,8 @@ fn only_holders_of_the_same_lock_clash() {
         let call = json!({ "replica": replica, "op": "acquire", "lease_ms": 2000, "wait_ms": 0, "renew": false, "lock": lock });
         let reply = Reply::Adapter { line: r#"{"granted": true}"#.into(), valid_until: None };
         let answer = json!({ "command": ms, "name": "acquire", "lock": lock, "reply": reply, "took_us": 1 });
-        log.step(ms, json!({ "call": call })).add(ms + 1, &format!("replica {replica}.1"), "answered", answer);
+        send_call(&mut log, ms, &call);
+        log.add(ms + 1, &format!("replica {replica}.1"), "answered", answer);
     }
     let frames = film(&log).frames;
     let aside = frames.iter().find(|frame| frame.caption.ends_with("has the other lock “backup”.")).unwrap();
