@@ -45,6 +45,9 @@ pub(crate) fn clipped(text: &str, chars: usize) -> String {
 /// A command of a user's program in one line, with its random tokens shortened.
 pub(crate) fn traffic(text: &str) -> String {
     let is_random = |word: &str| word.len() >= 20 && word.chars().all(|c| c.is_ascii_hexdigit() || "-:".contains(c));
+    // A setting in front of each statement would fill the line, and make all commands look alike.
+    let has_setting = text.get(..10).is_some_and(|start| start.eq_ignore_ascii_case("set local "));
+    let text = text.split_once("; ").filter(|_| has_setting).map_or(text, |(_, statement)| statement);
     let text = clipped(text, 2 * ENTRY_CHARS);
     let words = text.split_whitespace().map(|word| if is_random(word) { token(word) } else { word.to_owned() });
     clipped(&words.collect::<Vec<_>>().join(" "), ENTRY_CHARS)

@@ -112,3 +112,9 @@ fn a_deployment_is_no_crash() {
     assert_says(&log, "A deployment asks A");
     assert!(last(&log).replicas[0].is_alive());
 }
+
+#[test]
+fn a_setting_does_not_hide_the_statement_behind_it() {
+    assert_eq!(crate::pills::traffic("SET LOCAL lock_timeout = '3s'; delete from t"), "delete from t");
+    assert_eq!(crate::pills::traffic("set local lock_timeout = '3s'"), "set local lock_timeout = '3s'");
+}
