@@ -21,7 +21,8 @@ pub(super) fn code(job: &Job, schedule: Option<&Schedule>) -> Code {
     let choices = Language::ALL.map(tab).into();
     let languages = Picks { field: "language".into(), choices, chosen: job.language.name() };
     let zone = schedule.map(|schedule| format!("\"{}\"", schedule.zone));
-    let marks: Vec<&str> = [KEY_HEADER, "@SchedulerLock"].into_iter().chain(zone.as_deref()).collect();
+    let marks: Vec<&str> =
+        [KEY_HEADER, "@SchedulerLock", "cron=", "cron:", "Cron:"].into_iter().chain(zone.as_deref()).collect();
     let mut others: Vec<Listing> = job.files(schedule).into_iter().map(|one| file(one, &marks)).collect();
     let text = format!("aegis app example {} my-job\naegis app test my-job\n", job.plan().name());
     let title = "Repeat our test (in a checkout, the command is scripts/aegis)".to_owned();

@@ -29,6 +29,8 @@ pub enum Clock {
 pub enum Unreadable {
     Cron(InvalidSchedule),
     Interval,
+    /// All of `@Scheduled(…)`.
+    Annotation,
     ZoneInCron,
     Zone,
     /// An offset or an abbreviation, which the four languages do not read alike.
@@ -51,7 +53,10 @@ impl fmt::Display for Unreadable {
             Unreadable::Interval => {
                 f.write_str("The code needs a cron expression, not an interval. `0 */5 * * * *` is every five minutes.")
             }
-            Unreadable::ZoneInCron => f.write_str("Move the time zone from the schedule into the field beside it."),
+            Unreadable::Annotation => {
+                f.write_str("Enter only the cron expression of `@Scheduled`, such as `0 30 2 * * *`.")
+            }
+            Unreadable::ZoneInCron => f.write_str("Move the time zone from the schedule into its own field."),
             Unreadable::Zone => {
                 f.write_str("We don’t know this time zone. Use a name such as `Europe/Berlin`, or `UTC`.")
             }
@@ -112,6 +117,9 @@ fn read_cron(text: &str) -> Result<([String; 6], Dialect), Unreadable> {
     if capitals.starts_with("@EVERY") {
         return Err(Unreadable::Interval);
     }
+    if capitals.starts_with("@SCHEDULED") {
+        return Err(Unreadable::Annotation);
+    }
     if capitals.contains("TZ=") {
         return Err(Unreadable::ZoneInCron);
     }
@@ -157,6 +165,7 @@ mod tests {
             ("", "UTC", "five fields"),
             ("0 0 25 * * *", "UTC", "0 to 23"),
             ("0 2 * * * /bin/pay", "UTC", "leave the command out"),
+            (r#"@Scheduled(cron = "0 30 2 * * *")"#, "UTC", "only the cron expression"),
             ("@every 5m", "UTC", "not an interval"),
             ("CRON_TZ=Asia/Tokyo 0 2 * * *", "UTC", "Move the time zone"),
             ("0 2 * * * Asia/Tokyo", "UTC", "Move the time zone"),
