@@ -44,7 +44,8 @@ pub fn sentences(verdicts: &BTreeMap<Trial, Verdict>) -> Vec<String> {
     sentences.extend(in_part.map(|names| format!("Some strikes of {names} were left out.")));
     let is_open = |trial: &Trial| match verdicts.get(trial) {
         Some(verdict) => verdict.has(Word::Inconclusive),
-        None => Trial::ALL.contains(trial),
+        // The healthy run always takes place, and is left out only if it went well.
+        None => *trial != Trial::Healthy && Trial::ALL.contains(trial),
     };
     let open = listed(Trial::every().filter(is_open).map(|trial| trial.name()));
     if !open.is_empty() {

@@ -162,6 +162,7 @@ fn advice_names_the_guarantee_the_first_change_and_the_use_of_a_key() {
         let text = advise(cells);
         assert!(parts.iter().all(|part| text.contains(part)), "{text}");
     }
+    assert!(!advise(&[(Trial::Cut, Word::Once)]).contains("healthy"));
     assert_eq!(advise(&[(Trial::Cut, Word::Inconclusive)]), "");
 }
 
