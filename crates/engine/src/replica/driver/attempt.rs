@@ -5,7 +5,7 @@ use std::time::Duration;
 use locks::event::{Kind, Why, WorkEnd};
 use locks::ids::{AttemptId, Gate, LockName, Slot, Token};
 use locks::machine::{Outcome, TaskState};
-use strategies::{Input, Strategy};
+use strategies::Input;
 
 use super::retry::{Mark, Try};
 use super::{Driver, DueSlot};
@@ -46,7 +46,7 @@ impl RunningAttempt {
     }
 }
 
-impl<S: Strategy> Driver<S> {
+impl Driver {
     /// Starts an attempt at a slot, unless the previous attempt is still running.
     pub(super) fn start_attempt(&mut self, due: DueSlot, kind: Try) {
         self.retries.forget(&due);

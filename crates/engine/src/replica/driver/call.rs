@@ -4,12 +4,12 @@ use locks::action::Request;
 use locks::event::{Kind, LoggedName, StoreCommand};
 use locks::ids::{CommandId, Endpoint, LockName};
 use locks::strategy::own;
-use strategies::{Session, Strategy};
+use strategies::Session;
 
 use super::{Driver, Store};
 use crate::clock::now_us;
 
-impl<S: Strategy> Driver<S> {
+impl Driver {
     pub(super) fn call_adapter(&self, request: Request, lock: LockName, command: CommandId) {
         let Some(Store::Adapter(adapter)) = self.stores.get(&Session(own::SESSION)) else { return };
         let context = self.context.clone();

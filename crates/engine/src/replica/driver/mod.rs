@@ -2,6 +2,7 @@
 //! order. Each output first passes a gate, at which a script can pause the attempt. The strategy alone
 //! decides what a reply, a deadline or a lost session means.
 
+mod any_strategy;
 mod attempt;
 mod call;
 mod outputs;
@@ -16,7 +17,8 @@ use locks::action::Request;
 use locks::event::{EffectAnswer, Kind, Reply, WorkEnd};
 use locks::ids::{At, AttemptId, CommandId, Gate, LockName, Slot};
 use locks::setup::Setup;
-use strategies::{Input, Op, Output, Session, Strategy};
+use locks::strategy::Info;
+use strategies::{Input, Output, Session};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 
@@ -25,6 +27,7 @@ use super::context::{Context, now, sleep_until_lease_time};
 use super::effect::Sink;
 use super::gates::{Gates, Waiting};
 use super::session::{self, postgres::Postgres, redis::Redis, yield_to_ready_tasks};
+use any_strategy::{AnyOp, AnyStrategy};
 use attempt::RunningAttempt;
 use retry::{Retries, Try};
 pub(super) use start::{DriverHandle, Opening, Spec};
@@ -90,15 +93,16 @@ enum Store {
     Coordinator(session::Session<session::coordinator::Coordinator>),
 }
 
-struct Driver<S: Strategy> {
+struct Driver {
     context: Rc<Context>,
     schedule: String,
     setup: Setup,
-    strategy: S,
+    strategy: Box<dyn AnyStrategy>,
+    info: &'static Info,
     stores: BTreeMap<Session, Store>,
     sink: Sink,
     audit: Audit,
-    gates: Gates<S::Op>,
+    gates: Gates<AnyOp>,
     attempt: Option<RunningAttempt>,
     backlog: VecDeque<DueSlot>,
     retries: Retries,
@@ -117,7 +121,7 @@ struct Driver<S: Strategy> {
     inbox: mpsc::UnboundedReceiver<Message>,
 }
 
-impl<S: Strategy> Driver<S> {
+impl Driver {
     async fn run(mut self) {
         loop {
             while let Ok(message) = self.inbox.try_recv() {
@@ -258,7 +262,7 @@ impl<S: Strategy> Driver<S> {
         }
     }
 
-    fn step_strategy(&mut self, input: Input) -> Vec<Output<S::Op>> {
+    fn step_strategy(&mut self, input: Input) -> Vec<Output<AnyOp>> {
         let from = self.strategy.state();
         let name = input_name(&input);
         let now = now();
@@ -266,7 +270,7 @@ impl<S: Strategy> Driver<S> {
         let outputs = self.strategy.on(now, input);
         let to = self.strategy.state();
         if from != to {
-            let mut labels = S::info().transitions.iter().filter(|(f, _, t)| *f == from && *t == to);
+            let mut labels = self.info.transitions.iter().filter(|(f, _, t)| *f == from && *t == to);
             // Label the state change as in the strategy's transition table, if exactly one row matches. Otherwise label
             // it with the input's name.
             let on = match (labels.next(), labels.next()) {
@@ -297,15 +301,15 @@ impl<S: Strategy> Driver<S> {
 
     /// Drops a strategy output that waits at a gate, and tells the strategy that it was not performed.
     /// `Output::Leave` (leave the critical section) is performed anyway.
-    fn reject_output(&mut self, mut waiting: Waiting<S::Op>) {
+    fn reject_output(&mut self, mut waiting: Waiting<AnyOp>) {
         self.emit_passed(&waiting);
         match waiting.outputs.pop_front() {
             Some(Output::Send { command, op, .. }) => {
                 let not_sent = |command| Input::Reply { command, sent: now(), reply: Reply::NotSent };
                 self.inputs.push_back(not_sent(command));
                 // Consecutive commands with the same name share one gate, so report them all as not sent.
-                let name = op.wire().name;
-                let shares_gate = |output: &mut Output<S::Op>| outputs::command_name(output) == Some(name);
+                let name = op.wire.name;
+                let shares_gate = |output: &mut Output<AnyOp>| outputs::command_name(output) == Some(name);
                 while let Some(Output::Send { command, .. }) = waiting.outputs.pop_front_if(shares_gate) {
                     self.inputs.push_back(not_sent(command));
                 }
@@ -318,7 +322,7 @@ impl<S: Strategy> Driver<S> {
         self.perform(waiting.outputs, None);
     }
 
-    fn emit_passed(&self, waiting: &Waiting<S::Op>) {
+    fn emit_passed(&self, waiting: &Waiting<AnyOp>) {
         self.context.emit(Kind::GatePassed { attempt: waiting.attempt.clone(), gate: waiting.gate.clone() });
     }
 }

@@ -8,11 +8,11 @@ use locks::event::{Binding, CommandName, EffectAnswer, Kind, Param, Reply, Store
 use locks::ids::{At, AttemptId, CommandId, Endpoint, Gate};
 use locks::machine::TaskState;
 use locks::strategy::own;
-use strategies::{Input, Language, Op, Output, Session, Strategy};
+use strategies::{Input, Language, Output, Session};
 use tokio::time::Instant;
 
 use super::retry::Mark;
-use super::{Driver, Message, Store, Waiting};
+use super::{AnyOp, Driver, Message, Store, Waiting};
 use crate::clock::now_us;
 use crate::replica::context::{lease_time_at, now, to_machine_us};
 use crate::replica::effect::Effect;
@@ -34,12 +34,12 @@ fn has_passed(not_after: Option<At>) -> bool {
     not_after.is_some_and(|end| now() >= end)
 }
 
-impl<S: Strategy> Driver<S> {
+impl Driver {
     /// Performs outputs in order, until one must wait at a gate.
     ///
     /// `passed` is the name of the command that has just passed its gate. Consecutive commands with the same name
     /// skip the gate, so that Redlock sends its five commands together.
-    pub(super) fn perform(&mut self, mut outputs: VecDeque<Output<S::Op>>, mut passed: Option<CommandName>) {
+    pub(super) fn perform(&mut self, mut outputs: VecDeque<Output<AnyOp>>, mut passed: Option<CommandName>) {
         while let Some(output) = outputs.pop_front() {
             match self.decide(&output, passed) {
                 OutputAction::Perform => {
@@ -56,7 +56,7 @@ impl<S: Strategy> Driver<S> {
     }
 
     /// Parks an attempt at a gate and logs `GateReached`.
-    pub(super) fn wait(&mut self, waiting: Waiting<S::Op>) {
+    pub(super) fn wait(&mut self, waiting: Waiting<AnyOp>) {
         let (text, params) = self.request_text(waiting.outputs.front());
         self.context.emit(Kind::GateReached {
             attempt: waiting.attempt.clone(),
@@ -68,12 +68,9 @@ impl<S: Strategy> Driver<S> {
     }
 
     /// Returns the text and parameters of the command or effect that `output` would send.
-    fn request_text(&mut self, output: Option<&Output<S::Op>>) -> (String, Vec<Param>) {
+    fn request_text(&mut self, output: Option<&Output<AnyOp>>) -> (String, Vec<Param>) {
         match output {
-            Some(Output::Send { op, .. }) => {
-                let wire = op.wire();
-                (wire.text.to_owned(), wire.params)
-            }
+            Some(Output::Send { op, .. }) => (op.wire.text.to_owned(), op.wire.params.clone()),
             Some(Output::Effect { attempt, epoch, .. }) => {
                 let request = self.effect_of(attempt, *epoch).map(|effect| self.sink.request(effect));
                 (request.map(|request| request.text()).unwrap_or_default(), Vec::new())
@@ -89,7 +86,7 @@ impl<S: Strategy> Driver<S> {
     }
 
     /// Resumes from a gate: performs the output that waited there, then the outputs queued behind it.
-    pub(super) fn pass_gate(&mut self, mut waiting: Waiting<S::Op>) {
+    pub(super) fn pass_gate(&mut self, mut waiting: Waiting<AnyOp>) {
         self.emit_passed(&waiting);
         if let Some(output) = waiting.outputs.pop_front() {
             let passed = command_name(&output);
@@ -98,10 +95,10 @@ impl<S: Strategy> Driver<S> {
         }
     }
 
-    fn decide(&mut self, output: &Output<S::Op>, passed: Option<CommandName>) -> OutputAction {
+    fn decide(&mut self, output: &Output<AnyOp>, passed: Option<CommandName>) -> OutputAction {
         let (attempt, gate, retry, until) = match output {
             Output::Send { attempt: Some(attempt), op, retry, .. } => {
-                let name = op.wire().name;
+                let name = op.wire.name;
                 if passed == Some(name) {
                     return OutputAction::Perform;
                 }
@@ -163,10 +160,10 @@ impl<S: Strategy> Driver<S> {
         }
     }
 
-    pub(super) fn execute(&mut self, output: Output<S::Op>) {
+    pub(super) fn execute(&mut self, output: Output<AnyOp>) {
         match output {
             Output::Send { command, attempt, to, session, op, timeout_ms, .. } => {
-                self.send_command(command, attempt, to, session, &op, timeout_ms);
+                self.send_command(command, attempt, to, session, op, timeout_ms);
             }
             Output::Discard { session } => match self.stores.get(&session) {
                 Some(Store::Postgres(store)) => store.discard(),
@@ -179,7 +176,7 @@ impl<S: Strategy> Driver<S> {
             }
             Output::Enter { attempt, epoch, .. } => self.enter(attempt, epoch),
             Output::Takes { attempt, slot } => {
-                let lock = S::info().scope.lock_of(&slot);
+                let lock = self.info.scope.lock_of(&slot);
                 if let Some(current) = self.current_attempt(&attempt) {
                     (current.slot, current.lock) = (slot.clone(), lock.clone());
                 }
@@ -216,7 +213,7 @@ impl<S: Strategy> Driver<S> {
         attempt: Option<AttemptId>,
         to: Endpoint,
         session: Session,
-        op: &S::Op,
+        op: AnyOp,
         timeout_ms: u64,
     ) {
         let (context, messages) = (self.context.clone(), self.messages.clone());
@@ -225,7 +222,7 @@ impl<S: Strategy> Driver<S> {
             lock = current.lock.clone();
             current.set_acquiring(&context);
         }
-        let wire = op.wire();
+        let wire = op.wire;
         let fill_in = |param| match param {
             Param::WallClock => Param::Time(context.wall_us()),
             Param::Key(lock) => Param::Text(context.key_of(&lock)),
@@ -247,7 +244,7 @@ impl<S: Strategy> Driver<S> {
                 text: request.clone().unwrap_or_else(|| wire.text.to_owned()),
                 params: params.clone(),
                 timeout_ms,
-                binding: S::info().lock_at.binding(),
+                binding: self.info.lock_at.binding(),
             },
         });
         let sent = lease_time_at(sent_us);
@@ -263,7 +260,7 @@ impl<S: Strategy> Driver<S> {
         };
         match self.stores.get(&session) {
             Some(Store::Coordinator(store)) => store.call(Call { text: wire.text, params }, deadline, answered),
-            Some(Store::Postgres(store)) if op.needs_same_connection() => {
+            Some(Store::Postgres(store)) if op.needs_same_connection => {
                 store.call_on_same_connection(Call { text: wire.text, params }, deadline, answered);
             }
             Some(Store::Postgres(store)) => store.call(Call { text: wire.text, params }, deadline, answered),
@@ -308,7 +305,7 @@ impl<S: Strategy> Driver<S> {
     fn send_effect(&mut self, attempt: AttemptId, epoch: Option<u64>, within: Option<Session>) {
         let (context, messages) = (self.context.clone(), self.messages.clone());
         let Some(effect) = self.effect_of(&attempt, epoch) else { return };
-        let needs_commit = within.is_some() && S::info().lock_at.binding() == Some(Binding::Transaction);
+        let needs_commit = within.is_some() && self.info.lock_at.binding() == Some(Binding::Transaction);
         if let Some(current) = self.current_attempt(&attempt).filter(|_| needs_commit) {
             current.mark = Mark::AfterCommit;
         }
@@ -338,9 +335,9 @@ impl<S: Strategy> Driver<S> {
     }
 }
 
-pub(super) fn command_name<O: Op>(output: &Output<O>) -> Option<CommandName> {
+pub(super) fn command_name(output: &Output<AnyOp>) -> Option<CommandName> {
     match output {
-        Output::Send { op, .. } => Some(op.wire().name),
+        Output::Send { op, .. } => Some(op.wire.name),
         _ => None,
     }
 }

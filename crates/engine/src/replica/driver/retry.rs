@@ -14,7 +14,6 @@ use locks::event::{Blame, EffectAnswer, Kind, Problem, Why};
 use locks::ids::{At, AttemptId};
 use locks::machine::Outcome;
 use locks::setup::Gated;
-use strategies::Strategy;
 
 use super::attempt::RunningAttempt;
 use super::{Driver, DueSlot};
@@ -84,7 +83,7 @@ impl Retries {
     }
 }
 
-impl<S: Strategy> Driver<S> {
+impl Driver {
     /// Marks the slot of an ending attempt as done, or plans its retry, if either is called for.
     pub(super) fn mark_or_plan(&mut self, attempt: &RunningAttempt, outcome: Outcome, why: Why) {
         if outcome == Outcome::Executed && attempt.mark == Mark::AfterCommit {

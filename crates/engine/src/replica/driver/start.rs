@@ -1,4 +1,4 @@
-//! Starts the driver for one schedule and opens its sessions. The returned handle hides the strategy's type.
+//! Starts the driver for one schedule and opens its sessions.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
@@ -7,12 +7,12 @@ use std::time::Duration;
 use locks::ids::{At, Endpoint, LockName, SinkName, Slot};
 use locks::setup::Setup;
 use locks::strategy::pg_advisory::SHARED_SESSION;
-use locks::strategy::{LockScope, SYNC_STANDBY};
+use locks::strategy::{Info, LockScope, SYNC_STANDBY};
 use strategies::{SessionSpec, Strategy, Visitor};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
 
-use super::{Driver, Gates, Message, Retries, Store};
+use super::{AnyStrategy, Driver, Gates, Message, Retries, Store};
 use crate::replica::audit::Audit;
 use crate::replica::context::Context;
 use crate::replica::effect::{LEDGER, Sink};
@@ -68,10 +68,23 @@ impl Visitor for Spec {
     type Out = Result<DriverHandle, Error>;
 
     fn visit<S: Strategy>(self, variant: Option<&'static str>) -> Result<DriverHandle, Error> {
+        let own = self.setup.of_replica(&self.context.name);
+        let strategy = S::new(&own, variant, &self.setup.host_of(&self.context.name));
+        self.start(Box::new(strategy), S::info(), variant, own)
+    }
+}
+
+impl Spec {
+    /// `own` is the set-up with the replica's overrides.
+    fn start(
+        self,
+        strategy: Box<dyn AnyStrategy>,
+        info: &'static Info,
+        variant: Option<&'static str>,
+        own: Setup,
+    ) -> Result<DriverHandle, Error> {
         let Spec { context, schedule, setup, audit } = self;
         let settings = Settings::for_replica(&setup, &context.name);
-        let own = setup.of_replica(&context.name);
-        let strategy = S::new(&own, variant, &setup.host_of(&context.name));
         let (messages, inbox) = mpsc::unbounded_channel();
         let limit = Duration::from_millis(own.store_timeout_ms);
         let mut openings = Vec::new();
@@ -126,6 +139,7 @@ impl Visitor for Spec {
             gates: Gates::new(own.gated.clone()),
             setup: own,
             strategy,
+            info,
             stores,
             sink,
             audit,
@@ -143,6 +157,6 @@ impl Visitor for Spec {
             schedule,
         };
         let task = tokio::task::spawn_local(driver.run());
-        Ok(DriverHandle { messages, task, openings, scope: S::info().scope })
+        Ok(DriverHandle { messages, task, openings, scope: info.scope })
     }
 }
