@@ -9,6 +9,7 @@ use locks::promise::Promise;
 
 use super::marks::{alarm, badge, capitalized, classes, header};
 use super::stage::Scene;
+use crate::ui::keyed::Keyed;
 use crate::ui::outcome::Chip;
 
 /// The bank and the audit table show this many of their latest rows, and count the others.
@@ -50,7 +51,7 @@ pub(super) fn bank(scene: Scene) -> AnyView {
         <div class=class>
             {header("bank", "Bank", (move || hidden_rows(earlier()), aside).into_any())}
             <div class=move || classes("st-payments", [("of-ticks", has_several_ticks())])>
-                <For each=payments key=Clone::clone children=move |one| payment(scene, one) />
+                <Keyed each=payments key=Clone::clone children=move |one| payment(scene, one) />
                 {move || bank.read().payments.is_empty().then(|| view! { <p class="st-empty">{if outcome.get().is_some() { "No payment" } else { "No payment yet" }}</p> })}
             </div>
             {checks.collect_view()}
@@ -147,7 +148,7 @@ pub(super) fn audit(scene: Scene) -> AnyView {
             {header("table", "Audit table", (earlier, move || has_repeat().then(|| alarm("One tick, two runs"))).into_any())}
             <table>
                 <thead><tr><th>"tick"</th><th>"instance"</th><th>"task state"</th></tr></thead>
-                <tbody><For each=move || rows.get() key=Clone::clone children=row /></tbody>
+                <tbody><Keyed each=move || rows.get() key=Clone::clone children=row /></tbody>
             </table>
             {move || rows.read().is_empty().then(|| view! { <p class="st-empty">"Each replica adds a row when it is done"</p> })}
         </div>

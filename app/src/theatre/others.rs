@@ -10,6 +10,7 @@ use super::marks::{badge, classes};
 use super::replica::standing;
 use super::stage::Scene;
 use crate::ui::icons::Icon;
+use crate::ui::keyed::Keyed;
 use crate::ui::rebuilt;
 
 pub(super) fn row(scene: Scene) -> AnyView {
@@ -22,8 +23,10 @@ pub(super) fn row(scene: Scene) -> AnyView {
     let is_grouped = move || names.read().len() + scene.seats.read().len() > Setup::MAX_LIVE_REPLICAS;
     let list = move |is_grouped| match is_grouped {
         true => groups(scene, names),
-        false => view! { <For each=move || names.get() key=Clone::clone children=move |name| compact(scene, name) /> }
-            .into_any(),
+        false => {
+            view! { <Keyed each=move || names.get() key=Clone::clone children=move |name| compact(scene, name) /> }
+                .into_any()
+        }
     };
     view! {
         <div class="st-others" role="group" aria-label="Other replicas">
@@ -63,12 +66,12 @@ fn groups(scene: Scene, names: Memo<Vec<String>>) -> AnyView {
         view! {
             <details class="st-group" name="replicas">
                 <summary>{move || format!("{} {}", members().len(), word.to_lowercase())}</summary>
-                <div><For each=members key=Clone::clone children=move |name| pin_button(scene, name, ().into_any()) /></div>
+                <div><Keyed each=members key=Clone::clone children=move |name| pin_button(scene, name, ().into_any()) /></div>
             </details>
         }
         .into_any()
     };
-    view! { <For each=move || groups.get().into_keys() key=|word| *word children=group /> }.into_any()
+    view! { <Keyed each=move || groups.get().into_keys() key=|word| *word children=group /> }.into_any()
 }
 
 /// The button disappears when it is pressed, so the focus moves on to the replica's card.

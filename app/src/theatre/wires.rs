@@ -13,6 +13,7 @@ use super::listing::marked_line;
 use super::marks::{classes, colour};
 use super::stage::{Scene, WireTo};
 use crate::ui::icons::Icon;
+use crate::ui::keyed::Keyed;
 
 /// Where a wire leads.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -82,7 +83,7 @@ fn wire(scene: Scene, side: usize, replica: Memo<Replica>, target: Target) -> An
         <div class=class data-line=move || wire.read().line>
             {fitting}
             {move || wire.get().fault.map(|text| view! { <span class="st-fault">{text}</span> })}
-            <For each=move || wire.get().message key=Clone::clone children=|(_, message)| pill(message) />
+            <Keyed each=move || wire.get().message key=Clone::clone children=|(_, message)| pill(message) />
         </div>
     }
     .into_any()

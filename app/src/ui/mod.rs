@@ -5,7 +5,7 @@
 //! | `root` | renders an interactive part of a page with its data, and hydrates it |
 //! | `client` | requests, timers and other services of the browser |
 //! | `frame`, `missing`, `problem` | the top bar and the error pages; server only |
-//! | `icons`, `badge`, `agreement`, `import` | small components |
+//! | `icons`, `badge`, `agreement`, `import`, `keyed` | small components |
 //! | [`outcome`] | the chip that shows how a tick was paid |
 //! | [`html`] | writes markup as a string, for pictures that are redrawn at frame rate |
 //! | `markup`, `highlight` | Markdown and source code as HTML |
@@ -20,6 +20,7 @@ pub(crate) mod highlight;
 pub mod html;
 pub(crate) mod icons;
 pub(crate) mod import;
+pub(crate) mod keyed;
 #[cfg(feature = "ssr")]
 pub mod markup;
 #[cfg(feature = "ssr")]
@@ -33,6 +34,8 @@ pub mod words;
 use std::hash::Hash;
 
 use leptos::prelude::*;
+
+use keyed::Keyed;
 
 /// Returns the letter (`a` to `i`) that selects a replica's colour and hatch pattern in CSS classes and SVG ids.
 pub fn hue(name: &str) -> char {
@@ -64,11 +67,11 @@ pub(crate) fn with_code(text: &str) -> AnyView {
 /// Builds the view anew only when `key` changes. This keeps the focus and running animations while other data changes.
 pub(crate) fn rebuilt<K>(
     key: impl Fn() -> K + Send + Sync + 'static,
-    build: impl Fn(K) -> AnyView + Clone + Send + 'static,
+    build: impl Fn(K) -> AnyView + Send + Sync + 'static,
 ) -> AnyView
 where
     K: Clone + Eq + Hash + Send + Sync + 'static,
 {
     let key = Memo::new(move |_| key());
-    view! { <For each=move || [key.get()] key=K::clone children=move |key| untrack(|| build(key)) /> }.into_any()
+    view! { <Keyed each=move || [key.get()] key=K::clone children=move |key| untrack(|| build(key)) /> }.into_any()
 }

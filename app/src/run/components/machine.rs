@@ -8,6 +8,7 @@ use super::event_link::EventLink;
 use crate::run::machine::{Arrow, Drawing, Orientation, Positions, Row, StateBox};
 use crate::ui::badge::Badge;
 use crate::ui::hue;
+use crate::ui::keyed::Keyed;
 
 /// The width available for replica badges inside a state's box, in pixels. Badges overlap if they do not fit.
 const BADGES_WIDTH: f64 = 44.0;
@@ -61,7 +62,7 @@ fn ReplicaBar(positions: Memo<Positions>, selected: RwSignal<Option<String>>) ->
     let variant = Memo::new(move |_| positions.read().variant());
     view! {
         <div class="tab-bar">
-            <For each=move || positions.read().replicas() key=String::clone children=button />
+            <Keyed each=move || positions.read().replicas() key=String::clone children=button />
             <span class="muted">
                 {move || positions.read().legend()}
                 {move || variant.get().map(|variant| view! { <span>" "<b>{variant.name}</b>{format!(": {}", variant.text)}</span> })}

@@ -11,6 +11,7 @@ use super::view_state::ViewState;
 use crate::run::heading::{Breach, Subject};
 use crate::run::state::view::catalog;
 use crate::run::story::final_outcome;
+use crate::ui::keyed::Keyed;
 use crate::ui::outcome::{self, Chip};
 use crate::ui::words;
 
@@ -41,7 +42,7 @@ pub(super) fn job_tabs(state: ViewState) -> AnyView {
     when(
         move || jobs.read().len() > 1 || is_long,
         move || {
-            view! { <div class="lab-tabs lab-jobs" role="group" aria-label="Jobs"><For each=move || jobs.get() key=String::clone children=tab /></div> }.into_any()
+            view! { <div class="lab-tabs lab-jobs" role="group" aria-label="Jobs"><Keyed each=move || jobs.get() key=String::clone children=tab /></div> }.into_any()
         },
     )
 }
@@ -127,7 +128,7 @@ fn ticks(state: ViewState, slots: Memo<Vec<Slot>>) -> AnyView {
         <div class="lab-strip" role="group" aria-label="Ticks">
             <span class="lab-kicker">"Ticks"</span>
             {when(has_pages, earlier)}
-            <div><For each=shown key=Slot::clone children=cell /></div>
+            <div><Keyed each=shown key=Slot::clone children=cell /></div>
             {when(has_pages, later)}
             {when(move || state.owner && !state.is_by_hand.get(), next)}
         </div>

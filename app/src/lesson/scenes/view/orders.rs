@@ -7,6 +7,7 @@ use super::picture::{enlarge, result, runs};
 use crate::lesson::scenes::data::RunData;
 use crate::lesson::scenes::state::SceneState;
 use crate::theatre::marks::{badge, colour, verdict};
+use crate::ui::keyed::Keyed;
 
 pub(super) fn orders(state: SceneState) -> AnyView {
     view! { <div class="orders">{runs(state).map(|(reel, run)| order(state, reel, run)).collect_view()}</div> }
@@ -43,7 +44,7 @@ fn order(state: SceneState, reel: usize, run: RunData) -> AnyView {
                 <span class="order-key">"key" <b>{key}</b></span>
                 <span class="st-aside">{move || result.read().as_ref().map(verdict)}</span>
             </header>
-            <ol><For each=commands key=Clone::clone children=line /></ol>
+            <ol><Keyed each=commands key=Clone::clone children=line /></ol>
             <div class="attempt-end">{ending}</div>
         </section>
     }

@@ -8,6 +8,7 @@ use crate::run::components::view_state::{Playhead, ViewState, view_state};
 use crate::run::state::RunState;
 use crate::run::state::view::rows::{self, WireLine};
 use crate::ui::badge::Badge;
+use crate::ui::keyed::Keyed;
 use crate::ui::{client, highlight, rebuilt};
 
 /// A page of a long run reaches this many events beyond the playhead.
@@ -91,7 +92,7 @@ pub(super) fn Commands() -> impl IntoView {
                 {when(has_earlier, earlier)}
                 <table>
                     <thead><tr>{heads}</tr></thead>
-                    <tbody><For each=move || page.get().rows key=Row::clone children=move |one| row(state, one, selected_seq) /></tbody>
+                    <tbody><Keyed each=move || page.get().rows key=Row::clone children=move |one| row(state, one, selected_seq) /></tbody>
                 </table>
                 {when(has_later, later)}
             </div>

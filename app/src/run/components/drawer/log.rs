@@ -8,6 +8,7 @@ use crate::run::components::event_link::EventLink;
 use crate::run::components::view_state::view_state;
 use crate::run::state::view::rows::{self, LogLine};
 use crate::ui::badge::Badge;
+use crate::ui::keyed::Keyed;
 
 /// Maximum number of lines shown.
 const MAX_LINES: usize = 200;
@@ -64,7 +65,7 @@ pub(super) fn Log(keeps: fn(&Event) -> bool) -> impl IntoView {
                     </tr>
                 </thead>
                 <tbody>
-                    <For
+                    <Keyed
                         each=move || rows.get()
                         key=|(is_current, line)| (*is_current, line.seq)
                         children=|(is_current, line)| view! { <LogRow line is_current /> }

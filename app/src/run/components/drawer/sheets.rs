@@ -6,6 +6,7 @@ use crate::run::components::view_state::view_state;
 use crate::run::state::view::rows::{self, Sheet, SheetCellData};
 use crate::ui::badge::Badge;
 use crate::ui::icons::Icon;
+use crate::ui::keyed::Keyed;
 
 #[component]
 pub(super) fn Sheets() -> impl IntoView {
@@ -16,7 +17,7 @@ pub(super) fn Sheets() -> impl IntoView {
     });
     view! {
         <div class="rk">
-            <For each=move || sheets.get() key=Sheet::clone children=|sheet| view! { <SheetTable sheet /> } />
+            <Keyed each=move || sheets.get() key=Sheet::clone children=|sheet| view! { <SheetTable sheet /> } />
         </div>
         {move || sheets.read().is_empty().then(|| view! { <p class="empty">"The store is empty at this event."</p> })}
         <p class="foot">

@@ -8,6 +8,7 @@ use super::View;
 use crate::run::components::view_state::{Playhead, view_state};
 use crate::run::state::view::timeline::{self, Lanes, Mark};
 use crate::run::state::wire::Wire;
+use crate::ui::keyed::Keyed;
 use crate::ui::{client, words};
 
 #[component]
@@ -128,7 +129,7 @@ pub(super) fn Picture(view: View) -> impl IntoView {
                     <g clip-path="url(#past)">
                         <g transform=shift>
                             <g inner_html=move || background.get()></g>
-                            <For
+                            <Keyed
                                 each=move || marks.get()
                                 key=Mark::clone
                                 children=|mark| view! { <g inner_html=mark.svg></g> }

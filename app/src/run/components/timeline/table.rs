@@ -6,6 +6,7 @@ use crate::run::components::view_state::view_state;
 use crate::run::state::view::timeline::{self, TableRow};
 use crate::ui::badge::Badge;
 use crate::ui::icons::Icon;
+use crate::ui::keyed::Keyed;
 
 #[component]
 pub(super) fn Table() -> impl IntoView {
@@ -28,7 +29,7 @@ pub(super) fn Table() -> impl IntoView {
                 </thead>
                 <tbody>
                     // Two rows can have the same text, so the key includes the row index.
-                    <For
+                    <Keyed
                         each=move || rows.get().into_iter().enumerate()
                         key=Clone::clone
                         children=|(_, row)| view! { <MarkRow row /> }

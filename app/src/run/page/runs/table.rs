@@ -11,6 +11,7 @@ use super::state::RunList;
 use crate::run::data::RunLine;
 use crate::run::page::short_id;
 use crate::run::state::setup_period::with_titles;
+use crate::ui::keyed::Keyed;
 use crate::ui::outcome::{self, Chip};
 use crate::ui::words;
 
@@ -54,7 +55,7 @@ fn group(list: RunList, name: Option<&'static str>) -> AnyView {
         <div class="panel scroll-x" tabindex="0" role="group" aria-label=name.unwrap_or("Stored runs") hidden=is_empty>
             <table class="rows runs">
                 <ColumnHeadings />
-                <tbody><For each=move || runs.get() key let:run><RunRow list run /></For></tbody>
+                <tbody><Keyed each=move || runs.get() key let:run><RunRow list run /></Keyed></tbody>
             </table>
         </div>
     }

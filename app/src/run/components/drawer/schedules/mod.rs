@@ -11,6 +11,7 @@ use crate::run::components::view_state::{ViewState, view_state};
 use crate::run::state::view::catalog::{self, Binding};
 use crate::ui::badge::Badge;
 use crate::ui::client::http::{self, Body};
+use crate::ui::keyed::Keyed;
 
 #[component]
 pub(super) fn Schedules() -> impl IntoView {
@@ -30,7 +31,7 @@ pub(super) fn Schedules() -> impl IntoView {
                     </tr>
                 </thead>
                 <tbody>
-                    <For each=move || names.get() key=String::clone children=move |name| view! { <Row name editing error /> } />
+                    <Keyed each=move || names.get() key=String::clone children=move |name| view! { <Row name editing error /> } />
                 </tbody>
             </table>
         </div>
