@@ -13,7 +13,7 @@ use crate::ui::client::http::{self, Body};
 use crate::ui::client::sleep;
 use crate::ui::icons::Icon;
 use crate::ui::root::Root;
-use crate::ui::with_code;
+use crate::ui::{memo, reactive, with_code};
 
 const POLL_MS: i32 = 1000;
 
@@ -64,7 +64,7 @@ fn page(first: ApplicationPage) -> AnyView {
     let page = RwSignal::new(first);
     let is_silent = RwSignal::new(false);
     Effect::new(move |_| leptos::task::spawn_local(poll(page, is_silent)));
-    let is_busy = Memo::new(move |_| page.read().running() > 0);
+    let is_busy = memo(move || page.read().running() > 0);
     let status = move || match page.read().running() {
         _ if is_silent.get() => "The server does not answer. Trying again …".to_owned(),
         0 => String::new(),
@@ -72,12 +72,11 @@ fn page(first: ApplicationPage) -> AnyView {
         count => format!("{count} runs are under way. They follow the real clock, so they can take some minutes."),
     };
     let row = move |first: Row| {
-        let row =
-            Memo::new(move |_| page.read().rows.iter().find(|row| row.trial == first.trial).unwrap_or(&first).clone());
+        let row = memo(move || page.read().rows.iter().find(|row| row.trial == first.trial).unwrap_or(&first).clone());
         view! { <FaultRow row is_busy /> }
     };
     let heads = ["Fault", "Outcome", "What happened", "Run"].map(|name| view! { <th scope="col">{name}</th> });
-    let advice = Memo::new(move |_| page.read().advice.clone());
+    let advice = memo(move || page.read().advice.clone());
     view! {
         <main id="main" class="mx-page application">
             <form method="post" action="/app">
@@ -86,15 +85,17 @@ fn page(first: ApplicationPage) -> AnyView {
                     <a class="btn without-scripts" href="/app">"Check now"</a>
                     <button class="btn btn-main" disabled=is_busy>"Run all faults"</button>
                 </header>
-                <p class="app-status" role="status">{status}</p>
-                {move || page.read().problem.clone().map(|text| view! { <p class="mx-notice app-remark" role="alert">{text}</p> })}
+                <p class="app-status" role="status">{reactive(status)}</p>
+                {reactive(move || {
+                    page.read().problem.clone().map(|text| view! { <p class="mx-notice app-remark" role="alert">{text}</p> })
+                })}
                 <section class="panel og-box" aria-label="Outcomes by fault">
                     <table class="og">
                         <thead><tr>{heads}</tr></thead>
                         <tbody>{rows.into_iter().map(row).collect_view()}</tbody>
                     </table>
                 </section>
-                {move || (!advice.read().is_empty()).then(|| view! { <Advice sentences=advice.get() /> })}
+                {reactive(move || (!advice.read().is_empty()).then(|| view! { <Advice sentences=advice.get() /> }))}
             </form>
         </main>
     }
@@ -137,9 +138,9 @@ fn FaultRow(row: Memo<Row>, is_busy: Memo<bool>) -> impl IntoView {
     view! {
         <tr class="current">
             <th scope="row">{trial.title()}" "<code>{trial.name()}</code><small>{trial.detail()}</small></th>
-            <td><span class="og-outcome">{outcome}</span></td>
-            <td class="ink2">{sentences}{date}</td>
-            <td><div class="og-buttons">{button}{link}</div></td>
+            <td><span class="og-outcome">{reactive(outcome)}</span></td>
+            <td class="ink2">{reactive(sentences)}{reactive(date)}</td>
+            <td><div class="og-buttons">{button}{reactive(link)}</div></td>
         </tr>
     }
     .into_any()

@@ -25,7 +25,8 @@
 //! - The content security policy forbids inline scripts and style attributes.
 //! - All pages share one WebAssembly program, which must stay under 1 MB compressed (`scripts/bench` measures it). Keep
 //!   what only the server needs behind the feature `ssr`, and send the browser data that is ready to show.
-//! - For a list that changes, use `ui::keyed::Keyed`. Each use of Leptos's `For` makes the program larger.
+//! - Use `ui::keyed::Keyed` instead of `For`, `ui::memo` instead of `Memo::new`, and `ui::reactive` around a closure
+//!   that is a child in a view. They keep the program small and its build short.
 //! - Keep `view!` blocks small, and end each component with `.into_any()`. `cargo install` compiles without
 //!   `--cfg erase_components`, and nested view types then take much time and memory to compile.
 

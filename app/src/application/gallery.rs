@@ -12,7 +12,7 @@ use crate::run::components::app_result::AppSummary;
 use crate::run::data::AppResult;
 use crate::ui::icons::Icon;
 use crate::ui::root::Root;
-use crate::ui::{client, with_code};
+use crate::ui::{client, memo, reactive, with_code};
 
 pub(crate) const ROOT: Root<GalleryGrid> = Root { id: "gallery-grid", view: grid };
 
@@ -135,7 +135,7 @@ fn grid(grid: GalleryGrid) -> AnyView {
             </table>
         </section>
         <section class="panel og-detail mx-wide" aria-label="Selected cell" aria-live="polite">
-            {move || bar(state, state.selected.get())}
+            {reactive(move || bar(state, state.selected.get()))}
         </section>
     }
     .into_any()
@@ -162,7 +162,7 @@ fn row(state: State, row: usize) -> AnyView {
 fn cell(state: State, position: Position) -> AnyView {
     let grid = state.grid.read_value();
     let column = &grid.columns[position.1];
-    let is_selected = Memo::new(move |_| state.selected.get() == position);
+    let is_selected = memo(move || state.selected.get() == position);
     let inline = move || {
         let details = all_details(&state.grid.read_value().columns[position.1].cells[position.0]);
         view! { <div class="og-inline mx-narrow">{details}{text_and_buttons(state, position)}</div> }
@@ -177,7 +177,7 @@ fn cell(state: State, position: Position) -> AnyView {
                 on:keydown=move |event| state.press(position, &event)>
                 <span class="og-outcome">{outcome(&in_brief(&column.cells[position.0]))}</span>
             </a>
-            {move || is_selected.get().then(inline)}
+            {reactive(move || is_selected.get().then(inline))}
         </td>
     }
     .into_any()
@@ -242,7 +242,7 @@ fn pager(state: State) -> AnyView {
     view! {
         <nav class="panel og-pager" aria-label="Faults">
             {link(count - 1, "Previous fault")}
-            <div aria-live="polite"><h2>{move || trial().title()}</h2><small>{detail}</small></div>
+            <div aria-live="polite"><h2>{reactive(move || trial().title())}</h2><small>{reactive(detail)}</small></div>
             {link(1, "Next fault")}
         </nav>
     }

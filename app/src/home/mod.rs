@@ -14,6 +14,7 @@ use crate::theatre::player::{Pace, Player};
 use crate::theatre::stage::Stage;
 use crate::ui::client::prefers_reduced_motion;
 use crate::ui::icons::Icon;
+use crate::ui::reactive;
 use crate::ui::root::Root;
 
 pub(crate) const ROOT: Root<Show> = Root { id: "replay", view: replay };
@@ -36,12 +37,14 @@ fn replay(show: Show) -> AnyView {
             <p class="shell">
                 <code>"$ kubectl scale deploy/scheduler --replicas=2"</code>
                 <Icon name="clock" />
-                <b>{move || player.frame(0).map(|frame| time_of_day(frame.time_ms))}</b>
+                <b>{reactive(move || player.frame(0).map(|frame| time_of_day(frame.time_ms)))}</b>
             </p>
             <Stage player noun="Pod" />
             <figcaption class="st-controls">
-                <p class="st-caption">{move || player.caption()}</p>
-                <button class="btn btn-quiet btn-ic with-scripts" on:click=move |_| player.toggle(Pace::Looping, true)>{button}</button>
+                <p class="st-caption">{reactive(move || player.caption())}</p>
+                <button class="btn btn-quiet btn-ic with-scripts" on:click=move |_| player.toggle(Pace::Looping, true)>
+                    {reactive(button)}
+                </button>
             </figcaption>
         </figure>
     }

@@ -9,6 +9,7 @@ use super::sheet::Sheet;
 use crate::ui::client::http::Notice;
 use crate::ui::client::http::{self, Body};
 use crate::ui::client::{reveal, sleep};
+use crate::ui::memo;
 
 const SAVE_DELAY_MS: i32 = 500;
 const POLL_MS: i32 = 200;
@@ -46,11 +47,9 @@ impl Session {
             save_error: RwSignal::new(None),
             grading_error: RwSignal::new(None),
             grading,
-            is_grading: Memo::new(move |_| grading.read().is_some()),
+            is_grading: memo(move || grading.read().is_some()),
             results,
-            is_outdated: Memo::new(move |_| {
-                results.read().shown.as_ref().is_some_and(|shown| shown.text != *text.read())
-            }),
+            is_outdated: memo(move || results.read().shown.as_ref().is_some_and(|shown| shown.text != *text.read())),
             is_saving: StoredValue::new(false),
         }
     }

@@ -7,6 +7,7 @@ use wasm_bindgen::JsValue;
 use super::focus::SavedFocus;
 use super::{CellName, MatrixPage, MatrixQuery};
 use crate::ui::client::http::{self, Body, Fields, Notice};
+use crate::ui::memo;
 
 /// The JSON counterpart of `/matrix`. It accepts the same query string and form fields.
 const API: &str = "/api/matrix/page";
@@ -32,8 +33,8 @@ impl MatrixState {
         let page = RwSignal::new(page);
         MatrixState {
             page,
-            place: Memo::new(move |_| page.read().place.clone()),
-            next_open: Memo::new(move |_| page.read().next_open().cloned()),
+            place: memo(move || page.read().place.clone()),
+            next_open: memo(move || page.read().next_open().cloned()),
             refusal: RwSignal::new(None),
             refresh_error: RwSignal::new(None),
             last_requested: StoredValue::new(0),
@@ -47,7 +48,7 @@ impl MatrixState {
     where
         T: PartialEq + Send + Sync + 'static,
     {
-        Memo::new(move |_| part(&self.page.read()))
+        memo(move || part(&self.page.read()))
     }
 
     /// The address of a link that changes something about the current place.

@@ -11,13 +11,14 @@ use super::marks::{alarm, badge, capitalized, classes, header};
 use super::stage::Scene;
 use crate::ui::keyed::Keyed;
 use crate::ui::outcome::Chip;
+use crate::ui::{memo, reactive};
 
 /// The bank and the audit table show this many of their latest rows, and count the others.
 const ROWS: usize = 3;
 
 pub(super) fn bank(scene: Scene) -> AnyView {
-    let bank = Memo::new(move |_| scene.frame.read().bank.clone());
-    let outcome = Memo::new(move |_| {
+    let bank = memo(move || scene.frame.read().bank.clone());
+    let outcome = memo(move || {
         // A script may stop a run in the middle of the job.
         let is_cut_short = scene.frame.read().replicas.iter().any(|replica| replica.is_running && !replica.is_paused());
         bank.read().outcome.filter(|outcome| *outcome != TickOutcome::Never || !is_cut_short)
@@ -32,27 +33,30 @@ pub(super) fn bank(scene: Scene) -> AnyView {
     let has_euros = scene.cast() == Cast::Jobs;
     let aside = move || match (outcome.get(), bank.read().accepted().count()) {
         (Some(outcome), _) => Chip::Tick(outcome).view(),
-        (_, 0) => has_euros.then(|| view! { <span class="st-owed">"Owed " {owed}</span> }).into_any(),
+        (_, 0) => has_euros.then(|| view! { <span class="st-owed">"Owed " {reactive(owed)}</span> }).into_any(),
         (_, 1) => "1 payment".into_any(),
         (_, count) => format!("{count} payments").into_any(),
     };
     let guards = scene.scenery.with_value(|scenery| scenery.guards.clone());
     let checks = guards.into_iter().filter(|_| has_euros).map(|guard| {
-        let check = Memo::new(move |_| check(guard, &scene.frame.read(), is_on_timers));
-        view! { <p class="st-check">{move || check.get().0}<b>{move || check.get().1}</b></p> }.into_any()
+        let check = memo(move || check(guard, &scene.frame.read(), is_on_timers));
+        view! { <p class="st-check">{reactive(move || check.get().0)}<b>{reactive(move || check.get().1)}</b></p> }
+            .into_any()
     });
     let earlier = move || bank.read().payments.len().saturating_sub(ROWS);
     let payments = move || bank.get().payments.into_iter().skip(earlier());
     let has_several_ticks = move || bank.read().payments.windows(2).any(|pair| pair[0].tick != pair[1].tick);
     let paid = move || euros(AMOUNT * bank.read().accepted().count() as u64);
     let total = has_euros
-        .then(|| view! { <p class="st-total"><span>"Owed " {owed}</span><span>"Paid " <b>{paid}</b></span></p> });
+        .then(|| view! { <p class="st-total"><span>"Owed " {reactive(owed)}</span><span>"Paid " <b>{reactive(paid)}</b></span></p> });
     view! {
         <div class=class>
             {header("bank", "Bank", (move || hidden_rows(earlier()), aside).into_any())}
             <div class=move || classes("st-payments", [("of-ticks", has_several_ticks())])>
                 <Keyed each=payments key=Clone::clone children=move |one| payment(scene, one) />
-                {move || bank.read().payments.is_empty().then(|| view! { <p class="st-empty">{if outcome.get().is_some() { "No payment" } else { "No payment yet" }}</p> })}
+                {reactive(move || {
+                    bank.read().payments.is_empty().then(|| view! { <p class="st-empty">{if outcome.get().is_some() { "No payment" } else { "No payment yet" }}</p> })
+                })}
             </div>
             {checks.collect_view()}
             {total}
@@ -115,7 +119,7 @@ pub(super) fn promise(scene: Scene, breach: Option<(Promise, u64)>, is_at_end: S
     let is_broken = move || breach.is_some_and(|(_, seq)| is_at_end.get() || scene.frame.read().seq >= seq);
     view! {
         <div class=move || classes("st-card st-bank", [("wrong", is_broken())])>
-            {header("lock", title, (move || is_broken().then(|| Chip::PromiseBroken.view())).into_any())}
+            {header("lock", title, reactive(move || is_broken().then(|| Chip::PromiseBroken.view())))}
             <p class="st-promise">{capitalized(meaning) + "."}</p>
         </div>
     }
@@ -123,7 +127,7 @@ pub(super) fn promise(scene: Scene, breach: Option<(Promise, u64)>, is_at_end: S
 }
 
 pub(super) fn audit(scene: Scene) -> AnyView {
-    let rows = Memo::new(move |_| {
+    let rows = memo(move || {
         let rows = &scene.frame.read().audit;
         rows.iter()
             .enumerate()
@@ -150,7 +154,9 @@ pub(super) fn audit(scene: Scene) -> AnyView {
                 <thead><tr><th>"tick"</th><th>"instance"</th><th>"task state"</th></tr></thead>
                 <tbody><Keyed each=move || rows.get() key=Clone::clone children=row /></tbody>
             </table>
-            {move || rows.read().is_empty().then(|| view! { <p class="st-empty">"Each replica adds a row when it is done"</p> })}
+            {reactive(move || {
+                rows.read().is_empty().then(|| view! { <p class="st-empty">"Each replica adds a row when it is done"</p> })
+            })}
         </div>
     }
     .into_any()

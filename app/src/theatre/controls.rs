@@ -5,6 +5,7 @@ use wasm_bindgen::JsCast;
 
 use super::player::{Pace, Player};
 use crate::ui::icons::Icon;
+use crate::ui::reactive;
 
 #[component]
 pub(crate) fn Controls(
@@ -31,9 +32,9 @@ pub(crate) fn Controls(
         <div class="st-controls">
             // A screen reader hears a caption when the learner steps to it, and is not interrupted during playback.
             <p class="st-caption" aria-live=move || if is_playing(player, is_complete) && player.pace.get() != Pace::Quick { "off" } else { "polite" }>
-                {move || player.caption()}
+                {reactive(move || player.caption())}
             </p>
-            <p class="st-sketch"><span>"The code is a sketch. "</span>{commands}</p>
+            <p class="st-sketch"><span>"The code is a sketch. "</span>{reactive(commands)}</p>
             {scrubber(player, is_complete)}
         </div>
     }
@@ -57,7 +58,9 @@ pub(crate) fn scrubber(player: Player, is_complete: Signal<bool>) -> AnyView {
         <div class="st-scrubber with-scripts">
             {button("st-redo", "redo", "Play from the start", is_still, move || player.rewind(Pace::Reading))}
             {button("st-prev", "right", "One change back", is_at_start, move || step(player, -1))}
-            <button type="button" class="btn btn-quiet btn-ic st-play" aria-disabled=move || is_still.get().to_string() on:click=move |_| toggle()>{play}</button>
+            <button type="button" class="btn btn-quiet btn-ic st-play" aria-disabled=move || is_still.get().to_string() on:click=move |_| toggle()>
+                {reactive(play)}
+            </button>
             {button("st-next", "right", "One change forward", Signal::derive(move || player.is_at_end()), move || step(player, 1))}
             <span class="st-track">
                 {segments(player)}
@@ -71,7 +74,7 @@ pub(crate) fn scrubber(player: Player, is_complete: Signal<bool>) -> AnyView {
                     on:input=move |event| player.seek(event_target_value(&event).parse().unwrap_or_default())
                 />
             </span>
-            <span class="num">{move || format!("{} / {}", player.at.get() + 1, player.last() + 1)}</span>
+            <span class="num">{reactive(move || format!("{} / {}", player.at.get() + 1, player.last() + 1))}</span>
         </div>
     }
 .into_any()

@@ -6,6 +6,7 @@ use leptos::prelude::*;
 use super::marks::classes;
 use super::stage::Scene;
 use crate::ui::icons::Icon;
+use crate::ui::reactive;
 
 /// The row of an application's card at which its job begins: below two blocks, each with a title and three entries.
 pub(super) const JOB_ROW: usize = 8;
@@ -13,7 +14,7 @@ pub(super) const JOB_ROW: usize = 8;
 pub(super) fn application(scene: Scene, replica: Memo<Replica>) -> AnyView {
     let block = |title: &'static str, tail: fn(&Journal) -> &Tail| {
         let rows = move || rows(scene, tail(&replica.read().journal));
-        view! { <div class="st-block"><p class="st-label">{title}</p>{rows}</div> }.into_any()
+        view! { <div class="st-block"><p class="st-label">{title}</p>{reactive(rows)}</div> }.into_any()
     };
     view! {
         <div class="st-journal">
@@ -35,7 +36,7 @@ pub(super) fn calls(scene: Scene, replica: Memo<Replica>) -> AnyView {
         };
         (rows(scene, &tail), remark.map(|text| view! { <p class="st-empty">{text}</p> }))
     };
-    view! { <div class="st-journal">{content}</div> }.into_any()
+    view! { <div class="st-journal">{reactive(content)}</div> }.into_any()
 }
 
 fn rows(scene: Scene, tail: &Tail) -> AnyView {

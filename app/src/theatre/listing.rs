@@ -7,8 +7,8 @@ use locks::strategy::Anchor;
 
 use super::marks::{badge, classes, colour};
 use super::stage::Scene;
-use crate::ui::highlight;
 use crate::ui::icons::Icon;
+use crate::ui::{highlight, memo, reactive};
 
 /// A check that lies further back than this is shown with its age.
 pub(super) const OLD_CHECK_MS: i64 = 500;
@@ -32,7 +32,7 @@ pub(super) fn listing(scene: Scene, names: Vec<String>) -> AnyView {
 fn line(scene: Scene, names: StoredValue<Vec<String>>, number: usize, Line { anchor, text }: Line) -> AnyView {
     let is_shared = names.read_value().len() > 1;
     let is_own = move |replica: &&Replica| names.read_value().contains(&replica.name);
-    let here = Memo::new(move |_| {
+    let here = memo(move || {
         let frame = scene.frame.read();
         let is_here = |replica: &&Replica| scene.scenery.with_value(|all| marked_line(all, replica)) == Some(number);
         frame
@@ -58,17 +58,21 @@ fn line(scene: Scene, names: StoredValue<Vec<String>>, number: usize, Line { anc
         here if is_shared => here.iter().map(|(name, _)| badge(name)).collect_view().into_any(),
         _ => view! { <i class="st-marker" role="img" aria-label="Current line"></i> }.into_any(),
     };
-    let note = Memo::new(move |_| {
+    let note = memo(move || {
         let frame = scene.frame.read();
         let mut shown = frame.replicas.iter().filter(is_own).filter(|replica| !is_shared || replica.is_paused());
         shown.find_map(|replica| note(replica, anchor?, frame.time_ms))
     });
     view! {
         <div class=class data-anchor=anchor.map(|anchor| format!("{anchor:?}").to_lowercase())>
-            {move || paused().map(|_| view! { <span class="st-pause-bar"><Icon name="snow" />"paused here"</span> })}
-            <span class="st-gutter">{gutter}</span>
+            {reactive(move || {
+                paused().map(|_| view! { <span class="st-pause-bar"><Icon name="snow" />"paused here"</span> })
+            })}
+            <span class="st-gutter">{reactive(gutter)}</span>
             <code title=(anchor == Some(Anchor::Tick)).then(|| text.clone()) inner_html=highlight::html("java", &text)></code>
-            {move || note.get().map(|(text, is_old)| view! { <span class=classes("st-note", [("old", is_old)])>{text}</span> })}
+            {reactive(move || {
+                note.get().map(|(text, is_old)| view! { <span class=classes("st-note", [("old", is_old)])>{text}</span> })
+            })}
         </div>
     }
     .into_any()

@@ -6,6 +6,7 @@ use locks::machine::LockState::{self, Expired, Free, Held};
 use locks::machine::TaskState::{self, Acquiring, Due, Executed, Failed, Lost, Releasing, Running, Scheduled, Skipped};
 
 use super::marks::{classes, colour};
+use crate::ui::{memo, reactive};
 
 pub(super) struct Diagram<S: 'static> {
     name: fn(S) -> &'static str,
@@ -142,7 +143,7 @@ pub(super) fn machine<S: Copy + PartialEq + Send + Sync + 'static>(
     path: Signal<Vec<S>>,
     owner: impl Fn(S) -> Option<String> + Copy + Send + Sync + 'static,
 ) -> AnyView {
-    let path = Memo::new(move |_| {
+    let path = memo(move || {
         let mut path = path.get();
         path.retain(|state| diagram.states.iter().any(|(known, ..)| known == state));
         path
@@ -164,7 +165,7 @@ pub(super) fn machine<S: Copy + PartialEq + Send + Sync + 'static>(
                 <rect x=x y=y width=width height=diagram.height rx=diagram.height / 2 />
                 <text x=centre y=y + diagram.height / 2 + 4>{(diagram.name)(state)}</text>
             </g>
-            {move || owner(state).map(|replica| letter(&replica, centre, y))}
+            {reactive(move || owner(state).map(|replica| letter(&replica, centre, y)))}
         }
         .into_any()
     });

@@ -11,10 +11,10 @@ use super::replica::standing;
 use super::stage::Scene;
 use crate::ui::icons::Icon;
 use crate::ui::keyed::Keyed;
-use crate::ui::rebuilt;
+use crate::ui::{memo, reactive, rebuilt};
 
 pub(super) fn row(scene: Scene) -> AnyView {
-    let names = Memo::new(move |_| {
+    let names = memo(move || {
         let seats = scene.seats.get();
         let frame = scene.frame.read();
         let present = frame.present(&scene.scenery.read_value()).into_iter().map(|replica| replica.name.clone());
@@ -40,19 +40,18 @@ pub(super) fn row(scene: Scene) -> AnyView {
 
 fn compact(scene: Scene, name: String) -> AnyView {
     let replica = scene.replica(name.clone());
-    let state = Memo::new(move |_| standing(&replica.read(), &scene.frame.read(), scene.cast()));
+    let state = memo(move || standing(&replica.read(), &scene.frame.read(), scene.cast()));
     let class = move || {
         classes("st-card st-other", [("paused", replica.read().is_paused()), ("crashed", !replica.read().is_alive())])
     };
-    let words =
-        view! { {move || state.get().0.map(|icon| view! { <Icon name=icon /> })}<span>{move || state.get().1}</span> };
+    let words = view! { {reactive(move || state.get().0.map(|icon| view! { <Icon name=icon /> }))}<span>{reactive(move || state.get().1)}</span> };
     let button = pin_button(scene, name.clone(), words.into_any());
     let menu = scene.slots.compact.map(|slot| slot.run(name.clone()));
     view! { <div class=class data-replica=name>{button}{menu}</div> }.into_any()
 }
 
 fn groups(scene: Scene, names: Memo<Vec<String>>) -> AnyView {
-    let groups = Memo::new(move |_| {
+    let groups = memo(move || {
         let names = names.get();
         let frame = scene.frame.read();
         let mut groups: BTreeMap<&'static str, Vec<String>> = BTreeMap::new();
@@ -65,7 +64,7 @@ fn groups(scene: Scene, names: Memo<Vec<String>>) -> AnyView {
         let members = move || groups.read().get(word).cloned().unwrap_or_default();
         view! {
             <details class="st-group" name="replicas">
-                <summary>{move || format!("{} {}", members().len(), word.to_lowercase())}</summary>
+                <summary>{reactive(move || format!("{} {}", members().len(), word.to_lowercase()))}</summary>
                 <div><Keyed each=members key=Clone::clone children=move |name| pin_button(scene, name, ().into_any()) /></div>
             </details>
         }

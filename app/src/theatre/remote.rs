@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 
 use crate::ui::client::http::{self, Body, Fields, Notice};
 use crate::ui::client::performance_ms;
+use crate::ui::{memo, reactive};
 
 /// How often the page checks whether a poll is due.
 const TICK: Duration = Duration::from_millis(100);
@@ -104,8 +105,8 @@ impl<T: DeserializeOwned> Remote<T> {
 
     /// Says what has gone wrong, if anything has.
     pub(crate) fn alert(self) -> AnyView {
-        let error = Memo::new(move |_| if self.is_offline.get() { Some(OFFLINE.to_owned()) } else { self.error.get() });
-        (move || error.get().map(|error| view! { <p class="bad" role="alert">{error}</p> })).into_any()
+        let error = memo(move || if self.is_offline.get() { Some(OFFLINE.to_owned()) } else { self.error.get() });
+        reactive(move || error.get().map(|error| view! { <p class="bad" role="alert">{error}</p> }))
     }
 
     /// Handles a form's `submit` event.

@@ -10,7 +10,7 @@ use super::marks::{alarm, badge, classes, colour};
 use super::stage::{Scene, foot};
 use super::{journal, listing};
 use crate::ui::icons::Icon;
-use crate::ui::rebuilt;
+use crate::ui::{reactive, rebuilt};
 
 pub(super) fn card(scene: Scene, side: usize, replica: Memo<Replica>) -> AnyView {
     let name = replica.read_untracked().name.clone();
@@ -32,9 +32,9 @@ pub(super) fn card(scene: Scene, side: usize, replica: Memo<Replica>) -> AnyView
             <header>
                 {badge(&name)}
                 <b>{format!("{} {name}", scene.noun)}</b>
-                {move || clock_shift(&replica.read(), &scene.frame.read())}
-                <span class="st-aside">{condition}</span>
-                {move || scene.is_crowded.get().then(|| pin(scene, replica.get_untracked().name))}
+                {reactive(move || clock_shift(&replica.read(), &scene.frame.read()))}
+                <span class="st-aside">{reactive(condition)}</span>
+                {reactive(move || scene.is_crowded.get().then(|| pin(scene, replica.get_untracked().name)))}
             </header>
             {body}
             {scene.step_button.zip(index).map(|(button, index)| button.run(index))}
@@ -53,7 +53,7 @@ fn task(scene: Scene, replica: Memo<Replica>) -> AnyView {
     let is_plain = move || !has_lock && !matches!(replica.read().state(), TaskState::Skipped | TaskState::Lost);
     let diagram =
         rebuilt(is_plain, move |is_plain| machine(if is_plain { &PLAIN_TASK } else { &TASK }, path, |_| None));
-    view! { <footer>{diagram}</footer>{move || progress(&replica.read(), has_lock)} }.into_any()
+    view! { <footer>{diagram}</footer>{reactive(move || progress(&replica.read(), has_lock))} }.into_any()
 }
 
 fn pin(scene: Scene, name: String) -> AnyView {

@@ -7,7 +7,7 @@ use locks::promise::Promise;
 use super::marks::classes;
 use super::player::{Motion, Player};
 use super::{bank, listing, others, replica, store, wires};
-use crate::ui::rebuilt;
+use crate::ui::{memo, reactive, rebuilt};
 
 /// Renders a page's controls for one part of the stage. It runs once for each card.
 type Slot<T> = Option<Callback<T, AnyView>>;
@@ -73,7 +73,7 @@ pub(crate) fn Stage(
     #[prop(optional_no_strip)]
     breach: Option<(Promise, u64)>,
 ) -> impl IntoView {
-    let frame = Memo::new(move |_| player.frame(reel).unwrap_or_default());
+    let frame = memo(move || player.frame(reel).unwrap_or_default());
     let pinned = RwSignal::new(Vec::<String>::new());
     let scenery = move || player.show.read().reels.get(reel).map(|reel| reel.scenery.clone());
     let draw = move |scenery: Option<Scenery>| {
@@ -81,7 +81,7 @@ pub(crate) fn Stage(
         let seats = Memo::new(move |seated: Option<&Vec<String>>| {
             frame.read().seats(&scenery.read_value(), &pinned.read(), seated.map_or(&[], Vec::as_slice))
         });
-        let is_crowded = Memo::new(move |_| frame.read().present(&scenery.read_value()).len() > seats.read().len());
+        let is_crowded = memo(move || frame.read().present(&scenery.read_value()).len() > seats.read().len());
         let scene = Scene { scenery, frame, look, slots, seats, pinned, is_crowded, step_button, noun };
         parts(scene, player, fills, breach)
     };
@@ -118,7 +118,7 @@ fn parts(scene: Scene, player: Player, fills: bool, breach: Option<(Promise, u64
             {seat(1)}
             {store::card(scene)}
             {books}
-            <p class="st-clock"><b>{time}</b><span>{pace}</span></p>
+            <p class="st-clock"><b>{reactive(time)}</b><span>{pace}</span></p>
             {rebuilt(move || scene.is_crowded.get(), move |is_crowded| is_crowded.then(|| others::row(scene)).into_any())}
         </div>
     }
@@ -164,7 +164,7 @@ impl Scene {
 
     pub(super) fn replica(self, name: String) -> Memo<Replica> {
         let absent = Replica { name, ..Replica::default() };
-        Memo::new(move |_| self.frame.read().replica(&absent.name).unwrap_or(&absent).clone())
+        memo(move || self.frame.read().replica(&absent.name).unwrap_or(&absent).clone())
     }
 
     /// Pins a replica to a card, or lets it go. If both cards are pinned, the older pin gives way.

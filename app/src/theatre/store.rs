@@ -9,7 +9,7 @@ use super::machine::{CLAIM, LOCK, PLAIN_LOCK, machine};
 use super::marks::{alarm, badge, classes, colour, header};
 use super::stage::{Scene, foot};
 use crate::ui::icons::Icon;
-use crate::ui::{rebuilt, with_code};
+use crate::ui::{memo, reactive, rebuilt, with_code};
 
 pub(super) fn card(scene: Scene) -> AnyView {
     let Scenery { store: kind, store_name, stores, schedule, cron, cast, .. } = scene.scenery.get_value();
@@ -36,7 +36,7 @@ pub(super) fn card(scene: Scene) -> AnyView {
             [("look", scene.is_looked_at(Part::Store)), ("crashed", is_down()), ("paused", is_frozen())],
         )
     };
-    let aside = Memo::new(move |_| {
+    let aside = memo(move || {
         let frame = scene.frame.read();
         let lags = frame.faults.iter().filter_map(film::link_of).any(|(_, to)| to.primary() == Some(endpoint));
         match frame.store.holder().map(|holder| &holder.replica) {
@@ -49,7 +49,7 @@ pub(super) fn card(scene: Scene) -> AnyView {
     });
     let icon = if matches!(endpoint, Endpoint::Redis(_)) { "node" } else { "db" };
     let name = if cast == Cast::Application && stores.is_empty() { "No store" } else { &store_name };
-    let header = header(icon, name, (move || with_code(&aside.get())).into_any());
+    let header = header(icon, name, reactive(move || with_code(&aside.get())));
     view! { <div class=class>{header}{body}{foot(scene.slots.store, ())}</div> }.into_any()
 }
 
@@ -64,10 +64,12 @@ fn clients(scene: Scene) -> AnyView {
         view! { <div><dt>{badge(&name)}" has sent"</dt><dd>{commands}</dd></div> }
     };
     view! {
-        <div class="st-lease"><dl class="st-fields">{move || scene.seats.get().into_iter().map(row).collect_view()}</dl></div>
+        <div class="st-lease">
+            <dl class="st-fields">{reactive(move || scene.seats.get().into_iter().map(row).collect_view())}</dl>
+        </div>
         <p class="st-blind">"Aegis sees the application’s commands, but not who holds its lock."</p>
     }
-.into_any()
+    .into_any()
 }
 
 fn catalog(schedule: String, cron: String) -> AnyView {
@@ -105,7 +107,7 @@ fn lock_state(scene: Scene) -> AnyView {
 
 /// A Redis key in large print.
 fn key(scene: Scene, schedule: String) -> AnyView {
-    let store = Memo::new(move |_| scene.frame.read().store.clone());
+    let store = memo(move || scene.frame.read().store.clone());
     let value = move || match store.read().holder() {
         Some(holder) => (badge(&holder.replica), format!("\"{}\"", holder.token)).into_any(),
         None => "nil".into_any(),
@@ -122,15 +124,15 @@ fn key(scene: Scene, schedule: String) -> AnyView {
     view! {
         <div class=move || classes(&format!("st-key {}", holder_colour(&store.read())), [("set", store.read().holder().is_some())])>
             <code>{name}</code>
-            <b>{value}</b>
-            <span>{remark}</span>
+            <b>{reactive(value)}</b>
+            <span>{reactive(remark)}</span>
         </div>
     }
     .into_any()
 }
 
 fn lease(scene: Scene) -> AnyView {
-    let expired = Memo::new(move |_| scene.frame.read().store.expired.clone());
+    let expired = memo(move || scene.frame.read().store.expired.clone());
     let past = move || {
         let (replica, at_ms) = expired.get()?;
         let end = format!("expired at {}", time_of_day(at_ms));
@@ -138,8 +140,8 @@ fn lease(scene: Scene) -> AnyView {
     };
     let fields = move || scene.scenery.with_value(|scenery| fields(scenery, &scene.frame.read()));
     view! {
-        <div class="st-lease">{ring(scene)}<dl class="st-fields">{fields}</dl></div>
-        {past}
+        <div class="st-lease">{ring(scene)}<dl class="st-fields">{reactive(fields)}</dl></div>
+        {reactive(past)}
         {lock_state(scene)}
     }
     .into_any()
@@ -192,7 +194,7 @@ fn percent_left(tenant: Option<&Tenant>, now_ms: i64) -> i64 {
 }
 
 fn ring(scene: Scene) -> AnyView {
-    let words = Memo::new(move |_| {
+    let words = memo(move || {
         let frame = scene.frame.read();
         match (frame.store.state(), frame.store.holder()) {
             (LockState::Expired, _) => (seconds(0), "expired".to_owned()),
@@ -211,14 +213,14 @@ fn ring(scene: Scene) -> AnyView {
                 <circle cx="40" cy="40" r="35" />
                 <circle class="left" cx="40" cy="40" r="35" pathLength="100" stroke-dashoffset=used />
             </svg>
-            <span><b>{move || words.get().0}</b><small>{move || words.get().1}</small></span>
+            <span><b>{reactive(move || words.get().0)}</b><small>{reactive(move || words.get().1)}</small></span>
         </div>
     }
     .into_any()
 }
 
 fn claim(scene: Scene) -> AnyView {
-    let claim = Memo::new(move |_| scene.frame.read().store.claims.last().cloned());
+    let claim = memo(move || scene.frame.read().store.claims.last().cloned());
     let row = move || match claim.get() {
         Some(claim) => claim_row(&claim, scene.frame.read_untracked().tick_name(claim.tick)),
         None => view! { <tr><td colspan="4" class="st-empty">"No row for this tick yet"</td></tr> }.into_any(),
@@ -236,9 +238,9 @@ fn claim(scene: Scene) -> AnyView {
     view! {
         <table class="st-row claim">
             <thead><tr><th>"tick"</th><th>"state"</th><th>"owner"</th><th class="decides">"version"</th></tr></thead>
-            <tbody>{row}</tbody>
+            <tbody>{reactive(row)}</tbody>
         </table>
-        <p class="st-remark">{remark}</p>
+        <p class="st-remark">{reactive(remark)}</p>
         <footer class=move || holder_colour(&scene.frame.read().store)>{machine(&CLAIM, path, |_| None)}</footer>
     }
     .into_any()
@@ -266,8 +268,7 @@ fn nodes(scene: Scene, count: u8) -> AnyView {
 }
 
 fn node(scene: Scene, number: u8) -> AnyView {
-    let node =
-        Memo::new(move |_| scene.frame.read().store.nodes.get(usize::from(number) - 1).cloned().unwrap_or_default());
+    let node = memo(move || scene.frame.read().store.nodes.get(usize::from(number) - 1).cloned().unwrap_or_default());
     let is_down = move || scene.frame.read().is_down(Endpoint::Redis(number));
     let is_frozen = move || scene.frame.read().is_frozen(Endpoint::Redis(number));
     let class = move || {
@@ -304,15 +305,15 @@ fn node(scene: Scene, number: u8) -> AnyView {
         <div class=class>
             <b><Icon name="node" />{format!("Node {number}")}</b>
             <span class="st-node-key">
-                {content}
+                {reactive(content)}
                 <span class="st-ttl">
                     <svg viewBox="0 0 100 4" preserveAspectRatio="none" aria-hidden="true">
                         <rect height="4" width=move || percent_left(node.read().tenant.as_ref(), now_ms()) />
                     </svg>
-                    {left}
+                    {reactive(left)}
                 </span>
             </span>
-            {owner}
+            {reactive(owner)}
             {scene.slots.node.map(|slot| slot.run(number))}
         </div>
     }

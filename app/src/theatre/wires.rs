@@ -14,6 +14,7 @@ use super::marks::{classes, colour};
 use super::stage::{Scene, WireTo};
 use crate::ui::icons::Icon;
 use crate::ui::keyed::Keyed;
+use crate::ui::{memo, reactive};
 
 /// Where a wire leads.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -53,7 +54,7 @@ pub(super) fn of_replica(scene: Scene, side: usize, replica: Memo<Replica>) -> A
 
 fn wire(scene: Scene, side: usize, replica: Memo<Replica>, target: Target) -> AnyView {
     let name = replica.read_untracked().name.clone();
-    let wire = Memo::new(move |_| {
+    let wire = memo(move || {
         let replica = replica.read();
         Wire::of(scene.scenery.read_value().of_replica(&replica.name), &scene.frame.read(), &replica, target)
     });
@@ -82,7 +83,7 @@ fn wire(scene: Scene, side: usize, replica: Memo<Replica>, target: Target) -> An
     view! {
         <div class=class data-line=move || wire.read().line>
             {fitting}
-            {move || wire.get().fault.map(|text| view! { <span class="st-fault">{text}</span> })}
+            {reactive(move || wire.get().fault.map(|text| view! { <span class="st-fault">{text}</span> }))}
             <Keyed each=move || wire.get().message key=Clone::clone children=|(_, message)| pill(message) />
         </div>
     }

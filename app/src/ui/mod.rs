@@ -64,6 +64,20 @@ pub(crate) fn with_code(text: &str) -> AnyView {
     parts.collect_view().into_any()
 }
 
+/// A part of a view that is updated when a signal that it reads changes. A bare closure does the same, but Leptos's
+/// code for it is compiled anew for each closure.
+pub(crate) fn reactive<V: IntoAny>(view: impl Fn() -> V + Send + 'static) -> AnyView {
+    let view: Box<dyn Fn() -> AnyView + Send> = Box::new(move || view().into_any());
+    view.into_any()
+}
+
+/// Like `Memo::new`, but compiled once for each type of value instead of once for each closure.
+pub(crate) fn memo<T: PartialEq + Send + Sync + 'static>(value: impl Fn() -> T + Send + Sync + 'static) -> Memo<T> {
+    type Compute<T> = Box<dyn Fn(Option<&T>) -> T + Send + Sync>;
+    let compute: Compute<T> = Box::new(move |_| value());
+    Memo::new(compute)
+}
+
 /// Builds the view anew only when `key` changes. This keeps the focus and running animations while other data changes.
 pub(crate) fn rebuilt<K>(
     key: impl Fn() -> K + Send + Sync + 'static,
@@ -72,6 +86,6 @@ pub(crate) fn rebuilt<K>(
 where
     K: Clone + Eq + Hash + Send + Sync + 'static,
 {
-    let key = Memo::new(move |_| key());
+    let key = memo(key);
     view! { <Keyed each=move || [key.get()] key=K::clone children=move |key| untrack(|| build(key)) /> }.into_any()
 }

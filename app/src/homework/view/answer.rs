@@ -5,7 +5,7 @@ use leptos::prelude::*;
 
 use crate::homework::data::Input;
 use crate::homework::session::Session;
-use crate::ui::words;
+use crate::ui::{reactive, words};
 
 /// `facts` stand at the start of the footer.
 pub(super) fn answer_form(session: Session, body: AnyView, facts: AnyView) -> AnyView {
@@ -29,10 +29,12 @@ pub(super) fn answer_form(session: Session, body: AnyView, facts: AnyView) -> An
     view! {
         <form class="panel" aria-label="Your answer" method="post" action=action id="h-form" on:submit=submit>
             {body}
-            <p class="bad" id="h-error" role="alert">{move || session.grading_error.get().or(session.save_error.get())}</p>
+            <p class="bad" id="h-error" role="alert">
+                {reactive(move || session.grading_error.get().or(session.save_error.get()))}
+            </p>
             <footer class="ed-f">
                 {facts}
-                <span class="num grow" id="h-kept">{saved}</span>
+                <span class="num grow" id="h-kept">{reactive(saved)}</span>
                 <button class="btn without-scripts" name="do" value="keep" formnovalidate>"Save the draft"</button>
                 <button class="btn btn-main" name="do" value="grade" id="h-grade" aria-disabled=is_disabled>
                     "Grade"{has_shortcut.then(|| view! { <kbd class="hide-s">"Ctrl ↵"</kbd> })}

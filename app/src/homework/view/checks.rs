@@ -5,7 +5,7 @@ use leptos::prelude::*;
 use crate::homework::data::{ResultKind, belongs_to};
 use crate::homework::session::Session;
 use crate::ui::icons::Icon;
-use crate::ui::with_code;
+use crate::ui::{memo, reactive, with_code};
 
 #[derive(Clone, Copy, PartialEq)]
 enum Status {
@@ -24,7 +24,7 @@ pub(super) fn Checks(session: Session) -> impl IntoView {
         move || (session.is_outdated.get() && !session.is_grading.get()).then_some(" (results before your changes)");
     view! {
         <section id="h-sched">
-            <h2>{if task.checks_together { "What must hold" } else { "Checked, in this order" }}{note}</h2>
+            <h2>{if task.checks_together { "What must hold" } else { "Checked, in this order" }}{reactive(note)}</h2>
             <ol class="sched">{rows.collect_view()}</ol>
         </section>
     }
@@ -34,7 +34,7 @@ pub(super) fn Checks(session: Session) -> impl IntoView {
 fn row(session: Session, index: usize, key: String, title: &str) -> AnyView {
     // Show the check's key only if it is a number. Other keys are internal names.
     let number = key.starts_with(|c: char| c.is_ascii_digit()).then(|| key.clone());
-    let look = Memo::new(move |_| match status(session, index, &key) {
+    let look = memo(move || match status(session, index, &key) {
         Status::Unknown => ("", None, ""),
         Status::Running => ("running", Some("play"), "running"),
         Status::Passed => ("", Some("check"), "passed"),
@@ -43,10 +43,10 @@ fn row(session: Session, index: usize, key: String, title: &str) -> AnyView {
     });
     view! {
         <li class=move || look.get().0>
-            <span class="row">{move || look.get().1.map(|name| view! { <Icon name /> })}</span>
+            <span class="row">{reactive(move || look.get().1.map(|name| view! { <Icon name /> }))}</span>
             <span class="n num">{number}</span>
             <span>{with_code(title)}</span>
-            <span class="r">{move || look.get().2}</span>
+            <span class="r">{reactive(move || look.get().2)}</span>
         </li>
     }
     .into_any()

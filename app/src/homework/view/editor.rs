@@ -12,7 +12,7 @@ use crate::homework::indent::{self, Key};
 use crate::homework::session::Session;
 use crate::ui::html::escaped;
 use crate::ui::icons::Icon;
-use crate::ui::{highlight, words};
+use crate::ui::{highlight, reactive, words};
 
 const MIN_ROWS: usize = 8;
 
@@ -153,7 +153,7 @@ fn file_facts(session: Session, command: String) -> AnyView {
     let is_too_long = move || bytes() > max_bytes;
     view! {
         <span class="hide-s"><code>{command}</code></span>
-        <span class="num hide-s" class:bad=is_too_long id="h-size">{size}</span>
+        <span class="num hide-s" class:bad=is_too_long id="h-size">{reactive(size)}</span>
     }
     .into_any()
 }

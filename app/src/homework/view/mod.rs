@@ -4,9 +4,9 @@ use leptos::prelude::*;
 
 use super::data::{AttemptLine, ExerciseData, ExerciseLink, Input, Solution};
 use super::session::Session;
-use crate::ui::highlight;
 use crate::ui::icons::Icon;
 use crate::ui::root::Root;
+use crate::ui::{highlight, reactive};
 
 mod answer;
 mod checks;
@@ -81,7 +81,7 @@ fn ExerciseBar(session: Session) -> impl IntoView {
         .into_any()
     };
     let links = move || session.results.read().exercises.iter().cloned().map(link).collect_view();
-    view! { <nav class="steps" id="h-bar" aria-label="Exercises"><ol>{links}</ol></nav> }.into_any()
+    view! { <nav class="steps" id="h-bar" aria-label="Exercises"><ol>{reactive(links)}</ol></nav> }.into_any()
 }
 
 /// The exercise's number, or a check mark if the exercise is passed.
@@ -107,8 +107,8 @@ fn Outcome(session: Session) -> impl IntoView {
     let solution = move || session.results.read().solution.clone().map(|solution| model_answer(session, solution));
     view! {
         <ResultPanel session />
-        <div id="h-after">{solution}</div>
-        <div id="h-attempts">{move || attempts(session)}</div>
+        <div id="h-after">{reactive(solution)}</div>
+        <div id="h-attempts">{reactive(move || attempts(session))}</div>
     }
     .into_any()
 }

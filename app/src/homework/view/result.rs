@@ -8,7 +8,7 @@ use crate::homework::session::Session;
 use crate::run::components::step_table::StepTable;
 use crate::ui::agreement::{Agreement, AgreementSign};
 use crate::ui::icons::Icon;
-use crate::ui::with_code;
+use crate::ui::{reactive, with_code};
 
 /// The CSS class, icon and name of a result's label.
 fn label(kind: ResultKind) -> (&'static str, &'static str, &'static str) {
@@ -29,8 +29,10 @@ pub(super) fn ResultPanel(session: Session) -> impl IntoView {
         false => session.results.read().shown.as_ref().map(|shown| label(shown.kind).2),
     };
     view! {
-        <div id="h-result" tabindex="-1">{progress}{move || shown().map(|shown| report(session, shown))}</div>
-        <p class="sr" role="status">{announcement}</p>
+        <div id="h-result" tabindex="-1">
+            {reactive(progress)}{reactive(move || shown().map(|shown| report(session, shown)))}
+        </div>
+        <p class="sr" role="status">{reactive(announcement)}</p>
     }
     .into_any()
 }
@@ -69,7 +71,7 @@ fn report(session: Session, report: Report) -> AnyView {
     let links = links.into_iter().map(|(href, text)| view! { <a class=button href=href>{text}</a> }).collect_view();
     view! {
         <section class=if kind == ResultKind::Failed { "panel res harm" } else { "panel res" } aria-label="Result">
-            {outdated}
+            {reactive(outdated)}
             <header class="res-h">
                 <span class=class><Icon name=icon />{kind_name}</span>
                 <p><b class="b">{with_code(&headline)}</b>" "<span class="ink2">{context}</span></p>

@@ -11,7 +11,7 @@ use crate::homework::session::Session;
 use crate::homework::sheet::Sheet;
 use crate::run::components::board::{Hooks, board};
 use crate::run::puzzle::PuzzleState;
-use crate::ui::rebuilt;
+use crate::ui::{reactive, rebuilt};
 
 pub(super) fn page(session: Session, parts: Vec<StagePart>, question: Field) -> AnyView {
     let unplayed = parts.iter().position(|part| !session.sheet.read_untracked().moves.contains_key(&part.name));
@@ -44,7 +44,7 @@ fn tab(session: Session, open: RwSignal<usize>, index: usize, part: Option<Strin
     let current = move || (open.get() == index).then_some("step");
     view! {
         <button class="btn" id=format!("h-part-{index}") aria-current=current on:click=move |_| open.set(index)>
-            {move || number_mark(index as u8 + 1, is_played() && !session.has_failed(index))}{title}
+            {reactive(move || number_mark(index as u8 + 1, is_played() && !session.has_failed(index)))}{title}
         </button>
     }
     .into_any()
@@ -72,7 +72,7 @@ fn play(session: Session, open: RwSignal<usize>, part: &StagePart) -> AnyView {
     });
     view! {
         <div class="hw-board">
-            <p class="bad" role="alert">{move || session.save_error.get()}</p>
+            <p class="bad" role="alert">{reactive(move || session.save_error.get())}</p>
             {board(&part.puzzle, Hooks { on_solved: Some(on_solved), onward: Some(onward) })}
         </div>
     }
@@ -89,7 +89,7 @@ fn form(session: Session, open: RwSignal<usize>, parts: &[StagePart], question: 
                         {format!("Play part {}", index + 1)}
                     </button>
                 </div>
-                {move || moves(&session.sheet.read(), &name)}
+                {reactive(move || moves(&session.sheet.read(), &name))}
             </div>
         }
         .into_any()

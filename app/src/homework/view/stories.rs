@@ -8,6 +8,7 @@ use crate::homework::data::{Field, StoryForm};
 use crate::homework::session::Session;
 use crate::homework::sheet::Sheet;
 use crate::ui::icons::Icon;
+use crate::ui::reactive;
 
 pub(super) fn form(session: Session, stories: Vec<StoryForm>) -> AnyView {
     let stories = stories.into_iter().enumerate().map(|(index, one)| story(session, index, one));
@@ -22,7 +23,9 @@ fn story(session: Session, index: usize, StoryForm { title, text, fields }: Stor
     view! {
         <div class="hw-part" class:fail=has_failed role="group" aria-label=label>
             <p><b class="b">{name}</b>" "{text}</p>
-            <div class="hw-picks">{fields.into_iter().map(|field| pick(session, field)).collect_view()}{mark}</div>
+            <div class="hw-picks">
+                {fields.into_iter().map(|field| pick(session, field)).collect_view()}{reactive(mark)}
+            </div>
         </div>
     }
     .into_any()

@@ -8,7 +8,7 @@ use super::{CLOSING_PATH, NUMBER, PATH, chip, poll};
 use crate::lesson::scenes::view::step_bar::step_bar;
 use crate::theatre::remote::Remote;
 use crate::ui::icons::Icon;
-use crate::ui::{highlight, with_code};
+use crate::ui::{highlight, memo, reactive, with_code};
 
 type Page = RwSignal<BenchPage>;
 
@@ -16,10 +16,10 @@ pub(super) fn page(page: BenchPage) -> AnyView {
     let page = RwSignal::new(page);
     let remote = Remote::new(PATH, &format!("/api{PATH}"));
     remote.connect(move |new, _| page.set(new), move || poll(&page.read().nights));
-    let steps = Memo::new(move |_| page.read().steps.clone());
+    let steps = memo(move || page.read().steps.clone());
     let is_ready = move || !remote.is_busy() && page.read().standing != Standing::Running;
     view! {
-        {move || step_bar(&steps.read(), Some(NUMBER))}
+        {reactive(move || step_bar(&steps.read(), Some(NUMBER)))}
         <form class="fix" method="post" action=PATH data-ready=is_ready on:submit=move |event| remote.submit(&event)>
             <header class="fix-intro">
                 <h1>"Fix the job"</h1>
@@ -54,10 +54,12 @@ fn goal(page: Page) -> AnyView {
     let meter = (0..count).map(|index| view! { <i class:on=move || { index < page.read().score }></i> });
     view! {
         <section class="panel fix-goal" class:won=move || is_fixed(page)>
-            <div><p class="fix-kicker">{kicker}</p><h2>"Pay every night exactly once"</h2><p>"Late is fine."</p></div>
-            {extra}
+            <div>
+                <p class="fix-kicker">{reactive(kicker)}</p><h2>"Pay every night exactly once"</h2><p>"Late is fine."</p>
+            </div>
+            {reactive(extra)}
             <span class="fix-meter" aria-hidden="true">{meter.collect_view()}</span>
-            <b class="fix-score">{move || format!("{} of {count}", page.read().score)}</b>
+            <b class="fix-score">{reactive(move || format!("{} of {count}", page.read().score))}</b>
         </section>
     }
     .into_any()
@@ -65,7 +67,7 @@ fn goal(page: Page) -> AnyView {
 
 fn switches(page: Page) -> AnyView {
     let count = page.read_untracked().switches.len();
-    let all = (0..count).map(|index| switch(Memo::new(move |_| page.read().switches[index].clone())));
+    let all = (0..count).map(|index| switch(memo(move || page.read().switches[index].clone())));
     view! { <section class="panel fix-switches"><header><h2>"Change the job"</h2></header>{all.collect_view()}</section> }
         .into_any()
 }
@@ -84,7 +86,7 @@ fn switch(line: Memo<SwitchLine>) -> AnyView {
             <i class="fix-number" aria-hidden="true">{number}</i>
             <span>
                 <b class="fix-long">{title}</b><b class="fix-short">{short_title}</b>
-                <small>{move || with_code(&line.read().detail)}</small>
+                <small>{reactive(move || with_code(&line.read().detail))}</small>
             </span>
             <i class="lab-toggle"></i>
         </button>
@@ -93,7 +95,7 @@ fn switch(line: Memo<SwitchLine>) -> AnyView {
 }
 
 fn source(page: Page) -> AnyView {
-    let code = Memo::new(move |_| page.read().code.clone());
+    let code = memo(move || page.read().code.clone());
     let line = |CodeLine { text, number, is_new }| {
         let number = number.map(|number| view! { <i class="fix-number"><span class="sr">"Switch "</span>{number}</i> });
         view! { <div class:fix-new=is_new><span>{number}</span><code inner_html=highlight::html("java", &text)></code></div> }
@@ -101,7 +103,7 @@ fn source(page: Page) -> AnyView {
     view! {
         <section class="panel fix-source">
             <header><h2>"The job, on both replicas"</h2><small>"In the runs, the lab’s lease stands in for ShedLock."</small></header>
-            <div class="fix-code">{move || code.get().into_iter().map(line).collect_view()}</div>
+            <div class="fix-code">{reactive(move || code.get().into_iter().map(line).collect_view())}</div>
         </section>
     }
     .into_any()
@@ -109,14 +111,14 @@ fn source(page: Page) -> AnyView {
 
 fn nights(page: Page) -> AnyView {
     let count = page.read_untracked().nights.len();
-    let all = (0..count).map(|index| night(Memo::new(move |_| page.read().nights[index].clone())));
+    let all = (0..count).map(|index| night(memo(move || page.read().nights[index].clone())));
     let origin = move || match page.read().is_reused {
         true => "Real runs, reused from earlier. Click one to watch it.",
         false => "Real runs. Click one to watch it.",
     };
     view! {
         <section class="panel fix-nights">
-            <header><h2>"Six bad nights"</h2><small>{origin}</small></header>
+            <header><h2>"Six bad nights"</h2><small>{reactive(origin)}</small></header>
             {all.collect_view()}
         </section>
     }
@@ -134,9 +136,9 @@ fn night(line: Memo<NightLine>) -> AnyView {
         <a href=move || line.read().path.clone() data-night=night.name()>
             <b>{night.title()}</b>
             <small>{night.detail()}</small>
-            <span class="fix-result">{was}{move || chip(&line.read().status)}</span>
-            <span class="oc-notes">{notes}</span>
-            <span class="fix-cause">{move || line.read().cause.clone()}</span>
+            <span class="fix-result">{reactive(was)}{reactive(move || chip(&line.read().status))}</span>
+            <span class="oc-notes">{reactive(notes)}</span>
+            <span class="fix-cause">{reactive(move || line.read().cause.clone())}</span>
             <Icon name="right" />
         </a>
     }
@@ -144,14 +146,14 @@ fn night(line: Memo<NightLine>) -> AnyView {
 }
 
 fn review(page: Page) -> AnyView {
-    let hints = Memo::new(move |_| page.read().hints.join(" "));
+    let hints = memo(move || page.read().hints.join(" "));
     let hint =
         move || (!hints.read().is_empty()).then(|| view! { <p class="fix-hint"><b>"Hint "</b>{hints.get()}</p> });
     view! {
         <section class="panel fix-review">
             <div role="status">
-                <h2>{move || page.read().headline.clone()}</h2>
-                <div><p>{move || page.read().comment.clone()}</p>{hint}</div>
+                <h2>{reactive(move || page.read().headline.clone())}</h2>
+                <div><p>{reactive(move || page.read().comment.clone())}</p>{reactive(hint)}</div>
             </div>
             {tools(page)}
         </section>
@@ -169,7 +171,7 @@ fn tools(page: Page) -> AnyView {
             <a class="btn without-scripts" href=PATH hidden=move || is_not(Standing::Running)>"Update the results"</a>
             <button class="btn btn-main" name="ask" value="again" hidden=move || is_not(Standing::Inconclusive)>"Run again"</button>
             <button class="btn" name="ask" value="hint" hidden=is_all_on aria-disabled=has_no_hint>"Hint"</button>
-            <button class="btn btn-quiet" name="ask" value="show" hidden=is_all_on>{show}</button>
+            <button class="btn btn-quiet" name="ask" value="show" hidden=is_all_on>{reactive(show)}</button>
             <a class="btn btn-main" href=CLOSING_PATH hidden=move || !is_fixed(page)>"Before you ship it"<Icon name="arrow" /></a>
         </p>
     }

@@ -11,7 +11,7 @@ use crate::theatre::remote::Remote;
 use crate::theatre::stage::{Slots, Stage};
 use crate::ui::client::{prefers_reduced_motion, reveal};
 use crate::ui::icons::Icon;
-use crate::ui::outcome;
+use crate::ui::{memo, outcome, reactive};
 
 pub(super) fn page(first: NightPage) -> AnyView {
     let page = RwSignal::new(first.clone());
@@ -38,7 +38,7 @@ pub(super) fn page(first: NightPage) -> AnyView {
 
 fn theatre(page: RwSignal<NightPage>) -> AnyView {
     let player = Player::new(page.read_untracked().show.clone(), Pace::Paused);
-    let run = Memo::new(move |_| match &page.read().shown.status {
+    let run = memo(move || match &page.read().shown.status {
         NightStatus::Measured { run, .. } => Some(run.clone()),
         _ => None,
     });
@@ -66,7 +66,7 @@ fn strip(page: RwSignal<NightPage>) -> AnyView {
     let links = nights.into_iter().enumerate().map(|(index, line)| {
         let current = (line.night == shown.night).then_some("page");
         let result = move || chip(&page.read().nights[index].status);
-        view! { <a class="lab-tick" href=line.path aria-current=current>{line.night.title()}{result}</a> }
+        view! { <a class="lab-tick" href=line.path aria-current=current>{line.night.title()}{reactive(result)}</a> }
     });
     view! {
         <nav class="lab-strip" aria-label="Nights"><span class="lab-kicker">"Nights"</span><div>{links.collect_view()}</div></nav>
@@ -75,13 +75,13 @@ fn strip(page: RwSignal<NightPage>) -> AnyView {
 }
 
 fn ending(page: RwSignal<NightPage>) -> AnyView {
-    let shown = Memo::new(move |_| page.read().shown.clone());
+    let shown = memo(move || page.read().shown.clone());
     let result = move || shown.with(|line| line.status.summary().map_or_else(|| chip(&line.status), outcome::summary));
     view! {
         <div class="run-finding" role="status">
             <h2 class="lab-kicker">"How it ends"</h2>
-            {result}
-            <p>{move || shown.get().cause}</p>
+            {reactive(result)}
+            <p>{reactive(move || shown.get().cause)}</p>
         </div>
     }
     .into_any()

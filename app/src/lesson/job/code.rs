@@ -4,8 +4,8 @@ use leptos::prelude::*;
 use serde::{Deserialize, Serialize};
 
 use crate::lesson::scenes::data::{Choice, Picks};
-use crate::ui::client;
 use crate::ui::icons::Icon;
+use crate::ui::{client, reactive};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Code {
@@ -38,12 +38,12 @@ pub(super) fn panel(code: Memo<Code>) -> AnyView {
         <section class="panel recipe no-print" aria-label="The code">
             <div class="recipe-head">
                 <div class="seg" role="radiogroup" aria-label="Language">{tabs.collect_view()}</div>
-                <span>{move || code.read().job.title.clone()}</span>
-                {move || copy_button("btn btn-main", "Copy the job", code.read().job.clone())}
+                <span>{reactive(move || code.read().job.title.clone())}</span>
+                {reactive(move || copy_button("btn btn-main", "Copy the job", code.read().job.clone()))}
             </div>
-            {move || text(code.get().job)}
+            {reactive(move || text(code.get().job))}
             <div class="recipe-notes" inner_html=move || code.read().notes_html.clone()></div>
-            {others}
+            {reactive(others)}
         </section>
     }
     .into_any()
@@ -73,7 +73,7 @@ fn copy_button(class: &'static str, label: &'static str, Listing { title, text, 
     view! {
         <button type="button" class=class hidden=move || !is_offered.get() on:click=copy on:blur=move |_| is_copied.set(false)>
             <Icon name="file" />
-            <span aria-live="polite">{move || if is_copied.get() { "Copied" } else { label }}</span>
+            <span aria-live="polite">{reactive(move || if is_copied.get() { "Copied" } else { label })}</span>
             <span class="sr">{format!(": {title}")}</span>
         </button>
     }

@@ -12,6 +12,7 @@ use self::code::Code;
 use super::scenes::view::controls::submit_on_change;
 use crate::theatre::remote::Remote;
 use crate::ui::icons::Icon;
+use crate::ui::memo;
 use crate::ui::root::Root;
 
 pub(crate) const ROOT: Root<JobPage> = Root { id: "job", view: page };
@@ -37,7 +38,7 @@ fn page(page: JobPage) -> AnyView {
     let remote = Remote::new(PATH, "/api/lesson/guide");
     remote.connect(move |new, _| page.set(new), || None);
     let part = move |html: fn(&JobPage) -> &String| {
-        let current = Memo::new(move |_| html(&page.read()).clone());
+        let current = memo(move || html(&page.read()).clone());
         move || current.get()
     };
     let timer = StoredValue::new(None::<TimeoutHandle>);
@@ -59,7 +60,7 @@ fn page(page: JobPage) -> AnyView {
             <div class="own-answer">
                 {remote.alert()}
                 <section class="panel advice" aria-live="polite" inner_html=part(|page| &page.advice_html)></section>
-                {code::panel(Memo::new(move |_| page.read().code.clone()))}
+                {code::panel(memo(move || page.read().code.clone()))}
                 <div class="own-nights" inner_html=part(|page| &page.nights_html)></div>
             </div>
             {what_next()}

@@ -23,7 +23,7 @@ use leptos::prelude::*;
 use super::data::ScenePage;
 use super::state::{Phase, SceneState};
 use crate::ui::client::{self, http};
-use crate::ui::rebuilt;
+use crate::ui::{memo, reactive, rebuilt};
 use dock::Dock;
 use explanation::Explanation;
 use tabs::Tabs;
@@ -34,10 +34,10 @@ pub(crate) fn scene_page(page: ScenePage) -> AnyView {
     provide_context(state);
     Effect::new(move |_| untrack(|| state.player.start()));
     state.remote.connect(move |learned, form| state.show_answer(learned, form), move || state.poll());
-    let has_activity = Memo::new(move |_| state.scene(|scene| scene.activity.is_some() && scene.puzzle().is_none()));
+    let has_activity = memo(move || state.scene(|scene| scene.activity.is_some() && scene.puzzle().is_none()));
     client::on_change("/api/lesson/events", has_activity, move || state.remote.refresh());
     name_scene_in_address(state);
-    let steps = Memo::new(move |_| state.learned.read().steps.clone());
+    let steps = memo(move || state.learned.read().steps.clone());
     let submit = move |event: web_sys::SubmitEvent| {
         // A puzzle's board sends its own forms.
         if event.default_prevented() {
@@ -54,13 +54,13 @@ pub(crate) fn scene_page(page: ScenePage) -> AnyView {
         Some(id) => puzzle::puzzle(state, &id),
         None => view! { {picture::picture(state)} <Dock /> }.into_any(),
     };
-    let moment = Memo::new(move |_| format!("{:?}", state.phase()).to_lowercase());
+    let moment = memo(move || format!("{:?}", state.phase()).to_lowercase());
     view! {
-        {move || step_bar::step_bar(&steps.read(), Some(step))}
+        {reactive(move || step_bar::step_bar(&steps.read(), Some(step)))}
         <div class="playhouse" on:submit=submit data-moment=moment data-busy=move || state.remote.is_busy()>
             <div class="story">{story(state)} <Tabs /></div>
             {rebuilt(move || state.scene(|scene| scene.puzzle().map(str::to_owned)), below_story)}
-            <p class="sr" role="status">{Memo::new(move |_| announcement(state))}</p>
+            <p class="sr" role="status">{memo(move || announcement(state))}</p>
             <Explanation />
         </div>
     }
@@ -69,7 +69,7 @@ pub(crate) fn scene_page(page: ScenePage) -> AnyView {
 
 /// Keeps the selected scene in the page's address, so that a reload and the back button return to it.
 fn name_scene_in_address(state: SceneState) {
-    let scene = Memo::new(move |_| state.learned.read().scene.clone());
+    let scene = memo(move || state.learned.read().scene.clone());
     Effect::new(move |before: Option<()>| {
         let address = format!("?scene={}", scene.get());
         if let (Some(()), Ok(history)) = (before, window().history()) {
@@ -80,8 +80,8 @@ fn name_scene_in_address(state: SceneState) {
 
 fn story(state: SceneState) -> AnyView {
     let (title, topic) = state.page(|page| (page.title.clone(), page.topic.clone()));
-    let lede = Memo::new(move |_| state.scene(|scene| scene.html.clone()));
-    let setup = Memo::new(move |_| state.scene(|scene| scene.setup.clone()));
+    let lede = memo(move || state.scene(|scene| scene.html.clone()));
+    let setup = memo(move || state.scene(|scene| scene.setup.clone()));
     view! {
         <div class="story-text">
             <hgroup><h1>{title}</h1><p>{topic}</p><p class="story-setup">{setup}</p></hgroup>

@@ -6,6 +6,7 @@ use super::menu::LinkMenu;
 use crate::matrix::state::MatrixState;
 use crate::matrix::{Extent, MatrixQuery, Score};
 use crate::ui::icons::Icon;
+use crate::ui::reactive;
 
 const RUN_BUTTON_ID: &str = "main-button";
 
@@ -24,8 +25,8 @@ pub(super) fn actions(state: MatrixState) -> AnyView {
         <div class="mx-actions">
             {more(state, "faults", |place| &mut place.rows)}
             {more(state, "locks", |place| &mut place.columns)}
-            <span class="grow muted mx-wide">{begun}</span>
-            <span class="muted mx-score">{score}</span>
+            <span class="grow muted mx-wide">{reactive(begun)}</span>
+            <span class="muted mx-score">{reactive(score)}</span>
             {run_or_cancel(state)}
             {export(state)}
         </div>
@@ -44,7 +45,7 @@ pub(super) fn more(state: MatrixState, things: &'static str, extent: fn(&mut Mat
         let (icon, word) = if shows_all() { ("minus", "Fewer") } else { ("plus", "More") };
         view! { <Icon name=icon />{format!("{word} {things}")} }
     };
-    view! { <a class="btn mx-pill" href=href>{label}</a> }.into_any()
+    view! { <a class="btn mx-pill" href=href>{reactive(label)}</a> }.into_any()
 }
 
 /// The button that runs the shown cells without a result. While runs are unfinished, it cancels them instead.
@@ -68,7 +69,7 @@ pub(super) fn run_or_cancel(state: MatrixState) -> AnyView {
         }
         None => view! { <span class="muted" id=RUN_BUTTON_ID tabindex="-1">"All have run"</span> }.into_any(),
     };
-    view! { <span class="mx-run" data-focus-fallback=RUN_BUTTON_ID>{button}</span> }.into_any()
+    view! { <span class="mx-run" data-focus-fallback=RUN_BUTTON_ID>{reactive(button)}</span> }.into_any()
 }
 
 fn export(state: MatrixState) -> AnyView {

@@ -10,11 +10,12 @@ use crate::matrix::state::MatrixState;
 use crate::matrix::{CellName, CellState, Measured, Obstacle, PendingRun, Position, ShownCell, focus};
 use crate::ui::icons::Icon;
 use crate::ui::outcome::Chip;
+use crate::ui::{memo, reactive};
 
 pub(super) fn table_cell(state: MatrixState, position: Position) -> AnyView {
     let cell = state.select(move |page| page.cell(position).cloned().unwrap_or_default());
     let name = cell.read_untracked().name.clone();
-    let is_selected = Memo::new(move |_| state.place.read().cell.as_ref() == Some(&cell.read().name));
+    let is_selected = memo(move || state.place.read().cell.as_ref() == Some(&cell.read().name));
     let is_next = move || state.next_open.read().as_ref() == Some(&cell.read().name);
     let content = move || {
         let shown = cell.get();
@@ -32,8 +33,8 @@ pub(super) fn table_cell(state: MatrixState, position: Position) -> AnyView {
     view! {
         <td class:selected=is_selected class:mx-next=is_next data-focus-fallback=name.id() on:keydown=move |event| handle_key(state, position, &event)>
             <b class="mx-narrow">{lock_title(&name.strategy)}</b>
-            {content}
-            {move || is_selected.get().then(|| detail::in_cell(state))}
+            {reactive(content)}
+            {reactive(move || is_selected.get().then(|| detail::in_cell(state)))}
         </td>
     }
     .into_any()

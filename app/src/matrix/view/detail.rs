@@ -6,6 +6,7 @@ use super::{cell, lock_title};
 use crate::matrix::state::MatrixState;
 use crate::matrix::{CellState, MatrixPage, MatrixQuery, ShownCell};
 use crate::ui::icons::Icon;
+use crate::ui::reactive;
 
 #[derive(Clone, PartialEq)]
 struct Detail {
@@ -47,14 +48,18 @@ pub(super) fn bar(state: MatrixState) -> AnyView {
             view! { <p>{text}</p> }.into_any()
         }
     };
-    view! { <section class="panel og-detail mx-wide" id="cell" aria-label="Selected cell" aria-live="polite">{content}</section> }
-        .into_any()
+    view! {
+        <section class="panel og-detail mx-wide" id="cell" aria-label="Selected cell" aria-live="polite">
+            {reactive(content)}
+        </section>
+    }
+    .into_any()
 }
 
 pub(super) fn in_cell(state: MatrixState) -> AnyView {
     let detail = state.select(Detail::of);
     let content = move || detail.get().map(|detail| text_and_buttons(state, detail));
-    view! { <div class="og-inline mx-narrow" aria-live="polite">{content}</div> }.into_any()
+    view! { <div class="og-inline mx-narrow" aria-live="polite">{reactive(content)}</div> }.into_any()
 }
 
 fn text_and_buttons(state: MatrixState, Detail { cell, text, row_needs_run, .. }: Detail) -> AnyView {

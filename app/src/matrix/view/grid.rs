@@ -6,7 +6,7 @@ use super::{actions, cell, detail, lock_title};
 use crate::matrix::state::MatrixState;
 use crate::matrix::{CellName, Heading, MatrixQuery, RowKind};
 use crate::ui::icons::Icon;
-use crate::ui::{client, rebuilt};
+use crate::ui::{client, reactive, rebuilt};
 
 pub(super) fn grid(state: MatrixState) -> AnyView {
     let shape = move || {
@@ -110,7 +110,9 @@ fn pager(state: MatrixState) -> AnyView {
     view! {
         <nav class="panel og-pager" aria-label="Faults">
             {link(-1, "Previous fault")}
-            <div aria-live="polite"><h2>{move || heading(0).map(|heading| heading.title)}</h2><small>{detail}</small></div>
+            <div aria-live="polite">
+                <h2>{reactive(move || heading(0).map(|heading| heading.title))}</h2><small>{reactive(detail)}</small>
+            </div>
             {link(1, "Next fault")}
         </nav>
     }

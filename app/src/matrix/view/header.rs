@@ -9,6 +9,7 @@ use super::menu::LinkMenu;
 use crate::matrix::state::MatrixState;
 use crate::matrix::{MatrixQuery, Retry, RowKind};
 use crate::ui::icons::Icon;
+use crate::ui::{memo, reactive};
 
 pub(super) const TITLE_ID: &str = "matrix-title";
 
@@ -25,11 +26,11 @@ pub(super) fn header(state: MatrixState) -> AnyView {
         .into_any(),
     }
     };
-    let has_switch = Memo::new(move |_| raced.get().is_none_or(|row| row.kind == RowKind::Incident));
+    let has_switch = memo(move || raced.get().is_none_or(|row| row.kind == RowKind::Incident));
     view! {
         <header class="mx-intro">
-            <div class="grow"><h1 id=TITLE_ID tabindex="-1">{title}</h1>{lede}</div>
-            <div class="mx-setup">{check(state)}{move || has_switch.get().then(|| retry(state))}</div>
+            <div class="grow"><h1 id=TITLE_ID tabindex="-1">{reactive(title)}</h1>{reactive(lede)}</div>
+            <div class="mx-setup">{check(state)}{reactive(move || has_switch.get().then(|| retry(state)))}</div>
         </header>
     }
     .into_any()
@@ -46,7 +47,7 @@ fn check(state: MatrixState) -> AnyView {
             <span aria-hidden="true">"Bank’s check"</span>
             <LinkMenu>
                 <summary class="btn">
-                    <span class="sr">"Bank’s check: "</span>{move || guard_title(state.place.read().guard)}<Icon name="down" />
+                    <span class="sr">"Bank’s check: "</span>{reactive(move || guard_title(state.place.read().guard))}<Icon name="down" />
                 </summary>
                 <div>{[None].into_iter().chain(Guard::ALL.map(Some)).map(link).collect_view()}</div>
             </LinkMenu>
@@ -78,8 +79,10 @@ fn retry(state: MatrixState) -> AnyView {
             <span id="retry-label">"Retry"<span class="mx-wide">" an unfinished tick"</span></span>
             <a id="retry" class="btn mx-retry" role="switch" aria-labelledby="retry-label retry" aria-checked=move || is_on().to_string() href=href on:keydown=key>
                 <i></i>
-                {move || if is_on() { "On " } else { "Off " }}
-                <span class="mx-wide">{move || if is_on() { "another replica retries" } else { "nobody tries again" }}</span>
+                {reactive(move || if is_on() { "On " } else { "Off " })}
+                <span class="mx-wide">
+                    {reactive(move || if is_on() { "another replica retries" } else { "nobody tries again" })}
+                </span>
             </a>
         </div>
     }

@@ -13,7 +13,7 @@ use leptos::prelude::*;
 use super::MatrixPage;
 use super::state::MatrixState;
 use crate::ui::client::{self, http};
-use crate::ui::rebuilt;
+use crate::ui::{reactive, rebuilt};
 
 mod actions;
 mod cell;
@@ -42,7 +42,7 @@ pub(super) fn matrix_page(page: MatrixPage) -> AnyView {
         <main id="main" class="mx-page" data-busy=move || is_busy.get().to_string() on:click=click>
             <form method="post" action=state.href(|place| place) data-focus-fallback=header::TITLE_ID on:submit=submit>
                 {header::header(state)}
-                <p class="mx-notice" role="status">{notice}</p>
+                <p class="mx-notice" role="status">{reactive(notice)}</p>
                 {rebuilt(move || state.page.read().race.is_some(), body)}
             </form>
         </main>

@@ -10,7 +10,7 @@ use crate::theatre::controls::Controls;
 use crate::theatre::player::{Pace, Player};
 use crate::theatre::stage::Stage;
 use crate::ui::icons::Icon;
-use crate::ui::{client, rebuilt};
+use crate::ui::{client, reactive, rebuilt};
 
 pub(super) fn race(state: MatrixState) -> AnyView {
     let show = state.select(|page| page.race.as_ref().map(|race| race.show.clone()).unwrap_or_default());
@@ -58,8 +58,8 @@ fn lane(state: MatrixState, player: Player, reel: usize, strategy: &str) -> AnyV
     };
     view! {
         <section class="mx-lane mx-next" data-focus-fallback=move || shown.read().name.id()>
-            <header><h2>{lock_title(strategy)}</h2>{alone}</header>
-            <div class="mx-status">{status}</div>
+            <header><h2>{lock_title(strategy)}</h2>{reactive(alone)}</header>
+            <div class="mx-status">{reactive(status)}</div>
             <Stage player reel />
         </section>
     }
@@ -75,7 +75,7 @@ fn other_faults(state: MatrixState) -> AnyView {
     view! {
         <LinkMenu>
             <summary class="btn mx-pill">"Another fault"<Icon name="down" /></summary>
-            <div>{move || others.get().into_iter().map(link).collect_view()}</div>
+            <div>{reactive(move || others.get().into_iter().map(link).collect_view())}</div>
         </LinkMenu>
     }
     .into_any()

@@ -13,6 +13,7 @@ use super::{controls, menu};
 use crate::run::puzzle::PuzzleState;
 use crate::theatre::controls::is_shortcut;
 use crate::theatre::stage::Stage;
+use crate::ui::memo;
 
 /// How the page around a board takes part.
 #[derive(Clone, Copy, Default)]
@@ -50,7 +51,7 @@ pub(crate) fn board(id: &str, hooks: Hooks) -> AnyView {
 /// Brings the board to life in the browser.
 fn connect(board: Board, hooks: Hooks) {
     board.connect();
-    let is_solved = Memo::new(move |_| board.shown.read().is_won());
+    let is_solved = memo(move || board.shown.read().is_won());
     Effect::new(move |_| {
         if let Some(on_solved) = hooks.on_solved.filter(|_| is_solved.get()) {
             untrack(|| on_solved.run(board.shown.get()));

@@ -2,6 +2,8 @@
 
 use leptos::prelude::*;
 
+use crate::ui::{memo, reactive};
+
 /// How a button looks at present.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) struct Face {
@@ -26,7 +28,7 @@ pub(super) fn button(
     face: impl Fn() -> Face + Send + Sync + 'static,
     press: impl Fn() + Send + Sync + 'static,
 ) -> AnyView {
-    draw(class, Memo::new(move |_| face()), Callback::new(move |()| untrack(&press)))
+    draw(class, memo(face), Callback::new(move |()| untrack(&press)))
 }
 
 fn draw(class: &'static str, face: Memo<Face>, press: Callback<()>) -> AnyView {
@@ -41,7 +43,7 @@ fn draw(class: &'static str, face: Memo<Face>, press: Callback<()>) -> AnyView {
             aria-disabled=move || (!face.get().is_enabled).then_some("true")
             on:click=move |_| if face.get_untracked().is_enabled { press.run(()) }
         >
-            {icon}<span>{move || face.get().label}</span>
+            {icon}<span>{reactive(move || face.get().label)}</span>
         </button>
     }
     .into_any()
@@ -52,11 +54,6 @@ pub(super) fn when(
     is_shown: impl Fn() -> bool + Send + Sync + 'static,
     build: impl Fn() -> AnyView + Send + Sync + 'static,
 ) -> AnyView {
-    let is_shown = Memo::new(move |_| is_shown());
-    let build = Callback::new(move |()| untrack(&build));
-    shown_while(is_shown, build)
-}
-
-fn shown_while(is_shown: Memo<bool>, build: Callback<(), AnyView>) -> AnyView {
-    (move || is_shown.get().then(|| build.run(()))).into_any()
+    let is_shown = memo(is_shown);
+    reactive(move || is_shown.get().then(|| untrack(&build)))
 }

@@ -9,21 +9,22 @@ use crate::run::story::{Conclusion, Ending};
 use crate::theatre::controls::scrubber;
 use crate::theatre::player::Pace;
 use crate::ui::outcome::{self, Chip};
+use crate::ui::{memo, reactive};
 
 #[component]
 pub(super) fn CaptionLine() -> impl IntoView {
     let state = view_state();
     let player = state.player;
-    let ending = Memo::new(move |_| {
+    let ending = memo(move || {
         let breach = state.subject.read_value().first_breach().and_then(|breach| state.frame_of(breach.seq));
         let is_reached = player.is_at_end() || breach == Some(player.at.get());
         state.ending.get().filter(|_| is_reached && state.busy_text().is_none())
     });
-    let text = Memo::new(move |_| {
+    let text = memo(move || {
         let sentence = state.busy_text().map(str::to_owned).or_else(|| ending.get()?.sentence);
         sentence.unwrap_or_else(|| player.caption() + invitation(state))
     });
-    let result = Memo::new(move |_| ending.get().map(|ending| ending.result));
+    let result = memo(move || ending.get().map(|ending| ending.result));
     // A screen reader hears what the learner's own move has caused, and is not interrupted during playback.
     let is_read_out = move || player.pace.get() == Pace::Paused || (state.is_by_hand.get() && !state.is_replaying());
     let time = move || player.frame(0).map(|frame| film::time_of_day(frame.time_ms));
@@ -31,11 +32,11 @@ pub(super) fn CaptionLine() -> impl IntoView {
     view! {
         <div class="lab-line">
             <div class="lab-said oc-big" aria-atomic="true" aria-live=move || if is_read_out() { "polite" } else { "off" }>
-                {move || result.get().map(chip)}
+                {reactive(move || result.get().map(chip))}
                 <p>{text}</p>
             </div>
             <div class="lab-tools with-scripts">
-                {when(has_time, move || view! { <span class="lab-time hide-s">{time}</span> }.into_any())}
+                {when(has_time, move || view! { <span class="lab-time hide-s">{reactive(time)}</span> }.into_any())}
                 {when(move || !state.is_live() || state.is_behind(), move || scrubber(player, Signal::stored(true)))}
                 {when(move || state.is_live() && state.is_by_hand.get(), move || by_hand(state, ending))}
                 {when(move || state.is_live() && !state.is_by_hand.get(), move || on_timers(state))}

@@ -15,9 +15,10 @@ use crate::run::state::menu::{Target, add_replica};
 use crate::run::state::replica::{Process, Replica};
 use crate::theatre::stage::{Slots, WireTo};
 use crate::ui::icons::Icon;
+use crate::ui::{memo, reactive};
 
 pub(super) fn slots(state: ViewState) -> Slots {
-    let clock = Some(Callback::new(move |()| (move || pace_text(state)).into_any()));
+    let clock = Some(Callback::new(move |()| reactive(move || pace_text(state))));
     if !state.owner {
         return Slots { clock, ..Slots::default() };
     }
@@ -72,8 +73,7 @@ pub(super) fn step(state: ViewState, name: &str) {
 fn of_replica(state: ViewState, name: String) -> AnyView {
     let menu = more(state, "btn lab-more", Target::Replica(name.clone()));
     let name = StoredValue::new(name);
-    let process =
-        Memo::new(move |_| with_shown(state, |run| run.replicas.get(&*name.read_value()).map(|one| one.process)));
+    let process = memo(move || with_shown(state, |run| run.replicas.get(&*name.read_value()).map(|one| one.process)));
     let is_paused = move || process.get() == Some(Process::Stopped);
     let is_dead = move || process.get() == Some(Process::Dead);
     let is_there = move || can_act(state) && process.get().is_some();
@@ -136,9 +136,8 @@ fn step_button(state: ViewState, name: StoredValue<String>) -> AnyView {
         None if replica.attempts.is_empty() => ("no tick".to_owned(), false),
         None => ("finished".to_owned(), false),
     };
-    let next = Memo::new(move |_| {
-        with_shown(state, |run| run.replicas.get(&*name.read_value()).map(describe)).unwrap_or_default()
-    });
+    let next =
+        memo(move || with_shown(state, |run| run.replicas.get(&*name.read_value()).map(describe)).unwrap_or_default());
     view! {
         <button
             class="btn btn-main lab-step"
@@ -147,7 +146,7 @@ fn step_button(state: ViewState, name: StoredValue<String>) -> AnyView {
             on:click=move |_| if can_act(state) { step(state, &name.get_value()) }
         >
             <Icon name="play" />"Step"<span class="sr">{format!(" {}: ", name.get_value())}</span>
-            <small>{move || next.get().0}</small>
+            <small>{reactive(move || next.get().0)}</small>
         </button>
     }
     .into_any()

@@ -10,6 +10,7 @@ use super::drawer::Tab;
 use super::stream::Listener;
 use super::view_state::{Playhead, ViewState};
 use crate::ui::client::{performance_ms, prefers_reduced_motion};
+use crate::ui::memo;
 
 /// Minimum time between two updates of the timeline's texts and numbers.
 const TEXT_INTERVAL_MS: f64 = 100.0;
@@ -38,7 +39,7 @@ struct FrameLoop {
 pub(super) fn drive(state: ViewState) {
     let listener = StoredValue::new_local(None::<Listener>);
     // Starting again ends the run, and the browser would try to reconnect to it.
-    let live_run = Memo::new(move |_| (state.is_live() && !state.is_starting()).then(|| state.id.get()));
+    let live_run = memo(move || (state.is_live() && !state.is_starting()).then(|| state.id.get()));
     Effect::new(move |_| {
         let new = live_run.get().map(|id| Listener::new(id, state.stream, Rc::new(move || state.last_seq())));
         if let Some(old) = std::mem::replace(&mut *listener.write_value(), new) {

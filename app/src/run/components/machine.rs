@@ -7,8 +7,8 @@ use locks::strategy::{self, Info, label_in_words};
 use super::event_link::EventLink;
 use crate::run::machine::{Arrow, Drawing, Orientation, Positions, Row, StateBox};
 use crate::ui::badge::Badge;
-use crate::ui::hue;
 use crate::ui::keyed::Keyed;
+use crate::ui::{hue, memo, reactive};
 
 /// The width available for replica badges inside a state's box, in pixels. Badges overlap if they do not fit.
 const BADGES_WIDTH: f64 = 44.0;
@@ -16,7 +16,7 @@ const BADGES_WIDTH: f64 = 44.0;
 /// Renders the state machine. Clicking a replica's button stores the replica's name in `selected`.
 #[component]
 pub(super) fn StateMachine(positions: Memo<Positions>, selected: RwSignal<Option<String>>) -> impl IntoView {
-    let strategy = Memo::new(move |_| positions.read().strategy);
+    let strategy = memo(move || positions.read().strategy);
     let machine = move |info: &'static Info| {
         let items = info.transitions.iter().map(|&transition| view! { <TransitionItem transition positions /> });
         view! {
@@ -28,7 +28,7 @@ pub(super) fn StateMachine(positions: Memo<Positions>, selected: RwSignal<Option
             </div>
         }
     };
-    (move || strategy.get().and_then(strategy::info).map(machine)).into_any()
+    reactive(move || strategy.get().and_then(strategy::info).map(machine))
 }
 
 /// Renders the state machine as of the end of `events`, for the HTTP API. Returns an empty string if the run has no
@@ -40,7 +40,7 @@ pub fn html<'a>(events: impl IntoIterator<Item = &'a locks::event::Event>, sched
         return String::new();
     }
     crate::ui::static_html(|| {
-        let positions = Memo::new(move |_| positions.clone());
+        let positions = memo(move || positions.clone());
         view! { <StateMachine positions selected=RwSignal::new(None) /> }.into_any()
     })
 }
@@ -55,17 +55,19 @@ fn ReplicaBar(positions: Memo<Positions>, selected: RwSignal<Option<String>>) ->
         view! {
             <button class="btn btn-s who-b" aria-pressed=pressed on:click=move |_| selected.set(Some(replica.get_value()))>
                 <Badge name />
-                <span>{move || label_in_words(&positions.read().status(&replica.read_value()))}</span>
+                <span>{reactive(move || label_in_words(&positions.read().status(&replica.read_value())))}</span>
             </button>
         }
     };
-    let variant = Memo::new(move |_| positions.read().variant());
+    let variant = memo(move || positions.read().variant());
     view! {
         <div class="tab-bar">
             <Keyed each=move || positions.read().replicas() key=String::clone children=button />
             <span class="muted">
-                {move || positions.read().legend()}
-                {move || variant.get().map(|variant| view! { <span>" "<b>{variant.name}</b>{format!(": {}", variant.text)}</span> })}
+                {reactive(move || positions.read().legend())}
+                {reactive(move || {
+                    variant.get().map(|variant| view! { <span>" "<b>{variant.name}</b>{format!(": {}", variant.text)}</span> })
+                })}
             </span>
         </div>
     }
@@ -108,7 +110,7 @@ fn TransitionArrow(arrow: Arrow, positions: Memo<Positions>) -> impl IntoView {
 #[component]
 fn State(state: StateBox, positions: Memo<Positions>) -> impl IntoView {
     let StateBox { name, key, corner: (x, y), size: (width, height) } = state;
-    let replicas = Memo::new(move |_| positions.read().replicas_in(key));
+    let replicas = memo(move || positions.read().replicas_in(key));
     let badges = move || {
         let replicas = replicas.get();
         let count = replicas.len() as f64;
@@ -121,7 +123,7 @@ fn State(state: StateBox, positions: Memo<Positions>) -> impl IntoView {
         <g class=move || positions.read().state_class(key) transform=format!("translate({x:.1} {y:.1})")>
             <rect width=width height=height rx="5"></rect>
             <text x=width / 2.0 y="13" text-anchor="middle">{label_in_words(name)}</text>
-            {badges}
+            {reactive(badges)}
         </g>
     }
     .into_any()
@@ -144,12 +146,12 @@ fn StateBadge(name: String, x: f64) -> impl IntoView {
 #[component]
 fn TransitionItem(transition: Row, positions: Memo<Positions>) -> impl IntoView {
     let (from, on, to) = transition;
-    let taken = Memo::new(move |_| positions.read().taken(from, to).map(|taken| (taken.seq, taken.times)));
+    let taken = memo(move || positions.read().taken(from, to).map(|taken| (taken.seq, taken.times)));
     let link = move || taken.get().map(|(seq, _)| view! { <EventLink seq /> });
     let times = move || taken.get().filter(|(_, times)| *times > 1).map(|(_, times)| format!(" {times}×"));
     view! {
         <li class=move || positions.read().transition_class(from, to)>
-            <span class="n num">{link}{times}</span>
+            <span class="n num">{reactive(link)}{reactive(times)}</span>
             <span><b>{label_in_words(&format!("{from} → {to}"))}</b>{format!(" {}", label_in_words(on))}</span>
         </li>
     }

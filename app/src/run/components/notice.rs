@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::view_state::{Notice, Stream, ViewState, view_state};
 use crate::ui::icons::Icon;
-use crate::ui::words;
+use crate::ui::{memo, reactive, words};
 
 #[component]
 pub(crate) fn Notices(previous_run: Option<String>) -> impl IntoView {
@@ -16,18 +16,18 @@ pub(crate) fn Notices(previous_run: Option<String>) -> impl IntoView {
     let was_live = state.stream.get_untracked() != Stream::None;
     let closed_seq = RwSignal::new(0_u64);
     Effect::watch(move || state.id.track(), move |_, _, _| closed_seq.set(0), false);
-    let trouble = Memo::new(move |_| state.with_live(|run| run.trouble.clone()));
-    let ended = Memo::new(move |_| state.with_live(|run| run.ended));
+    let trouble = memo(move || state.with_live(|run| run.trouble.clone()));
+    let ended = memo(move || state.with_live(|run| run.ended));
     view! {
         <div class="notices">
             <PauseNotice />
-            {move || {
+            {reactive(move || {
                 state.notice
                     .get()
                     .map(|Notice { title, detail }| message("oct", title, detail, Some(Box::new(move || state.notice.set(None)))))
-            }}
-            {move || previous_run.get().map(|id| new_lab(&id, previous_run))}
-            {move || {
+            })}
+            {reactive(move || previous_run.get().map(|id| new_lab(&id, previous_run)))}
+            {reactive(move || {
                 trouble
                     .get()
                     .filter(|(seq, _)| *seq > closed_seq.get() && state.notice.read().is_none())
@@ -35,16 +35,16 @@ pub(crate) fn Notices(previous_run: Option<String>) -> impl IntoView {
                         let title = words::whose(problem.whose).to_owned();
                         message("oct", title, problem.text, Some(Box::new(move || closed_seq.set(seq))))
                     })
-            }}
-            {move || {
+            })}
+            {reactive(move || {
                 (state.stream.get() == Stream::Lost)
                     .then(|| {
                         let title = "The connection to the lab was lost".to_owned();
                         let detail = "Reconnecting. If the server is still up, this page will load the missed events.";
                         message("oct", title, detail.to_owned(), None)
                     })
-            }}
-            {move || ended.get().filter(|_| was_live).and_then(|why| end_notice(state, why))}
+            })}
+            {reactive(move || ended.get().filter(|_| was_live).and_then(|why| end_notice(state, why)))}
         </div>
     }
     .into_any()
@@ -87,9 +87,8 @@ fn end_notice(state: ViewState, why: EndReason) -> Option<AnyView> {
 #[component]
 fn PauseNotice() -> impl IntoView {
     let state = view_state();
-    let is_paused = Memo::new(move |_| {
-        state.with_live(|run| run.is_lab && !run.setup.cron && !run.is_gated() && run.ended.is_none())
-    });
+    let is_paused =
+        memo(move || state.with_live(|run| run.is_lab && !run.setup.cron && !run.is_gated() && run.ended.is_none()));
     let go_on = move |_| state.act(json!({ "set": { "cron": true } }));
     view! {
         <Show when=move || is_paused.get()>

@@ -9,6 +9,7 @@ use super::view_state::ViewState;
 use super::{controls, drive, heading, incidents, keys, menu, setup, strip, tools};
 use crate::run::data::RunPage;
 use crate::theatre::stage::Stage;
+use crate::ui::memo;
 
 /// The id of the element that the browser hydrates.
 const ROOT: &str = "run";
@@ -78,7 +79,7 @@ fn connect(state: ViewState) {
     drive::drive(state);
     keys::listen(state);
     Effect::new(move |_| state.let_head_follow());
-    let steps = Memo::new(move |_| state.with_live(|run| run.steps));
+    let steps = memo(move || state.with_live(|run| run.steps));
     Effect::watch(move || steps.get(), move |_, _, _| state.count_moves(), false);
 }
 

@@ -12,11 +12,11 @@ use super::view_state::{Notice, ViewState};
 use crate::run::state::menu::setup::Ticks;
 use crate::run::state::menu::{Start, Target};
 use crate::ui::icons::Icon;
-use crate::ui::words;
+use crate::ui::{memo, reactive, words};
 
 pub(super) fn bar(state: ViewState) -> AnyView {
-    let lock = (move || lock_title(&state.setup.read().strategy)).into_any();
-    let check = (move || words::checks(&state.setup.read().guard)).into_any();
+    let lock = reactive(move || lock_title(&state.setup.read().strategy));
+    let check = reactive(move || words::checks(&state.setup.read().guard));
     view! {
         <h1 class="sr">"The lab"</h1>
         <section class="lab-setup" aria-label="Set-up">
@@ -100,7 +100,7 @@ fn retry(state: ViewState) -> AnyView {
                 aria-disabled=move || is_fixed().then_some("true")
                 on:click=move |_| if !is_fixed() { state.start(Start::with(|set| set.retry = Some(!is_on()))) }
             >
-                <i class="lab-toggle"></i>{move || if is_on() { "On" } else { "Off" }}<small>{note}</small>
+                <i class="lab-toggle"></i>{reactive(move || if is_on() { "On" } else { "Off" })}<small>{reactive(note)}</small>
             </button>
         </div>
     }
@@ -179,8 +179,12 @@ fn replicas(state: ViewState) -> AnyView {
         move || face("plus", "More replicas").enabled_if(count() < Setup::MAX_LIVE_REPLICAS),
         move || state.start(Start::Replicas(count() + 1)),
     );
-    view! { <div class="pop-row">"Replicas"<span class="row">{fewer}<output>{count}</output>{more}</span></div> }
-        .into_any()
+    view! {
+        <div class="pop-row">
+            "Replicas"<span class="row">{fewer}<output>{reactive(count)}</output>{more}</span>
+        </div>
+    }
+    .into_any()
 }
 
 fn switch(
@@ -207,7 +211,7 @@ fn seconds(
     write: fn(&mut SetupChange, u64),
 ) -> AnyView {
     let text = |ms: u64| (ms as f64 / 1000.0).to_string();
-    let value = Memo::new(move |_| text(read(&state.setup.read())));
+    let value = memo(move || text(read(&state.setup.read())));
     let change = move |event: web_sys::Event| {
         let input: web_sys::HtmlInputElement = event_target(&event);
         let ms = (input.value_as_number() * 1000.0).round();

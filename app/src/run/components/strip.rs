@@ -13,14 +13,14 @@ use crate::run::state::view::catalog;
 use crate::run::story::final_outcome;
 use crate::ui::keyed::Keyed;
 use crate::ui::outcome::{self, Chip};
-use crate::ui::words;
+use crate::ui::{memo, reactive, words};
 
 /// How many ticks the strip shows at a time.
 const TICKS: usize = 8;
 const DAY_MS: i64 = 86_400_000;
 
 pub(super) fn job_tabs(state: ViewState) -> AnyView {
-    let jobs = Memo::new(move |_| {
+    let jobs = memo(move || {
         state.with_live(|run| {
             if run.is_lab && run.ended.is_none() { catalog::names(run) } else { run.slots.keys().cloned().collect() }
         })
@@ -31,11 +31,11 @@ pub(super) fn job_tabs(state: ViewState) -> AnyView {
     let tab = move |job: String| {
         let job = StoredValue::new(job);
         let counts = move |tick: &&TickResult| tick.slot.schedule == *job.read_value();
-        let summary = Memo::new(move |_| state.with_ticks(|ticks| Summary::of(ticks.iter().filter(counts))));
+        let summary = memo(move || state.with_ticks(|ticks| Summary::of(ticks.iter().filter(counts))));
         let is_shown = move || (*state.schedule.read() == *job.read_value()).to_string();
         view! {
             <button aria-pressed=is_shown on:click=move |_| state.show_job(&job.get_value())>
-                <span>{job.get_value()}</span>{move || summary.get().map(|all| outcome::summary(&Summary { notes: Default::default(), ..all }))}
+                <span>{job.get_value()}</span>{reactive(move || summary.get().map(|all| outcome::summary(&Summary { notes: Default::default(), ..all })))}
             </button>
         }
     };
@@ -51,7 +51,7 @@ pub(super) fn strip(state: ViewState) -> AnyView {
     if let Subject::Calls(breaches) = &*state.subject.read_value() {
         return promises(state, breaches);
     }
-    let slots = Memo::new(move |_| {
+    let slots = memo(move || {
         let job = state.schedule.read();
         state.with_ticks(|ticks| {
             ticks.iter().map(|tick| &tick.slot).filter(|slot| slot.schedule == *job).cloned().collect::<Vec<_>>()
@@ -61,12 +61,12 @@ pub(super) fn strip(state: ViewState) -> AnyView {
 }
 
 fn ticks(state: ViewState, slots: Memo<Vec<Slot>>) -> AnyView {
-    let current = Memo::new(move |_| match state.focus.get() {
+    let current = memo(move || match state.focus.get() {
         Focus::Tick(slot) => Some(slot.fire_ms),
         Focus::Job(_) => state.player.frame(0)?.ticks.last().copied(),
     });
     let last_start = move || slots.read().len().saturating_sub(TICKS);
-    let index = Memo::new(move |_| slots.read().iter().position(|slot| Some(slot.fire_ms) == current.get()));
+    let index = memo(move || slots.read().iter().position(|slot| Some(slot.fire_ms) == current.get()));
     let centred =
         move || index.get().map_or(usize::MAX, |index| index.saturating_sub(TICKS / 2)).min(untrack(last_start));
     let start = RwSignal::new(untrack(centred));
@@ -86,7 +86,7 @@ fn ticks(state: ViewState, slots: Memo<Vec<Slot>>) -> AnyView {
     let cell = move |slot: Slot| {
         let fire_ms = slot.fire_ms;
         let slot = StoredValue::new(slot);
-        let outcome = Memo::new(move |_| {
+        let outcome = memo(move || {
             state.with_ticks(|ticks| {
                 let tick = ticks.iter().rfind(|tick| tick.slot == *slot.read_value())?;
                 if state.is_live() {
@@ -101,8 +101,8 @@ fn ticks(state: ViewState, slots: Memo<Vec<Slot>>) -> AnyView {
             move || if spans_days() { words::date(fire_ms) } else { words::clock(fire_ms - fire_ms.rem_euclid(1000)) };
         view! {
             <button class="lab-tick" aria-pressed=move || (current.get() == Some(fire_ms)).to_string() on:click=move |_| state.replay_tick(slot.get_value())>
-                <span>{time}{strike.map(|label| view! { <b>{format!(" · {label}")}</b> })}</span>
-                {move || outcome.get().map_or_else(|| view! { <em>"Running"</em> }.into_any(), Chip::view)}
+                <span>{reactive(time)}{strike.map(|label| view! { <b>{format!(" · {label}")}</b> })}</span>
+                {reactive(move || outcome.get().map_or_else(|| view! { <em>"Running"</em> }.into_any(), Chip::view))}
             </button>
         }
     };

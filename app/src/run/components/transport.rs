@@ -4,7 +4,7 @@ use leptos::prelude::*;
 
 use super::view_state::{Playhead, Stream, ViewState, view_state};
 use crate::ui::icons::Icon;
-use crate::ui::words;
+use crate::ui::{reactive, words};
 
 #[component]
 pub(crate) fn Transport() -> impl IntoView {
@@ -83,7 +83,7 @@ pub(crate) fn PlayheadPosition() -> impl IntoView {
             aria-pressed=move || pressed(state.is_at_end())
             on:click=move |_| state.follow()
         >
-            <span class="num">{position}</span>
+            <span class="num">{reactive(position)}</span>
             <Show when=move || !state.is_at_end()>
                 <kbd class="hide-s">"End"</kbd>
             </Show>

@@ -30,6 +30,7 @@ use crate::run::steps::MoveHistory;
 use crate::run::story::{Ending, Poster};
 use crate::theatre::player::{Pace, Player};
 pub(crate) use crate::ui::client::http::Notice;
+use crate::ui::memo;
 
 mod playhead;
 mod projector;
@@ -145,7 +146,7 @@ impl ViewState {
             stream: RwSignal::new(if page.live { Stream::Open } else { Stream::None }),
             player: Player::new(poster.show, if page.live { Pace::Live } else { Pace::Paused }),
             focus,
-            schedule: Memo::new(move |_| focus.read().job().to_owned()),
+            schedule: memo(move || focus.read().job().to_owned()),
             film: RwSignal::new(None),
             filmed_seq: StoredValue::new(0),
             frame_of_head: StoredValue::new(None),
@@ -163,8 +164,8 @@ impl ViewState {
             menu: RwSignal::new(None),
             notice: RwSignal::new(None),
             requests,
-            setup: Memo::new(move |_| requests::chosen_setup(&live.read(), &requests.read())),
-            is_by_hand: Memo::new(move |_| live.read().is_gated()),
+            setup: memo(move || requests::chosen_setup(&live.read(), &requests.read())),
+            is_by_hand: memo(move || live.read().is_gated()),
             moves: RwSignal::default(),
             rules: None,
         }

@@ -6,6 +6,7 @@ use leptos::prelude::*;
 use crate::run::data::QueuePage;
 use crate::ui::client::http::{self, Body};
 use crate::ui::client::sleep;
+use crate::ui::reactive;
 use crate::ui::root::Root;
 
 const POLL_MS: i32 = 1500;
@@ -35,7 +36,7 @@ fn page(QueuePage { position, labs, path, fields }: QueuePage) -> AnyView {
     view! {
         <main id="main" class="plain">
             <h1>"Waiting for a lab"</h1>
-            <p class="line-position" role="status">{status}</p>
+            <p class="line-position" role="status">{reactive(status)}</p>
             <p class="ink2">{in_use}" Keep this page open: your lab starts by itself when it is your turn."</p>
             <form class="line-links" method=if is_post { "post" } else { "get" } action=path node_ref=form>
                 {fields.collect_view()}

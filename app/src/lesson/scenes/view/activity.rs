@@ -6,14 +6,14 @@ use super::controls::{MAIN, QUIET, actions, body, button, heading, submit};
 use super::{questions, stepping};
 use crate::lesson::scenes::data::{Activity, Question, SceneData};
 use crate::lesson::scenes::state::SceneState;
-use crate::ui::rebuilt;
+use crate::ui::{memo, reactive, rebuilt};
 
 pub(super) fn activity(state: SceneState) -> AnyView {
     let SceneData { id, title, activity, .. } = state.scene(SceneData::clone);
     if let Some(Activity::Quiz(questions)) = activity {
         return quiz(state, id, questions);
     }
-    let hints = Memo::new(move |_| state.learned.read().hints.clone());
+    let hints = memo(move || state.learned.read().hints.clone());
     let status = move || match hints.get() {
         Some(hints) => stepping::open_hints(&hints),
         None => view! {
@@ -22,7 +22,7 @@ pub(super) fn activity(state: SceneState) -> AnyView {
         }
         .into_any(),
     };
-    (heading("Your turn", &title), body(view! { <div role="status">{status}</div> })).into_any()
+    (heading("Your turn", &title), body(view! { <div role="status">{reactive(status)}</div> })).into_any()
 }
 
 /// Renders the quiz one question at a time. Skipped questions are asked again at the end.

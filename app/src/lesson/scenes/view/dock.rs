@@ -12,15 +12,14 @@ use crate::theatre::controls::is_shortcut;
 use crate::theatre::player::Pace;
 use crate::theatre::screening::RunStatus;
 use crate::ui::client::is_narrow;
-use crate::ui::rebuilt;
+use crate::ui::{memo, reactive, rebuilt};
 
 #[component]
 pub(super) fn Dock() -> impl IntoView {
     let state = scene_state();
     let dock = NodeRef::<html::Section>::new();
-    let shown = Memo::new(move |_| {
-        (state.phase(), state.learned.read().scene.clone(), state.run_id(), state.single_run().is_some())
-    });
+    let shown =
+        memo(move || (state.phase(), state.learned.read().scene.clone(), state.run_id(), state.single_run().is_some()));
     Effect::new(move |before: Option<()>| {
         let phase = shown.read().0;
         if let Some(dock) = dock.get_untracked() {
@@ -88,7 +87,7 @@ fn press_option(event: &web_sys::KeyboardEvent) {
 
 fn watch(state: SceneState) -> AnyView {
     let player = state.player;
-    let notice = Memo::new(move |_| state.status().filter(|status| !status.has_begun())?.notice());
+    let notice = memo(move || state.status().filter(|status| !status.has_begun())?.notice());
     let question = state.scene(|scene| scene.prediction.as_ref().map(|question| question.html.clone()));
     let single = state.single_run().map(|run| run.label);
     let label = if single.is_some() { "One run by itself".to_owned() } else { questions::with_guess(state, "Watch") };
@@ -102,11 +101,13 @@ fn watch(state: SceneState) -> AnyView {
     let content = view! {
         {result::profile(state)}
         <p class="dock-text" role="status">
-            {move || notice.get().unwrap_or_else(|| "The picture’s caption says what has just changed.".to_owned())}
+            {reactive(move || {
+                notice.get().unwrap_or_else(|| "The picture’s caption says what has just changed.".to_owned())
+            })}
         </p>
         <div class="acts with-scripts">
             <button class="btn pause" on:click=move |_| player.toggle(Pace::Reading, false)>
-                {pause}<kbd class="hide-s">"space"</kbd>
+                {reactive(pause)}<kbd class="hide-s">"space"</kbd>
             </button>
             {button(QUIET, "Skip ahead", move || player.pace.set(Pace::Skipping))}
             {back.map(|back| actions(state, vec![back]))}
@@ -127,5 +128,5 @@ fn manual_progress(state: SceneState) -> AnyView {
         _ => Vec::new(),
     };
     let class = move || if state.remote.error.read().is_some() { "after-error" } else { "without-scripts" };
-    view! { <div class=class>{move || actions(state, buttons())}</div> }.into_any()
+    view! { <div class=class>{reactive(move || actions(state, buttons()))}</div> }.into_any()
 }

@@ -9,12 +9,13 @@ use crate::lesson::scenes::state::SceneState;
 use crate::ui::html::escaped;
 use crate::ui::icons::Icon;
 use crate::ui::import::import_button;
+use crate::ui::{memo, reactive};
 
 /// The key of the draft in the browser's local storage.
 const DRAFT: &str = "own";
 
 pub(super) fn editor(state: SceneState, example: String, strategies: Vec<String>) -> AnyView {
-    let own = Memo::new(move |_| state.learned.read().own.clone());
+    let own = memo(move || state.learned.read().own.clone());
     let (script, strategy) = match own.get_untracked() {
         Some(own) => (own.script, own.strategy),
         None => (example.clone(), "pg-lease".to_owned()),
@@ -48,7 +49,7 @@ pub(super) fn editor(state: SceneState, example: String, strategies: Vec<String>
                 on:input=|event| save_draft(&event_target_value(&event))
                 inner_html=escaped(&script)
             ></textarea>
-            <div id="l-own" class="own-r" role="status" tabindex="0">{move || outcome(own.get())}</div>
+            <div id="l-own" class="own-r" role="status" tabindex="0">{reactive(move || outcome(own.get()))}</div>
             <p class="acts">
                 {strategy_list(strategies, &strategy)} {submit(MAIN, "run", "own", "Run it")}
                 <span class="grow"></span>

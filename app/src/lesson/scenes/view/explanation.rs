@@ -4,13 +4,14 @@ use leptos::prelude::*;
 
 use super::controls::prose;
 use super::scene_state;
+use crate::ui::memo;
 
 const ID: &str = "explanation";
 
 #[component]
 pub(super) fn Explanation() -> impl IntoView {
     let state = scene_state();
-    let is_complete = Memo::new(move |_| state.is_complete());
+    let is_complete = memo(move || state.is_complete());
     view! {
         <section id=ID class="panel read explanation" popover="auto" aria-label="Explanation">
             <header>

@@ -8,6 +8,7 @@ use crate::lesson::scenes::data::RunData;
 use crate::lesson::scenes::state::SceneState;
 use crate::theatre::marks::{badge, colour, verdict};
 use crate::ui::keyed::Keyed;
+use crate::ui::{memo, reactive};
 
 pub(super) fn orders(state: SceneState) -> AnyView {
     view! { <div class="orders">{runs(state).map(|(reel, run)| order(state, reel, run)).collect_view()}</div> }
@@ -31,7 +32,7 @@ fn order(state: SceneState, reel: usize, run: RunData) -> AnyView {
     let line = |(_, Message { replica, command, reply, .. })| {
         view! { <li class=colour(&replica)>{badge(&replica)}<code>{command}</code><b>{reply}</b></li> }.into_any()
     };
-    let holder = Memo::new(move |_| player.frame(reel).and_then(|frame| frame.store.holder().cloned()));
+    let holder = memo(move || player.frame(reel).and_then(|frame| frame.store.holder().cloned()));
     let key = move || holder.get().map_or("nil".into_any(), |one| (badge(&one.replica), one.token).into_any());
     let ending = move || {
         result.read().as_ref()?;
@@ -41,11 +42,11 @@ fn order(state: SceneState, reel: usize, run: RunData) -> AnyView {
         <section class="st-card order">
             <header>
                 <h2>{label}</h2>
-                <span class="order-key">"key" <b>{key}</b></span>
-                <span class="st-aside">{move || result.read().as_ref().map(verdict)}</span>
+                <span class="order-key">"key" <b>{reactive(key)}</b></span>
+                <span class="st-aside">{reactive(move || result.read().as_ref().map(verdict))}</span>
             </header>
             <ol><Keyed each=commands key=Clone::clone children=line /></ol>
-            <div class="attempt-end">{ending}</div>
+            <div class="attempt-end">{reactive(ending)}</div>
         </section>
     }
     .into_any()

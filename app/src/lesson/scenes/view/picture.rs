@@ -10,7 +10,7 @@ use crate::theatre::controls::Controls;
 use crate::theatre::marks::verdict;
 use crate::theatre::screening::RunStatus;
 use crate::theatre::stage::Stage;
-use crate::ui::rebuilt;
+use crate::ui::{memo, reactive, rebuilt};
 
 pub(super) fn picture(state: SceneState) -> AnyView {
     let key = move || {
@@ -21,7 +21,7 @@ pub(super) fn picture(state: SceneState) -> AnyView {
         None if is_building => test_form::form(state),
         None => theatre(state, reels),
         Some(Activity::Editor { example, strategies }) => editor::editor(state, example, strategies),
-        Some(Activity::Matrix) => (move || costs::costs(&state.learned.read().costs)).into_any(),
+        Some(Activity::Matrix) => reactive(move || costs::costs(&state.learned.read().costs)),
         Some(Activity::Quiz(_) | Activity::Puzzle(_)) => ().into_any(),
     })
 }
@@ -62,7 +62,7 @@ pub(super) fn runs(state: SceneState) -> impl Iterator<Item = (usize, RunData)> 
 
 /// A reel's result, while the last cut is shown.
 pub(super) fn result(state: SceneState, reel: usize) -> Memo<Option<RunResult>> {
-    Memo::new(move |_| {
+    memo(move || {
         let learned = state.learned.read();
         let (_, result) = learned.result_of(learned.run.as_ref()?.runs.get(reel)?)?;
         state.player.is_at_end().then(|| result.clone())
@@ -86,8 +86,8 @@ fn lane_header(state: SceneState, reel: usize, run: RunData) -> AnyView {
         Some(view! { <span inner_html=run.after.clone()></span>{enlarge(state, &run)} })
     };
     view! {
-        <header><h2>{label}</h2>{move || result.read().as_ref().map(verdict)}</header>
-        <div class="lane-why">{why}</div>
+        <header><h2>{label}</h2>{reactive(move || result.read().as_ref().map(verdict))}</header>
+        <div class="lane-why">{reactive(why)}</div>
     }
     .into_any()
 }

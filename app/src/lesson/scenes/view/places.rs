@@ -12,6 +12,7 @@ use crate::lesson::scenes::data::RunData;
 use crate::lesson::scenes::state::{Phase, SceneState};
 use crate::theatre::marks::{badge, classes, colour, header, verdict};
 use crate::ui::icons::Icon;
+use crate::ui::{memo, reactive};
 
 /// The places in the order of the scene's runs.
 const PLACES: [Place; 3] = [Place::Tick, Place::Handler, Place::Bank];
@@ -47,7 +48,7 @@ fn reach(frame: &Frame, replica: &Replica) -> Reach {
 }
 
 pub(super) fn places(state: SceneState) -> AnyView {
-    let picked = Memo::new(move |_| {
+    let picked = memo(move || {
         let question = state.scene(|scene| scene.prediction.clone())?;
         let chosen = *state.learned.read().chosen(&question).first()?;
         question.choices.iter().position(|choice| choice == chosen)
@@ -90,7 +91,7 @@ fn scheduler(state: SceneState, picked: Memo<Option<usize>>) -> AnyView {
 }
 
 fn attempt(state: SceneState, reel: usize, run: RunData, place: Place, picked: Memo<Option<usize>>) -> AnyView {
-    let frame = Memo::new(move |_| state.player.frame(reel).unwrap_or_default());
+    let frame = memo(move || state.player.frame(reel).unwrap_or_default());
     let (result, label) = (result(state, reel), run.label.clone());
     // The question in this picture is about the lock on the handler.
     let is_looked_at = move || place == Place::Handler && state.phase() == Phase::Stop;
@@ -108,7 +109,7 @@ fn attempt(state: SceneState, reel: usize, run: RunData, place: Place, picked: M
     let bank_class = move || classes("zone", [("wrong", frame.read().bank.most_per_tick() > 1)]);
     view! {
         <section class=class>
-            {header("lock", &label, (move || memory(&frame.read(), place)).into_any())}
+            {header("lock", &label, reactive(move || memory(&frame.read(), place)))}
             <svg viewBox="0 0 430 122" role="img" aria-label=move || in_words(&frame.read())>
                 <rect class="zone" x="12" y="26" width="84" height="88" rx="7" />
                 <rect class="zone" x="158" y="26" width="116" height="88" rx="7" />
@@ -120,15 +121,15 @@ fn attempt(state: SceneState, reel: usize, run: RunData, place: Place, picked: M
                 <use href="#i-lock" class="ic" x=lock_x y="5" width="16" height="16" />
                 {lanes.collect_view()}
             </svg>
-            <div class="attempt-end">{ending}</div>
+            <div class="attempt-end">{reactive(ending)}</div>
         </section>
     }
     .into_any()
 }
 
 fn lane(frame: Memo<Frame>, index: usize, place: Place) -> AnyView {
-    let replica = Memo::new(move |_| frame.read().replicas.get(index).cloned().unwrap_or_default());
-    let reach = Memo::new(move |_| reach(&frame.read(), &replica.read()));
+    let replica = memo(move || frame.read().replicas.get(index).cloned().unwrap_or_default());
+    let reach = memo(move || reach(&frame.read(), &replica.read()));
     let name = replica.read_untracked().name.clone();
     let class =
         move || format!("runner {} {:?} before-{place:?}", colour(&replica.read().name), reach.get()).to_lowercase();
@@ -143,11 +144,11 @@ fn lane(frame: Memo<Frame>, index: usize, place: Place) -> AnyView {
         <g class=class transform=format!("translate(0 {})", 55 + 41 * index)>
             <path class="track" d="M28 0H342" />
             <path class="trail" d="M28 0H362" pathLength="334" />
-            <text class="when" x="18" y="-15">{tick}</text>
+            <text class="when" x="18" y="-15">{reactive(tick)}</text>
             <g class="token">
                 <rect x="-11" y="-11" width="22" height="22" rx="5" />
                 <text y="5">{name}</text>
-                <text class="word" y="-5">{word}</text>
+                <text class="word" y="-5">{reactive(word)}</text>
             </g>
         </g>
     }

@@ -7,6 +7,7 @@ use super::controls::{MAIN, QUIET, actions, body, heading, hint, reveal, submit}
 use super::{result, stepping};
 use crate::lesson::scenes::data::{Choice, Question, SceneData};
 use crate::lesson::scenes::state::SceneState;
+use crate::ui::{memo, reactive};
 
 /// Asks for a prediction, which also starts the scene. If there is none to make, offers only the start.
 pub(super) fn predict(state: SceneState) -> AnyView {
@@ -78,8 +79,8 @@ pub(super) fn with_replies(
     below: Box<dyn Fn(bool) -> AnyView + Send>,
 ) -> AnyView {
     let Question { id, html, choices, after, .. } = question.clone();
-    let chosen = Memo::new(move |_| state.learned.read().chosen(&question).first().copied().cloned());
-    let is_right = Memo::new(move |_| chosen.get().is_some_and(|choice| choice.right));
+    let chosen = memo(move || state.learned.read().chosen(&question).first().copied().cloned());
+    let is_right = memo(move || chosen.get().is_some_and(|choice| choice.right));
     let reply = move || {
         let html = match chosen.get()? {
             choice if choice.right && choice.note.is_empty() => format!("Right. {after}"),
@@ -103,8 +104,8 @@ pub(super) fn with_replies(
             <div class="opts">{options}</div>
         </form>
         <div class="dock-foot" node_ref=replied>
-            <div role="status">{reply}</div>
-            {move || below(is_right.get())}
+            <div role="status">{reactive(reply)}</div>
+            {reactive(move || below(is_right.get()))}
         </div>
     };
     (move || heading(&label.get(), &html), body(content)).into_any()

@@ -9,22 +9,23 @@ use crate::lesson::scenes::data::Hints;
 use crate::lesson::scenes::state::SceneState;
 use crate::theatre::marks::badge;
 use crate::theatre::screening::RunStatus;
+use crate::ui::{memo, reactive};
 
 /// The dock's content. `fallback` has the buttons for a browser without scripts.
 pub(super) fn step(state: SceneState, fallback: AnyView) -> AnyView {
     let can_undo = Signal::derive(move || matches!(state.status(), Some(RunStatus::Waiting { can_undo: true, .. })));
     let back = focusable_submit("btn", "back", String::new(), can_undo, "Undo".into_any());
     let script = state.learned.read_untracked().run.as_ref().map(|run| run.script.clone()).unwrap_or_default();
-    let hints = Memo::new(move |_| state.learned.read().hints.clone());
-    let is_all_sent = Memo::new(move |_| {
+    let hints = memo(move || state.learned.read().hints.clone());
+    let is_all_sent = memo(move || {
         let show = state.player.show.read();
         let last = show.frame(0, show.last_cut());
         last.is_some_and(|frame| frame.replicas.iter().all(|replica| replica.state().is_final()))
     });
     let content = view! {
-        <ol class="sent">{move || moves(state)}</ol>
+        <ol class="sent">{reactive(move || moves(state))}</ol>
         <div class="dock-foot">
-            <div role="status">{move || help(hints.get(), is_all_sent.get())}</div>
+            <div role="status">{reactive(move || help(hints.get(), is_all_sent.get()))}</div>
             {actions(state, vec![back, submit(QUIET, "open", &script, "Start again"), show_me(&script)])}
         </div>
         {fallback}
@@ -54,7 +55,7 @@ fn moves(state: SceneState) -> AnyView {
 /// The button on a replica's card. It shows the command that waits at the replica's gate, even while the stage is
 /// still catching up.
 pub(super) fn button(state: SceneState, index: usize) -> AnyView {
-    let replica = Memo::new(move |_| {
+    let replica = memo(move || {
         let show = state.player.show.read();
         show.frame(0, show.last_cut()).and_then(|frame| frame.replicas.get(index).cloned()).unwrap_or_default()
     });
@@ -74,7 +75,7 @@ pub(super) fn button(state: SceneState, index: usize) -> AnyView {
         };
         Some(view! { <code>{text}</code> })
     };
-    let label = view! { <kbd aria-hidden="true">{index + 1}</kbd><b>{format!("Step {name}")}</b>{command} };
+    let label = view! { <kbd aria-hidden="true">{index + 1}</kbd><b>{format!("Step {name}")}</b>{reactive(command)} };
     let button = focusable_submit("st-step", "step", name, is_enabled, label.into_any());
     view! { <form class="st-hand" method="post" action=state.address()>{button}</form> }.into_any()
 }

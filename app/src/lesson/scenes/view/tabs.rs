@@ -9,6 +9,7 @@ use crate::lesson::scenes::state::{Phase, SceneState};
 use crate::theatre::marks::capitalized;
 use crate::ui::icons::Icon;
 use crate::ui::outcome::Chip;
+use crate::ui::{memo, reactive};
 
 const MENU: &str = "extras";
 
@@ -19,25 +20,25 @@ pub(super) fn Tabs() -> impl IntoView {
     let (extras, required): (Vec<_>, Vec<_>) =
         scenes.into_iter().filter(|scene| scene.tab() == scene.id).partition(|scene| scene.is_extra);
     let ids: Vec<String> = extras.iter().map(|scene| scene.id.clone()).collect();
-    let is_in_extra = Memo::new(move |_| ids.contains(&state.learned.read().scene));
-    let selected = Memo::new(move |_| state.learned.read().scene.clone());
+    let is_in_extra = memo(move || ids.contains(&state.learned.read().scene));
+    let selected = memo(move || state.learned.read().scene.clone());
     Effect::new(move |_| {
         selected.track();
         request_animation_frame(show_current_tab);
     });
-    let is_finished = Memo::new(move |_| state.is_complete());
+    let is_finished = memo(move || state.is_complete());
     let has_extras = !extras.is_empty();
     let more = move || if is_in_extra.get() { state.scene(|scene| scene.title.clone()) } else { "More".to_owned() };
     view! {
         <form class="scene-tabs" method="post" action=state.address() aria-label="Scenes">
             {required.into_iter().map(|scene| tab(state, scene)).collect_view()}
             <button type="button" class="scene-tab more" popovertarget=MENU aria-current=move || is_in_extra.get().to_string()>
-                <b><span>{more}</span><Icon name="down" small=true /></b>
+                <b><span>{reactive(more)}</span><Icon name="down" small=true /></b>
                 <small>{if has_extras { "Extras" } else { "Background" }}</small>
             </button>
             <div id=MENU class="panel scene-menu" popover="auto" on:click=|_| close_menu()>
                 {explanation::opener("scene-tab", "Read the explanation, with its sources")}
-                {move || is_finished.get().then(|| exercises(state))}
+                {reactive(move || is_finished.get().then(|| exercises(state)))}
                 {has_extras.then(|| view! { <p class="muted">"You don’t need these to finish the step."</p> })}
                 {extras.into_iter().map(|scene| tab(state, scene)).collect_view()}
             </div>
@@ -76,8 +77,8 @@ fn close_menu() {
 fn tab(state: SceneState, scene: SceneData) -> AnyView {
     let (id, title) = (scene.id.clone(), scene.title.clone());
     let scene = StoredValue::new(scene);
-    let is_current = Memo::new(move |_| scene.with_value(|first| state.scene(|selected| selected.tab() == first.id)));
-    let status = Memo::new(move |_| {
+    let is_current = memo(move || scene.with_value(|first| state.scene(|selected| selected.tab() == first.id)));
+    let status = memo(move || {
         let learned = state.learned.read();
         let phase = is_current.get().then(|| state.phase());
         scene.with_value(|scene| state.page(|page| status(scene, &page.scenes, &learned, phase)))
@@ -89,7 +90,7 @@ fn tab(state: SceneState, scene: SceneData) -> AnyView {
     view! {
         <button class="scene-tab" name="scene" value=id aria-current=move || is_current.get().to_string()>
             <b>{title}</b>
-            <small>{status}</small>
+            <small>{reactive(status)}</small>
         </button>
     }
     .into_any()

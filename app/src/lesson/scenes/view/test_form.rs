@@ -6,15 +6,15 @@ use super::controls::{MAIN, QUIET, body, heading, radios, submit, submit_on_chan
 use crate::lesson::scenes::data::{Choice, Picks, TestForm};
 use crate::lesson::scenes::state::SceneState;
 use crate::theatre::marks::{badge, header};
-use crate::ui::highlight;
 use crate::ui::icons::Icon;
+use crate::ui::{highlight, memo, reactive};
 
 const ID: &str = "test";
 
 pub(super) fn form(state: SceneState) -> AnyView {
-    let test = Memo::new(move |_| state.learned.read().test.clone());
+    let test = memo(move || state.learned.read().test.clone());
     let Some(first) = test.get_untracked() else { return ().into_any() };
-    let lines = Memo::new(move |_| test.get().map(|test| test.lines));
+    let lines = memo(move || test.get().map(|test| test.lines));
     let listing = move || {
         lines.track();
         test.read_untracked().as_ref().map(listing)
@@ -30,7 +30,7 @@ pub(super) fn form(state: SceneState) -> AnyView {
                 <legend>"3. Put the fault between two lines"</legend>
                 <div class="st-card c-a">
                     <header>{badge("A")}<b>"Replica A"</b></header>
-                    <div class="st-listing">{listing}</div>
+                    <div class="st-listing">{reactive(listing)}</div>
                 </div>
             </fieldset>
             <div class="test-picks">{radios("4. Say what must hold", &first.promise)}</div>
@@ -45,7 +45,7 @@ pub(super) fn form(state: SceneState) -> AnyView {
 
 /// The dock: the goal, the test as it stands, and the button that runs it.
 pub(super) fn dock(state: SceneState) -> AnyView {
-    let summary = Memo::new(move |_| state.learned.read().test.as_ref().map(summary).unwrap_or_default());
+    let summary = memo(move || state.learned.read().test.as_ref().map(summary).unwrap_or_default());
     let content = view! {
         <p class="reply" role="status" inner_html=summary></p>
         <div class="dock-foot">

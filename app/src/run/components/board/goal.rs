@@ -7,7 +7,7 @@ use super::{Board, Hooks};
 use crate::run::components::button::{button, face, when};
 use crate::run::puzzle::{Command, PuzzleState, Round, Stand, Way};
 use crate::ui::icons::Icon;
-use crate::ui::rebuilt;
+use crate::ui::{memo, reactive, rebuilt};
 
 pub(super) fn bar(board: Board, hooks: Hooks) -> AnyView {
     let shown = board.shown;
@@ -19,25 +19,30 @@ pub(super) fn bar(board: Board, hooks: Hooks) -> AnyView {
     };
     let is_won = move || shown.read().is_won();
     let is_free = move || !board.stage.is_replaying() && board.busy_text().is_none();
-    let kicker = Memo::new(move |_| kicker(&shown.read()));
+    let kicker = memo(move || kicker(&shown.read()));
     let icon = |is_won| view! { <Icon name=if is_won { "check" } else { "flag" } /> }.into_any();
-    let ways = Memo::new(move |_| shown.read().ways.clone());
+    let ways = memo(move || shown.read().ways.clone());
     let show_me = move || {
         button("btn-quiet pz-show", move || face("", "Show me").enabled_if(is_free()), move || send(Command::ShowMe))
     };
     let another = move || button("pz-another", || face("", "Find another way"), move || send(Command::StartAgain));
     let sequel = move || {
         let label = move || shown.read().sequel.clone();
-        view! { <button type="button" class="btn btn-main pz-sequel" on:click=move |_| send(Command::Sequel)>{label}<Icon name="arrow" /></button> }.into_any()
+        view! {
+            <button type="button" class="btn btn-main pz-sequel" on:click=move |_| send(Command::Sequel)>
+                {reactive(label)}<Icon name="arrow" />
+            </button>
+        }
+        .into_any()
     };
     let onward = move || view! { <div class="pz-onward">{hooks.onward.map(|onward| onward.run(()))}</div> }.into_any();
     view! {
         <section class="panel pz-goal" class:won=is_won class:pz-remedy=move || shown.read().round == Round::Remedy node_ref=bar tabindex="-1" aria-label="Your goal">
             <div class="pz-aim">
                 <p class="pz-kicker" role="status">{rebuilt(is_won, icon)}{kicker}</p>
-                {when(move || !shown.read().goal.is_empty(), move || view! { <h2>{move || shown.read().goal.clone()}</h2> }.into_any())}
+                {when(move || !shown.read().goal.is_empty(), move || view! { <h2>{reactive(move || shown.read().goal.clone())}</h2> }.into_any())}
             </div>
-            {move || list(ways.get())}
+            {reactive(move || list(ways.get()))}
             <div class="pz-acts">
                 {when(move || !is_won() && shown.read().has_solution, show_me)}
                 {when(move || is_won() && ways.read().contains(&Way::Unknown), another)}

@@ -9,20 +9,19 @@ use crate::run::puzzle::{Command, Round, Stand};
 use crate::theatre::controls::scrubber;
 use crate::theatre::marks::badge;
 use crate::ui::icons::Icon;
-use crate::ui::rebuilt;
+use crate::ui::{memo, reactive, rebuilt};
 
 pub(super) fn caption(board: Board) -> AnyView {
     let state = board.stage;
     let is_present = move || state.player.is_at_end() && board.busy_text().is_none();
-    let stand = Memo::new(move |_| if is_present() { board.shown.read().stand } else { Stand::Open });
-    let result =
-        Memo::new(move |_| state.ending.get().filter(|_| stand.get() != Stand::Open).map(|ending| ending.result));
+    let stand = memo(move || if is_present() { board.shown.read().stand } else { Stand::Open });
+    let result = memo(move || state.ending.get().filter(|_| stand.get() != Stand::Open).map(|ending| ending.result));
     let setback = move || match stand.get() {
         Stand::OtherHarm => Some("You found another way to do harm. "),
         Stand::DeadEnd => Some("This is a dead end. "),
         Stand::Open | Stand::Solved | Stand::Prevented => None,
     };
-    let text = Memo::new(move |_| {
+    let text = memo(move || {
         let judged = board.shown.read().text.clone().filter(|_| is_present());
         board.busy_text().or(judged).unwrap_or_else(|| state.player.caption())
     });
@@ -36,10 +35,10 @@ pub(super) fn caption(board: Board) -> AnyView {
     };
     view! {
         <div class="lab-line" class:pz-stuck=move || setback().is_some()>
-            {alert}
+            {reactive(alert)}
             <div class="lab-said oc-big" aria-atomic="true" aria-live=move || if state.is_replaying() { "off" } else { "polite" }>
-                {move || result.get().map(chip)}
-                <p><b>{setback}</b>{text}</p>
+                {reactive(move || result.get().map(chip))}
+                <p><b>{reactive(setback)}</b>{text}</p>
             </div>
             <div class="lab-tools">
                 {when(move || state.is_behind(), replay)}
@@ -52,7 +51,7 @@ pub(super) fn caption(board: Board) -> AnyView {
 }
 
 pub(super) fn moves_and_hints(board: Board) -> AnyView {
-    let moves = Memo::new(move |_| board.latest.read().moves.clone());
+    let moves = memo(move || board.latest.read().moves.clone());
     let item = |(replica, label): (Option<String>, String)| view! { <li>{replica.as_deref().map(badge)}{label}</li> };
     let title = move || match board.latest.read().round {
         _ if moves.read().is_empty() => "No moves yet",
@@ -69,9 +68,9 @@ pub(super) fn moves_and_hints(board: Board) -> AnyView {
     };
     view! {
         <div class="pz-played">
-            <span class="lab-kicker" id="pz-moves">{title}</span>
+            <span class="lab-kicker" id="pz-moves">{reactive(title)}</span>
             <div class="pz-moves" role="group" aria-labelledby="pz-moves" tabindex="0">
-                <ol>{move || moves.get().into_iter().map(item).collect_view()}</ol>
+                <ol>{reactive(move || moves.get().into_iter().map(item).collect_view())}</ol>
             </div>
             {rebuilt(texts, hints)}
             {when(move || board.shown.read().is_won(), commands)}
@@ -89,5 +88,5 @@ fn hints(texts: Vec<String>) -> AnyView {
     };
     let look = move || face("", if number.get() == 0 { "Hint" } else { "Next hint" }).enabled_if(number.get() < total);
     let next = button("pz-next-hint", look, move || *number.write() += 1);
-    (total > 0).then(|| view! { <div class="pz-hints" role="status">{hint}</div>{next} }).into_any()
+    (total > 0).then(|| view! { <div class="pz-hints" role="status">{reactive(hint)}</div>{next} }).into_any()
 }

@@ -14,6 +14,7 @@ use crate::theatre::player::Pace;
 use crate::theatre::screening::RunStatus;
 use crate::ui::client::http::{self, Body};
 use crate::ui::client::{performance_ms, reveal, sleep};
+use crate::ui::memo;
 
 /// How often a board asks for what has happened without a move, such as a timeout.
 const LOOK_INTERVAL: Duration = Duration::from_secs(2);
@@ -41,7 +42,7 @@ impl Board {
         let latest = RwSignal::new(PuzzleState::default());
         let itself = StoredValue::new(None::<Board>);
         let stage = ViewState::of_puzzle(Rules {
-            tools: Memo::new(move |_| latest.read().tools.clone()),
+            tools: memo(move || latest.read().tools.clone()),
             make_move: Callback::new(move |click| {
                 if let Some(board) = itself.get_value() {
                     board.send(Command::Move(click));

@@ -9,7 +9,7 @@ use crate::run::state::RunState;
 use crate::run::state::view::rows::{self, WireLine};
 use crate::ui::badge::Badge;
 use crate::ui::keyed::Keyed;
-use crate::ui::{client, highlight, rebuilt};
+use crate::ui::{client, highlight, memo, reactive, rebuilt};
 
 /// A page of a long run reaches this many events beyond the playhead.
 const LOOK_AHEAD: u64 = 60;
@@ -76,8 +76,8 @@ pub(super) fn Commands() -> impl IntoView {
             before.cloned().filter(fits).or_else(|| Some(state.peek(|run| Page::of(run, job.clone()))).filter(fits));
         kept.unwrap_or_else(|| Page::of(&state.state_at(seq + LOOK_AHEAD), job))
     });
-    let selected = Memo::new(move |_| page.read().command_at(state.with(|run| run.seq)));
-    let selected_seq = Memo::new(move |_| selected.read().as_ref().map(|line| line.seq));
+    let selected = memo(move || page.read().command_at(state.with(|run| run.seq)));
+    let selected_seq = memo(move || selected.read().as_ref().map(|line| line.seq));
     Effect::watch(move || selected_seq.get(), |_, _, _| request_animation_frame(scroll_to_selected), true);
     let earlier =
         move || button("btn-quiet", || face("up", "Earlier commands"), move || state.seek(page.get().from - 1));
@@ -126,7 +126,9 @@ fn row(state: ViewState, row: Row, selected: Memo<Option<u64>>) -> AnyView {
     };
     view! {
         <tr aria-current=move || (selected.get() == Some(seq)).then_some("true") on:click=move |_| state.seek(seq)>
-            <td><button class="link" title="Show this moment" data-seq=seq>{move || state.clock_at(at_us)}</button></td>
+            <td>
+                <button class="link" title="Show this moment" data-seq=seq>{reactive(move || state.clock_at(at_us))}</button>
+            </td>
             {cells}
         </tr>
     }

@@ -9,6 +9,7 @@ use crate::run::components::view_state::view_state;
 use crate::run::state::view::rows::{self, LogLine};
 use crate::ui::badge::Badge;
 use crate::ui::keyed::Keyed;
+use crate::ui::{memo, reactive};
 
 /// Maximum number of lines shown.
 const MAX_LINES: usize = 200;
@@ -22,7 +23,7 @@ pub(super) fn is_output(event: &Event) -> bool {
 pub(super) fn Log(keeps: fn(&Event) -> bool) -> impl IntoView {
     let state = view_state();
     let filter = RwSignal::new(String::new());
-    let rows = Memo::new(move |_| {
+    let rows = memo(move || {
         let pattern = filter.read().to_ascii_lowercase();
         let (seq, origin) = state.with(|run| (run.seq, run.origin_us));
         state.with_log(|events| {
@@ -44,13 +45,13 @@ pub(super) fn Log(keeps: fn(&Event) -> bool) -> impl IntoView {
                 />
             </label>
             <span class="muted num">
-                {move || {
+                {reactive(move || {
                     match (state.log_complete.get(), rows.read().len()) {
                         (false, _) => "loading the log".to_owned(),
                         (true, 0) => "No event matches. Filter by an event type or a replica name.".to_owned(),
                         (true, n) => format!("newest {n} shown"),
                     }
-                }}
+                })}
             </span>
         </div>
         <div class="scroll-x" tabindex="0" role="group" aria-label="Events, scrolls">

@@ -6,6 +6,7 @@ use locks::event::Event;
 use crate::run::components::machine::StateMachine;
 use crate::run::components::view_state::view_state;
 use crate::run::machine::{Positions, Trace};
+use crate::ui::{memo, reactive};
 
 /// Caches the replicas' state histories, so that only new events are read while the playhead moves forward.
 #[derive(Default)]
@@ -30,14 +31,14 @@ impl TraceCache {
 pub(super) fn Machine() -> impl IntoView {
     let state = view_state();
     let cache = StoredValue::new(TraceCache::default());
-    let positions = Memo::new(move |_| {
+    let positions = memo(move || {
         let (seq, schedule) = (state.with(|run| run.seq as usize), state.schedule.get());
         let trace = state.with_log(|events| cache.write_value().trace(events.get(..seq).unwrap_or_default(), schedule));
         Positions::new(trace, &state.selected.get().unwrap_or_default())
     });
     view! {
         <div class="mach scroll-x" role="group" aria-label="State machine">
-            {move || (!state.log_complete.get()).then(|| view! { <p class="empty">"Loading the log …"</p> })}
+            {reactive(move || (!state.log_complete.get()).then(|| view! { <p class="empty">"Loading the log …"</p> }))}
             <StateMachine positions selected=state.selected />
         </div>
     }

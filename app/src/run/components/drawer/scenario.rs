@@ -3,16 +3,16 @@
 use leptos::prelude::*;
 
 use crate::run::components::view_state::{Stream, view_state};
-use crate::ui::client;
 use crate::ui::client::http::{Body, send};
 use crate::ui::icons::Icon;
+use crate::ui::{client, memo, reactive};
 
 #[component]
 pub(super) fn Scenario() -> impl IntoView {
     let state = view_state();
     let text = RwSignal::new(String::new());
     let copied = RwSignal::new(false);
-    let steps = Memo::new(move |_| state.with_live(|run| run.steps));
+    let steps = memo(move || state.with_live(|run| run.steps));
     let path = format!("/api/runs/{}/scenario", state.id.get_untracked());
     let (source, file) = (path.clone(), path);
     // Fetch the scenario again after each action.
@@ -46,7 +46,7 @@ pub(super) fn Scenario() -> impl IntoView {
                 }
             >
                 <Icon name="copy" />
-                {move || if copied.get() { "Copied" } else { "Copy" }}
+                {reactive(move || if copied.get() { "Copied" } else { "Copy" })}
             </button>
             <a class="btn btn-s" href=file rel="external" download="live.toml">
                 <Icon name="file" />

@@ -7,11 +7,12 @@ use crate::run::state::view::rows::{self, Sheet, SheetCellData};
 use crate::ui::badge::Badge;
 use crate::ui::icons::Icon;
 use crate::ui::keyed::Keyed;
+use crate::ui::{memo, reactive};
 
 #[component]
 pub(super) fn Sheets() -> impl IntoView {
     let state = view_state();
-    let sheets = Memo::new(move |_| {
+    let sheets = memo(move || {
         let schedule = (!state.all_schedules.get()).then(|| state.schedule.get());
         state.with(|run| rows::sheets(run, schedule.as_deref()))
     });
@@ -19,7 +20,9 @@ pub(super) fn Sheets() -> impl IntoView {
         <div class="rk">
             <Keyed each=move || sheets.get() key=Sheet::clone children=|sheet| view! { <SheetTable sheet /> } />
         </div>
-        {move || sheets.read().is_empty().then(|| view! { <p class="empty">"The store is empty at this event."</p> })}
+        {reactive(move || {
+            sheets.read().is_empty().then(|| view! { <p class="empty">"The store is empty at this event."</p> })
+        })}
         <p class="foot">
             "These are the newest rows of each table. Rows written by the current event are highlighted. \
              All values were read from the store."

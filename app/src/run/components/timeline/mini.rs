@@ -4,15 +4,15 @@ use leptos::prelude::*;
 
 use crate::run::components::view_state::view_state;
 use crate::run::state::view::timeline;
-use crate::ui::words;
+use crate::ui::{memo, reactive, words};
 
 #[component]
 pub(super) fn Mini() -> impl IntoView {
     let state = view_state();
     // While a replica is in its critical section, its bar grows even without events. So the strip is redrawn once a
     // second.
-    let second = Memo::new(move |_| state.now.get() / 1_000_000);
-    let mini = Memo::new(move |_| {
+    let second = memo(move || state.now.get() / 1_000_000);
+    let mini = memo(move || {
         let shown = state.shown_schedules();
         let end = state.with_live(|run| run.at_us).max(second.get() * 1_000_000);
         state.with_live(|run| timeline::mini(run, &shown, end))
@@ -38,7 +38,7 @@ pub(super) fn Mini() -> impl IntoView {
     };
     view! {
         <div class="mini">
-            <span class="num">{span}</span>
+            <span class="num">{reactive(span)}</span>
             <svg viewBox="0 0 1000 21" preserveAspectRatio="none" aria-hidden="true" node_ref=strip on:click=seek>
                 <g inner_html=move || mini.get().0></g>
                 <path d=head class="head" vector-effect="non-scaling-stroke"></path>

@@ -10,8 +10,8 @@ use super::transport::{PlayheadPosition, Transport, pressed};
 use super::view_state::{ViewState, view_state};
 use crate::run::state::view::figures::{self, Figure};
 use crate::run::state::view::timeline::Lanes;
-use crate::ui::hue;
 use crate::ui::icons::Icon;
+use crate::ui::{hue, memo, reactive};
 use mini::Mini;
 use picture::Picture;
 use table::Table;
@@ -92,11 +92,11 @@ pub(crate) fn TimelinePanel() -> impl IntoView {
 
 /// The counters that the outcome does not cover.
 fn counters(state: ViewState) -> AnyView {
-    let counters = Memo::new(move |_| state.with(figures::of_lock));
+    let counters = memo(move || state.with(figures::of_lock));
     let counter = move |Figure { value, name, title, harm, event }| {
         view! { <span class:bad=harm title=title><b>{value}</b>" "{name}" "{event.map(|seq| view! { <EventLink seq /> })}</span> }
     };
-    (move || counters.get().into_iter().map(counter).collect_view()).into_any()
+    reactive(move || counters.get().into_iter().map(counter).collect_view())
 }
 
 fn all_jobs(state: ViewState) -> AnyView {

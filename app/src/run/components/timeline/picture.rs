@@ -9,23 +9,23 @@ use crate::run::components::view_state::{Playhead, view_state};
 use crate::run::state::view::timeline::{self, Lanes, Mark};
 use crate::run::state::wire::Wire;
 use crate::ui::keyed::Keyed;
-use crate::ui::{client, words};
+use crate::ui::{client, memo, reactive, words};
 
 #[component]
 pub(super) fn Picture(view: View) -> impl IntoView {
     let state = view_state();
-    let lanes = Memo::new(move |_| {
+    let lanes = memo(move || {
         let shown = state.shown_schedules();
         state.with(|run| Lanes::new(run, &shown))
     });
-    let scale = Memo::new(move |_| {
+    let scale = memo(move || {
         let (shown, now) = (state.shown_schedules(), state.now.get());
         let (zoom, width) = (state.zoom.get(), view.width.get());
         state.with(|run| timeline::scale(run, &shown, now, zoom, width))
     });
     // Draw the visible range plus a margin on each side. The range moves in steps of a quarter of the viewport, so most frames
     // only translate the SVG.
-    let window = Memo::new(move |_| {
+    let window = memo(move || {
         let width = view.width.get();
         let step = (width / 4.0).max(160.0);
         let left = scale.read().x(state.now.get()) - view.head();
@@ -33,12 +33,12 @@ pub(super) fn Picture(view: View) -> impl IntoView {
         (left, left + width + 3.0 * step)
     });
     let background =
-        Memo::new(move |_| state.with(|run| timeline::background(run, &scale.read(), &lanes.read(), window.get())));
-    let marks = Memo::new(move |_| {
+        memo(move || state.with(|run| timeline::background(run, &scale.read(), &lanes.read(), window.get())));
+    let marks = memo(move || {
         let (shown, now) = (state.shown_schedules(), state.now.get());
         bundles(&state.with(|run| timeline::marks(run, &shown, &scale.read(), &lanes.read(), window.get(), now)))
     });
-    let scheduled = Memo::new(move |_| {
+    let scheduled = memo(move || {
         let (shown, now) = (state.shown_schedules(), state.now.get());
         let picked = match state.head.get() {
             Playhead::At(seq) => state.with_log(|events| Wire::message(events.get(seq.saturating_sub(1) as usize..)?)),
@@ -87,7 +87,7 @@ pub(super) fn Picture(view: View) -> impl IntoView {
     };
     view! {
         <div class=move || if state.all_schedules.get() { "tl tl-all" } else { "tl" }>
-            {move || super::lane_names(&lanes.read())}
+            {reactive(move || super::lane_names(&lanes.read()))}
             <div
                 class="tl-scroll"
                 tabindex="0"
@@ -145,7 +145,7 @@ pub(super) fn Picture(view: View) -> impl IntoView {
                         <path d="M52 0h40v14H52z" fill="url(#fade2)"></path>
                         <rect x="-52" y="0" width="104" height="16" rx="2" class="headf"></rect>
                         <text x="0" y="11.5" class="headt" text-anchor="middle">
-                            {flag}
+                            {reactive(flag)}
                         </text>
                     </g>
                 </svg>
@@ -173,5 +173,5 @@ fn NoStoreNote(lanes: Memo<Lanes>) -> impl IntoView {
     let state = view_state();
     let note = move || state.with(|run| (!run.uses_store()).then_some("no lock"));
     let y = move || lanes.with(|lanes| lanes.store + lanes.store_height / 2.0 + 4.0);
-    view! { <text x="8" y=y class="t t-s">{note}</text> }.into_any()
+    view! { <text x="8" y=y class="t t-s">{reactive(note)}</text> }.into_any()
 }

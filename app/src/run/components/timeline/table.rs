@@ -7,11 +7,12 @@ use crate::run::state::view::timeline::{self, TableRow};
 use crate::ui::badge::Badge;
 use crate::ui::icons::Icon;
 use crate::ui::keyed::Keyed;
+use crate::ui::memo;
 
 #[component]
 pub(super) fn Table() -> impl IntoView {
     let state = view_state();
-    let rows = Memo::new(move |_| {
+    let rows = memo(move || {
         let (shown, now) = (state.shown_schedules(), state.now.get());
         state.with(|run| timeline::table(run, &shown, now, 60))
     });

@@ -5,6 +5,7 @@ use leptos::prelude::*;
 use crate::run::components::view_state::{Notice, ViewState};
 use crate::run::data::TestFile;
 use crate::ui::client::http::{self, Body};
+use crate::ui::reactive;
 
 pub(in super::super) fn panel(state: ViewState) -> AnyView {
     let result = RwSignal::new(None::<Result<TestFile, Notice>>);
@@ -16,8 +17,8 @@ pub(in super::super) fn panel(state: ViewState) -> AnyView {
         Some(Err(why)) => format!("{}. {}", why.title, why.detail),
     };
     view! {
-        <p role="status">{status}</p>
-        {move || result.get().and_then(Result::ok).map(download)}
+        <p role="status">{reactive(status)}</p>
+        {reactive(move || result.get().and_then(Result::ok).map(download))}
     }
     .into_any()
 }

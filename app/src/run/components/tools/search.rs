@@ -12,7 +12,7 @@ use crate::run::components::view_state::{Notice, ViewState};
 use crate::run::data::{RealRun, SearchReport};
 use crate::ui::client::http::{self, Body};
 use crate::ui::icons::Icon;
-use crate::ui::outcome;
+use crate::ui::{memo, outcome, reactive};
 
 #[derive(Clone, Copy, Default)]
 pub(in super::super) struct Searches {
@@ -40,7 +40,7 @@ impl Searches {
         let again = move || face("redo", "Search again").enabled_if(self.answers.read().len() == Harm::ALL.len());
         view! {
             {Harm::ALL.into_iter().enumerate().map(|(index, harm)| self.row(harm, index)).collect_view()}
-            <details><summary>"What was searched"</summary><ul class="ink2">{scope}</ul></details>
+            <details><summary>"What was searched"</summary><ul class="ink2">{reactive(scope)}</ul></details>
             <p class="row">
                 <span class="grow">"The "<a href="/matrix">"matrix"</a>" tests more kinds of faults."</span>
                 {button("btn-quiet", again, move || self.ask())}
@@ -68,7 +68,7 @@ impl Searches {
     fn row(self, harm: Harm, index: usize) -> AnyView {
         // The memo keeps this search's result from rerendering when later results arrive. A rerender would lose the
         // keyboard focus.
-        let turn = Memo::new(move |_| self.answers.read().len().cmp(&index));
+        let turn = memo(move || self.answers.read().len().cmp(&index));
         let content = move || {
             let is_next = turn.get().is_eq();
             let text = match self.answers.with_untracked(|answers| answers.get(index).cloned()) {
@@ -85,7 +85,12 @@ impl Searches {
             Harm::Lost => (TickOutcome::Never, None),
         };
         let goal = outcome::summary(&Summary { outcome, notes: note.into_iter().collect(), count: 1, ticks: 1 });
-        view! { <div class="search-part" id=format!("search-{}", harm.name()) aria-live="polite" aria-atomic="true">{goal}{content}</div> }.into_any()
+        view! {
+            <div class="search-part" id=format!("search-{}", harm.name()) aria-live="polite" aria-atomic="true">
+                {goal}{reactive(content)}
+            </div>
+        }
+        .into_any()
     }
 }
 

@@ -3,8 +3,8 @@
 use leptos::prelude::*;
 
 use crate::run::components::view_state::ViewState;
-use crate::ui::client;
 use crate::ui::icons::Icon;
+use crate::ui::{client, reactive};
 
 pub(in super::super) fn panel(state: ViewState) -> AnyView {
     let location = window().location();
@@ -42,7 +42,7 @@ fn link_field(label: &'static str, link: String) -> AnyView {
         is_copied.set(true);
     };
     let name = move || if is_copied.get() { "Copied" } else { "Copy" };
-    let button = client::has_clipboard().then(|| view! { <button class="btn" on:click=copy>{name}</button> });
+    let button = client::has_clipboard().then(|| view! { <button class="btn" on:click=copy>{reactive(name)}</button> });
     let select = |event: web_sys::FocusEvent| event_target::<web_sys::HtmlInputElement>(&event).select();
     view! {
         <div class="share-link"><label>{label}<input readonly value=link on:focus=select /></label>{button}</div>

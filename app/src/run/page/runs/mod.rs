@@ -4,6 +4,7 @@
 use leptos::prelude::*;
 
 use crate::run::data::RunLine;
+use crate::ui::reactive;
 use crate::ui::root::Root;
 
 mod filter;
@@ -24,7 +25,9 @@ fn page(runs: Vec<RunLine>) -> AnyView {
                 "This page lists your past runs from this browser. You can also import files written by Export or "
                 <code>"aegis run --record"</code> ". Anyone who knows the address of a run can watch it. Open a run to name it."
             </p>
-            <p class="runs-status" role="status" tabindex="-1" node_ref=list.status_line>{move || list.status.get()}</p>
+            <p class="runs-status" role="status" tabindex="-1" node_ref=list.status_line>
+                {reactive(move || list.status.get())}
+            </p>
             <Show when=move || !list.runs.read().is_empty() fallback=NoRuns><Filter list /><RunTable list /></Show>
         </main>
     }
@@ -60,7 +63,7 @@ fn Filter(list: RunList) -> impl IntoView {
         <p class="field with-scripts">
             <label for="filter">"Filter"</label>
             <input class="pick" id="filter" type="search" autocomplete="off" placeholder="fault, lock, outcome or date" on:input=edit />
-            <span class="ink2 num" role="status">{count}</span>
+            <span class="ink2 num" role="status">{reactive(count)}</span>
         </p>
     }
     .into_any()

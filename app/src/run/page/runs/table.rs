@@ -13,7 +13,7 @@ use crate::run::page::short_id;
 use crate::run::state::setup_period::with_titles;
 use crate::ui::keyed::Keyed;
 use crate::ui::outcome::{self, Chip};
-use crate::ui::words;
+use crate::ui::{memo, reactive, words};
 
 #[component]
 pub(super) fn RunTable(list: RunList) -> impl IntoView {
@@ -43,10 +43,9 @@ pub(super) fn RunTable(list: RunList) -> impl IntoView {
 /// Renders one group of runs. A named group is collapsed unless a filter is set. Rows that the filter excludes are
 /// hidden rather than removed, so that their checkboxes stay ticked.
 fn group(list: RunList, name: Option<&'static str>) -> AnyView {
-    let runs = Memo::new(move |_| {
-        list.runs.read().iter().filter(|run| filter::group_of(run) == name).cloned().collect::<Vec<_>>()
-    });
-    let count = Memo::new(move |_| runs.read().iter().filter(|run| filter::matches(run, &list.filter.read())).count());
+    let runs =
+        memo(move || list.runs.read().iter().filter(|run| filter::group_of(run) == name).cloned().collect::<Vec<_>>());
+    let count = memo(move || runs.read().iter().filter(|run| filter::matches(run, &list.filter.read())).count());
     let is_empty = move || count.get() == 0;
     // Leptos rerenders a row only when its key changes. To keep rows up to date, the key includes the event count,
     // `judged` and the title.
@@ -63,7 +62,7 @@ fn group(list: RunList, name: Option<&'static str>) -> AnyView {
     let Some(name) = name else { return table };
     view! {
         <details hidden=is_empty open=move || !list.filter.read().is_empty()>
-            <summary>{move || format!("{name} ({})", count.get())}</summary>
+            <summary>{reactive(move || format!("{name} ({})", count.get()))}</summary>
             {table}
         </details>
     }
@@ -142,7 +141,7 @@ fn RunActions(list: RunList, id: String, title: String) -> impl IntoView {
         <td class="run-acts">
             <a class="btn btn-quiet btn-s" href=export>"Export"<span class="sr">{format!(" {title}")}</span></a>
             <button type="button" class="btn btn-quiet btn-s" on:click=delete on:blur=move |_| is_confirming.set(false)>
-                {move || if is_confirming.get() { "Delete for good?" } else { "Delete" }}
+                {reactive(move || if is_confirming.get() { "Delete for good?" } else { "Delete" })}
                 <span class="sr">{format!(" {title}")}</span>
             </button>
         </td>

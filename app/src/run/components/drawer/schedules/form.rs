@@ -8,6 +8,7 @@ use wasm_bindgen::JsCast;
 use super::{Input, change_catalog};
 use crate::run::components::view_state::view_state;
 use crate::ui::client::http::{self, Body};
+use crate::ui::{memo, reactive};
 
 /// The texts in the form's fields.
 #[derive(Clone, Copy, Default)]
@@ -73,7 +74,9 @@ pub(super) fn ScheduleForm(editing: RwSignal<Option<Schedule>>) -> impl IntoView
     };
     view! {
         <form id="schedule-form" on:submit=submit>
-            <h3>{move || editing.get().map_or("Add a schedule".to_owned(), |schedule| format!("Edit {}", schedule.name))}</h3>
+            <h3>
+                {reactive(move || editing.get().map_or("Add a schedule".to_owned(), |schedule| format!("Edit {}", schedule.name)))}
+            </h3>
             <div class="catalog-fields">
                 <Show when=is_new><Input label="Name" name="name" value=draft.name example="nightly-backup" /></Show>
                 <Input label="Cron expression" name="cron" value=draft.cron example="30 2 * * mon-fri" />
@@ -94,7 +97,7 @@ pub(super) fn ScheduleForm(editing: RwSignal<Option<Schedule>>) -> impl IntoView
                 <Input label="Grace time, ms" name="misfire_grace_ms" value=draft.misfire_grace_ms example="default" />
             </div>
             <p class="row">
-                <button class="btn btn-main">{move || if is_new() { "Add" } else { "Save" }}</button>
+                <button class="btn btn-main">{reactive(move || if is_new() { "Add" } else { "Save" })}</button>
                 <Show when=move || !is_new()>
                     <button class="btn" type="button" on:click=move |_| editing.set(None)>"Cancel"</button>
                 </Show>
@@ -113,7 +116,7 @@ fn dialect_label(dialect: Dialect) -> &'static str {
 #[component]
 fn Preview(draft: Draft) -> impl IntoView {
     let from = RwSignal::new(String::new());
-    let fields = Memo::new(move |_| {
+    let fields = memo(move || {
         let fields = [("cron", draft.cron), ("dialect", draft.dialect), ("time_zone", draft.time_zone), ("from", from)];
         fields.map(|(name, value)| (name.to_owned(), value.get())).to_vec()
     });
@@ -152,9 +155,11 @@ fn Preview(draft: Draft) -> impl IntoView {
         <section aria-label="Next fire times">
             <h3>"Next five fire times"</h3>
             <Input label="From (default: now)" name="from" kind="date" value=from />
-            <div id="fire-times" role="status">{list}</div>
+            <div id="fire-times" role="status">{reactive(list)}</div>
             <div id="schedule-warnings" role="status">
-                {move || warnings.get().into_iter().map(|text| view! { <p><b>"Warning: "</b>{text}</p> }).collect_view()}
+                {reactive(move || {
+                    warnings.get().into_iter().map(|text| view! { <p><b>"Warning: "</b>{text}</p> }).collect_view()
+                })}
             </div>
         </section>
     }

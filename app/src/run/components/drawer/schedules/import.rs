@@ -7,6 +7,7 @@ use serde_json::json;
 use super::{Input, change_catalog};
 use crate::run::components::view_state::view_state;
 use crate::ui::client::http::{self, Body};
+use crate::ui::reactive;
 
 #[component]
 pub(super) fn CrontabImport() -> impl IntoView {
@@ -47,8 +48,10 @@ pub(super) fn CrontabImport() -> impl IntoView {
             <p><label class="btn upload">"Choose a file" <input class="sr" type="file" on:change=upload /></label></p>
             <p class="muted">"Only the times are imported. The crontab’s commands are never run."</p>
             <div role="status">
-                {move || (has_file.get() && result.read().is_none() && error.read().is_none()).then_some("Importing …")}
-                {move || result.get().map(summary)}
+                {reactive(move || {
+                    (has_file.get() && result.read().is_none() && error.read().is_none()).then_some("Importing …")
+                })}
+                {reactive(move || result.get().map(summary))}
             </div>
             <p class="bad" role="alert">{error}</p>
         </section>

@@ -12,11 +12,12 @@ use crate::run::state::view::catalog::{self, Binding};
 use crate::ui::badge::Badge;
 use crate::ui::client::http::{self, Body};
 use crate::ui::keyed::Keyed;
+use crate::ui::{memo, reactive};
 
 #[component]
 pub(super) fn Schedules() -> impl IntoView {
     let state = view_state();
-    let names = Memo::new(move |_| state.with_setup(catalog::names));
+    let names = memo(move || state.with_setup(catalog::names));
     let (editing, error) = (RwSignal::new(None), RwSignal::new(None));
     view! {
         <div class="scroll-x" tabindex="0" role="group" aria-label="Catalog of schedules, scrolls">
@@ -53,8 +54,8 @@ pub(super) fn Schedules() -> impl IntoView {
 #[component]
 fn Row(name: String, editing: RwSignal<Option<Schedule>>, error: RwSignal<Option<String>>) -> impl IntoView {
     let (state, name) = (view_state(), StoredValue::new(name));
-    let schedule = Memo::new(move |_| state.with_setup(|run| catalog::find(&run.catalog, &name.read_value()).cloned()));
-    let bindings = Memo::new(move |_| state.with_setup(|run| catalog::bindings(run, &name.read_value())));
+    let schedule = memo(move || state.with_setup(|run| catalog::find(&run.catalog, &name.read_value()).cloned()));
+    let bindings = memo(move || state.with_setup(|run| catalog::bindings(run, &name.read_value())));
     let field = move |read: fn(Schedule) -> String| move || schedule.get().map(read);
     let status = move || schedule.get().map_or(" (deleted)", |schedule| if schedule.paused { " (paused)" } else { "" });
     let binding = |Binding { replica, text, is_outdated }| {
@@ -62,13 +63,13 @@ fn Row(name: String, editing: RwSignal<Option<Schedule>>, error: RwSignal<Option
     };
     view! {
         <tr data-schedule=name.get_value()>
-            <td class="b">{name.get_value()}{status}</td>
+            <td class="b">{name.get_value()}{reactive(status)}</td>
             <td class="mono">{field(|schedule| schedule.cron_in_words())}</td>
             {state.owner.then(|| view! { <td><Buttons name schedule editing error /></td> })}
             <td>{field(|schedule| schedule.time_zone)}</td>
             <td>{field(|schedule| schedule.work_ms.map_or("default".to_owned(), |ms| format!("{ms} ms")))}</td>
             <td>{field(|schedule| schedule.misfire_in_words())}</td>
-            <td><span class="row">{move || bindings.get().into_iter().map(binding).collect_view()}</span></td>
+            <td><span class="row">{reactive(move || bindings.get().into_iter().map(binding).collect_view())}</span></td>
         </tr>
     }
     .into_any()
@@ -104,12 +105,14 @@ fn Buttons(
         <Show when=move || schedule.read().is_some()>
             <span class="row row-5">
                 <button class="btn btn-s" aria-label=label("Edit") on:click=move |_| editing.set(schedule.get())>"Edit"</button>
-                <button class="btn btn-s" aria-label=move || label(toggle()) on:click=move |_| send(toggle())>{toggle}</button>
+                <button class="btn btn-s" aria-label=move || label(toggle()) on:click=move |_| send(toggle())>
+                    {reactive(toggle)}
+                </button>
                 <button
                     class="btn btn-s catalog-delete" class:bad=is_confirming aria-label=move || label(delete_text())
                     on:click=delete on:blur=move |_| cancel()
                     on:keydown=move |event| if event.key() == "Escape" { cancel() }
-                >{delete_text}</button>
+                >{reactive(delete_text)}</button>
             </span>
         </Show>
     }
