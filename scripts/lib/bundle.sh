@@ -11,6 +11,8 @@ PROFILE=quick
 # The stamp file holds the settings of the last build. Its modification time is the start of that build.
 PAGE_STAMP=$ROOT/target/site.stamp
 BINARYEN_VERSION=132.0.0
+# The limit for the wasm of the profile `quick`, which is sent without compression.
+MAX_WASM_BYTES=5400000
 
 page_settings() { printf '%s %s' "$PROFILE" "${AEGIS_WASM_TOOLCHAIN:-any}"; }
 
@@ -68,6 +70,14 @@ build_page() {
     say "   packing the page (the first time this builds the packing tool)"
     quick_cargo run -p bundle --example pack -- "$WASM" "$SITE" ${options[@]+"${options[@]}"}
     mv "$PAGE_STAMP.new" "$PAGE_STAMP"
+}
+
+check_wasm_size() {
+    local bytes
+    bytes=$(wc -c <"$SITE/pkg/aegis.wasm") || return 1
+    [ "$bytes" -lt "$MAX_WASM_BYTES" ] && return
+    complain "the wasm has $((bytes)) bytes, and must stay below $MAX_WASM_BYTES. app/src/lib.rs says how to keep it small"
+    return 1
 }
 
 # Sets WASM_OPT to npm's wasm-opt, or else to the system's if that is at least as new. An old version, such as 108, may
