@@ -31,6 +31,10 @@ const CHORES: &[&str] = &[
     "(prepare)",
 ];
 
+/// Requests to Redis and etcd that can wait for another client.
+const BLOCKING: &[&str] =
+    &["BLPOP", "BRPOP", "BRPOPLPUSH", "BLMOVE", "BLMPOP", "BZPOPMIN", "BZPOPMAX", "XREAD", "Watch", "Lock"];
+
 fn is_among(word: &str, words: &[&str]) -> bool {
     words.iter().any(|other| other.eq_ignore_ascii_case(word))
 }
@@ -51,6 +55,11 @@ impl Message {
 
     pub fn sets_expiry(&self) -> bool {
         self.is_to_redis() && self.has_word(EXPIRIES)
+    }
+
+    /// Whether the store may withhold its reply because the lock is taken.
+    pub fn may_block(&self) -> bool {
+        self.to == Endpoint::Postgres || self.is_one_of(BLOCKING)
     }
 
     pub fn misses_script(&self) -> bool {

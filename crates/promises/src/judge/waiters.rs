@@ -107,8 +107,7 @@ impl<'a> Waiters<'a> {
         // A first try may only clear away what has expired, so a later one counts after some time.
         let retried_us =
             || transcript.last_failed_try(call).map(|one| one.at_us).filter(|at_us| *at_us > call.sent_us + GRACE_US);
-        let has_timed_out = (1..=MAX_LAG_US).contains(&call.wait_us()) && end_us >= call.sent_us + call.wait_us();
-        let is_refused = claim.grant().is_none() && !has_timed_out;
+        let is_refused = claim.grant().is_none() && !self.had_too_little_time(call);
         let past = self.ask(claim, |lock| {
             let past = lock.alone(claim)?;
             let has_expired = |old: &Claim| self.keys_expire && old.grant().is_some() && claim.lease_us <= old.lease_us;
@@ -124,6 +123,16 @@ impl<'a> Waiters<'a> {
         let may_be_blocked = transcript.stores.contains(&Endpoint::Postgres)
             && transcript.all_troubles().any(|(_, troubles)| troubles.touches(call.sent_us, end_us));
         (!may_be_blocked).then(|| self.blame(claim, past).proved_if(self.contradicts_release(claim, past)))
+    }
+
+    /// Whether a wait ran out that was very short, or of which a slow store took half for one request.
+    fn had_too_little_time(&self, call: &Call) -> bool {
+        let wait_us = call.wait_us();
+        let was_slow =
+            |one: &Message| !one.may_block() && one.replied_us().min(call.end_us()) > one.at_us + wait_us / 2;
+        wait_us > 0
+            && call.end_us() >= call.sent_us + wait_us
+            && (wait_us <= MAX_LAG_US || self.transcript.messages_of(call).any(was_slow))
     }
 
     /// Whether one store confirmed a release and then refused a single try, with no fault and no limit that could run out.

@@ -232,3 +232,18 @@ fn a_renewal_that_was_turned_down_justifies_no_long_wait() {
     assert_eq!(verdict(r#"{"held":false}"#), Some(Symptom::DoesNotExpire));
     assert_eq!(verdict(ERROR), None);
 }
+
+#[test]
+fn a_slow_store_justifies_a_refusal_unless_the_request_waits_for_the_lock() {
+    let probe = Request::Acquire { lease_ms: 2000, wait_ms: 400, renew: false };
+    let verdict = |text: &str| {
+        let link = Source::Link { replica: "B".into(), endpoint: NODE };
+        let traffic =
+            |direction| Kind::AdapterTraffic { connection: 2, nth: 1, direction, text: text.into(), is_held: false };
+        let asked = holding(GRANTED).call("A", Request::Release, RELEASED).send("B", probe);
+        let slow = asked.add(link.clone(), traffic(Direction::Request)).sleep(450).add(link, traffic(Direction::Reply));
+        slow.answer("B", probe, REFUSED).verdict()
+    };
+    assert_eq!(verdict("SET job"), None);
+    assert_eq!(verdict("BLPOP job"), Some((Symptom::NotReleased, Part::Release)));
+}
