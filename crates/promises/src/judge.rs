@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 pub use self::breach::{Breach, Evidence, Part, Symptom};
 use self::waiters::Waiters;
 use crate::claim::{self, Claim};
-use crate::transcript::Transcript;
+use crate::transcript::{Call, Transcript};
 
 /// How long after the end of a lease the lock may still be taken, or a loss still be unreported.
 pub(crate) const GRACE_US: u64 = 700_000;
@@ -71,7 +71,10 @@ fn weighed(mut breaches: Vec<Breach>, transcript: &Transcript) -> Vec<Breach> {
     // After the last step, the processes are stopped in any order.
     breaches.retain(|breach| breach.at_us <= transcript.end_us || breach.symptom == Symptom::Crashes);
     for breach in breaches.iter_mut().filter(|breach| !breach.is_proved()) {
-        if transcript.lags.touches(breach.from_us.saturating_sub(GRACE_US), breach.at_us + GRACE_US) {
+        let from_us = breach.from_us.saturating_sub(GRACE_US);
+        let until_us = breach.at_us + GRACE_US;
+        let is_near = |call: &Call| call.sent_us <= until_us && transcript.over_us(call) >= from_us;
+        if transcript.lags.touches(from_us, until_us) || transcript.slow_starts().any(is_near) {
             breach.evidence = Evidence::Late;
         }
     }

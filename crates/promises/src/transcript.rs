@@ -16,6 +16,8 @@ pub(crate) use self::spans::Spans;
 pub(crate) const NEVER: u64 = 1 << 62;
 /// A run is too slow for the rules' margins if a process had to wait this long for the CPU.
 pub(crate) const MAX_LAG_US: u64 = 300_000;
+/// How long a new process may need to load its library and send its first request.
+const START_US: u64 = 2_000_000;
 
 #[derive(Debug, Default)]
 pub struct Transcript {
@@ -172,6 +174,17 @@ impl Transcript {
 
     pub fn was_too_slow(&self) -> bool {
         self.lags.touches(0, NEVER)
+    }
+
+    /// The first calls of processes that were slow to reach the store. A JVM that loads classes on a busy machine is late
+    /// by seconds, although the lab's own steps, which need little CPU, are punctual.
+    pub(crate) fn slow_starts(&self) -> impl Iterator<Item = &Call> {
+        let first_calls = self.processes.iter().filter_map(|process| Some(&self.calls[*process.calls.first()?]));
+        first_calls.filter(|call| {
+            let first_us = self.messages_of(call).next().map_or(0, |message| message.at_us);
+            first_us > call.sent_us + START_US
+                && !self.troubles_of(&call.replica).touches(call.sent_us, call.sent_us + START_US)
+        })
     }
 
     /// Whether a link has held back a request or its reply.

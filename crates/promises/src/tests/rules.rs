@@ -247,3 +247,12 @@ fn a_slow_store_justifies_a_refusal_unless_the_request_waits_for_the_lock() {
     assert_eq!(verdict("SET job"), None);
     assert_eq!(verdict("BLPOP job"), Some((Symptom::NotReleased, Part::Release)));
 }
+
+#[test]
+fn a_process_that_is_slow_to_start_is_not_punctual() {
+    let probe = Request::Acquire { lease_ms: 2000, wait_ms: 400, renew: false };
+    let evidence =
+        |log: Log| log.send("A", probe).sleep(6000).says("A", "SET job").answer("A", probe, GRANTED).evidence();
+    assert_eq!(evidence(Log::default()).unwrap().1, Evidence::Late);
+    assert_eq!(evidence(holding(GRANTED).call("A", Request::Release, RELEASED)).unwrap().1, Evidence::Punctual);
+}
