@@ -56,6 +56,7 @@ impl Breach {
                 format!("{replica}'s renew cut {other}'s lease short")
             }
             Symptom::FreesOthersLock => format!("{replica}'s {part} freed {other}'s lock"),
+            Symptom::ExtendsOthersLease => format!("{replica}'s renew extended {other}'s lease"),
             Symptom::RenewsLostLock => format!("{replica}'s renew answered \"held\" although {other} had got the lock"),
             Symptom::RenewalDoesNotLast => {
                 format!("{other} got the lock although {replica}'s renew had just answered \"held\"")

@@ -17,6 +17,7 @@ pub enum Symptom {
     ExpiredOnArrival,
     SilentLoss,
     FreesOthersLock,
+    ExtendsOthersLease,
     /// A failing renewal gave the lock away before it had told its caller.
     RenewalLetsGo,
     TwoHolders,
@@ -87,7 +88,7 @@ impl Symptom {
     pub fn promise(self) -> Promise {
         match self {
             Symptom::TwoHolders | Symptom::RenewalLetsGo => Promise::OneHolder,
-            Symptom::FreesOthersLock => Promise::HandsOff,
+            Symptom::FreesOthersLock | Symptom::ExtendsOthersLease => Promise::HandsOff,
             Symptom::RenewsLostLock
             | Symptom::RenewalDoesNotLast
             | Symptom::LateDeadline

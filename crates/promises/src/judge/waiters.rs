@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use locks::action::Request;
 use locks::ids::Endpoint;
 
 use super::occupancy::{Occupancy, Past, Vacancy};
 use super::{Breach, GRACE_US, Part, SETTLE_US, Symptom, conduct};
 use crate::claim::{Claim, End};
-use crate::transcript::{Call, MAX_LAG_US, Message, Transcript};
+use crate::transcript::{Call, MAX_LAG_US, Message, Transcript, micros};
 
 pub(super) struct Waiters<'a> {
     transcript: &'a Transcript,
@@ -208,6 +209,12 @@ fn not_freed(holder: &Claim<'_>, refused: &Call) -> Breach {
         return Breach { from_us, ..Breach::new(Symptom::NotReleased, release, refused) };
     }
     let last_call = holder.last_call();
+    if let Some(successor) = successor_before_long_renewal(holder) {
+        return Breach {
+            other: successor.replica.clone(),
+            ..Breach::new(Symptom::ExtendsOthersLease, last_call, refused)
+        };
+    }
     let quiet_us = holder.troubles().gap_us(last_call.end_us(), 0) + SETTLE_US;
     let sends_from = |from_us| holder.own_messages(from_us, refused.end_us()).next().is_some();
     if holder.process().died_us() > refused.end_us() && sends_from(quiet_us) {
@@ -217,4 +224,16 @@ fn not_freed(holder: &Claim<'_>, refused: &Call) -> Breach {
     let breach = Breach::new(Symptom::DoesNotExpire, holder.last_renewal().unwrap_or(holder.acquire), refused);
     let has_renewed_itself = holder.renews_by_itself() && sends_from(holder.acquire.sent_us);
     Breach { part: if has_renewed_itself { Part::Renew } else { breach.part }, ..breach }
+}
+
+/// The grant that had replaced `holder` when its last call asked in vain for a longer lease.
+fn successor_before_long_renewal<'a>(holder: &Claim<'a>) -> Option<&'a Call> {
+    let renewal = holder.last_call();
+    let is_long = matches!(renewal.request, Request::Renew { lease_ms } if micros(lease_ms) > holder.lease_us);
+    if !is_long || renewal.success() != Some(false) {
+        return None;
+    }
+    let meanwhile = holder.acquire.end_us() + 1..renewal.sent_us;
+    let mut grants = holder.transcript.calls.iter().filter(|call| call.is_acquire() && call.success() == Some(true));
+    grants.rfind(|call| call.lock == renewal.lock && meanwhile.contains(&call.end_us()))
 }

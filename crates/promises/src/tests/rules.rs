@@ -229,7 +229,7 @@ fn a_renewal_that_was_turned_down_justifies_no_long_wait() {
         let renewed = overtaken.call("A", Request::Renew { lease_ms: 120_000 }, answer);
         renewed.sleep(2900).polls("C", WAITS, 8000, REFUSED).verdict().map(|(symptom, _)| symptom)
     };
-    assert_eq!(verdict(r#"{"held":false}"#), Some(Symptom::DoesNotExpire));
+    assert_eq!(verdict(r#"{"held":false}"#), Some(Symptom::ExtendsOthersLease));
     assert_eq!(verdict(ERROR), None);
 }
 
