@@ -85,6 +85,13 @@ impl Transcript {
         tries.rfind(|one| later.insert((one.to, one.shape()), one.at_us).is_some_and(|at_us| one.replied_us() <= at_us))
     }
 
+    /// From when a call was at work on its lock. The first call of a process may have to load its library and connect.
+    pub(crate) fn began_us(&self, call: &Call) -> u64 {
+        let is_first = self.process_of(call).calls.first().is_some_and(|index| self.calls[*index].seq == call.seq);
+        let request = self.messages_of(call).find(|one| is_first && self.names(one, &call.lock));
+        request.map_or(call.sent_us, |one| one.at_us)
+    }
+
     pub(crate) fn has_reached_store(&self, call: &Call) -> bool {
         self.messages_of(call).any(|message| message.reply.is_some())
     }

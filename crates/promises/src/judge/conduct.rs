@@ -38,7 +38,7 @@ fn early_refusal(claim: &Claim) -> Option<Breach> {
 fn late_answer(claim: &Claim) -> Option<Breach> {
     let transcript = claim.transcript;
     let call = claim.acquire;
-    let due_us = call.sent_us + 2 * call.wait_us() + OVERWAIT_US;
+    let due_us = transcript.began_us(call) + 2 * call.wait_us() + OVERWAIT_US;
     if call.wait_us() == 0 || transcript.over_us(call) <= due_us || !claim.has_healthy_links(due_us) {
         return None;
     }

@@ -104,7 +104,8 @@ impl<'a> Occupancy<'a> {
         let over_us = waiter.transcript.over_us(call).min(waiter.transcript.end_us);
         // A call that a fault has struck may have left its own token in the store.
         let trouble = waiter.troubles().within(call.sent_us, over_us).last();
-        let ready_us = trouble.map_or(call.sent_us, |trouble| trouble.until_us + waiter.own_token_us());
+        let ready_us =
+            trouble.map_or(waiter.transcript.began_us(call), |trouble| trouble.until_us + waiter.own_token_us());
         if ready_us + SLEEP_US >= over_us {
             return None;
         }

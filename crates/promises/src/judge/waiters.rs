@@ -106,8 +106,12 @@ impl<'a> Waiters<'a> {
             return (!claim.was_ever_reset(end_us)).then(|| Breach::new(Symptom::RefusedForGood, call, call));
         }
         // A first try may only clear away what has expired, so a later one counts after some time.
-        let retried_us =
-            || transcript.last_failed_try(call).map(|one| one.at_us).filter(|at_us| *at_us > call.sent_us + GRACE_US);
+        let retried_us = || {
+            transcript
+                .last_failed_try(call)
+                .map(|one| one.at_us)
+                .filter(|at_us| *at_us > transcript.began_us(call) + GRACE_US)
+        };
         let is_refused = claim.grant().is_none() && !self.had_too_little_time(call);
         let past = self.ask(claim, |lock| {
             let past = lock.alone(claim)?;
@@ -176,7 +180,7 @@ impl<'a> Waiters<'a> {
             return None;
         }
         let was_taken = (has_polled && !transcript.has_sessions())
-            || from_us == call.sent_us
+            || from_us == transcript.began_us(call)
             || (is_refused && until_us == call.end_us() && !self.rival_gets_it(claim));
         Some(match was_taken {
             true if transcript.is_disturbed(call) && past.remains.is_none() => not_freed(claim, call),

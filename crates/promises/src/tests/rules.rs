@@ -252,7 +252,19 @@ fn a_slow_store_justifies_a_refusal_unless_the_request_waits_for_the_lock() {
 fn a_process_that_is_slow_to_start_is_not_punctual() {
     let probe = Request::Acquire { lease_ms: 2000, wait_ms: 400, renew: false };
     let evidence =
-        |log: Log| log.send("A", probe).sleep(6000).says("A", "SET job").answer("A", probe, GRANTED).evidence();
+        |log: Log| log.send("A", probe).sleep(6000).says("A", "HELLO").answer("A", probe, GRANTED).evidence();
     assert_eq!(evidence(Log::default()).unwrap().1, Evidence::Late);
     assert_eq!(evidence(holding(GRANTED).call("A", Request::Release, RELEASED)).unwrap().1, Evidence::Punctual);
+}
+
+#[test]
+fn a_first_call_may_load_its_library_and_prepare_the_store() {
+    let verdict = |start_ms, retry_ms| {
+        let asked = Log::default().send("A", WAITS).sleep(start_ms).says("A", "create job").sleep(retry_ms);
+        asked.says("A", "create job").says("A", "create job").answer("A", WAITS, GRANTED).verdict()
+    };
+    assert_eq!(verdict(1500, 0), None);
+    assert_eq!(verdict(3500, 0), None);
+    assert_eq!(verdict(21_000, 0), None);
+    assert_eq!(verdict(0, 1500), Some((Symptom::RefusedForGood, Part::Acquire)));
 }
