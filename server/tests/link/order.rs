@@ -2,13 +2,15 @@
 
 use std::time::Duration;
 
+use engine::clock::now_us;
 use engine::link::Delay;
 use locks::action::Direction;
+use locks::ids::Endpoint;
 use proptest::prelude::*;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{sleep, timeout};
 
-use crate::link::harness::{A, Harness, LIMIT, Received, STORE, send};
+use crate::link::harness::{A, Harness, LIMIT, Received, STORE, expect_reply, send};
 
 #[derive(Clone, Debug)]
 enum Step {
@@ -79,5 +81,24 @@ proptest! {
         let (sent, received, echoed) = runtime.block_on(play(steps, seed));
         prop_assert!(received == sent, "the store received {} of {} bytes", received.len(), sent.len());
         prop_assert!(echoed == sent, "the replica got {} of {} bytes back", echoed.len(), sent.len());
+    }
+}
+
+/// The link needs much longer to decode this many replies than the adapter needs to read them.
+#[tokio::test]
+async fn a_reply_is_timed_before_the_adapter_can_have_read_it() {
+    const COUNT: usize = 1000;
+    let mut harness = Harness::open().await;
+    harness.ports = harness.links.add_adapter_ports(A).unwrap();
+    let (mut client, mut server) = harness.pair_of(Endpoint::Redis(1)).await;
+    let requests = b"PING\r\n".repeat(COUNT);
+    let replies = b"+PONG\r\n".repeat(COUNT);
+    send(&mut client, &requests).await;
+    server.expect_bytes(&requests).await;
+    server.send(&replies).await;
+    expect_reply(&mut client, &replies).await;
+    let read_us = now_us();
+    for _ in 0..2 * COUNT {
+        assert!(harness.next_passed().await.at_us <= read_us);
     }
 }
