@@ -56,6 +56,22 @@ fn resuming_skips_a_recipe_only_if_its_files_are_the_measured_ones() {
 }
 
 #[test]
+fn manual_has_the_recorded_outcomes() {
+    let gallery: Gallery = serde_json::from_str(include_str!("../../recorded/measured.json")).unwrap();
+    let faults = ["kill-in-job", "kill-after-effect", "pause"];
+    let head = format!("| name | `{}` |", faults.join("` | `"));
+    let (_, table) = include_str!("../../../docs/gallery.md").split_once(&head).unwrap();
+    for (name, results) in &gallery {
+        let outcomes = faults.map(|fault| {
+            let (_, recorded) = results.faults.iter().find(|(trial, _)| trial.name() == fault).unwrap();
+            recorded.verdict.outcome.as_ref().unwrap().outcome.name()
+        });
+        let row = table.lines().find(|row| row.contains(&format!("`{name}`"))).expect(name);
+        assert!(row.ends_with(&format!("| {} |", outcomes.join(" | "))), "{name} has {outcomes:?}, not {row}");
+    }
+}
+
+#[test]
 fn a_file_with_other_content_is_left_alone() {
     let folder = Folder(common::data_dir());
     let other = r#"{"scripts": {"start": "node app.js"}}"#;
