@@ -37,8 +37,8 @@ pub struct Args {
     /// Record each result in this JSON file as it arrives, and the runs in a folder beside the file.
     #[arg(long, value_name = "FILE")]
     update: Option<PathBuf>,
-    /// Try only the faults whose result in that file is missing, outdated or inconclusive. A change to a recipe
-    /// outdates its results.
+    /// Try only the faults whose result in that file is missing, outdated or inconclusive, or whose run is missing. A
+    /// change to a recipe outdates its results.
     #[arg(long, requires = "update")]
     resume: bool,
     /// How many applications to test at once. Each may need 8 GB of memory.
