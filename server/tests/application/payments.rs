@@ -11,6 +11,7 @@ fn calling(commands: &str) -> Folder {
 
 /// Six items would not fit into the period if each had a time of work.
 #[test]
+#[ignore = "scripts/test --all"]
 fn each_item_is_paid_once() {
     let folder = calling(r#"curl -fsSL "$AEGIS_JOB_URL/run?slot=$1&item=invoice-[1-6]""#);
     let report = folder.test(0, "--require healthy");
@@ -31,6 +32,7 @@ fn an_item_that_repeats_or_is_missing_is_named() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn several_payments_without_items_are_told_to_name_them() {
     let text = calling(r#"curl -fsSL "$AEGIS_JOB_URL/run?slot=$1&invoice={a,b}""#).run(0, "app check");
     assert_says(&text, &["Without a fault: twice", "One replica pays several times", "`item`"]);

@@ -22,6 +22,7 @@ fn help_and_manual_list_every_fault() {
 
 /// The pause would take ten minutes.
 #[test]
+#[ignore = "scripts/test --all"]
 fn a_result_is_printed_as_it_arrives_and_kept_after_ctrl_c() {
     let folder = Folder::example();
     folder.edit("aegis.toml", "recover_s = 2", "recover_s = 600");

@@ -35,6 +35,7 @@ fn an_application_that_does_not_start_gets_its_last_lines() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn a_wrong_call_is_named() {
     assert_says(&check("slot=$1", "slot=tonight"), &["calls the job wrongly", "\"tonight\"", "ISO 8601"]);
     assert_says(&check("curl -fsSL", "curl -fsS"), &["never gets to its effect", "curl -L"]);
@@ -47,17 +48,20 @@ fn an_effect_after_the_end_is_a_wrong_call() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn a_job_that_never_comes_or_bypasses_the_links_is_named() {
     assert_says(&check("= OK", "= NEVER"), &["never calls the job"]);
     assert_says(&check("claim=$(redis-cli", "claim=OK #"), &["no request reached redis", "REDIS_URL"]);
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn another_period_is_named() {
     assert_says(&check("PERIOD=4", "PERIOD=2"), &["about every 2 s, but `period_s` is 4"]);
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn floods_and_forks_are_named_and_end_with_the_run() {
     let folder = Folder::example();
     folder.edit("app.sh", "PERIOD=4", "PERIOD=4; yes & (setsid sleep 600 &)");

@@ -12,6 +12,7 @@ fn migrating(seconds: u32) -> Folder {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn a_start_over_the_limit_gets_that_limit_and_its_output() {
     let folder = migrating(600);
     folder.edit("aegis.toml", "period_s", "start_s = 1\nperiod_s");
@@ -26,6 +27,7 @@ fn a_deployment_waits_for_a_replica_that_has_only_migrated() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn each_replica_gets_a_port_and_a_fixed_one_is_named() {
     let folder = Folder::example();
     let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();

@@ -44,11 +44,13 @@ fn assert_no_warning(text: &str) {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn a_store_that_is_used_but_not_named_gets_a_warning() {
     assert_says(&with_postgres_too().run(0, "app check"), &["uses postgres", r#"store = ["postgres", "redis"]"#]);
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn two_stores_may_be_named() {
     let text = with_postgres_too().edit("aegis.toml", r#""redis""#, r#"["redis", "postgres"]"#).run(0, "app check");
     assert_says(&text, &["It reaches postgres and redis"]);
@@ -56,6 +58,7 @@ fn two_stores_may_be_named() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn another_store_is_prepared_filled_and_started() {
     let text = with_other_store().run(0, "app check");
     assert_says(&text, &["It reaches the other store", "Without a fault: once"]);
@@ -85,6 +88,7 @@ fn each_run_has_its_own_copy_of_another_store_and_faults_hit_it() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn a_connection_that_bypasses_the_links_gets_a_warning() {
     let outside = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = outside.local_addr().unwrap();
@@ -94,11 +98,13 @@ fn a_connection_that_bypasses_the_links_gets_a_warning() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn replicas_that_agree_without_a_store_get_a_warning() {
     assert_says(&with_file_lock().run(0, "app check"), &["although they have no store", "seem to share"]);
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn replicas_that_share_nothing_get_no_warning() {
     let text = with_file_lock().edit("app.sh", "claimed-$1", "claimed-$1-$AEGIS_REPLICA").run(0, "app check");
     assert_says(&text, &["Without a fault: twice"]);

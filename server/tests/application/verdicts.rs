@@ -138,6 +138,7 @@ fn slow_start_waits_for_a_tick_that_the_new_replica_has_seen() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn replicas_without_a_store_pay_twice() {
     let folder = Folder::example();
     folder.edit("aegis.toml", "store = \"redis\"", "store = \"none\"");

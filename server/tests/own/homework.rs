@@ -17,6 +17,7 @@ fn model_answer_passes() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn example_fails_with_a_run_that_opens() {
     let folder = Folder::new();
     fs::write(folder.0.path().join("mine.py"), folder.run(0, "lock example")).unwrap();
