@@ -57,6 +57,27 @@ check() {
     say "   $time  $label"
 }
 
+# start_job FUNCTION: runs the function in the background, and keeps its output for `check_job`. With the tests' TMPDIR,
+# its processes end when the script does.
+start_job() {
+    TMPDIR=$TESTS_FOLDER "$1" >"$TESTS_FOLDER/$1.log" 2>&1 </dev/null &
+    echo $! >"$TESTS_FOLDER/$1.pid"
+}
+
+# check_job LABEL FUNCTION: waits for that job, and reports it as a check.
+check_job() {
+    local status=0
+    say "== Waiting for: $1"
+    wait "$(cat "$TESTS_FOLDER/$2.pid")" || status=$?
+    check "$1 (in the background)" replay "$TESTS_FOLDER/$2.log" "$status"
+}
+
+# replay LOG STATUS
+replay() {
+    cat "$1"
+    return "$2"
+}
+
 # skip LABEL REASON: lists a check that cannot run on this machine. It counts neither as passed nor as failed.
 skip() {
     say "== $1"

@@ -47,11 +47,17 @@ impl System {
 
 /// Runs only the check for macOS of `scripts/test`. Returns whether it passed, and its summary.
 fn macos_check(programs: &[(&str, &str)]) -> (bool, String) {
+    checks("check_macos", programs)
+}
+
+fn checks(commands: &str, programs: &[(&str, &str)]) -> (bool, String) {
     let system = System::with(programs);
-    let script = "for part in all checks macos; do source scripts/lib/$part.sh; done\n\
-        CHECKS_LOG=$HOME/log CHECKS_BEGAN=$(now_ms); check_macos; end_checks";
+    let script = format!(
+        "for part in all checks macos; do source scripts/lib/$part.sh; done\n\
+        TESTS_FOLDER=$HOME CHECKS_LOG=$HOME/log CHECKS_BEGAN=$(now_ms); {commands}; end_checks"
+    );
     let mut bash = Command::new(system.0.path().join("bash"));
-    bash.args(["-euo", "pipefail", "-c", script]).current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/.."));
+    bash.args(["-euo", "pipefail", "-c", &script]).current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/.."));
     let run = bash.env_clear().envs([("PATH", system.0.path()), ("HOME", system.0.path())]).output().unwrap();
     (run.status.success(), String::from_utf8(run.stdout).unwrap())
 }
@@ -120,5 +126,14 @@ fn macos_check_adds_its_target_or_says_that_it_was_skipped() {
         let (passed, text) = macos_check(programs);
         let skipped = text.lines().find(|line| line.starts_with("skipped"));
         assert!(passed && skipped.is_some_and(|line| line.contains("rustup target add")), "{text}");
+    }
+}
+
+#[test]
+fn job_in_the_background_fails_at_its_first_failing_command() {
+    for (command, passes) in [("true", true), ("false", false)] {
+        let job = format!("job() {{ echo began; {command}; echo ended; }}");
+        let (passed, output) = checks(&format!("{job}; start_job job; check Other true; check_job Job job"), &[]);
+        assert_eq!((passed, output.contains("began"), output.contains("ended")), (passes, true, passes), "{output}");
     }
 }
