@@ -23,8 +23,9 @@
 //! - Readers can see a root's data in the page's source. Leave out what they must not know yet, such as the result of
 //!   something that they are asked to predict.
 //! - The content security policy forbids inline scripts and style attributes.
-//! - All pages share one WebAssembly program, whose size `scripts/test` limits. Keep what only the server needs behind
-//!   the feature `ssr`, and send the browser data that is ready to show.
+//! - All pages share one WebAssembly program, whose size `scripts/test` limits. A release must also stay under 1 MB
+//!   compressed (`scripts/bench` measures that). Keep what only the server needs behind the feature `ssr`, and send the
+//!   browser data that is ready to show.
 //! - Use `ui::keyed::Keyed` instead of `For`, `ui::memo` instead of `Memo::new`, and `ui::reactive` around a closure
 //!   that is a child in a view. They keep the program small and its build short.
 //! - Keep `view!` blocks small, and end each component with `.into_any()`. `cargo install` compiles without
