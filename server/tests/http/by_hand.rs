@@ -153,10 +153,21 @@ fn on_timers_the_tick_of_a_paused_holder_is_retried() {
     let served = Served::start();
     let learner = Learner::new(&served);
     let run = Run::start(&learner, json!({ "ticks": "on_timers", "set": { "work_ms": 2000, "handler": "stubborn" } }));
+    // The first tick can be due before both replicas have started, and then there is nobody to retry it.
+    until_some("the first tick is over", || run.verdict().ticks.first().filter(|tick| tick.is_over).map(|_| ()));
     let holder = run.post("pause-holder", json!({ "schedule": "settle-invoices" }), 202)["replica"].take();
+    let slot = run.verdict().ticks.pop().unwrap().slot;
+    let is_plan = |event: &&Event| matches!(&event.kind, Kind::RetryPlanned { slot: planned, .. } if *planned == slot);
+    let until_planned = |n| until_some("a plan to retry", || run.log().iter().filter(is_plan).nth(n).map(|_| ()));
+    until_planned(0);
     run.act(json!({ "set": { "cron": false } }));
+    // A lease that is granted while time is being skipped runs out at once. The fourth try is followed by a long pause.
+    until_planned(3);
     run.act(json!({ "pass_lease": true }));
-    let until_paid = |wanted| until_some("a payment", || run.verdict().summary().filter(|all| all.outcome == wanted));
+    let until_paid = |wanted: TickOutcome| {
+        let outcome = || run.verdict().ticks.into_iter().find(|tick| tick.slot == slot)?.outcome;
+        until_some(wanted.title(), || outcome().filter(|outcome| *outcome == wanted))
+    };
     until_paid(TickOutcome::Late);
     run.act(json!({ "resume": holder }));
     until_paid(TickOutcome::Twice);
