@@ -206,6 +206,7 @@ fn broken_variant_is_measured_without_an_expected_result() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn delayed_restart_covers_a_node_that_loses_its_memory() {
     let cell = &measure("--strategies redlock/delayed-restart --faults node-memory-loss", 1)[0];
     assert_eq!((&cell["measured"], &cell["figures"]["overlaps"]), (&json!("covered"), &json!(0)), "{cell}");

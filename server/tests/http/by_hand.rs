@@ -149,6 +149,7 @@ fn starts_build_on_each_other_and_a_refused_one_changes_nothing() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn on_timers_the_tick_of_a_paused_holder_is_retried() {
     let served = Served::start();
     let learner = Learner::new(&served);

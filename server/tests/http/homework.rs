@@ -237,6 +237,7 @@ fn typed_answers_fill_the_forms_which_work_without_scripts() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn moves_from_the_stage_pass_although_they_waited_for_a_timeout_and_were_undone() {
     let lab = Served::start();
     let learner = Learner::new(&lab);

@@ -84,6 +84,7 @@ pub fn solve(learner: &Learner, id: &str) {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn show_me_plays_each_way_in_turn_and_counts() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
@@ -99,6 +100,7 @@ fn show_me_plays_each_way_in_turn_and_counts() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn a_lost_reply_blocks_the_tick_and_a_lost_request_does_not() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
@@ -129,6 +131,7 @@ fn the_lease_pays_twice_in_three_ways() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn only_a_node_that_has_voted_can_forget() {
     let lab = Served::start();
     let learner = Learner::new(&lab);

@@ -34,6 +34,7 @@ fn check_tests_the_expiry_that_the_librarys_renewal_sets() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn race_in_the_first_use_of_a_lock_is_found() {
     assert_eq!(cell("first-unchecked", "two-at-once", "not-covered")["figures"]["effects_per_slot"], 2);
 }
@@ -63,6 +64,7 @@ fn lock_that_ends_with_its_session_covers_a_pause() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn check_then_set_is_found_whatever_command_checks() {
     assert_eq!(cell("rare-check", "two-at-once", "not-covered")["figures"]["effects_per_slot"], 2);
 }

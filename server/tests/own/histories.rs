@@ -39,6 +39,7 @@ fn stop_at(folder: &Folder, cue: &str, args: &str) -> (Option<i32>, String) {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn check_tries_two_locks_in_one_process() {
     let folder = folder();
     assert!(folder.run(0, "lock check -- python3 -S several.py").contains("ok     A holds two locks at once"));

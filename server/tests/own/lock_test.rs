@@ -110,6 +110,7 @@ fn bad_input_is_refused_before_any_run() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn a_scenario_with_calls_checks_a_promise() {
     let folder = folder();
     let scenario = r#"name = "x"

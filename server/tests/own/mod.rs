@@ -77,6 +77,7 @@ fn check_accepts_a_lock_that_expires_by_the_lease_of_the_asker() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn check_explains_common_mistakes_of_a_first_adapter() {
     let folder = Folder::new();
     fs::write(folder.0.path().join("repr.py"), "while input(): print({'ok': True}, flush=True)").unwrap();

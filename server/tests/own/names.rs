@@ -5,6 +5,7 @@ use std::fs;
 use super::Folder;
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn one_process_gets_two_names_only_if_its_adapter_takes_several() {
     let folder = Folder::new();
     let scenario = r#"name = "x"

@@ -8,6 +8,7 @@ use crate::common::served::Served;
 use crate::common::until;
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn recorded_run_opens_where_the_program_is_missing() {
     let folder = Folder::new();
     let cells = folder.cells(0, "", "--faults crash-behind-effect");
