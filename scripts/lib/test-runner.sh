@@ -19,6 +19,7 @@ group_of() {
     *:application::verdicts::example_* | *:application::verdicts::retries_*) echo alone ;;
     # `aegis lock test` plays twenty runs at once.
     *:own::lock_test::*_found* | *:own::histories::*_found* | *:own::homework::model_answer_passes) echo alone ;;
+    *:compatibility::reports::lock_*) echo alone ;;
     # About two hundred runs in a row need the longest time limit.
     *:one_outcome::lab_and_matrix_*) echo alone ;;
     # Fifty replicas take both cores.

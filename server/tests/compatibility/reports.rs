@@ -48,7 +48,9 @@ fn aegis(folder: &TempDir, status: i32, args: &str) -> String {
 }
 
 fn check_report(name: &str, output: &str) {
-    assert_keeps(&json(&stored(&format!("stored-v3/report-{name}.json"))), &json(output), name);
+    // The progress, from standard error, follows the report.
+    let report = serde_json::Deserializer::from_str(output).into_iter().next().unwrap().expect(output);
+    assert_keeps(&json(&stored(&format!("stored-v3/report-{name}.json"))), &report, name);
 }
 
 #[test]
@@ -69,8 +71,7 @@ fn app_report_keeps_its_fields() {
     let folder = folder();
     aegis(&folder, 0, "app example demo");
     let output = aegis(&folder, 0, "app test demo --json --record rec --faults kill-in-job");
-    // The progress, from standard error, follows the report.
-    check_report("app", output.lines().next().unwrap());
+    check_report("app", &output);
 }
 
 #[test]
