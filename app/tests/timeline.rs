@@ -1,7 +1,9 @@
 //! Tests which shapes the timeline draws, and where.
 
 use app::run::state::RunState;
-use app::run::state::view::timeline::{Lanes, ShownSchedules, background, marks, overlap_periods, scale, table};
+use app::run::state::view::timeline::{
+    Lanes, ShownSchedules, background, fitting_zoom, marks, overlap_periods, scale, table,
+};
 use locks::event::CommandName;
 use locks::machine::{Outcome, TaskState};
 use locks::setup::Setup;
@@ -259,4 +261,18 @@ fn delayed_message_is_always_drawn_and_a_quick_one_only_if_selected() {
     let shown = scheduled(&run, &settle_only(), &scale, &lanes, run.at_us, picked.as_ref());
     assert!(shown.contains("acquire from C to postgres"), "{shown}");
     assert_eq!(Wire::message(&log.events[..1]), None, "the first event sends nothing");
+}
+
+#[test]
+fn a_fitted_run_fills_the_view_and_no_more() {
+    let mut log = Log::new(Setup { strategy: "none".into(), ..Setup::live() });
+    let attempt = log.due(1000.0, "A", SETTLE);
+    log.enter(1001.0, &attempt, None);
+    log.leave(41_000.0, &attempt, "done");
+    let run = RunState::of(&log.events);
+    for (width, head) in [(WIDTH, 1180.0), (300.0, 244.0)] {
+        let zoom = fitting_zoom(&run, &settle_only(), width, head);
+        let length = scale(&run, &settle_only(), run.at_us, zoom, width).x(run.at_us);
+        assert!((0.75 * head..=head).contains(&length), "{length} of {head} pixels");
+    }
 }

@@ -25,7 +25,7 @@ use crate::run::heading::{Heading, Subject};
 use crate::run::puzzle::Click;
 use crate::run::state::RunState;
 use crate::run::state::history::History;
-use crate::run::state::view::timeline::ShownSchedules;
+use crate::run::state::view::timeline::{DEFAULT_ZOOM, MIN_ZOOM, ShownSchedules};
 use crate::run::steps::MoveHistory;
 use crate::run::story::{Ending, Poster};
 use crate::theatre::player::{Pace, Player};
@@ -39,11 +39,6 @@ mod requests;
 mod tests;
 
 use requests::Request;
-
-/// Initial scale of the timeline, in pixels per second.
-const DEFAULT_ZOOM: f64 = 420.0;
-/// The lowest zoom of the timeline. At this zoom, one minute fits on a phone's screen.
-const MIN_ZOOM: f64 = 3.0;
 
 /// The moment of the run that the drawer shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -233,9 +228,9 @@ impl ViewState {
         self.history.read_value().at(seq)
     }
 
-    /// Multiply the timeline's zoom by the factor `by`. A factor of 0 restores the default zoom.
+    /// Multiply the timeline's zoom by the factor `by`.
     pub(super) fn zoom_by(self, by: f64) {
-        self.zoom.update(|zoom| *zoom = if by > 0.0 { (*zoom * by).clamp(MIN_ZOOM, 20_000.0) } else { DEFAULT_ZOOM });
+        self.zoom.update(|zoom| *zoom = (*zoom * by).clamp(MIN_ZOOM, 20_000.0));
     }
 
     /// The cron schedules that the timeline shows.

@@ -9,7 +9,7 @@ use super::event_link::EventLink;
 use super::transport::{PlayheadPosition, Transport, pressed};
 use super::view_state::{ViewState, view_state};
 use crate::run::state::view::figures::{self, Figure};
-use crate::run::state::view::timeline::Lanes;
+use crate::run::state::view::timeline::{Lanes, fitting_zoom};
 use crate::ui::icons::Icon;
 use crate::ui::{hue, memo, reactive};
 use mini::Mini;
@@ -38,9 +38,12 @@ struct View {
 impl View {
     /// Horizontal position of the playhead in the picture.
     fn head(self) -> f64 {
+        self.unpanned_head() + self.pan.get()
+    }
+
+    fn unpanned_head(self) -> f64 {
         let width = self.width.get();
-        let ahead = if width < 600.0 { RIGHT_MARGIN_NARROW } else { RIGHT_MARGIN };
-        width - ahead + self.pan.get()
+        width - if width < 600.0 { RIGHT_MARGIN_NARROW } else { RIGHT_MARGIN }
     }
 }
 
@@ -49,6 +52,25 @@ pub(crate) fn TimelinePanel() -> impl IntoView {
     let state = view_state();
     let view = View { width: RwSignal::new(WIDTH), pan: state.pan, table: RwSignal::new(false) };
     let has_jobs = move || state.with_live(|run| run.slots.len() > 1);
+    let fitted = RwSignal::new(state.zoom.get_untracked());
+    let fit = move || {
+        let shown = state.shown_schedules();
+        let zoom = state.with_live(|run| fitting_zoom(run, &shown, view.width.get(), view.unpanned_head()));
+        fitted.set(zoom);
+        if zoom != state.zoom.get_untracked() {
+            state.zoom.set(zoom);
+        }
+    };
+    // By hand, a job lasts as long as the learner thinks. All of it stays in view until they choose a zoom.
+    Effect::new(move |_| {
+        if state.is_by_hand.get() && state.zoom.get() == fitted.get_untracked() {
+            fit();
+        }
+    });
+    let show_all = move |_| {
+        view.pan.set(0.0);
+        fit();
+    };
     let show_minute = move |_| {
         view.pan.set(0.0);
         state.zoom.set(view.head().max(60.0) / 60.0);
@@ -61,9 +83,7 @@ pub(crate) fn TimelinePanel() -> impl IntoView {
                     <button aria-label="Zoom out (−)" on:click=move |_| state.zoom_by(1.0 / 1.5)>
                         <Icon name="minus" small=true />
                     </button>
-                    <button aria-label="fit: reset the zoom" on:click=move |_| state.zoom_by(0.0)>
-                        "fit"
-                    </button>
+                    <button title="Show the whole run" on:click=show_all>"fit"</button>
                     <button title="Show the last minute" on:click=show_minute>"1 min"</button>
                     <button aria-label="Zoom in (+)" on:click=move |_| state.zoom_by(1.5)>
                         <Icon name="plus" small=true />

@@ -24,6 +24,10 @@ pub use overlap::{Overlap, overlap_periods};
 pub use scale::{Scale, Segment};
 pub use table::{TableRow, table};
 
+/// Initial scale of the timeline, in pixels per second.
+pub const DEFAULT_ZOOM: f64 = 420.0;
+/// The lowest zoom of the timeline. At this zoom, one minute fits on a phone's screen.
+pub const MIN_ZOOM: f64 = 3.0;
 /// Height of the axis, in pixels.
 pub const AXIS_HEIGHT: f64 = 18.0;
 /// Height of the top row, which shows due slots, faults and set-up changes.
@@ -130,6 +134,15 @@ pub fn busy(run: &RunState, shown: &ShownSchedules, now_us: u64) -> Vec<(u64, u6
 /// The scale of the timeline at the time `now_us`, for a view of this width.
 pub fn scale(run: &RunState, shown: &ShownSchedules, now_us: u64, px_per_s: f64, width: f64) -> Scale {
     Scale::new(&busy(run, shown, now_us), run.origin_us, now_us, px_per_s, width / 10.0)
+}
+
+/// The zoom at which the whole run is in a view of this width, left of a playhead at `head`. It lies between the lowest
+/// zoom and the initial one.
+pub fn fitting_zoom(run: &RunState, shown: &ShownSchedules, width: f64, head: f64) -> f64 {
+    std::iter::successors(Some(DEFAULT_ZOOM), |zoom| Some(zoom * 0.8))
+        .take_while(|zoom| *zoom > MIN_ZOOM)
+        .find(|zoom| scale(run, shown, run.at_us, *zoom, width).x(run.at_us) <= head)
+        .unwrap_or(MIN_ZOOM)
 }
 
 /// Critical sections of the shown schedules, in order of their start.
