@@ -66,14 +66,17 @@ impl MarkWriter<'_> {
                 _ => "accepted".to_owned(),
             };
             let room = effects.get(i + 1).map_or(f64::INFINITY, |next| self.scale.x(next.at_us) - x);
-            if room > text_width(&label) + 30.0 && (is_last || !accepted || is_duplicate || stale) {
+            // The picture ends at the playhead, so the count alone stands in for a label that would be cut there.
+            let is_cut = x + 13.0 + text_width(&label) > self.scale.x(self.now_us);
+            let text = if is_duplicate && is_cut { format!("{}×", effect.nth) } else { label.clone() };
+            if room > text_width(&text) + 30.0 && (is_last || !accepted || is_duplicate || stale) {
                 let class = if is_duplicate || stale { "t t-bad t-halo" } else { "t t-halo" };
                 _ = write!(
                     svg,
                     r#"<text x="{:.1}" y="{:.1}" class="{class}">{}</text>"#,
                     x + 13.0,
                     y + 4.0,
-                    escaped(&label)
+                    escaped(&text)
                 );
             }
             _ = write!(
