@@ -20,7 +20,8 @@ pub(in super::super) fn panel(state: ViewState) -> AnyView {
         view! {
             <p class="ink2">
                 "These links work only on this machine. Send the file instead, or start the lab with "
-                <code>"--host 0.0.0.0"</code>" and use the address that it prints."
+                <code>"--host 0.0.0.0"</code>" and use the address that it prints. The lab has no login, so do that "
+                "only in a network that you trust."
             </p>
         }
     });
@@ -28,7 +29,7 @@ pub(in super::super) fn panel(state: ViewState) -> AnyView {
         <p>"Anyone with a link can watch this run, while it is live and afterwards. Nobody else can change it."</p>
         {link_field("The run", run)}
         {link_field("This moment", event)}
-        {moves.map(|history| link_field("These moves, to play in another lab", origin + &history.address))}
+        {moves.map(|history| link_field("These moves, to play again", origin + &history.address))}
         {local_note}
         <p><a class="btn" href=format!("/api/runs/{id}/export") download><Icon name="file" />"Export as a file"</a></p>
     }
