@@ -213,7 +213,9 @@ fn stale_effect_is_marked_in_picture_and_table() {
     let mut log = paused_holder();
     let a = sample::SampleAttempt { id: "A.1.5".parse().unwrap(), slot: sample::settle_slot(16) };
     log.settled(18_300.0, &a, Some(8), locks::event::EffectAnswer::Accepted, 2);
-    assert!(drawn(&log).contains("2×, by a former holder"));
+    assert!(drawn(&log).contains(">2×<"), "the playhead would cut the whole label");
+    log.due(20_000.0, "B", SETTLE);
+    assert!(drawn(&log).contains(">2×, by a former holder<"));
     let run = RunState::of(&log.events);
     let rows = table(&run, &settle_only(), run.at_us, 60);
     assert!(rows.iter().any(|row| row.harm && row.what.starts_with("accepted from a former")));
