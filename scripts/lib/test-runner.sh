@@ -29,6 +29,8 @@ group_of() {
     # These tests use a browser, grade two answers at a time, run endless loops, or measure several matrix cells.
     browser:* | *:install::* | *:homework::* | *:homework_choose::* | *:homework_moves::* | *:homework_shapes::*) echo heavy ;;
     *:homework_hostile::* | *:own::* | *:http::race::* | *:http::matrix::* | *:shared_connections::*) echo heavy ;;
+    # Dozens of runs in a row, for which five minutes are too few on a slow machine.
+    *:one_outcome::the_rest_* | *:finale::every_setting_* | *:scenes::extras) echo heavy ;;
     *) echo light ;;
     esac
 }
