@@ -1,4 +1,4 @@
-//! Tests of the scenario files in `server/scenarios`. Every file must parse and meet its expectations. Every broken
+//! Tests of the scenario files in `scenarios/`. Every file must parse and meet its expectations. Every broken
 //! variant of a strategy must fail a scenario. Every variant that improves a strategy must be needed by a scenario.
 
 use std::collections::BTreeMap;
@@ -18,7 +18,7 @@ const JOBS: usize = 10;
 
 /// All scenario files, by name.
 fn files() -> BTreeMap<String, PathBuf> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios");
     let paths = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
     let files: BTreeMap<String, PathBuf> = paths
         .filter(|path| path.extension().is_some_and(|of| of == "toml"))

@@ -3,7 +3,7 @@
 //! The run on it is a real one. To record it again, with a built lab:
 //!
 //! ```sh
-//! aegis run server/scenarios/start-collision.toml --record target/recorded
+//! aegis run scenarios/start-collision.toml --record target/recorded
 //! mv target/recorded/*.json app/src/home/collision.json
 //! ```
 

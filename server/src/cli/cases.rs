@@ -13,7 +13,7 @@ use locks::strategy::{self, Info};
 use scenario::{Problem, Scenario};
 use serde_json::json;
 
-static FILES: Dir = include_dir!("$CARGO_MANIFEST_DIR/scenarios");
+static FILES: Dir = include_dir!("$CARGO_MANIFEST_DIR/../scenarios");
 
 /// The file name suffix of a scenario that runs a deliberately broken variant of a strategy.
 const WRONG_SUFFIX: &str = "-wrong";
@@ -45,7 +45,7 @@ pub fn main(args: &Args) -> ExitCode {
 pub fn scenarios() -> Result<Vec<Scenario>, String> {
     let mut scenarios = Vec::new();
     let mut problems = String::new();
-    for file in FILES.files() {
+    for file in FILES.files().filter(|file| file.path().extension().is_some_and(|extension| extension == "toml")) {
         let name = file.path().display().to_string();
         match Scenario::parse(file.contents_utf8().unwrap_or_default()) {
             Ok(scenario) => scenarios.push(scenario),

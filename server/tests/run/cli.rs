@@ -167,7 +167,7 @@ impl Drop for Killed {
 
 #[test]
 fn report_says_that_a_drain_killed_its_replica() {
-    let scenario = include_str!("../../scenarios/deploy-drain-grace-over.toml");
+    let scenario = include_str!("../../../scenarios/deploy-drain-grace-over.toml");
     let output = run(data_dir().path(), &[], scenario);
     assert!(output.out.contains("A was killed, because it had not finished"), "{}", output.out);
 }

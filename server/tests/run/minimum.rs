@@ -7,7 +7,7 @@ use super::common;
 
 #[tokio::test]
 async fn a_strategy_that_cannot_keep_its_lock_does_not_ignore_the_minimum() {
-    let mut scenario = Scenario::parse(include_str!("../../scenarios/kept-lock.toml")).unwrap();
+    let mut scenario = Scenario::parse(include_str!("../../../scenarios/kept-lock.toml")).unwrap();
     scenario.setup.strategy = "pg-advisory".into();
     let data = common::data_dir();
     let lab = common::lab(data.path()).await;

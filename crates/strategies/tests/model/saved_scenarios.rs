@@ -1,4 +1,4 @@
-//! Counterexamples that are saved as scenario files in `server/scenarios`, where they run on real stores. These tests
+//! Counterexamples that are saved as scenario files in `scenarios/`, where they run on real stores. These tests
 //! check that the files match the shortest counterexamples. To write the files again:
 //!
 //! ```sh
@@ -24,7 +24,7 @@ fn setup(strategy: &str) -> Setup {
 
 fn matches_saved_scenario<S: Checkable>(lab: Lab<S>, invariant: fn() -> Invariant<S>, header: ScenarioHeader) {
     let path = find_counterexample(&lab, invariant()).expect("the invariant should have a counterexample");
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../server/scenarios/{}.toml", header.name));
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../scenarios/{}.toml", header.name));
     let scenario = scenario_for(&lab, &path, header).unwrap();
     let content = format!(
         "# A counterexample from the model checker. Violated invariant: {}.\n{}",
