@@ -5,7 +5,7 @@ RUFF_VERSION=0.17.8
 MYPY_VERSION=2.5.0
 PYTHON_CHECKERS=("ruff==$RUFF_VERSION" "mypy==$MYPY_VERSION")
 PYTHON_CHECKERS_FOLDER=$CACHE/ruff-$RUFF_VERSION-mypy-$MYPY_VERSION
-PYTHON_SOURCES=(server/adapters/redis_py_asyncio.py server/applications/{apscheduler/scheduler,celery-redbeat/tasks}.py)
+PYTHON_SOURCES=(gallery/locks/redis_py_asyncio.py gallery/schedulers/{apscheduler/scheduler,celery-redbeat/tasks}.py)
 PYTHON_SOURCES+=(server/tests/own/several.py)
 PYTHON_TESTS=(server/tests/own/advisory.py server/tests/own/planted.py)
 RECIPES=(database-lease claim-per-tick redis-lease redis-claim)
@@ -80,7 +80,7 @@ check_applications() {
     local title=$1 tool=$2 fetch=$3 lint=$4 copies=$TESTS_FOLDER/applications
     shift 4
     mkdir -p "$copies"
-    cp -r "$ROOT"/server/applications/* "$ROOT"/examples/*/ "$copies"
+    cp -r "$ROOT"/gallery/schedulers/* "$ROOT"/examples/*/ "$copies"
     # The listing of the finale needs the same libraries as this application.
     cp "$ROOT/crates/course/src/lesson/finale/Settlement.java" "$copies/spring-shedlock"
     # The drivers of the recipes' tests are written for this recipe.
@@ -130,5 +130,5 @@ lint_go() {
 lint_javascript() {
     cp "$ROOT/scripts/lib/eslint.config.mjs" "$ESLINT_FOLDER"
     "$ESLINT_FOLDER/node_modules/.bin/eslint" --config "$ESLINT_FOLDER/eslint.config.mjs" \
-        server/applications/*/*.mjs examples/*/node/*.mjs examples/tests/drivers/*.mjs
+        gallery/schedulers/*/*.mjs examples/*/node/*.mjs examples/tests/drivers/*.mjs
 }

@@ -18,8 +18,8 @@ use schedulers::manifest::{self, Manifest};
 use sha2::{Digest, Sha256};
 
 /// The source of each application, in a folder with its name.
-pub static APPLICATIONS: Dir = include_dir!("$CARGO_MANIFEST_DIR/applications");
-static RECORDED: Dir = include_dir!("$CARGO_MANIFEST_DIR/recorded");
+pub static APPLICATIONS: Dir = include_dir!("$CARGO_MANIFEST_DIR/../gallery/schedulers");
+static RECORDED: Dir = include_dir!("$CARGO_MANIFEST_DIR/../gallery/recorded");
 /// More commands and lines of output than this never fit into a run's share.
 const MAX_DETAILS: usize = 1000;
 
@@ -173,7 +173,10 @@ mod tests {
                 open.extend(unsettled.map(|trial| format!("{}/{}", tested.name, trial.name())));
             }
             let file = set.file().display();
-            assert!(open.is_empty(), "run `aegis app {command} --update server/recorded/{file} --resume` for {open:?}");
+            assert!(
+                open.is_empty(),
+                "run `aegis app {command} --update gallery/recorded/{file} --resume` for {open:?}"
+            );
         }
     }
 
@@ -185,7 +188,7 @@ mod tests {
             Form::all().filter(|form| form.is_measured()).filter(has_changed).map(Form::name).collect();
         assert!(
             changed.is_empty(),
-            "run `aegis app recipes --update server/recorded/recipes.json --resume` for {changed:?}"
+            "run `aegis app recipes --update gallery/recorded/recipes.json --resume` for {changed:?}"
         );
     }
 }

@@ -9,7 +9,7 @@ use include_dir::{Dir, include_dir};
 use super::language::Language;
 use super::lock_options;
 
-static FILES: Dir = include_dir!("$CARGO_MANIFEST_DIR/adapters");
+static FILES: Dir = include_dir!("$CARGO_MANIFEST_DIR/../gallery/locks");
 
 /// The file that lists the installed packages. It is written last, so it marks a complete installation.
 const STAMP: &str = "installed.txt";
@@ -17,7 +17,7 @@ const STAMP: &str = "installed.txt";
 pub struct Entry {
     pub name: &'static str,
     language: Language,
-    /// The adapter's file in `server/adapters`, followed by its arguments.
+    /// The adapter's file in `gallery/locks`, followed by its arguments.
     script: &'static [&'static str],
     /// The pinned packages, as pip, npm, Maven or Go names them. The first is the lock library.
     pub packages: &'static [&'static str],

@@ -48,7 +48,7 @@ pub fn main(command: Command) -> ExitCode {
             return command::run(program, LabConfig { no_spare_arena: true, ..*lab }, check);
         }
         Command::Test(args) => return super::lock_test::main(*args),
-        Command::Example { name: None } => Ok(include_str!("../../adapters/my_lock.py").to_owned()),
+        Command::Example { name: None } => Ok(include_str!("../../../gallery/locks/my_lock.py").to_owned()),
         Command::Example { name: Some(name) } => gallery::find(&name).map(|entry| entry.source().to_owned()),
         Command::List => Ok(list()),
         Command::Install { names } => install(&names).map(|()| list()),

@@ -42,7 +42,7 @@ fn resuming_measures_only_what_is_outdated_or_inconclusive() {
 #[ignore = "scripts/test --all"]
 fn resuming_skips_a_recipe_only_if_its_files_are_the_measured_ones() {
     let folder = Folder(common::data_dir());
-    let recorded: Gallery = serde_json::from_str(include_str!("../../recorded/recipes.json")).unwrap();
+    let recorded: Gallery = serde_json::from_str(include_str!("../../../gallery/recorded/recipes.json")).unwrap();
     let runs = folder.0.path().join("results.runs/redis-claim-go");
     fs::create_dir_all(&runs).unwrap();
     Trial::ALL.into_iter().for_each(|trial| fs::write(runs.join(format!("{}.json.gz", trial.name())), "").unwrap());
@@ -57,7 +57,7 @@ fn resuming_skips_a_recipe_only_if_its_files_are_the_measured_ones() {
 
 #[test]
 fn manual_has_the_recorded_outcomes() {
-    let gallery: Gallery = serde_json::from_str(include_str!("../../recorded/measured.json")).unwrap();
+    let gallery: Gallery = serde_json::from_str(include_str!("../../../gallery/recorded/measured.json")).unwrap();
     let faults = ["kill-in-job", "kill-after-effect", "pause"];
     let head = format!("| name | `{}` |", faults.join("` | `"));
     let (_, table) = include_str!("../../../docs/gallery.md").split_once(&head).unwrap();
@@ -85,7 +85,7 @@ fn a_cell_opens_its_run_if_that_is_recorded() {
     let data = common::data_dir();
     let lab = Served::spawn(&mut serve(data.path(), 0), data);
     let learner = Learner::new(&lab);
-    let runs = Path::new(env!("CARGO_MANIFEST_DIR")).join("recorded/measured.runs");
+    let runs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../gallery/recorded/measured.runs");
     for cell in ["shell/kill-in-job", "quartz/kill-in-job", "quartz/store-emptied"] {
         let is_recorded = runs.join(format!("{cell}.json.gz")).exists();
         assert_eq!(learner.page(&format!("/systems?cell={cell}")).contains("Watch the run"), is_recorded, "{cell}");

@@ -46,7 +46,7 @@ fn the_schedule_is_filled_in_or_the_page_says_why_not() {
 fn the_chips_are_the_recorded_results_and_open_their_runs() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    let recorded: Gallery = serde_json::from_str(include_str!("../../recorded/recipes.json")).unwrap();
+    let recorded: Gallery = serde_json::from_str(include_str!("../../../gallery/recorded/recipes.json")).unwrap();
     let cases = [
         ("twice", "postgres", "yes", "database-lease-java"),
         ("twice", "redis", "no", "redis-claim-java"),

@@ -1,4 +1,4 @@
-//! The applications that `aegis app example` writes: the gallery's, from `server/applications`, and the recipes, from
+//! The applications that `aegis app example` writes: the gallery's, from `gallery/schedulers`, and the recipes, from
 //! `examples`. Their libraries are downloaded on demand.
 
 use std::fs;

@@ -5,7 +5,7 @@ use super::Store;
 use super::recipe::{File, Role, Settings};
 
 const VERSION: &str = "7.10.1";
-const TABLE: &str = include_str!("../../../../../../server/applications/spring-shedlock/schema.sql");
+const TABLE: &str = include_str!("../../../../../../gallery/schedulers/spring-shedlock/schema.sql");
 /// `lockAtLeastFor`, as in the finale, unless that would block the next tick.
 const AT_LEAST_MS: i64 = 60_000;
 
@@ -46,7 +46,7 @@ fn duration(ms: i64) -> String {
 mod tests {
     #[test]
     fn the_version_is_the_measured_one() {
-        let pom = include_str!("../../../../../../server/applications/spring-shedlock/pom.xml");
+        let pom = include_str!("../../../../../../gallery/schedulers/spring-shedlock/pom.xml");
         assert!(pom.contains(&format!("<version>{}</version>", super::VERSION)));
     }
 }
