@@ -8,7 +8,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use app::application::{ApplicationPage, Recorded, Row};
 use app::run::data::AppResult;
-use engine::application::{Application, Prepared};
 use engine::lab::Lab;
 use engine::run::export::Export;
 use futures_util::future::join_all;
@@ -17,11 +16,12 @@ use locks::event::Kind;
 use schedulers::history::History;
 use schedulers::verdict::Verdict;
 use schedulers::{advice, check};
+use testers::application::{Application, Prepared};
+use testers::matrix::report::default_folder;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::control::archive::RunArchive;
-use crate::matrix::report::default_folder;
 
 pub struct Table {
     lab: Arc<Lab>,

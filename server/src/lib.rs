@@ -4,7 +4,7 @@
 //! |---|---|
 //! | [`control`] | the control plane: the database of learners' data |
 //! | [`live`] | the runs that learners control in the browser |
-//! | [`matrix`] | the matrix page and the reports of `aegis matrix` |
+//! | [`matrix`] | the matrix page |
 //! | `application` | the table of `aegis serve --app` |
 //! | [`grader`] | runs learners' answers to the homework |
 //! | [`tutor`] | leads a learner through the lesson |

@@ -6,8 +6,6 @@ use std::sync::Arc;
 
 use crate::common;
 use app::lesson::pages::{Lesson, systems};
-use engine::matrix::cell::Cell;
-use engine::matrix::faults;
 use engine::run::export::Export;
 use locks::guard::Guard;
 use locks::incident::Incident;
@@ -16,6 +14,8 @@ use serde_json::{Value, json};
 use server::control::Control;
 use server::control::matrix::{CellKey, MeasuredRow};
 use server::matrix::outdated::is_current;
+use testers::matrix::cell::Cell;
+use testers::matrix::faults;
 
 fn matrix(data: &Path, options: &str) -> Command {
     let mut command = Command::new(common::aegis());

@@ -161,7 +161,7 @@ impl Lab {
     }
 
     /// Like [`Lab::arena`], but starts only the Redis nodes that are listed in `nodes` or configured in `setups`.
-    pub(crate) async fn arena_with_nodes(
+    pub async fn arena_with_nodes(
         &self,
         setups: &BTreeMap<String, NodeSetup>,
         nodes: Vec<u8>,
@@ -173,7 +173,7 @@ impl Lab {
     }
 
     /// Starts an arena whose Postgres has the data that [`Arena::keep_postgres`] left in `kept`. Starts no Redis node.
-    pub(crate) async fn arena_from(&self, kept: &Path) -> Result<Arena, LabError> {
+    pub async fn arena_from(&self, kept: &Path) -> Result<Arena, LabError> {
         let mut config = ArenaConfig::clone(&self.arena_config);
         let StoreConfig::Embedded(stores) = &mut config.stores else {
             return Err(LabError::NotApplicable("a copy of a shared Postgres"));
@@ -206,7 +206,7 @@ impl Lab {
 
     /// Creates an empty reservation of Postgres connections for a run. Connections are limited only if runs share one
     /// Postgres. Otherwise, reserving never blocks.
-    pub(crate) fn new_reservation(&self) -> Reservation {
+    pub fn new_reservation(&self) -> Reservation {
         match &self.arena_config.stores {
             StoreConfig::Shared(shared) => shared.budget().empty_reservation(),
             StoreConfig::Embedded(_) => ConnectionBudget::new(usize::MAX).empty_reservation(),

@@ -7,13 +7,12 @@
 //! | processes and stores | [`warden`], [`bank`], [`stores`], [`error`] |
 //! | replicas and their surroundings | [`adapter`], [`replica`], [`link`], [`address`], [`arena`] |
 //! | the lab of one process | [`data_dir`], [`lab`], [`own`] |
-//! | runs, and what is built on them | [`run`], [`matrix`], [`lock_test`], [`application`] |
+//! | runs | [`run`] |
 //!
 //! The warden and the replicas are processes of the program `aegis`, which calls their `main` functions.
 
 pub mod adapter;
 pub mod address;
-pub mod application;
 pub mod arena;
 pub mod bank;
 pub mod clock;
@@ -21,8 +20,6 @@ pub mod data_dir;
 pub mod error;
 pub mod lab;
 pub mod link;
-pub mod lock_test;
-pub mod matrix;
 pub mod migrations;
 pub mod output;
 pub mod own;

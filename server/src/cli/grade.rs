@@ -13,12 +13,12 @@ use engine::protocol::adapter::Program;
 use engine::run::export::Export;
 use engine::{output, text};
 use scenario::Scenario;
+use testers::matrix::report::default_folder;
 use tokio_util::sync::CancellationToken;
 
 use super::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK, EXIT_USAGE};
 use crate::grader::commented;
 use crate::matrix::address::recorded_url;
-use crate::matrix::report::default_folder;
 
 /// The name under which the learner's lock is registered in exercise `own-lock`.
 const LOCK_NAME: &str = "mine";

@@ -1,12 +1,11 @@
 //! Writes JUnit reports, which continuous integration services can display.
 
-use engine::matrix::cell::Measured;
 use engine::text::shortened;
 use html_escape::encode_double_quoted_attribute as escape;
 use locks::guard::guard_name;
 use locks::matrix::Coverage;
-
-use crate::matrix::report::{Matrix, describe, shortfall};
+use testers::matrix::cell::Measured;
+use testers::matrix::report::{Matrix, describe, shortfall};
 
 /// The report of a command that measured nothing, for example because an adapter could not be loaded.
 pub(super) const NOT_MEASURED: &str = r#"<?xml version="1.0" encoding="UTF-8"?>

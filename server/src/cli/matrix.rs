@@ -11,10 +11,6 @@ use std::sync::Arc;
 
 use clap::Args as ClapArgs;
 use engine::lab::{Lab, LabConfig};
-use engine::matrix::cell::{Cell, Measured};
-use engine::matrix::faults::{self, Fault};
-use engine::matrix::timing::Timing;
-use engine::matrix::trial::CellError;
 use engine::run::export::Export;
 use engine::{output, own};
 use indicatif::ProgressBar;
@@ -22,6 +18,11 @@ use locks::guard::Guard;
 use locks::matrix::Coverage;
 use locks::setup::StrategyName;
 use locks::strategy;
+use testers::matrix::cell::{Cell, Measured};
+use testers::matrix::faults::{self, Fault};
+use testers::matrix::report::{Matrix, tally};
+use testers::matrix::timing::Timing;
+use testers::matrix::trial::CellError;
 use tokio::sync::Semaphore;
 use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
@@ -30,7 +31,6 @@ use super::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK};
 use super::junit::{self, Case};
 use super::lock_options::{LockOptions, Programs};
 use super::tester::{self, Recordings, TesterOptions};
-use crate::matrix::report::{Matrix, tally};
 
 #[derive(Clone, Debug, ClapArgs)]
 #[command(mut_arg("jobs", |jobs| jobs.help("How many cells to run in parallel (default: four per core)")))]

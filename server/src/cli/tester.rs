@@ -10,11 +10,11 @@ use engine::lab::Lab;
 use engine::output;
 use engine::run::export::Export;
 use indicatif::{ProgressBar, ProgressStyle};
+use testers::matrix::report::default_folder;
 
 use super::command::EXIT_INCONCLUSIVE;
 use super::junit::{self, Case};
 use crate::matrix::address::recorded_url;
-use crate::matrix::report::default_folder;
 
 #[derive(Clone, Debug, clap::Args)]
 pub(super) struct TesterOptions {

@@ -22,12 +22,12 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Form, Json, Router};
-use engine::matrix::faults;
 use locks::guard::Guard;
 use locks::outcome::TickOutcome;
 use locks::strategy;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use testers::matrix::faults;
 
 use super::App;
 use super::learner::Learner;

@@ -9,8 +9,6 @@ use app::matrix::{
 };
 use engine::error::LabError;
 use engine::lab::Lab;
-use engine::matrix::cell::{self, Cell};
-use engine::matrix::faults::{self, Fault};
 use engine::own;
 use engine::run::script;
 use locks::event::Event;
@@ -18,12 +16,14 @@ use locks::guard::guard_name;
 use locks::strategy::{self, Info, LockAt};
 use scenario::Scenario;
 use serde_json::{Value, json};
+use testers::matrix::cell::{self, Cell};
+use testers::matrix::faults::{self, Fault};
+use testers::matrix::report::{Matrix, notes_of};
 
 use super::explanation::explain;
 use super::job::{Job, Script, refusal};
 use super::queue::MatrixQueue;
 use super::race::{self, Lane};
-use super::report::{Matrix, notes_of};
 use super::results::Results;
 use crate::control::Control;
 use crate::control::archive::{RunArchive, RunArchiveError};
@@ -257,7 +257,7 @@ impl Board {
         if !stem.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c)) {
             return Err(RunArchiveError::NotFound.into());
         }
-        let file = super::report::default_folder(&self.lab).join(format!("{stem}.json"));
+        let file = testers::matrix::report::default_folder(&self.lab).join(format!("{stem}.json"));
         let json = tokio::fs::read(file).await.map_err(|_| RunArchiveError::NotFound)?;
         let export =
             engine::run::export::Export::read(&json).map_err(|error| RunArchiveError::Broken(error.to_string()))?;

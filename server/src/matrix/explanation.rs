@@ -3,12 +3,11 @@
 
 use std::sync::Arc;
 
-use engine::matrix::cell::Measured;
 use locks::event::{EffectAnswer, Event, Kind};
 use locks::guard::Guard;
 use locks::matrix::Coverage;
-
-use super::report::UNKNOWN_ORDER;
+use testers::matrix::cell::Measured;
+use testers::matrix::report::UNKNOWN_ORDER;
 
 pub(super) fn explain(measured: &Measured, events: &[Arc<Event>]) -> String {
     let why = measured.why.as_deref().unwrap_or(UNKNOWN_ORDER);

@@ -3,15 +3,15 @@
 use std::sync::Arc;
 
 use app::matrix::{MatrixQuery, Retry};
-use engine::matrix::cell::Cell;
-use engine::matrix::faults::Fault;
-use engine::matrix::trial::{CellError, Trial};
 use engine::run::log::RunId;
 use locks::action::{Action, Assert, Wait};
 use locks::event::RunKind;
 use locks::guard::Guard;
 use locks::setup::{SetupChange, StrategyName};
 use scenario::{Expect, Scenario};
+use testers::matrix::cell::Cell;
+use testers::matrix::faults::Fault;
+use testers::matrix::trial::{CellError, Trial};
 
 use crate::control::matrix::CellKey;
 

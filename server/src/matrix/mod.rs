@@ -1,11 +1,10 @@
-//! The failure matrix as people see it. [`engine::matrix`] measures its cells.
+//! The failure matrix as people see it. [`testers::matrix`] measures its cells.
 //!
 //! | module | content |
 //! |---|---|
 //! | [`job`], [`queue`], [`board`] | the matrix page: what to run, the queue of runs, and the data of the page |
 //! | `results`, `explanation`, `race` | parts of that data: a learner's cells, why one came out so, and a row on the stage |
 //! | [`outdated`] | detects results that were measured with an older script |
-//! | [`report`] | measured cells as text and as JSON |
 //! | [`address`] | where links to recorded runs lead |
 
 pub mod address;
@@ -15,5 +14,4 @@ pub mod job;
 pub mod outdated;
 pub mod queue;
 mod race;
-pub mod report;
 mod results;

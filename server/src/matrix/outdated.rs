@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 
-use engine::matrix::cell::Cell;
-use engine::matrix::faults;
 use engine::own::OwnLock;
+use testers::matrix::cell::Cell;
+use testers::matrix::faults;
 
 use crate::control::matrix::CellKey;
 

@@ -2,9 +2,9 @@
 //! The tests of `aegis matrix` also compare these claims with the outcome of each cell that they play.
 
 use app::lesson::pages::{Lesson, systems};
-use engine::matrix::cell::{Cell, Expectation};
-use engine::matrix::faults;
 use locks::matrix::Coverage;
+use testers::matrix::cell::{Cell, Expectation};
+use testers::matrix::faults;
 
 #[test]
 fn statements_in_the_texts_match_the_matrix() {

@@ -121,7 +121,7 @@ fn first_view_has_the_incidents_and_a_link_shows_what_it_names() {
         let page: MatrixPage = learner.json(&format!("/api/matrix/page?{query}"));
         (page.rows.len(), page.strategies.len())
     };
-    let faults = engine::matrix::faults::ALL.len();
+    let faults = testers::matrix::faults::ALL.len();
     assert_eq!(size(""), (8, 5));
     assert_eq!(size("cell=pg-claim/pause-past-lease"), (faults - 2, 5), "the rows of etcd and ZooKeeper are left out");
     assert_eq!(size("cell=zookeeper/cut-off"), (faults, locks::strategy::ALL.len()));

@@ -2,8 +2,6 @@
 
 use course::lesson::scripts;
 use engine::lab::Lab;
-use engine::matrix::cell::Cell;
-use engine::matrix::faults;
 use engine::run::runner::{Outcome, run};
 use locks::guard::Guard;
 use locks::incident::Incident;
@@ -11,6 +9,8 @@ use locks::outcome::Summary;
 use locks::setup::Setup;
 use scenario::Scenario;
 use serde_json::json;
+use testers::matrix::cell::Cell;
+use testers::matrix::faults;
 
 use super::by_hand::Run;
 use crate::common::learner::Learner;

@@ -3,7 +3,7 @@
 
 pub mod check;
 mod lines;
-pub(crate) mod shebang;
+pub mod shebang;
 
 use std::process::Stdio;
 use std::time::Duration;

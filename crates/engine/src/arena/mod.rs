@@ -220,7 +220,7 @@ impl Arena {
     }
 
     /// Starts a Redis node, unless it is running.
-    pub(crate) async fn start_node(&self, node: u8) -> Result<(), LabError> {
+    pub async fn start_node(&self, node: u8) -> Result<(), LabError> {
         match &*self.stores {
             Stores::Embedded(own) => own.start_node(node).await,
             Stores::Shared(_) => Ok(()),
@@ -300,7 +300,7 @@ impl Arena {
     }
 
     /// Shuts Postgres down, and moves its data into `folder`, from which further arenas can be copied.
-    pub(crate) async fn keep_postgres(&self, folder: &Path) -> Result<(), LabError> {
+    pub async fn keep_postgres(&self, folder: &Path) -> Result<(), LabError> {
         let postgres = self.store(Endpoint::Postgres).ok_or(LabError::NotApplicable("a copy of a shared Postgres"))?;
         // Without a checkpoint, each copy would replay the log.
         sqlx::query("checkpoint").execute(&mut self.connect_postgres().await?).await?;

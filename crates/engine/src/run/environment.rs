@@ -180,7 +180,7 @@ impl Environment {
     }
 
     /// Starts the bank, the observer and the links of a running arena, and logs `began`. Starts no replica.
-    pub(crate) async fn around(
+    pub async fn around(
         arena: Arc<Arena>,
         plan: Plan,
         reservation: Reservation,

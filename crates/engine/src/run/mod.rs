@@ -49,7 +49,7 @@ mod log_writers;
 pub mod observer;
 pub mod outsider;
 mod pooler;
-pub(crate) mod postgres_pair;
+pub mod postgres_pair;
 mod promises;
 mod redis_nodes;
 pub mod redis_pair;

@@ -27,7 +27,7 @@ const HAS_CAUGHT_UP: &str = "select from pg_stat_replication where flush_lsn >= 
 const PROMOTE: &str = "select pg_promote()";
 
 /// Starts the standby if a strategy in the set-up uses synchronous replication.
-pub async fn ready_for(env: &Environment, setup: &Setup) -> Result<(), ActError> {
+pub(crate) async fn ready_for(env: &Environment, setup: &Setup) -> Result<(), ActError> {
     let waits = setup.strategy_names().any(|name| name.variant.as_deref() == Some(SYNC_STANDBY.name));
     if waits { ready(env).await } else { Ok(()) }
 }
@@ -68,7 +68,7 @@ async fn wait_for_row(env: &Environment, query: &str) -> Result<(), ActError> {
 
 /// Kills the primary and promotes the standby. Commits that have not reached the standby are lost. The new primary gets
 /// a new standby, and faults on the replication connection are cleared.
-pub async fn fail_over(env: &Environment) -> Result<(), ActError> {
+pub(crate) async fn fail_over(env: &Environment) -> Result<(), ActError> {
     ready(env).await?;
     let (name, begun_us) = (PRIMARY.to_string(), now_us());
     let failover = Fault::Failover { node: PRIMARY };

@@ -120,7 +120,7 @@ pub async fn run_paced(
 }
 
 /// Starts the stores and replicas of a scenario. The caller plays the steps, and must end the environment.
-pub(crate) async fn open(
+pub async fn open(
     lab: &Lab,
     scenario: &Scenario,
     tag: Option<String>,

@@ -245,7 +245,7 @@ fn key(recipe: &TemplateRecipe, version: &str) -> String {
     format!("{}-{digits}", recipe.kind)
 }
 
-pub(crate) fn copy_tree(from: &Path, to: &Path, user: Option<&User>) -> io::Result<()> {
+pub fn copy_tree(from: &Path, to: &Path, user: Option<&User>) -> io::Result<()> {
     fs::create_dir(to)?;
     fs::set_permissions(to, fs::metadata(from)?.permissions())?;
     for entry in fs::read_dir(from)? {

@@ -50,7 +50,7 @@ pub(crate) fn descendants_of(root: u32) -> Vec<u32> {
 
 /// Finds them in a listing that may be `max_age` old. Callers share that listing, because each one reads a file for
 /// every process of the machine.
-pub(crate) fn recent_descendants(root: u32, max_age: Duration) -> Vec<u32> {
+pub fn recent_descendants(root: u32, max_age: Duration) -> Vec<u32> {
     type Listing = (Instant, BTreeMap<u32, Stat>);
     static NEWEST: Mutex<Option<Listing>> = Mutex::new(None);
     let mut newest = NEWEST.lock().unwrap_or_else(|poisoned| poisoned.into_inner());

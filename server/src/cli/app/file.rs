@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use engine::application::Application;
 use engine::text::is_unprintable;
 use scenario::Problem;
 use schedulers::manifest::{self, Command, Manifest, StoreCommands};
+use testers::application::Application;
 
 use crate::cli::command::read_text;
 use crate::cli::lock_options;

@@ -8,7 +8,6 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::{fs, io};
 
-use engine::application::{Application, Measured, Prepared};
 use engine::lab::{Lab, LabConfig};
 use engine::output;
 use futures_util::future::join_all;
@@ -16,6 +15,8 @@ use futures_util::{StreamExt, stream};
 use locks::application::Trial;
 use schedulers::gallery::{Gallery, Recorded, Results};
 use schedulers::verdict::Word;
+use testers::application::{Application, Measured, Prepared};
+use testers::matrix::report::default_folder;
 use tokio_util::sync::CancellationToken;
 
 use super::examples::{self, Example};
@@ -24,7 +25,6 @@ use crate::application::recorded::{self, Set};
 use crate::application::stem;
 use crate::cli::command::{self, EXIT_INCONCLUSIVE, EXIT_OK};
 use crate::cli::gallery;
-use crate::matrix::report::default_folder;
 
 /// This file in an application's folder says that its installation has succeeded.
 const INSTALLED: &str = ".installed";

@@ -16,12 +16,12 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use engine::application::{Application, PrepareError, Prepared};
 use engine::lab::{Lab, LabConfig};
 use engine::output;
 use locks::application::Trial;
 use schedulers::verdict::Word;
 use schedulers::{advice, check};
+use testers::application::{Application, PrepareError, Prepared};
 use tokio_util::sync::CancellationToken;
 
 use super::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK, EXIT_USAGE};

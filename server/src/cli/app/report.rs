@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use engine::application::Application;
 use engine::output;
 use locks::application::Trial;
 use schedulers::advice;
 use schedulers::verdict::{RULES, Verdict, Word};
 use serde_json::{Value, json};
+use testers::application::Application;
 
 use crate::application::describe;
 use crate::cli::command::{EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK, EXIT_USAGE};

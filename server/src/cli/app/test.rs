@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use engine::application::{Application, Measured, PrepareError, Prepared};
 use engine::lab::{Lab, LabConfig};
 use engine::output;
 use engine::run::export::Export;
@@ -15,6 +14,7 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use locks::application::Trial;
 use schedulers::check;
+use testers::application::{Application, Measured, PrepareError, Prepared};
 use tokio_util::sync::CancellationToken;
 
 use super::file;

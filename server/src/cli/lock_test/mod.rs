@@ -18,11 +18,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use engine::lab::{Lab, LabConfig};
-use engine::lock_test::{self, DEFAULT_BUDGET_S, DEFAULT_SEED, Finding, Options, Source, Tested};
 use engine::output;
 use engine::own::{self, OwnLock};
 use engine::protocol::adapter::Program;
 use engine::run::export::Export;
+use testers::lock_test::{self, DEFAULT_BUDGET_S, DEFAULT_SEED, Finding, Options, Source, Tested};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 

@@ -3,9 +3,9 @@
 use std::mem::discriminant;
 use std::time::{Duration, Instant};
 
-use engine::lock_test::{Phase, Progress};
 use engine::output;
 use indicatif::ProgressBar;
+use testers::lock_test::{Phase, Progress};
 use tokio::sync::watch;
 use tokio::time::timeout;
 

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use engine::lock_test::{Finding, Options, Source, Tested};
 use locks::promise::Promise;
 use locks::setup::StrategyName;
 use locks::strategy::own::Profile;
 use serde::Serialize;
 use serde_json::{Value, json};
+use testers::lock_test::{Finding, Options, Source, Tested};
 
 use super::scope;
 use crate::cli::command::{EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK};

@@ -1,10 +1,10 @@
 //! Says what a test has tried and what it has not, so that "no finding" is not read as more than it is.
 
-use engine::lock_test::{Options, Source, Tested};
 use locks::action::StoreError;
 use locks::ids::Endpoint;
 use locks::strategy::own::Profile;
 use promises::transcript::FaultKind;
+use testers::lock_test::{Options, Source, Tested};
 
 /// What the protocol has no words for, and the faults that the test never plays.
 const NEVER: [&str; 3] = [

@@ -87,7 +87,7 @@ fn check_matrix(learner: &Learner, step: u8, scene: &SceneData) {
         incidents.iter().filter(|told| told.step == step && scene.runs.iter().any(|run| run.script == told.script))
     {
         let strategy = told.strategy.to_string();
-        let Some(expected) = engine::matrix::incidents::expected(told.incident, &strategy, told.retry) else {
+        let Some(expected) = testers::matrix::incidents::expected(told.incident, &strategy, told.retry) else {
             continue;
         };
         let guard = locks::guard::guard_name(told.guard);

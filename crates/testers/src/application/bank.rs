@@ -1,0 +1,223 @@
+//! The HTTP routes that an application's job calls, by GET or POST. Unlike the bank of the lab's replicas, these may
+//! keep an answer back for minutes, and a client that hangs up ends its job.
+//!
+//! | path below `/{replica}` | meaning |
+//! |---|---|
+//! | `/ready` | the replica has started |
+//! | `/run` | begins a job, and redirects to its effect, which redirects to its end |
+//! | `/begin` | begins a job, and answers with its URL |
+//! | `/jobs/{number}/effect`, `/jobs/{number}/end` | the job's further steps |
+//!
+//! A job that pays by a row of the `table` calls no `/effect`. Faults that strike just before a payment get it at
+//! `/begin`, and those just after one at `/end`.
+
+use std::convert::Infallible;
+use std::io;
+use std::net::Ipv4Addr;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use axum::Router;
+use axum::body::Bytes;
+use axum::extract::{Query, State};
+use axum::http::{HeaderMap, Method, StatusCode, Uri};
+use axum::response::{IntoResponse, Redirect, Response};
+use engine::clock::now_us;
+use engine::run::log::Recorder;
+use engine::text::shortened;
+use locks::application::{Mishap, Profile, Trial};
+use locks::event::{EffectAnswer, Kind};
+use tokio::net::TcpListener;
+use tokio::time::sleep;
+use tokio_util::task::AbortOnDropHandle;
+
+use super::desk::{Call, Desk, HoldAt, Refusal};
+use super::{millis, now_ms};
+
+/// The last segment of a path whose answer redirects to the job's next step.
+const ONWARD: &str = "onward";
+/// The longest `slot`, `key` or idempotency key, in bytes.
+const MAX_PARAMETER: usize = 1000;
+
+pub(super) struct Bank {
+    port: u16,
+    profile: Profile,
+    trial: Trial,
+    desk: Mutex<Desk>,
+    /// Held while the table is read.
+    pub(super) reading: tokio::sync::Mutex<()>,
+}
+
+impl Bank {
+    /// Serves the routes until the returned task is dropped.
+    pub(super) async fn start(
+        recorder: Recorder,
+        profile: Profile,
+        trial: Trial,
+    ) -> io::Result<(Arc<Bank>, AbortOnDropHandle<io::Result<()>>)> {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
+        let desk = Mutex::new(Desk::new(recorder, profile));
+        let reading = tokio::sync::Mutex::default();
+        let bank = Arc::new(Bank { port: listener.local_addr()?.port(), profile, trial, desk, reading });
+        let router = Router::new().fallback(handle).with_state(bank.clone());
+        let served = bank.clone();
+        let serve = async move {
+            tokio::select! {
+                ended = axum::serve(listener, router).into_future() => ended,
+                never = served.end_silent_jobs() => match never {},
+            }
+        };
+        Ok((bank, AbortOnDropHandle::new(tokio::spawn(serve))))
+    }
+
+    async fn end_silent_jobs(&self) -> Infallible {
+        loop {
+            sleep(millis(self.profile.work_ms())).await;
+            self.desk().end_silent_jobs(now_ms());
+        }
+    }
+
+    /// The value of `AEGIS_JOB_URL`.
+    pub(super) fn url(&self, replica: &str) -> String {
+        format!("http://127.0.0.1:{}/{replica}", self.port)
+    }
+
+    pub(super) fn desk(&self) -> MutexGuard<'_, Desk> {
+        self.desk.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    async fn route(&self, method: &Method, uri: &Uri, headers: &HeaderMap) -> Result<Response, Refusal> {
+        if method != Method::GET && method != Method::POST {
+            return Err(Refusal::Request("the method must be GET or POST".to_owned()));
+        }
+        let call = parameters(uri, headers)?;
+        let segments: Vec<&str> = uri.path().split('/').filter(|segment| !segment.is_empty()).collect();
+        let job_url = |replica: &str, job: usize| format!("{}/jobs/{job}", self.url(replica));
+        let unknown = || Refusal::Request("the path must be $AEGIS_JOB_URL with /run, /begin or /ready".to_owned());
+        let number = |text: &str| text.parse::<usize>().map_err(|_| unknown());
+        Ok(match segments[..] {
+            [replica, "ready"] => self.desk().ready(replica).map(|_| "ready\n")?.into_response(),
+            [replica, "begin"] => {
+                let job = self.begin(replica, call).await?;
+                self.hold_row_job(job, HoldAt::Payment).await?;
+                self.desk().await_call(job, now_ms());
+                job_url(replica, job).into_response()
+            }
+            [replica, "run"] => {
+                let job = self.begin(replica, call).await?;
+                Redirect::to(&format!("{}/effect/{ONWARD}", job_url(replica, job))).into_response()
+            }
+            [_, "jobs", job, "effect"] => {
+                let text = self.effect(number(job)?, call).await?;
+                self.desk().await_call(number(job)?, now_ms());
+                text.into_response()
+            }
+            [replica, "jobs", job, "effect", ONWARD] => {
+                self.effect(number(job)?, call).await?;
+                Redirect::to(&format!("{}/end", job_url(replica, number(job)?))).into_response()
+            }
+            [_, "jobs", job, "end"] => {
+                self.hold_row_job(number(job)?, HoldAt::Effect).await?;
+                self.desk().end(number(job)?).map(|()| "done\n")?.into_response()
+            }
+            _ => return Err(unknown()),
+        })
+    }
+
+    async fn begin(&self, replica: &str, call: Call) -> Result<usize, Refusal> {
+        let job = self.desk().begin(replica, call, now_ms())?;
+        let work_ms = self.profile.work_ms_under(self.trial) - self.desk().worked_ms(job);
+        let waiting = Waiting { bank: self, job };
+        let (held, ()) = tokio::join!(self.hold(job, HoldAt::Begin), sleep(millis(work_ms)));
+        waiting.end();
+        held.map(|()| job)
+    }
+
+    /// A refused repeat is answered with success too, as by real payment services. Otherwise the job would be retried.
+    async fn effect(&self, job: usize, call: Call) -> Result<&'static str, Refusal> {
+        let sent_us = now_us();
+        self.desk().resume(job);
+        self.hold(job, HoldAt::Payment).await?;
+        let answer = self.desk().effect(job, call)?;
+        let text = if answer == EffectAnswer::Accepted { "paid\n" } else { "paid before\n" };
+        self.hold(job, HoldAt::Effect).await?;
+        self.desk().report(job, |attempt| Kind::EffectAnswered { attempt, answer, took_us: now_us() - sent_us });
+        Ok(text)
+    }
+
+    async fn hold_row_job(&self, job: usize, at: HoldAt) -> Result<(), Refusal> {
+        let writes_row = self.desk().writes_row(job);
+        if writes_row { self.hold(job, at).await } else { Ok(()) }
+    }
+
+    async fn hold(&self, job: usize, at: HoldAt) -> Result<(), Refusal> {
+        let Some(released) = self.desk().catch(job, at) else { return Ok(()) };
+        let waiting = Waiting { bank: self, job };
+        // The job is released by dropping the sender.
+        let must_fail = released.await.is_ok();
+        waiting.end();
+        self.desk().report(job, |attempt| Kind::GatePassed { attempt, gate: at.gate() });
+        if must_fail {
+            self.desk().fail(job, at);
+            return Err(Refusal::Failed);
+        }
+        Ok(())
+    }
+}
+
+/// A job that waits for its answer. If the client hangs up, hyper drops the handler, and this ends the job.
+struct Waiting<'a> {
+    bank: &'a Bank,
+    job: usize,
+}
+
+impl Waiting<'_> {
+    fn end(self) {
+        std::mem::forget(self);
+    }
+}
+
+impl Drop for Waiting<'_> {
+    fn drop(&mut self) {
+        let mut desk = self.bank.desk();
+        // In a rolling restart, hanging up is how an application reacts to SIGTERM.
+        if let Some(replica) = desk.hang_up(self.job).filter(|_| self.bank.trial != Trial::RollingRestart) {
+            let text = format!(
+                "The job of {replica} hung up while it waited for the bank. The scheduler may have cancelled it. If the \
+                 HTTP client has a timeout, remove that."
+            );
+            desk.mishap(Mishap::HungUp, text);
+        }
+    }
+}
+
+fn parameters(uri: &Uri, headers: &HeaderMap) -> Result<Call, Refusal> {
+    let Query(mut call) = Query::<Call>::try_from_uri(uri).map_err(|error| Refusal::Request(error.body_text()))?;
+    let header = headers.get("idempotency-key").map(|key| String::from_utf8_lossy(key.as_bytes()).into_owned());
+    call.idempotency_key = header.or(call.idempotency_key);
+    let values = [&call.slot, &call.key, &call.idempotency_key];
+    if values.into_iter().flatten().any(|value| value.is_empty() || value.len() > MAX_PARAMETER) {
+        let text = format!("`slot`, `key` and the idempotency key must have 1 to {MAX_PARAMETER} bytes");
+        return Err(Refusal::Request(text));
+    }
+    Ok(call)
+}
+
+/// The body is read and ignored, because hyper notices a hang-up only after the body.
+async fn handle(State(bank): State<Arc<Bank>>, method: Method, uri: Uri, headers: HeaderMap, _: Bytes) -> Response {
+    let refusal = match bank.route(&method, &uri, &headers).await {
+        Ok(response) => return response,
+        Err(refusal) => refusal,
+    };
+    let status = match refusal {
+        Refusal::Over => StatusCode::GONE,
+        Refusal::Failed => StatusCode::INTERNAL_SERVER_ERROR,
+        Refusal::TooMany(_) => StatusCode::TOO_MANY_REQUESTS,
+        Refusal::Slot { .. } | Refusal::Request(_) => StatusCode::BAD_REQUEST,
+    };
+    if let Some(mishap) = refusal.mishap() {
+        let request = shortened(&format!("{method} {}", uri.path()), 100);
+        bank.desk()
+            .mishap(mishap, format!("The application calls the job wrongly. The bank refused {request}: {refusal}."));
+    }
+    (status, format!("{refusal}\n")).into_response()
+}

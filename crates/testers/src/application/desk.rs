@@ -1,0 +1,494 @@
+//! The bank's side of the contract with an application: it follows each job through begin, effect and end, refuses a
+//! repeated idempotency key, and logs all of that. Its memory is not in a store, so no fault reaches it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use engine::clock::now_us;
+use engine::run::log::Recorder;
+use locks::application::{BankError, Mishap, Naming, Note, Profile};
+use locks::event::{EffectAnswer, Kind, LoggedWhy, Source, Why};
+use locks::guard::Guard;
+use locks::ids::{AttemptId, Gate, SinkName, Slot};
+use locks::item;
+use locks::machine::{Outcome, TaskState};
+use schedulers::ticks::{SlotError, Ticks};
+use tokio::sync::oneshot;
+
+/// The most effects and jobs, counted together, that one item may have. Calls that name none count as one item.
+const MAX_CALLS: usize = 1000;
+/// The same for all items together. This bounds the size of a run's log.
+pub(super) const MAX_CALLS_OF_RUN: usize = 10_000;
+
+/// A job that makes no further call for this many periods has given up, as after an error in its own code.
+const SILENT_PERIODS: i64 = 2;
+
+/// Where a job is held: before its work, when it asks for its effect, or before it learns that the effect is done.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum HoldAt {
+    Begin,
+    Payment,
+    Effect,
+}
+
+/// A job whose answer the bank keeps back until this is dropped.
+pub(super) struct Held {
+    pub replica: String,
+    pub job: usize,
+    pub tick: i64,
+    fails: oneshot::Sender<()>,
+}
+
+impl Held {
+    /// Answers the held call with 500.
+    pub(super) fn fail(self) {
+        // The client may have hung up.
+        _ = self.fails.send(());
+    }
+}
+
+/// A row of the table `aegis.payments`.
+pub(super) struct Row {
+    pub id: String,
+    pub job: usize,
+    pub item: Option<String>,
+}
+
+struct Trap {
+    at: HoldAt,
+    /// Only a job of a later tick is held.
+    after_tick: i64,
+    caught: oneshot::Sender<Held>,
+}
+
+/// The parameters of a job's first call.
+#[derive(Debug, Default, serde::Deserialize)]
+pub(super) struct Call {
+    pub slot: Option<String>,
+    pub key: Option<String>,
+    pub item: Option<String>,
+    pub idempotency_key: Option<String>,
+}
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Refusal {
+    /// The caller is being killed, or the run is over. That is no mistake of the application.
+    #[error("this job is over")]
+    Over,
+    /// The fault of this run.
+    #[error("the bank answered 500")]
+    Failed,
+    #[error("the run has had more than {0} calls")]
+    TooMany(usize),
+    #[error("its `slot` is {text:?}, and {error}")]
+    Slot { text: String, error: SlotError },
+    #[error("{0}")]
+    Request(String),
+}
+
+impl Refusal {
+    /// `None` if the application has made no mistake.
+    pub(super) fn mishap(&self) -> Option<Mishap> {
+        match self {
+            Refusal::Over | Refusal::Failed => None,
+            Refusal::TooMany(_) => Some(Mishap::FloodsCalls),
+            Refusal::Slot { .. } | Refusal::Request(_) => Some(Mishap::WrongCall),
+        }
+    }
+}
+
+struct Job {
+    began_ms: i64,
+    /// Since when the job runs its own code between two calls.
+    silent_since_ms: Option<i64>,
+    attempt: AttemptId,
+    slot: Slot,
+    naming: Naming,
+    idempotency_key: Option<String>,
+    /// The best answer that its calls of `/effect` have had.
+    answer: Option<EffectAnswer>,
+    state: JobState,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum JobState {
+    Running,
+    /// It has got a 500, or has been silent for long. Its attempt has ended in the log, but it may still call again.
+    Failed,
+    /// It has called `/end`.
+    Ended,
+    /// Its replica is gone, or its client has hung up.
+    Dropped,
+}
+
+pub(super) struct Desk {
+    recorder: Recorder,
+    profile: Profile,
+    /// Without alignment, each item has ticks of its own.
+    ticks: BTreeMap<Option<String>, Ticks>,
+    /// The incarnation of each replica that is alive.
+    alive: BTreeMap<String, u32>,
+    ready: BTreeSet<String>,
+    jobs: Vec<Job>,
+    attempts: u32,
+    /// The number of calls of each schedule.
+    calls: BTreeMap<String, usize>,
+    /// The rows of the last reading, by their id. `None` until the table has had one.
+    rows: Option<BTreeMap<String, (AttemptId, Slot)>>,
+    effects: BTreeMap<Slot, u32>,
+    /// The tick that each idempotency key has paid for.
+    keys: BTreeMap<String, Slot>,
+    trap: Option<Trap>,
+    named: BTreeSet<Mishap>,
+}
+
+impl Desk {
+    pub(super) fn new(recorder: Recorder, profile: Profile) -> Desk {
+        Desk {
+            recorder,
+            profile,
+            ticks: BTreeMap::new(),
+            alive: BTreeMap::new(),
+            ready: BTreeSet::new(),
+            jobs: Vec::new(),
+            attempts: 0,
+            calls: BTreeMap::new(),
+            rows: None,
+            effects: BTreeMap::new(),
+            keys: BTreeMap::new(),
+            trap: None,
+            named: BTreeSet::new(),
+        }
+    }
+
+    pub(super) fn admit(&mut self, replica: &str, incarnation: u32) {
+        self.alive.insert(replica.to_owned(), incarnation);
+    }
+
+    /// Ends a replica's jobs without an event, and refuses its calls until it is admitted again.
+    pub(super) fn forget(&mut self, replica: &str) {
+        self.alive.remove(replica);
+        self.ready.remove(replica);
+        self.jobs.iter_mut().filter(|job| job.attempt.replica == replica).for_each(|job| job.state = JobState::Dropped);
+    }
+
+    /// Logs that a replica is up, unless that is known.
+    pub(super) fn ready(&mut self, replica: &str) -> Result<u32, Refusal> {
+        let incarnation = *self.alive.get(replica).ok_or(Refusal::Over)?;
+        if self.ready.insert(replica.to_owned()) {
+            self.recorder.record(
+                now_us(),
+                None,
+                Source::Replica { name: replica.to_owned(), incarnation },
+                Kind::Ready,
+            );
+        }
+        Ok(incarnation)
+    }
+
+    /// Begins a job, and returns its number.
+    pub(super) fn begin(&mut self, replica: &str, call: Call, now_ms: i64) -> Result<usize, Refusal> {
+        let incarnation = self.ready(replica)?;
+        let schedule = schedule_of(call.item.as_deref())?;
+        self.count_call(&schedule)?;
+        let profile = self.profile;
+        let ticks = self.ticks.entry(call.item.filter(|_| !profile.is_aligned)).or_insert_with(|| Ticks::new(profile));
+        let assigned = ticks.assign(call.slot.as_deref(), call.key.as_deref(), now_ms);
+        let text = engine::text::shortened(&call.slot.unwrap_or_default(), 60);
+        let (fire_ms, naming) = assigned.map_err(|error| Refusal::Slot { text, error })?;
+        self.attempts += 1;
+        let job = Job {
+            began_ms: now_ms,
+            silent_since_ms: None,
+            attempt: AttemptId { replica: replica.to_owned(), incarnation, n: self.attempts },
+            slot: Slot { schedule, fire_ms },
+            naming,
+            idempotency_key: call.idempotency_key,
+            answer: None,
+            state: JobState::Running,
+        };
+        self.log_begin(&job);
+        self.jobs.push(job);
+        Ok(self.jobs.len() - 1)
+    }
+
+    fn log_begin(&self, job: &Job) {
+        let id = || job.attempt.clone();
+        let lock = || job.slot.schedule.clone();
+        let has_idempotency_key = job.idempotency_key.is_some();
+        let note = Note::Called { attempt: id(), naming: job.naming, has_idempotency_key };
+        self.log(job, Kind::SlotDue { attempt: id(), slot: job.slot.clone(), lock: lock(), by_timer: true });
+        self.log(job, Kind::Application { note });
+        self.log(job, Kind::Entered { attempt: id(), lock: lock(), epoch: None });
+    }
+
+    /// How long the replica had worked on other items of the tick when this job began. Items share the time of work, or
+    /// many of them would not fit into a period.
+    pub(super) fn worked_ms(&self, number: usize) -> i64 {
+        let job = &self.jobs[number];
+        let mut own = self.jobs[..number].iter().filter(|other| other.attempt.replica == job.attempt.replica);
+        let first = own.find(|other| other.slot.fire_ms == job.slot.fire_ms);
+        first.filter(|first| first.slot != job.slot).map_or(0, |first| job.began_ms - first.began_ms)
+    }
+
+    /// A job that asks again after a 500, or after a long silence, makes a new attempt.
+    pub(super) fn resume(&mut self, number: usize) {
+        let Some(job) = self.jobs.get_mut(number).filter(|job| job.state == JobState::Failed) else { return };
+        self.attempts += 1;
+        job.attempt.n = self.attempts;
+        job.answer = None;
+        job.silent_since_ms = None;
+        job.state = JobState::Running;
+        self.log_begin(&self.jobs[number]);
+    }
+
+    /// Accepts a job's effect, unless its idempotency key has been paid before.
+    pub(super) fn effect(&mut self, number: usize, call: Call) -> Result<EffectAnswer, Refusal> {
+        if self.job(number)?.state == JobState::Ended {
+            return Err(Refusal::Request("it called /effect after /end. Begin a new job for each run".to_owned()));
+        }
+        let job = self.running(number)?;
+        let attempt = job.attempt.clone();
+        let slot = job.slot_of(call.item.as_deref())?;
+        if call.idempotency_key.is_some() && job.idempotency_key.is_none() {
+            let note = Note::Called { attempt: attempt.clone(), naming: job.naming, has_idempotency_key: true };
+            self.log(job, Kind::Application { note });
+        }
+        let key = call.idempotency_key.or_else(|| job.idempotency_key.clone());
+        self.count_call(&slot.schedule)?;
+        let text = match &key {
+            Some(key) => format!("effect, Idempotency-Key: {}", engine::text::shortened(key, 100)),
+            None => "effect".to_owned(),
+        };
+        let answer = key.map_or(EffectAnswer::Accepted, |key| self.use_key(key, &slot));
+        if self.jobs[number].answer != Some(EffectAnswer::Accepted) {
+            self.jobs[number].answer = Some(answer.clone());
+        }
+        let sink = SinkName::Bank;
+        let sent =
+            Kind::EffectSent { attempt: attempt.clone(), slot: slot.clone(), sink, epoch: None, within: None, text };
+        self.log(&self.jobs[number], sent);
+        self.settle(sink, attempt, slot, answer.clone());
+        Ok(answer)
+    }
+
+    fn use_key(&mut self, key: String, slot: &Slot) -> EffectAnswer {
+        let Some(paid_for) = self.keys.get(&key) else {
+            self.keys.insert(key, slot.clone());
+            return EffectAnswer::Accepted;
+        };
+        if paid_for.schedule != slot.schedule {
+            let text = "Two items had the same idempotency key, so the bank refused the later one. Make the key from the \
+                        item and the planned time of the tick.";
+            self.mishap(Mishap::KeyReused, text.to_owned());
+        } else if paid_for != slot {
+            let text = "Two ticks had the same idempotency key, so the bank refused the later one. Make the key from the \
+                        planned time of the tick, and send that time as `slot`.";
+            self.mishap(Mishap::KeyReused, text.to_owned());
+        }
+        EffectAnswer::Rejected(Guard::UniqueSlot)
+    }
+
+    fn settle(&mut self, sink: SinkName, attempt: AttemptId, slot: Slot, answer: EffectAnswer) {
+        let effects = self.effects.entry(slot.clone()).or_default();
+        *effects += u32::from(answer == EffectAnswer::Accepted);
+        let lock = slot.schedule.clone();
+        let settled = Kind::EffectSettled { attempt, lock, slot, epoch: None, answer, nth: *effects };
+        self.recorder.record(now_us(), None, Source::Sink(sink), settled);
+    }
+
+    pub(super) fn uses_table(&self) -> bool {
+        self.rows.is_some()
+    }
+
+    /// Whether the table is worth reading. It is not if the jobs call `/effect`.
+    pub(super) fn may_get_rows(&self) -> bool {
+        let mut silent = self.jobs.iter().filter(|job| job.answer.is_none());
+        self.uses_table() || silent.any(|job| job.state == JobState::Ended || self.effects.is_empty())
+    }
+
+    /// Whether a job pays by a row, as far as its calls so far tell.
+    pub(super) fn writes_row(&self, number: usize) -> bool {
+        self.uses_table() && self.running(number).is_ok_and(|job| job.answer.is_none())
+    }
+
+    /// Takes all rows of the table. A new one is a payment, and one that is gone takes its payment back.
+    pub(super) fn settle_rows(&mut self, rows: Vec<Row>) {
+        let ids: BTreeSet<&String> = rows.iter().map(|row| &row.id).collect();
+        if let Some(known) = &mut self.rows {
+            for (_, (attempt, slot)) in known.extract_if(.., |id, _| !ids.contains(id)) {
+                self.effects.entry(slot.clone()).and_modify(|effects| *effects -= 1);
+                self.recorder.note(Kind::Application { note: Note::RowLost { attempt, slot } });
+            }
+        }
+        if let Err(refusal) = rows.into_iter().try_for_each(|row| self.settle_row(row))
+            && let Some(mishap) = refusal.mishap()
+        {
+            self.mishap(mishap, format!("The bank refused a row of aegis.payments: {refusal}."));
+        }
+    }
+
+    fn settle_row(&mut self, row: Row) -> Result<(), Refusal> {
+        if self.rows.as_ref().is_some_and(|known| known.contains_key(&row.id)) {
+            return Ok(());
+        }
+        let job = self.job(row.job)?;
+        let attempt = job.attempt.clone();
+        let slot = job.slot_of(row.item.as_deref())?;
+        self.count_call(&slot.schedule)?;
+        self.rows.get_or_insert_default().insert(row.id, (attempt.clone(), slot.clone()));
+        self.settle(SinkName::Ledger, attempt, slot, EffectAnswer::Accepted);
+        Ok(())
+    }
+
+    /// Logs an event of a job, unless the job is over.
+    pub(super) fn report(&self, number: usize, kind: impl FnOnce(AttemptId) -> Kind) {
+        if let Ok(job) = self.running(number) {
+            self.log(job, kind(job.attempt.clone()));
+        }
+    }
+
+    pub(super) fn end(&mut self, number: usize) -> Result<(), Refusal> {
+        if self.job(number)?.state == JobState::Failed {
+            return Ok(());
+        }
+        let (outcome, why) = match self.running(number)?.answer {
+            Some(EffectAnswer::Accepted) => (Outcome::Executed, Why::EffectAccepted),
+            Some(_) => (Outcome::Failed, Why::EffectRejected),
+            None if self.uses_table() => (Outcome::Executed, Why::Unstated),
+            None => (Outcome::Failed, Why::HandlerFailed),
+        };
+        self.finish(number, outcome, why.into());
+        self.jobs[number].state = JobState::Ended;
+        Ok(())
+    }
+
+    /// Ends a job whose client has closed its connection. Returns the replica if the job was still running.
+    pub(super) fn hang_up(&mut self, number: usize) -> Option<String> {
+        let replica = self.running(number).ok()?.attempt.replica.clone();
+        self.finish(number, Outcome::Failed, Why::Cancelled.into());
+        self.jobs[number].state = JobState::Dropped;
+        Some(replica)
+    }
+
+    /// Ends the attempt of a job whose call is answered with 500.
+    pub(super) fn fail(&mut self, number: usize, at: HoldAt) {
+        if self.is_running(number) {
+            let error = if at == HoldAt::Effect { BankError::AfterPaying } else { BankError::BeforePaying };
+            self.report(number, |attempt| Kind::Application { note: Note::BankFailed { attempt, error } });
+            self.finish(number, Outcome::Failed, LoggedWhy::Other(Refusal::Failed.to_string()));
+            self.jobs[number].state = JobState::Failed;
+        }
+    }
+
+    /// Notes that a job has got its answer, and makes the next call when it likes.
+    pub(super) fn await_call(&mut self, number: usize, now_ms: i64) {
+        self.jobs[number].silent_since_ms = Some(now_ms);
+    }
+
+    /// Otherwise a job that never calls `/end` would seem to run for ever, and the application never to recover.
+    pub(super) fn end_silent_jobs(&mut self, now_ms: i64) {
+        let limit_ms = now_ms - SILENT_PERIODS * self.profile.period_ms();
+        for number in 0..self.jobs.len() {
+            if self.running(number).is_ok_and(|job| job.silent_since_ms.is_some_and(|since_ms| since_ms < limit_ms)) {
+                self.finish(number, Outcome::Failed, LoggedWhy::Other("it made no further call".to_owned()));
+                self.jobs[number].state = JobState::Failed;
+            }
+        }
+    }
+
+    fn finish(&self, number: usize, outcome: Outcome, why: LoggedWhy) {
+        let slot = self.jobs[number].slot.clone();
+        self.report(number, |attempt| Kind::Left { attempt, lock: slot.schedule.clone(), why: why.clone() });
+        self.report(number, |attempt| Kind::Task { attempt, from: TaskState::Running, to: TaskState::Releasing });
+        self.report(number, |attempt| Kind::Finished { attempt, slot, outcome, why });
+    }
+
+    pub(super) fn is_running(&self, number: usize) -> bool {
+        self.running(number).is_ok()
+    }
+
+    fn job(&self, number: usize) -> Result<&Job, Refusal> {
+        self.jobs.get(number).ok_or_else(|| Refusal::Request("no such job has begun".to_owned()))
+    }
+
+    fn running(&self, number: usize) -> Result<&Job, Refusal> {
+        let job = self.job(number)?;
+        if job.state == JobState::Running { Ok(job) } else { Err(Refusal::Over) }
+    }
+
+    /// Holds the next job of a tick after `after_tick`.
+    pub(super) fn set_trap(&mut self, at: HoldAt, after_tick: i64) -> oneshot::Receiver<Held> {
+        let (caught, receiver) = oneshot::channel();
+        self.trap = Some(Trap { at, after_tick, caught });
+        receiver
+    }
+
+    /// If the trap catches this job, returns what completes when the job may go on. It gets a value if the call must fail.
+    pub(super) fn catch(&mut self, number: usize, at: HoldAt) -> Option<oneshot::Receiver<()>> {
+        let job = self.running(number).ok()?;
+        let replica = job.attempt.replica.clone();
+        let tick = job.slot.fire_ms;
+        let trap = self.trap.take_if(|trap| trap.at == at && tick > trap.after_tick)?;
+        self.jobs[number].silent_since_ms = None;
+        let (fails, released) = oneshot::channel();
+        trap.caught.send(Held { replica, job: number, tick, fails }).ok()?;
+        self.report(number, |attempt| Kind::GateReached {
+            attempt,
+            gate: at.gate(),
+            text: String::new(),
+            params: Vec::new(),
+        });
+        Some(released)
+    }
+
+    /// Logs the first mishap of each kind.
+    pub(super) fn mishap(&mut self, mishap: Mishap, text: String) {
+        if self.named.insert(mishap) {
+            self.recorder.note(Kind::Application { note: Note::Mishap { mishap, text } });
+        }
+    }
+
+    fn count_call(&mut self, schedule: &str) -> Result<(), Refusal> {
+        if self.calls.values().sum::<usize>() >= MAX_CALLS_OF_RUN {
+            return Err(Refusal::TooMany(MAX_CALLS_OF_RUN));
+        }
+        let calls = self.calls.entry(schedule.to_owned()).or_default();
+        *calls += 1;
+        if *calls > MAX_CALLS { Err(Refusal::TooMany(MAX_CALLS)) } else { Ok(()) }
+    }
+
+    fn log(&self, job: &Job, kind: Kind) {
+        let source = Source::Replica { name: job.attempt.replica.clone(), incarnation: job.attempt.incarnation };
+        self.recorder.record(now_us(), None, source, kind);
+    }
+}
+
+impl Job {
+    /// What a payment of this job is for, if it names `item`.
+    fn slot_of(&self, item: Option<&str>) -> Result<Slot, Refusal> {
+        match (item::of(&self.slot), item) {
+            (Some(own), Some(item)) if own != item => Err(Refusal::Request(
+                "the job began with another `item`. To pay several items in one job, name none in /begin".to_owned(),
+            )),
+            (own, item) => Ok(Slot { schedule: schedule_of(own.or(item))?, fire_ms: self.slot.fire_ms }),
+        }
+    }
+}
+
+fn schedule_of(item: Option<&str>) -> Result<String, Refusal> {
+    if item.is_some_and(|item| !item::is_valid(item)) {
+        let text = format!("`item` must have 1 to {} bytes, and no control character", item::MAX_BYTES);
+        return Err(Refusal::Request(text));
+    }
+    Ok(item::schedule(item))
+}
+
+impl HoldAt {
+    /// The gate of the lab's replicas that is at the same place.
+    pub(super) fn gate(self) -> Gate {
+        match self {
+            HoldAt::Begin | HoldAt::Payment => Gate::Effect,
+            HoldAt::Effect => Gate::Leave,
+        }
+    }
+}

@@ -1,0 +1,146 @@
+//! Starts one process of an application, and reads its output. The process learns no address but those of its links
+//! and of the bank.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::os::fd::OwnedFd;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use engine::adapter::shebang;
+use engine::protocol::adapter::{Addresses, Program, ROLE};
+use engine::text::shortened;
+use engine::warden::limits::ResourceLimits;
+use engine::warden::{Io, Process, Spawn, Warden, WardenError};
+use locks::ids::Endpoint;
+use schedulers::manifest::{STORE_FOLDER, STORE_PORT};
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
+use tokio::net::unix::pipe;
+use tokio::time::sleep;
+
+use super::excerpt::Excerpt;
+use super::port::Port;
+
+/// The application's own database. It belongs to the role of adapters, which has no rights on the lab's tables.
+pub(super) const DATABASE: &str = "application";
+
+/// A longer line of output is read as several.
+const MAX_LINE_BYTES: u64 = 4096;
+const MAX_SHOWN_CHARS: usize = 300;
+/// After this many lines, the reader pauses. A process that floods its output then waits, instead of using up a core.
+const LINES_PER_PAUSE: usize = 500;
+const PAUSE: Duration = Duration::from_millis(100);
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum LaunchError {
+    #[error("cannot be started: {0}")]
+    Program(String),
+    /// The program has started, but has not done what it should.
+    #[error("{0}")]
+    Failed(String),
+    #[error(transparent)]
+    Warden(#[from] WardenError),
+}
+
+/// The environment variables of the contract. `ports` are those of the replica's links.
+pub(super) fn variables(
+    replica: &str,
+    ports: BTreeMap<Endpoint, u16>,
+    job_url: &str,
+    own: &Port,
+) -> Vec<(String, String)> {
+    let other = ports.get(&Endpoint::Other).copied().unwrap_or_default();
+    let port = ports.get(&Endpoint::Postgres).copied().unwrap_or_default();
+    let addresses = Addresses { ports, database: DATABASE.to_owned() };
+    let variables = [
+        ("DATABASE_URL", format!("postgresql://{ROLE}@127.0.0.1:{port}/{DATABASE}?sslmode=disable")),
+        ("JDBC_DATABASE_URL", format!("jdbc:postgresql://127.0.0.1:{port}/{DATABASE}?user={ROLE}&sslmode=disable")),
+        ("PGHOST", "127.0.0.1".to_owned()),
+        ("PGPORT", port.to_string()),
+        ("PGUSER", ROLE.to_owned()),
+        ("PGDATABASE", DATABASE.to_owned()),
+        ("REDIS_URL", addresses.redis_url(1)),
+        (STORE_PORT, other.to_string()),
+        ("PORT", own.number.to_string()),
+        ("AEGIS_REPLICA", replica.to_owned()),
+        ("AEGIS_JOB_URL", job_url.to_owned()),
+        ("TZ", "UTC".to_owned()),
+    ];
+    variables.map(|(name, value)| (name.to_owned(), value)).into()
+}
+
+/// Fills in the folder and the port of the application's own store, which servers and clients take as arguments.
+fn filled_in(argument: &str, variables: &[(String, String)]) -> String {
+    let of_store = variables.iter().filter(|(name, _)| [STORE_FOLDER, STORE_PORT].contains(&name.as_str()));
+    of_store.fold(argument.to_owned(), |text, (name, value)| {
+        text.replace(&format!("${{{name}}}"), value).replace(&format!("${name}"), value)
+    })
+}
+
+pub(super) async fn launch(
+    warden: &Warden,
+    program: &Program,
+    variables: &[(String, String)],
+) -> Result<(Process, Output), LaunchError> {
+    let command = &program.command;
+    if let Some(mistake) = shebang::mistake(program) {
+        return Err(LaunchError::Program(format!("{command} {mistake}.")));
+    }
+    let (reader, writer) = std::io::pipe().map_err(WardenError::Io)?;
+    let reader = pipe::Receiver::from_owned_fd(OwnedFd::from(reader)).map_err(WardenError::Io)?;
+    let spawn = Spawn {
+        program: if command.contains('/') { program.folder.join(command) } else { PathBuf::from(command) },
+        args: program.args.iter().map(|argument| filled_in(argument, variables)).collect(),
+        env: [&program.env, variables].concat(),
+        folder: program.folder.clone(),
+        user: None,
+        limits: ResourceLimits::default(),
+        io: Io::Nothing,
+        errors: File::from(OwnedFd::from(writer)),
+    };
+    match warden.spawn(spawn).await {
+        Ok(spawned) => Ok((spawned.process, Output { reader: BufReader::new(reader), so_far: SoFar::default() })),
+        Err(WardenError::Refused(why)) => Err(LaunchError::Program(format!(
+            "{why}. Name a program on the PATH, or a file such as ./app in the folder of aegis.toml, made executable with \
+             `chmod +x`."
+        ))),
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// The standard output and standard error of a process.
+pub(super) struct Output {
+    reader: BufReader<pipe::Receiver>,
+    pub so_far: SoFar,
+}
+
+/// The excerpt of an output that may still go on.
+#[derive(Clone, Default)]
+pub(super) struct SoFar(Arc<Mutex<Excerpt>>);
+
+impl SoFar {
+    pub(super) fn text(&self) -> String {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).text()
+    }
+}
+
+impl Output {
+    /// Passes each line to `each` until the output ends. Returns the last lines, as the end of a message.
+    pub(super) async fn read(mut self, mut each: impl FnMut(String)) -> String {
+        let mut bytes = Vec::new();
+        for count in 1.. {
+            bytes.clear();
+            if !matches!((&mut self.reader).take(MAX_LINE_BYTES).read_until(b'\n', &mut bytes).await, Ok(1..)) {
+                break;
+            }
+            let line = shortened(String::from_utf8_lossy(&bytes).trim_end(), MAX_SHOWN_CHARS);
+            self.so_far.0.lock().unwrap_or_else(PoisonError::into_inner).push(&line);
+            each(line);
+            if count % LINES_PER_PAUSE == 0 {
+                sleep(PAUSE).await;
+            }
+        }
+        self.so_far.text()
+    }
+}

@@ -1,0 +1,310 @@
+//! Runs copies of a user's application in place of the lab's replicas, for `aegis app`. Only the command line creates an
+//! [`Application`], so no web page or uploaded file can choose a program to run. See `docs/own-scheduler.md`.
+//!
+//! | module | responsibility |
+//! |---|---|
+//! | `launch`, `port`, `excerpt` | start one process with the addresses of its links and a free port, and read its output |
+//! | `setup` | runs the command `setup`, and gives each run a copy of the stores that it filled |
+//! | `desk`, `bank` | the calls of the job: what they mean, and how they arrive by HTTP |
+//! | `replicas` | starts, restarts, pauses and kills the copies |
+//! | `table` | the payments that a job inserts into Postgres |
+//! | `other_store` | runs a store that the application brings along |
+//! | `startup` | finds out when a replica is up |
+//! | `survey`, `probe` | measure what the healthy run needs, and what it uses outside the lab |
+//! | `queue` | lets runs and their starts take turns |
+//! | `watch` | waits for the application, and keeps time |
+//! | `script` | the steps of each fault |
+//!
+//! The crate `schedulers` judges the log.
+
+mod bank;
+mod desk;
+mod excerpt;
+mod launch;
+mod other_store;
+mod port;
+mod probe;
+mod queue;
+mod replicas;
+mod script;
+mod setup;
+mod startup;
+mod survey;
+mod table;
+mod watch;
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroUsize;
+use std::sync::Arc;
+
+use engine::error::LabError;
+use engine::lab::Lab;
+use engine::protocol::adapter::Program;
+use engine::run::ActError;
+use engine::run::environment::{Environment, Plan};
+use engine::run::log::new_run_id;
+use locks::application::{self, Note, Profile, Trial};
+use locks::catalog::Schedule;
+use locks::event::{EndReason, Event, Kind};
+use locks::setup::{Gated, Setup};
+use schedulers::check;
+use schedulers::history::History;
+use schedulers::manifest::StoreCommands;
+use schedulers::pace::Effort;
+pub use schedulers::pace::Forecast;
+use schedulers::verdict::{Verdict, Word};
+use tokio::sync::OnceCell;
+use tokio_util::sync::CancellationToken;
+
+use self::bank::Bank;
+use self::queue::{Cpu, Queue, Rank, Turn};
+use self::replicas::Replicas;
+use self::script::Script;
+use self::setup::Stores;
+use self::survey::{Seen, Survey};
+
+#[derive(Clone, Debug)]
+pub struct Application {
+    /// The name that users see. Of ASCII, it has only letters, digits and `-`.
+    pub name: String,
+    pub profile: Profile,
+    pub setup: Option<Program>,
+    /// A replica is one process of each.
+    pub run: Vec<Program>,
+    pub other_store: Option<StoreCommands<Program>>,
+    /// How long a replica may take to start.
+    pub start_s: Option<u16>,
+    /// The items that are due at every tick.
+    pub items: Vec<String>,
+    pub replicas: usize,
+    /// How many runs go on at once. Without it, the measured start decides.
+    pub jobs: Option<NonZeroUsize>,
+}
+
+#[derive(Debug, thiserror::Error)]
+pub enum PrepareError {
+    #[error("The command {0}")]
+    Setup(String),
+    #[error("applications cannot run on shared stores; unset AEGIS_POSTGRES_URL and AEGIS_REDIS_URLS")]
+    SharedStores,
+    #[error(transparent)]
+    Lab(#[from] LabError),
+}
+
+/// An application whose `setup` has run.
+pub struct Prepared {
+    lab: Arc<Lab>,
+    application: Application,
+    stores: Stores,
+    queue: Arc<Queue>,
+    /// The run without a fault, which checks the set-up for all others.
+    healthy: OnceCell<Measured>,
+    /// Cancelled when that run has ended.
+    checked: CancellationToken,
+}
+
+/// The result of one fault.
+#[derive(Clone, Debug)]
+pub struct Measured {
+    pub verdict: Verdict,
+    /// What is wrong with the application's set-up, if anything.
+    pub flaw: Option<String>,
+    /// Empty if no run has begun.
+    pub events: Vec<Arc<Event>>,
+}
+
+impl Measured {
+    fn without_run(verdict: Verdict) -> Measured {
+        Measured { verdict, flaw: None, events: Vec::new() }
+    }
+
+    pub fn history(&self) -> Option<History> {
+        History::of(self.events.iter().map(|event| &**event))
+    }
+}
+
+impl Application {
+    pub const MAX_REPLICAS: usize = 9;
+
+    pub async fn prepare(self, lab: Arc<Lab>) -> Result<Prepared, PrepareError> {
+        if !lab.has_private_stores() {
+            return Err(PrepareError::SharedStores);
+        }
+        let stores = Box::pin(Stores::fill(&lab, &self)).await?;
+        let queue = Arc::new(Queue::new(lab.extension::<Cpu>(), self.replicas * self.run.len()));
+        Ok(Prepared {
+            lab,
+            application: self,
+            stores,
+            queue,
+            healthy: OnceCell::new(),
+            checked: CancellationToken::new(),
+        })
+    }
+
+    /// The verdict of a fault that this application cannot have.
+    pub fn not_applicable(&self, trial: Trial) -> Option<Verdict> {
+        Verdict::not_applicable(trial, &self.profile, self.replicas)
+    }
+
+    fn replica_names(&self) -> Vec<String> {
+        ('A'..='Z').take(self.replicas).map(String::from).collect()
+    }
+
+    fn effort(&self, trial: Trial, start_ms: i64) -> Effort {
+        let (length, restarts) = script::expected(trial, self, millis(start_ms));
+        Effort { ms: self.profile.period_ms() + length.as_millis() as i64, restarts }
+    }
+
+    fn plan(&self, trial: Trial) -> Plan {
+        let every = format!("@every {}s", self.profile.period_s);
+        let items = [None].into_iter().chain(self.items.iter().map(|item| Some(item.as_str())));
+        let setup = Setup {
+            strategy: format!("{}/{}", application::STRATEGY, self.name).into(),
+            replicas: self.replica_names(),
+            work_ms: self.profile.work_ms().unsigned_abs(),
+            gated: Gated::No,
+            schedules: items.map(|item| Schedule::new(&locks::item::schedule(item), &every)).collect(),
+            application: Some(self.profile),
+            ..Setup::default()
+        };
+        Plan {
+            id: new_run_id(),
+            name: trial.name().to_owned(),
+            title: trial.title().to_owned(),
+            tag: None,
+            script: String::new(),
+            setup,
+            pairs: BTreeSet::new(),
+            live: false,
+        }
+    }
+}
+
+impl Prepared {
+    /// Runs one fault, once the run without a fault has started and the machine has room. The result counts only if that
+    /// run shows no flaw in the set-up.
+    pub async fn measure(&self, trial: Trial, cancel: &CancellationToken) -> Measured {
+        if let Some(verdict) = self.application.not_applicable(trial) {
+            return Measured::without_run(verdict);
+        }
+        let healthy = self.healthy(cancel);
+        if trial == Trial::Healthy {
+            return healthy.await.clone();
+        }
+        let stop = cancel.child_token();
+        let has_failed = |healthy: &Measured| healthy.flaw.is_some() || self.queue.pace().is_none();
+        let check = async { Some(healthy.await).filter(|healthy| has_failed(healthy)).inspect(|_| stop.cancel()) };
+        let (flawed, measured) = tokio::join!(check, self.measure_with_retry(trial, &stop));
+        flawed.cloned().unwrap_or(measured)
+    }
+
+    /// Says how these faults will be run, as soon as the start is measured. Returns `None` if it cannot be measured. Poll
+    /// this beside [`Prepared::measure`], which runs the application.
+    pub async fn forecast(&self, trials: &[Trial], cancel: &CancellationToken) -> Option<Forecast> {
+        let applies = |trial: &Trial| self.application.not_applicable(*trial).is_none();
+        let mut trials: BTreeSet<Trial> = trials.iter().copied().filter(applies).collect();
+        if trials.is_empty() {
+            return None;
+        }
+        cancel.run_until_cancelled(self.checked.run_until_cancelled(self.queue.opened())).await?;
+        let pace = self.queue.pace()?;
+        trials.insert(Trial::Healthy);
+        Some(pace.forecast(
+            trials.into_iter().map(|trial| self.application.effort(trial, pace.needs.start.took_ms)).collect(),
+        ))
+    }
+
+    async fn healthy(&self, cancel: &CancellationToken) -> &Measured {
+        let healthy = self.healthy.get_or_init(|| self.measure_with_retry(Trial::Healthy, cancel)).await;
+        self.checked.cancel();
+        healthy
+    }
+
+    /// Repeats the run once if the machine or the timing spoiled it.
+    async fn measure_with_retry(&self, trial: Trial, cancel: &CancellationToken) -> Measured {
+        let first = self.measure_once(trial, cancel).await;
+        // The healthy run has shown that the application can start, so a failed start of another run is no lasting flaw.
+        let has_started = first.events.iter().any(|event| event.kind == Kind::Application { note: Note::Watching });
+        let may_pass = first.flaw.is_none() || (trial != Trial::Healthy && !has_started);
+        let is_spoiled = first.verdict.has(Word::Inconclusive) && may_pass && !cancel.is_cancelled();
+        if is_spoiled { self.measure_once(trial, cancel).await } else { first }
+    }
+
+    async fn measure_once(&self, trial: Trial, cancel: &CancellationToken) -> Measured {
+        let events = match Box::pin(self.play(trial, cancel)).await {
+            Ok(events) => events,
+            Err(error) => return Measured::without_run(Verdict::inconclusive(error.to_string())),
+        };
+        match History::of(events.iter().map(|event| &**event)) {
+            Some(history) => Measured { verdict: Verdict::of(&history), flaw: check::flaw(&history), events },
+            None => Measured::without_run(Verdict::inconclusive("The run was broken off.")),
+        }
+    }
+
+    /// Plays a run to its end and returns its log, which is empty if the run was cancelled before it began.
+    async fn play(&self, trial: Trial, cancel: &CancellationToken) -> Result<Vec<Arc<Event>>, ActError> {
+        let rank = match trial {
+            Trial::Healthy => Rank::Healthy,
+            _ => Rank::Fault(Reverse(self.application.effort(trial, self.application.profile.period_ms()).ms)),
+        };
+        let Some((_place, turn)) = cancel.run_until_cancelled(self.queue.enter(rank)).await else {
+            return Ok(Vec::new());
+        };
+        let arena = Arc::new(Box::pin(self.stores.arena(&self.lab)).await.map_err(ActError::arena)?);
+        let plan = self.application.plan(trial);
+        let env = Box::pin(Environment::around(arena, plan, self.lab.new_reservation(), BTreeMap::new())).await?;
+        env.recorder.note(Kind::Application { note: Note::Trial { trial } });
+        let played = Box::pin(self.play_in(&env, trial, turn, cancel)).await;
+        Box::pin(env.end(played.unwrap_or_else(|error| note(&env, &error)))).await;
+        Ok(env.recorder.log().after(0))
+    }
+
+    async fn play_in(
+        &self,
+        env: &Environment,
+        trial: Trial,
+        turn: Turn,
+        cancel: &CancellationToken,
+    ) -> Result<EndReason, ActError> {
+        let Prepared { lab, application, queue, .. } = self;
+        self.stores.start_redis(env).await?;
+        let other_store = match &application.other_store {
+            Some(commands) => Some(self.stores.copy_other(lab, env, &commands.run).await?),
+            None => None,
+        };
+        let (bank, _server) =
+            Bank::start(env.recorder.clone(), application.profile, trial).await.map_err(ActError::lab)?;
+        let warden = lab.warden().clone();
+        let replicas =
+            Replicas::new(env.clone(), warden, bank.clone(), application.clone(), other_store, queue.clone(), turn);
+        let script = Script::new(env, application, trial, bank.clone(), replicas.clone())?;
+        let mut survey = Survey { env, application, bank: &bank, replicas: &replicas, queue, seen: Seen::default() };
+        let played = tokio::select! {
+            played = Box::pin(script.play()) => played,
+            () = cancel.cancelled() => Ok(EndReason::Interrupted),
+            never = replicas.startup().follow(&replicas, &bank) => match never {},
+            never = survey.follow(), if trial == Trial::Healthy => match never {},
+        };
+        if trial == Trial::Healthy {
+            survey.finish().await;
+        }
+        replicas.end().await;
+        played
+    }
+}
+
+/// Logs why a run cannot go on.
+fn note(env: &Environment, error: &ActError) -> EndReason {
+    env.recorder.note(Kind::Trouble { problem: error.problem() });
+    if matches!(error, ActError::Inconclusive(_)) { EndReason::Inconclusive } else { EndReason::LabFailed }
+}
+
+fn now_ms() -> i64 {
+    chrono::Utc::now().timestamp_millis()
+}
+
+fn millis(ms: i64) -> std::time::Duration {
+    std::time::Duration::from_millis(u64::try_from(ms).unwrap_or(0))
+}

@@ -1,0 +1,371 @@
+//! The copies of an application in one run. A replica is one process of each command in `run`, and a fault hits them
+//! together. Like an orchestrator, this module starts a process again that has exited by itself.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use engine::clock::now_us;
+use engine::protocol::adapter::Program;
+use engine::run::ActError;
+use engine::run::environment::Environment;
+use engine::warden::{Exit, Process, Warden, processes};
+use futures_util::future::{join_all, try_join_all};
+use locks::application::{Mishap, Note, Profile};
+use locks::event::{Fault, Kind, ProcessName, ProcessState, Source};
+use nix::sys::signal::Signal;
+use schedulers::start::Starts;
+use tokio::time::{sleep, timeout};
+use tokio_util::task::AbortOnDropHandle;
+
+use super::bank::Bank;
+use super::launch::{self, LaunchError, SoFar};
+use super::other_store::OtherStore;
+use super::port::Port;
+use super::probe::{self, Family};
+use super::queue::{Queue, Turn};
+use super::startup::Startup;
+use super::{Application, millis};
+
+/// How long a replica has after SIGTERM.
+const GRACE: Duration = Duration::from_secs(15);
+/// How many lines of output the log keeps of one process, and of the whole run.
+const MAX_LINES: usize = 1000;
+const MAX_LINES_OF_RUN: usize = 3000;
+const MAX_DESCENDANTS: usize = 200;
+const COUNT_INTERVAL: Duration = Duration::from_secs(5);
+
+/// How long a process or a store is away before it starts again: 3 s, but well within a period.
+pub(super) fn downtime(profile: &Profile) -> Duration {
+    millis((profile.period_ms() * 3 / 10).min(3000))
+}
+
+pub(super) struct Replicas {
+    env: Environment,
+    warden: Warden,
+    bank: Arc<Bank>,
+    application: Application,
+    queue: Arc<Queue>,
+    startup: Startup,
+    other_store: Option<OtherStore>,
+    replicas: Mutex<BTreeMap<String, Replica>>,
+    lines: AtomicUsize,
+}
+
+#[derive(Default)]
+struct Replica {
+    incarnation: u32,
+    /// The newest process of each command.
+    processes: BTreeMap<usize, Process>,
+    outputs: BTreeMap<usize, SoFar>,
+    /// The value of `PORT`.
+    port: Option<Port>,
+    /// The tasks that start those processes again.
+    keepers: Vec<AbortOnDropHandle<()>>,
+}
+
+/// A process, and the task that reads its output and returns the last lines.
+type Started = (Process, tokio::task::JoinHandle<String>);
+
+impl Replicas {
+    /// `turn` is for the first start.
+    pub(super) fn new(
+        env: Environment,
+        warden: Warden,
+        bank: Arc<Bank>,
+        application: Application,
+        other_store: Option<OtherStore>,
+        queue: Arc<Queue>,
+        turn: Turn,
+    ) -> Arc<Replicas> {
+        let starts = Starts::new(application.profile, application.start_s, queue.pace().map(|pace| pace.needs.start));
+        let startup = Startup::new(env.recorder.log(), starts, turn);
+        Arc::new(Replicas {
+            env,
+            warden,
+            bank,
+            application,
+            queue,
+            startup,
+            other_store,
+            replicas: Mutex::default(),
+            lines: AtomicUsize::new(0),
+        })
+    }
+
+    pub(super) fn startup(&self) -> &Startup {
+        &self.startup
+    }
+
+    pub(super) fn other_store(&self) -> Option<&OtherStore> {
+        self.other_store.as_ref()
+    }
+
+    /// How long a replica took to start in the healthy run.
+    pub(super) fn start_took(&self) -> Duration {
+        millis(self.startup.look(|starts| starts.measured()).map_or(0, |start| start.took_ms))
+    }
+
+    /// How long to wait for a replica that is started again.
+    pub(super) fn start_limit(&self) -> Duration {
+        millis(self.startup.look(|starts| starts.restart_limit_ms()))
+    }
+
+    /// Waits until the machine can afford to start so many replicas. A fault takes its turn before it strikes, so that the
+    /// wait does not prolong an outage. It must not hold another turn.
+    pub(super) async fn turn(&self, count: usize) -> Turn {
+        self.queue.turn(self.queue.pace().map_or(0, |pace| pace.share_of_restart(count))).await
+    }
+
+    /// Starts the application's own store and these replicas, and returns whether they came up. If not, the log says why.
+    pub(super) async fn start_first(self: &Arc<Self>, names: &[String]) -> Result<bool, ActError> {
+        if let Some(store) = &self.other_store {
+            store.start().await?;
+        }
+        for name in names {
+            self.start(name).await?;
+        }
+        let cpu_ms = self.queue.pace().map_or(0, |pace| pace.needs.cpu_ms);
+        let Some((name, why)) = self.startup.await_first(cpu_ms).await else { return Ok(true) };
+        let outputs: Vec<String> = self.lock().entry(name).or_default().outputs.values().map(SoFar::text).collect();
+        self.bank.desk().mishap(Mishap::NotStarted, format!("{why} {}", outputs.join("\n")));
+        Ok(false)
+    }
+
+    pub(super) async fn start(self: &Arc<Self>, name: &str) -> Result<(), ActError> {
+        self.begin_life(name);
+        for command in 0..self.application.run.len() {
+            let Some(started) = self.launch(name, command).await? else { return Ok(()) };
+            let keeper = tokio::spawn(self.clone().keep(name.to_owned(), command, started));
+            self.lock().entry(name.to_owned()).or_default().keepers.push(AbortOnDropHandle::new(keeper));
+        }
+        Ok(())
+    }
+
+    fn begin_life(&self, name: &str) {
+        let mut replicas = self.lock();
+        let replica = replicas.entry(name.to_owned()).or_default();
+        replica.incarnation += 1;
+        replica.processes.clear();
+        // Closed connections of the former process may block its port for a while.
+        replica.port = None;
+        self.bank.desk().admit(name, replica.incarnation);
+    }
+
+    fn variables(&self, name: &str) -> Result<Vec<(String, String)>, ActError> {
+        self.env.links.add(name).map_err(ActError::lab)?;
+        let ports = self.env.links.add_adapter_ports(name).map_err(ActError::lab)?;
+        let mut replicas = self.lock();
+        let replica = replicas.entry(name.to_owned()).or_default();
+        let own = replica.port.take().map_or_else(Port::free, Ok).map_err(ActError::lab)?;
+        Ok(launch::variables(name, ports, &self.bank.url(name), replica.port.insert(own)))
+    }
+
+    /// Starts one process. Returns `None` if the program cannot be started, which the log then says.
+    async fn launch(self: &Arc<Self>, name: &str, command: usize) -> Result<Option<Started>, ActError> {
+        let variables = self.variables(name)?;
+        let asked_us = now_us();
+        let (process, output) = match launch::launch(&self.warden, &self.application.run[command], &variables).await {
+            Ok(launched) => launched,
+            Err(LaunchError::Warden(error)) => return Err(ActError::lab(error)),
+            Err(error) => {
+                self.bank.desk().mishap(Mishap::CannotStart, format!("The application {error}"));
+                return Ok(None);
+            }
+        };
+        let (incarnation, is_first) = {
+            let mut replicas = self.lock();
+            let replica = replicas.entry(name.to_owned()).or_default();
+            let is_first = replica.processes.is_empty();
+            replica.processes.insert(command, process.clone());
+            replica.outputs.insert(command, output.so_far.clone());
+            (replica.incarnation, is_first)
+        };
+        if is_first {
+            self.record(name, ProcessState::Started, asked_us);
+        }
+        let (replicas, name) = (self.clone(), name.to_owned());
+        let mut lines = 0;
+        let reader = output.read(move |text| {
+            lines += 1;
+            replicas.record_line(&name, incarnation, lines, text);
+        });
+        Ok(Some((process, tokio::spawn(reader))))
+    }
+
+    fn record_line(&self, name: &str, incarnation: u32, nth: usize, text: String) {
+        if nth <= MAX_LINES && self.lines.fetch_add(1, Ordering::Relaxed) < MAX_LINES_OF_RUN {
+            let source = Source::Replica { name: name.to_owned(), incarnation };
+            self.env.recorder.record(now_us(), None, source, Kind::Application { note: Note::Output { text } });
+        } else {
+            let text = format!(
+                "The application floods its output. The log keeps {MAX_LINES} lines of a process, and \
+                 {MAX_LINES_OF_RUN} of a run."
+            );
+            self.bank.desk().mishap(Mishap::FloodsOutput, text);
+        }
+    }
+
+    /// Starts one command of a replica again whenever its process exits.
+    async fn keep(self: Arc<Self>, name: String, command: usize, mut started: Started) {
+        let is_whole_replica = self.application.run.len() == 1;
+        loop {
+            let (process, reader) = started;
+            let exit = self.exit_of(&name, &process).await;
+            if is_whole_replica {
+                self.end_life(&name);
+            }
+            let last_lines = reader.await.unwrap_or_default();
+            let Program { command: program, .. } = &self.application.run[command];
+            let text = format!("The process `{program}` of {name} ended by itself, with {exit}. {last_lines}");
+            self.env.recorder.note(Kind::Application { note: Note::Mishap { mishap: Mishap::Exited, text } });
+            sleep(downtime(&self.application.profile)).await;
+            if is_whole_replica {
+                self.begin_life(&name);
+            }
+            started = match self.launch(&name, command).await {
+                Ok(Some(started)) => started,
+                Ok(None) => return,
+                Err(error) => {
+                    self.env.recorder.note(Kind::Trouble { problem: error.problem() });
+                    return;
+                }
+            };
+        }
+    }
+
+    /// Waits until a process has exited. Kills it if it keeps forking.
+    async fn exit_of(&self, name: &str, process: &Process) -> Exit {
+        loop {
+            if let Ok(exit) = timeout(COUNT_INTERVAL, process.exited()).await {
+                return exit;
+            }
+            let pid = process.pid();
+            let count =
+                tokio::task::spawn_blocking(move || processes::recent_descendants(pid, COUNT_INTERVAL / 2).len());
+            if count.await.unwrap_or(0) > MAX_DESCENDANTS {
+                let text = format!("{name} forked more than {MAX_DESCENDANTS} processes, so the lab killed it.");
+                self.bank.desk().mishap(Mishap::Forks, text);
+                _ = process.kill().await;
+            }
+        }
+    }
+
+    fn end_life(&self, name: &str) {
+        self.bank.desk().forget(name);
+        self.record(name, ProcessState::Gone, now_us());
+    }
+
+    /// Stops restarting a replica's processes, and returns them.
+    fn give_up(&self, name: &str) -> Vec<Process> {
+        self.lock().get_mut(name).into_iter().for_each(|replica| replica.keepers.clear());
+        self.processes(name)
+    }
+
+    fn processes(&self, name: &str) -> Vec<Process> {
+        let replicas = self.lock();
+        let processes = replicas.get(name).into_iter().flat_map(|replica| replica.processes.values());
+        processes.filter(|process| process.exit().is_none()).cloned().collect()
+    }
+
+    pub(super) fn pids(&self, name: &str) -> Vec<u32> {
+        self.processes(name).iter().map(Process::pid).collect()
+    }
+
+    pub(super) async fn kill(&self, name: &str) -> Result<(), ActError> {
+        let processes = self.give_up(name);
+        self.bank.desk().forget(name);
+        // Stop them all first, so that none can react to the death of another.
+        join_all(processes.iter().map(Process::stop)).await;
+        for process in &processes {
+            process.kill().await.map_err(ActError::lab)?;
+        }
+        self.end_life(name);
+        Ok(())
+    }
+
+    /// Sends SIGTERM, waits until the replica has ended, and kills it after the grace time.
+    pub(super) async fn terminate(&self, name: &str) -> Result<(), ActError> {
+        let processes = self.give_up(name);
+        try_join_all(processes.iter().map(|process| self.terminate_one(name, process))).await?;
+        self.end_life(name);
+        Ok(())
+    }
+
+    /// As in a container, only the started process gets the signal, and its descendants die with it.
+    async fn terminate_one(&self, name: &str, process: &Process) -> Result<(), ActError> {
+        let awaiting = probe::look(vec![process.pid()], Family::awaiting_sigterm).await;
+        let exit = process.end(Signal::SIGTERM, GRACE).await.map_err(ActError::lab)?;
+        if exit == Exit::Signal(Signal::SIGKILL as i32) {
+            let text = format!("{name} was still running {} s after SIGTERM, and was killed.", GRACE.as_secs());
+            self.bank.desk().mishap(Mishap::IgnoredSigterm, text);
+        } else if let Some((_, child)) = awaiting.iter().find(|(pid, _)| self.warden.was_orphaned(*pid))
+            && let Some(Program { command: launcher, .. }) = self.program_of(name, process)
+        {
+            let text = format!(
+                "SIGTERM went to `{launcher}` and did not reach `{child}`, or `{launcher}` did not wait for it. So \
+                 `{child}` was killed, as it would be in a container. Start `{child}` directly, or with `exec` in a \
+                 script, both in `run` and in production."
+            );
+            self.bank.desk().mishap(Mishap::SigtermNotPassedOn, text);
+        }
+        Ok(())
+    }
+
+    fn program_of(&self, name: &str, process: &Process) -> Option<&Program> {
+        let replicas = self.lock();
+        let (command, _) = replicas.get(name)?.processes.iter().find(|(_, own)| own.pid() == process.pid())?;
+        self.application.run.get(*command)
+    }
+
+    pub(super) async fn pause(&self, name: &str) -> Result<(), ActError> {
+        let asked_us = now_us();
+        for process in self.processes(name) {
+            process
+                .stop()
+                .await
+                .map_err(|error| ActError::Inconclusive(format!("{name} could not be paused: {error}.")))?;
+        }
+        self.record(name, ProcessState::Stopped, asked_us);
+        self.env.begin_fault(Fault::Pause { process: ProcessName::Replica(name.to_owned()) }, asked_us, Some(now_us()));
+        Ok(())
+    }
+
+    pub(super) async fn resume(&self, name: &str) {
+        self.env.end_faults(|open| open.replica() == Some(name));
+        self.record(name, ProcessState::Continued, now_us());
+        // A process may exit as soon as another one continues.
+        join_all(self.processes(name).iter().map(Process::cont)).await;
+    }
+
+    /// Kills all processes without an event, as the run is over.
+    pub(super) async fn end(&self) {
+        let names = self.application.replica_names();
+        names.iter().for_each(|name| self.bank.desk().forget(name));
+        let processes: Vec<Process> = names.iter().flat_map(|name| self.give_up(name)).collect();
+        for process in processes {
+            if let Err(error) = process.kill().await {
+                tracing::warn!(pid = process.pid(), %error, "a process of the application could not be killed");
+            }
+        }
+        if let Some(store) = &self.other_store {
+            store.end().await;
+            // If this fails, the folder goes with the lab's.
+            _ = tokio::fs::remove_dir_all(store.folder()).await;
+        }
+    }
+
+    fn record(&self, name: &str, state: ProcessState, at_us: u64) {
+        let replicas = self.lock();
+        let Some(replica) = replicas.get(name) else { return };
+        let pid = replica.processes.values().next().map_or(0, Process::pid);
+        let process = ProcessName::Replica(name.to_owned());
+        let kind = Kind::Process { process, pid, incarnation: replica.incarnation, state };
+        self.env.recorder.record(at_us, None, Source::Runner, kind);
+    }
+
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Replica>> {
+        self.replicas.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,92 @@
+//! Strikes on one job: its replica is killed, the bank answers it with an error, or it takes long.
+
+use engine::run::ActError;
+use locks::application::{Naming, Strike, Trial};
+use schedulers::history::{History, Job};
+use schedulers::strikes::Accident;
+use tokio::time::sleep;
+
+use super::Script;
+use super::moments::{sleep_until_ms, time_until};
+use crate::application::desk::{Held, HoldAt};
+use crate::application::replicas::downtime;
+
+/// How long before the next tick a replica is stopped for a late kill, so that it does not begin that tick too.
+const KILL_LEAD_MS: i64 = 300;
+
+impl Script {
+    pub(super) async fn break_job(&self, accident: Accident, strike: Strike) -> Result<(), ActError> {
+        let (at, kills) = match accident {
+            Accident::KillBeforePaying => (HoldAt::Begin, true),
+            Accident::KillAfterPaying => (HoldAt::Effect, true),
+            Accident::ErrorBeforePaying => (HoldAt::Payment, false),
+            Accident::ErrorAfterPaying => (HoldAt::Effect, false),
+        };
+        let _turn = self.replicas.turn(usize::from(kills)).await;
+        let is_late = strike == Strike::LateRetry;
+        let held = self.strike_job(at, strike).await?;
+        let tick_ms = held.tick;
+        let after_ms = is_late.then_some(tick_ms + self.profile.period_ms());
+        let broken = async {
+            if kills {
+                return self.kill_job(held, after_ms).await;
+            }
+            self.fail_payment(held, after_ms).await;
+            Ok(())
+        };
+        if is_late { tokio::join!(broken, self.let_retry_go_first(tick_ms)).0 } else { broken.await }
+    }
+
+    async fn kill_job(&self, held: Held, after_ms: Option<i64>) -> Result<(), ActError> {
+        if let Some(next_tick_ms) = after_ms {
+            sleep_until_ms(next_tick_ms - KILL_LEAD_MS).await;
+            // A stopped process keeps its sessions, so nobody can take over before the period has ended.
+            self.replicas.pause(&held.replica).await?;
+            sleep_until_ms(next_tick_ms).await;
+        }
+        self.kill(&held.replica).await?;
+        sleep(downtime(&self.profile)).await;
+        self.start_again(&held.replica).await
+    }
+
+    async fn fail_payment(&self, held: Held, after_ms: Option<i64>) {
+        if let Some(next_tick_ms) = after_ms {
+            sleep_until_ms(next_tick_ms + self.profile.period_ms() / 50).await;
+        }
+        held.fail();
+    }
+
+    /// Holds the job of the next tick until this one is retried, but for half a period at most. A retry that makes its
+    /// idempotency key from the clock would otherwise be refused by luck, because the next job has used that key.
+    async fn let_retry_go_first(&self, tick_ms: i64) {
+        let answers = |history: &History| -> usize {
+            let jobs = history.jobs().into_iter().filter(|job| job.tick == tick_ms);
+            jobs.map(|job| job.paid_ms.len() + usize::from(job.is_refused)).sum()
+        };
+        let before = self.watch.look(answers);
+        let _next_job = self.bank.desk().set_trap(HoldAt::Begin, tick_ms);
+        let limit = time_until(tick_ms + self.profile.period_ms() * 3 / 2);
+        self.watch.until(limit, |history| (answers(history) > before).then_some(())).await;
+    }
+
+    /// Whether a struck job has named its tick, and was retried within the same period. Only then can a later retry show
+    /// something new, and be told from the job of the next tick.
+    pub(super) fn retries_promptly(&self) -> bool {
+        let struck = self.progress().ticks.clone();
+        self.watch.look(|history| {
+            let mut jobs = history.jobs();
+            jobs.retain(|job| struck.contains(&job.tick) && job.naming != Naming::Arrival);
+            jobs.retain(|job| job.began_ms < job.tick + self.profile.period_ms());
+            let runs = |job: &Job| jobs.iter().filter(|other| other.tick == job.tick && other.item == job.item).count();
+            // A job may also repeat only its payment.
+            let has_made_up = self.trial == Trial::BankError && !jobs.is_empty() && jobs.iter().all(Job::has_paid);
+            has_made_up || jobs.iter().any(|job| runs(job) > 1 || job.is_refused || job.paid_ms.len() > 1)
+        })
+    }
+
+    pub(super) async fn prolong_job(&self) -> Result<(), ActError> {
+        let _held = self.strike_job(HoldAt::Begin, Strike::InJob).await?;
+        sleep(self.period() * 5 / if self.profile.period_s.get() >= 60 { 4 } else { 2 }).await;
+        Ok(())
+    }
+}

@@ -1,0 +1,203 @@
+//! The steps of a run: start the replicas, see the job run once, and play the strikes that `schedulers::strikes` has
+//! planned, with a recovery after each. Nothing can drive a black box from gate to gate, so a strike begins while the
+//! bank holds a job, or by the clock.
+//!
+//! Long strikes end halfway between two ticks. At a tick, the result would depend on which replica is a moment faster.
+//!
+//! | module | content |
+//! |---|---|
+//! | `moments`, `recovery` | when a strike begins, and when the application has got over it |
+//! | `jobs` | a job is killed, gets an error from the bank, or takes long |
+//! | `absences` | a running replica is paused, or loses its connections |
+//! | `restarts` | replicas stop and start |
+//! | `stores` | a store restarts, is flushed, or fails over |
+//! | `race`, `requests` | store requests take turns, fail or stall |
+
+mod absences;
+mod jobs;
+mod moments;
+mod race;
+mod recovery;
+mod requests;
+mod restarts;
+mod stores;
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use engine::run::ActError;
+use engine::run::environment::Environment;
+use futures_util::future::BoxFuture;
+use locks::application::{Note, Profile, Strike, Trial, Untried};
+use locks::event::{EndReason, Kind};
+use locks::ids::Endpoint;
+use schedulers::strikes::{self, Planned};
+
+use self::recovery::Progress;
+use super::bank::Bank;
+use super::replicas::Replicas;
+use super::watch::Watch;
+use super::{Application, millis, now_ms};
+
+/// How many periods the application gets to do what it should do in one.
+const PATIENCE: u32 = 3;
+const REDIS: Endpoint = Endpoint::Redis(1);
+
+/// How long a run takes once judging has begun, and how often it starts a replica. One start takes `start`.
+pub(super) fn expected(trial: Trial, application: &Application, start: Duration) -> (Duration, u32) {
+    let effort = strikes::effort(trial, &application.profile, application.replicas, start.as_millis() as i64);
+    (millis(effort.ms), effort.starts as u32)
+}
+
+pub(super) struct Script {
+    env: Environment,
+    profile: Profile,
+    trial: Trial,
+    names: Vec<String>,
+    bank: Arc<Bank>,
+    replicas: Arc<Replicas>,
+    watch: Watch,
+    progress: Mutex<Progress>,
+}
+
+impl Script {
+    pub(super) fn new(
+        env: &Environment,
+        application: &Application,
+        trial: Trial,
+        bank: Arc<Bank>,
+        replicas: Arc<Replicas>,
+    ) -> Result<Script, ActError> {
+        Ok(Script {
+            env: env.clone(),
+            profile: application.profile,
+            trial,
+            names: application.replica_names(),
+            bank,
+            replicas,
+            watch: Watch::new(env.recorder.clone())?,
+            progress: Mutex::default(),
+        })
+    }
+
+    /// Plays the run. If the application spoils it, the log says how, and this returns `Inconclusive` as the reason.
+    pub(super) async fn play(&self) -> Result<EndReason, ActError> {
+        let steps = Box::pin(async {
+            if !Box::pin(self.start()).await? {
+                return Ok(EndReason::Inconclusive);
+            }
+            self.note(Note::Watching);
+            tokio::select! {
+                done = self.strike_in_turn() => done?,
+                too_slow = self.watch.keep_time(&self.profile) => return Err(too_slow),
+            }
+            Box::pin(self.bank.read_table_finally(&self.env)).await.map(|()| EndReason::Done)
+        });
+        tokio::select! {
+            ended = steps => ended,
+            () = self.watch.until_spoiled() => Ok(EndReason::Inconclusive),
+            _ = Box::pin(self.bank.follow_table(&self.env)) => Ok(EndReason::Inconclusive),
+            why = self.env.stores.wait_for_crash() => Err(ActError::Lab(why)),
+        }
+    }
+
+    /// Starts the replicas. Returns whether a job has run while all of them were up.
+    async fn start(&self) -> Result<bool, ActError> {
+        if self.trial == Trial::Failover {
+            self.start_standbys().await?;
+        }
+        let late = usize::from(self.trial == Trial::SlowStart);
+        if !self.replicas.start_first(&self.names[..self.names.len() - late]).await? {
+            return Ok(false);
+        }
+        let up_ms = now_ms();
+        loop {
+            let since_ms = now_ms();
+            let has_run = self.watch.until(self.patience(), |history| {
+                // An application that bypasses the links may be writing to a real store, so it is stopped at once.
+                if history.bypasses_links() { Some(false) } else { history.completed_since(up_ms).map(|_| true) }
+            });
+            let has_run = has_run.await;
+            if has_run.is_some() || !self.watch.look(|history| history.is_catching_up(since_ms)) {
+                return Ok(has_run == Some(true));
+            }
+        }
+    }
+
+    async fn strike_in_turn(&self) -> Result<(), ActError> {
+        let plan = strikes::plan(self.trial, &self.profile, self.names.len());
+        if plan.is_empty() {
+            self.note(Note::Healed);
+        }
+        let applies = |planned: &Planned| !matches!(planned, Planned::LateAccident(_)) || self.retries_promptly();
+        for (played, planned) in plan.iter().enumerate() {
+            if !self.recover().await {
+                self.leave_out(plan[played..].iter().filter(|rest| applies(rest)).count(), Untried::NotRecovered);
+                break;
+            }
+            if applies(planned) {
+                self.strike(*planned).await?;
+                self.end_strike();
+            }
+        }
+        self.recover_finally().await;
+        Ok(())
+    }
+
+    /// The strikes are boxed, because together they would overflow the stack of a debug build.
+    fn strike(&self, planned: Planned) -> BoxFuture<'_, Result<(), ActError>> {
+        let names = &self.names;
+        match planned {
+            Planned::Accident(accident) => Box::pin(self.break_job(accident, Strike::InJob)),
+            Planned::LateAccident(accident) => Box::pin(self.break_job(accident, Strike::LateRetry)),
+            Planned::AbsentInJob(absence) => Box::pin(self.absent_in_job(absence)),
+            Planned::AbsentAcrossTick(absence, replica) => Box::pin(self.absent_across_tick(absence, &names[replica])),
+            Planned::KillAcrossTick(replica) => Box::pin(self.kill_across_tick(&names[replica..=replica])),
+            Planned::AllDown => Box::pin(self.kill_across_tick(names)),
+            Planned::Roll => Box::pin(self.roll()),
+            Planned::RestartAtTick(replica, moment) => Box::pin(self.restart_at_tick(&names[replica], moment)),
+            Planned::SlowStart => Box::pin(self.start_slowly()),
+            Planned::LongJob => Box::pin(self.prolong_job()),
+            Planned::LateTimer(replica) => Box::pin(self.delay_timer(&names[replica])),
+            Planned::Race { first } => Box::pin(self.race(&names[first])),
+            Planned::ResetConnections(replica) => Box::pin(self.reset_connections(&names[replica])),
+            Planned::RestartStore(store) => Box::pin(self.restart_store(store)),
+            Planned::FlushRedis => Box::pin(self.flush_redis()),
+            Planned::FailOver(store) => Box::pin(self.fail_over(store)),
+            Planned::SingleRequests => Box::pin(self.strike_single_requests()),
+        }
+    }
+
+    fn begin_strike(&self, strike: Strike, replica: Option<&str>, tick_ms: i64) {
+        self.note(Note::Strike { strike, replica: replica.map(str::to_owned), tick_ms });
+        self.progress().begin(tick_ms);
+    }
+
+    fn end_strike(&self) {
+        if self.progress().end(now_ms()) {
+            self.note(Note::Healed);
+        }
+    }
+
+    fn progress(&self) -> MutexGuard<'_, Progress> {
+        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn leave_out(&self, strikes: usize, why: Untried) {
+        if strikes > 0 {
+            self.note(Note::Untried { strikes: strikes as u32, why });
+        }
+    }
+
+    fn period(&self) -> Duration {
+        millis(self.profile.period_ms())
+    }
+
+    fn patience(&self) -> Duration {
+        self.period() * PATIENCE + Duration::from_secs(5)
+    }
+
+    fn note(&self, note: Note) {
+        self.env.recorder.note(Kind::Application { note });
+    }
+}

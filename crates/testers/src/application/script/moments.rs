@@ -1,0 +1,85 @@
+//! Finds the moment of a strike: in a job, just before a tick, or between two. Ticks follow the wall clock, so all times
+//! here are its milliseconds.
+
+use std::time::Duration;
+
+use engine::run::ActError;
+use locks::application::Strike;
+use schedulers::history::History;
+use schedulers::strikes;
+use tokio::time::{sleep, timeout};
+
+use super::{PATIENCE, Script};
+use crate::application::desk::{Held, HoldAt};
+use crate::application::{millis, now_ms};
+
+impl Script {
+    /// Waits for the job of a new tick, and holds it. A schedule that `setup` has stored may still be catching up.
+    pub(super) async fn hold(&self, at: HoldAt) -> Result<Held, ActError> {
+        let newest_ms = self.newest_tick();
+        let caught = self.bank.desk().set_trap(at, newest_ms);
+        let held = timeout(self.patience(), caught).await.ok().and_then(Result::ok);
+        let held = held.filter(|held| self.bank.desk().is_running(held.job));
+        held.ok_or_else(|| missed_moment("no job was running that it could hit"))
+    }
+
+    /// Holds a job, and begins a strike on its replica.
+    pub(super) async fn strike_job(&self, at: HoldAt, strike: Strike) -> Result<Held, ActError> {
+        let held = self.hold(at).await?;
+        self.begin_strike(strike, Some(&held.replica), held.tick);
+        Ok(held)
+    }
+
+    /// Waits until `lead_ms` before a tick, and returns that tick. If a job is running then, a later tick is tried.
+    pub(super) async fn before_tick(&self, lead_ms: i64) -> Result<i64, ActError> {
+        for tries_left in (0..=PATIENCE).rev() {
+            let tick_ms = self.tick_from(now_ms() + lead_ms);
+            sleep_until_ms(tick_ms - lead_ms).await;
+            if (tries_left == 0 || self.watch.look(is_idle)) && now_ms() < tick_ms - lead_ms / 2 {
+                return Ok(tick_ms);
+            }
+            sleep_until_ms(tick_ms).await;
+        }
+        Err(missed_moment("the machine was too slow to strike just before a tick"))
+    }
+
+    /// Leaves enough time to stop the processes of a replica before the returned tick.
+    pub(super) async fn just_before_tick(&self) -> Result<i64, ActError> {
+        self.before_tick((self.profile.period_ms() / 5).min(500)).await
+    }
+
+    /// Waits until halfway between two ticks, and returns the later one.
+    pub(super) async fn between_ticks(&self) -> Result<i64, ActError> {
+        self.before_tick(self.profile.period_ms() / 2).await
+    }
+
+    /// The first tick that is not before `earliest_ms`. It is an estimate if the job does not follow the clock.
+    pub(super) fn tick_from(&self, earliest_ms: i64) -> i64 {
+        strikes::in_step(&self.profile, self.newest_tick(), earliest_ms)
+    }
+
+    /// Waits for at least `at_least_ms`, and on until halfway between two ticks. One tick is at `tick_ms`.
+    pub(super) async fn until_halfway(&self, tick_ms: i64, at_least_ms: i64) {
+        sleep_until_ms(strikes::halfway(&self.profile, tick_ms, now_ms() + at_least_ms)).await;
+    }
+
+    fn newest_tick(&self) -> i64 {
+        self.watch.look(|history| history.jobs().iter().map(|job| job.tick).max()).unwrap_or_default()
+    }
+}
+
+pub(super) fn is_idle(history: &History) -> bool {
+    history.jobs().iter().all(|job| job.ended_ms.is_some())
+}
+
+pub(super) fn time_until(moment_ms: i64) -> Duration {
+    millis(moment_ms - now_ms())
+}
+
+pub(super) async fn sleep_until_ms(moment_ms: i64) {
+    sleep(time_until(moment_ms)).await;
+}
+
+pub(super) fn missed_moment(why: &str) -> ActError {
+    ActError::Inconclusive(format!("The fault missed its moment: {why}."))
+}

@@ -1,0 +1,130 @@
+//! Strikes that stop and start replicas: crashes across a tick, deployments, and a slow start.
+
+use std::time::Duration;
+
+use engine::clock::now_us;
+use engine::run::ActError;
+use futures_util::future::try_join_all;
+use locks::application::Strike;
+use locks::event::{Fault, ProcessName};
+use schedulers::strikes::BeforeTick;
+use tokio::time::sleep;
+
+use super::Script;
+use super::moments::{missed_moment, sleep_until_ms};
+use crate::application::desk::HoldAt;
+use crate::application::now_ms;
+use crate::application::replicas::downtime;
+
+/// How long before a tick a deployment sends SIGTERM. A follower that polls has hardly a chance to take over in time.
+const STOP_LEAD_MS: i64 = 100;
+
+impl Script {
+    pub(super) async fn kill_across_tick(&self, names: &[String]) -> Result<(), ActError> {
+        let _turn = self.replicas.turn(names.len()).await;
+        let tick_ms = self.just_before_tick().await?;
+        let only = names.first().filter(|_| names.len() == 1);
+        self.begin_strike(Strike::AcrossTick, only.map(String::as_str), tick_ms);
+        try_join_all(names.iter().map(|name| self.kill(name))).await?;
+        self.until_halfway(tick_ms, 0).await;
+        try_join_all(names.iter().map(|name| self.start_again(name))).await.map(drop)
+    }
+
+    /// The replica with the job is replaced first. Its job still needs a moment when SIGTERM arrives.
+    pub(super) async fn roll(&self) -> Result<(), ActError> {
+        let _turn = self.replicas.turn(1).await;
+        let held = self.strike_job(HoldAt::Begin, Strike::InJob).await?;
+        let began_ms = now_ms();
+        let first = held.replica.clone();
+        let release = async {
+            sleep(downtime(&self.profile)).await;
+            drop(held);
+        };
+        tokio::join!(self.replace(&first), release).0?;
+        for name in self.names.iter().filter(|name| **name != first) {
+            self.until_halfway(began_ms, 0).await;
+            self.replace(name).await?;
+        }
+        Ok(())
+    }
+
+    async fn replace(&self, name: &str) -> Result<(), ActError> {
+        self.terminate(name).await?;
+        self.start_again(name).await
+    }
+
+    pub(super) async fn restart_at_tick(&self, name: &str, moment: BeforeTick) -> Result<(), ActError> {
+        let tick_ms = self.before_tick(STOP_LEAD_MS).await?;
+        self.begin_strike(Strike::RestartAtTick, Some(name), tick_ms);
+        self.terminate(name).await?;
+        let _turn = self.replicas.turn(1).await;
+        // The first start is often the slowest, because all replicas share the CPU in it.
+        let first_ms = self.replicas.start_took().as_millis() as i64;
+        let start_ms = match moment {
+            BeforeTick::ComesUp => self.progress().restart_ms.map_or(first_ms, |ms| ms.min(first_ms)),
+            BeforeTick::IsLaunched => 0,
+        };
+        let lead_ms = start_ms + self.profile.period_ms() / 10;
+        sleep_until_ms(self.tick_from(now_ms() + lead_ms) - lead_ms).await;
+        self.start_again(name).await
+    }
+
+    /// Starts the last replica behind cut links, and heals them after the others have run a tick that it has seen too.
+    pub(super) async fn start_slowly(&self) -> Result<(), ActError> {
+        let Some(name) = self.names.last() else { return Ok(()) };
+        let _turn = self.replicas.turn(1).await;
+        let start_took = self.replicas.start_took();
+        self.begin_strike(Strike::AcrossTick, Some(name), self.tick_from(now_ms()));
+        self.cut_off(name)?;
+        self.replicas.start(name).await?;
+        // Without its store, the replica may never say that it is up.
+        let was_up = self.all_up(start_took).await;
+        self.let_a_tick_pass().await?;
+        // If its start took longer than that of the others, it may have come up too late for this tick.
+        if !was_up && self.watch.look(|history| history.down().is_empty()) {
+            self.let_a_tick_pass().await?;
+        }
+        self.heal(name)?;
+        self.all_up(self.replicas.start_limit()).await;
+        Ok(())
+    }
+
+    /// Waits until a new job has run, and then until halfway to the next tick.
+    async fn let_a_tick_pass(&self) -> Result<(), ActError> {
+        let since_ms = now_ms();
+        let began = self.watch.until(self.patience(), |history| {
+            let tick_ms = history.completed_since(since_ms)?;
+            history.jobs().iter().find(|job| job.tick == tick_ms).map(|job| job.began_ms)
+        });
+        let began_ms = began.await.ok_or_else(|| missed_moment("no tick ran while the new replica was starting"))?;
+        self.until_halfway(began_ms, 0).await;
+        Ok(())
+    }
+
+    pub(super) async fn kill(&self, name: &str) -> Result<(), ActError> {
+        let asked_us = now_us();
+        self.replicas.kill(name).await?;
+        self.env.end_faults(|open| open.replica() == Some(name));
+        self.env.begin_fault(Fault::Kill { process: ProcessName::Replica(name.to_owned()) }, asked_us, Some(now_us()));
+        Ok(())
+    }
+
+    pub(super) async fn terminate(&self, name: &str) -> Result<(), ActError> {
+        self.env.begin_fault(Fault::Restart { process: ProcessName::Replica(name.to_owned()) }, now_us(), None);
+        self.replicas.terminate(name).await
+    }
+
+    /// If the replica does not come back, no further strike follows, and the verdict names the replica.
+    pub(super) async fn start_again(&self, name: &str) -> Result<(), ActError> {
+        let since_ms = now_ms();
+        self.replicas.start(name).await?;
+        self.env.end_faults(|open| open.replica() == Some(name));
+        self.all_up(self.replicas.start_limit()).await;
+        self.progress().restart_ms = Some(now_ms() - since_ms);
+        Ok(())
+    }
+
+    async fn all_up(&self, limit: Duration) -> bool {
+        self.watch.until(limit, |history| history.down().is_empty().then_some(())).await.is_some()
+    }
+}

@@ -1,0 +1,82 @@
+//! Strikes on a store while a job runs: a restart, a flush and a failover.
+
+use engine::run::{ActError, actions, outsider, postgres_pair, redis_pair};
+use locks::action::{self, Action};
+use locks::application::{Strike, Trial};
+use locks::event::{Fault, ProcessName};
+use locks::ids::Endpoint;
+use tokio::time::{Instant, sleep, sleep_until};
+
+use super::{REDIS, Script};
+use crate::application::desk::{Held, HoldAt};
+use crate::application::millis;
+use crate::application::replicas::downtime;
+
+impl Script {
+    pub(super) async fn restart_store(&self, store: Endpoint) -> Result<(), ActError> {
+        let (_held, until) = self.strike_store(Strike::InJob).await?;
+        let other = self.replicas.other_store().filter(|_| store == Endpoint::Other);
+        let (asked_us, gone_us) = match (other, self.trial, store) {
+            (Some(other), ..) => other.stop().await?,
+            (None, Trial::StoreRestart, REDIS) => self.env.stores.save_and_stop(1).await?,
+            _ => self.env.stores.kill(store).await?,
+        };
+        let process = ProcessName::Store(store);
+        let fault =
+            if self.trial == Trial::StoreEmptied { Fault::Kill { process } } else { Fault::Restart { process } };
+        self.env.begin_fault(fault.clone(), asked_us, Some(gone_us));
+        sleep(downtime(&self.profile)).await;
+        match other {
+            Some(other) => other.start().await?,
+            None => self.env.stores.start(store).await?,
+        }
+        self.env.end_faults(|open| *open == fault);
+        sleep_until(until).await;
+        Ok(())
+    }
+
+    pub(super) async fn flush_redis(&self) -> Result<(), ActError> {
+        let (_held, until) = self.strike_store(Strike::Flush).await?;
+        self.let_the_losers_hear().await;
+        outsider::redis(&self.env, REDIS, &["FLUSHALL"]).await?;
+        sleep_until(until).await;
+        Ok(())
+    }
+
+    pub(super) async fn start_standbys(&self) -> Result<(), ActError> {
+        for store in self.profile.store.of_the_lab().endpoints() {
+            match store {
+                REDIS => redis_pair::ready(&self.env, 1).await?,
+                _ => postgres_pair::ready(&self.env).await?,
+            }
+        }
+        Ok(())
+    }
+
+    /// The standby lacks what was written in the half period before the tick of the held job.
+    pub(super) async fn fail_over(&self, store: Endpoint) -> Result<(), ActError> {
+        let standby = if store == REDIS { Endpoint::RedisReplica(1) } else { Endpoint::PostgresReplica };
+        let replication = action::Links { replica: Vec::new(), endpoint: vec![standby] };
+        let steps_before = 2 * self.progress().ticks.len() as u32;
+        self.between_ticks().await?;
+        Box::pin(actions::step(&self.env, steps_before + 1, &Action::Cut(replication))).await?;
+        let (_held, until) = self.strike_store(Strike::InJob).await?;
+        self.let_the_losers_hear().await;
+        Box::pin(actions::step(&self.env, steps_before + 2, &Action::Failover(store))).await?;
+        sleep_until(until).await;
+        Ok(())
+    }
+
+    /// Holds a job, and returns until when to keep it. The other replicas need that time to reconnect, or chance would
+    /// decide whether they notice what the store has lost.
+    async fn strike_store(&self, strike: Strike) -> Result<(Held, Instant), ActError> {
+        let held = self.hold(HoldAt::Begin).await?;
+        self.begin_strike(strike, None, held.tick);
+        Ok((held, Instant::now() + self.period() * 3 / 4))
+    }
+
+    /// Replicas that asked for the tick at about the same time get their answer before the store forgets it.
+    async fn let_the_losers_hear(&self) {
+        sleep(millis(self.profile.work_ms())).await;
+    }
+}

@@ -1,0 +1,124 @@
+//! Looks at the replicas of the healthy run from outside. It finds out what a run needs, which sets the pace of all
+//! others, and whether the replicas use something that the lab does not control.
+
+use std::convert::Infallible;
+use std::time::Duration;
+
+use engine::run::environment::Environment;
+use locks::application::Mishap;
+use schedulers::check;
+use schedulers::history::History;
+use schedulers::pace::{Machine, Needs, Pace};
+use tokio::time::sleep;
+
+use super::Application;
+use super::bank::Bank;
+use super::other_store::OtherStore;
+use super::probe::{self, Family};
+use super::queue::{Queue, cores};
+use super::replicas::Replicas;
+use super::startup::monotonic_ms;
+
+/// No divisor of a period, so that the looks do not always miss the same moment.
+const INTERVAL: Duration = Duration::from_millis(430);
+/// A connection to one of these ports is unlikely to carry a lock.
+const WEB_PORTS: [u16; 2] = [80, 443];
+
+pub(super) struct Survey<'a> {
+    pub env: &'a Environment,
+    pub application: &'a Application,
+    pub bank: &'a Bank,
+    pub replicas: &'a Replicas,
+    pub queue: &'a Queue,
+    pub seen: Seen,
+}
+
+#[derive(Default)]
+pub(super) struct Seen {
+    /// When all replicas were up, and the CPU time that they had used by then.
+    up: Option<(i64, Option<i64>)>,
+    /// Whether a replica was connected to a store at the newest look. A session can hold a lock without any traffic.
+    has_session: bool,
+    shares_state: bool,
+}
+
+impl Survey<'_> {
+    pub(super) async fn follow(&mut self) -> Infallible {
+        loop {
+            sleep(INTERVAL).await;
+            self.look_at_connections().await;
+            let starts = self.replicas.startup().look(|starts| starts.clone());
+            if self.seen.up.is_none() && starts.measured().is_some() {
+                self.seen.up = Some((monotonic_ms(), probe::look(self.pids(), Family::cpu_ms).await));
+            }
+            // One tick is too little to tell. So the other runs wait for as long as the suspicion lasts.
+            if let Some((up_ms, _)) = self.seen.up
+                && starts.watching_ms.is_some()
+                && self.queue.pace().is_none()
+                && !self.agree_unseen(up_ms)
+            {
+                self.set_pace().await;
+            }
+        }
+    }
+
+    /// Call this when the script has ended, while the replicas still run.
+    pub(super) async fn finish(&mut self) {
+        let Some(watching_ms) = self.replicas.startup().look(|starts| starts.watching_ms) else { return };
+        if self.agree_unseen(watching_ms) {
+            self.seen.shares_state = true;
+            let has_seen_enough = monotonic_ms() - watching_ms > self.application.profile.period_ms() * 3 / 2;
+            if has_seen_enough {
+                self.bank.desk().mishap(Mishap::SharesSomething, check::shares_something(&self.application.profile));
+            }
+        }
+        if self.queue.pace().is_none() {
+            self.set_pace().await;
+        }
+    }
+
+    async fn look_at_connections(&mut self) {
+        let mut has_session = false;
+        for name in self.application.replica_names() {
+            let links = self.env.links.add_adapter_ports(&name).unwrap_or_default();
+            let job_url = self.bank.url(&name).parse::<hyper::Uri>().unwrap_or_default();
+            for peer in probe::look(self.replicas.pids(&name), Family::peers).await {
+                let is_at = |port: u16| peer.ip().is_loopback() && peer.port() == port;
+                if links.values().copied().any(is_at) {
+                    has_session = true;
+                } else if !job_url.port_u16().is_some_and(is_at) {
+                    self.seen.shares_state |= !WEB_PORTS.contains(&peer.port());
+                    self.bank.desk().mishap(Mishap::OutsideConnection, check::outside_connection(&name, peer));
+                }
+            }
+        }
+        self.seen.has_session = has_session;
+    }
+
+    /// Whether each tick has had one replica, although none of them has had to do with a store since `since_ms`.
+    fn agree_unseen(&self, since_ms: i64) -> bool {
+        let has_traffic = self.replicas.startup().look(|starts| starts.traffic_ms >= Some(since_ms));
+        if self.application.replicas < 2 || has_traffic || self.seen.has_session {
+            return false;
+        }
+        let events = self.env.recorder.log().after(0);
+        History::of(events.iter().map(|event| &**event)).is_some_and(|history| check::replicas_agree(&history))
+    }
+
+    async fn set_pace(&self) {
+        let Some(start) = self.replicas.startup().look(|starts| starts.measured()) else { return };
+        let replicas = self.application.replicas;
+        let cpu_ms = self.seen.up.and_then(|(_, cpu_ms)| cpu_ms).map_or(start.took_ms, |all| all / replicas as i64);
+        let mut pids = self.pids();
+        pids.extend(self.replicas.other_store().and_then(OtherStore::pid));
+        let bytes = probe::look(pids, Family::bytes).await;
+        let needs = Needs { start, replicas, cpu_ms, bytes, shares_state: self.seen.shares_state };
+        let machine = Machine { cores: cores(), free_bytes: probe::free_bytes() };
+        tracing::debug!(?needs, ?machine, "the application's start is measured");
+        self.queue.open(Pace::new(needs, machine, self.application.jobs));
+    }
+
+    fn pids(&self) -> Vec<u32> {
+        self.application.replica_names().iter().flat_map(|name| self.replicas.pids(name)).collect()
+    }
+}

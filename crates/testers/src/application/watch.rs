@@ -1,0 +1,88 @@
+//! Follows the log of an application's run: waits for conditions on it, and logs what only time can tell.
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use engine::run::ActError;
+use engine::run::log::{Log, Recorder};
+use locks::application::{Profile, SCHEDULE};
+use locks::event::Kind;
+use locks::ids::Slot;
+use schedulers::history::History;
+use schedulers::ticks;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::now_ms;
+
+const BEAT: Duration = Duration::from_millis(100);
+/// A timer of the lab that is this late shows that the machine is too slow.
+const TOO_LATE: Duration = Duration::from_secs(1);
+
+pub(super) struct Watch {
+    recorder: Recorder,
+    log: Arc<Log>,
+    /// The history up to an event, and that event's number.
+    read: Mutex<(History, u64)>,
+}
+
+impl Watch {
+    pub(super) fn new(recorder: Recorder) -> Result<Watch, ActError> {
+        let log = recorder.log();
+        let events = log.after(0);
+        let history = History::of(events.iter().map(|event| &**event));
+        let history = history.ok_or_else(|| ActError::lab("this is not the run of an application"))?;
+        Ok(Watch { recorder, log, read: Mutex::new((history, events.len() as u64)) })
+    }
+
+    pub(super) fn look<T>(&self, read: impl FnOnce(&History) -> T) -> T {
+        let mut state = self.read.lock().unwrap_or_else(PoisonError::into_inner);
+        let (history, seq) = &mut *state;
+        for event in self.log.after(*seq) {
+            history.push(&event);
+            *seq = event.seq;
+        }
+        read(history)
+    }
+
+    /// Calls `find` now and after each new event, until it returns a value. Returns `None` after `limit`.
+    pub(super) async fn until<T>(&self, limit: Duration, find: impl Fn(&History) -> Option<T>) -> Option<T> {
+        let mut changed = self.log.changed();
+        let found = async {
+            loop {
+                if let Some(found) = self.look(&find) {
+                    return Some(found);
+                }
+                changed.changed().await.ok()?;
+            }
+        };
+        timeout(limit, found).await.ok().flatten()
+    }
+
+    pub(super) async fn until_spoiled(&self) {
+        while !self.look(History::is_spoiled) {
+            sleep(BEAT).await;
+        }
+    }
+
+    /// Logs each tick that is due from now on. Returns only if the machine is too slow.
+    pub(super) async fn keep_time(&self, profile: &Profile) -> ActError {
+        let mut newest = ticks::latest(profile, now_ms());
+        loop {
+            let due = Instant::now() + BEAT;
+            sleep(BEAT).await;
+            let late = due.elapsed();
+            if late >= TOO_LATE {
+                let ms = late.as_millis();
+                return ActError::Inconclusive(format!(
+                    "The machine was too slow: a timer of the lab was {ms} ms late."
+                ));
+            }
+            let tick = ticks::latest(profile, now_ms());
+            if profile.is_aligned && tick > newest {
+                newest = tick;
+                let slot = Slot { schedule: SCHEDULE.to_owned(), fire_ms: tick };
+                self.recorder.note(Kind::SlotFired { slot, lock: SCHEDULE.to_owned(), to: Vec::new() });
+            }
+        }
+    }
+}

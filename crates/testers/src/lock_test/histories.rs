@@ -1,0 +1,145 @@
+//! Plays generated histories until the budget is used up. Several lanes run side by side, and each plays one session
+//! after the other. A session ends at its first breach, because whatever follows may only be a consequence.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, Instant};
+
+use engine::run::environment::Environment;
+use engine::run::runner::{self, Outcome};
+use engine::run::{ActError, actions};
+use futures_util::future::join_all;
+use locks::action::Action;
+use locks::event::EndReason;
+use promises::history::{self, Session};
+use promises::judge;
+use promises::plan::Survey;
+use promises::transcript::Transcript;
+use tokio::task::spawn_blocking;
+
+use super::Phase;
+use super::sighting::Origin;
+use super::tester::Tester;
+
+/// Lanes open only during the first half of the budget, and for no longer than this. So an adapter that starts slowly,
+/// such as a JVM, gets fewer of them.
+const RAMP_UP: Duration = Duration::from_secs(45);
+/// A session ends once its log has this many events. A much longer log would omit store requests.
+const MAX_EVENTS: u64 = 20_000;
+/// A lane gives up after the lab has failed in this many sessions in a row.
+const TRIES: u32 = 3;
+
+struct Search<'a> {
+    tester: &'a Tester<'a>,
+    survey: &'a Survey,
+    began: Instant,
+    sessions: AtomicU64,
+}
+
+pub(super) async fn play(tester: &Tester<'_>, survey: &Survey) {
+    if tester.cancel.is_cancelled() {
+        return;
+    }
+    tester.report(Phase::Histories { played: 0 });
+    let search = Search { tester, survey, began: Instant::now(), sessions: AtomicU64::new(0) };
+    let lanes = join_all((0..tester.jobs).map(|_| search.lane())).await;
+    if let Some(why) = lanes.into_iter().find_map(Result::err) {
+        tester.tested().inconclusive.push(format!("Some generated histories could not be played: {why}"));
+    }
+}
+
+impl Search<'_> {
+    async fn lane(&self) -> Result<(), ActError> {
+        let tester = self.tester;
+        let mut latest_start = RAMP_UP.min(tester.options.budget / 2);
+        let mut failures = 0;
+        loop {
+            let starting = tester.starts.acquire().await;
+            // A failed session is made up for even after the budget, so that a broken lab cannot pass for a good lock.
+            if tester.cancel.is_cancelled() || (failures == 0 && self.began.elapsed() >= latest_start) {
+                return Ok(());
+            }
+            let number = self.sessions.fetch_add(1, Ordering::Relaxed);
+            let mut session = Session::new(self.survey, tester.options.seed, number);
+            let Some(first) = session.next_history() else { continue };
+            let scenario = history::scenario(tester.lock.strategy(), first.clone());
+            let asked = Instant::now();
+            let opened = Box::pin(runner::open(tester.lab, &scenario, None, tester.cancel)).await;
+            drop(starting);
+            latest_start = tester.options.budget.saturating_sub(2 * asked.elapsed());
+            let result = match opened {
+                Ok(env) => Box::pin(self.session(env, session, first)).await,
+                Err(Outcome::LabFailed(why) | Outcome::BadScenario(why) | Outcome::NotApplicable(why)) => {
+                    Err(ActError::Lab(why))
+                }
+                Err(_) => Ok(()),
+            };
+            tracing::debug!(number, ?result, "a session has ended");
+            failures = if result.is_ok() { 0 } else { failures + 1 };
+            if failures == TRIES {
+                return result;
+            }
+        }
+    }
+
+    async fn session(&self, env: Environment, mut session: Session, first: Vec<Action>) -> Result<(), ActError> {
+        let played = self.tester.cancel.run_until_cancelled(self.histories(&env, &mut session, first)).await;
+        let why = match played {
+            Some(Ok(())) => EndReason::Done,
+            Some(Err(_)) => EndReason::Inconclusive,
+            None => EndReason::Interrupted,
+        };
+        env.end(why).await;
+        let events = env.recorder.log().after(0);
+        let transcript = Transcript::of(events.iter().map(Arc::as_ref));
+        self.tester.count(&transcript);
+        let sighting = self.tester.judge(Origin::Histories(session.histories().to_vec()), &transcript, events);
+        self.report();
+        // A step fails if the adapter has crashed, and that is a breach, not a failure of the lab.
+        played.filter(|_| sighting.is_none()).unwrap_or(Ok(()))
+    }
+
+    async fn histories(&self, env: &Environment, session: &mut Session, first: Vec<Action>) -> Result<(), ActError> {
+        let mut step_count = 0;
+        let mut next = Some(first);
+        while let Some(steps) = next {
+            play_steps(env, &steps, &mut step_count).await?;
+            self.tester.tested().histories += 1;
+            self.report();
+            if self.began.elapsed() >= self.tester.options.budget || env.recorder.log().newest() > MAX_EVENTS {
+                break;
+            }
+            let Some(failing) = review(env).await? else { break };
+            for replica in failing {
+                play_steps(env, &session.restart(replica), &mut step_count).await?;
+                self.tester.tested().restarts += 1;
+            }
+            next = session.next_history();
+        }
+        Ok(())
+    }
+
+    fn report(&self) {
+        let played = self.tester.tested().histories as u64;
+        self.tester.report(Phase::Histories { played });
+    }
+}
+
+async fn play_steps(env: &Environment, steps: &[Action], step_count: &mut u32) -> Result<(), ActError> {
+    for action in steps {
+        *step_count += 1;
+        actions::step(env, *step_count, action).await?;
+    }
+    Ok(())
+}
+
+/// The processes to restart before the next history, or `None` if the session is over. All lanes share one task, so
+/// the log is judged on another thread, where it cannot make their steps late.
+async fn review(env: &Environment) -> Result<Option<Vec<&'static str>>, ActError> {
+    let events = env.recorder.log().after(0);
+    let review = move || {
+        let transcript = Transcript::of(events.iter().map(Arc::as_ref));
+        history::failing(&transcript).filter(|_| judge::first_breach(&transcript).is_none())
+    };
+    spawn_blocking(review).await.map_err(ActError::lab)
+}

@@ -1,0 +1,181 @@
+//! Plays the runs of `aegis lock test`. The crate `promises` plans, generates and judges them.
+//!
+//! | module | content |
+//! |---|---|
+//! | `tester` | plays and judges one run, and keeps every breach that any run has shown |
+//! | `strikes` | the scripted runs |
+//! | `histories` | the sessions of generated histories |
+//! | `confirm` | replays and shrinks a breach, and decides whether it is a finding |
+//! | `sighting` | a run with a breach, and the finding that it makes |
+
+mod confirm;
+mod histories;
+mod sighting;
+mod strikes;
+mod tester;
+
+use std::collections::BTreeMap;
+use std::num::NonZeroUsize;
+use std::sync::Arc;
+use std::time::Duration;
+
+use engine::lab::Lab;
+use engine::own::OwnLock;
+use locks::event::Event;
+use locks::promise::Promise;
+use promises::plan::{self, LEASE_MS, LongLease, MAX_LEASE_MS, Survey};
+use promises::transcript::FaultKind;
+use scenario::Scenario;
+use tokio_util::sync::CancellationToken;
+
+use self::confirm::Confirmer;
+use self::tester::Tester;
+
+pub const DEFAULT_SEED: u64 = 1;
+pub const DEFAULT_BUDGET_S: u64 = 35;
+
+#[derive(Clone, Debug)]
+pub struct Options {
+    /// How many runs are played at once.
+    pub jobs: Option<NonZeroUsize>,
+    pub seed: u64,
+    /// For how long new histories are begun.
+    pub budget: Duration,
+    /// Leaves out the other source. The healthy runs are always played, because both sources aim by them.
+    pub only: Option<Source>,
+}
+
+impl Default for Options {
+    fn default() -> Options {
+        Options { jobs: None, seed: DEFAULT_SEED, budget: Duration::from_secs(DEFAULT_BUDGET_S), only: None }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Source {
+    /// A scripted run.
+    Strike,
+    /// A generated history.
+    History,
+}
+
+#[derive(Debug, thiserror::Error)]
+pub enum TestError {
+    #[error(
+        "the lock cannot be tested, because the adapter reports a lease of {} ms when it is asked for {LEASE_MS} ms. Pass \
+         lease_ms on to the library; the test can wait for leases of up to {MAX_LEASE_MS} ms",
+        .0.lease_ms
+    )]
+    LongLease(LongLease),
+    #[error("the lock cannot be tested, because a run without faults did not work: {0}")]
+    Rehearsal(String),
+}
+
+#[derive(Debug, Default)]
+pub struct Tested {
+    pub findings: Vec<Finding>,
+    /// Breaches that rest on a time limit, and that no punctual run has repeated.
+    pub unconfirmed: Vec<Finding>,
+    /// What else could not be decided, and why.
+    pub inconclusive: Vec<String>,
+    /// How many different scripted runs were played.
+    pub runs: usize,
+    /// How many of them aimed a fault at a request.
+    pub strikes: usize,
+    /// How many of those never sent that request.
+    pub missed: usize,
+    /// How many generated histories were played.
+    pub histories: usize,
+    /// How many calls were judged, without those of replays.
+    pub calls: usize,
+    /// The most lock names in one run.
+    pub names: usize,
+    /// How often each fault has really hit, without replays.
+    pub faults: BTreeMap<FaultKind, usize>,
+    /// How often a process that kept failing was replaced between two histories.
+    pub restarts: usize,
+    pub interrupted: bool,
+}
+
+impl Tested {
+    pub fn most_strikes_missed(&self) -> bool {
+        2 * self.missed > self.strikes
+    }
+}
+
+#[derive(Debug)]
+pub struct Finding {
+    pub promise: Promise,
+    pub sentence: String,
+    pub remedy: Option<String>,
+    /// The requests and answers around the bug.
+    pub excerpt: Vec<String>,
+    /// The regression test. No other finding's has the same name.
+    pub scenario: Scenario,
+    pub events: Vec<Arc<Event>>,
+    /// The event that shows the bug.
+    pub at: u64,
+    pub source: Source,
+    /// Whether a replay has shown it again.
+    pub repeated: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Progress {
+    pub phase: Phase,
+    /// How many different causes have been seen so far.
+    pub breaches: usize,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Phase {
+    Strikes {
+        finished: u64,
+        known: u64,
+    },
+    Histories {
+        played: u64,
+    },
+    /// Breaches are shrunk and replayed.
+    Confirming,
+}
+
+/// Tests a lock. After `cancel`, it returns what it has seen so far, as soon as the processes are gone.
+pub async fn test(
+    lab: &Lab,
+    lock: &OwnLock,
+    options: &Options,
+    progress: &(dyn Fn(Progress) + Sync),
+    cancel: &CancellationToken,
+) -> Result<Tested, TestError> {
+    let tester = Tester::new(lab, lock, options, progress, cancel);
+    let mut confirmer = Confirmer::default();
+    match search(&tester, &mut confirmer).await {
+        Ok(()) => {}
+        Err(_) if cancel.is_cancelled() => {}
+        Err(error) if tester.sightings().is_empty() => return Err(error),
+        Err(error) => tester.tested().inconclusive.push(error.to_string()),
+    }
+    confirmer.catch_up(&tester).await;
+    Ok(confirmer.conclude(&tester))
+}
+
+async fn search(tester: &Tester<'_>, confirmer: &mut Confirmer) -> Result<(), TestError> {
+    let profile = &tester.lock.profile;
+    let rehearsed = strikes::rehearse(tester).await?;
+    let rehearsed = std::array::from_fn(|index| &rehearsed[index]);
+    if tester.options.only != Some(Source::History) {
+        strikes::play(tester, &plan::strikes(profile, rehearsed).map_err(TestError::LongLease)?).await;
+        confirmer.catch_up(tester).await;
+    }
+    if tester.options.only != Some(Source::Strike) && !tester.options.budget.is_zero() {
+        let survey = Survey::of(profile, rehearsed).map_err(TestError::LongLease)?;
+        let is_over = CancellationToken::new();
+        let play = async {
+            histories::play(tester, &survey).await;
+            is_over.cancel();
+        };
+        tokio::join!(play, confirmer.accompany(tester, &is_over));
+    }
+    Ok(())
+}

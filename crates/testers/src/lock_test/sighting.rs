@@ -1,0 +1,88 @@
+//! A run that has shown a breach, and the finding that is made of it.
+
+use std::sync::Arc;
+
+use engine::run::runner::script_hash;
+use engine::text::shortened;
+use locks::action::Action;
+use locks::event::{Event, Kind};
+use locks::promise::Promise;
+use promises::judge::{Breach, Part};
+use promises::plan::Trial;
+use promises::transcript::Transcript;
+use scenario::Scenario;
+
+use super::{Finding, Source};
+
+/// A run with a longer title than this, plus an ellipsis, could not be imported.
+const MAX_TITLE: usize = 199;
+
+/// Breaches with the same cause are reported once.
+pub(super) type Cause = (Promise, Option<Part>);
+
+/// What a run plays.
+#[derive(Clone)]
+pub(super) enum Origin {
+    Strike(Trial),
+    /// The steps of each history.
+    Histories(Vec<Vec<Action>>),
+}
+
+#[derive(Clone)]
+pub(super) struct Sighting {
+    pub origin: Origin,
+    pub breach: Breach,
+    pub events: Vec<Arc<Event>>,
+}
+
+impl Sighting {
+    pub fn source(&self) -> Source {
+        match self.origin {
+            Origin::Strike(_) => Source::Strike,
+            Origin::Histories(_) => Source::History,
+        }
+    }
+
+    /// Orders the sightings of one cause from one source. The first is likely to explain it best.
+    pub fn rank(&self) -> impl Ord + use<> {
+        let is_late = !self.breach.counts();
+        match &self.origin {
+            Origin::Strike(trial) => (is_late, Some(trial.rank(&self.breach)), 0),
+            Origin::Histories(histories) => (is_late, None, histories.iter().map(Vec::len).sum::<usize>()),
+        }
+    }
+
+    /// The finding for a single sighting. `scenario` has the steps of its run.
+    pub fn into_finding(self, mut scenario: Scenario) -> Finding {
+        let source = self.source();
+        let Sighting { origin, breach, mut events } = self;
+        let transcript = Transcript::of(events.iter().map(Arc::as_ref));
+        let promise = breach.symptom.promise();
+        let sentence = match &origin {
+            Origin::Strike(trial) => trial.sentence(&breach),
+            Origin::Histories(_) => breach.sentence(&transcript),
+        };
+        scenario.name = format!("{}-{}", promise.name(), breach.part.name());
+        scenario.title = shortened(sentence.replace('`', "").trim_end_matches('.'), MAX_TITLE);
+        scenario.expect.promises = vec![promise];
+        // The page takes its heading from the log, which began before anybody knew what it would show.
+        if let Some(Kind::Began { name, title, script, .. }) =
+            events.first_mut().map(|first| &mut Arc::make_mut(first).kind)
+        {
+            name.clone_from(&scenario.name);
+            title.clone_from(&scenario.title);
+            *script = script_hash(&scenario);
+        }
+        Finding {
+            promise,
+            sentence,
+            remedy: breach.remedy(&transcript),
+            excerpt: breach.excerpt(&transcript),
+            scenario,
+            events,
+            at: breach.seq,
+            source,
+            repeated: false,
+        }
+    }
+}

@@ -1,0 +1,85 @@
+//! Plays the scripted runs, many at once, and repeats those that missed or for which the machine was too slow.
+
+use engine::run::runner::Outcome;
+use futures_util::{StreamExt, stream};
+use promises::plan::{self, Trial};
+use promises::transcript::Transcript;
+
+use super::sighting::Origin;
+use super::tester::{Played, Tester};
+use super::{Phase, TestError};
+
+/// How often a run is tried. Each try has a quarter as many runs beside it as the one before.
+const TRIES: u32 = 3;
+
+/// Why a run does not count.
+#[derive(Debug, thiserror::Error)]
+enum Void {
+    #[error("it was not played to its end")]
+    Unplayed,
+    #[error("the fault missed its request")]
+    Missed,
+    #[error("the machine was too slow; try again with a smaller --jobs")]
+    Slow,
+    #[error("{0}")]
+    Failed(String),
+}
+
+/// Plays the healthy runs, and returns their transcripts.
+pub(super) async fn rehearse(tester: &Tester<'_>) -> Result<Vec<Transcript>, TestError> {
+    let results = play_all(tester, &plan::rehearsals()).await;
+    results.into_iter().collect::<Result<_, _>>().map_err(|void| TestError::Rehearsal(void.to_string()))
+}
+
+pub(super) async fn play(tester: &Tester<'_>, trials: &[Trial]) {
+    let results = play_all(tester, trials).await;
+    let mut tested = tester.tested();
+    for (trial, result) in trials.iter().zip(results) {
+        match result {
+            Err(Void::Unplayed) => continue,
+            Ok(_) => {}
+            Err(Void::Missed) => tested.missed += 1,
+            Err(void) => tested.inconclusive.push(format!("{}: {void}", trial.title())),
+        }
+        tested.strikes += usize::from(trial.aims_at_a_request());
+    }
+}
+
+async fn play_all(tester: &Tester<'_>, trials: &[Trial]) -> Vec<Result<Transcript, Void>> {
+    let mut results: Vec<_> = trials.iter().map(|_| Err(Void::Unplayed)).collect();
+    let mut finished = tester.tested().runs as u64;
+    for round in 0..TRIES {
+        let is_open = |index: &usize| match results[*index] {
+            Ok(_) => false,
+            // A request that was missed twice is one that the library sends only now and then.
+            Err(Void::Missed) => round < 2,
+            Err(_) => true,
+        };
+        let open: Vec<usize> = (0..trials.len()).filter(is_open).collect();
+        let known = finished + open.len() as u64;
+        let play = |index: usize| async move { (index, tester.play(Origin::Strike(trials[index].clone())).await) };
+        let mut plays = stream::iter(open).map(play).buffer_unordered((tester.jobs >> (2 * round)).max(1));
+        while let Some((index, played)) = plays.next().await {
+            if played.outcome != Outcome::Interrupted {
+                tester.count(&played.transcript);
+                results[index] = result(&trials[index], played);
+                finished += 1;
+                tester.report(Phase::Strikes { finished, known });
+            }
+        }
+    }
+    tester.tested().runs += results.iter().filter(|result| !matches!(result, Err(Void::Unplayed))).count();
+    results
+}
+
+fn result(trial: &Trial, Played { outcome, transcript, sighting }: Played) -> Result<Transcript, Void> {
+    match outcome {
+        Outcome::Interrupted => Err(Void::Unplayed),
+        Outcome::BadScenario(why) | Outcome::NotApplicable(why) | Outcome::LabFailed(why) => Err(Void::Failed(why)),
+        _ if sighting.is_some_and(|sighting| sighting.breach.counts()) => Ok(transcript),
+        _ if transcript.was_too_slow() => Err(Void::Slow),
+        _ if trial.has_missed(&transcript) => Err(Void::Missed),
+        Outcome::Inconclusive(why) => Err(Void::Failed(why)),
+        Outcome::Held | Outcome::Failed => Ok(transcript),
+    }
+}

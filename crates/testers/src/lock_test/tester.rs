@@ -1,0 +1,129 @@
+//! What the phases of a test share: the limits on runs, the counts for the report, and every breach that was seen.
+
+use std::collections::BTreeMap;
+use std::num::NonZeroUsize;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use engine::lab::Lab;
+use engine::own::OwnLock;
+use engine::run::runner::{Outcome, run_paced};
+use locks::event::Event;
+use promises::history;
+use promises::judge;
+use promises::transcript::Transcript;
+use scenario::Scenario;
+use tokio::sync::Semaphore;
+use tokio_util::sync::CancellationToken;
+
+use super::sighting::{Cause, Origin, Sighting};
+use super::{Options, Phase, Progress, Source, Tested};
+
+/// How many runs are played at once for each core. A run mostly sleeps.
+const RUNS_PER_CORE: usize = 10;
+/// How many of the runs that show one cause are kept from each source.
+const CANDIDATES: usize = 3;
+
+pub(super) struct Tester<'a> {
+    pub lab: &'a Lab,
+    pub lock: &'a OwnLock,
+    pub options: &'a Options,
+    pub cancel: &'a CancellationToken,
+    pub jobs: usize,
+    /// Starting a run takes the CPU, so only a few start at once. Otherwise they would delay those under way.
+    pub starts: Semaphore,
+    running: Semaphore,
+    progress: &'a (dyn Fn(Progress) + Sync),
+    tested: Mutex<Tested>,
+    sightings: Mutex<BTreeMap<Cause, Vec<Sighting>>>,
+}
+
+pub(super) struct Played {
+    pub outcome: Outcome,
+    pub transcript: Transcript,
+    pub sighting: Option<Sighting>,
+}
+
+impl<'a> Tester<'a> {
+    pub fn new(
+        lab: &'a Lab,
+        lock: &'a OwnLock,
+        options: &'a Options,
+        progress: &'a (dyn Fn(Progress) + Sync),
+        cancel: &'a CancellationToken,
+    ) -> Tester<'a> {
+        let cores = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
+        let jobs = options.jobs.map_or(cores * RUNS_PER_CORE, NonZeroUsize::get).min(usize::from(u16::MAX));
+        Tester {
+            lab,
+            lock,
+            options,
+            cancel,
+            jobs,
+            starts: Semaphore::new(cores),
+            running: Semaphore::new(jobs),
+            progress,
+            tested: Mutex::default(),
+            sightings: Mutex::default(),
+        }
+    }
+
+    pub fn tested(&self) -> MutexGuard<'_, Tested> {
+        self.tested.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The runs that have shown each cause, the most telling first.
+    pub fn sightings(&self) -> MutexGuard<'_, BTreeMap<Cause, Vec<Sighting>>> {
+        self.sightings.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn report(&self, phase: Phase) {
+        let breaches = self.sightings().len();
+        (self.progress)(Progress { phase, breaches });
+    }
+
+    pub fn scenario(&self, origin: &Origin) -> Scenario {
+        match origin {
+            Origin::Strike(trial) => trial.scenario(self.lock.strategy(), &[]),
+            Origin::Histories(histories) => history::scenario(self.lock.strategy(), histories.concat()),
+        }
+    }
+
+    /// Plays a run on new processes, and judges it.
+    pub async fn play(&self, origin: Origin) -> Played {
+        let _permit = self.running.acquire().await;
+        let scenario = self.scenario(&origin);
+        let finished = Box::pin(run_paced(self.lab, &scenario, None, self.cancel, Some(&self.starts))).await;
+        let transcript = Transcript::of(finished.events.iter().map(Arc::as_ref));
+        tracing::debug!(title = scenario.title, outcome = ?finished.outcome, slow = transcript.was_too_slow());
+        let sighting = self.judge(origin, &transcript, finished.events);
+        Played { outcome: finished.outcome, transcript, sighting }
+    }
+
+    /// Keeps the breach of a run, however that run has ended.
+    pub fn judge(&self, origin: Origin, transcript: &Transcript, events: Vec<Arc<Event>>) -> Option<Sighting> {
+        let sighting = Sighting { breach: judge::first_breach(transcript)?, origin, events };
+        tracing::debug!(source = ?sighting.source(), breach = ?sighting.breach, "{}", sighting.breach.sentence(transcript));
+        let mut sightings = self.sightings();
+        let alike = sightings.entry(sighting.breach.cause()).or_default();
+        alike.push(sighting.clone());
+        let preferred = self.options.only.unwrap_or(Source::Strike);
+        alike.sort_by_cached_key(|other| (other.source() != preferred, other.rank()));
+        let mut of_source = (0..alike.len()).filter(|index| alike[*index].source() == sighting.source());
+        if let Some(surplus) = of_source.nth(CANDIDATES) {
+            // The only proof must stay.
+            let is_first_proof = alike.iter().position(|other| other.breach.is_proved()) == Some(surplus);
+            alike.remove(surplus - usize::from(is_first_proof));
+        }
+        Some(sighting)
+    }
+
+    /// Adds a run to what the report says was tried.
+    pub fn count(&self, transcript: &Transcript) {
+        let mut tested = self.tested();
+        tested.calls += transcript.call_count();
+        tested.names = tested.names.max(history::name_count(transcript));
+        for fault in transcript.landed() {
+            *tested.faults.entry(fault).or_default() += 1;
+        }
+    }
+}
