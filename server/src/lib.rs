@@ -1,4 +1,4 @@
-//! The program `aegis`: what it adds to the `engine` for the people who use it.
+//! The program `aegis`: what it adds to `engine`, `testers` and `grader` for the people who use it.
 //!
 //! | module, from the bottom | content |
 //! |---|---|
@@ -6,7 +6,6 @@
 //! | [`live`] | the runs that learners control in the browser |
 //! | [`matrix`] | the matrix page |
 //! | `application` | the table of `aegis serve --app` |
-//! | [`grader`] | runs learners' answers to the homework |
 //! | [`tutor`] | leads a learner through the lesson |
 //! | [`site`], `http` | the files of the page, and the routes |
 //! | [`cli`] | the commands |
@@ -14,7 +13,6 @@
 mod application;
 pub mod cli;
 pub mod control;
-pub mod grader;
 mod http;
 pub mod live;
 pub mod matrix;

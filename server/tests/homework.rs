@@ -178,7 +178,7 @@ async fn a_wrong_answer_does_not_pass_by_running_late() {
         update slot set state = 'claimed', claimed_by = $1, token = $2
         from picked where slot.id = picked.id returning slot.id";
     let exercise = course::homework::exercise("claim").unwrap();
-    let found = summary(&server::grader::grade(&lab, exercise, late.as_bytes()).await);
+    let found = summary(&grader::grade(&lab, exercise, late.as_bytes()).await);
     lab.close().await;
     assert!(found.starts_with("the lab failed") || found == "not due in 14", "{found}");
 }

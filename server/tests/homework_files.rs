@@ -11,8 +11,8 @@ use course::homework::{Failure, Graded, exercise};
 use engine::lab::Lab;
 use engine::run::runner::{Finished, Outcome};
 use engine::run::script::of_log;
+use grader::run_scenario;
 use scenario::{Problem, Scenario};
-use server::grader::run_scenario;
 use tokio_util::sync::CancellationToken;
 
 use crate::common;

@@ -5,7 +5,7 @@ use common::{data_dir, grade, lab};
 use course::homework::{Graded, exercise};
 use server::control::Control;
 use server::control::archive::RunArchive;
-use server::grader::store_submission;
+use server::control::submission::store_submission;
 
 use crate::common;
 

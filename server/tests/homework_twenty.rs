@@ -8,7 +8,7 @@ use std::time::Instant;
 
 use common::{data_dir, lab};
 use course::homework::{EXERCISES, Language};
-use server::grader::grade;
+use grader::grade;
 
 use crate::common;
 

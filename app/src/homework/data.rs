@@ -1,5 +1,6 @@
 //! The data of an exercise's page, ready for display. In its texts, backticks mark code.
 
+pub use locks::grading::{Grading, RunningSchedule};
 use serde::{Deserialize, Serialize};
 
 use super::sheet::Sheet;
@@ -75,23 +76,6 @@ pub struct Field {
 /// Whether the test case with the id `schedule` belongs to the grading check `key`. For example, `5-2` belongs to `5`.
 pub(super) fn belongs_to(schedule: &str, key: &str) -> bool {
     schedule.strip_prefix(key).is_some_and(|rest| rest.is_empty() || rest.starts_with('-'))
-}
-
-/// The progress of a submission that is being graded.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Grading {
-    pub running: Vec<RunningSchedule>,
-    pub done: usize,
-    /// The number of test cases, or 0 before the first one starts.
-    pub total: usize,
-    /// Whether a randomly generated test case has failed, and the grader is shrinking it.
-    pub is_reducing: bool,
-}
-
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct RunningSchedule {
-    pub name: String,
-    pub title: String,
 }
 
 /// The parts of an exercise's page that a new submission can change.

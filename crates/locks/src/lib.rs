@@ -26,11 +26,13 @@
 //! | [`item`] | the several payments or jobs of an application's tick |
 //! | [`harm`] | what the search "How can this break?" looks for |
 //! | [`tool`] | the controls that a puzzle offers |
+//! | [`grading`] | how far the grading of a homework submission is |
 
 pub mod action;
 pub mod application;
 pub mod catalog;
 pub mod event;
+pub mod grading;
 pub mod guard;
 pub mod harm;
 pub mod ids;

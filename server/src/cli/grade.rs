@@ -12,12 +12,12 @@ use engine::lab::{Lab, LabConfig};
 use engine::protocol::adapter::Program;
 use engine::run::export::Export;
 use engine::{output, text};
+use grader::commented;
 use scenario::Scenario;
 use testers::matrix::report::default_folder;
 use tokio_util::sync::CancellationToken;
 
 use super::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK, EXIT_USAGE};
-use crate::grader::commented;
 use crate::matrix::address::recorded_url;
 
 /// The name under which the learner's lock is registered in exercise `own-lock`.
@@ -105,7 +105,7 @@ async fn grade(request: Request, lab: Arc<Lab>, shutdown: CancellationToken) -> 
     let grading = async {
         match &request.program {
             Some(program) => grade_program(&lab, program).await,
-            None => crate::grader::grade(&lab, request.exercise, &request.submission).await,
+            None => grader::grade(&lab, request.exercise, &request.submission).await,
         }
     };
     let status = match shutdown.run_until_cancelled(grading).await {
@@ -119,8 +119,7 @@ async fn grade(request: Request, lab: Arc<Lab>, shutdown: CancellationToken) -> 
 /// Grades the learner's lock program for exercise `own-lock`. A failure shows a link to the failed run instead of a
 /// list of steps.
 async fn grade_program(lab: &Lab, program: &Program) -> Graded {
-    let mut graded =
-        crate::grader::own_lock::grade_program(lab, LOCK_NAME, program, &crate::grader::Progress::default()).await;
+    let mut graded = grader::own_lock::grade_program(lab, LOCK_NAME, program, &grader::Progress::default()).await;
     if let Graded::Failed(failure) = &mut graded
         && !failure.evidence.is_empty()
     {

@@ -11,7 +11,7 @@ const ALIASES: [(&str, &str); 6] = [
 ];
 
 /// Crates that count as part of another target, each after that target.
-const CRATES: [(&str, &str); 1] = [("engine", "testers")];
+const CRATES: [(&str, &str); 2] = [("engine", "testers"), ("server::grader", "grader")];
 
 /// Repeats each directive for the further modules that its target covers. The user's own directives come last, so they
 /// take precedence.
@@ -65,7 +65,7 @@ mod tests {
 
     #[test]
     fn server_covers_the_engine_and_renamed_modules() {
-        let debugs = |levels: &str| debugs!(levels, "engine::link", "server::grader");
+        let debugs = |levels: &str| debugs!(levels, "engine::link", "grader");
         assert_eq!(debugs("warn,server=debug"), (true, true));
         assert_eq!(debugs("warn,server=info"), (false, false));
         assert_eq!(debugs("server::link=debug"), (true, false));
@@ -87,5 +87,17 @@ mod tests {
         assert_eq!(debugs("engine::lock_test=debug"), (false, true, false));
         assert_eq!(debugs("engine::application=info,server=debug"), (true, true, false));
         assert_eq!(debugs("engine::link=debug"), (false, false, false));
+    }
+
+    #[test]
+    fn the_most_specific_target_of_the_grader_wins() {
+        let debugs = |levels: &str| debugs!(levels, "grader::redlock", "grader::sandbox::redis");
+        assert_eq!(debugs("server"), (true, true));
+        assert_eq!(debugs("server::grader=debug,server=info"), (true, true));
+        assert_eq!(debugs("server::homework=info,server=debug"), (false, false));
+        assert_eq!(debugs("server::grader=info,server::homework=debug"), (false, false));
+        assert_eq!(debugs("server::homework::sandbox=debug,server::grader=info"), (false, true));
+        assert_eq!(debugs("grader=debug,server=info"), (true, true));
+        assert_eq!(debugs("engine=debug,server::redlock=debug"), (false, false));
     }
 }

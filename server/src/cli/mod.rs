@@ -33,7 +33,6 @@ use tracing_subscriber::fmt::format::debug_fn;
 
 use self::command::{EXIT_OK, EXIT_USAGE};
 use self::log_repeats::WithoutRepeats;
-use crate::grader;
 
 /// The log levels if `AEGIS_LOG` is not set.
 const LOG_LEVELS: &str = "warn,server=info,sqlx=error";

@@ -12,6 +12,7 @@
 //! | [`matrix`] | predictions and measured cells |
 //! | [`place`] | chooses between the private Postgres and the user's database |
 //! | [`runs`] | finished runs and their logs |
+//! | [`submission`] | stores submissions with their results |
 //! | `verdict` | what is stored about a run's result |
 
 /// Implements `FromRow` for a struct: reads each field from the column of the same name.
@@ -35,6 +36,7 @@ pub mod lesson;
 pub mod matrix;
 pub mod place;
 pub mod runs;
+pub mod submission;
 pub(crate) mod verdict;
 
 use std::sync::{Arc, LazyLock};

@@ -9,6 +9,7 @@ use course::lesson::{Record, ScenarioRun};
 use engine::error::LabError;
 use engine::run::export::judged;
 use engine::run::runner::{Outcome, script_hash};
+use grader::run_scenario;
 use locks::action::Action;
 use locks::event::{Event, RunKind};
 use locks::matrix::Figures;
@@ -20,7 +21,6 @@ use tokio_util::sync::CancellationToken;
 
 use super::service::{Tutor, TutorError};
 use crate::control::Control;
-use crate::grader::run_scenario;
 use crate::matrix::job;
 
 /// The maximum number of learner-written scenarios that run concurrently on the server.

@@ -127,7 +127,7 @@ pub fn output_with_status(command: &mut Command, status: i32) -> String {
 pub async fn grade(lab: &Arc<Lab>, exercise: &'static Exercise, submission: &[u8]) -> Graded {
     let mut tries = 1;
     loop {
-        match server::grader::grade(lab, exercise, submission).await {
+        match grader::grade(lab, exercise, submission).await {
             Graded::LabFailed { .. } if tries < TRIES => tries += 1,
             graded => return graded,
         }

@@ -1,5 +1,5 @@
 //! The homework: exercises that are graded by running the learner's code. One exercise is one folder, with its text,
-//! starter, model answer, test cases and judge. The server's `grader` runs the answers on stores and replicas.
+//! starter, model answer, test cases and judge. The crate `grader` runs the answers on stores and replicas.
 //!
 //! | module | what it holds |
 //! |---|---|

@@ -9,11 +9,12 @@ use app::homework::data::Grading;
 use course::homework::Exercise;
 use engine::error::LabError;
 use engine::lab::Lab;
+use grader::Progress;
 use tokio::task::JoinHandle;
 
 use crate::control::Control;
 use crate::control::archive::{RunArchive, RunArchiveError};
-use crate::grader::{self, Progress};
+use crate::control::submission::store_submission;
 
 pub struct Submissions {
     lab: Arc<Lab>,
@@ -77,7 +78,7 @@ impl Submissions {
         Ok(tokio::spawn(async move {
             let (lab, learner) = (&guard.0.lab, &guard.1);
             let graded = grader::grade_with_progress(lab, exercise, text.as_bytes(), &progress).await;
-            let stored = grader::store_submission(lab, &archive, learner, exercise, &text, graded).await;
+            let stored = store_submission(lab, &archive, learner, exercise, &text, graded).await;
             drop(guard);
             stored.map(drop).inspect_err(|error| tracing::error!(%error, "a homework result could not be stored"))
         }))

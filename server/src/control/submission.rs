@@ -5,8 +5,8 @@ use std::sync::Arc;
 use course::homework::{Exercise, Graded};
 use engine::lab::Lab;
 
-use crate::control::Control;
-use crate::control::archive::{RunArchive, RunArchiveError};
+use super::Control;
+use super::archive::{RunArchive, RunArchiveError};
 
 /// Stores a submission, and returns its id and the stored grading result.
 ///

@@ -5,7 +5,7 @@
 //! model checks the store's replies and changes. The same submission always gets the same result. Other exercises are
 //! graded by state-space search, by property checks, or by running scenarios.
 //!
-//! The exercises themselves are in `course::homework`. This module contains only the code that needs a store or a run.
+//! The exercises themselves are in `course::homework`. This crate contains only the code that needs a store or a run.
 //!
 //! | module | what it holds |
 //! |---|---|
@@ -17,7 +17,6 @@
 //! | `sandbox` | the store of one submission |
 //! | `evidence` | writes a schedule down as an event log |
 //! | `graded`, `stop`, `cpu_time` | turns the end of a schedule into a result |
-//! | `submission` | stores submissions with their results |
 //! | `from_file`, `replay` | plays a schedule from a scenario file |
 
 mod break_it;
@@ -39,7 +38,6 @@ mod series;
 mod sql;
 mod sql_values;
 mod stop;
-mod submission;
 
 use std::sync::Arc;
 
@@ -52,7 +50,6 @@ pub use graded::commented;
 pub use progress::Progress;
 pub use replay::run_scenario;
 use sandbox::{postgres, redis};
-pub use submission::store_submission;
 use tokio::sync::{OnceCell, Semaphore};
 
 /// The maximum number of submissions that are graded at the same time.
@@ -180,9 +177,8 @@ fn decode<'a>(exercise: &Exercise, submission: &'a [u8]) -> Result<&'a str, Mist
 
 #[cfg(test)]
 mod tests {
-    use app::homework::content::Text;
     use course::homework::schedule::{ExerciseSettings, Schedule};
-    use course::homework::{LUA_EXERCISES, SQL_EXERCISES, release};
+    use course::homework::{Exercise, LUA_EXERCISES, SQL_EXERCISES, release};
     use scenario::{Problem, Scenario};
 
     use super::evidence::Evidence;
@@ -215,36 +211,36 @@ mod tests {
         assert!(count > 300, "{count}");
     }
 
+    /// The rest of the line `key | …` in the text of an exercise.
+    fn row(exercise: &Exercise, key: &str) -> &'static str {
+        exercise.text.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix(" | ")).unwrap()
+    }
+
     #[test]
     fn the_text_lists_what_the_store_allows() {
-        let allowed = |slug: &str| {
-            let text = Text::of(slug).unwrap();
-            let (_, meaning) = text.contract.iter().find(|(name, _)| name == "may use").unwrap();
-            meaning.replace("<code>", "`").replace("</code>", "`")
-        };
         for task in SQL_EXERCISES {
             let (slug, rights) = (task.exercise.slug, task.tables.rights);
-            let text = allowed(slug);
+            let text = row(task.exercise, "may use");
             assert!(text.contains(rights) && text.contains(super::play_sql::FUNCTIONS), "{slug}: {text}");
         }
         for task in LUA_EXERCISES {
-            let (text, commands) = (allowed(task.exercise.slug), super::redis::commands());
+            let (text, commands) = (row(task.exercise, "may use"), super::redis::commands());
             assert!(text.ends_with(&commands), "{text}: {commands}");
         }
     }
 
     #[test]
     fn the_text_says_how_many_schedules_there_are() {
-        let check = |slug: &str, count: usize| {
-            let text = Text::of(slug).unwrap();
-            let (_, last) = text.schedules.last().unwrap();
+        let check = |exercise: &Exercise, count: usize| {
+            let slug = exercise.slug;
+            let last = row(exercise, "seed");
             assert!(last.contains(&format!(" {count} test cases")), "{slug} has {count}, and the text says {last:?}");
         };
         for task in SQL_EXERCISES {
-            check(task.exercise.slug, (task.schedules)().len());
+            check(task.exercise, (task.schedules)().len());
         }
         for task in LUA_EXERCISES {
-            check(task.exercise.slug, (task.schedules)(1).len());
+            check(task.exercise, (task.schedules)(1).len());
         }
         // Each additional script in a submission adds one test schedule.
         assert_eq!((release::LUA.schedules)(3).len(), (release::LUA.schedules)(1).len() + 2);
