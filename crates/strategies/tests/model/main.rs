@@ -2,7 +2,7 @@
 //! order of messages, losses, pauses and crashes within a bounded time.
 //!
 //! An invariant that should hold is checked in all reachable states. An invariant that cannot hold must have a
-//! counterexample. `cargo test -p locks --all-features --test model -- --nocapture` prints it step by step, and
+//! counterexample. `cargo test -p strategies --test model -- --nocapture` prints it step by step, and
 //! `PRINT_SCENARIOS=1` adds it as a scenario file.
 
 // These tests report numbers of states and counterexamples on standard output.
