@@ -20,8 +20,8 @@ use axum::Router;
 use axum::extract::{Path, Query};
 use axum::response::Html;
 use axum::routing::get;
-use locks::event::{Blame, EndReason, Event};
-use locks::packed::pack_events;
+use domain::event::{Blame, EndReason, Event};
+use domain::packed::pack_events;
 
 fn events(id: &str) -> Option<Vec<Event>> {
     Some(match id {

@@ -3,8 +3,8 @@
 
 pub mod gallery;
 
+use domain::application::Trial;
 use leptos::prelude::*;
-use locks::application::Trial;
 use serde::{Deserialize, Serialize};
 
 use crate::run::components::app_result::{AppSentences, AppSummary};

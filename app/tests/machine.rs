@@ -1,8 +1,8 @@
 //! Tests of the strategy's state diagram: each replica's current state, and the selected replica's path.
 
 use app::run::machine::{Positions, Trace, html};
-use locks::event::{Event, Kind};
-use locks::setup::{Setup, SetupChange};
+use domain::event::{Event, Kind};
+use domain::setup::{Setup, SetupChange};
 use sample::{Log, SETTLE, SampleAttempt};
 
 use crate::sample;
@@ -38,10 +38,10 @@ fn positions(events: &[Event], chosen: &str) -> Positions {
 
 #[test]
 fn every_transition_is_in_both_pictures_and_in_the_list() {
-    for info in locks::strategy::ALL {
+    for info in domain::strategy::ALL {
         let page = html(&Log::new(Setup { strategy: info.name.into(), ..Setup::live() }).events, SETTLE, "A");
         for (from, on, to) in info.transitions {
-            let [from, on, to] = [*from, *on, *to].map(locks::strategy::label_in_words);
+            let [from, on, to] = [*from, *on, *to].map(domain::strategy::label_in_words);
             assert_eq!(page.matches(&format!("<title>{from} → {to}: {on}<")).count(), 2, "{}: {on}", info.name);
             assert_eq!(page.matches(&format!("<b>{from} → {to}</b> {on}<")).count(), 1, "{}: {on}", info.name);
         }
@@ -114,7 +114,7 @@ fn dead_replica_is_shown_as_crashed() {
     log.kill(1500.0, "A");
     assert!(html(&log.events, SETTLE, "A").contains(">crashed<"));
     let trace = Trace::of(&log.events, SETTLE);
-    assert_eq!(trace.by_replica["A"].process, Some(locks::event::ProcessState::Gone));
+    assert_eq!(trace.by_replica["A"].process, Some(domain::event::ProcessState::Gone));
 }
 
 #[test]

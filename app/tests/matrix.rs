@@ -3,9 +3,9 @@
 
 use app::matrix::{CellName, Guess, Heading, MatrixPage, MatrixQuery, Measured, Obstacle, PendingRun, Row, ShownCell};
 use app::{Page, document};
-use locks::matrix::{Coverage, Figures, Limit};
-use locks::outcome::TickOutcome::{self, Late, Once, Twice};
-use locks::outcome::{Summary, TickNote};
+use domain::matrix::{Coverage, Figures, Limit};
+use domain::outcome::TickOutcome::{self, Late, Once, Twice};
+use domain::outcome::{Summary, TickNote};
 
 fn open(strategy: &str) -> ShownCell {
     ShownCell { name: CellName::new(strategy, "long-pause"), ..ShownCell::default() }

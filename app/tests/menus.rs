@@ -2,9 +2,9 @@
 
 use app::run::state::RunState;
 use app::run::state::menu::{Entry, EntryKind, Target, action_of_key};
-use locks::event::{Fault, Kind, Source};
-use locks::ids::Endpoint;
-use locks::setup::Setup;
+use domain::event::{Fault, Kind, Source};
+use domain::ids::Endpoint;
+use domain::setup::Setup;
 use serde_json::json;
 
 use crate::sample::{Log, SETTLE, dead_holder};

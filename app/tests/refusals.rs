@@ -1,9 +1,9 @@
 //! Tests of how the page shows an action that the server refused.
 
 use app::run::state::RunState;
-use locks::action::Action;
-use locks::event::{Blame, Kind, Problem, Source};
-use locks::setup::Setup;
+use domain::action::Action;
+use domain::event::{Blame, Kind, Problem, Source};
+use domain::setup::Setup;
 
 use crate::sample::Log;
 

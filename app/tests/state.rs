@@ -6,13 +6,13 @@ use app::run::state::history::History;
 use app::run::state::setup_period::{listed, setup_periods};
 use app::run::state::view::rows;
 use app::{Page, document};
-use locks::action::Action;
-use locks::event::{CommandName, Kind, Param, Reply, Source};
-use locks::guard::Guard;
-use locks::ids::{Endpoint, Token};
-use locks::machine::{LockState, Outcome, TaskState};
-use locks::packed::{pack_text, unpack_text};
-use locks::setup::{Setup, SetupChange};
+use domain::action::Action;
+use domain::event::{CommandName, Kind, Param, Reply, Source};
+use domain::guard::Guard;
+use domain::ids::{Endpoint, Token};
+use domain::machine::{LockState, Outcome, TaskState};
+use domain::packed::{pack_text, unpack_text};
+use domain::setup::{Setup, SetupChange};
 use sample::{Log, SETTLE, collision, paused_holder, rejected_effect};
 
 use crate::sample;
@@ -110,7 +110,7 @@ fn state_of_a_long_run_stays_small() {
     assert!(run.track.sections.len() <= 480 && run.wire.rows.len() <= 80);
     assert_eq!(
         run.wire.total as usize,
-        log.events.iter().filter(|e| matches!(e.kind, locks::event::Kind::EffectSent { .. })).count()
+        log.events.iter().filter(|e| matches!(e.kind, domain::event::Kind::EffectSent { .. })).count()
     );
 }
 
@@ -169,8 +169,8 @@ fn stored_run_shows_all_strategies_and_checks() {
 
 /// Log one round of acquire commands to five Redis nodes. A node grants the lock if its entry in `answers` is `true`.
 fn try_of_five(log: &mut Log, at_ms: f64, go: &sample::SampleAttempt, answers: [bool; 5]) {
-    let ask = |n: u8| locks::event::StoreCommand {
-        command: locks::ids::CommandId(u32::from(n) + at_ms as u32),
+    let ask = |n: u8| domain::event::StoreCommand {
+        command: domain::ids::CommandId(u32::from(n) + at_ms as u32),
         name: CommandName::Acquire.into(),
         to: Endpoint::Redis(n),
         session: format!("{SETTLE}/lock"),
@@ -212,7 +212,7 @@ fn waiter_in_etcd_or_zookeeper_is_busy_while_another_is_in_front() {
             let kind = Kind::Answered {
                 attempt: Some(a.id.clone()),
                 lock: SETTLE.to_owned(),
-                command: locks::ids::CommandId(1),
+                command: domain::ids::CommandId(1),
                 name: name.to_owned().into(),
                 reply: Reply::Rows { affected: 1, row },
                 took_us: 1,
@@ -246,7 +246,7 @@ fn quorum_request_counts_as_one_try_and_the_winner_is_not_busy() {
 fn stored_run_names_its_set_up_and_outcome_and_has_no_controls() {
     let mut log = Log::new(Setup::default());
     log.none_slot(1000.0, SETTLE, &["A", "B"]);
-    log.record(9000.0, Source::Runner, Kind::Ended { why: locks::event::EndReason::Done });
+    log.record(9000.0, Source::Runner, Kind::Ended { why: domain::event::EndReason::Done });
     let html = page(&log);
     for text in ["No lock", "Bank’s check", "Retry", "Paid twice", "both ran", "Position in the run"] {
         assert!(html.contains(text), "{text}");

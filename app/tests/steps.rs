@@ -2,9 +2,9 @@
 
 use app::run::state::RunState;
 use app::run::steps::{MoveHistory, html};
-use locks::event::{CommandName, Kind, Param};
-use locks::ids::Gate;
-use locks::setup::{Gated, Setup};
+use domain::event::{CommandName, Kind, Param};
+use domain::ids::Gate;
+use domain::setup::{Gated, Setup};
 use sample::{Log, SETTLE};
 
 use crate::sample;

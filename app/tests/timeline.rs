@@ -4,9 +4,9 @@ use app::run::state::RunState;
 use app::run::state::view::timeline::{
     Lanes, ShownSchedules, background, fitting_zoom, marks, overlap_periods, scale, table,
 };
-use locks::event::CommandName;
-use locks::machine::{Outcome, TaskState};
-use locks::setup::Setup;
+use domain::event::CommandName;
+use domain::machine::{Outcome, TaskState};
+use domain::setup::Setup;
 use sample::{Log, SETTLE, collision, paused_holder, rejected_effect};
 
 use crate::sample;
@@ -93,7 +93,7 @@ fn section_is_hollow_once_the_store_names_another_holder() {
 
 #[test]
 fn reading_from_after_a_section_does_not_contradict_it() {
-    use locks::machine::LockState;
+    use domain::machine::LockState;
     let mut log = Log::new(Setup { strategy: "pg-lease".into(), ..Setup::live() });
     let a = log.due(1000.0, "A", SETTLE);
     log.acquire(1003.0, &a, Some(1));
@@ -106,7 +106,7 @@ fn reading_from_after_a_section_does_not_contradict_it() {
 
 #[test]
 fn store_is_ignored_if_the_strategy_has_no_lock() {
-    use locks::machine::LockState;
+    use domain::machine::LockState;
     let mut log = collision();
     let go = sample::SampleAttempt { id: "A.1.6".parse().unwrap(), slot: sample::settle_slot(11) };
     log.store_says(11_360.0, &go, LockState::Free, None);
@@ -212,7 +212,7 @@ fn tick_labels_do_not_cover_gaps() {
 fn stale_effect_is_marked_in_picture_and_table() {
     let mut log = paused_holder();
     let a = sample::SampleAttempt { id: "A.1.5".parse().unwrap(), slot: sample::settle_slot(16) };
-    log.settled(18_300.0, &a, Some(8), locks::event::EffectAnswer::Accepted, 2);
+    log.settled(18_300.0, &a, Some(8), domain::event::EffectAnswer::Accepted, 2);
     assert!(drawn(&log).contains(">2×<"), "the playhead would cut the whole label");
     log.due(20_000.0, "B", SETTLE);
     assert!(drawn(&log).contains(">2×, by a former holder<"));
@@ -227,9 +227,9 @@ fn stale_effect_is_marked_in_picture_and_table() {
 fn delayed_message_is_always_drawn_and_a_quick_one_only_if_selected() {
     use app::run::state::view::timeline::scheduled;
     use app::run::state::wire::Wire;
-    use locks::action::Direction;
-    use locks::event::{Kind, Source};
-    use locks::ids::Endpoint;
+    use domain::action::Direction;
+    use domain::event::{Kind, Source};
+    use domain::ids::Endpoint;
     let mut log = paused_holder();
     let (at, sent) = (log.events.len() as u64 + 1, 18_000.0);
     let go = log.due(sent, "C", SETTLE);

@@ -22,7 +22,7 @@ snapshot_git() {
 invalidate_own_crates() {
     [ -d "$INSTALLATION/target" ] || return 0
     find "$INSTALLATION/target" -regextype posix-extended \
-        -regex '.*/\.fingerprint/(app|bundle|course|engine|film|frontend|grader|locks|promises|scenario|schedulers|server|strategies|testers)-[0-9a-f]+' \
+        -regex '.*/\.fingerprint/(app|bundle|course|domain|engine|film|frontend|grader|lock-rules|scenario|scheduler-rules|server|strategies|testers)-[0-9a-f]+' \
         -prune -exec rm -rf {} +
 }
 

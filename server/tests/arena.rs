@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use common::{config, data_dir, lab, processes_of, until};
+use domain::ids::Endpoint;
+use domain::setup::NodeSetup;
 use engine::arena::Arena;
 use engine::lab::Lab;
 use engine::link::Upstream;
-use locks::ids::Endpoint;
-use locks::setup::NodeSetup;
 use sqlx::{ConnectOptions, Connection, Row};
 
 use crate::common;

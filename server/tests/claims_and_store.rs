@@ -7,9 +7,9 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::future::Future;
 
+use domain::event::{Param, Reply};
+use domain::ids::{At, AttemptId, Token};
 use engine::arena::Arena;
-use locks::event::{Param, Reply};
-use locks::ids::{At, AttemptId, Token};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;

@@ -4,12 +4,12 @@
 use std::collections::BTreeMap;
 use std::process::Command;
 
+use domain::event::CommandName;
+use domain::ids::{At, AttemptId, Endpoint, Slot, Token};
 use engine::link::{Links, Upstream};
 use engine::stores::coordinators::etcd::{Etcd, entries};
 use engine::stores::coordinators::zookeeper::ZooKeeper;
 use engine::stores::programs::{Postgres, find_redis};
-use locks::event::CommandName;
-use locks::ids::{At, AttemptId, Endpoint, Slot, Token};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};

@@ -1,9 +1,9 @@
 //! Tests that a server with one open lab stays within its limit on the number of processes. The bank's Postgres
 //! backends are not counted, because their number depends on how many payments arrive at the same time.
 
+use domain::event::Kind;
+use domain::setup::Setup;
 use engine::lab::{Lab, LabConfig};
-use locks::event::Kind;
-use locks::setup::Setup;
 use server::control::Control;
 use server::control::archive::RunArchive;
 use server::live::{Limits, Sessions};

@@ -2,8 +2,8 @@
 
 use common::{Part, data_dir, lab};
 use course::homework::{Graded, break_it, exercise};
+use domain::event::Kind;
 use futures_util::{StreamExt, stream};
-use locks::event::Kind;
 
 use crate::common;
 

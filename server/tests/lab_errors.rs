@@ -6,9 +6,9 @@ use std::net::TcpListener;
 use std::path::Path;
 
 use common::{config, data_dir, lab, processes_of, until};
+use domain::setup::NodeSetup;
 use engine::error::LabError;
 use engine::lab::{Lab, LabConfig};
-use locks::setup::NodeSetup;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use server::control::Control;
@@ -100,7 +100,7 @@ async fn a_deep_data_folder_works() {
     let arena = lab.arena(&BTreeMap::new()).await.unwrap();
     arena.connect_postgres().await.unwrap();
     arena.connect_redis(5).await.unwrap();
-    let sockets = match arena.upstream(locks::ids::Endpoint::Postgres) {
+    let sockets = match arena.upstream(domain::ids::Endpoint::Postgres) {
         Some(engine::link::Upstream::Unix(path)) => path.parent().unwrap().to_owned(),
         other => panic!("{other:?}"),
     };

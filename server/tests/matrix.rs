@@ -6,10 +6,10 @@ use std::sync::Arc;
 
 use crate::common;
 use app::lesson::pages::{Lesson, systems};
+use domain::guard::Guard;
+use domain::incident::Incident;
+use domain::strategy;
 use engine::run::export::Export;
-use locks::guard::Guard;
-use locks::incident::Incident;
-use locks::strategy;
 use serde_json::{Value, json};
 use server::control::Control;
 use server::control::matrix::{CellKey, MeasuredRow};

@@ -7,8 +7,8 @@
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 
-use locks::event::{CommandName, Param, Reply};
-use locks::ids::{At, Endpoint, Token};
+use domain::event::{CommandName, Param, Reply};
+use domain::ids::{At, Endpoint, Token};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;

@@ -9,9 +9,9 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use locks::event::{CommandName, Param, Reply};
-use locks::ids::{At, AttemptId, Token};
-use locks::strategy::info;
+use domain::event::{CommandName, Param, Reply};
+use domain::ids::{At, AttemptId, Token};
+use domain::strategy::info;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;

@@ -1,7 +1,7 @@
 //! Tests that the example in `docs/scenarios.md` behaves as that document describes.
 
+use domain::guard::Guard;
 use engine::run::runner::{Outcome, run};
-use locks::guard::Guard;
 use scenario::{FORMAT, Scenario};
 
 use crate::common;

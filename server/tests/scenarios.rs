@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use locks::event::Event;
-use locks::setup::StrategyName;
-use locks::strategy::{self, Variant};
+use domain::event::Event;
+use domain::setup::StrategyName;
+use domain::strategy::{self, Variant};
 use scenario::{Problem, Scenario};
 use serde_json::Value;
 

@@ -1,6 +1,6 @@
 //! Tests that a lab stays below the connection limit of a shared Postgres.
 
-use locks::ids::Endpoint;
+use domain::ids::Endpoint;
 use serde_json::{Value, json};
 use tokio::process::Command;
 

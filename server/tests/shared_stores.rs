@@ -4,11 +4,11 @@
 use std::collections::BTreeMap;
 
 use common::{config, data_dir};
+use domain::ids::Endpoint;
 use engine::arena::Arena;
 use engine::lab::{Lab, LabConfig};
 use engine::link::Upstream;
 use engine::run::runner::{Outcome, run};
-use locks::ids::Endpoint;
 use scenario::Scenario;
 use sqlx::{ConnectOptions, Connection};
 

@@ -8,8 +8,8 @@ use app::theatre::screening::RunStatus;
 use common::learner::{Learner, form};
 use common::served::{Served, serve};
 use common::{OwnArena, data_dir, until};
-use locks::event::Event;
-use locks::judge;
+use domain::event::Event;
+use domain::judge;
 use scenario::Scenario;
 use serde_json::Value;
 use server::control::Control;
@@ -64,8 +64,12 @@ async fn check_runs(learner: &Learner<'_>, control: &Control, runs: &[&str]) {
         let mut row = control.load_run(id).await.unwrap().unwrap();
         assert_eq!(events(&opened).len() as i64, row.events, "{id}");
         assert_eq!(row.verdict.as_object_mut().unwrap().remove("outcome").as_ref(), Some(&line["outcome"]), "{id}");
-        if let Some(history) = schedulers::history::History::of(&events(&opened)) {
-            assert_eq!(line["outcome"], serde_json::json!(schedulers::verdict::Verdict::of(&history).outcome), "{id}");
+        if let Some(history) = scheduler_rules::history::History::of(&events(&opened)) {
+            assert_eq!(
+                line["outcome"],
+                serde_json::json!(scheduler_rules::verdict::Verdict::of(&history).outcome),
+                "{id}"
+            );
         }
         assert_eq!((row.judge, &row.verdict), (judge::VERSION, &opened["verdict"]), "{id}");
         learner.page(&format!("/runs/{id}"));

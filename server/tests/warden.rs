@@ -10,9 +10,9 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use common::{aegis, data_dir, lab, processes_of, until};
+use domain::ids::Endpoint;
 use engine::warden::limits::ResourceLimits;
 use engine::warden::{Exit, Io, Spawn, Spawned, Warden, WardenError};
-use locks::ids::Endpoint;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use server::control::Control;

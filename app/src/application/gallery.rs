@@ -1,9 +1,9 @@
 //! The grid of `/systems`: how well-known schedulers paid under each fault. Its cells are links, so it works without
 //! scripts. On a phone, the style sheet shows one fault at a time.
 
+use domain::application::Trial;
 use leptos::ev::{KeyboardEvent, MouseEvent};
 use leptos::prelude::*;
-use locks::application::Trial;
 use serde::{Deserialize, Serialize};
 use wasm_bindgen::JsValue;
 

@@ -10,9 +10,9 @@
 use std::sync::LazyLock;
 
 use course::lesson::STEPS;
+use domain::event::Event;
 use film::{Film, Show};
 use leptos::prelude::*;
-use locks::event::Event;
 use serde::Deserialize;
 
 use super::ROOT;

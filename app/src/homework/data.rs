@@ -1,6 +1,6 @@
 //! The data of an exercise's page, ready for display. In its texts, backticks mark code.
 
-pub use locks::grading::{Grading, RunningSchedule};
+pub use domain::grading::{Grading, RunningSchedule};
 use serde::{Deserialize, Serialize};
 
 use super::sheet::Sheet;

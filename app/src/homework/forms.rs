@@ -5,7 +5,7 @@ use course::homework::break_it::played;
 use course::homework::choose::choices::{LEASES_MS, STRATEGIES};
 use course::homework::choose::stories::{STORIES, Story};
 use course::homework::{Exercise, Language};
-use locks::guard::{Guard, guard_name};
+use domain::guard::{Guard, guard_name};
 use scenario::read::node::{Node, Value};
 use scenario::read::problems::Problems;
 use serde_json::json;

@@ -1,7 +1,7 @@
 //! What a matrix cell shows, and how the learner's guess compares with its result.
 
-use locks::matrix::{Coverage, Figures, Limit};
-use locks::outcome::{Summary, TickOutcome};
+use domain::matrix::{Coverage, Figures, Limit};
+use domain::outcome::{Summary, TickOutcome};
 use serde::{Deserialize, Serialize};
 
 use super::CellName;

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use locks::guard::Guard;
+use domain::guard::Guard;
 use serde::{Deserialize, Serialize};
 
 /// The name of a cell: its strategy and its fault, such as `redlock/clock-jump`.

@@ -2,8 +2,8 @@
 //! browser starts from the same state without another request.
 
 use borsh::{BorshDeserialize, BorshSerialize};
-use locks::event::EndReason;
-use locks::outcome::Summary;
+use domain::event::EndReason;
+use domain::outcome::Summary;
 use serde::{Deserialize, Serialize};
 
 use super::heading::Heading;
@@ -49,7 +49,7 @@ pub enum Tone {
 
 #[cfg(feature = "ssr")]
 impl AppResult {
-    pub fn of(verdict: &schedulers::verdict::Verdict) -> AppResult {
+    pub fn of(verdict: &scheduler_rules::verdict::Verdict) -> AppResult {
         let tone = match (verdict.is_measured(), verdict.is_good()) {
             (false, _) => Tone::Open,
             (true, true) => Tone::Good,
@@ -60,7 +60,7 @@ impl AppResult {
             tone,
             outcome: verdict.outcome.clone(),
             details: verdict.details(),
-            is_inconclusive: verdict.has(schedulers::verdict::Word::Inconclusive),
+            is_inconclusive: verdict.has(scheduler_rules::verdict::Word::Inconclusive),
             sentences: verdict.sentences.join(" "),
             remarks: verdict.remarks.clone(),
         }
@@ -70,10 +70,10 @@ impl AppResult {
 #[cfg(feature = "ssr")]
 impl RunPage {
     /// Compute a page from the whole log of a run.
-    pub fn new(id: String, log: &[locks::event::Event], live: bool, owner: bool) -> RunPage {
+    pub fn new(id: String, log: &[domain::event::Event], live: bool, owner: bool) -> RunPage {
         let state = RunState::of(log);
         let heading = Heading::of(log, &state);
-        let is_on_board = |first: &locks::event::Event| matches!(&first.kind, locks::event::Kind::Began { tag, .. } if live && course::lesson::puzzle::is_tag(tag.as_deref()));
+        let is_on_board = |first: &domain::event::Event| matches!(&first.kind, domain::event::Kind::Began { tag, .. } if live && course::lesson::puzzle::is_tag(tag.as_deref()));
         let owner = owner && !log.first().is_some_and(is_on_board);
         let poster =
             serde_json::to_string(&super::story::Poster::of(log, &state, &heading.subject)).unwrap_or_default();
@@ -183,12 +183,12 @@ pub(crate) const EMBEDDED: &str = "run-data";
 /// execution.
 #[cfg(feature = "ssr")]
 pub(crate) fn embed(page: &RunPage) -> String {
-    format!("<script type=\"text/plain\" id=\"{EMBEDDED}\">{}</script>", locks::packed::pack_text(page))
+    format!("<script type=\"text/plain\" id=\"{EMBEDDED}\">{}</script>", domain::packed::pack_text(page))
 }
 
 /// Read the run that this page embeds.
 #[cfg(feature = "hydrate")]
 pub(crate) fn embedded() -> Option<RunPage> {
     let text = leptos::prelude::document().get_element_by_id(EMBEDDED)?.text_content()?;
-    locks::packed::unpack_text(&text).ok()
+    domain::packed::unpack_text(&text).ok()
 }

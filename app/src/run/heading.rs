@@ -1,8 +1,8 @@
 //! What kind of run a page shows, and the facts that stand above its stage. The server reads both from the log.
 
 use borsh::{BorshDeserialize, BorshSerialize};
-use locks::outcome::TickResult;
-use locks::promise::Promise;
+use domain::outcome::TickResult;
+use domain::promise::Promise;
 
 use super::data::AppResult;
 use super::state::RunState;

@@ -1,8 +1,8 @@
 //! What a puzzle's board and the server say to each other. One answer has both the new events and how the puzzle
 //! stands after them, so the picture and the goal always describe the same moment.
 
-use locks::action::{Direction, NextMove};
-use locks::tool::Tool;
+use domain::action::{Direction, NextMove};
+use domain::tool::Tool;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 

@@ -1,8 +1,8 @@
 //! Which part of a run the stage shows, and how that part has ended.
 
+use domain::event::{Blame, EndReason};
+use domain::outcome::{Summary, TickNote, TickOutcome, TickResult};
 use film::{Film, Focus, Show};
-use locks::event::{Blame, EndReason};
-use locks::outcome::{Summary, TickNote, TickOutcome, TickResult};
 use serde::{Deserialize, Serialize};
 
 use super::heading::Subject;
@@ -34,7 +34,7 @@ pub enum Conclusion {
 
 #[cfg(feature = "ssr")]
 impl Poster {
-    pub fn of(log: &[locks::event::Event], run: &RunState, subject: &Subject) -> Poster {
+    pub fn of(log: &[domain::event::Event], run: &RunState, subject: &Subject) -> Poster {
         let ticks = subject.ticks(run);
         let focus = match run.catalog.first().filter(|_| run.ended.is_none()) {
             Some(job) => present(run, &job.name),
@@ -105,7 +105,7 @@ fn has_later_move(film: &Film, run: &RunState) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use locks::ids::Slot;
+    use domain::ids::Slot;
 
     use super::*;
 

@@ -3,7 +3,7 @@
 
 use borsh::{BorshDeserialize, BorshSerialize};
 #[cfg(feature = "ssr")]
-use locks::event::{Event, Kind, Param, Reply};
+use domain::event::{Event, Kind, Param, Reply};
 use serde::{Deserialize, Serialize};
 
 #[cfg(feature = "ssr")]
@@ -37,7 +37,7 @@ pub fn steps<'a>(events: impl Iterator<Item = &'a Event> + Clone) -> Option<Vec<
                 match &event.kind {
                     Kind::Sent { command: sent, .. } => command = &sent.text,
                     Kind::Answered { reply, .. } => replies.push(reply_text(command, reply)),
-                    Kind::Outsider { to, answer, .. } if *to != locks::ids::Endpoint::Bank => {
+                    Kind::Outsider { to, answer, .. } if *to != domain::ids::Endpoint::Bank => {
                         replies.push(answer.clone())
                     }
                     _ => {}

@@ -1,11 +1,11 @@
 //! The bank's card with its payments and its own check, and the audit table. A lock test has a promise instead.
 
+use domain::guard::Guard;
+use domain::machine::Outcome;
+use domain::outcome::TickOutcome;
+use domain::promise::Promise;
 use film::{AMOUNT, AuditRow, Cast, Frame, Part, Payment, Refusal, euros, time_of_day};
 use leptos::prelude::*;
-use locks::guard::Guard;
-use locks::machine::Outcome;
-use locks::outcome::TickOutcome;
-use locks::promise::Promise;
 
 use super::marks::{alarm, badge, capitalized, classes, header};
 use super::stage::Scene;

@@ -1,9 +1,9 @@
 //! A replica's code, with a marker and with results as a debugger shows them.
 
+use domain::machine::TaskState;
+use domain::strategy::Anchor;
 use film::{Health, Line, Replica, Scenery, seconds};
 use leptos::prelude::*;
-use locks::machine::TaskState;
-use locks::strategy::Anchor;
 
 use super::marks::{badge, classes, colour};
 use super::stage::Scene;

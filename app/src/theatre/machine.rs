@@ -1,9 +1,11 @@
 //! Draws a small state machine. The current state is filled, visited states are solid, and the others are dotted.
 
+use domain::machine::LockState::{self, Expired, Free, Held};
+use domain::machine::TaskState::{
+    self, Acquiring, Due, Executed, Failed, Lost, Releasing, Running, Scheduled, Skipped,
+};
 use film::ClaimState;
 use leptos::prelude::*;
-use locks::machine::LockState::{self, Expired, Free, Held};
-use locks::machine::TaskState::{self, Acquiring, Due, Executed, Failed, Lost, Releasing, Running, Scheduled, Skipped};
 
 use super::marks::{classes, colour};
 use crate::ui::{memo, reactive};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use domain::setup::Setup;
 use leptos::prelude::*;
-use locks::setup::Setup;
 use wasm_bindgen::JsCast;
 
 use super::marks::{badge, classes};

@@ -1,9 +1,9 @@
 //! A replica's card: how it is doing, its code or journal, and the state of its task.
 
+use domain::event::Fault;
+use domain::machine::TaskState;
 use film::{Cast, Frame, Health, Part, Replica, Scenery, seconds, span, time_of_day};
 use leptos::prelude::*;
-use locks::event::Fault;
-use locks::machine::TaskState;
 
 use super::machine::{PLAIN_TASK, TASK, machine};
 use super::marks::{alarm, badge, classes, colour};

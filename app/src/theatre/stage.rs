@@ -1,8 +1,8 @@
 //! The stage: two replicas with their code, the store, the bank, the audit table, and the wires between them.
 
+use domain::promise::Promise;
 use film::{Cast, Frame, Part, Replica, Scenery, StoreKind, seconds, time_of_day};
 use leptos::prelude::*;
-use locks::promise::Promise;
 
 use super::marks::classes;
 use super::player::{Motion, Player};

@@ -1,9 +1,9 @@
 //! The store's card: the real row or key, the time that the lease has left, and the state of the lock.
 
+use domain::ids::Endpoint;
+use domain::machine::LockState;
 use film::{Cast, Claim, ClaimState, Frame, Node, Part, Scenery, Store, StoreKind, Tenant, seconds, time_of_day};
 use leptos::prelude::*;
-use locks::ids::Endpoint;
-use locks::machine::LockState;
 
 use super::machine::{CLAIM, LOCK, PLAIN_LOCK, machine};
 use super::marks::{alarm, badge, classes, colour, header};

@@ -1,12 +1,12 @@
 //! The wires from a replica to the store and to the bank, and the messages on them. A filled pill is a command. An
 //! outlined pill is a reply, shown under the command that it answers.
 
+use domain::action::Direction;
+use domain::event::Fault;
+use domain::ids::Endpoint;
+use domain::strategy::Anchor;
 use film::{Cast, Frame, Message, Part, Replica, Scenery, StoreKind, link_of, span};
 use leptos::prelude::*;
-use locks::action::Direction;
-use locks::event::Fault;
-use locks::ids::Endpoint;
-use locks::strategy::Anchor;
 
 use super::journal::JOB_ROW;
 use super::listing::marked_line;

@@ -2,7 +2,7 @@
 //! about a cell of the failure matrix is `[paid once](matrix:strategy/fault)`, optionally followed by `+guard`. Raw HTML
 //! is refused.
 
-use locks::outcome::TickOutcome;
+use domain::outcome::TickOutcome;
 use pulldown_cmark::{CowStr, Event, LinkType, Options, Parser, Tag, TagEnd, html};
 
 use super::html::escaped;

@@ -1,7 +1,7 @@
 //! The chip that shows an outcome. It always has an icon and a text, and green means exactly one payment.
 
+use domain::outcome::{Summary, TickNote, TickOutcome};
 use leptos::prelude::*;
-use locks::outcome::{Summary, TickNote, TickOutcome};
 
 use super::icons::Icon;
 

@@ -1,7 +1,7 @@
 //! The error page: who caused the problem, what happened, and what to do.
 
+use domain::event::Blame;
 use leptos::prelude::*;
-use locks::event::Blame;
 
 use super::words;
 

@@ -1,8 +1,8 @@
 //! Formats times, numbers, names and changes for the page, so that units and separators are the same everywhere.
 
-use locks::event::{Blame, EffectAnswer, EndReason};
-use locks::guard::Guard;
-use locks::setup::SetupChange;
+use domain::event::{Blame, EffectAnswer, EndReason};
+use domain::guard::Guard;
+use domain::setup::SetupChange;
 
 /// Format as milliseconds with thousands separators: `519 ms`, `1,628 ms`.
 pub fn ms(us: u64) -> String {

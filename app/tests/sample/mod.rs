@@ -5,12 +5,12 @@
 
 use std::collections::BTreeMap;
 
-use locks::action::{Action, Fire};
-use locks::event::{CommandName, *};
-use locks::guard::Guard;
-use locks::ids::*;
-use locks::machine::{LockState, Outcome, TaskState};
-use locks::setup::{Setup, SetupChange};
+use domain::action::{Action, Fire};
+use domain::event::{CommandName, *};
+use domain::guard::Guard;
+use domain::ids::*;
+use domain::machine::{LockState, Outcome, TaskState};
+use domain::setup::{Setup, SetupChange};
 
 pub const SETTLE: &str = "settle-invoices";
 const ORIGIN_US: u64 = 5_000_000_000;
@@ -388,7 +388,7 @@ pub fn dead_holder() -> Log {
     log.kill(6200.0, "C");
     log.step(
         6600.0,
-        Action::Cut(locks::action::Links { replica: vec!["B".into()], endpoint: vec![Endpoint::Postgres] }),
+        Action::Cut(domain::action::Links { replica: vec!["B".into()], endpoint: vec![Endpoint::Postgres] }),
     );
     log
 }

@@ -1,5 +1,5 @@
 //! What Aegis teaches: the steps of the lesson and the exercises of the homework. Each has one folder with its text, its
-//! test cases and the code that judges them. Like `locks`, this crate does no I/O, and reads no clock.
+//! test cases and the code that judges them. Like `domain`, this crate does no I/O, and reads no clock.
 //!
 //! | module | content |
 //! |---|---|

@@ -9,9 +9,9 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{self, Arc, PoisonError};
 use std::time::Duration;
 
+use domain::ids::Endpoint;
+use domain::setup::NodeSetup;
 use futures_util::future::BoxFuture;
-use locks::ids::Endpoint;
-use locks::setup::NodeSetup;
 use tokio::sync::Mutex;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;

@@ -2,8 +2,8 @@
 
 use std::ops::RangeInclusive;
 
-use locks::action::Action;
-use locks::event::{Event, Kind};
+use domain::action::Action;
+use domain::event::{Event, Kind};
 
 use crate::excerpt::Excerpt;
 use crate::focus::slot_of;

@@ -1,7 +1,7 @@
 //! Says how a tick came to its outcome. The outcome and the payments are the judge's, and the frames add the causes.
 
-use locks::machine::TaskState;
-use locks::outcome::{Payment, TickOutcome, TickResult};
+use domain::machine::TaskState;
+use domain::outcome::{Payment, TickOutcome, TickResult};
 
 use crate::caption::listed;
 use crate::pills::span;

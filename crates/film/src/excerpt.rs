@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem::discriminant;
 use std::ops::Range;
 
-use locks::action::Action;
-use locks::application::Note;
-use locks::event::{EffectAnswer, Event, Kind, Param, ProcessName, ProcessState, Reply};
-use locks::ids::{AttemptId, Slot};
-use locks::setup::Setup;
-use locks::strategy::own;
+use domain::action::Action;
+use domain::application::Note;
+use domain::event::{EffectAnswer, Event, Kind, Param, ProcessName, ProcessState, Reply};
+use domain::ids::{AttemptId, Slot};
+use domain::setup::Setup;
+use domain::strategy::own;
 
 use crate::Focus;
 use crate::focus::{era, first_events, job_of, slot_of};

@@ -3,11 +3,11 @@
 use std::collections::HashSet;
 use std::ops::Range;
 
-use locks::action::Action;
-use locks::event::{Event, Kind};
-use locks::ids::Slot;
-use locks::judge::Job;
-use locks::outcome::TickResult;
+use domain::action::Action;
+use domain::event::{Event, Kind};
+use domain::ids::Slot;
+use domain::judge::Job;
+use domain::outcome::TickResult;
 use serde::{Deserialize, Serialize};
 
 use crate::Index;

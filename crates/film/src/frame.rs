@@ -1,11 +1,11 @@
 //! What the stage shows at one moment of a run. Times are milliseconds since the Unix epoch on the run's clock, which
 //! reads the tick's planned time when the tick fires.
 
-use locks::event::{CommandName, Fault, ProcessName};
-use locks::ids::Endpoint;
-use locks::machine::{LockState, Outcome, TaskState};
-use locks::outcome::TickOutcome;
-use locks::strategy::Anchor;
+use domain::event::{CommandName, Fault, ProcessName};
+use domain::ids::Endpoint;
+use domain::machine::{LockState, Outcome, TaskState};
+use domain::outcome::TickOutcome;
+use domain::strategy::Anchor;
 use serde::{Deserialize, Serialize};
 
 use crate::Journal;

@@ -1,7 +1,7 @@
 //! Lets a film of a long log skip most of it. Nearly all events are details of one attempt, such as its commands, and a
 //! film needs those of a few attempts only. The other events are the log's outline.
 
-use locks::event::{Event, Kind};
+use domain::event::{Event, Kind};
 
 use crate::Focus;
 use crate::excerpt::{attempt_of, attempts_around};

@@ -45,6 +45,10 @@ mod wires;
 pub use blow::Blow;
 use clock::Clock;
 use director::Director;
+use domain::event::{Event, Kind};
+use domain::judge::Judge;
+use domain::outcome::TickResult;
+use domain::setup::Setup;
 use excerpt::Excerpt;
 pub use focus::Focus;
 pub use frame::{
@@ -53,10 +57,6 @@ pub use frame::{
 };
 pub use index::Index;
 pub use journal::{Entry, EntryKind, Journal, Tail};
-use locks::event::{Event, Kind};
-use locks::judge::Judge;
-use locks::outcome::TickResult;
-use locks::setup::Setup;
 pub use names::{LESSON_STRATEGIES, endpoint_title, guard_title, lock_title, strategy_title};
 pub use pills::{AMOUNT, euros, seconds, span, time_of_day};
 pub use scenery::{Cast, Line, Scenery, StoreKind};

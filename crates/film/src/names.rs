@@ -1,8 +1,8 @@
 //! What the pages call the locks, the stores and the bank's checks. Commands and files use their technical names.
 
-use locks::guard::Guard;
-use locks::ids::Endpoint;
-use locks::setup::StrategyName;
+use domain::guard::Guard;
+use domain::ids::Endpoint;
+use domain::setup::StrategyName;
 
 /// The baseline and the lesson's four strategies, each with its title.
 pub const LESSON_STRATEGIES: [(&str, &str); 5] = [
@@ -33,7 +33,7 @@ pub fn lock_title(name: &StrategyName) -> String {
     match (strategy_title(&name.strategy), &name.variant) {
         (Some(title), None) => title.to_owned(),
         (Some(title), Some(variant)) => format!("{title} ({variant})"),
-        _ if name.strategy == locks::application::STRATEGY => "Your application’s".to_owned(),
+        _ if name.strategy == domain::application::STRATEGY => "Your application’s".to_owned(),
         _ => name.own().map_or_else(|| name.to_string(), |own| format!("Your lock “{own}”")),
     }
 }

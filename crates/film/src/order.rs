@@ -7,8 +7,8 @@
 use std::collections::HashMap;
 use std::mem::discriminant;
 
-use locks::event::{CommandName, Event, Kind, ProcessState, Source};
-use locks::machine::{LockState, TaskState};
+use domain::event::{CommandName, Event, Kind, ProcessState, Source};
+use domain::machine::{LockState, TaskState};
 
 use crate::ClaimState;
 use crate::store::claim_state;

@@ -1,8 +1,8 @@
 //! Commands, replies, amounts and times in the short form that fits on the stage.
 
-use locks::event::{CommandName, Param, Reply};
-use locks::strategy::own::protocol::AdapterReply;
-use locks::strategy::{Commands, listing};
+use domain::event::{CommandName, Param, Reply};
+use domain::strategy::own::protocol::AdapterReply;
+use domain::strategy::{Commands, listing};
 
 use crate::{Answer, Verb};
 
@@ -160,7 +160,7 @@ fn adapter_reply(verb: Verb, line: &str) -> (String, Answer) {
 
 #[cfg(test)]
 mod tests {
-    use locks::strategy::{pg_claim, pg_lease, redis_keys, redis_set_nx};
+    use domain::strategy::{pg_claim, pg_lease, redis_keys, redis_set_nx};
 
     use super::*;
 

@@ -1,10 +1,10 @@
 //! Updates a replica's card from what the replica reports: its task state, the marker and the notes beside the lines.
 
-use locks::event::{EffectAnswer, Kind, LoggedWhy, Why, WorkEnd};
-use locks::ids::Gate;
-use locks::log_model::Attempt;
-use locks::machine::TaskState;
-use locks::strategy::{Anchor, Commands};
+use domain::event::{EffectAnswer, Kind, LoggedWhy, Why, WorkEnd};
+use domain::ids::Gate;
+use domain::log_model::Attempt;
+use domain::machine::TaskState;
+use domain::strategy::{Anchor, Commands};
 
 use crate::{AMOUNT, Answer, Replica, Scenery, StoreKind, Verb, euros, pills};
 

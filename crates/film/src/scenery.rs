@@ -1,10 +1,10 @@
 //! The parts of the stage that a run's set-up decides, and that no event changes.
 
-use locks::catalog::Schedule;
-use locks::guard::Guard;
-use locks::ids::Endpoint;
-use locks::setup::Setup;
-use locks::strategy::{Anchor, LockAt, listing};
+use domain::catalog::Schedule;
+use domain::guard::Guard;
+use domain::ids::Endpoint;
+use domain::setup::Setup;
+use domain::strategy::{Anchor, LockAt, listing};
 use serde::{Deserialize, Serialize};
 
 /// A lease of this length does not expire while anybody watches, so the stage leaves it out.
@@ -220,7 +220,7 @@ mod tests {
 
     #[test]
     fn every_listing_sends_what_the_bank_checks() {
-        for info in locks::strategy::ALL {
+        for info in domain::strategy::ALL {
             for (guard, call) in [(Guard::UniqueSlot, "pay(total, key)"), (Guard::MaxSeen, "pay(total, fence)")] {
                 let scenery =
                     Scenery::of(&Setup { strategy: info.name.into(), guard: vec![guard], ..Setup::default() });

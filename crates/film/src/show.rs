@@ -1,8 +1,8 @@
 //! What the scrubber moves through: the frames of one run, or of several runs that advance together. Several runs
 //! differ in their frames, so they are kept in step by named beats, such as "A pays".
 
-use locks::event::CommandName;
-use locks::strategy::Anchor;
+use domain::event::CommandName;
+use domain::strategy::Anchor;
 use serde::de::value::StrDeserializer;
 use serde::{Deserialize, Serialize};
 

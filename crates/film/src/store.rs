@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use locks::event::{Event, Kind, Source};
-use locks::ids::{AttemptId, Endpoint};
-use locks::machine::LockState;
+use domain::event::{Event, Kind, Source};
+use domain::ids::{AttemptId, Endpoint};
+use domain::machine::LockState;
 use serde::Deserialize;
 
 use crate::clock::Clock;
@@ -39,7 +39,7 @@ pub(crate) struct StoreReader {
 impl StoreReader {
     pub fn note_tokens(&mut self, event: &Event) {
         let tokens = match &event.kind {
-            Kind::Sent { command, .. } => command.params.iter().filter_map(locks::log_model::token_in).collect(),
+            Kind::Sent { command, .. } => command.params.iter().filter_map(domain::log_model::token_in).collect(),
             Kind::StoreSays { token: Some(token), .. } => vec![token.0.as_str()],
             _ => return,
         };

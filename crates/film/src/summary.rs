@@ -1,6 +1,6 @@
 //! What a scene shows beside its frames.
 
-use locks::outcome::Summary;
+use domain::outcome::Summary;
 use serde::{Deserialize, Serialize};
 
 /// A short summary of a run's result, such as "paid twice".

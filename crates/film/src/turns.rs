@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use locks::action::{Action, Advance};
-use locks::event::{CommandName, Event, Kind};
-use locks::ids::Gate;
+use domain::action::{Action, Advance};
+use domain::event::{CommandName, Event, Kind};
+use domain::ids::Gate;
 use serde::{Deserialize, Serialize};
 
 use crate::Verb;

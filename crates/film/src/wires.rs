@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use locks::action::Direction;
-use locks::event::Fault;
-use locks::ids::{CommandId, Endpoint};
+use domain::action::Direction;
+use domain::event::Fault;
+use domain::ids::{CommandId, Endpoint};
 
 use crate::{Message, Verb};
 

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use course::homework::break_it::EXERCISE;
 use course::homework::break_it::moves::{BreakAnswer, PARTS, Part};
 use course::homework::{Failure, Graded, Mistake};
+use domain::event::{EffectAnswer, Event, Kind, RunKind};
+use domain::guard::Guard;
+use domain::judge::Verdict;
 use engine::lab::Lab;
 use engine::run::runner::{Finished, Outcome, run};
-use locks::event::{EffectAnswer, Event, Kind, RunKind};
-use locks::guard::Guard;
-use locks::judge::Verdict;
 use scenario::Scenario;
 
 use super::Progress;

@@ -7,11 +7,11 @@ use std::sync::Arc;
 use course::homework::choose::choices::{Choice, read};
 use course::homework::choose::stories::{STORIES, Story};
 use course::homework::{Failure, Graded, Mistake};
+use domain::event::{CommandName, Event, Kind, RunKind};
+use domain::ids::Endpoint;
+use domain::strategy;
 use engine::lab::Lab;
 use engine::run::runner::{Finished, Outcome, run};
-use locks::event::{CommandName, Event, Kind, RunKind};
-use locks::ids::Endpoint;
-use locks::strategy;
 use scenario::{Problem, Scenario};
 use tokio::sync::Semaphore;
 

@@ -5,16 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use course::homework::Exercise;
 use course::homework::schedule::{ExerciseSettings, Schedule};
-use engine::clock;
-use engine::run::log::{RunId, new_run_id};
-use engine::run::runner::script_hash;
-use locks::action::Action;
-use locks::event::{
+use domain::action::Action;
+use domain::event::{
     Blame, EndReason, Event, Kind, Param, Problem, ProcessName, ProcessState, Reply, RunKind, Schedule as OfCatalog,
     Source, StoreCommand,
 };
-use locks::ids::{CommandId, Endpoint};
-use locks::setup::{Gated, Setup};
+use domain::ids::{CommandId, Endpoint};
+use domain::setup::{Gated, Setup};
+use engine::clock;
+use engine::run::log::{RunId, new_run_id};
+use engine::run::runner::script_hash;
 use scenario::{Expect, Homework, Scenario, Step as ScenarioStep};
 use serde_json::Value;
 

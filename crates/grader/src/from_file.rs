@@ -9,7 +9,7 @@ use std::mem::discriminant;
 use course::homework::schedule::{
     Arg, CaseStep, ExerciseSettings, Replica, Schedule, Session, command_line, grader, learner, unescape,
 };
-use locks::action::{Action, Wait};
+use domain::action::{Action, Wait};
 use scenario::Scenario;
 use serde_json::{Map, Value};
 

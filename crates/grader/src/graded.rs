@@ -7,7 +7,7 @@ use std::time::Duration;
 use course::homework::reason::{BrokenRule, Reason, Violation};
 use course::homework::schedule::Schedule;
 use course::homework::{Failure, Graded, Mistake};
-use locks::event::{Event, Kind};
+use domain::event::{Event, Kind};
 use tokio::time::timeout;
 
 use super::evidence::Evidence;

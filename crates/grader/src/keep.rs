@@ -7,14 +7,14 @@ use course::homework::keep::search::{self, Trace, search};
 use course::homework::keep::state::{Call, LEASE, Move, Phase, Row, State, StoreReply, Timer};
 use course::homework::keep::table::Table;
 use course::homework::{Graded, keep};
-use engine::run::log::new_run_id;
-use locks::event::{
+use domain::event::{
     Blame, CommandName, EndReason, Event, Kind, Param, Problem, ProcessName, ProcessState, Reply, RunKind, Schedule,
     Source, StoreCommand,
 };
-use locks::ids::{AttemptId, CommandId, Endpoint, Slot, Token};
-use locks::machine::{LockState, Outcome, TaskState};
-use locks::setup::{Gated, Setup};
+use domain::ids::{AttemptId, CommandId, Endpoint, Slot, Token};
+use domain::machine::{LockState, Outcome, TaskState};
+use domain::setup::{Gated, Setup};
+use engine::run::log::new_run_id;
 
 const SCHEDULE: &str = "settle-invoices";
 const TICK_US: u64 = 1_000_000;

@@ -3,9 +3,9 @@
 use course::homework::lua::LuaExercise;
 use course::homework::schedule::Schedule;
 use course::homework::{Graded, Mistake};
+use domain::event::Event;
 use engine::error::LabError;
 use engine::lab::Lab;
-use locks::event::Event;
 
 use super::Progress;
 use super::evidence::Evidence;

@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use course::homework::own_lock::FAULTS;
 use course::homework::{Failure, Graded};
+use domain::event::RunKind;
+use domain::matrix::Coverage;
 use engine::lab::Lab;
 use engine::own::{self, OwnError, OwnLock};
 use engine::protocol::adapter::Program;
 use engine::run::export::judged;
 use futures_util::future::join_all;
-use locks::event::RunKind;
-use locks::matrix::Coverage;
 use testers::lock_test::{self, Finding, Options, Source, TestError, Tested};
 use testers::matrix::cell::Cell;
 use testers::matrix::faults;

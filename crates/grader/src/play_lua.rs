@@ -10,7 +10,7 @@ use course::homework::Mistake;
 use course::homework::lua::{Keys, LuaExercise, LuaJudge, Observation, Response};
 use course::homework::reason::truncated;
 use course::homework::schedule::{Arg, CaseStep, Replica, command_line, escape};
-use locks::event::{Param, Reply};
+use domain::event::{Param, Reply};
 use tokio::time::timeout;
 
 use super::cpu_time::{CpuTime, starvation};

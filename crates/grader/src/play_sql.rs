@@ -12,8 +12,8 @@ use course::homework::aim::Aim;
 use course::homework::reason::truncated;
 use course::homework::schedule::{Arg, CaseStep, Session, grader, learner};
 use course::homework::sql::{Change, Observation, QueryResult, RowMap, SqlJudge, Tables, plain_text};
+use domain::event::Param;
 use engine::wire::postgres::ServerError;
-use locks::event::Param;
 use sqlx::{AssertSqlSafe, Row};
 use tokio::time::{Instant, timeout};
 

@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use locks::grading::{Grading, RunningSchedule};
+use domain::grading::{Grading, RunningSchedule};
 
 /// A shared handle to the grading progress. The grader writes the progress, and request handlers read it.
 #[derive(Clone, Default)]

@@ -8,10 +8,10 @@ use std::sync::Arc;
 
 use course::homework::redlock::{self, Formulas, NODE_DEAD, NODES_SLOW, PAUSED_ASKING};
 use course::homework::{Failure, Graded};
+use domain::event::{CommandName, Event, Kind, Param, Reply, RunKind};
+use domain::judge::Verdict;
 use engine::lab::Lab;
 use engine::run::runner::{Finished, Outcome, run};
-use locks::event::{CommandName, Event, Kind, Param, Reply, RunKind};
-use locks::judge::Verdict;
 use scenario::{Problem, Scenario};
 
 use super::graded::last_move;

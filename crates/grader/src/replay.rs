@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use course::homework::schedule::Schedule;
 use course::homework::{Exercise, Graded, exercise};
+use domain::event::Event;
 use engine::error::LabError;
 use engine::lab::Lab;
 use engine::run::export::judged;
 use engine::run::runner::{Finished, Outcome, not_started, run_cancellable};
 use futures_util::future::{BoxFuture, FutureExt};
-use locks::event::Event;
 use scenario::{Checked, Scenario};
 use tokio_util::sync::CancellationToken;
 

@@ -3,7 +3,7 @@
 use chrono::{DateTime, Datelike, Utc};
 use course::homework::reason::truncated;
 use course::homework::schedule::Arg;
-use locks::event::{Param, Reply};
+use domain::event::{Param, Reply};
 
 use super::sandbox::wire::{BIGINT, Response, TEXT, TIMESTAMPTZ, TypedParam};
 

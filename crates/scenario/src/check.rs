@@ -4,11 +4,11 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use locks::action::EventPattern;
-use locks::event::{EffectAnswer, Event, Kind};
-use locks::ids::{AttemptId, Slot};
-use locks::judge::{Finding, Verdict};
-use locks::machine::Outcome;
+use domain::action::EventPattern;
+use domain::event::{EffectAnswer, Event, Kind};
+use domain::ids::{AttemptId, Slot};
+use domain::judge::{Finding, Verdict};
+use domain::machine::Outcome;
 use serde::{Deserialize, Serialize};
 
 use super::{AtOnce, Bound, Expect, ExpectEvent};
@@ -309,8 +309,8 @@ impl fmt::Display for Bound {
 mod tests {
     use super::*;
     use crate::AtOnce;
-    use locks::event::{Source, WorkEnd};
-    use locks::ids::SinkName;
+    use domain::event::{Source, WorkEnd};
+    use domain::ids::SinkName;
 
     fn slot(n: i64) -> Slot {
         Slot { schedule: "s".to_owned(), fire_ms: n }

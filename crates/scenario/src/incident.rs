@@ -3,11 +3,11 @@
 //! A script has only moves that a learner can make in the lab, and never waits for the clock. It needs no branches,
 //! because a `step` does nothing if the replica has no move left.
 
-use locks::action::{Action, Fire, Links, Milestone};
-use locks::ids::Endpoint;
-use locks::incident::Incident;
-use locks::setup::{Gated, Handler, Setup};
-use locks::strategy::{Info, LockAt, SYNC_STANDBY};
+use domain::action::{Action, Fire, Links, Milestone};
+use domain::ids::Endpoint;
+use domain::incident::Incident;
+use domain::setup::{Gated, Handler, Setup};
+use domain::strategy::{Info, LockAt, SYNC_STANDBY};
 
 use crate::{Expect, Scenario, Step};
 
@@ -186,7 +186,7 @@ mod tests {
     #[test]
     fn every_script_is_a_valid_file_and_only_store_faults_are_left_out() {
         let mut left_out = Vec::new();
-        for info in locks::strategy::ALL {
+        for info in domain::strategy::ALL {
             for incident in Incident::ALL {
                 let Some(scenario) = script(incident, &Setup { strategy: info.name.into(), ..Setup::by_hand() }) else {
                     left_out.push(format!("{} {}", info.name, incident.name()));

@@ -9,15 +9,15 @@
 //! | [`narrate`] | describes an event in a sentence |
 //! | [`cron`] | when schedules fire |
 //!
-//! Like `locks`, this crate does no I/O, and reads no clock.
+//! Like `domain`, this crate does no I/O, and reads no clock.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use locks::action::{Action, EventPattern};
-use locks::machine::Outcome;
-use locks::promise::Promise;
-use locks::setup::{Setup, StrategyName};
+use domain::action::{Action, EventPattern};
+use domain::machine::Outcome;
+use domain::promise::Promise;
+use domain::setup::{Setup, StrategyName};
 use serde::{Deserialize, Serialize};
 
 pub mod action;

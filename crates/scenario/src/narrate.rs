@@ -1,9 +1,9 @@
 //! Describes events in sentences, for the report of a failed expectation.
 
 use chrono::DateTime;
-use locks::action::Direction;
-use locks::event::{EffectAnswer, Event, Kind, LoggedWhy, Param, ProcessState, Reply, Source, WorkEnd};
-use locks::ids::Slot;
+use domain::action::Direction;
+use domain::event::{EffectAnswer, Event, Kind, LoggedWhy, Param, ProcessState, Reply, Source, WorkEnd};
+use domain::ids::Slot;
 
 use crate::action::to_toml_inline;
 
@@ -177,7 +177,7 @@ fn result(reply: &Reply) -> String {
 
 #[cfg(test)]
 mod tests {
-    use locks::ids::SinkName;
+    use domain::ids::SinkName;
 
     use super::*;
 

@@ -2,17 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use locks::action::{
+use domain::action::{
     Action, Advance, Assert, Direction, Drain, EventPattern, Fire, Links, NodeAction, PostgresAction, Role, RoleStep,
     StoreError, Wait,
 };
-use locks::catalog::{Change, Edit, Misfire};
-use locks::event::CommandName;
-use locks::guard::Guard;
-use locks::ids::{Endpoint, Gate, SinkName};
-use locks::machine::{LockState, Outcome};
-use locks::setup::{BROKEN_PARTS, Clock, Gated, Handler, NodeSetup, ReplicaSetup, Setup, SetupChange, StrategyName};
-use locks::strategy;
+use domain::catalog::{Change, Edit, Misfire};
+use domain::event::CommandName;
+use domain::guard::Guard;
+use domain::ids::{Endpoint, Gate, SinkName};
+use domain::machine::{LockState, Outcome};
+use domain::setup::{BROKEN_PARTS, Clock, Gated, Handler, NodeSetup, ReplicaSetup, Setup, SetupChange, StrategyName};
+use domain::strategy;
 use proptest::collection::{btree_map, vec};
 use proptest::option::of;
 use proptest::prelude::*;
@@ -167,7 +167,7 @@ fn on_stores() -> impl Strategy<Value = Action> {
         (1..1000_u64).prop_map(|ms| Action::Elapse { ms }),
         Just(Action::Reset),
         Just(Action::PassLease),
-        (names(), of(select(locks::action::Milestone::ALL.to_vec())))
+        (names(), of(select(domain::action::Milestone::ALL.to_vec())))
             .prop_map(|(names, until)| Action::Step { replica: names[0].clone(), until }),
         names().prop_map(|replica| Action::LoseReply(Links { replica, endpoint: vec![Endpoint::Bank] })),
         (0..99_u64, 1..9_u64, ms()).prop_map(|(seed, faults, limit_ms)| Action::Chaos { seed, faults, limit_ms }),
@@ -201,7 +201,7 @@ fn catalog_update() -> impl Strategy<Value = Action> {
         },
     );
     proptest::collection::vec(change, 1..3)
-        .prop_map(|changes| Action::Schedule(locks::action::CatalogUpdate { changes, to: None }))
+        .prop_map(|changes| Action::Schedule(domain::action::CatalogUpdate { changes, to: None }))
 }
 
 fn action() -> impl Strategy<Value = Action> {
@@ -280,7 +280,7 @@ fn error_reply() -> impl Strategy<Value = Action> {
 }
 
 fn call() -> impl Strategy<Value = Action> {
-    use locks::action::{Call, Request};
+    use domain::action::{Call, Request};
     let name = || select(NAMES.to_vec()).prop_map(str::to_owned);
     let request = prop_oneof![
         (ms(), 0..9000_u64, any::<bool>()).prop_map(|(lease_ms, wait_ms, renew)| Request::Acquire {
@@ -316,7 +316,7 @@ prop_compose! {
         bounds in [bound(), bound(), bound(), bound(), bound(), bound()],
         outcomes in btree_map(select(NAMES.to_vec()), vec(select(Outcome::ALL.to_vec()), 0..3), 0..3),
         event in vec((pattern(), bound(), of(ms()), at_once()), 0..3),
-        promises in subsequence(locks::promise::Promise::ALL.to_vec(), 0..3),
+        promises in subsequence(domain::promise::Promise::ALL.to_vec(), 0..3),
     ) -> Expect {
         let [overlaps, effects_per_slot, stale_effects, foreign_releases, missed_slots, takeover_ms] = bounds;
         let event = event

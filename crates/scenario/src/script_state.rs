@@ -4,12 +4,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use locks::action::{
+use domain::action::{
     Action, Advance, Assert, CatalogUpdate, Direction, Fire, Links, NodeAction, PostgresAction, Role, RoleStep, Wait,
 };
-use locks::event::CommandName;
-use locks::ids::{Endpoint, Gate};
-use locks::setup::{Gated, Setup, SetupChange};
+use domain::event::CommandName;
+use domain::ids::{Endpoint, Gate};
+use domain::setup::{Gated, Setup, SetupChange};
 
 use super::read::hints::{hint, list};
 

@@ -1,6 +1,6 @@
 //! Formats values as TOML. Needs no TOML library, so that the web UI can use it to display scenario actions.
 
-use locks::action::Action;
+use domain::action::Action;
 use serde_json::Value;
 
 use super::LIMIT_MS;

@@ -1,10 +1,10 @@
 //! Writes scenarios as files, without default values. Reading the file gives the same scenario, apart from the
 //! positions of its steps.
 
-use locks::action::EventPattern;
-use locks::catalog::{Edit, Schedule};
-use locks::guard::Guard;
-use locks::setup::{Clock, Gated, Handler, ReplicaSetup, Setup, SetupChange};
+use domain::action::EventPattern;
+use domain::catalog::{Edit, Schedule};
+use domain::guard::Guard;
+use domain::setup::{Clock, Gated, Handler, ReplicaSetup, Setup, SetupChange};
 
 use super::toml_text::{TomlTable, block, json, key, list, one_or_more, quoted};
 use super::{AtOnce, Bound, Expect, Homework, Scenario};

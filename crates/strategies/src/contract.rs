@@ -4,12 +4,12 @@
 use std::fmt::Debug;
 use std::hash::Hash;
 
-use locks::event::CommandName;
-pub use locks::event::{EffectAnswer, Param, Reply, Why, WorkEnd};
-use locks::ids::{At, AttemptId, CommandId, Endpoint, LockName, Slot, Token};
-use locks::machine::Outcome;
-use locks::setup::Setup;
-use locks::strategy::Info;
+use domain::event::CommandName;
+pub use domain::event::{EffectAnswer, Param, Reply, Why, WorkEnd};
+use domain::ids::{At, AttemptId, CommandId, Endpoint, LockName, Slot, Token};
+use domain::machine::Outcome;
+use domain::setup::Setup;
+use domain::strategy::Info;
 
 /// The name of a strategy's own connection to a store. The connection never comes from a pool.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]

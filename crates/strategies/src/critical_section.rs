@@ -5,8 +5,8 @@
 //! checked while the attempt waits at the gate `effect`. That gate simulates a process pause after the last
 //! check, which no code can prevent.
 
-use locks::ids::{At, AttemptId, Endpoint, Token};
-use locks::machine::Outcome;
+use domain::ids::{At, AttemptId, Endpoint, Token};
+use domain::machine::Outcome;
 
 use super::contract::{EffectAnswer, Input, Output, Session, Why, WorkEnd};
 

@@ -1,10 +1,10 @@
-//! The commands of [`locks::strategy::epochs`] as data, and what they do to a model of the store.
+//! The commands of [`domain::strategy::epochs`] as data, and what they do to a model of the store.
 
 use std::collections::BTreeMap;
 
-use locks::event::CommandName;
-use locks::ids::LockName;
-use locks::strategy::epochs::{MINT, MINT_AND_READ, PUBLISH, PUBLISH_IF_UNCHANGED};
+use domain::event::CommandName;
+use domain::ids::LockName;
+use domain::strategy::epochs::{MINT, MINT_AND_READ, PUBLISH, PUBLISH_IF_UNCHANGED};
 
 use crate::contract::{Language, Param, Reply, Wire};
 

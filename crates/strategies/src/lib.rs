@@ -1,5 +1,5 @@
 //! The lock strategies as state machines, a model of the stores to check them against, and the search for a way to break
-//! them. [`locks::strategy`] describes each strategy for the pages. Here it has a folder of the same name:
+//! them. [`domain::strategy`] describes each strategy for the pages. Here it has a folder of the same name:
 //!
 //! | file | content |
 //! |---|---|

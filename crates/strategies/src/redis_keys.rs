@@ -1,10 +1,10 @@
-//! The commands of [`locks::strategy::redis_keys`] as data, and what they do to a model of the store.
+//! The commands of [`domain::strategy::redis_keys`] as data, and what they do to a model of the store.
 
 use std::collections::BTreeMap;
 
-use locks::event::CommandName;
-use locks::ids::{At, Endpoint, LockName, Token};
-use locks::strategy::redis_keys::*;
+use domain::event::CommandName;
+use domain::ids::{At, Endpoint, LockName, Token};
+use domain::strategy::redis_keys::*;
 
 use crate::contract::{Language, Op, Param, Reply, Why, Wire};
 use crate::epochs::{EpochStatement, EpochTables};

@@ -1,7 +1,7 @@
 //! Finds the state machine and the texts of a strategy.
 
-use locks::setup::StrategyName;
-use locks::strategy::{self, Info, Unknown};
+use domain::setup::StrategyName;
+use domain::strategy::{self, Info, Unknown};
 
 use crate::contract::Visitor;
 use crate::{model, own};

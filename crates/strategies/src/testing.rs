@@ -3,11 +3,11 @@
 
 use std::collections::BTreeSet;
 
-pub(super) use locks::guard::Guard;
-pub(super) use locks::ids::{At, AttemptId, CommandId, Endpoint, Slot, Token};
-pub(super) use locks::machine::Outcome;
-pub(super) use locks::setup::Setup;
-pub(super) use locks::strategy::*;
+pub(super) use domain::guard::Guard;
+pub(super) use domain::ids::{At, AttemptId, CommandId, Endpoint, Slot, Token};
+pub(super) use domain::machine::Outcome;
+pub(super) use domain::setup::Setup;
+pub(super) use domain::strategy::*;
 
 pub(super) use crate::*;
 

@@ -2,9 +2,9 @@
 //!
 //! The main test runs each strategy and its variants against a fake driver that gives random, but possible, replies.
 
-use locks::event::CommandName;
-use locks::ids::SinkName;
-use locks::setup::Handler;
+use domain::event::CommandName;
+use domain::ids::SinkName;
+use domain::setup::Handler;
 
 use super::testing::*;
 use crate::none::NoLock;

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use locks::ids::{At, Token};
+use domain::ids::{At, Token};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct WaitQueue {

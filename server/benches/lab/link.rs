@@ -1,8 +1,8 @@
 //! Measures the latency that the lab's link adds to a SQL statement.
 
+use domain::ids::Endpoint;
 use engine::arena::Arena;
 use engine::link::cost;
-use locks::ids::Endpoint;
 
 use crate::Failure;
 use crate::figures::microseconds;

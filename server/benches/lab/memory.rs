@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use locks::event::{Kind, ProcessName, ProcessState};
+use domain::event::{Kind, ProcessName, ProcessState};
 
 use crate::Failure;
 use crate::table::Figure;

@@ -4,7 +4,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use locks::event::Event;
+use domain::event::Event;
 use serde_json::Value;
 
 use crate::Failure;

@@ -7,14 +7,14 @@ use std::sync::{Arc, LazyLock};
 use app::lesson::pages::guide::nights;
 use app::lesson::pages::systems::Tested;
 use course::lesson::advice::recipe::Form;
+use domain::application::Trial;
+use domain::event::{Event, Kind};
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use include_dir::{Dir, include_dir};
-use locks::application::Trial;
-use locks::event::{Event, Kind};
-use schedulers::gallery::{self, Gallery, excerpt};
-use schedulers::manifest::{self, Manifest};
+use scheduler_rules::gallery::{self, Gallery, excerpt};
+use scheduler_rules::manifest::{self, Manifest};
 use sha2::{Digest, Sha256};
 
 /// The source of each application, in a folder with its name.
@@ -128,8 +128,8 @@ pub fn unpack(bytes: &[u8]) -> io::Result<Vec<Arc<Event>>> {
 #[cfg(test)]
 mod tests {
     use app::lesson::pages::systems;
-    use schedulers::history::History;
-    use schedulers::verdict::Verdict;
+    use scheduler_rules::history::History;
+    use scheduler_rules::verdict::Verdict;
 
     use super::*;
 

@@ -6,10 +6,10 @@
 use std::process::ExitCode;
 
 use clap::Args as ClapArgs;
+use domain::setup::BROKEN_PARTS;
+use domain::strategy::{self, Info};
 use engine::output;
 use include_dir::{Dir, include_dir};
-use locks::setup::BROKEN_PARTS;
-use locks::strategy::{self, Info};
 use scenario::{Problem, Scenario};
 use serde_json::json;
 

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Args as ClapArgs;
+use domain::ids::Endpoint;
 use engine::arena::shared;
 use engine::data_dir::DataDir;
 use engine::error::LabError;
@@ -15,7 +16,6 @@ use engine::stores::coordinators::programs::Installed;
 use engine::stores::programs::{Postgres, find_redis};
 use engine::stores::user::store_user;
 use engine::warden::open_files;
-use locks::ids::Endpoint;
 
 use crate::control::cluster_folder::ClusterFolder;
 use crate::control::place::{Place, check_database};

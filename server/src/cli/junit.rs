@@ -1,9 +1,9 @@
 //! Writes JUnit reports, which continuous integration services can display.
 
+use domain::guard::guard_name;
+use domain::matrix::Coverage;
 use engine::text::shortened;
 use html_escape::encode_double_quoted_attribute as escape;
-use locks::guard::guard_name;
-use locks::matrix::Coverage;
 use testers::matrix::cell::Measured;
 use testers::matrix::report::{Matrix, describe, shortfall};
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use domain::strategy::own::is_valid_name;
 use engine::protocol::adapter::Program;
-use locks::strategy::own::is_valid_name;
 use scenario::Problem;
 use scenario::read::node::{Node, Table, Value};
 use scenario::read::problems::Problems;

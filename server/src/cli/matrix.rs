@@ -10,14 +10,14 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use clap::Args as ClapArgs;
+use domain::guard::Guard;
+use domain::matrix::Coverage;
+use domain::setup::StrategyName;
+use domain::strategy;
 use engine::lab::{Lab, LabConfig};
 use engine::run::export::Export;
 use engine::{output, own};
 use indicatif::ProgressBar;
-use locks::guard::Guard;
-use locks::matrix::Coverage;
-use locks::setup::StrategyName;
-use locks::strategy;
 use testers::matrix::cell::{Cell, Measured};
 use testers::matrix::faults::{self, Fault};
 use testers::matrix::report::{Matrix, tally};

@@ -11,13 +11,13 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use clap::Args as ClapArgs;
+use domain::guard::Guard;
+use domain::setup::StrategyName;
+use domain::strategy;
 use engine::lab::{Lab, LabConfig};
 use engine::run::export::Export;
 use engine::run::runner::{Finished, Outcome, RunScenario};
 use engine::{output, text};
-use locks::guard::Guard;
-use locks::setup::StrategyName;
-use locks::strategy;
 use scenario::{MAX_BYTES, Problem, Scenario};
 use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;

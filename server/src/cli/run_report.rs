@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use std::fmt::{self, Display, Write};
 use std::sync::Arc;
 
+use domain::action::Action;
+use domain::event::{Event, Fault, Kind, ProcessName};
+use domain::judge::{Finding, Verdict};
+use domain::machine::Outcome as LockOutcome;
+use domain::setup::Gated;
 use engine::run::runner::{Finished, Outcome};
-use locks::action::Action;
-use locks::event::{Event, Fault, Kind, ProcessName};
-use locks::judge::{Finding, Verdict};
-use locks::machine::Outcome as LockOutcome;
-use locks::setup::Gated;
 use scenario::narrate::sentence;
 use scenario::{Checked, Scenario};
 use serde_json::{Value, json};

@@ -10,11 +10,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args as ClapArgs;
+use domain::setup::Setup;
 use engine::error::LabError;
 use engine::lab::{Lab, LabConfig};
 use engine::output;
 use futures_util::future::OptionFuture;
-use locks::setup::Setup;
 use testers::application::Application;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;

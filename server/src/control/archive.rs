@@ -11,14 +11,14 @@ use std::time::Duration as Time;
 use app::run::data::{RunLine, RunMetrics};
 use app::run::state::setup_period;
 use chrono::{DateTime, Duration, Utc};
+use domain::event::{EndReason, Event, Kind, RunKind};
+use domain::judge;
+use domain::setup::Setup;
 use engine::error::LabError;
 use engine::lab::Lab;
 use engine::run::journal::parse_event;
 use engine::run::log::{Log, RunId};
 use engine::run::{journal, script};
-use locks::event::{EndReason, Event, Kind, RunKind};
-use locks::judge;
-use locks::setup::Setup;
 use tokio::time::timeout;
 
 use crate::control::Control;

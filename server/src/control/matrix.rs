@@ -1,8 +1,8 @@
 //! Stores the matrix of each learner: guesses and measured results.
 
 use app::matrix::Guess;
+use domain::guard::{Guard, guard_name};
 use engine::error::LabError;
-use locks::guard::{Guard, guard_name};
 use serde_json::Value;
 use sqlx::postgres::{PgArguments, PgRow};
 use sqlx::query::Query;
@@ -45,11 +45,11 @@ impl CellKey {
 /// The latest result of a cell.
 #[derive(Clone, Debug, PartialEq)]
 pub struct MeasuredRow {
-    /// A [`Coverage`](locks::matrix::Coverage) variant, in kebab-case.
+    /// A [`Coverage`](domain::matrix::Coverage) variant, in kebab-case.
     pub coverage: String,
     /// Why the result is inconclusive.
     pub why: Option<String>,
-    /// The run's [`Figures`](locks::matrix::Figures), as JSON.
+    /// The run's [`Figures`](domain::matrix::Figures), as JSON.
     pub figures: Option<Value>,
     /// The id of the stored run.
     pub run: Option<String>,

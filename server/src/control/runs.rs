@@ -29,13 +29,13 @@ pub struct StoredRun {
     pub strategy: String,
     pub started_at: DateTime<Utc>,
     pub ended_at: DateTime<Utc>,
-    /// The [`EndReason`](locks::event::EndReason), in snake_case as in the event log.
+    /// The [`EndReason`](domain::event::EndReason), in snake_case as in the event log.
     pub reason: String,
-    /// The [`Verdict`](locks::judge::Verdict) as JSON.
+    /// The [`Verdict`](domain::judge::Verdict) as JSON.
     pub verdict: Value,
     /// The version of the log checker (judge) that computed the verdict.
     pub judge: i32,
-    /// The [`Setup`](locks::setup::Setup) at the end of the run, as JSON.
+    /// The [`Setup`](domain::setup::Setup) at the end of the run, as JSON.
     pub setup: Value,
     /// The number of events in the log.
     pub events: i64,

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
+use domain::event::Event;
+use domain::judge::Verdict;
+use domain::outcome::Summary;
 use engine::run::export::judged;
-use locks::event::Event;
-use locks::judge::Verdict;
-use locks::outcome::Summary;
-use schedulers::history::History;
+use scheduler_rules::history::History;
 use serde::{Deserialize, Serialize};
 
 #[derive(Serialize, Deserialize)]
@@ -22,7 +22,7 @@ impl StoredVerdict {
     pub fn of(events: &[Arc<Event>]) -> StoredVerdict {
         let verdict = judged(events);
         let outcome = match History::of(events.iter().map(|event| &**event)) {
-            Some(history) => schedulers::verdict::Verdict::of(&history).outcome,
+            Some(history) => scheduler_rules::verdict::Verdict::of(&history).outcome,
             None => verdict.summary(),
         };
         StoredVerdict { verdict, outcome }

@@ -15,8 +15,8 @@ use axum::extract::{Path, Query, State};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use axum::{Form, Json, Router};
-use locks::application::Trial;
-use locks::event::Kind;
+use domain::application::Trial;
+use domain::event::Kind;
 use serde::Deserialize;
 
 use super::App;

@@ -13,9 +13,9 @@ use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Form, Json, Router};
+use domain::incident::Incident;
+use domain::setup::{Gated, Setup, SetupChange};
 use film::{Film, LESSON_STRATEGIES, Show};
-use locks::incident::Incident;
-use locks::setup::{Gated, Setup, SetupChange};
 use serde::Deserialize;
 use serde_json::{Value, json};
 

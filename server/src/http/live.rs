@@ -8,9 +8,9 @@ use axum::Router;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::routing::post;
+use domain::action::{Action, Advance};
+use domain::event::Blame;
 use engine::run::ActError;
-use locks::action::{Action, Advance};
-use locks::event::Blame;
 use serde::Deserialize;
 use serde_json::{Value, json};
 

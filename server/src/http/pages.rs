@@ -9,10 +9,10 @@ use axum::http::{StatusCode, header};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{MethodRouter, get, post};
 use axum::{Form, Json, Router};
+use domain::action::Action;
+use domain::event::{Blame, Event, Kind};
+use domain::setup::Setup;
 use engine::run::decisions;
-use locks::action::Action;
-use locks::event::{Blame, Event, Kind};
-use locks::setup::Setup;
 use serde::Deserialize;
 
 use super::App;

@@ -6,7 +6,7 @@ use std::borrow::Cow;
 use axum::Json;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use locks::event::Blame;
+use domain::event::Blame;
 use serde::Serialize;
 
 use crate::control::archive::RunArchiveError;

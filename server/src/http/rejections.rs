@@ -6,7 +6,7 @@ use axum::extract::Request;
 use axum::http::{HeaderMap, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::Response;
-use locks::event::Blame;
+use domain::event::Blame;
 
 use super::problem::{PROBLEM, respond};
 use super::{BODY_LIMIT, lesson, pages, runs};

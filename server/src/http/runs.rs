@@ -13,11 +13,11 @@ use axum::extract::{DefaultBodyLimit, FromRequest, Path, Query, Request, State};
 use axum::http::{StatusCode, header};
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::{delete, get, post, put};
+use domain::event::{EndReason, Event};
 use engine::run::export::{Export, ImportError};
 use engine::run::log::{Log, end_copy, new_run_id};
 use engine::run::script;
 use engine::text;
-use locks::event::{EndReason, Event};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
@@ -103,7 +103,7 @@ struct Page {
     #[serde(default)]
     after: u64,
     limit: Option<usize>,
-    /// Respond in the binary format of `locks::packed` instead of JSON.
+    /// Respond in the binary format of `domain::packed` instead of JSON.
     #[serde(default)]
     packed: bool,
 }
@@ -112,7 +112,7 @@ async fn log(State(app): State<App>, Path(id): Path<String>, Query(page): Query<
     let log = find_log(&app, &id).await?;
     let events = log.page(page.after, page.limit.unwrap_or(PAGE).min(PAGE));
     let events: Vec<&Event> = events.iter().map(Arc::as_ref).collect();
-    Ok(if page.packed { locks::packed::pack_events(&events).into_response() } else { Json(events).into_response() })
+    Ok(if page.packed { domain::packed::pack_events(&events).into_response() } else { Json(events).into_response() })
 }
 
 #[derive(Deserialize)]

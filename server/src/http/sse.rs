@@ -51,7 +51,7 @@ pub fn router() -> Router<App> {
 struct StreamStart {
     #[serde(default)]
     after: u64,
-    /// Send events in the binary format of `locks::packed` instead of JSON.
+    /// Send events in the binary format of `domain::packed` instead of JSON.
     #[serde(default)]
     packed: bool,
 }
@@ -214,10 +214,10 @@ impl Reader {
             if let Some(last) = page.last() {
                 self.after = last.seq;
                 self.sent.inc_by(page.len() as u64);
-                let events: Vec<&locks::event::Event> = page.iter().map(Arc::as_ref).collect();
+                let events: Vec<&domain::event::Event> = page.iter().map(Arc::as_ref).collect();
                 let message = Message::default().event("events").id(self.after.to_string());
                 if self.packed {
-                    return Some(message.data(locks::packed::pack_text(&events)));
+                    return Some(message.data(domain::packed::pack_text(&events)));
                 }
                 let message = message.json_data(&events);
                 return message.inspect_err(|error| tracing::error!(%error, "an event cannot be serialized")).ok();

@@ -14,8 +14,8 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
+use domain::setup::Setup;
 use futures_util::future::join_all;
-use locks::setup::Setup;
 
 pub use self::limits::Limits;
 use self::queue::WaitingQueue;

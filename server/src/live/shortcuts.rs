@@ -5,13 +5,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use domain::action::{Action, Fire};
+use domain::event::Kind;
+use domain::ids::{AttemptId, Slot};
+use domain::setup::Gated;
 use engine::clock::now_us;
 use engine::run::error::ActError;
 use engine::run::state::{AttemptState, RunState};
-use locks::action::{Action, Fire};
-use locks::event::Kind;
-use locks::ids::{AttemptId, Slot};
-use locks::setup::Gated;
 
 use super::LiveSession;
 

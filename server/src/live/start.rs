@@ -3,10 +3,10 @@
 
 use std::sync::Arc;
 
+use domain::action::{Action, Fire};
+use domain::incident::Incident;
+use domain::setup::{Gated, Setup, SetupChange};
 use engine::run::actions::check_change;
-use locks::action::{Action, Fire};
-use locks::incident::Incident;
-use locks::setup::{Gated, Setup, SetupChange};
 use serde::Deserialize;
 
 use super::session::Purpose;

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use locks::event::EndReason;
+use domain::event::EndReason;
 use tokio::time::{Instant, sleep};
 
 use super::{LiveSession, Shared};

@@ -7,13 +7,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 use app::matrix::{
     CellName, Extent, Guess, Heading, MatrixPage, MatrixQuery, Measured, Obstacle, Race, Retry, Row, RowKind, ShownCell,
 };
+use domain::event::Event;
+use domain::guard::guard_name;
+use domain::strategy::{self, Info, LockAt};
 use engine::error::LabError;
 use engine::lab::Lab;
 use engine::own;
 use engine::run::script;
-use locks::event::Event;
-use locks::guard::guard_name;
-use locks::strategy::{self, Info, LockAt};
 use scenario::Scenario;
 use serde_json::{Value, json};
 use testers::matrix::cell::{self, Cell};

@@ -3,9 +3,9 @@
 
 use std::sync::Arc;
 
-use locks::event::{EffectAnswer, Event, Kind};
-use locks::guard::Guard;
-use locks::matrix::Coverage;
+use domain::event::{EffectAnswer, Event, Kind};
+use domain::guard::Guard;
+use domain::matrix::Coverage;
 use testers::matrix::cell::Measured;
 use testers::matrix::report::UNKNOWN_ORDER;
 

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use app::matrix::{MatrixQuery, Retry};
+use domain::action::{Action, Assert, Wait};
+use domain::event::RunKind;
+use domain::guard::Guard;
+use domain::setup::{SetupChange, StrategyName};
 use engine::run::log::RunId;
-use locks::action::{Action, Assert, Wait};
-use locks::event::RunKind;
-use locks::guard::Guard;
-use locks::setup::{SetupChange, StrategyName};
 use scenario::{Expect, Scenario};
 use testers::matrix::cell::Cell;
 use testers::matrix::faults::Fault;

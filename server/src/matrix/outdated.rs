@@ -38,7 +38,7 @@ pub fn is_current_for_own_lock(key: &CellKey, lock: Arc<OwnLock>, hash: Option<&
 
 #[cfg(test)]
 mod tests {
-    use locks::guard::Guard;
+    use domain::guard::Guard;
 
     use super::*;
 

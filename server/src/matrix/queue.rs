@@ -6,10 +6,10 @@ use std::num::NonZeroUsize;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use app::matrix::PendingRun;
+use domain::matrix::Coverage;
 use engine::error::LabError;
 use engine::lab::Lab;
 use engine::own;
-use locks::matrix::Coverage;
 use testers::matrix::hits::Hits;
 use testers::matrix::trial::{CellError, Trial, TrialResult};
 use tokio::sync::{Semaphore, watch};

@@ -4,9 +4,9 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
+use domain::event::Event;
+use domain::setup::Setup;
 use film::{Change, Cut, Film, Frame, Reel, Show, Verb};
-use locks::event::Event;
-use locks::setup::Setup;
 
 /// A lane waits for another that is at most this many frames behind.
 const LOOKAHEAD: usize = 8;

@@ -6,12 +6,12 @@ use std::sync::LazyLock;
 
 use app::matrix::{Guess, Measured, PendingRun, Score};
 use course::lesson::scripts;
+use domain::event::RunKind;
+use domain::matrix::Figures;
 use engine::error::LabError;
 use engine::lab::Lab;
 use engine::own;
 use engine::run::export::judged;
-use locks::event::RunKind;
-use locks::matrix::Figures;
 use serde_json::json;
 
 use super::outdated;

@@ -2,7 +2,7 @@
 //! The tests of `aegis matrix` also compare these claims with the outcome of each cell that they play.
 
 use app::lesson::pages::{Lesson, systems};
-use locks::matrix::Coverage;
+use domain::matrix::Coverage;
 use testers::matrix::cell::{Cell, Expectation};
 use testers::matrix::faults;
 

@@ -4,9 +4,9 @@
 use std::sync::PoisonError;
 
 use course::lesson::{Record, cost_of};
+use domain::strategy;
 use engine::error::LabError;
 use film::Cost;
-use locks::strategy;
 
 use super::service::Tutor;
 use crate::control::Control;

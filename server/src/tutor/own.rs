@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use app::lesson::scenes::data::{OwnRun, OwnState};
 use course::lesson::{Record, ScenarioRun};
+use domain::action::Action;
+use domain::event::{Event, RunKind};
+use domain::matrix::Figures;
+use domain::setup::StrategyName;
 use engine::error::LabError;
 use engine::run::export::judged;
 use engine::run::runner::{Outcome, script_hash};
 use grader::run_scenario;
-use locks::action::Action;
-use locks::event::{Event, RunKind};
-use locks::matrix::Figures;
-use locks::setup::StrategyName;
 use scenario::{Problem, Scenario};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
@@ -192,7 +192,7 @@ impl Tutor {
 fn read(text: &str, strategy: &str) -> Result<Scenario, String> {
     let mut scenario = Scenario::parse(text).map_err(|problems| Problem::render_all(&problems, FILE))?;
     let name: StrategyName = strategy.into();
-    locks::strategy::find(&name).map_err(|error| error.to_string())?;
+    domain::strategy::find(&name).map_err(|error| error.to_string())?;
     scenario.setup.strategy = name;
     match job::refusal(&scenario) {
         Some(why) => Err(why),

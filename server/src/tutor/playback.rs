@@ -4,13 +4,13 @@ use app::lesson::pages::Text;
 use app::theatre::screening::RunStatus;
 use course::lesson::scene::Ending;
 use course::lesson::{Check, Evaluation, LessonStep, Proof, Record, Scene, scripts};
+use domain::event::Event;
+use domain::setup::Setup;
 use engine::clock;
 use engine::run::ActError;
 use engine::run::log::Log;
 use film::turns::{self, Turn};
 use film::{Film, Picture, RunResult, Show};
-use locks::event::Event;
-use locks::setup::Setup;
 use scenario::Scenario;
 
 use crate::live::REPORT_DELAY;

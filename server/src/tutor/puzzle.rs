@@ -11,10 +11,10 @@ use app::run::state::RunState;
 use app::theatre::screening::RunStatus;
 use course::lesson::puzzle::{Puzzle, Standing};
 use course::lesson::{Evaluation, Proof, Record};
+use domain::event::{Event, Kind};
 use engine::run::ActError;
 use engine::run::decisions::short_form;
 use engine::run::log::new_run_id;
-use locks::event::{Event, Kind};
 use serde::Deserialize;
 use tokio::time::timeout;
 
@@ -197,7 +197,7 @@ impl Turn<'_> {
             text,
             moves: self.game.moves.iter().map(|one| (one.replica.clone(), one.label.clone())).collect(),
             actions: self.game.actions().map(short_form).collect(),
-            events: locks::packed::pack_text(&events),
+            events: domain::packed::pack_text(&events),
             ..self.game.overview(self.puzzle)
         })
     }

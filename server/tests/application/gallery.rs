@@ -3,9 +3,9 @@
 use std::fs;
 use std::path::Path;
 
-use locks::application::Trial;
-use schedulers::gallery::{Gallery, Recorded, Results};
-use schedulers::verdict::{RULES, Verdict, Word};
+use domain::application::Trial;
+use scheduler_rules::gallery::{Gallery, Recorded, Results};
+use scheduler_rules::verdict::{RULES, Verdict, Word};
 
 use super::{Folder, assert_says};
 use crate::common;

@@ -3,7 +3,7 @@
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;
 
-use locks::application::Trial;
+use domain::application::Trial;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 

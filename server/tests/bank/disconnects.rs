@@ -1,10 +1,10 @@
 //! Tests that the bank processes payment requests from clients that have already disconnected. A proxy holds each
 //! request until the client has closed its connection, then delivers the request and the close together.
 
+use domain::action::Direction;
+use domain::ids::Endpoint;
 use engine::link::Links;
 use engine::protocol::bank::{SETTLEMENTS_PATH, Settlement};
-use locks::action::Direction;
-use locks::ids::Endpoint;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;

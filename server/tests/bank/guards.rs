@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use domain::action::Direction;
+use domain::event::EffectAnswer;
+use domain::guard::Guard::{self, CurrentEpoch, MaxSeen, UniqueSlot};
+use domain::ids::Endpoint;
 use engine::link::Links;
 use engine::protocol::bank::BankReply;
-use locks::action::Direction;
-use locks::event::EffectAnswer;
-use locks::guard::Guard::{self, CurrentEpoch, MaxSeen, UniqueSlot};
-use locks::ids::Endpoint;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 

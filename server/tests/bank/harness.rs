@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use domain::guard::Guard;
+use domain::ids::{AttemptId, Slot, Token};
 use engine::bank::{Bank, Settled, database_of};
 use engine::protocol::bank::{BankReply, SETTLEMENTS_PATH, Settlement};
-use locks::guard::Guard;
-use locks::ids::{AttemptId, Slot, Token};
 use sqlx::{AssertSqlSafe, ConnectOptions, PgConnection};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;

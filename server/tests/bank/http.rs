@@ -1,8 +1,8 @@
 //! The HTTP interface: clients that hang up, invalid requests, the list of settlements.
 
+use domain::event::EffectAnswer;
+use domain::guard::Guard::UniqueSlot;
 use engine::protocol::bank::{BankReply, SETTLEMENTS_PATH, SettlementRecord};
-use locks::event::EffectAnswer;
-use locks::guard::Guard::UniqueSlot;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 

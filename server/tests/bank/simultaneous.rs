@@ -1,10 +1,10 @@
 //! Tests of settlements that race with each other or with a new grant. Each test forces the race by holding a database
 //! lock until all competing transactions are blocked.
 
+use domain::event::EffectAnswer;
+use domain::guard::Guard::{CurrentEpoch, UniqueSlot};
 use engine::clock::now_us;
 use engine::protocol::bank::BankReply;
-use locks::event::EffectAnswer;
-use locks::guard::Guard::{CurrentEpoch, UniqueSlot};
 use tokio::time::timeout;
 
 use crate::bank::harness::{Harness, LIMIT, effect, execute, post, wait_until_blocked};

@@ -1,10 +1,10 @@
 //! Tests of database outages. If a guard cannot read the lock's epoch (fencing token), the bank must reject the payment
 //! within a timeout. The bank must not report uncommitted payments.
 
+use domain::event::EffectAnswer;
+use domain::guard::Guard::CurrentEpoch;
+use domain::ids::Endpoint;
 use engine::protocol::bank::BankReply;
-use locks::event::EffectAnswer;
-use locks::guard::Guard::CurrentEpoch;
-use locks::ids::Endpoint;
 use tokio::time::timeout;
 
 use crate::bank::harness::{Harness, LIMIT, effect, execute, post, wait_until_blocked};

@@ -168,7 +168,7 @@ async fn table_scrolls_to_the_column_of_a_linked_cell() {
     let columns = "return document.querySelectorAll('.og thead th + th').length";
     assert_eq!(chrome.script(columns).await, 5);
     chrome.press("More locks").await;
-    chrome.until("all strategies", &format!("{columns} === {}", locks::strategy::ALL.len())).await;
+    chrome.until("all strategies", &format!("{columns} === {}", domain::strategy::ALL.len())).await;
     chrome.close().await;
 }
 

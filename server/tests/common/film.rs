@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use ::film::{Film, Focus, Frame, Refusal};
-use locks::event::{Event, Kind};
-use locks::judge::Judge;
-use locks::outcome::{TickNote, TickResult};
+use domain::event::{Event, Kind};
+use domain::judge::Judge;
+use domain::outcome::{TickNote, TickResult};
 
 /// Films each tick and each job of a finished run. Each last frame must have the judge's payments and outcome, and each
 /// fault must have a frame, both in its job's film and in its tick's.

@@ -37,7 +37,7 @@ async fn lab_and_runs() {
     let run = learner.live_run();
     check_event_stream(&learner, &format!("/api/runs/{run}/events?after=1&packed=true"));
     let part = learner.page(&format!("/api/runs/{run}/log?after=1&limit=2"));
-    let part: Vec<locks::event::Event> = serde_json::from_str(&part).unwrap();
+    let part: Vec<domain::event::Event> = serde_json::from_str(&part).unwrap();
     assert_eq!(part.iter().map(|event| event.seq).collect::<Vec<_>>(), [2, 3]);
     // Retry, because the health check fails if the database takes more than a second to answer.
     until("/healthz answers with 200", || lab.get("/healthz").status == 200).await;

@@ -1,9 +1,9 @@
 //! Tests of the lab's sessions: new starts, moves, incidents, and what can be made of them.
 
-use locks::event::{Event, Kind};
-use locks::judge::{Judge, Verdict};
-use locks::outcome::{Summary, TickOutcome};
-use locks::setup::{Gated, Handler, Setup};
+use domain::event::{Event, Kind};
+use domain::judge::{Judge, Verdict};
+use domain::outcome::{Summary, TickOutcome};
+use domain::setup::{Gated, Handler, Setup};
 use scenario::{Bound, Scenario};
 use serde_json::{Value, json};
 

@@ -6,7 +6,7 @@ use std::sync::Barrier;
 use app::lesson::finale::PATH;
 use app::lesson::finale::data::{BenchPage, NightLine, NightPage, NightStatus, Standing};
 use course::lesson::finale::Switches;
-use locks::outcome::TickNote;
+use domain::outcome::TickNote;
 
 use crate::common::learner::Learner;
 use crate::common::served::Served;

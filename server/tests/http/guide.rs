@@ -1,8 +1,8 @@
 //! The lesson's last page: the schedule in its code, and the recorded results beside it.
 
 use app::lesson::job::JobPage;
-use locks::application::Trial;
-use schedulers::gallery::Gallery;
+use domain::application::Trial;
+use scheduler_rules::gallery::Gallery;
 
 use crate::common::learner::{Learner, form};
 use crate::common::served::Served;

@@ -124,7 +124,7 @@ fn first_view_has_the_incidents_and_a_link_shows_what_it_names() {
     let faults = testers::matrix::faults::ALL.len();
     assert_eq!(size(""), (8, 5));
     assert_eq!(size("cell=pg-claim/pause-past-lease"), (faults - 2, 5), "the rows of etcd and ZooKeeper are left out");
-    assert_eq!(size("cell=zookeeper/cut-off"), (faults, locks::strategy::ALL.len()));
+    assert_eq!(size("cell=zookeeper/cut-off"), (faults, domain::strategy::ALL.len()));
     assert_eq!(size("race=lost-reply"), (1, 4));
     assert_eq!(size("race=coordinator-restart"), (1, 3));
 }
@@ -170,7 +170,7 @@ async fn stream_notifies_of_changes_and_a_race_runs_every_strategy() {
     // Replay the stored run's scenario under every strategy.
     let begun = learner.post("/api/matrix/runs", &json!({ "race": run }));
     assert_eq!(begun.status, 202, "{}", begun.body);
-    let all = locks::strategy::ALL.len();
+    let all = domain::strategy::ALL.len();
     assert_eq!(begun.body, format!("{{\"started\":{all}}}"));
     let address = format!("/matrix?race={run}&columns=all");
     until("the race ends", || !learner.page(&address).contains("data-busy=\"true\"")).await;

@@ -1,12 +1,12 @@
 //! Tests that lesson, lab and matrix give the same outcome for each lock, check, retry setting and fault that they share.
 
 use course::lesson::scripts;
+use domain::guard::Guard;
+use domain::incident::Incident;
+use domain::outcome::Summary;
+use domain::setup::Setup;
 use engine::lab::Lab;
 use engine::run::runner::{Outcome, run};
-use locks::guard::Guard;
-use locks::incident::Incident;
-use locks::outcome::Summary;
-use locks::setup::Setup;
 use scenario::Scenario;
 use serde_json::json;
 use testers::matrix::cell::Cell;
@@ -81,7 +81,7 @@ async fn lab_and_matrix_agree_beyond_the_lesson() {
     let lab = common::lab(data.path()).await;
     let mut guards = [vec![], vec![Guard::UniqueSlot], vec![Guard::MaxSeen]].into_iter().cycle();
     for (row, incident) in Incident::ALL.into_iter().enumerate() {
-        for (column, info) in locks::strategy::ALL.iter().enumerate() {
+        for (column, info) in domain::strategy::ALL.iter().enumerate() {
             let retry = (row + column).is_multiple_of(2);
             let setup = Setup { strategy: info.name.into(), guard: guards.next().unwrap(), retry, ..Setup::by_hand() };
             if setup.allows(incident) {

@@ -7,7 +7,7 @@ use app::lesson::scenes::data::LearnerState;
 use app::run::puzzle::{Click, Command, PuzzleState, Stand, Way};
 use app::theatre::screening::RunStatus;
 use course::lesson::puzzle;
-use locks::action::Direction;
+use domain::action::Direction;
 use serde_json::{Value, json};
 
 use crate::common::learner::Learner;

@@ -52,7 +52,7 @@ impl Session<'_> {
             (cell.name.strategy.clone(), run.unwrap_or_else(|| panic!("no run: {cell:?}")))
         });
         let lines: BTreeMap<String, String> = lines.collect();
-        assert_eq!(lines.len(), locks::strategy::ALL.len());
+        assert_eq!(lines.len(), domain::strategy::ALL.len());
         (race, lines)
     }
 }
@@ -146,7 +146,7 @@ async fn strategy_that_keeps_a_replica_out_has_a_result() {
     assert_eq!(steps, ["fire", "advance", "advance", "advance", "advance"], "{script}");
     let (page, _) = session.race().await;
     assert!(page.contains("oc oc-twice"), "{page}");
-    let others = locks::strategy::ALL.len() - 1;
+    let others = domain::strategy::ALL.len() - 1;
     assert_eq!(page.matches("B was kept out").count(), others, "{page}");
     assert_eq!(page.matches(r#"og-outcome"><span class="oc oc-once"#).count(), others, "{page}");
 }

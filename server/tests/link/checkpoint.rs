@@ -2,8 +2,8 @@
 
 use std::io::ErrorKind;
 
+use domain::ids::Endpoint;
 use engine::link::{Checkpoint, WaitingRequest};
-use locks::ids::Endpoint;
 use tokio::time::timeout;
 
 use crate::link::harness::{A, Harness, LIMIT, Received, send, wait_for_end};

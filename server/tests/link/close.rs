@@ -3,9 +3,9 @@
 
 use std::io::ErrorKind;
 
+use domain::action::Direction;
+use domain::ids::Endpoint;
 use engine::link::{LinkError, Upstream};
-use locks::action::Direction;
-use locks::ids::Endpoint;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 

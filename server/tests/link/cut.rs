@@ -96,7 +96,7 @@ async fn a_connection_made_and_closed_during_a_cut_still_delivers() {
 async fn a_cut_affects_only_one_endpoint() {
     let mut harness = Harness::open().await;
     harness.links.cut(A, STORE).unwrap();
-    let mut client = harness.connect_to(locks::ids::Endpoint::Bank).await;
+    let mut client = harness.connect_to(domain::ids::Endpoint::Bank).await;
     send(&mut client, b"to the bank").await;
     harness.accept().await.expect_bytes(b"to the bank").await;
 }

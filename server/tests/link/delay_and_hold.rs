@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+use domain::action::Direction::{Reply, Request};
 use engine::link::Delay;
-use locks::action::Direction::{Reply, Request};
 use tokio::time::sleep;
 
 use crate::link::harness::{A, Harness, Received, STORE, expect_no_reply, expect_reply, send};

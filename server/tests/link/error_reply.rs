@@ -1,10 +1,10 @@
 //! A request that the link fails must look to the client exactly like one that a real store has failed.
 
+use domain::action::StoreError;
+use domain::ids::Endpoint;
 use engine::link::{Links, Upstream};
 use engine::wire::postgres::{encode, encode_startup, server_error};
 use engine::wire::{Cursor, text};
-use locks::action::StoreError;
-use locks::ids::Endpoint;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;

@@ -2,7 +2,7 @@
 //! the machine may be busy.
 
 use engine::link::cost;
-use locks::ids::Endpoint;
+use domain::ids::Endpoint;
 
 use crate::common::{data_dir, lab};
 

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use domain::action::Direction;
+use domain::ids::Endpoint;
 use engine::clock::now_us;
 use engine::link::Delay;
-use locks::action::Direction;
-use locks::ids::Endpoint;
 use proptest::prelude::*;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{sleep, timeout};

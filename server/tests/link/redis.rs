@@ -5,9 +5,9 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use domain::action::Direction;
+use domain::ids::Endpoint;
 use engine::link::{Links, Upstream};
-use locks::action::Direction;
-use locks::ids::Endpoint;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
+use domain::action::Direction::{Reply, Request};
+use domain::ids::Endpoint;
 use engine::clock::now_us;
 use engine::link::Delay;
-use locks::action::Direction::{Reply, Request};
-use locks::ids::Endpoint;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::timeout;
 

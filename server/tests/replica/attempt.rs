@@ -1,10 +1,10 @@
 //! Tests of a complete attempt, from the slot firing to the audit row. Also tests how a replica exits.
 
+use domain::event::{CommandName, EffectAnswer, Kind};
+use domain::ids::SinkName;
+use domain::machine::Outcome;
+use domain::setup::{Gated, Setup};
 use engine::protocol::control::Control;
-use locks::event::{CommandName, EffectAnswer, Kind};
-use locks::ids::SinkName;
-use locks::machine::Outcome;
-use locks::setup::{Gated, Setup};
 
 use crate::replica::harness::{Harness, events_of_attempts};
 

@@ -1,10 +1,10 @@
 //! Tests of gates: where an attempt stops, how it resumes, and what the replica checks there.
 
+use domain::event::{Kind, Reply};
+use domain::ids::Gate;
+use domain::machine::Outcome;
+use domain::setup::{Handler, Setup};
 use engine::protocol::control::Control;
-use locks::event::{Kind, Reply};
-use locks::ids::Gate;
-use locks::machine::Outcome;
-use locks::setup::{Handler, Setup};
 
 use crate::replica::harness::Harness;
 

@@ -3,15 +3,15 @@
 
 use std::time::Duration;
 
+use domain::event::{Kind, Line, Reply};
+use domain::guard::Guard;
+use domain::ids::{AttemptId, Gate, Slot};
+use domain::machine::Outcome;
+use domain::setup::Setup;
 use engine::arena::replica::ReplicaProcess;
 use engine::bank::Bank;
 use engine::link::{Links, Passed, Upstream};
 use engine::protocol::control::Control;
-use locks::event::{Kind, Line, Reply};
-use locks::guard::Guard;
-use locks::ids::{AttemptId, Gate, Slot};
-use locks::machine::Outcome;
-use locks::setup::Setup;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::net::unix::pipe;
 use tokio::sync::mpsc;

@@ -1,10 +1,10 @@
 //! Tests that Postgres enforces each guard, such as a fencing check, on writes to the `ledger` table, including
 //! concurrent writes.
 
-use locks::guard::Guard;
-use locks::ids::{Gate, SinkName};
-use locks::machine::Outcome;
-use locks::setup::Setup;
+use domain::guard::Guard;
+use domain::ids::{Gate, SinkName};
+use domain::machine::Outcome;
+use domain::setup::Setup;
 use sqlx::{Connection, PgConnection, Row};
 
 use crate::common::{until, until_async};

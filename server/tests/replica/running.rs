@@ -3,11 +3,11 @@
 use std::io::Write;
 use std::process::{Command, Stdio};
 
+use domain::event::{Kind, Line, Why};
+use domain::ids::Slot;
+use domain::machine::Outcome;
+use domain::setup::{Gated, Setup};
 use engine::protocol::control::Control;
-use locks::event::{Kind, Line, Why};
-use locks::ids::Slot;
-use locks::machine::Outcome;
-use locks::setup::{Gated, Setup};
 
 use crate::common::aegis;
 use crate::replica::harness::{Harness, Replica, SCHEDULE};
@@ -107,7 +107,7 @@ async fn a_replica_releases_its_locks_on_shutdown() {
     let setup = Setup { gated: Gated::Yes(Vec::new()), cron: false, ..setup("pg-lease") };
     let mut a = harness.replica("A", &setup).await;
     a.fire(1_000).await;
-    a.advance_to(1, locks::ids::Gate::Effect).await;
+    a.advance_to(1, domain::ids::Gate::Effect).await;
     assert_eq!(harness.query::<i64>("select count(*) from locks where token is not null").await, 1);
     a.send(&Control::Shutdown).await;
     a.wait_for_exit().await;

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use locks::action::Direction;
-use locks::event::{CommandName, Kind, Reply};
-use locks::ids::{Endpoint, Gate};
-use locks::machine::Outcome;
-use locks::setup::{Gated, Setup};
+use domain::action::Direction;
+use domain::event::{CommandName, Kind, Reply};
+use domain::ids::{Endpoint, Gate};
+use domain::machine::Outcome;
+use domain::setup::{Gated, Setup};
 use tokio::time::timeout;
 
 use crate::common::until_async;

@@ -1,7 +1,7 @@
 //! Tests that change the catalog of schedules during a run.
 
+use domain::event::Kind;
 use engine::run::script;
-use locks::event::Kind;
 use scenario::Scenario;
 
 use super::{assert_held, run_text};

@@ -1,6 +1,6 @@
 //! Tests that the `chaos` action heals every fault that it injects, and leaves the lab usable.
 
-use locks::event::Kind;
+use domain::event::Kind;
 
 use super::{assert_held, count, run_text};
 

@@ -1,9 +1,9 @@
 //! Tests that use gates to force an order of events: replicas collide without a lock, a lease keeps a second
 //! replica out, and a lock holder is paused until its lease expires.
 
+use domain::event::{Kind, ProcessName, ProcessState, Reply};
+use domain::machine::LockState;
 use engine::run::runner::Outcome;
-use locks::event::{Kind, ProcessName, ProcessState, Reply};
-use locks::machine::LockState;
 
 use super::{assert_held, count, run_text};
 

@@ -1,11 +1,11 @@
 //! Tests of network faults. Gates in the replicas make sure that each fault hits the intended message.
 
+use domain::action::{Action, Direction, EventPattern, Wait};
+use domain::event::{CommandName, EndReason, Kind};
+use domain::machine::LockState;
+use domain::setup::Setup;
 use engine::run::actions::step as execute;
 use engine::run::environment::{Environment, Plan};
-use locks::action::{Action, Direction, EventPattern, Wait};
-use locks::event::{CommandName, EndReason, Kind};
-use locks::machine::LockState;
-use locks::setup::Setup;
 use serde_json::json;
 
 use super::common::{data_dir, lab};

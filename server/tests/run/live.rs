@@ -3,13 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use domain::action::{Action, Advance, Fire, Wait};
+use domain::event::{EndReason, Kind, ProcessName, ProcessState};
+use domain::ids::Gate;
+use domain::setup::{Gated, Setup, SetupChange};
 use engine::lab::Lab;
 use engine::run::ActError;
 use engine::run::log::Log;
-use locks::action::{Action, Advance, Fire, Wait};
-use locks::event::{EndReason, Kind, ProcessName, ProcessState};
-use locks::ids::Gate;
-use locks::setup::{Gated, Setup, SetupChange};
 use scenario::Scenario;
 use server::control::archive::RunArchive;
 use server::live::{Limits, LiveSession, OpenError, Sessions};

@@ -3,8 +3,8 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use locks::event::{Kind, Why};
-use locks::machine::Outcome;
+use domain::event::{Kind, Why};
+use domain::machine::Outcome;
 
 use super::{assert_held, count, run_text};
 

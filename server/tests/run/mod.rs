@@ -23,10 +23,10 @@ mod time;
 use std::sync::Arc;
 use std::time::Duration;
 
+use domain::action::{Action, Advance, Wait};
+use domain::event::{Event, Kind};
+use domain::setup::Setup;
 use engine::run::runner::{Finished, Outcome, run};
-use locks::action::{Action, Advance, Wait};
-use locks::event::{Event, Kind};
-use locks::setup::Setup;
 use scenario::{LIMIT_MS, Scenario};
 
 /// The timeout for events that must happen. It is generous, because the tests run in parallel on a slow machine.

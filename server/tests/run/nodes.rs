@@ -1,8 +1,8 @@
 //! Faults of Redis nodes: loss of memory, clock jumps, lost scripts, failover.
 
+use domain::event::{Fault, Kind, ProcessName, ProcessState};
+use domain::ids::Endpoint;
 use engine::run::runner::Outcome;
-use locks::event::{Fault, Kind, ProcessName, ProcessState};
-use locks::ids::Endpoint;
 
 use super::{assert_held, count, run_text};
 

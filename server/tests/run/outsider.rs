@@ -1,8 +1,8 @@
 //! Tests of the actions `sql` and `redis`, which send commands directly to a store. The commands have limited
 //! privileges, and their replies are logged.
 
+use domain::event::Kind;
 use engine::run::runner::Outcome;
-use locks::event::Kind;
 
 use super::{assert_held, count, run_text};
 

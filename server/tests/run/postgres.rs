@@ -1,8 +1,8 @@
 //! Tests Postgres faults that occur while a replica holds a lock. Committed data must survive, and replicas must
 //! reconnect.
 
-use locks::event::{Fault, Kind, ProcessName, ProcessState};
-use locks::ids::Endpoint;
+use domain::event::{Fault, Kind, ProcessName, ProcessState};
+use domain::ids::Endpoint;
 
 use super::{assert_held, count, run_text};
 
@@ -30,7 +30,7 @@ assert = { lock = "free" }
 outcomes = { A = ["executed"] }
 "#;
 
-fn states(events: &[std::sync::Arc<locks::event::Event>]) -> Vec<ProcessState> {
+fn states(events: &[std::sync::Arc<domain::event::Event>]) -> Vec<ProcessState> {
     let of_postgres = events.iter().filter_map(|event| match &event.kind {
         Kind::Process { process: ProcessName::Store(Endpoint::Postgres), state, .. } => Some(*state),
         _ => None,

@@ -1,8 +1,8 @@
 //! Tests of the setting `retry`, and of the moves `step`, `pass_lease` and `lose_reply`.
 
+use domain::event::{Fault, Kind, Why};
+use domain::outcome::TickOutcome;
 use engine::run::runner::Finished;
-use locks::event::{Fault, Kind, Why};
-use locks::outcome::TickOutcome;
 
 use super::{assert_held, count, run_text};
 

@@ -1,7 +1,7 @@
 //! Tests of configuration changes during an attempt. The attempt must keep its old configuration and still finish.
 
-use locks::event::Kind;
-use locks::ids::{Endpoint, Gate};
+use domain::event::Kind;
+use domain::ids::{Endpoint, Gate};
 
 use super::{Finished, assert_held, count, run_text};
 

@@ -3,13 +3,13 @@
 
 use std::time::{Duration, Instant};
 
+use domain::action::{Action, Fire, PostgresAction};
+use domain::event::{Kind, ProcessName};
+use domain::ids::Endpoint;
+use domain::setup::Setup;
 use engine::run::ActError;
 use engine::run::log::Log;
 use engine::run::runner::{Outcome, run};
-use locks::action::{Action, Fire, PostgresAction};
-use locks::event::{Kind, ProcessName};
-use locks::ids::Endpoint;
-use locks::setup::Setup;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use scenario::Scenario;

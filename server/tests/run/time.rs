@@ -1,7 +1,7 @@
 //! Tests of three actions: `elapse` fast-forwards all leases and stores, `clock` shifts one replica's wall clock, and
 //! `reset` restarts a run.
 
-use locks::event::Kind;
+use domain::event::Kind;
 
 use super::{assert_held, count, run_text};
 

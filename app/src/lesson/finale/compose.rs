@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use course::lesson::finale::review::{MAX_REPEATS, Review};
 use course::lesson::finale::{NIGHTS, Switch, Switches, listing};
+use domain::incident::Incident;
 use film::{Film, Show};
-use locks::incident::Incident;
 use serde::{Deserialize, Serialize};
 
 use super::PATH;

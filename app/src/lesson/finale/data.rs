@@ -1,8 +1,8 @@
 //! The data of the finale's pages, ready to show.
 
+use domain::incident::Incident;
+use domain::outcome::{Summary, TickOutcome};
 use film::Show;
-use locks::incident::Incident;
-use locks::outcome::{Summary, TickOutcome};
 use serde::{Deserialize, Serialize};
 
 use crate::lesson::scenes::data::StepProgress;

@@ -71,7 +71,7 @@ pub(super) fn step(step: &LessonStep, text: &str, terms: &[String]) -> (Text, Ve
 
 /// Returns the names of all strategies and of their deliberately broken variants.
 fn strategy_names() -> Vec<String> {
-    let names = locks::strategy::ALL.iter().flat_map(|info| {
+    let names = domain::strategy::ALL.iter().flat_map(|info| {
         let variants = info.variants.iter().map(|variant| format!("{}/{}", info.name, variant.name));
         std::iter::once(info.name.to_owned()).chain(variants)
     });

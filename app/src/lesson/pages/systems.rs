@@ -3,9 +3,9 @@
 
 mod measured;
 
+use domain::event::CommandName;
+use domain::strategy::{self, Info, LockAt};
 use leptos::prelude::*;
-use locks::event::CommandName;
-use locks::strategy::{self, Info, LockAt};
 
 pub use self::measured::{Tested, grid};
 use crate::application::gallery::{self, GalleryGrid};

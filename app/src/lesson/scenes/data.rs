@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use domain::strategy::Anchor;
 use film::{Cost, Line, Part, Picture, RunResult, Show};
-use locks::strategy::Anchor;
 use serde::{Deserialize, Serialize};
 
 use crate::theatre::screening::RunStatus;

@@ -1,9 +1,9 @@
 //! One cell: four guesses, a run under way, or its outcome. Arrow keys move between cells, and 1 to 4 guess.
 
+use domain::matrix::Coverage;
+use domain::outcome::{Summary, TickOutcome};
 use leptos::ev::KeyboardEvent;
 use leptos::prelude::*;
-use locks::matrix::Coverage;
-use locks::outcome::{Summary, TickOutcome};
 
 use super::{detail, lock_title};
 use crate::matrix::state::MatrixState;

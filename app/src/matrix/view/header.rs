@@ -1,9 +1,9 @@
 //! The page's title, and its set-up: the bank's check and the Retry switch.
 
+use domain::guard::Guard;
 use film::guard_title;
 use leptos::ev::KeyboardEvent;
 use leptos::prelude::*;
-use locks::guard::Guard;
 
 use super::menu::LinkMenu;
 use crate::matrix::state::MatrixState;

@@ -1,8 +1,8 @@
 //! The lab's buttons on the stage: on the replicas' cards, on the store, and on the wires.
 
+use domain::action::Direction;
+use domain::tool::Tool;
 use leptos::prelude::*;
-use locks::action::Direction;
-use locks::tool::Tool;
 use serde_json::json;
 
 use super::button::{button, face, when};

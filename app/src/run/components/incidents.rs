@@ -1,7 +1,7 @@
 //! The row below the lab's stage: the incidents, and "How can this break?". Without scripts it is a plain form.
 
+use domain::incident::Incident;
 use leptos::prelude::*;
-use locks::incident::Incident;
 
 use super::menu::{Menu, opener, picker};
 use super::view_state::ViewState;

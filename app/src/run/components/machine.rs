@@ -1,8 +1,8 @@
 //! Renders a strategy's state machine and marks each replica's current state. There are three layouts: a horizontal
 //! diagram, a vertical diagram and a list.
 
+use domain::strategy::{self, Info, label_in_words};
 use leptos::prelude::*;
-use locks::strategy::{self, Info, label_in_words};
 
 use super::event_link::EventLink;
 use crate::run::machine::{Arrow, Drawing, Orientation, Positions, Row, StateBox};
@@ -34,7 +34,7 @@ pub(super) fn StateMachine(positions: Memo<Positions>, selected: RwSignal<Option
 /// Renders the state machine as of the end of `events`, for the HTTP API. Returns an empty string if the run has no
 /// replica or its strategy is unknown.
 #[cfg(feature = "ssr")]
-pub fn html<'a>(events: impl IntoIterator<Item = &'a locks::event::Event>, schedule: &str, chosen: &str) -> String {
+pub fn html<'a>(events: impl IntoIterator<Item = &'a domain::event::Event>, schedule: &str, chosen: &str) -> String {
     let positions = Positions::new(crate::run::machine::Trace::of(events, schedule), chosen);
     if positions.strategy.is_none() {
         return String::new();

@@ -1,8 +1,8 @@
 //! Notices: a refused action, a problem in the run, a lost connection, the end of a run. Each says what happened and
 //! what to do. Notices are overlays, so they do not shift the layout.
 
+use domain::event::EndReason;
 use leptos::prelude::*;
-use locks::event::EndReason;
 use serde_json::json;
 
 use super::view_state::{Notice, Stream, ViewState, view_state};

@@ -2,9 +2,9 @@
 
 use std::ops::RangeInclusive;
 
+use domain::setup::{Gated, Handler, Setup, SetupChange};
 use film::{LESSON_STRATEGIES, lock_title};
 use leptos::prelude::*;
-use locks::setup::{Gated, Handler, Setup, SetupChange};
 
 use super::button::{button, face};
 use super::menu::{Menu, link_to, opener, picker};

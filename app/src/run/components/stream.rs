@@ -7,9 +7,9 @@
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
+use domain::event::Event;
+use domain::packed::unpack_text;
 use leptos::prelude::*;
-use locks::event::Event;
-use locks::packed::unpack_text;
 use wasm_bindgen::prelude::*;
 
 use crate::ui::client::performance_ms;

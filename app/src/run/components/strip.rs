@@ -1,10 +1,10 @@
 //! Above the stage: a tab for each job, and the strip of that job's ticks or of a lock's promises.
 
+use domain::ids::Slot;
+use domain::outcome::{Summary, TickResult};
+use domain::promise::Promise;
 use film::Focus;
 use leptos::prelude::*;
-use locks::ids::Slot;
-use locks::outcome::{Summary, TickResult};
-use locks::promise::Promise;
 
 use super::button::{button, face, when};
 use super::view_state::ViewState;

@@ -10,12 +10,12 @@
 
 use std::collections::VecDeque;
 
+use domain::event::Event;
+use domain::outcome::TickResult;
+use domain::setup::Setup;
+use domain::tool::Tool;
 use film::{Film, Focus, Show};
 use leptos::prelude::*;
-use locks::event::Event;
-use locks::outcome::TickResult;
-use locks::setup::Setup;
-use locks::tool::Tool;
 
 use super::drawer::Tab;
 use super::menu::Menu;

@@ -1,10 +1,10 @@
 //! Reads the heading of a run from its log.
 
 use course::lesson::advice::recipe::Form;
-use locks::event::{Event, Kind, RunKind};
-use promises::transcript::Transcript;
-use schedulers::history::History;
-use schedulers::verdict::Verdict;
+use domain::event::{Event, Kind, RunKind};
+use lock_rules::transcript::Transcript;
+use scheduler_rules::history::History;
+use scheduler_rules::verdict::Verdict;
 
 use super::{Breach, Heading, Subject};
 use crate::run::data::AppResult;
@@ -38,7 +38,7 @@ impl Heading {
             pair("Ticks", &format!("Every {} s", history.profile.period_s)),
         ];
         let back = match log.first().map(|first| &first.kind) {
-            Some(Kind::Began { tag: Some(tag), .. }) if tag == schedulers::gallery::TAG => {
+            Some(Kind::Began { tag: Some(tag), .. }) if tag == scheduler_rules::gallery::TAG => {
                 facts.push(pair("Commands and output", "Kept only around the worst strike"));
                 match Form::all().any(|form| form.name() == name) {
                     true => pair("/lesson/guide", "Your own job"),
@@ -51,7 +51,7 @@ impl Heading {
                 self.back
             }
         };
-        let advice = schedulers::advice::remedy(history.trial, &verdict);
+        let advice = scheduler_rules::advice::remedy(history.trial, &verdict);
         let subject = Subject::Application {
             result: AppResult::of(&verdict),
             strikes: super::strikes::labels(log, run, history, &verdict),
@@ -62,8 +62,8 @@ impl Heading {
     }
 
     fn of_calls(self, run: &RunState, transcript: &Transcript) -> Heading {
-        let all = promises::judge::scenario(transcript).breaches;
-        let first = promises::judge::first_breach(transcript).or_else(|| all.first().cloned());
+        let all = lock_rules::judge::scenario(transcript).breaches;
+        let first = lock_rules::judge::first_breach(transcript).or_else(|| all.first().cloned());
         let advice = first.as_ref().and_then(|breach| breach.remedy(transcript));
         let breaches = first.into_iter().chain(all).map(|breach| {
             let mut sentence = breach.consequence() + ".";
@@ -108,7 +108,7 @@ fn origin(first: &Event) -> Option<(String, String)> {
     let Kind::Began { tag, setup, .. } = &first.kind else { return None };
     let kind = RunKind::of(tag.as_deref())?;
     let part = kind.subject(tag.as_deref())?.split('/').next()?;
-    let check = locks::guard::guard_name(setup.guard.first().copied());
+    let check = domain::guard::guard_name(setup.guard.first().copied());
     Some(match kind {
         RunKind::Lesson if part.parse::<u8>().is_ok() => {
             (format!("/lesson/{part}"), format!("Step {part} of the lesson"))
@@ -117,7 +117,7 @@ fn origin(first: &Event) -> Option<(String, String)> {
         RunKind::Lesson => pair("/lesson/guide", "Your own job"),
         RunKind::Homework => pair(&format!("/homework/{part}"), "Back to the exercise"),
         RunKind::Matrix => {
-            let is_off = !setup.retry && locks::incident::Incident::named(part).is_some();
+            let is_off = !setup.retry && domain::incident::Incident::named(part).is_some();
             let retry = if is_off { "&retry=off" } else { "" };
             pair(&format!("/matrix?guard={check}{retry}&cell={}/{part}", setup.strategy), "This cell of the matrix")
         }

@@ -1,9 +1,9 @@
 //! Says in a few words what a fault did to an application, for the strip of its ticks.
 
-use locks::application::{Phase, Strike, Trial};
-use locks::event::{Event, Kind};
-use schedulers::history::History;
-use schedulers::verdict::{Struck, Verdict};
+use domain::application::{Phase, Strike, Trial};
+use domain::event::{Event, Kind};
+use scheduler_rules::history::History;
+use scheduler_rules::verdict::{Struck, Verdict};
 
 use crate::run::state::RunState;
 

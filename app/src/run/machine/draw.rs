@@ -43,7 +43,7 @@ impl Drawing {
     pub(crate) fn new(transitions: &'static [Row], orientation: Orientation) -> Drawing {
         let graph = Graph::new(transitions);
         let width_of = |state: usize| {
-            (locks::strategy::label_in_words(graph.states[state]).chars().count() as f64 * LETTER_WIDTH + PADDING)
+            (domain::strategy::label_in_words(graph.states[state]).chars().count() as f64 * LETTER_WIDTH + PADDING)
                 .max(MIN_WIDTH)
         };
         let widest = (0..graph.states.len()).map(width_of).fold(MIN_WIDTH, f64::max);

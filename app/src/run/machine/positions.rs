@@ -1,7 +1,7 @@
 //! Decides what the state machine diagram highlights: each replica's current state, and the selected replica's path.
 
-use locks::event::ProcessState;
-use locks::strategy::{self, Info, Variant};
+use domain::event::ProcessState;
+use domain::strategy::{self, Info, Variant};
 
 use super::graph::END;
 use super::trace::{AttemptPath, TakenTransition, Trace};

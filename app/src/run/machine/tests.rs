@@ -1,6 +1,6 @@
 //! Checks the layout of every strategy's state diagram.
 
-use locks::strategy::ALL;
+use domain::strategy::ALL;
 
 use super::draw::Drawing;
 use super::graph::Graph;

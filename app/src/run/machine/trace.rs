@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use locks::event::{Event, Kind, ProcessName, ProcessState, Source};
-use locks::ids::{AttemptId, Slot};
-use locks::setup::{Setup, StrategyName};
+use domain::event::{Event, Kind, ProcessName, ProcessState, Source};
+use domain::ids::{AttemptId, Slot};
+use domain::setup::{Setup, StrategyName};
 
 use super::graph::END;
 

@@ -1,7 +1,7 @@
 //! The help dialog: keyboard shortcuts, the legend of the timeline, and a short glossary.
 
+use domain::guard::Guard;
 use leptos::prelude::*;
-use locks::guard::Guard;
 
 use crate::run::state::view::figures;
 use crate::ui::icons::Icon;

@@ -1,12 +1,12 @@
 //! Applies events to the run's state, `RunState`, by dispatching each event to the modules that it affects.
 
-use locks::action::{Action, Drain};
-use locks::event::{Blame, CommandName, Event, Kind, ProcessName, ProcessState, Source};
-use locks::ids::{AttemptId, Endpoint, Slot};
-use locks::incident::Incident;
-use locks::log_model::{LockReading, Moment};
-use locks::setup::{Setup, StrategyName};
-use locks::strategy::LockAt;
+use domain::action::{Action, Drain};
+use domain::event::{Blame, CommandName, Event, Kind, ProcessName, ProcessState, Source};
+use domain::ids::{AttemptId, Endpoint, Slot};
+use domain::incident::Incident;
+use domain::log_model::{LockReading, Moment};
+use domain::setup::{Setup, StrategyName};
+use domain::strategy::LockAt;
 
 use super::replica::{AttemptView, Process, Replica};
 use super::setup_period::SetupPeriod;
@@ -58,7 +58,7 @@ impl RunState {
                 self.origin_us = at;
                 self.store_us = at;
                 self.incident = Incident::named(name);
-                self.is_lab = locks::event::is_lab_run(name, tag.as_deref());
+                self.is_lab = domain::event::is_lab_run(name, tag.as_deref());
                 self.history = vec![SetupPeriod::new(at, setup)];
                 self.wall_ms = *wall_ms;
                 self.setup = Setup::clone(setup);

@@ -1,8 +1,8 @@
 //! An in-memory log that supports fast seeking. The run's state is checkpointed every 1,000 events. A seek replays
 //! events from the preceding checkpoint.
 
+use domain::event::Event;
 use film::Index;
-use locks::event::Event;
 
 use super::RunState;
 

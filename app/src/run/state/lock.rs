@@ -1,8 +1,8 @@
 //! The state of a lock according to the latest reading of its store.
 
 use borsh::{BorshDeserialize, BorshSerialize};
-use locks::log_model::LockReading;
-use locks::machine::LockState;
+use domain::log_model::LockReading;
+use domain::machine::LockState;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Lock {

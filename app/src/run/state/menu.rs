@@ -3,11 +3,11 @@
 //! This file has the menu of a replica. `wire` and `store` have those of wires and stores, and `setup` has the choices
 //! that start the lab again.
 
+use domain::action::{Action, Drain};
+use domain::ids::Endpoint;
+use domain::setup::Setup;
+use domain::tool::Tool;
 use film::endpoint_title;
-use locks::action::{Action, Drain};
-use locks::ids::Endpoint;
-use locks::setup::Setup;
-use locks::tool::Tool;
 use serde_json::{Value, json};
 
 use super::RunState;
@@ -137,7 +137,7 @@ fn node_title(store: Endpoint) -> String {
 
 /// Where payments go.
 fn bank(run: &RunState) -> Endpoint {
-    if run.setup.sink == locks::ids::SinkName::Bank { Endpoint::Bank } else { Endpoint::Postgres }
+    if run.setup.sink == domain::ids::SinkName::Bank { Endpoint::Bank } else { Endpoint::Postgres }
 }
 
 /// What every replica talks to besides the lock's store. Postgres has the schedules and the audit table.

@@ -21,13 +21,13 @@ use std::sync::OnceLock;
 
 use borsh::{BorshDeserialize, BorshSerialize};
 
-use locks::event::{EndReason, Event, Problem, Schedule};
-use locks::ids::{Endpoint, LockName, Slot};
-use locks::incident::Incident;
-use locks::judge::{Finding, Judge, Verdict};
-use locks::machine::LockState;
-use locks::setup::{Gated, Setup};
-use locks::strategy::Info;
+use domain::event::{EndReason, Event, Problem, Schedule};
+use domain::ids::{Endpoint, LockName, Slot};
+use domain::incident::Incident;
+use domain::judge::{Finding, Judge, Verdict};
+use domain::machine::LockState;
+use domain::setup::{Gated, Setup};
+use domain::strategy::Info;
 
 mod fold;
 pub mod history;

@@ -8,10 +8,10 @@ use std::ops::Deref;
 
 use borsh::{BorshDeserialize, BorshSerialize};
 
-use locks::action::NextMove;
-use locks::event::{Event, Kind, Param, Reply, Schedule};
-use locks::ids::{AttemptId, Gate, LockName, Slot};
-use locks::log_model::{Attempt, Moment};
+use domain::action::NextMove;
+use domain::event::{Event, Kind, Param, Reply, Schedule};
+use domain::ids::{AttemptId, Gate, LockName, Slot};
+use domain::log_model::{Attempt, Moment};
 
 /// The state of a process.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
@@ -188,7 +188,7 @@ impl AttemptView {
 /// Whether a store's answer to `acquire` means that another attempt holds the lock.
 fn means_busy(reply: &Reply) -> bool {
     if let Reply::Adapter { line, .. } = reply {
-        return locks::strategy::own::protocol::success("acquire", line) == Some(false);
+        return domain::strategy::own::protocol::success("acquire", line) == Some(false);
     }
     matches!(reply, Reply::Busy | Reply::Rows { affected: 0, .. } | Reply::Redis(Param::Null))
 }

@@ -2,9 +2,9 @@
 //! the attempt began.
 
 use borsh::{BorshDeserialize, BorshSerialize};
-use locks::event::{Event, Kind};
-use locks::guard::Guard;
-use locks::setup::{Setup, StrategyName};
+use domain::event::{Event, Kind};
+use domain::guard::Guard;
+use domain::setup::{Setup, StrategyName};
 
 use crate::ui::words;
 

@@ -4,9 +4,9 @@
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::collections::BTreeMap;
 
-use locks::event::{Event, Kind};
-use locks::ids::{AttemptId, Endpoint, Slot};
-use locks::machine::Outcome;
+use domain::event::{Event, Kind};
+use domain::ids::{AttemptId, Endpoint, Slot};
+use domain::machine::Outcome;
 use serde_json::Value;
 
 /// How many rows of each table are kept.
@@ -17,7 +17,7 @@ pub struct Row {
     pub seq: u64,
     pub key: String,
     /// Values by column.
-    #[borsh(serialize_with = "locks::packed::fields::write", deserialize_with = "locks::packed::fields::read")]
+    #[borsh(serialize_with = "domain::packed::fields::write", deserialize_with = "domain::packed::fields::read")]
     pub cells: BTreeMap<String, Value>,
 }
 

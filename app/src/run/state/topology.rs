@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use borsh::{BorshDeserialize, BorshSerialize};
-use locks::action::Direction;
-use locks::event::{Event, Fault, Kind, ProcessName, ProcessState};
-use locks::ids::Endpoint;
+use domain::action::Direction;
+use domain::event::{Event, Fault, Kind, ProcessName, ProcessState};
+use domain::ids::Endpoint;
 
 use super::replica::Process;
 

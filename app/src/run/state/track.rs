@@ -4,12 +4,12 @@
 //! The `seq` of a mark is the number of the event that it shows.
 
 use borsh::{BorshDeserialize, BorshSerialize};
-use locks::action::Action;
-pub use locks::action::MarkKind as CauseKind;
-use locks::event::EffectAnswer;
-use locks::ids::{AttemptId, LockName, Slot};
-use locks::log_model::LockReading;
-use locks::machine::LockState;
+use domain::action::Action;
+pub use domain::action::MarkKind as CauseKind;
+use domain::event::EffectAnswer;
+use domain::ids::{AttemptId, LockName, Slot};
+use domain::log_model::LockReading;
+use domain::machine::LockState;
 
 /// How a holder's ownership of a lock ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]

@@ -3,11 +3,11 @@
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::collections::VecDeque;
 
-use locks::action::Direction;
-use locks::event::{EffectAnswer, Event, Kind, Param, Reply, Schedule, Source};
-use locks::ids::{AttemptId, CommandId, Endpoint, SinkName};
-use locks::machine::TaskState;
-use locks::strategy::own;
+use domain::action::Direction;
+use domain::event::{EffectAnswer, Event, Kind, Param, Reply, Schedule, Source};
+use domain::ids::{AttemptId, CommandId, Endpoint, SinkName};
+use domain::machine::TaskState;
+use domain::strategy::own;
 
 /// How many rows are kept.
 const MAX_ROWS: usize = 80;

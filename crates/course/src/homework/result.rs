@@ -2,7 +2,7 @@
 //!
 //! A pass does not claim that the submission is correct. It only reports how many test cases found no violation.
 
-use locks::event::Event;
+use domain::event::Event;
 use serde::{Deserialize, Serialize};
 
 /// The result of one submission. It is stored as JSON.

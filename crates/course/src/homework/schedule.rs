@@ -6,8 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use locks::action::{Action, Wait};
-use locks::ids::Endpoint;
+use domain::action::{Action, Wait};
+use domain::ids::Endpoint;
 use serde_json::{Value, json};
 
 /// How long [`CaseStep::Settle`] waits for a statement to complete or block, in milliseconds.

@@ -3,7 +3,7 @@
 
 use film::Cost;
 
-use locks::event::CommandName;
+use domain::event::CommandName;
 
 use super::record::{AttemptRecord, Record};
 

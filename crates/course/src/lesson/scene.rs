@@ -1,12 +1,12 @@
 //! A scene is a situation that the learner predicts, watches and explains. It is one tab of its step's page. If it has
 //! several runs, they run together. A `:::scene` block in the step's `text.md` defines the texts and runs.
 
+use domain::action::Action;
+use domain::event::CommandName;
+use domain::ids::Gate;
+use domain::outcome::TickOutcome;
 use film::turns::Turn;
 use film::{Film, Frame, Part, Picture, RunResult};
-use locks::action::Action;
-use locks::event::CommandName;
-use locks::ids::Gate;
-use locks::outcome::TickOutcome;
 
 use super::Record;
 

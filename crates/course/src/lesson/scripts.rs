@@ -4,10 +4,10 @@
 //! A script name may override the strategy and the guard of the file: `pause-at-effect@redlock+unique-slot`. A name with
 //! `@` but no `+` runs without a guard.
 
-use locks::catalog::Schedule;
-use locks::guard::Guard;
-use locks::incident::Incident;
-use locks::setup::{Setup, StrategyName};
+use domain::catalog::Schedule;
+use domain::guard::Guard;
+use domain::incident::Incident;
+use domain::setup::{Setup, StrategyName};
 use scenario::Scenario;
 
 use super::STEPS;
@@ -38,7 +38,7 @@ pub fn find(name: &str) -> Option<Scenario> {
             guard => vec![guard.parse().ok()?],
         };
     }
-    locks::strategy::find(&scenario.setup.strategy).ok()?;
+    domain::strategy::find(&scenario.setup.strategy).ok()?;
     Some(scenario)
 }
 

@@ -2,14 +2,14 @@
 
 use super::record::SCHEDULE;
 pub(super) use super::{Check, Evaluation, Record, step};
-pub(super) use locks::action::Direction;
-pub(super) use locks::event::{EffectAnswer, Fault, Kind, Param, ProcessName, ProcessState, Reply};
-use locks::event::{EndReason, Event, Source, StoreCommand};
-pub(super) use locks::guard::Guard;
-pub(super) use locks::ids::Endpoint;
-use locks::ids::{AttemptId, CommandId, SinkName, Slot, Token};
-pub(super) use locks::machine::{LockState, Outcome, TaskState};
-pub(super) use locks::setup::{Setup, SetupChange};
+pub(super) use domain::action::Direction;
+pub(super) use domain::event::{EffectAnswer, Fault, Kind, Param, ProcessName, ProcessState, Reply};
+use domain::event::{EndReason, Event, Source, StoreCommand};
+pub(super) use domain::guard::Guard;
+pub(super) use domain::ids::Endpoint;
+use domain::ids::{AttemptId, CommandId, SinkName, Slot, Token};
+pub(super) use domain::machine::{LockState, Outcome, TaskState};
+pub(super) use domain::setup::{Setup, SetupChange};
 
 /// An event log under construction. Times are in milliseconds.
 ///

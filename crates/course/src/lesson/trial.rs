@@ -1,8 +1,8 @@
 //! The test that the learner builds in step 7: a fault between two lines of the listing, and a promise that must hold.
 //! It becomes a scenario file, which runs under a broken lock and under the lock that it was made from.
 
-use locks::judge::{Finding, Verdict};
-use locks::strategy::Anchor;
+use domain::judge::{Finding, Verdict};
+use domain::strategy::Anchor;
 
 use super::record::SCHEDULE;
 use super::scripts::{CRON, TICK};

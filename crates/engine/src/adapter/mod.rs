@@ -8,7 +8,7 @@ pub mod shebang;
 use std::process::Stdio;
 use std::time::Duration;
 
-use locks::strategy::own::protocol::{AdapterReply, CANCEL, Loss};
+use domain::strategy::own::protocol::{AdapterReply, CANCEL, Loss};
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;

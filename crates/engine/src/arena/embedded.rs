@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use domain::ids::Endpoint;
+use domain::setup::NodeSetup;
 use futures_util::future::join_all;
-use locks::ids::Endpoint;
-use locks::setup::NodeSetup;
 use sqlx::postgres::PgConnectOptions;
 use tokio::sync::OnceCell;
 

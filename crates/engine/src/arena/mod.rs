@@ -25,8 +25,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use locks::ids::Endpoint;
-use locks::setup::NodeSetup;
+use domain::ids::Endpoint;
+use domain::setup::NodeSetup;
 use redis::aio::MultiplexedConnection;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, PgConnection};

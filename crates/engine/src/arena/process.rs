@@ -163,15 +163,15 @@ impl Store {
     }
 
     /// The settings with which a Redis node is started.
-    pub(super) fn node_setup(&self) -> locks::setup::NodeSetup {
+    pub(super) fn node_setup(&self) -> domain::setup::NodeSetup {
         match &self.program {
             Program::Redis(node, _) => node.lock().unwrap_or_else(PoisonError::into_inner).setup.clone(),
-            Program::Postgres(..) | Program::Coordinator(..) => locks::setup::NodeSetup::default(),
+            Program::Postgres(..) | Program::Coordinator(..) => domain::setup::NodeSetup::default(),
         }
     }
 
     /// Changes the settings with which a Redis node is started.
-    pub(super) fn set_node(&self, setup: &locks::setup::NodeSetup) {
+    pub(super) fn set_node(&self, setup: &domain::setup::NodeSetup) {
         if let Program::Redis(node, _) = &self.program {
             node.lock().unwrap_or_else(PoisonError::into_inner).setup = setup.clone();
         }

@@ -2,7 +2,7 @@
 //! stays locked until the bank has committed. Otherwise a new holder could store its epoch between the check and the
 //! commit, and the bank would accept a payment from the former holder.
 
-use locks::ids::LockName;
+use domain::ids::LockName;
 use sqlx::postgres::PgConnectOptions;
 
 use super::connections::{BorrowedConnection, Connections};

@@ -22,9 +22,9 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use locks::event::EffectAnswer;
-use locks::guard::Guard;
-use locks::ids::{AttemptId, LockName, Slot};
+use domain::event::EffectAnswer;
+use domain::guard::Guard;
+use domain::ids::{AttemptId, LockName, Slot};
 use sqlx::postgres::PgConnectOptions;
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;

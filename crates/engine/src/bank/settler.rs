@@ -4,7 +4,7 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use locks::guard::{self, Guard, SinkState};
+use domain::guard::{self, Guard, SinkState};
 use sqlx::postgres::PgConnectOptions;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};

@@ -5,9 +5,9 @@
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use locks::event::EffectAnswer;
-use locks::guard::{Guard, SinkState};
-use locks::ids::{Slot, Token};
+use domain::event::EffectAnswer;
+use domain::guard::{Guard, SinkState};
+use domain::ids::{Slot, Token};
 use sqlx::migrate::Migrator;
 use sqlx::postgres::{PgConnectOptions, PgPoolOptions, PgRow};
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection, PgConnection, Row};
@@ -158,7 +158,7 @@ pub(super) async fn list(connection: &mut PgConnection, limit: u32) -> sqlx::Res
 }
 
 fn record_from(row: &PgRow) -> sqlx::Result<SettlementRecord> {
-    let bad_name = |error: locks::ids::InvalidName| sqlx::Error::Decode(Box::new(error));
+    let bad_name = |error: domain::ids::InvalidName| sqlx::Error::Decode(Box::new(error));
     let guard = |column| -> sqlx::Result<Option<Guard>> {
         row.try_get::<Option<String>, _>(column)?.map(|name| name.parse()).transpose().map_err(bad_name)
     };

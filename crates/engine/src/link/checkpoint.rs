@@ -1,8 +1,8 @@
 //! Stops single requests on the links, so that a fault can delay one, fail it, or choose the order of several. A
 //! waiting request blocks only its own connection. Whatever is dropped lets its requests pass, so none is left waiting.
 
-use locks::action::StoreError;
-use locks::ids::Endpoint;
+use domain::action::StoreError;
+use domain::ids::Endpoint;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 

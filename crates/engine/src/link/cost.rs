@@ -4,7 +4,7 @@
 use std::io;
 use std::time::{Duration, Instant};
 
-use locks::ids::Endpoint;
+use domain::ids::Endpoint;
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use sqlx::{ConnectOptions, PgConnection};
 use tokio::sync::mpsc;

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use locks::action::Direction;
+use domain::action::Direction;
 use serde::{Deserialize, Serialize};
 
 /// How long a link delays bytes before forwarding them. The default is no delay.

@@ -2,8 +2,8 @@
 //! reject, so the store itself aborts the transaction and keeps a pipeline's replies in order. Its complaint quotes a
 //! marker, by which the link finds it among the replies and rewords it. This module does no I/O.
 
-use locks::action::StoreError;
-use locks::ids::Endpoint;
+use domain::action::StoreError;
+use domain::ids::Endpoint;
 
 use crate::wire::postgres::{self, encode};
 use crate::wire::redis::{self, Item};

@@ -5,7 +5,7 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 
-use locks::action::Direction;
+use domain::action::Direction;
 
 use super::delay::Jitter;
 use super::rules::Rules;

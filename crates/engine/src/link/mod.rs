@@ -34,8 +34,8 @@ use std::io;
 use std::net::{Ipv4Addr, TcpListener};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use locks::action::Direction;
-use locks::ids::Endpoint;
+use domain::action::Direction;
+use domain::ids::Endpoint;
 use tokio::sync::{mpsc, watch};
 
 pub use checkpoint::{Checkpoint, Reply, WaitingRequest};

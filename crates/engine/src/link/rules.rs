@@ -1,6 +1,6 @@
 //! The faults in force on a link, as plain values that can be combined. This module does no I/O and reads no clock.
 
-use locks::action::Direction;
+use domain::action::Direction;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 

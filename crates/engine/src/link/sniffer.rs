@@ -2,7 +2,7 @@
 //! in Postgres' startup message, in `CLIENT SETNAME` on Redis, or in a header of each HTTP request to the bank. The
 //! parser changes no bytes, and gives up if a message is too long.
 
-use locks::ids::Endpoint;
+use domain::ids::Endpoint;
 
 use crate::protocol::session::SESSION_HEADER;
 use crate::wire::redis::{self, Item};

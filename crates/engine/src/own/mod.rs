@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use locks::setup::StrategyName;
-use locks::strategy::own::Profile;
+use domain::setup::StrategyName;
+use domain::strategy::own::Profile;
 
 use crate::error::LabError;
 use crate::lab::Lab;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use locks::ids::Endpoint;
+use domain::ids::Endpoint;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 

@@ -1,8 +1,8 @@
 //! The bank's HTTP interface. A replica sends `POST /settlements` with a [`Settlement`] and gets a [`BankReply`].
 
-use locks::event::EffectAnswer;
-use locks::guard::Guard;
-use locks::ids::{AttemptId, LockName, Slot, Token};
+use domain::event::EffectAnswer;
+use domain::guard::Guard;
+use domain::ids::{AttemptId, LockName, Slot, Token};
 use serde::{Deserialize, Serialize};
 
 /// A POST to this path submits a settlement. A GET lists the settlements, newest first.

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use locks::action::Request;
-use locks::ids::{AttemptId, CommandId, Endpoint, Gate, LockName, Slot};
-use locks::setup::Setup;
+use domain::action::Request;
+use domain::ids::{AttemptId, CommandId, Endpoint, Gate, LockName, Slot};
+use domain::setup::Setup;
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use locks::ids::Slot;
+use domain::ids::Slot;
 
 pub struct DoneMarks {
     folder: PathBuf,

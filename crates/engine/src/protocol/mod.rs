@@ -7,7 +7,7 @@
 //! | [`bank`] | replica to bank: HTTP |
 //! | [`session`] | replica to link: the name of the session that a connection belongs to |
 //!
-//! The replica answers the server with [`locks::event::Line`], one JSON object per line on standard output.
+//! The replica answers the server with [`domain::event::Line`], one JSON object per line on standard output.
 
 pub mod adapter;
 pub mod bank;

@@ -4,7 +4,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use locks::ids::InvalidName;
+use domain::ids::InvalidName;
 
 /// Request header that carries a [`SessionName`] to the bank.
 pub const SESSION_HEADER: &str = "x-aegis-session";

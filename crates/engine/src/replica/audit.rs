@@ -5,9 +5,9 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use locks::event::{CommandName, Kind, Param, Reply, Schedule, StoreCommand};
-use locks::ids::{AttemptId, CommandId, Endpoint, LockName, Slot};
-use locks::machine::Outcome;
+use domain::event::{CommandName, Kind, Param, Reply, Schedule, StoreCommand};
+use domain::ids::{AttemptId, CommandId, Endpoint, LockName, Slot};
+use domain::machine::Outcome;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 

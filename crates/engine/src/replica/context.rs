@@ -7,8 +7,8 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use locks::event::{Blame, Kind, Param, Problem};
-use locks::ids::{At, AttemptId, Endpoint, Token};
+use domain::event::{Blame, Kind, Param, Problem};
+use domain::ids::{At, AttemptId, Endpoint, Token};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use tokio::sync::Mutex;

@@ -10,7 +10,7 @@ use std::io::Write;
 use std::os::fd::AsFd;
 use std::time::Duration;
 
-use locks::event::{Kind, Line};
+use domain::event::{Kind, Line};
 use tokio::time::Instant;
 
 use crate::clock::now_us;

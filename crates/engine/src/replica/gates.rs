@@ -3,8 +3,8 @@
 
 use std::collections::VecDeque;
 
-use locks::ids::{At, AttemptId, Gate};
-use locks::setup::Gated;
+use domain::ids::{At, AttemptId, Gate};
+use domain::setup::Gated;
 use strategies::Output;
 
 pub(super) struct Waiting<O> {

@@ -4,8 +4,8 @@
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::time::{Duration, Instant};
 
-use locks::event::WorkEnd;
-use locks::setup::Handler;
+use domain::event::WorkEnd;
+use domain::setup::Handler;
 
 /// A running handler. Dropping it asks the handler to stop.
 pub(super) struct RunningHandler {

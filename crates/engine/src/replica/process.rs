@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use locks::event::{Blame, Kind, Problem, Schedule};
-use locks::ids::{Endpoint, Slot};
-use locks::setup::Setup;
-use locks::strategy::Unknown;
+use domain::event::{Blame, Kind, Problem, Schedule};
+use domain::ids::{Endpoint, Slot};
+use domain::setup::Setup;
+use domain::strategy::Unknown;
 use scenario::cron::timetable::parse_time;
 use strategies::dispatch;
 use tokio::sync::mpsc;

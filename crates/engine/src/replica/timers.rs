@@ -5,9 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
 
-use locks::catalog::{Misfire, Schedule};
-use locks::ids::Slot;
-use locks::setup::{LOCAL_TIME, NO_MEMORY, PROCESS_START, Setup};
+use domain::catalog::{Misfire, Schedule};
+use domain::ids::Slot;
+use domain::setup::{LOCAL_TIME, NO_MEMORY, PROCESS_START, Setup};
 use scenario::cron::InvalidSchedule;
 use scenario::cron::timetable::Timetable;
 

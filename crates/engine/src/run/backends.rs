@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use locks::ids::Endpoint;
+use domain::ids::Endpoint;
 use tokio::time::timeout;
 
 use super::environment::Environment;

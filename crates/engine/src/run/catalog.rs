@@ -1,12 +1,12 @@
 //! Computes how often the cron schedules of a run fire. The schedules themselves are rows in the run's Postgres
 //! database, from which replicas load them.
 
-use locks::catalog::Schedule;
+use domain::catalog::Schedule;
 use scenario::cron::interval::Interval;
 
 /// Sets the default schedules to fire every `every_s` seconds, with their fire times spread evenly over that period.
 pub fn with_cadence(mut catalog: Vec<Schedule>, every_s: u64) -> Vec<Schedule> {
-    let defaults = locks::catalog::defaults();
+    let defaults = domain::catalog::defaults();
     let count = defaults.len() as u64;
     // The conversion cannot overflow, because validation limits `every_s` to one hour.
     let every_s = u32::try_from(every_s.max(1)).unwrap_or(u32::MAX);
@@ -45,7 +45,7 @@ mod tests {
     use scenario::cron::timetable::Timetable;
 
     fn catalog(every_s: u64) -> Vec<Schedule> {
-        with_cadence(locks::catalog::defaults(), every_s)
+        with_cadence(domain::catalog::defaults(), every_s)
     }
 
     fn crons(every_s: u64) -> Vec<String> {

@@ -3,10 +3,10 @@
 
 use std::time::Duration;
 
-use locks::action::{Action, Drain};
-use locks::guard::Guard;
-use locks::ids::{Endpoint, SinkName};
-use locks::setup::Setup;
+use domain::action::{Action, Drain};
+use domain::guard::Guard;
+use domain::ids::{Endpoint, SinkName};
+use domain::setup::Setup;
 use scenario::Scenario;
 use strategies::{Strategy, Visitor};
 use tokio::time::timeout;

@@ -4,8 +4,8 @@
 use std::io;
 use std::time::Duration;
 
-use locks::ids::Endpoint;
-use locks::setup::Setup;
+use domain::ids::Endpoint;
+use domain::setup::Setup;
 
 use tokio::time::timeout;
 

@@ -8,9 +8,9 @@
 
 use std::collections::{HashMap, VecDeque};
 
-use locks::action::Direction;
-use locks::event::{CommandName, Kind, LoggedName, Reply};
-use locks::ids::{AttemptId, CommandId, Endpoint, SinkName};
+use domain::action::Direction;
+use domain::event::{CommandName, Kind, LoggedName, Reply};
+use domain::ids::{AttemptId, CommandId, Endpoint, SinkName};
 
 /// How long to buffer a network message until the replica reports the command that the message carries. Replicas report
 /// events in order, so any later event from the same replica ends the wait.
@@ -207,7 +207,7 @@ fn take_announced(announced: &mut HashMap<SessionKey, Vec<ReportedCommand>>, mes
 
 #[cfg(test)]
 mod tests {
-    use locks::event::StoreCommand;
+    use domain::event::StoreCommand;
 
     use super::*;
 

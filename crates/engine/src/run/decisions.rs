@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use locks::action::{Action, Advance};
-use locks::ids::Gate;
-use locks::machine::{LockState, Outcome};
-use locks::setup::{Gated, Setup};
+use domain::action::{Action, Advance};
+use domain::ids::Gate;
+use domain::machine::{LockState, Outcome};
+use domain::setup::{Gated, Setup};
 use scenario::{Expect, LIMIT_MS, Problem, Scenario, Step};
 
 use super::state::RunState;
@@ -161,8 +161,8 @@ fn url_encode(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use locks::action::Fire;
-    use locks::event::CommandName;
+    use domain::action::Fire;
+    use domain::event::CommandName;
 
     use super::*;
 

@@ -10,11 +10,11 @@ use std::ops::Deref;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use locks::action;
-use locks::event::{Blame, EndReason, Fault, Kind, Problem, ProcessName, ProcessState, Schedule, Source};
-use locks::ids::{AttemptId, Endpoint, LockName, Slot};
-use locks::setup::{Setup, StrategyName};
-use locks::strategy;
+use domain::action;
+use domain::event::{Blame, EndReason, Fault, Kind, Problem, ProcessName, ProcessState, Schedule, Source};
+use domain::ids::{AttemptId, Endpoint, LockName, Slot};
+use domain::setup::{Setup, StrategyName};
+use domain::strategy;
 use scenario::cron::timetable::parse_time;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;

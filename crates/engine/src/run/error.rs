@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use locks::event::{Blame, Problem};
-use locks::ids::Endpoint;
+use domain::event::{Blame, Problem};
+use domain::ids::Endpoint;
 
 use crate::error::LabError;
 

@@ -4,9 +4,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use locks::event::{Event, Kind};
-use locks::judge::{Judge, Verdict};
-use locks::setup::Setup;
+use domain::event::{Event, Kind};
+use domain::judge::{Judge, Verdict};
+use domain::setup::Setup;
 use scenario::Scenario;
 use serde::{Deserialize, Serialize};
 
@@ -157,7 +157,7 @@ pub fn judged(events: &[Arc<Event>]) -> Verdict {
 
 #[cfg(test)]
 mod tests {
-    use locks::event::{EndReason, Source};
+    use domain::event::{EndReason, Source};
 
     use super::*;
     use crate::run::script;

@@ -1,6 +1,6 @@
 //! Assigns a number to each active fault. The number pairs the fault's `fault_began` and `fault_ended` events.
 
-use locks::event::Fault;
+use domain::event::Fault;
 
 /// The active faults, in the order in which they began.
 #[derive(Debug, Default)]

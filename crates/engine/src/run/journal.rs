@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use locks::event::{EndReason, Event};
+use domain::event::{EndReason, Event};
 use serde::{Deserialize, Serialize};
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
@@ -158,7 +158,7 @@ fn parse_and_end(text: &[u8], path: &Path) -> Option<InterruptedRun> {
 
 #[cfg(test)]
 mod tests {
-    use locks::event::Kind;
+    use domain::event::Kind;
 
     use super::*;
     use crate::run::log::Recorder;

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use locks::ids::Endpoint;
+use domain::ids::Endpoint;
 use redis::aio::MultiplexedConnection;
 use tokio::time::{sleep, timeout};
 

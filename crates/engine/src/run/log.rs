@@ -4,7 +4,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use locks::event::{EndReason, Event, Kind, Source};
+use domain::event::{EndReason, Event, Kind, Source};
 use rand::RngExt;
 use tokio::sync::watch;
 

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use locks::action::Direction;
-use locks::event::{Kind, Source};
-use locks::ids::{Endpoint, SinkName};
+use domain::action::Direction;
+use domain::event::{Kind, Source};
+use domain::ids::{Endpoint, SinkName};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;

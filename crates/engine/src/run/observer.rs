@@ -18,9 +18,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use locks::event::{Blame, Kind, Problem};
-use locks::ids::{Endpoint, LockName};
-use locks::strategy::LockAt;
+use domain::event::{Blame, Kind, Problem};
+use domain::ids::{Endpoint, LockName};
+use domain::strategy::LockAt;
 use sqlx::postgres::{PgConnectOptions, PgListener, PgPool, PgPoolOptions};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;

@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use locks::event::Kind;
-use locks::ids::Endpoint;
+use domain::event::Kind;
+use domain::ids::Endpoint;
 use redis::aio::MultiplexedConnection;
 use serde_json::Value;
 

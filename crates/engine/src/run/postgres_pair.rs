@@ -3,10 +3,10 @@
 
 use std::time::Duration;
 
-use locks::event::{Fault, ProcessName, ProcessState};
-use locks::ids::Endpoint;
-use locks::setup::Setup;
-use locks::strategy::SYNC_STANDBY;
+use domain::event::{Fault, ProcessName, ProcessState};
+use domain::ids::Endpoint;
+use domain::setup::Setup;
+use domain::strategy::SYNC_STANDBY;
 use sqlx::{AssertSqlSafe, ConnectOptions};
 use tokio::time::{sleep, timeout};
 

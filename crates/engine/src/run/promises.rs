@@ -1,9 +1,9 @@
-//! Checks the expectation `promises` of a scenario. The rules are in the crate `promises`.
+//! Checks the expectation `promises` of a scenario. The rules are in the crate `lock-rules`.
 
-use locks::event::Event;
-use locks::promise::Promise;
-use promises::judge;
-use promises::transcript::Transcript;
+use domain::event::Event;
+use domain::promise::Promise;
+use lock_rules::judge;
+use lock_rules::transcript::Transcript;
 use scenario::Checked;
 
 pub(super) fn check(promises: &[Promise], events: &[Event]) -> Vec<Checked> {

@@ -1,9 +1,9 @@
 //! The Redis nodes of a run. A node starts when a strategy, a fault or a command first needs it. Until then, scenarios
 //! and pages treat it as a running node without keys.
 
+use domain::ids::Endpoint;
+use domain::setup::Setup;
 use futures_util::future::join_all;
-use locks::ids::Endpoint;
-use locks::setup::Setup;
 
 use super::environment::Environment;
 use super::error::ActError;

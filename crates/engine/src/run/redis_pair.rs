@@ -4,8 +4,8 @@
 
 use std::time::Duration;
 
-use locks::event::{Fault, ProcessName};
-use locks::ids::Endpoint;
+use domain::event::{Fault, ProcessName};
+use domain::ids::Endpoint;
 use tokio::time::{Instant, sleep};
 
 use super::environment::Environment;

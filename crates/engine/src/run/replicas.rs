@@ -7,9 +7,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use domain::event::{Blame, Kind, Line, Problem, ProcessName, ProcessState, Source};
+use domain::setup::Setup;
 use futures_util::future::join_all;
-use locks::event::{Blame, Kind, Line, Problem, ProcessName, ProcessState, Source};
-use locks::setup::Setup;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::unix::pipe;
 use tokio::sync::{mpsc, watch};

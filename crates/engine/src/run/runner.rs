@@ -9,12 +9,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono_tz::Tz;
+use domain::action::Action;
+use domain::event::{Blame, EndReason, Event, Kind};
+use domain::ids::Endpoint;
+use domain::judge::Verdict;
+use domain::strategy::MinimumError;
 use futures_util::future::BoxFuture;
-use locks::action::Action;
-use locks::event::{Blame, EndReason, Event, Kind};
-use locks::ids::Endpoint;
-use locks::judge::Verdict;
-use locks::strategy::MinimumError;
 use scenario::{Checked, Scenario};
 use sha2::{Digest, Sha256};
 use tokio::sync::Semaphore;

@@ -10,9 +10,9 @@ mod replay;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use locks::action::{Action, Drain};
-use locks::event::{Blame, Event, Kind, RunKind};
-use locks::setup::Setup;
+use domain::action::{Action, Drain};
+use domain::event::{Blame, Event, Kind, RunKind};
+use domain::setup::Setup;
 use scenario::{Expect, Homework, Scenario, Step};
 
 /// The title of a lab run that nobody has named. Lists show its faults instead.

@@ -7,12 +7,12 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
-use locks::event::{CommandName, Event, Kind, LoggedWhy, ProcessName, ProcessState, Schedule, Source, Why};
-use locks::ids::{AttemptId, Endpoint, Gate, LockName, Slot, Token};
-use locks::log_model::{Attempt, token_in};
-use locks::machine::{LockState, Outcome};
-use locks::setup::Setup;
-use locks::strategy::LockAt;
+use domain::event::{CommandName, Event, Kind, LoggedWhy, ProcessName, ProcessState, Schedule, Source, Why};
+use domain::ids::{AttemptId, Endpoint, Gate, LockName, Slot, Token};
+use domain::log_model::{Attempt, token_in};
+use domain::machine::{LockState, Outcome};
+use domain::setup::Setup;
+use domain::strategy::LockAt;
 
 /// The action `step` skips a job or a strategy's wait that takes longer than this.
 pub(super) const SHORT_WAIT_MS: u64 = 1000;

@@ -7,8 +7,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use locks::event::{Blame, Kind, Problem, ProcessName, ProcessState, Source};
-use locks::ids::Endpoint;
+use domain::event::{Blame, Kind, Problem, ProcessName, ProcessState, Source};
+use domain::ids::Endpoint;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 

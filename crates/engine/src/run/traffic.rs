@@ -4,7 +4,7 @@
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use locks::event::{Kind, Line, Source};
+use domain::event::{Kind, Line, Source};
 use tokio::sync::Notify;
 use tokio::time::sleep;
 

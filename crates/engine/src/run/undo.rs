@@ -7,12 +7,12 @@
 
 use std::time::Duration;
 
-use locks::action::{Action, CatalogUpdate, Wait};
-use locks::catalog::Change;
-use locks::ids::Gate;
-use locks::machine::LockState;
-use locks::setup::SetupChange;
-use locks::strategy;
+use domain::action::{Action, CatalogUpdate, Wait};
+use domain::catalog::Change;
+use domain::ids::Gate;
+use domain::machine::LockState;
+use domain::setup::SetupChange;
+use domain::strategy;
 use tokio::time::{Instant, sleep};
 
 use super::actions;

@@ -1,9 +1,9 @@
 //! The captions of commands and payments, and of their answers.
 
-use locks::event::CommandName;
-use locks::machine::LockState;
-use locks::outcome::TickOutcome;
-use locks::strategy::Anchor;
+use domain::event::CommandName;
+use domain::machine::LockState;
+use domain::outcome::TickOutcome;
+use domain::strategy::Anchor;
 
 use super::{Context, listed};
 use crate::{Answer, ClaimState, Payment, Refusal, StoreKind, Verb};

@@ -1,10 +1,10 @@
 //! The captions of faults.
 
-use locks::action::Direction;
-use locks::event::{Fault, ProcessName};
-use locks::ids::Endpoint;
-use locks::machine::TaskState;
-use locks::strategy::Anchor;
+use domain::action::Direction;
+use domain::event::{Fault, ProcessName};
+use domain::ids::Endpoint;
+use domain::machine::TaskState;
+use domain::strategy::Anchor;
 
 use super::{Context, capitalized, listed};
 use crate::pills::span;

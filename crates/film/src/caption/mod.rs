@@ -8,9 +8,9 @@ mod commands;
 mod faults;
 mod programs;
 
-use locks::ids::Endpoint;
-use locks::machine::{LockState, TaskState};
-use locks::strategy::Anchor;
+use domain::ids::Endpoint;
+use domain::machine::{LockState, TaskState};
+use domain::strategy::Anchor;
 
 use crate::{Cast, Change, ClaimState, Frame, Health, Refusal, Replica, Scenery, StoreKind, Verb, seconds, span};
 

@@ -1,6 +1,6 @@
 //! The captions of calls to a user's lock, and of the commands that they send.
 
-use locks::event::CommandName;
+use domain::event::CommandName;
 
 use super::Context;
 use crate::Answer;

@@ -1,11 +1,11 @@
 //! Makes frames from the attempts of the lab's own replicas. A card shows one attempt at a time.
 
-use locks::action::Direction;
-use locks::event::{EffectAnswer, Event, Kind, LoggedWhy, Why};
-use locks::ids::{AttemptId, Endpoint, Gate};
-use locks::log_model::Attempt;
-use locks::machine::{LockState, Outcome, TaskState};
-use locks::strategy::Anchor;
+use domain::action::Direction;
+use domain::event::{EffectAnswer, Event, Kind, LoggedWhy, Why};
+use domain::ids::{AttemptId, Endpoint, Gate};
+use domain::log_model::Attempt;
+use domain::machine::{LockState, Outcome, TaskState};
+use domain::strategy::Anchor;
 
 use super::Director;
 use crate::excerpt::attempt_of;

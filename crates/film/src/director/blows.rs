@@ -1,8 +1,8 @@
 //! Makes frames from the faults that only an application's run has.
 
-use locks::application::{BankError, Note, Strike, Trial};
-use locks::event::Fault;
-use locks::ids::Endpoint;
+use domain::application::{BankError, Note, Strike, Trial};
+use domain::event::Fault;
+use domain::ids::Endpoint;
 
 use super::Director;
 use crate::{Blow, Change, Health, Message};

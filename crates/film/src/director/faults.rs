@@ -2,9 +2,9 @@
 
 use std::mem::discriminant;
 
-use locks::action::{Action, NodeAction};
-use locks::event::{Fault, ProcessName, ProcessState};
-use locks::ids::Endpoint;
+use domain::action::{Action, NodeAction};
+use domain::event::{Fault, ProcessName, ProcessState};
+use domain::ids::Endpoint;
 
 use super::Director;
 use crate::{Cast, Change, EntryKind, Health, Message, Node};

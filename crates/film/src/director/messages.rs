@@ -1,9 +1,9 @@
 //! Makes frames from commands and payments, and from what the stores and the bank answer.
 
-use locks::event::{CommandName, EffectAnswer, Event, Kind, Reply, StoreCommand};
-use locks::guard::Guard;
-use locks::ids::{CommandId, Endpoint};
-use locks::strategy::own::protocol;
+use domain::event::{CommandName, EffectAnswer, Event, Kind, Reply, StoreCommand};
+use domain::guard::Guard;
+use domain::ids::{CommandId, Endpoint};
+use domain::strategy::own::protocol;
 
 use super::Director;
 use crate::replicas::bank_reply;

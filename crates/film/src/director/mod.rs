@@ -18,15 +18,15 @@ mod programs;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use locks::action::{Action, Call};
-use locks::application::Trial;
-use locks::event::{Event, Kind, LoggedWhy, ProcessName, Why};
-use locks::ids::{AttemptId, LockName, Slot};
-use locks::log_model::{Attempt, Processes};
-use locks::machine::Outcome;
-use locks::outcome::{Summary, TickResult};
-use locks::setup::{Gated, Setup};
-use locks::strategy::Commands;
+use domain::action::{Action, Call};
+use domain::application::Trial;
+use domain::event::{Event, Kind, LoggedWhy, ProcessName, Why};
+use domain::ids::{AttemptId, LockName, Slot};
+use domain::log_model::{Attempt, Processes};
+use domain::machine::Outcome;
+use domain::outcome::{Summary, TickResult};
+use domain::setup::{Gated, Setup};
+use domain::strategy::Commands;
 
 use crate::clock::{Clock, OPENING_MS};
 use crate::excerpt::{Excerpt, covers};

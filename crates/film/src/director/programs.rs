@@ -1,11 +1,11 @@
 //! Makes frames and journals from what a user's program does: an application's jobs, and the calls to an own lock.
 
-use locks::action::{Call, Direction, Request};
-use locks::application::Note;
-use locks::event::{CommandName, Event, Kind, Reply, Source};
-use locks::ids::{AttemptId, Endpoint};
-use locks::machine::TaskState;
-use locks::strategy::own::protocol::Loss;
+use domain::action::{Call, Direction, Request};
+use domain::application::Note;
+use domain::event::{CommandName, Event, Kind, Reply, Source};
+use domain::ids::{AttemptId, Endpoint};
+use domain::machine::TaskState;
+use domain::strategy::own::protocol::Loss;
 
 use super::Director;
 use crate::pills::{self, span};
@@ -90,7 +90,7 @@ impl Director {
         }
     }
 
-    pub(super) fn note_payment(&mut self, name: &str, answer: &locks::event::EffectAnswer) {
+    pub(super) fn note_payment(&mut self, name: &str, answer: &domain::event::EffectAnswer) {
         if self.film.scenery.cast == Cast::Application {
             self.note_job(name, "paid".into(), Some(bank_reply(answer)));
         }

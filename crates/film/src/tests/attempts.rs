@@ -1,6 +1,6 @@
 //! The frames of attempts, their commands and their payments.
 
-use locks::ids::Gate;
+use domain::ids::Gate;
 
 use super::*;
 use crate::turns::{since_reset, turns};
@@ -171,7 +171,7 @@ fn renewals_share_a_frame_until_one_fails() {
     for (ms, count) in [(1000, 1), (2000, 1), (3000, 1), (7000, 0)] {
         log.command(ms, "A.1.1", "renew", Reply::Redis(Param::Int(count)));
     }
-    let renew = Verb::Upkeep(locks::event::CommandName::Renew);
+    let renew = Verb::Upkeep(domain::event::CommandName::Renew);
     assert_eq!(changes(&log)[before..], [Change::Replied(renew, Answer::Yes), Change::Replied(renew, Answer::No)]);
 }
 

@@ -1,6 +1,6 @@
 //! Builds small logs. Times are in milliseconds, and the tick `n` is planned for `n` minutes after midnight.
 
-use locks::ids::Slot;
+use domain::ids::Slot;
 use serde_json::Value;
 
 use super::*;

@@ -6,12 +6,12 @@ mod log;
 mod parts;
 mod programs;
 
-use locks::event::{EffectAnswer, Param, Reply};
-use locks::guard::Guard;
-use locks::ids::Endpoint;
-use locks::machine::{LockState, Outcome, TaskState};
-use locks::outcome::TickOutcome;
-use locks::strategy::Anchor;
+use domain::event::{EffectAnswer, Param, Reply};
+use domain::guard::Guard;
+use domain::ids::Endpoint;
+use domain::machine::{LockState, Outcome, TaskState};
+use domain::outcome::TickOutcome;
+use domain::strategy::Anchor;
 use log::Log;
 use serde_json::json;
 

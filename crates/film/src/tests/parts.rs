@@ -59,7 +59,7 @@ fn a_film_leaves_out_other_jobs_and_what_was_undone() {
 #[test]
 fn each_tick_has_the_listing_of_its_own_set_up() {
     let mut log = under("none");
-    let nightly = locks::catalog::Schedule::new(JOB, "0 0 2 * * *");
+    let nightly = domain::catalog::Schedule::new(JOB, "0 0 2 * * *");
     let setup =
         json!({ "strategy": "pg-lease", "schedules": [nightly], "replica": { "B": { "handler": "stubborn" } } });
     log.due(10, "A.1.1", 1).add(20, "runner", "set", json!({ "change": {}, "setup": setup })).due(30, "B.1.1", 2);
@@ -91,7 +91,7 @@ fn a_crowd_skips_in_one_frame() {
 
 #[test]
 fn every_strategy_has_a_title() {
-    for info in locks::strategy::ALL {
+    for info in domain::strategy::ALL {
         assert!(strategy_title(info.name).is_some(), "{}", info.name);
     }
 }

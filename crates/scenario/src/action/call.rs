@@ -1,7 +1,7 @@
 //! `call = { replica, op, ... }`: send one request to the adapter of an own lock.
 
 use super::prelude::*;
-use locks::strategy::own::is_valid_name;
+use domain::strategy::own::is_valid_name;
 
 use crate::toml_text::{TomlTable, quoted};
 

@@ -1,7 +1,7 @@
 //! The actions on links: `cut`, `heal`, `delay`, `hold`, `let_go`, `lose_reply` and `error_reply`.
 
 use super::prelude::*;
-use locks::ids::Endpoint;
+use domain::ids::Endpoint;
 
 use crate::toml_text::{TomlTable, one_or_more, quoted};
 

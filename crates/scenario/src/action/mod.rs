@@ -22,8 +22,8 @@ mod set;
 mod step;
 mod wait;
 
-use locks::action::Action;
-use locks::ids::Endpoint;
+use domain::action::Action;
+use domain::ids::Endpoint;
 
 use crate::read::node::Node;
 use crate::read::problems::Problems;
@@ -107,7 +107,7 @@ type Reader = fn(&Node, &mut Problems) -> Option<Action>;
 
 /// Imports shared by the actions' files.
 mod prelude {
-    pub(super) use locks::action::*;
+    pub(super) use domain::action::*;
 
     pub(super) use crate::read::expect::pattern;
     pub(super) use crate::read::node::{Node, Table, Value as NodeValue};

@@ -2,7 +2,7 @@
 //! ZooKeeper.
 
 use super::prelude::*;
-use locks::ids::Endpoint;
+use domain::ids::Endpoint;
 
 use crate::toml_text::{TomlTable, quoted};
 

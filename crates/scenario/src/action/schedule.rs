@@ -2,7 +2,7 @@
 //! The other verbs are `edit`, `pause`, `resume` and `delete`. A list of such tables is applied as one change.
 
 use super::prelude::*;
-use locks::catalog::{Change, Dialect};
+use domain::catalog::{Change, Dialect};
 
 use crate::toml_text::{TomlTable, list, quoted};
 use crate::write::add_schedule_settings;
@@ -25,7 +25,7 @@ pub(super) fn write(update: &CatalogUpdate) -> String {
 
 pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
     // The maximum number of changes in one action: enough to replace every schedule of a full catalog.
-    const MAX_CHANGES: usize = 2 * locks::catalog::MAX_SCHEDULES;
+    const MAX_CHANGES: usize = 2 * domain::catalog::MAX_SCHEDULES;
     let items = if let NodeValue::List(items) = &node.value { items } else { std::slice::from_ref(node) };
     if !(1..=MAX_CHANGES).contains(&items.len()) {
         problems.add(&node.span, format!("`schedule` has {} changes", items.len()), format!("1 to {MAX_CHANGES}"));

@@ -1,7 +1,7 @@
 //! `set = { lease_ms = 2000 }`: change the set-up while the run goes on.
 
 use super::prelude::*;
-use locks::setup::SetupChange;
+use domain::setup::SetupChange;
 
 use crate::write::setup_change;
 

@@ -2,7 +2,7 @@
 //! up to `limit_ms` for that condition. With `answer`, it waits for the answer to a `call`.
 
 use super::prelude::*;
-use locks::machine::LockState;
+use domain::machine::LockState;
 
 use crate::toml_text::{TomlTable, one_or_more, quoted};
 use crate::write::event_pattern;

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use locks::catalog::{CatalogError, Dialect, Imported, MAX_SCHEDULES, Schedule};
+use domain::catalog::{CatalogError, Dialect, Imported, MAX_SCHEDULES, Schedule};
 
 use super::InvalidSchedule;
 use super::foreign::{Foreign, is_kubernetes};

@@ -1,6 +1,6 @@
 //! Why an expression, a time zone or a time is refused.
 
-use locks::catalog::Dialect;
+use domain::catalog::Dialect;
 
 use super::foreign::Foreign;
 

@@ -4,7 +4,7 @@
 use chrono::NaiveDateTime;
 use croner::Cron;
 use croner::parser::CronParser;
-use locks::catalog::Dialect;
+use domain::catalog::Dialect;
 
 use super::InvalidSchedule;
 use super::words::{MONTHS, WEEKDAYS, is_field, nickname};

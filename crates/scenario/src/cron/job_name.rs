@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use locks::catalog::MAX_NAME;
+use domain::catalog::MAX_NAME;
 
 /// Common names in the user column of a system crontab.
 pub(super) const USERS: [&str; 4] = ["root", "www-data", "postgres", "nobody"];

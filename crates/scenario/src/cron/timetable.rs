@@ -4,7 +4,7 @@
 use std::iter::successors;
 
 use chrono::{DateTime, Datelike, NaiveDateTime, TimeDelta};
-use locks::catalog::{Dialect, Schedule};
+use domain::catalog::{Dialect, Schedule};
 
 use super::error::MAX_BYTES;
 use super::expression::Expression;

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use locks::catalog::{Dialect, Schedule};
+use domain::catalog::{Dialect, Schedule};
 
 use super::timetable::Timetable;
 use super::zone::LONGEST_SHIFT_MS;

@@ -1,6 +1,6 @@
 //! Parses a scenario step, which is a table with one action. Each action has its own parser in [`crate::action`].
 
-use locks::action::Action;
+use domain::action::Action;
 
 use super::hints::{hint, list};
 use super::node::{Node, Value};

@@ -1,8 +1,8 @@
 //! Parses `[expect]`, `[[expect.event]]`, and the event patterns in `wait` steps.
 
-use locks::action::EventPattern;
-use locks::machine::Outcome;
-use locks::promise::Promise;
+use domain::action::EventPattern;
+use domain::machine::Outcome;
+use domain::promise::Promise;
 
 use super::hints::{hint, list};
 use super::kinds::{KINDS, fields_of};

@@ -1,7 +1,7 @@
 //! Parses `[homework]`, which names an exercise and a test case and contains the learner's submitted code. Homework
 //! scenarios allow different actions than lab scenarios.
 
-use locks::action::{Action, Wait};
+use domain::action::{Action, Wait};
 
 use super::hints::list;
 use super::node::{Node, Table};

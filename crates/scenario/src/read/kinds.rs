@@ -1,7 +1,7 @@
 //! The event kinds and field names that event patterns may use. Patterns are checked against this list. Otherwise a
 //! misspelt field would match no event, and an expectation with `max = 0` would always pass.
 
-/// Every kind of [`locks::event::Kind`] and its fields.
+/// Every kind of [`domain::event::Kind`] and its fields.
 pub(super) const KINDS: &[(&str, &[&str])] = &[
     ("began", &["run", "name", "title", "tag", "script", "wall_ms", "setup", "catalog"]),
     ("set", &["change", "setup"]),
@@ -62,7 +62,7 @@ pub(super) fn fields_of(kind: &str) -> Option<&'static [&'static str]> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use locks::event::Kind;
+    use domain::event::Kind;
 
     /// Takes the names of all kinds from serde's error message about an unknown variant.
     #[test]
@@ -75,9 +75,9 @@ mod tests {
     /// Extracts the field names from the source code of [`Kind`], because serde's errors do not list optional fields.
     #[test]
     fn the_table_has_the_fields_of_every_kind() {
-        let kinds = include_str!("../../../locks/src/event/kind.rs").split("pub enum Kind {").nth(1).unwrap();
+        let kinds = include_str!("../../../domain/src/event/kind.rs").split("pub enum Kind {").nth(1).unwrap();
         let command =
-            include_str!("../../../locks/src/event/command.rs").split("pub struct StoreCommand {").nth(1).unwrap();
+            include_str!("../../../domain/src/event/command.rs").split("pub struct StoreCommand {").nth(1).unwrap();
         let command = command.split("\n}").next().unwrap().lines();
         let of_command: Vec<&str> =
             command.filter_map(|line| line.trim().strip_prefix("pub ")?.split(':').next()).collect();

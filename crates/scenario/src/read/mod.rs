@@ -23,8 +23,8 @@ pub mod values;
 
 use std::collections::BTreeSet;
 
-use locks::action::Action;
-use locks::setup::{Gated, Setup};
+use domain::action::Action;
+use domain::setup::{Gated, Setup};
 
 use self::hints::{hint, list};
 use self::node::{Node, Table, Value};

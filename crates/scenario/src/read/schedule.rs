@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use locks::catalog::{self, Change, Dialect, Edit, MAX_NAME, MAX_SCHEDULES, Misfire, Schedule};
+use domain::catalog::{self, Change, Dialect, Edit, MAX_NAME, MAX_SCHEDULES, Misfire, Schedule};
 
 use super::node::{Node, Table, Value};
 use super::problems::Problems;

@@ -1,8 +1,8 @@
 //! Reads `[setup]`, `[setup.replica.*]`, `[setup.node.*]`, and the values of `set`.
 
-use locks::event::CommandName;
-use locks::ids::{Endpoint, SinkName};
-use locks::setup::{BROKEN_PARTS, Clock, Gated, Handler, NodeSetup, ReplicaSetup, Setup, SetupChange};
+use domain::event::CommandName;
+use domain::ids::{Endpoint, SinkName};
+use domain::setup::{BROKEN_PARTS, Clock, Gated, Handler, NodeSetup, ReplicaSetup, Setup, SetupChange};
 
 use super::hints::{hint, list};
 use super::node::{Node, Table, Value};

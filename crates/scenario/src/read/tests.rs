@@ -64,7 +64,7 @@ fn the_examples_of_the_manual_are_valid() {
     let mut setup = read(defaults).setup;
     setup.replica.clear();
     setup.node.clear();
-    assert_eq!(setup, locks::setup::Setup::default());
+    assert_eq!(setup, domain::setup::Setup::default());
 }
 
 #[test]
@@ -195,7 +195,7 @@ fn wrong_keys_and_values_name_what_is_allowed() {
 fn unknown_strategies_list_the_known_ones() {
     let problems = script("strategy = \"nine\"", &[FIRE]);
     assert!(problems.starts_with("bad.toml:4:12: no strategy is called \"nine\", did you mean `none`?"), "{problems}");
-    let all = locks::strategy::ALL.iter().map(|info| format!("`{}`", info.name)).collect::<Vec<_>>().join(", ");
+    let all = domain::strategy::ALL.iter().map(|info| format!("`{}`", info.name)).collect::<Vec<_>>().join(", ");
     assert!(problems.ends_with(&format!("allowed: {all}")), "{problems}");
     assert_snapshot!(script("strategy = \"none/plain-del\"", &[FIRE]), @r#"
     bad.toml:4:12: `none` has no mutant "plain-del"

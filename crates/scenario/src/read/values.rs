@@ -4,11 +4,11 @@
 use std::ops::RangeInclusive;
 use std::str::FromStr;
 
-use locks::action::Links;
-use locks::guard::Guard;
-use locks::ids::{Endpoint, Gate, InvalidName};
-use locks::setup::StrategyName;
-use locks::strategy;
+use domain::action::Links;
+use domain::guard::Guard;
+use domain::ids::{Endpoint, Gate, InvalidName};
+use domain::setup::StrategyName;
+use domain::strategy;
 
 use super::hints::{hint, list};
 use super::node::{Node, Table, Value};

@@ -1,8 +1,8 @@
 //! The requests of `etcd-lease`, and how each one changes the model of the waiting queue.
 
-use locks::event::CommandName;
-use locks::ids::{At, Token};
-use locks::strategy::etcd_lease::*;
+use domain::event::CommandName;
+use domain::ids::{At, Token};
+use domain::strategy::etcd_lease::*;
 
 use crate::contract::{Language, Reply, Wire};
 use crate::recipe::{Action, Request, found, int, nothing, text};

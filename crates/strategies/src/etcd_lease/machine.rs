@@ -1,10 +1,10 @@
 //! `etcd-lease` as a [`Recipe`]. A waiter polls until its key is the oldest, and renews its lease meanwhile.
 
-use locks::event::Why;
-use locks::ids::{At, Endpoint, Token};
-use locks::setup::Setup;
-use locks::strategy::Info;
-use locks::strategy::etcd_lease::*;
+use domain::event::Why;
+use domain::ids::{At, Endpoint, Token};
+use domain::setup::Setup;
+use domain::strategy::Info;
+use domain::strategy::etcd_lease::*;
 
 use crate::contract::{Param, SessionSpec};
 use crate::etcd_lease::EtcdAction;

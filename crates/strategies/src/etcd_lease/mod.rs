@@ -1,4 +1,4 @@
-//! The state machine of [`locks::strategy::etcd_lease`], and the commands that it sends.
+//! The state machine of [`domain::strategy::etcd_lease`], and the commands that it sends.
 
 mod commands;
 mod machine;

@@ -1,8 +1,8 @@
 //! The Lease object, the requests of `k8s-lease`, and their effect on a model of etcd.
 
-use locks::event::CommandName;
-use locks::ids::At;
-use locks::strategy::k8s_lease::{LOOK, WRITE};
+use domain::event::CommandName;
+use domain::ids::At;
+use domain::strategy::k8s_lease::{LOOK, WRITE};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 

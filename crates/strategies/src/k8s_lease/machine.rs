@@ -1,11 +1,11 @@
 //! `k8s-lease` as a [`Recipe`]. Between slots, the leader renews the Lease and the other replicas poll it. The leader
 //! also writes the Lease at the start of each slot, and uses that write's revision as the epoch.
 
-use locks::event::{CommandName, Why};
-use locks::ids::{At, Endpoint, Token};
-use locks::setup::Setup;
-use locks::strategy::Info;
-use locks::strategy::k8s_lease::*;
+use domain::event::{CommandName, Why};
+use domain::ids::{At, Endpoint, Token};
+use domain::setup::Setup;
+use domain::strategy::Info;
+use domain::strategy::k8s_lease::*;
 
 use super::commands::timestamp;
 use crate::contract::{Param, Reply, SessionSpec};

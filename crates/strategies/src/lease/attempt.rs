@@ -1,6 +1,6 @@
 //! The state of the current attempt.
 
-use locks::ids::{At, CommandId, Endpoint};
+use domain::ids::{At, CommandId, Endpoint};
 
 use super::definition::{AcquireReply, ChangeReply, LockRequest};
 use super::quorum_call::QuorumCall;

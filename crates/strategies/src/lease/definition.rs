@@ -3,10 +3,10 @@
 use std::fmt::Debug;
 use std::hash::Hash;
 
-use locks::event::Why;
-use locks::ids::{AttemptId, Endpoint, LockName, Token};
-use locks::setup::Setup;
-use locks::strategy::Info;
+use domain::event::Why;
+use domain::ids::{AttemptId, Endpoint, LockName, Token};
+use domain::setup::Setup;
+use domain::strategy::Info;
 
 use crate::contract::{Op, Param, Reply, Session};
 use crate::epochs::EpochStatement;

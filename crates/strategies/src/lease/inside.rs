@@ -1,6 +1,6 @@
 //! The critical section under a lease, with the watchdog that renews the lease.
 
-use locks::ids::{At, CommandId};
+use domain::ids::{At, CommandId};
 
 use super::attempt::{LeaseAttempt, PendingCall, Phase};
 use super::definition::{ChangeReply, LeaseStrategy, read_change_reply};

@@ -3,11 +3,11 @@
 //!
 //! A session never has two commands in flight: a release waits for the answer to a renewal.
 
-use locks::event::Why;
-use locks::ids::{At, CommandId, Endpoint};
-use locks::machine::Outcome;
-use locks::setup::Setup;
-use locks::strategy::{Epochs, Info};
+use domain::event::Why;
+use domain::ids::{At, CommandId, Endpoint};
+use domain::machine::Outcome;
+use domain::setup::Setup;
+use domain::strategy::{Epochs, Info};
 
 use super::attempt::{AfterRelease, LeaseAttempt, PendingCall, Phase, ReceivedGrant};
 use super::definition::{AcquireReply, ChangeReply, LeaseSettings, LeaseStrategy, LockRequest, read_change_reply};

@@ -1,6 +1,6 @@
 //! Tests of `lock_at_least_ms`. Attempts start at 1000 ms, with a lease of 3000 ms and a minimum of 2000 ms.
 
-use locks::event::CommandName;
+use domain::event::CommandName;
 
 use crate::pg_lease::PgLease;
 use crate::redis_set_nx::RedisSetNx;
@@ -81,5 +81,5 @@ fn a_lock_under_which_no_job_started_is_released_at_once() {
     driver.reply(granted(1));
     driver.cancel();
     driver.feed(Input::EnterRefused { attempt: attempt(1) });
-    assert_eq!(driver.last_command().text, locks::strategy::pg_lease::sql::RELEASE);
+    assert_eq!(driver.last_command().text, domain::strategy::pg_lease::sql::RELEASE);
 }

@@ -1,6 +1,6 @@
 //! One command sent to several stores at once, and their answers. With a single store this is an ordinary call.
 
-use locks::ids::{At, CommandId};
+use domain::ids::{At, CommandId};
 
 /// Collects the replies to a command that was sent to several stores. Each store is identified by its index in
 /// [`LeaseStrategy::STORES`](super::LeaseStrategy::STORES).

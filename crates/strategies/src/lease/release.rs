@@ -4,7 +4,7 @@
 //! If the lock must be kept for a minimum time, the release shortens the lease to the rest of that time. The store then
 //! keeps the lock, whatever becomes of the replica.
 
-use locks::ids::At;
+use domain::ids::At;
 
 use super::attempt::{AfterRelease, LeaseAttempt, PendingCall, Phase};
 use super::definition::{ChangeReply, LeaseStrategy, read_change_reply};

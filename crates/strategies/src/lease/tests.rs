@@ -1,6 +1,6 @@
 //! The rules of the shared lease state machine, tested with `pg-lease`.
 
-use locks::setup::Handler;
+use domain::setup::Handler;
 
 use crate::pg_lease::PgLease;
 use crate::testing::*;
@@ -249,8 +249,8 @@ fn effect_refused_by_the_last_check_ends_as_lost() {
 fn effect_answer_decides_the_outcome_whenever_it_arrives() {
     use EffectAnswer::*;
     let failed = [
-        (Rejected(locks::guard::Guard::CurrentEpoch), "failed: effect rejected"),
-        (GuardUnreachable(locks::guard::Guard::CurrentEpoch), "failed: guard unreachable"),
+        (Rejected(domain::guard::Guard::CurrentEpoch), "failed: effect rejected"),
+        (GuardUnreachable(domain::guard::Guard::CurrentEpoch), "failed: guard unreachable"),
         (Unknown, "failed: effect unanswered"),
         (Accepted, "executed: effect accepted"),
     ];

@@ -1,7 +1,7 @@
 //! Adapts each strategy's commands to the model checker, and injects faults into the modelled stores.
 
-use locks::event::CommandName;
-use locks::ids::{At, Endpoint};
+use domain::event::CommandName;
+use domain::ids::{At, Endpoint};
 
 use crate::contract::{Op, Param, Reply, Session};
 use crate::none::NoCommand;

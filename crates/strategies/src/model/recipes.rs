@@ -1,7 +1,7 @@
 //! Adapts the strategies that acquire a lock with several commands (see `strategy::recipe`) to the model. For these,
 //! the model reads the holder from the store instead of from a reply.
 
-use locks::ids::{At, Endpoint};
+use domain::ids::{At, Endpoint};
 
 use super::command::{LockChange, ModelCommand};
 use crate::contract::{Reply, Session};

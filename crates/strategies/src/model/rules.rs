@@ -10,13 +10,13 @@
 //! hides no violation, because late replies are still explored on the shared nodes, and a lost reply only costs the
 //! replica a vote.
 
-use locks::action::Direction;
-use locks::event::CommandName;
-use locks::guard::{SinkState, rejects};
-use locks::ids::{AttemptId, Endpoint};
-use locks::machine::Outcome;
-use locks::setup::{Handler, Setup};
-use locks::strategy::{LockAt, pg_row_lock};
+use domain::action::Direction;
+use domain::event::CommandName;
+use domain::guard::{SinkState, rejects};
+use domain::ids::{AttemptId, Endpoint};
+use domain::machine::Outcome;
+use domain::setup::{Handler, Setup};
+use domain::strategy::{LockAt, pg_row_lock};
 
 use super::command::{LockChange, ModelCommand};
 use super::world::{CLOSE, GUARDS, LOCK, Message, MessageId, NAMES, Position, World};

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use locks::action::Direction;
-use locks::ids::{At, Endpoint, Slot, Token};
+use domain::action::Direction;
+use domain::ids::{At, Endpoint, Slot, Token};
 
 use super::command::ModelCommand;
 use super::rules::{NodeFault, Rules};

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::hash::Hash;
 
-use locks::action::Direction;
-use locks::guard::Guard;
-use locks::ids::{At, CommandId, Endpoint, Slot};
-use locks::machine::Outcome;
+use domain::action::Direction;
+use domain::guard::Guard;
+use domain::ids::{At, CommandId, Endpoint, Slot};
+use domain::machine::Outcome;
 
 use crate::contract::{Op, Reply, Session, Strategy};
 

@@ -1,11 +1,11 @@
 //! The state machine of the strategy `none`, which runs the critical section without taking a lock.
 
-use locks::event::Why;
-use locks::ids::{At, AttemptId};
-use locks::machine::Outcome;
-use locks::setup::Setup;
-use locks::strategy::Info;
-use locks::strategy::none::INFO;
+use domain::event::Why;
+use domain::ids::{At, AttemptId};
+use domain::machine::Outcome;
+use domain::setup::Setup;
+use domain::strategy::Info;
+use domain::strategy::none::INFO;
 
 use crate::contract::{Input, Op, Output, Reply, SessionSpec, Strategy, Wire};
 use crate::critical_section::{CriticalSection, Grant, end_after_answer};

@@ -1,4 +1,4 @@
-//! The state machine of [`locks::strategy::none`], and the commands that it sends.
+//! The state machine of [`domain::strategy::none`], and the commands that it sends.
 
 mod machine;
 pub use machine::{NoCommand, NoLock};

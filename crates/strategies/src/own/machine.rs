@@ -1,13 +1,13 @@
 //! Uses a lock library as an ordinary program would: one call at a time, without timeouts or retries. The lock is
 //! trusted until its deadline, or until the adapter reports it lost.
 
-use locks::event::{CommandName, Why};
-use locks::ids::{At, AttemptId, CommandId, Endpoint, LockName, Token};
-use locks::machine::Outcome;
-use locks::setup::Setup;
-use locks::strategy::Info;
-use locks::strategy::own::protocol::{self, AdapterReply};
-use locks::strategy::own::{INFO, SESSION};
+use domain::event::{CommandName, Why};
+use domain::ids::{At, AttemptId, CommandId, Endpoint, LockName, Token};
+use domain::machine::Outcome;
+use domain::setup::Setup;
+use domain::strategy::Info;
+use domain::strategy::own::protocol::{self, AdapterReply};
+use domain::strategy::own::{INFO, SESSION};
 
 use crate::contract::{Input, Language, Op, Output, Param, Reply, Session, SessionSpec, Strategy, Wire};
 use crate::critical_section::{AttemptEnd, CriticalSection, Grant, end_after_answer};

@@ -1,4 +1,4 @@
-//! The state machine of [`locks::strategy::own`], and the commands that it sends.
+//! The state machine of [`domain::strategy::own`], and the commands that it sends.
 
 mod machine;
 #[cfg(test)]

@@ -1,9 +1,9 @@
-use locks::event::CommandName;
-use locks::guard::Guard;
-use locks::ids::{At, AttemptId, Token};
-use locks::setup::Setup;
-use locks::strategy::own::INFO;
-use locks::strategy::own::protocol::{self, AdapterReply};
+use domain::event::CommandName;
+use domain::guard::Guard;
+use domain::ids::{At, AttemptId, Token};
+use domain::setup::Setup;
+use domain::strategy::own::INFO;
+use domain::strategy::own::protocol::{self, AdapterReply};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
@@ -54,7 +54,7 @@ proptest! {
             let input = match choice {
                 0..200 => { now = now.plus(1100); Input::Tick }
                 200..230 => Input::Cancel { attempt: attempt() },
-                230..260 => Input::SessionLost { session: Session(locks::strategy::own::SESSION) },
+                230..260 => Input::SessionLost { session: Session(domain::strategy::own::SESSION) },
                 _ if pending.is_empty() => break,
                 _ => pending.remove(choice % pending.len()),
             };

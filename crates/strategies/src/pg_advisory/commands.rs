@@ -1,8 +1,8 @@
 //! The statements of `pg-advisory`, and their effect on a model of one advisory lock.
 
-use locks::event::CommandName;
-use locks::ids::At;
-use locks::strategy::pg_advisory::CONFIRM;
+use domain::event::CommandName;
+use domain::ids::At;
+use domain::strategy::pg_advisory::CONFIRM;
 
 use crate::contract::{Language, Reply, Session, Wire};
 use crate::recipe::{Action, LOCK, Request, found, int, nothing, text};

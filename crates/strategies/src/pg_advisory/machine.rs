@@ -1,11 +1,11 @@
 //! `pg-advisory` as a [`Recipe`]. A waiting replica polls for the lock, and never blocks in Postgres.
 
-use locks::event::{CommandName, Why};
-use locks::ids::{At, Endpoint};
-use locks::setup::Setup;
-use locks::strategy::Info;
-use locks::strategy::pg_advisory::*;
-use locks::strategy::pg_row_lock::idle_limit_ms;
+use domain::event::{CommandName, Why};
+use domain::ids::{At, Endpoint};
+use domain::setup::Setup;
+use domain::strategy::Info;
+use domain::strategy::pg_advisory::*;
+use domain::strategy::pg_row_lock::idle_limit_ms;
 
 use crate::contract::{Session, SessionSpec};
 use crate::pg_advisory::AdvisoryAction;

@@ -1,8 +1,8 @@
 //! Closes a claim after the critical section. The replica completes the slot if an effect may have been accepted, and
 //! releases the slot otherwise. Even after a cancel, it retries until the store replies or the claim expires.
 
-use locks::guard::Guard;
-use locks::ids::At;
+use domain::guard::Guard;
+use domain::ids::At;
 
 use super::machine::{ClaimAttempt, Outputs, PendingCommand, PgClaim, Phase, SESSION};
 use super::statements::{ClaimAction, FinalState, ObservedClaim, SlotState};

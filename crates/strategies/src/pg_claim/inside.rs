@@ -2,7 +2,7 @@
 //! and only then sends the effect. The session runs one command at a time, so the write waits for any pending
 //! heartbeat.
 
-use locks::ids::At;
+use domain::ids::At;
 
 use super::machine::{ClaimAttempt, Outputs, PendingCommand, PgClaim, Phase, SESSION};
 use super::statements::{ClaimAction, ObservedClaim, SlotState};

@@ -4,12 +4,12 @@
 //! The session never has two commands in flight. If an answer is lost, the state machine reads the slot's row instead
 //! of guessing.
 
-use locks::event::Why;
-use locks::ids::{At, AttemptId, CommandId, Endpoint, LockName, Token};
-use locks::machine::Outcome;
-use locks::setup::Setup;
-use locks::strategy::Info;
-use locks::strategy::pg_claim::{CLAIMS_BY_ID, COMMANDS, EFFECT_BEFORE_KEY, INFO, RESCUES_LIVE, UNCHECKED_COMPLETE};
+use domain::event::Why;
+use domain::ids::{At, AttemptId, CommandId, Endpoint, LockName, Token};
+use domain::machine::Outcome;
+use domain::setup::Setup;
+use domain::strategy::Info;
+use domain::strategy::pg_claim::{CLAIMS_BY_ID, COMMANDS, EFFECT_BEFORE_KEY, INFO, RESCUES_LIVE, UNCHECKED_COMPLETE};
 
 use super::ending::ClaimEnding;
 use super::inside::CallPurpose;

@@ -1,4 +1,4 @@
-//! The state machine of [`locks::strategy::pg_claim`], and the commands that it sends.
+//! The state machine of [`domain::strategy::pg_claim`], and the commands that it sends.
 
 mod ending;
 mod inside;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use locks::event::CommandName;
-use locks::ids::{At, AttemptId, LockName, Token};
-use locks::strategy::pg_claim::sql;
+use domain::event::CommandName;
+use domain::ids::{At, AttemptId, LockName, Token};
+use domain::strategy::pg_claim::sql;
 
 use crate::contract::{Language, Op, Param, Reply, Wire};
 

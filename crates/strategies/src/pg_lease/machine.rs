@@ -1,12 +1,12 @@
 //! Implements [`LeaseStrategy`] for `pg-lease`: the statements that acquire, renew and release the lock, and how their
 //! replies are parsed.
 
-use locks::event::Why;
-use locks::ids::{Endpoint, Token};
-use locks::setup::{Clock, Setup};
-use locks::strategy::Info;
-use locks::strategy::pg_lease::sql::*;
-use locks::strategy::pg_lease::{
+use domain::event::Why;
+use domain::ids::{Endpoint, Token};
+use domain::setup::{Clock, Setup};
+use domain::strategy::Info;
+use domain::strategy::pg_lease::sql::*;
+use domain::strategy::pg_lease::{
     HOST_TOKEN, INFO, LEADS_ON, NO_OWNER_CHECK, REPLICA_CLOCK, TIMEOUT_AS_GRANTED, ZONE_LESS,
 };
 

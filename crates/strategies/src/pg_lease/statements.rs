@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use locks::event::CommandName;
-use locks::ids::{At, AttemptId, LockName, Token};
+use domain::event::CommandName;
+use domain::ids::{At, AttemptId, LockName, Token};
 
 use crate::contract::{Language, Op, Param, Reply, Wire};
 

@@ -1,7 +1,7 @@
 //! The statements of `pg-lease` and its variants, run on the model of the store.
 
-use locks::event::CommandName;
-use locks::setup::Clock;
+use domain::event::CommandName;
+use domain::setup::Clock;
 
 use super::{LeaseStatement, LeaseTables, PgLease};
 use crate::testing::*;

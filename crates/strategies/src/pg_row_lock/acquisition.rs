@@ -4,10 +4,10 @@
 //!
 //! If a statement fails, the transaction is rolled back. If a statement has no answer, its connection is closed.
 
-use locks::event::Why;
-use locks::ids::{At, CommandId};
-use locks::machine::Outcome;
-use locks::strategy::pg_row_lock::{NO_ROW, REPEATABLE_READ};
+use domain::event::Why;
+use domain::ids::{At, CommandId};
+use domain::machine::Outcome;
+use domain::strategy::pg_row_lock::{NO_ROW, REPEATABLE_READ};
 
 use super::machine::{EPOCHS, Outputs, PgRowLock, Phase, RowLockAttempt, SESSION};
 use super::statements::RowLockAction;

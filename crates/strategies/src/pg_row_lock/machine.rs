@@ -4,15 +4,15 @@
 //! If the effect goes to the Postgres table `ledger`, it is written in the lock's own transaction, and counts only once
 //! Postgres confirms the commit.
 
-use locks::event::Why;
-use locks::ids::{At, AttemptId, CommandId, Endpoint, LockName, SinkName, Token};
-use locks::machine::Outcome;
-use locks::setup::Setup;
-use locks::strategy::Info;
-use locks::strategy::pg_row_lock::sql::{
+use domain::event::Why;
+use domain::ids::{At, AttemptId, CommandId, Endpoint, LockName, SinkName, Token};
+use domain::machine::Outcome;
+use domain::setup::Setup;
+use domain::strategy::Info;
+use domain::strategy::pg_row_lock::sql::{
     ACQUIRE, ACQUIRE_WAITING, BEGIN, BEGIN_REPEATABLE, COMMIT, CONFIRM, ENSURE, ROLLBACK,
 };
-use locks::strategy::pg_row_lock::{INFO, NO_BOUND, NO_ROW, REPEATABLE_READ, UNHANDLED_ERROR};
+use domain::strategy::pg_row_lock::{INFO, NO_BOUND, NO_ROW, REPEATABLE_READ, UNHANDLED_ERROR};
 
 use super::acquisition::Acquisition;
 use super::statements::{RowLockAction, RowLockStatement};
@@ -195,7 +195,7 @@ impl PgRowLock {
 
     /// Returns the transaction's idle timeout, or `None` if there is no timeout.
     pub(super) fn bound_ms(&self) -> Option<u64> {
-        (!self.is(NO_BOUND)).then(|| locks::strategy::pg_row_lock::idle_limit_ms(self.settings.lease_ms))
+        (!self.is(NO_BOUND)).then(|| domain::strategy::pg_row_lock::idle_limit_ms(self.settings.lease_ms))
     }
 
     /// Returns when the replica stops trusting the lock. The replica measures the idle timeout from the start of its

@@ -3,9 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use locks::event::CommandName;
-use locks::ids::{At, LockName};
-use locks::strategy::pg_row_lock::sql;
+use domain::event::CommandName;
+use domain::ids::{At, LockName};
+use domain::strategy::pg_row_lock::sql;
 
 use crate::contract::{Language, Op, Param, Reply, Wire};
 use crate::epochs::{EpochStatement, EpochTables};

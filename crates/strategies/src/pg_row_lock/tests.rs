@@ -1,7 +1,7 @@
 //! Tests that `pg-row-lock` behaves correctly, and that each broken variant shows its defect.
 
-use locks::event::CommandName;
-use locks::ids::SinkName;
+use domain::event::CommandName;
+use domain::ids::SinkName;
 
 use super::{PgRowLock, RowLockTables};
 use crate::testing::*;

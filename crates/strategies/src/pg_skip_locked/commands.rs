@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use locks::event::CommandName;
-use locks::ids::{At, Slot};
-use locks::strategy::pg_skip_locked::*;
+use domain::event::CommandName;
+use domain::ids::{At, Slot};
+use domain::strategy::pg_skip_locked::*;
 
 use crate::contract::{Language, Param, Reply, Wire};
 use crate::recipe::{Action, Request, found, int, nothing, text};

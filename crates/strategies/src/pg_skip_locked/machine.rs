@@ -1,11 +1,11 @@
 //! The [`Recipe`] of `pg-skip-locked`: which statement follows each reply.
 
-use locks::event::{CommandName, Why};
-use locks::ids::{At, Endpoint};
-use locks::setup::Setup;
-use locks::strategy::Info;
-use locks::strategy::pg_row_lock::idle_limit_ms;
-use locks::strategy::pg_skip_locked::*;
+use domain::event::{CommandName, Why};
+use domain::ids::{At, Endpoint};
+use domain::setup::Setup;
+use domain::strategy::Info;
+use domain::strategy::pg_row_lock::idle_limit_ms;
+use domain::strategy::pg_skip_locked::*;
 
 use crate::contract::{Param, Reply, SessionSpec};
 use crate::pg_skip_locked::JobAction;

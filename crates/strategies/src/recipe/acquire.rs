@@ -4,9 +4,9 @@
 //! If the store provides no epoch, the replica takes one from a Postgres sequence after the grant, and then checks that
 //! it still holds the lock. So each epoch is taken under the lock, and a later grant always has a higher epoch.
 
-use locks::event::Why;
-use locks::ids::At;
-use locks::machine::Outcome;
+use domain::event::Why;
+use domain::ids::At;
+use domain::machine::Outcome;
 
 use super::machine::{Command, Outputs, Phase, RecipeAttempt};
 use super::{AcquireResult, Next, Recipe, RecipeCommand, RecipeMachine, took_effect};

@@ -4,10 +4,10 @@
 use std::fmt::Debug;
 use std::hash::Hash;
 
-use locks::event::Why;
-use locks::ids::{At, AttemptId, Endpoint, LockName, Slot, Token};
-use locks::setup::Setup;
-use locks::strategy::Info;
+use domain::event::Why;
+use domain::ids::{At, AttemptId, Endpoint, LockName, Slot, Token};
+use domain::setup::Setup;
+use domain::strategy::Info;
 
 use crate::contract::{Op, Param, Reply, Session, SessionSpec, Wire};
 use crate::epochs::{EpochStatement, EpochTables};

@@ -1,10 +1,10 @@
 //! The second part of an attempt, from the critical section on: renew the lock, release it, and wait for the answer to
 //! the job's effect.
 
-use locks::event::Why;
-use locks::guard::Guard;
-use locks::ids::At;
-use locks::machine::Outcome;
+use domain::event::Why;
+use domain::guard::Guard;
+use domain::ids::At;
+use domain::machine::Outcome;
 
 use super::machine::{Outputs, Phase, RecipeAttempt};
 use super::{Ending, LOCK, Recipe, RecipeCommand, RecipeMachine, Renewal, took_effect};

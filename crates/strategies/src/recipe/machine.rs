@@ -1,11 +1,11 @@
 //! The state of [`RecipeMachine`], and its behaviour between attempts. The modules `acquire` and `hold` handle an
 //! attempt.
 
-use locks::event::{CommandName, Why};
-use locks::ids::{At, CommandId, Endpoint, SinkName};
-use locks::machine::Outcome;
-use locks::setup::Setup;
-use locks::strategy::{Info, epochs};
+use domain::event::{CommandName, Why};
+use domain::ids::{At, CommandId, Endpoint, SinkName};
+use domain::machine::Outcome;
+use domain::setup::Setup;
+use domain::strategy::{Info, epochs};
 
 use super::{Action, LOCK, Recipe, RecipeCommand, Request, lock_session};
 use crate::contract::{EffectAnswer, Input, Op, Output, Reply, Session, SessionSpec, Strategy};

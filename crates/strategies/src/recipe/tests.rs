@@ -1,4 +1,4 @@
-use locks::ids::SinkName;
+use domain::ids::SinkName;
 
 use crate::k8s_lease::K8sLease;
 use crate::pg_skip_locked::PgSkipLocked;

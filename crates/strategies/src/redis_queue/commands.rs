@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use locks::event::CommandName;
-use locks::ids::{At, Slot, Token};
-use locks::strategy::redis_queue::*;
+use domain::event::CommandName;
+use domain::ids::{At, Slot, Token};
+use domain::strategy::redis_queue::*;
 
 use crate::contract::{Language, Param, Reply, Wire};
 use crate::recipe::{Action, Request, int, text};

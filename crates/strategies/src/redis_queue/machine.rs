@@ -1,10 +1,10 @@
 //! The [`Recipe`] of `redis-queue`: which command follows each reply.
 
-use locks::event::{CommandName, Why};
-use locks::ids::{At, Endpoint};
-use locks::setup::Setup;
-use locks::strategy::Info;
-use locks::strategy::redis_queue::*;
+use domain::event::{CommandName, Why};
+use domain::ids::{At, Endpoint};
+use domain::setup::Setup;
+use domain::strategy::Info;
+use domain::strategy::redis_queue::*;
 
 use crate::contract::{Param, Reply, SessionSpec};
 use crate::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session};

@@ -1,4 +1,4 @@
-//! The state machine of [`locks::strategy::redis_queue`], and the commands that it sends.
+//! The state machine of [`domain::strategy::redis_queue`], and the commands that it sends.
 
 mod commands;
 mod machine;

@@ -1,11 +1,11 @@
 //! Implements [`LeaseStrategy`] for `redis-set-nx`: the commands that acquire, renew and release the lock, and how
 //! their replies are parsed.
 
-use locks::event::Why;
-use locks::ids::{Endpoint, Token};
-use locks::setup::Setup;
-use locks::strategy::redis_set_nx::*;
-use locks::strategy::{Info, redis_keys};
+use domain::event::Why;
+use domain::ids::{Endpoint, Token};
+use domain::setup::Setup;
+use domain::strategy::redis_set_nx::*;
+use domain::strategy::{Info, redis_keys};
 
 use crate::contract::{Param, Reply, Session};
 use crate::epochs::EpochStatement;

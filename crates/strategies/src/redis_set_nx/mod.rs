@@ -1,4 +1,4 @@
-//! The state machine of [`locks::strategy::redis_set_nx`], and the commands that it sends.
+//! The state machine of [`domain::strategy::redis_set_nx`], and the commands that it sends.
 
 mod machine;
 #[cfg(test)]

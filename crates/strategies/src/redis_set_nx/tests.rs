@@ -1,7 +1,7 @@
 //! Tests the parts of `redis-set-nx` that other lease strategies lack: generating epochs, waiting for replication, and
 //! its broken variants. The tests in `lease` cover the shared state machine.
 
-use locks::event::CommandName;
+use domain::event::CommandName;
 
 use super::RedisSetNx;
 use crate::redis_keys::{KeyLockCommand, KeyLockModel};

@@ -1,10 +1,10 @@
 //! Implements [`LeaseStrategy`] for `redlock`: the commands that acquire, renew and release the lock, the quorum, the
 //! node timeout and the margin for clock drift.
 
-use locks::ids::Endpoint;
-use locks::setup::Setup;
-use locks::strategy::redlock::*;
-use locks::strategy::{Info, redis_keys};
+use domain::ids::Endpoint;
+use domain::setup::Setup;
+use domain::strategy::redlock::*;
+use domain::strategy::{Info, redis_keys};
 
 use crate::contract::{Reply, Session};
 use crate::epochs::EpochStatement;

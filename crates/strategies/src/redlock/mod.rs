@@ -1,4 +1,4 @@
-//! The state machine of [`locks::strategy::redlock`], and the commands that it sends.
+//! The state machine of [`domain::strategy::redlock`], and the commands that it sends.
 
 mod machine;
 #[cfg(test)]

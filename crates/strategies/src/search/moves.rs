@@ -1,9 +1,9 @@
 //! Lists the moves that are possible in a search state, and detects states with a double or lost payment.
 
-use locks::harm::Harm;
-use locks::ids::Gate;
-use locks::machine::Outcome;
-use locks::strategy::LockScope;
+use domain::harm::Harm;
+use domain::ids::Gate;
+use domain::machine::Outcome;
+use domain::strategy::LockScope;
 
 use super::scope::{MAX_FAULTS, Scope};
 use super::script::{Activity, Move};

@@ -1,11 +1,11 @@
 //! The set-up and the bounds of a search. A counterexample is later confirmed on real stores, with the same set-up and
 //! durations as in the model.
 
-use locks::guard::Guard;
-use locks::ids::Endpoint;
-use locks::setup::Setup;
-use locks::strategy::pg_row_lock::idle_limit_ms;
-use locks::strategy::{self, Info, LockAt, MinimumError, Unknown, Variant};
+use domain::guard::Guard;
+use domain::ids::Endpoint;
+use domain::setup::Setup;
+use domain::strategy::pg_row_lock::idle_limit_ms;
+use domain::strategy::{self, Info, LockAt, MinimumError, Unknown, Variant};
 
 pub(super) const MAX_MOVES: usize = 8;
 pub(super) const MAX_FAULTS: usize = 2;

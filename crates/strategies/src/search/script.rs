@@ -1,11 +1,11 @@
 //! Converts a counterexample into sentences for the user, and into a scenario that replays it on real stores.
 
-use locks::action::{Action, Advance, Fire, NodeAction, Wait};
-use locks::event::CommandName;
-use locks::guard::Guard;
-use locks::harm::Harm;
-use locks::ids::{Endpoint, Gate};
-use locks::machine::Outcome;
+use domain::action::{Action, Advance, Fire, NodeAction, Wait};
+use domain::event::CommandName;
+use domain::guard::Guard;
+use domain::harm::Harm;
+use domain::ids::{Endpoint, Gate};
+use domain::machine::Outcome;
 use scenario::{Expect, Scenario, Step};
 
 use super::Scope;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
-use locks::harm::Harm;
+use domain::harm::Harm;
 
 use super::moves::Moves;
 use super::scope::{MAX_MOVES, Scope, SearchError};

@@ -2,11 +2,11 @@
 //! scenario does. Messages arrive at once, except for commands that wait at a closed gate. Time passes only while a
 //! replica works, waits or is paused.
 
-use locks::event::CommandName;
-use locks::guard::{SinkState, rejects};
-use locks::ids::{At, Gate, Slot, Token};
-use locks::setup::Setup;
-use locks::strategy::LockAt;
+use domain::event::CommandName;
+use domain::guard::{SinkState, rejects};
+use domain::ids::{At, Gate, Slot, Token};
+use domain::setup::Setup;
+use domain::strategy::LockAt;
 
 use super::scope::{MAX_WAIT_MS, grant_ms};
 use super::script::Activity;

@@ -1,8 +1,8 @@
-use locks::guard::Guard::{self, CurrentEpoch, MaxSeen, UniqueSlot};
-use locks::harm::Harm;
-use locks::ids::SinkName::{self, Bank, Ledger};
-use locks::setup::{Handler, Setup};
-use locks::strategy;
+use domain::guard::Guard::{self, CurrentEpoch, MaxSeen, UniqueSlot};
+use domain::harm::Harm;
+use domain::ids::SinkName::{self, Bank, Ledger};
+use domain::setup::{Handler, Setup};
+use domain::strategy;
 use scenario::Scenario;
 
 use super::*;

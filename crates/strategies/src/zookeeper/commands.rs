@@ -1,8 +1,8 @@
 //! The requests of `zookeeper`, and how each one changes the model of the waiting queue.
 
-use locks::event::CommandName;
-use locks::ids::{At, Token};
-use locks::strategy::zookeeper::*;
+use domain::event::CommandName;
+use domain::ids::{At, Token};
+use domain::strategy::zookeeper::*;
 
 use crate::contract::{Language, Param, Reply, Wire};
 use crate::recipe::{Action, Request, found, int, nothing, text};

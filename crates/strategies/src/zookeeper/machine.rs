@@ -1,10 +1,10 @@
 //! The [`Recipe`] of `zookeeper`: which request follows each reply.
 
-use locks::event::Why;
-use locks::ids::{At, Endpoint};
-use locks::setup::Setup;
-use locks::strategy::Info;
-use locks::strategy::zookeeper::*;
+use domain::event::Why;
+use domain::ids::{At, Endpoint};
+use domain::setup::Setup;
+use domain::strategy::Info;
+use domain::strategy::zookeeper::*;
 
 use crate::contract::{Param, Reply, SessionSpec};
 use crate::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session, took_effect, values};

@@ -1,4 +1,4 @@
-//! The state machine of [`locks::strategy::zookeeper`], and the commands that it sends.
+//! The state machine of [`domain::strategy::zookeeper`], and the commands that it sends.
 
 mod commands;
 mod machine;

@@ -3,14 +3,14 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use locks::action::Direction;
-use locks::event::{
+use domain::action::Direction;
+use domain::event::{
     EffectAnswer, EndReason, Event, Kind, ProcessName, ProcessState, Reply, Source, StoreCommand, WorkEnd,
 };
-use locks::ids::{At, AttemptId, CommandId, Endpoint, SinkName, Slot, Token};
-use locks::judge::{Judge, Verdict};
-use locks::setup::{Setup, StrategyName};
-use locks::strategy::find;
+use domain::ids::{At, AttemptId, CommandId, Endpoint, SinkName, Slot, Token};
+use domain::judge::{Judge, Verdict};
+use domain::setup::{Setup, StrategyName};
+use domain::strategy::find;
 use strategies::pg_lease::{LeaseStatement, LeaseTables, PgLease};
 use strategies::{Input, Op, Output, Strategy};
 

@@ -4,14 +4,14 @@
 
 mod lab;
 
+use domain::judge::Verdict;
+use domain::machine::Outcome;
+use domain::setup::{Handler, ReplicaSetup, Setup};
 use lab::{Lab, Stop, setup};
-use locks::judge::Verdict;
-use locks::machine::Outcome;
-use locks::setup::{Handler, ReplicaSetup, Setup};
 
 /// Returns the counts of overlaps, stale effects and releases by a non-owner, and the maximum effects per slot.
 fn figures(verdict: &Verdict) -> [usize; 4] {
-    let certain = |findings: &[locks::judge::Finding]| {
+    let certain = |findings: &[domain::judge::Finding]| {
         assert!(findings.iter().all(|finding| finding.certain), "{findings:?}");
         findings.len()
     };

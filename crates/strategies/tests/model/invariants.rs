@@ -1,6 +1,6 @@
 //! Invariants that the model checker can check for any strategy.
 
-use locks::guard::Guard;
+use domain::guard::Guard;
 use strategies::Strategy;
 use strategies::model::world::World;
 

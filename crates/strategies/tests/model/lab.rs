@@ -1,6 +1,6 @@
 //! Adapts `strategies::model` to the model checker Stateright.
 
-use locks::setup::Setup;
+use domain::setup::Setup;
 use stateright::{Model, Property};
 use strategies::Strategy;
 use strategies::model::rules::Rules;

@@ -1,6 +1,6 @@
 //! `none` has no lock, so its critical sections overlap.
 
-use locks::setup::Setup;
+use domain::setup::Setup;
 use strategies::Strategy;
 use strategies::none::NoLock;
 

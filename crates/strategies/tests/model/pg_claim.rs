@@ -4,7 +4,7 @@
 //! Times in milliseconds: lease 2, margin 1, command timeout 1, clock step 1. The check lasts 3 ms: a claim made at the
 //! start is seen as overdue at 2 ms and taken over at 3 ms.
 
-use locks::setup::Setup;
+use domain::setup::Setup;
 use strategies::Strategy;
 use strategies::pg_claim::PgClaim;
 

@@ -4,7 +4,7 @@
 //! Times in milliseconds: lease 3, margin 1, command timeout 1, clock step 1. Each check covers 4 clock steps, or 3 if
 //! the lock holder may be paused.
 
-use locks::setup::{Handler, Setup};
+use domain::setup::{Handler, Setup};
 use strategies::Strategy;
 use strategies::pg_lease::PgLease;
 

@@ -4,7 +4,7 @@
 //! Times in milliseconds: lease 1 (so the idle timeout is 3), safety margin 1, command timeout 1, clock step 1. Each
 //! check covers 3 clock steps.
 
-use locks::setup::{Handler, Setup};
+use domain::setup::{Handler, Setup};
 use strategies::Strategy;
 use strategies::pg_row_lock::PgRowLock;
 

@@ -6,8 +6,8 @@
 
 use std::cell::Cell;
 
-use locks::guard::Guard;
-use locks::setup::{Handler, Setup};
+use domain::guard::Guard;
+use domain::setup::{Handler, Setup};
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, TestCaseError, TestRng, TestRunner};
 use stateright::Model;

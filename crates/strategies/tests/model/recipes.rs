@@ -3,8 +3,8 @@
 //!
 //! A clock step is one second, because etcd counts in seconds. Every grant expires after two steps.
 
-use locks::guard::Guard;
-use locks::setup::Setup;
+use domain::guard::Guard;
+use domain::setup::Setup;
 use strategies::etcd_lease::EtcdLease;
 use strategies::k8s_lease::K8sLease;
 use strategies::pg_advisory::PgAdvisory;

@@ -4,8 +4,8 @@
 //! Times in milliseconds: lease 3, margin 1, command timeout 1, clock step 1. Each check covers 4 clock steps, with at
 //! most one fault of the Redis node.
 
-use locks::guard::Guard;
-use locks::setup::{Handler, Setup};
+use domain::guard::Guard;
+use domain::setup::{Handler, Setup};
 use strategies::Strategy;
 use strategies::redis_set_nx::RedisSetNx;
 

@@ -6,9 +6,9 @@
 //! A clock step is 2 ms. Times in clock steps: lease 3, clock drift margin 1, node timeout 1. Each check covers 4 clock
 //! steps. It covers only 3 if the lock holder may be paused, and only 1 if the replicas share two nodes.
 
-use locks::guard::Guard;
-use locks::setup::{Handler, Setup};
-use locks::strategy::restart_delay_ms;
+use domain::guard::Guard;
+use domain::setup::{Handler, Setup};
+use domain::strategy::restart_delay_ms;
 use strategies::Strategy;
 use strategies::redlock::Redlock;
 

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use locks::setup::Setup;
+use domain::setup::Setup;
 use stateright::{Checker, Model, Path};
 use strategies::model::command::ModelCommand;
 use strategies::model::world::{GUARDS, Message, MessageId, ModelStep, NAMES, World};

@@ -7,7 +7,7 @@
 
 use std::path::Path;
 
-use locks::setup::Setup;
+use domain::setup::Setup;
 use scenario::Scenario;
 
 use crate::invariants::{no_stale_effect_during_overlap, sections_never_overlap};

@@ -7,11 +7,11 @@
 
 use std::collections::BTreeSet;
 
-use locks::action::{Action, Advance, Direction, Fire, Links, NodeAction, Wait};
-use locks::event::CommandName;
-use locks::ids::{Endpoint, Gate};
-use locks::machine::{LockState, Outcome};
-use locks::setup::Setup;
+use domain::action::{Action, Advance, Direction, Fire, Links, NodeAction, Wait};
+use domain::event::CommandName;
+use domain::ids::{Endpoint, Gate};
+use domain::machine::{LockState, Outcome};
+use domain::setup::Setup;
 use scenario::{Bound, Expect, Scenario, Step as ScriptStep};
 use stateright::{Model, Path};
 use strategies::Op;

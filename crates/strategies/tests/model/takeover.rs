@@ -2,9 +2,9 @@
 //! tight: a shorter limit has a counterexample. Pauses and late messages are excluded, because they could prolong any
 //! wait.
 
-use locks::setup::Setup;
-use locks::strategy::LockAt;
-use locks::strategy::pg_row_lock::IDLE_LIMIT_LEASES;
+use domain::setup::Setup;
+use domain::strategy::LockAt;
+use domain::strategy::pg_row_lock::IDLE_LIMIT_LEASES;
 use strategies::model::world::World;
 use strategies::pg_claim::PgClaim;
 use strategies::pg_lease::PgLease;

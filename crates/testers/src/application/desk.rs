@@ -3,15 +3,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use domain::application::{BankError, Mishap, Naming, Note, Profile};
+use domain::event::{EffectAnswer, Kind, LoggedWhy, Source, Why};
+use domain::guard::Guard;
+use domain::ids::{AttemptId, Gate, SinkName, Slot};
+use domain::item;
+use domain::machine::{Outcome, TaskState};
 use engine::clock::now_us;
 use engine::run::log::Recorder;
-use locks::application::{BankError, Mishap, Naming, Note, Profile};
-use locks::event::{EffectAnswer, Kind, LoggedWhy, Source, Why};
-use locks::guard::Guard;
-use locks::ids::{AttemptId, Gate, SinkName, Slot};
-use locks::item;
-use locks::machine::{Outcome, TaskState};
-use schedulers::ticks::{SlotError, Ticks};
+use scheduler_rules::ticks::{SlotError, Ticks};
 use tokio::sync::oneshot;
 
 /// The most effects and jobs, counted together, that one item may have. Calls that name none count as one item.

@@ -8,13 +8,13 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use domain::ids::Endpoint;
 use engine::adapter::shebang;
 use engine::protocol::adapter::{Addresses, Program, ROLE};
 use engine::text::shortened;
 use engine::warden::limits::ResourceLimits;
 use engine::warden::{Io, Process, Spawn, Warden, WardenError};
-use locks::ids::Endpoint;
-use schedulers::manifest::{STORE_FOLDER, STORE_PORT};
+use scheduler_rules::manifest::{STORE_FOLDER, STORE_PORT};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 use tokio::net::unix::pipe;
 use tokio::time::sleep;

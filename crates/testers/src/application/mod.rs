@@ -15,7 +15,7 @@
 //! | `watch` | waits for the application, and keeps time |
 //! | `script` | the steps of each fault |
 //!
-//! The crate `schedulers` judges the log.
+//! The crate `scheduler-rules` judges the log.
 
 mod bank;
 mod desk;
@@ -38,22 +38,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
+use domain::application::{self, Note, Profile, Trial};
+use domain::catalog::Schedule;
+use domain::event::{EndReason, Event, Kind};
+use domain::setup::{Gated, Setup};
 use engine::error::LabError;
 use engine::lab::Lab;
 use engine::protocol::adapter::Program;
 use engine::run::ActError;
 use engine::run::environment::{Environment, Plan};
 use engine::run::log::new_run_id;
-use locks::application::{self, Note, Profile, Trial};
-use locks::catalog::Schedule;
-use locks::event::{EndReason, Event, Kind};
-use locks::setup::{Gated, Setup};
-use schedulers::check;
-use schedulers::history::History;
-use schedulers::manifest::StoreCommands;
-use schedulers::pace::Effort;
-pub use schedulers::pace::Forecast;
-use schedulers::verdict::{Verdict, Word};
+use scheduler_rules::check;
+use scheduler_rules::history::History;
+use scheduler_rules::manifest::StoreCommands;
+use scheduler_rules::pace::Effort;
+pub use scheduler_rules::pace::Forecast;
+use scheduler_rules::verdict::{Verdict, Word};
 use tokio::sync::OnceCell;
 use tokio_util::sync::CancellationToken;
 
@@ -165,7 +165,7 @@ impl Application {
             replicas: self.replica_names(),
             work_ms: self.profile.work_ms().unsigned_abs(),
             gated: Gated::No,
-            schedules: items.map(|item| Schedule::new(&locks::item::schedule(item), &every)).collect(),
+            schedules: items.map(|item| Schedule::new(&domain::item::schedule(item), &every)).collect(),
             application: Some(self.profile),
             ..Setup::default()
         };

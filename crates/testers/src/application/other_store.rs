@@ -6,15 +6,15 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use domain::event::{Blame, Kind, Problem, ProcessName, ProcessState};
+use domain::ids::Endpoint;
 use engine::clock::now_us;
 use engine::protocol::adapter::Program;
 use engine::run::ActError;
 use engine::run::log::Recorder;
 use engine::warden::{Exit, Process, Warden};
-use locks::event::{Blame, Kind, Problem, ProcessName, ProcessState};
-use locks::ids::Endpoint;
 use nix::sys::signal::Signal;
-use schedulers::manifest::{STORE_FOLDER, STORE_PORT};
+use scheduler_rules::manifest::{STORE_FOLDER, STORE_PORT};
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
-use schedulers::pace::{CORE, Pace};
+use scheduler_rules::pace::{CORE, Pace};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 
 pub(super) fn cores() -> usize {

@@ -6,16 +6,16 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use domain::application::{Mishap, Note, Profile};
+use domain::event::{Fault, Kind, ProcessName, ProcessState, Source};
 use engine::clock::now_us;
 use engine::protocol::adapter::Program;
 use engine::run::ActError;
 use engine::run::environment::Environment;
 use engine::warden::{Exit, Process, Warden, processes};
 use futures_util::future::{join_all, try_join_all};
-use locks::application::{Mishap, Note, Profile};
-use locks::event::{Fault, Kind, ProcessName, ProcessState, Source};
 use nix::sys::signal::Signal;
-use schedulers::start::Starts;
+use scheduler_rules::start::Starts;
 use tokio::time::{sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 

@@ -6,6 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use domain::ids::Endpoint;
 use engine::arena::Arena;
 use engine::error::LabError;
 use engine::lab::Lab;
@@ -16,7 +17,6 @@ use engine::run::environment::Environment;
 use engine::run::log::Recorder;
 use engine::stores::template::copy_tree;
 use engine::stores::{at, private_folder};
-use locks::ids::Endpoint;
 use sqlx::{AssertSqlSafe, ConnectOptions};
 use tokio::sync::mpsc;
 use tokio::time::timeout;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use engine::clock::now_us;
 use engine::run::log::Log;
-use schedulers::start::Starts;
+use scheduler_rules::start::Starts;
 use tokio::time::sleep;
 
 use super::bank::Bank;

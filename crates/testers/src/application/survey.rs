@@ -4,11 +4,11 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
+use domain::application::Mishap;
 use engine::run::environment::Environment;
-use locks::application::Mishap;
-use schedulers::check;
-use schedulers::history::History;
-use schedulers::pace::{Machine, Needs, Pace};
+use scheduler_rules::check;
+use scheduler_rules::history::History;
+use scheduler_rules::pace::{Machine, Needs, Pace};
 use tokio::time::sleep;
 
 use super::Application;

@@ -3,13 +3,13 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use domain::application::{Profile, SCHEDULE};
+use domain::event::Kind;
+use domain::ids::Slot;
 use engine::run::ActError;
 use engine::run::log::{Log, Recorder};
-use locks::application::{Profile, SCHEDULE};
-use locks::event::Kind;
-use locks::ids::Slot;
-use schedulers::history::History;
-use schedulers::ticks;
+use scheduler_rules::history::History;
+use scheduler_rules::ticks;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::now_ms;

@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use domain::action::Action;
 use futures_util::future::join_all;
-use locks::action::Action;
-use promises::history::shrink::{self, Shrinker};
-use promises::transcript::FaultKind;
+use lock_rules::history::shrink::{self, Shrinker};
+use lock_rules::transcript::FaultKind;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 

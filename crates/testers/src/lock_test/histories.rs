@@ -5,16 +5,16 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use domain::action::Action;
+use domain::event::EndReason;
 use engine::run::environment::Environment;
 use engine::run::runner::{self, Outcome};
 use engine::run::{ActError, actions};
 use futures_util::future::join_all;
-use locks::action::Action;
-use locks::event::EndReason;
-use promises::history::{self, Session};
-use promises::judge;
-use promises::plan::Survey;
-use promises::transcript::Transcript;
+use lock_rules::history::{self, Session};
+use lock_rules::judge;
+use lock_rules::plan::Survey;
+use lock_rules::transcript::Transcript;
 use tokio::task::spawn_blocking;
 
 use super::Phase;

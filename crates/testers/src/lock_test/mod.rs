@@ -1,4 +1,4 @@
-//! Plays the runs of `aegis lock test`. The crate `promises` plans, generates and judges them.
+//! Plays the runs of `aegis lock test`. The crate `lock-rules` plans, generates and judges them.
 //!
 //! | module | content |
 //! |---|---|
@@ -19,12 +19,12 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::time::Duration;
 
+use domain::event::Event;
+use domain::promise::Promise;
 use engine::lab::Lab;
 use engine::own::OwnLock;
-use locks::event::Event;
-use locks::promise::Promise;
-use promises::plan::{self, LEASE_MS, LongLease, MAX_LEASE_MS, Survey};
-use promises::transcript::FaultKind;
+use lock_rules::plan::{self, LEASE_MS, LongLease, MAX_LEASE_MS, Survey};
+use lock_rules::transcript::FaultKind;
 use scenario::Scenario;
 use tokio_util::sync::CancellationToken;
 

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
+use domain::action::Action;
+use domain::event::{Event, Kind};
+use domain::promise::Promise;
 use engine::run::runner::script_hash;
 use engine::text::shortened;
-use locks::action::Action;
-use locks::event::{Event, Kind};
-use locks::promise::Promise;
-use promises::judge::{Breach, Part};
-use promises::plan::Trial;
-use promises::transcript::Transcript;
+use lock_rules::judge::{Breach, Part};
+use lock_rules::plan::Trial;
+use lock_rules::transcript::Transcript;
 use scenario::Scenario;
 
 use super::{Finding, Source};

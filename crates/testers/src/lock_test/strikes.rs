@@ -2,8 +2,8 @@
 
 use engine::run::runner::Outcome;
 use futures_util::{StreamExt, stream};
-use promises::plan::{self, Trial};
-use promises::transcript::Transcript;
+use lock_rules::plan::{self, Trial};
+use lock_rules::transcript::Transcript;
 
 use super::sighting::Origin;
 use super::tester::{Played, Tester};

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use domain::event::Event;
 use engine::lab::Lab;
 use engine::own::OwnLock;
 use engine::run::runner::{Outcome, run_paced};
-use locks::event::Event;
-use promises::history;
-use promises::judge;
-use promises::transcript::Transcript;
+use lock_rules::history;
+use lock_rules::judge;
+use lock_rules::transcript::Transcript;
 use scenario::Scenario;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use locks::event::{Event, Kind, LoggedWhy, Reply, Why};
-use locks::ids::Endpoint;
-use locks::incident::Incident;
-use locks::matrix::{Advice, Coverage, Figures, Gap};
-use locks::setup::Setup;
-use locks::strategy::own::Profile;
-use locks::strategy::own::protocol::AdapterReply;
+use domain::event::{Event, Kind, LoggedWhy, Reply, Why};
+use domain::ids::Endpoint;
+use domain::incident::Incident;
+use domain::matrix::{Advice, Coverage, Figures, Gap};
+use domain::setup::Setup;
+use domain::strategy::own::Profile;
+use domain::strategy::own::protocol::AdapterReply;
 
 const REPAIR: &str =
     "Repair the adapter first: it failed although no fault was active. The run's log shows its output.";

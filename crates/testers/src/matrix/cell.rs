@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
+use domain::event::RunKind;
+use domain::guard::Guard;
+use domain::matrix::{Coverage, Figures, Limit};
+use domain::outcome::Summary;
+use domain::setup::{Setup, StrategyName};
+use domain::strategy;
 use engine::lab::Lab;
 use engine::own::OwnLock;
-use locks::event::RunKind;
-use locks::guard::Guard;
-use locks::matrix::{Coverage, Figures, Limit};
-use locks::outcome::Summary;
-use locks::setup::{Setup, StrategyName};
-use locks::strategy;
 use scenario::{Problem, Scenario};
 use tokio_util::sync::CancellationToken;
 
@@ -82,7 +82,7 @@ impl Cell {
             "{}--{}--{}{retry}",
             self.fault.name,
             self.strategy.to_string().replace('/', "."),
-            locks::guard::guard_name(self.guard)
+            domain::guard::guard_name(self.guard)
         )
     }
 

@@ -8,8 +8,8 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use locks::guard::Guard;
-use locks::matrix::{Coverage, Limit};
+use domain::guard::Guard;
+use domain::matrix::{Coverage, Limit};
 use serde::Deserialize;
 
 /// The expected result of one fault under one strategy.
@@ -109,7 +109,7 @@ mod tests {
 
     /// The failure matrix as a Markdown table, without a guard.
     fn matrix_table() -> String {
-        let names: Vec<&str> = locks::strategy::ALL.iter().map(|info| info.name).collect();
+        let names: Vec<&str> = domain::strategy::ALL.iter().map(|info| info.name).collect();
         let mut table = format!("| | {} |\n|---|{}\n", names.join(" | "), "---|".repeat(names.len()));
         for fault in scripted() {
             let _ = write!(table, "| {} (`{}`) |", fault.title, fault.name);
@@ -132,7 +132,7 @@ mod tests {
     fn incident_table() -> String {
         let names = ["none", "pg-lease", "pg-claim", "redis-set-nx", "redlock"];
         let mut table = format!("| | {} |\n|---|{}\n", names.join(" | "), "---|".repeat(names.len()));
-        for incident in locks::incident::Incident::ALL {
+        for incident in domain::incident::Incident::ALL {
             let outcome =
                 |name, retry| incidents::expected(incident, name, retry).map_or("–", |it| it.outcome(None).name());
             let cells = names.map(|name| match (outcome(name, true), outcome(name, false)) {

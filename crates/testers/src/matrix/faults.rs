@@ -4,10 +4,10 @@
 //! In a script, `@lock` stands for the store that holds the lock. A fault has several scripts if one does not fit every
 //! kind of store. If it has no script for a strategy's store, the fault does not apply to that strategy.
 
-use locks::ids::Endpoint;
-use locks::incident::Incident;
-use locks::setup::{Setup, StrategyName};
-use locks::strategy::{Info, LockAt, redlock};
+use domain::ids::Endpoint;
+use domain::incident::Incident;
+use domain::setup::{Setup, StrategyName};
+use domain::strategy::{Info, LockAt, redlock};
 use scenario::{Problem, Scenario};
 
 use super::premise::Premise::{self, Holder, LeaseEnds, LeaseLasts, Rival, UnrenewedLeaseEnds};
@@ -383,8 +383,8 @@ pub fn find(name: &str) -> Option<&'static Fault> {
 
 #[cfg(test)]
 mod tests {
-    use locks::ids::Endpoint::{Postgres, Redis, ZooKeeper};
-    use locks::strategy::own::Profile;
+    use domain::ids::Endpoint::{Postgres, Redis, ZooKeeper};
+    use domain::strategy::own::Profile;
 
     use super::*;
 
@@ -393,7 +393,7 @@ mod tests {
         let stores = [vec![Postgres], vec![ZooKeeper], vec![Redis(1)], redlock::NODES.to_vec()];
         let own = stores.map(|uses| Profile { uses, ..Profile::default() }.info());
         for fault in ALL {
-            for info in locks::strategy::ALL.iter().copied().chain(&own) {
+            for info in domain::strategy::ALL.iter().copied().chain(&own) {
                 let variants = info.variants.iter().map(|variant| Some(variant.name));
                 for read in variants.chain([None]).flat_map(|variant| fault.scripts(info, variant)) {
                     let scenario = read.unwrap_or_else(|found| panic!("{}", Problem::render_all(&found, fault.name)));

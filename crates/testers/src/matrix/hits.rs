@@ -4,12 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use locks::action::{Action, Advance, Role};
-use locks::event::{Event, Fault, Kind, ProcessName};
-use locks::ids::{AttemptId, Gate};
-use locks::log_model::Attempt;
-use locks::role::Roles;
-use locks::strategy::{self, LockAt};
+use domain::action::{Action, Advance, Role};
+use domain::event::{Event, Fault, Kind, ProcessName};
+use domain::ids::{AttemptId, Gate};
+use domain::log_model::Attempt;
+use domain::role::Roles;
+use domain::strategy::{self, LockAt};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Hits {
@@ -132,10 +132,10 @@ impl Reader {
 
 #[cfg(test)]
 mod tests {
-    use locks::event::{Blame, Problem, Source};
-    use locks::ids::{Slot, Token};
-    use locks::machine::Outcome;
-    use locks::setup::Setup;
+    use domain::event::{Blame, Problem, Source};
+    use domain::ids::{Slot, Token};
+    use domain::machine::Outcome;
+    use domain::setup::Setup;
 
     use super::*;
 
@@ -167,7 +167,7 @@ mod tests {
         };
         let process = ProcessName::Replica("B".to_owned());
         vec![
-            event(1, None, Kind::Set { change: locks::setup::SetupChange::default(), setup }),
+            event(1, None, Kind::Set { change: domain::setup::SetupChange::default(), setup }),
             event(2, None, due("A")),
             event(3, None, due("B")),
             event(10, None, granted),
@@ -216,7 +216,7 @@ mod tests {
     #[test]
     fn fault_without_a_target_is_reported() {
         let casting =
-            locks::action::RoleStep { replica: "B".to_owned(), is: Role::Waiter, schedule: None, limit_ms: 5 };
+            domain::action::RoleStep { replica: "B".to_owned(), is: Role::Waiter, schedule: None, limit_ms: 5 };
         let text = "nobody waited".to_owned();
         let log = [
             event(1, None, Kind::StepBegan { step: 1, action: Action::Role(casting) }),

@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use locks::guard::Guard;
-use locks::incident::Incident;
-use locks::outcome::TickOutcome;
+use domain::guard::Guard;
+use domain::incident::Incident;
+use domain::outcome::TickOutcome;
 use serde::Deserialize;
 
 /// The length of the longest reason that the page's detail bar should show.
@@ -57,7 +57,7 @@ mod tests {
     fn every_cell_has_one_entry_with_a_short_reason() {
         for incident in Incident::ALL {
             let entries = &ENTRIES.as_ref().unwrap()[&incident];
-            for (info, retry) in locks::strategy::ALL.iter().flat_map(|info| [(info, false), (info, true)]) {
+            for (info, retry) in domain::strategy::ALL.iter().flat_map(|info| [(info, false), (info, true)]) {
                 let count = entries.iter().filter(|entry| entry.is_for(info.name, retry)).count();
                 let cell = Cell::new(faults::find(incident.name()).unwrap(), info.name.into(), None).with_retry(retry);
                 let applies = cell.trial().unwrap().is_some();

@@ -3,8 +3,8 @@
 
 use std::sync::Arc;
 
-use locks::event::{Event, Kind};
-use locks::matrix::{Figures, Limit};
+use domain::event::{Event, Kind};
+use domain::matrix::{Figures, Limit};
 
 /// How long the first holder kept the lock, as a multiple of the lease. `None`: no other replica got the lock.
 pub fn held_for(events: &[Arc<Event>], lease_ms: u64) -> Option<u64> {
@@ -35,8 +35,8 @@ fn leases(ms: u64, lease_ms: u64) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use locks::event::Source;
-    use locks::ids::{AttemptId, Token};
+    use domain::event::Source;
+    use domain::ids::{AttemptId, Token};
 
     use super::*;
 

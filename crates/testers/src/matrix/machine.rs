@@ -4,9 +4,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use locks::action::Timeouts;
-use locks::event::{EffectAnswer, Event, Kind, Reply};
-use locks::matrix::Figures;
+use domain::action::Timeouts;
+use domain::event::{EffectAnswer, Event, Kind, Reply};
+use domain::matrix::Figures;
 
 /// Returns an explanation if machine load made the run inconclusive. `disconnected` names a replica that the scenario
 /// deliberately cuts off from the sink. Timeouts of that replica's writes are ignored.
@@ -60,9 +60,9 @@ fn disturbed_replicas(events: &[Arc<Event>]) -> Option<BTreeSet<&str>> {
 
 #[cfg(test)]
 mod tests {
-    use locks::action::{Action, Links};
-    use locks::event::{CommandName, Source};
-    use locks::ids::{AttemptId, Endpoint};
+    use domain::action::{Action, Links};
+    use domain::event::{CommandName, Source};
+    use domain::ids::{AttemptId, Endpoint};
 
     use super::*;
 
@@ -78,7 +78,7 @@ mod tests {
         event(Kind::Answered {
             attempt: Some(AttemptId { replica: replica.to_owned(), incarnation: 1, n: 1 }),
             lock: "settle-invoices".to_owned(),
-            command: locks::ids::CommandId(7),
+            command: domain::ids::CommandId(7),
             name: CommandName::Acquire.into(),
             reply: Reply::Unknown,
             took_us: 1_500_000,

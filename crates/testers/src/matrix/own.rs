@@ -3,11 +3,11 @@
 
 use std::sync::Arc;
 
-use locks::action::{Action, NodeAction, PostgresAction};
-use locks::event::{Event, Kind, Reply};
-use locks::guard::Guard;
-use locks::strategy::Info;
-use locks::strategy::own::{INFO, Profile};
+use domain::action::{Action, NodeAction, PostgresAction};
+use domain::event::{Event, Kind, Reply};
+use domain::guard::Guard;
+use domain::strategy::Info;
+use domain::strategy::own::{INFO, Profile};
 use scenario::{Scenario, Step};
 
 use super::faults::{LockLocation, script};
@@ -47,7 +47,7 @@ pub(super) fn obstacle(scenario: &Scenario, profile: &Profile) -> Option<&'stati
 
 pub(super) fn adapt(scenario: &mut Scenario) {
     // Keep only the first schedule. The scenarios use no other, and each one costs an adapter process per replica.
-    scenario.setup.schedules = locks::catalog::defaults()[..1].to_vec();
+    scenario.setup.schedules = domain::catalog::defaults()[..1].to_vec();
     for mut step in std::mem::take(&mut scenario.steps) {
         if let Action::Advance(advance) = &mut step.action {
             advance.limit_ms += EXTRA_LIMIT_MS;

@@ -6,10 +6,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use locks::event::{Event, Kind, LoggedWhy, Reply, Why};
-use locks::ids::AttemptId;
-use locks::log_model::Attempt;
-use locks::strategy::own::protocol::AdapterReply;
+use domain::event::{Event, Kind, LoggedWhy, Reply, Why};
+use domain::ids::AttemptId;
+use domain::log_model::Attempt;
+use domain::strategy::own::protocol::AdapterReply;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Premise {
@@ -134,9 +134,9 @@ impl Facts {
 
 #[cfg(test)]
 mod tests {
-    use locks::event::{CommandName, Source};
-    use locks::ids::{CommandId, Slot, Token};
-    use locks::machine::Outcome;
+    use domain::event::{CommandName, Source};
+    use domain::ids::{CommandId, Slot, Token};
+    use domain::machine::Outcome;
 
     use super::*;
 

@@ -6,12 +6,12 @@ use std::fmt::{self, Write};
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use domain::guard::{Guard, guard_name};
+use domain::matrix::Coverage;
+use domain::outcome::{Summary, TickNote, TickOutcome};
+use domain::setup::StrategyName;
 use engine::lab::Lab;
 use engine::own::OwnLock;
-use locks::guard::{Guard, guard_name};
-use locks::matrix::Coverage;
-use locks::outcome::{Summary, TickNote, TickOutcome};
-use locks::setup::StrategyName;
 use serde_json::{Value, json};
 
 use crate::matrix::cell::{Expectation, Measured};

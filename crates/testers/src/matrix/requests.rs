@@ -6,10 +6,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use locks::action::{Action, Advance, Direction};
-use locks::event::{Event, Kind, Reply, Source};
-use locks::ids::Gate;
-use locks::strategy::own;
+use domain::action::{Action, Advance, Direction};
+use domain::event::{Event, Kind, Reply, Source};
+use domain::ids::Gate;
+use domain::strategy::own;
 use scenario::{Scenario, Step};
 
 /// The most requests of one call at which the matrix strikes.
@@ -73,8 +73,8 @@ pub(super) fn striking_at(scenario: &Scenario, number: u64) -> Scenario {
 
 #[cfg(test)]
 mod tests {
-    use locks::event::{CommandName, Fault};
-    use locks::ids::{CommandId, Endpoint};
+    use domain::event::{CommandName, Fault};
+    use domain::ids::{CommandId, Endpoint};
 
     use super::*;
 

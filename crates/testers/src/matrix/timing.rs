@@ -1,7 +1,7 @@
 //! Adapts the matrix's fault scripts to the lease, work and pause durations that the user has specified.
 
 use clap::value_parser;
-use locks::action::{Action, NodeAction};
+use domain::action::{Action, NodeAction};
 use scenario::Scenario;
 
 /// The lease duration in the scripts that test lease expiry. Scripts with a longer lease assume that their lease never

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
+use domain::event::Event;
+use domain::matrix::{Coverage, Figures, Limit};
+use domain::setup::StrategyName;
 use engine::lab::Lab;
 use engine::own::OwnLock;
 use engine::run::adapters;
 use engine::run::runner::{Finished, Outcome, run_cancellable, script_hash};
-use locks::event::Event;
-use locks::matrix::{Coverage, Figures, Limit};
-use locks::setup::StrategyName;
 use scenario::Scenario;
 use tokio_util::sync::CancellationToken;
 

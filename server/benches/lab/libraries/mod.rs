@@ -6,11 +6,11 @@ use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
+use domain::ids::Endpoint;
 use engine::arena::Arena;
 use engine::lab::Lab;
 use engine::link::{Links, Upstream};
 use engine::protocol::adapter::Addresses;
-use locks::ids::Endpoint;
 use server::cli::gallery;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::process::Command;

@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::time::{Duration, Instant};
 
+use domain::event::{CommandName, Param, StoreCommand};
+use domain::ids::Endpoint;
 use engine::arena::Arena;
 use engine::link::Links;
 use futures_util::future::join_all;
-use locks::event::{CommandName, Param, StoreCommand};
-use locks::ids::Endpoint;
 use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, Cmd, RedisConnectionInfo, Script, Value};
 use sqlx::postgres::{PgArguments, PgConnectOptions, PgRow, PgSslMode};

@@ -8,11 +8,11 @@ mod replica;
 
 use std::time::{Duration, Instant};
 
+use domain::ids::{Endpoint, Slot};
+use domain::strategy::{self, LockAt};
 use engine::arena::Arena;
 use engine::link::Links;
 use futures_util::future::join_all;
-use locks::ids::{Endpoint, Slot};
-use locks::strategy::{self, LockAt};
 use tokio::sync::mpsc;
 
 use crate::Failure;

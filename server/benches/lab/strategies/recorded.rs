@@ -1,7 +1,7 @@
 //! Records the store commands of one lock attempt from a replica's events. They are the benchmark's baseline, because
 //! any implementation of the lock strategy has to send them.
 
-use locks::event::{CommandName, Kind, Line, Param, StoreCommand};
+use domain::event::{CommandName, Kind, Line, Param, StoreCommand};
 
 use super::SCHEDULE;
 

@@ -3,14 +3,14 @@
 
 use std::time::Duration;
 
+use domain::event::{CommandName, Kind, Line};
+use domain::ids::{SinkName, Slot};
+use domain::setup::{Gated, Setup};
+use domain::strategy;
 use engine::arena::Arena;
 use engine::arena::replica::ReplicaProcess;
 use engine::link::Links;
 use engine::protocol::control::Control;
-use locks::event::{CommandName, Kind, Line};
-use locks::ids::{SinkName, Slot};
-use locks::setup::{Gated, Setup};
-use locks::strategy;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::net::unix::pipe;
 use tokio::time::{sleep, timeout};

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use engine::text::is_unprintable;
 use scenario::Problem;
-use schedulers::manifest::{self, Command, Manifest, StoreCommands};
+use scheduler_rules::manifest::{self, Command, Manifest, StoreCommands};
 use testers::application::Application;
 
 use crate::cli::command::read_text;

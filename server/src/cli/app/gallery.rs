@@ -8,13 +8,13 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::{fs, io};
 
+use domain::application::Trial;
 use engine::lab::{Lab, LabConfig};
 use engine::output;
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
-use locks::application::Trial;
-use schedulers::gallery::{Gallery, Recorded, Results};
-use schedulers::verdict::Word;
+use scheduler_rules::gallery::{Gallery, Recorded, Results};
+use scheduler_rules::verdict::Word;
 use testers::application::{Application, Measured, Prepared};
 use testers::matrix::report::default_folder;
 use tokio_util::sync::CancellationToken;

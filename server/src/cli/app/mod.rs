@@ -16,11 +16,11 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
 
+use domain::application::Trial;
 use engine::lab::{Lab, LabConfig};
 use engine::output;
-use locks::application::Trial;
-use schedulers::verdict::Word;
-use schedulers::{advice, check};
+use scheduler_rules::verdict::Word;
+use scheduler_rules::{advice, check};
 use testers::application::{Application, PrepareError, Prepared};
 use tokio_util::sync::CancellationToken;
 
@@ -41,7 +41,7 @@ pub enum Command {
     /// Run the application without faults, and say what is wrong with its set-up.
     Check {
         /// The application's aegis.toml, or its folder.
-        #[arg(default_value = schedulers::manifest::FILE)]
+        #[arg(default_value = scheduler_rules::manifest::FILE)]
         file: PathBuf,
         #[command(flatten)]
         lab: Box<LabConfig>,

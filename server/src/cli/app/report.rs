@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use domain::application::Trial;
 use engine::output;
-use locks::application::Trial;
-use schedulers::advice;
-use schedulers::verdict::{RULES, Verdict, Word};
+use scheduler_rules::advice;
+use scheduler_rules::verdict::{RULES, Verdict, Word};
 use serde_json::{Value, json};
 use testers::application::Application;
 

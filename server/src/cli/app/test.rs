@@ -6,14 +6,14 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use domain::application::Trial;
 use engine::lab::{Lab, LabConfig};
 use engine::output;
 use engine::run::export::Export;
 use engine::run::script;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use locks::application::Trial;
-use schedulers::check;
+use scheduler_rules::check;
 use testers::application::{Application, Measured, PrepareError, Prepared};
 use tokio_util::sync::CancellationToken;
 
@@ -29,7 +29,7 @@ const JOBS_HELP: &str =
 #[command(after_help = faults_help(), mut_arg("jobs", |jobs| jobs.help(JOBS_HELP)))]
 pub struct Args {
     /// The application's aegis.toml, or its folder.
-    #[arg(default_value = schedulers::manifest::FILE)]
+    #[arg(default_value = scheduler_rules::manifest::FILE)]
     file: PathBuf,
     /// Faults, separated by commas (default: all but those of --thorough).
     #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = trial)]

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use locks::promise::Promise;
-use locks::setup::StrategyName;
-use locks::strategy::own::Profile;
+use domain::promise::Promise;
+use domain::setup::StrategyName;
+use domain::strategy::own::Profile;
 use serde::Serialize;
 use serde_json::{Value, json};
 use testers::lock_test::{Finding, Options, Source, Tested};

@@ -1,9 +1,9 @@
 //! Says what a test has tried and what it has not, so that "no finding" is not read as more than it is.
 
-use locks::action::StoreError;
-use locks::ids::Endpoint;
-use locks::strategy::own::Profile;
-use promises::transcript::FaultKind;
+use domain::action::StoreError;
+use domain::ids::Endpoint;
+use domain::strategy::own::Profile;
+use lock_rules::transcript::FaultKind;
 use testers::lock_test::{Options, Source, Tested};
 
 /// What the protocol has no words for, and the faults that the test never plays.

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use locks::catalog::{self, Change, Schedule};
+use domain::catalog::{self, Change, Schedule};
 use scenario::cron::crontab::{HASH_KEY, Hashes};
 use scenario::{MAX_BYTES, Problem, cron};
 use toml_edit::{ArrayOfTables, DocumentMut, Item, Table};

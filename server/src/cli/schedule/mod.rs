@@ -7,9 +7,9 @@ use std::process::ExitCode;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args as ClapArgs, Subcommand};
+use domain::action::Action;
+use domain::catalog::{Change, Dialect, Schedule};
 use engine::output;
-use locks::action::Action;
-use locks::catalog::{Change, Dialect, Schedule};
 use scenario::cron::timetable::{self, Timetable};
 use scenario::cron::zone::Zone;
 use scenario::cron::{self, crontab};

@@ -10,8 +10,8 @@ use app::lesson::finale::data::{BenchPage, NightPage, NightStatus};
 use chrono::Utc;
 use course::lesson::finale::{self, InvalidSwitches, Switch, Switches};
 use course::lesson::scripts::TICK_MS;
+use domain::incident::Incident;
 use film::Film;
-use locks::incident::Incident;
 
 use self::nights::{Nights, Origin};
 use super::{Tutor, TutorError};

@@ -10,11 +10,11 @@ use std::time::Instant;
 use app::lesson::finale::compose::Runs;
 use app::lesson::finale::data::NightStatus;
 use course::lesson::finale::{self, NIGHTS, Switches};
+use domain::event::{Event, RunKind};
+use domain::incident::Incident;
+use domain::matrix::Coverage;
 use engine::run::export::judged;
 use engine::run::runner::script_hash;
-use locks::event::{Event, RunKind};
-use locks::incident::Incident;
-use locks::matrix::Coverage;
 use testers::matrix::trial::{CellError, Trial};
 use tokio::sync::Semaphore;
 

@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use app::run::puzzle::{self, Click, PuzzleState, Round, sends_message};
 use app::run::state::RunState;
 use course::lesson::puzzle::{Move, Puzzle, Remedy, Standing, Way};
-use locks::action::Action;
-use locks::ids::Endpoint;
-use locks::tool::Tool;
+use domain::action::Action;
+use domain::ids::Endpoint;
+use domain::tool::Tool;
 use scenario::{Expect, Scenario, Step};
 use serde::{Deserialize, Serialize};
 

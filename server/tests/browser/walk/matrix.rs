@@ -33,7 +33,7 @@ pub async fn costs(one: &Learner) {
     let bars = format!(
         "return document.querySelectorAll('#l-costs tbody tr').length === {}
             && document.querySelectorAll('#l-costs rect').length > 10",
-        locks::strategy::ALL.len()
+        domain::strategy::ALL.len()
     );
     one.until("the costs as bars", &bars).await;
 }

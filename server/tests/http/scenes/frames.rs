@@ -1,10 +1,10 @@
 //! Compares a run's frames with its log. Reads the log by itself, without the code that makes the frames.
 
+use domain::event::{EffectAnswer, Event, Kind, Source};
+use domain::ids::{AttemptId, Gate};
+use domain::machine::{LockState, TaskState};
+use domain::strategy::Anchor;
 use film::{Change, Frame, Health, Reel, Verb};
-use locks::event::{EffectAnswer, Event, Kind, Source};
-use locks::ids::{AttemptId, Gate};
-use locks::machine::{LockState, TaskState};
-use locks::strategy::Anchor;
 
 use crate::common::learner::Learner;
 

@@ -5,8 +5,8 @@ pub mod frames;
 use app::lesson::pages::Lesson;
 use app::lesson::scenes::data::{Activity, LearnerState, SceneData};
 use app::theatre::screening::{RunStatus, cut_ms};
+use domain::machine::TaskState;
 use film::{Picture, Show};
-use locks::machine::TaskState;
 
 use crate::common::learner::{Learner, form};
 use crate::common::served::Served;
@@ -90,7 +90,7 @@ fn check_matrix(learner: &Learner, step: u8, scene: &SceneData) {
         let Some(expected) = testers::matrix::incidents::expected(told.incident, &strategy, told.retry) else {
             continue;
         };
-        let guard = locks::guard::guard_name(told.guard);
+        let guard = domain::guard::guard_name(told.guard);
         let retry = if told.retry { "on" } else { "off" };
         let query = format!("guard={guard}&retry={retry}&cell={strategy}/{}", told.incident.name());
         // A run is stored a moment after its log has ended.

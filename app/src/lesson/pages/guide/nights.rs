@@ -4,11 +4,11 @@ use std::cmp::Reverse;
 
 use course::lesson::advice::plan::Plan;
 use course::lesson::advice::{Job, Length, Store};
+use domain::application::{Strike, Trial};
+use domain::incident::Incident;
+use domain::outcome::{Summary, TickNote};
 use leptos::prelude::*;
-use locks::application::{Strike, Trial};
-use locks::incident::Incident;
-use locks::outcome::{Summary, TickNote};
-use schedulers::verdict::{Struck, Verdict, Word};
+use scheduler_rules::verdict::{Struck, Verdict, Word};
 
 use crate::lesson::pages::systems::Tested;
 use crate::ui::icons::Icon;

@@ -2,8 +2,8 @@
 
 use course::lesson::advice::schedule::{Clock, Schedule, Unreadable};
 use course::lesson::advice::{Job, JobQuestion, QUESTIONS, Typed};
+use domain::catalog::Dialect;
 use leptos::prelude::*;
-use locks::catalog::Dialect;
 use scenario::cron::zone;
 
 use crate::lesson::scenes::data::{Choice, Picks};

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use locks::application::{Profile, Strike, Trial};
-use locks::outcome::{TickNote, TickOutcome};
-use schedulers::gallery::Results;
-use schedulers::verdict::{Verdict, Word};
+use domain::application::{Profile, Strike, Trial};
+use domain::outcome::{TickNote, TickOutcome};
+use scheduler_rules::gallery::Results;
+use scheduler_rules::verdict::{Verdict, Word};
 
 use crate::application::gallery::{Column, Finding, GalleryCell, GalleryGrid};
 use crate::run::data::AppResult;
@@ -143,7 +143,7 @@ fn last_date(all: &[Tested]) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use schedulers::verdict::RULES;
+    use scheduler_rules::verdict::RULES;
     use serde_json::{from_value, json};
 
     use super::*;

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 
+use domain::machine::TaskState;
 use film::{Frame, Replica};
 use leptos::prelude::*;
-use locks::machine::TaskState;
 
 use super::picture::{enlarge, result, runs};
 use crate::lesson::scenes::data::RunData;

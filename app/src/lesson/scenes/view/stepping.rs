@@ -1,7 +1,7 @@
 //! The controls of a run that the learner steps by hand.
 
+use domain::strategy::Anchor;
 use leptos::prelude::*;
-use locks::strategy::Anchor;
 
 use super::controls::{QUIET, actions, body, heading, hint, submit};
 use super::{orders, questions};

@@ -3,9 +3,9 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use domain::packed::unpack_text;
 use leptos::prelude::*;
 use leptos::task::spawn_local;
-use locks::packed::unpack_text;
 use serde_json::json;
 
 use crate::run::components::view_state::{Notice, Rules, ViewState};

@@ -1,8 +1,8 @@
 //! The tab with the events of the log, newest first, and a text filter.
 
+use domain::application::Note;
+use domain::event::{Event, Kind};
 use leptos::prelude::*;
-use locks::application::Note;
-use locks::event::{Event, Kind};
 
 use crate::run::components::event_link::EventLink;
 use crate::run::components::view_state::view_state;

@@ -1,7 +1,7 @@
 //! The tab with the strategy's state machine and each replica's position in it, as of the event at the playhead.
 
+use domain::event::Event;
 use leptos::prelude::*;
-use locks::event::Event;
 
 use crate::run::components::machine::StateMachine;
 use crate::run::components::view_state::view_state;

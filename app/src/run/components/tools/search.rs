@@ -1,10 +1,10 @@
 //! The panel "How can this break?". It requests one search per kind of harm, one after another, and keeps the results
 //! until the set-up changes.
 
+use domain::harm::Harm;
+use domain::outcome::{Summary, TickNote, TickOutcome};
+use domain::setup::Setup;
 use leptos::prelude::*;
-use locks::harm::Harm;
-use locks::outcome::{Summary, TickNote, TickOutcome};
-use locks::setup::Setup;
 use serde_json::json;
 
 use crate::run::components::button::{button, face};

@@ -1,9 +1,9 @@
 //! Makes the film of the job or tick in focus, and chooses the frame on the stage. At [`Pace::Live`] the stage follows
 //! the present. At any other pace it stays with its tick, and the drawer follows the stage.
 
+use domain::ids::Slot;
 use film::{Film, Focus, Show};
 use leptos::prelude::*;
-use locks::ids::Slot;
 
 use super::{Playhead, Tab, ViewState};
 use crate::run::state::view::catalog;

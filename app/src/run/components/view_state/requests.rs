@@ -3,11 +3,11 @@
 
 use std::collections::VecDeque;
 
+use domain::event::Event;
+use domain::packed::unpack_events;
+use domain::setup::Setup;
 use leptos::prelude::*;
 use leptos::task::spawn_local;
-use locks::event::Event;
-use locks::packed::unpack_events;
-use locks::setup::Setup;
 use serde_json::{Value, json};
 
 use super::{Notice, Stream, ViewState};

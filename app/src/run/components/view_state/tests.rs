@@ -3,8 +3,8 @@
 #[path = "../../../../tests/sample/mod.rs"]
 mod sample;
 
-use locks::action::Action;
-use locks::outcome::TickOutcome;
+use domain::action::Action;
+use domain::outcome::TickOutcome;
 
 use super::*;
 use crate::run::story::Conclusion;

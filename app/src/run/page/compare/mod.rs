@@ -1,7 +1,7 @@
 //! The page that compares two runs: their settings, verdicts and timelines. It works without JavaScript.
 
+use domain::setup::Setup;
 use leptos::prelude::*;
-use locks::setup::Setup;
 use serde_json::Value;
 
 use super::short_id;
@@ -116,10 +116,10 @@ fn as_text(value: Option<&Value>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use locks::event::{CommandName, Event, Fault, Kind};
-    use locks::guard::Guard;
-    use locks::ids::Endpoint;
-    use locks::setup::Gated;
+    use domain::event::{CommandName, Event, Fault, Kind};
+    use domain::guard::Guard;
+    use domain::ids::Endpoint;
+    use domain::setup::Gated;
     use serde::Deserialize;
 
     use super::*;

@@ -1,6 +1,6 @@
 //! Sorts runs into groups, and matches them against the text of the filter.
 
-use locks::event::RunKind;
+use domain::event::RunKind;
 
 use crate::run::data::RunLine;
 use crate::run::state::setup_period::with_titles;

@@ -1,8 +1,8 @@
 //! The table of stored runs. Its checkboxes select two runs to compare.
 
+use domain::event::EndReason;
 use leptos::ev::{Event, SubmitEvent};
 use leptos::prelude::*;
-use locks::event::EndReason;
 use wasm_bindgen::JsCast;
 use web_sys::HtmlInputElement;
 

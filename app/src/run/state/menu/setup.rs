@@ -1,10 +1,10 @@
 //! The choices that start the lab again: locks, the bank's checks and incidents.
 
+use domain::guard::Guard;
+use domain::incident::Incident;
+use domain::setup::{Gated, Setup, SetupChange};
+use domain::strategy;
 use film::{LESSON_STRATEGIES, lock_title};
-use locks::guard::Guard;
-use locks::incident::Incident;
-use locks::setup::{Gated, Setup, SetupChange};
-use locks::strategy;
 use serde::Serialize;
 
 use super::{DIVIDER, Entry, EntryKind, entry, stores_title, submenu};

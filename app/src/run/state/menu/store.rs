@@ -1,6 +1,6 @@
 //! The menu of a store or a node. What needs control of a store's process is unavailable on shared stores.
 
-use locks::ids::Endpoint;
+use domain::ids::Endpoint;
 use serde_json::json;
 
 use super::{DIVIDER, Entry, EntryKind, action, entry, node_title, other_stores, submenu, wire};

@@ -1,6 +1,6 @@
 //! The menu of a wire.
 
-use locks::ids::Endpoint;
+use domain::ids::Endpoint;
 use serde_json::{Value, json};
 
 use super::{DIVIDER, Entry, action, node_title, submenu};

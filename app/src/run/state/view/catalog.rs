@@ -1,6 +1,6 @@
 //! Compares the run's configured schedules (the catalog) with the timers that each replica has set.
 
-use locks::event::Schedule;
+use domain::event::Schedule;
 
 use crate::run::state::RunState;
 use crate::run::state::replica::Process;

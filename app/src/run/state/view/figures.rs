@@ -1,6 +1,6 @@
 //! The six counters of a verdict, for the timeline and for the comparison of two runs.
 
-use locks::judge::{Finding, Verdict};
+use domain::judge::{Finding, Verdict};
 
 use crate::run::state::RunState;
 use crate::ui::words;

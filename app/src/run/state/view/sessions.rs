@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 
 use borsh::{BorshDeserialize, BorshSerialize};
-use locks::action::{Action, Wait};
-use locks::event::{Event, Kind, Param, Reply, RunKind, Source};
-use locks::ids::Endpoint;
+use domain::action::{Action, Wait};
+use domain::event::{Event, Kind, Param, Reply, RunKind, Source};
+use domain::ids::Endpoint;
 use serde_json::Value;
 
 /// One step of a grading run, with its results.

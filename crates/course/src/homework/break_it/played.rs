@@ -1,9 +1,9 @@
 //! Moves that were played on the stage: takes them from a run's log, reads them from an answer, and puts them into
 //! words. An answer stores each as a step of a scenario file, such as `step = "A"`.
 
-use locks::action::{Action, Advance, Direction, Links, NodeAction, Wait};
-use locks::event::{Event, Kind};
-use locks::ids::{Endpoint, Gate};
+use domain::action::{Action, Advance, Direction, Links, NodeAction, Wait};
+use domain::event::{Event, Kind};
+use domain::ids::{Endpoint, Gate};
 use scenario::Scenario;
 use scenario::read::problems::Problems;
 

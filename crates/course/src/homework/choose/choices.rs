@@ -1,7 +1,7 @@
 //! Parses the learner's choices from TOML. Errors carry a line and column.
 
-use locks::guard::Guard;
-use locks::setup::StrategyName;
+use domain::guard::Guard;
+use domain::setup::StrategyName;
 use scenario::read::node::{Node, Table, Value};
 use scenario::read::problems::Problems;
 

@@ -4,7 +4,7 @@ mod judge;
 mod reasons;
 pub mod schedules;
 
-use locks::ids::Endpoint;
+use domain::ids::Endpoint;
 
 use super::definition::{Exercise, Language};
 use super::schedule::ExerciseSettings;

@@ -5,7 +5,7 @@ mod judge;
 mod reasons;
 mod schedules;
 
-use locks::ids::Endpoint;
+use domain::ids::Endpoint;
 
 use super::definition::{Exercise, Language};
 use super::lua::LuaExercise;

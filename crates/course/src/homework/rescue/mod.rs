@@ -3,7 +3,7 @@
 mod judge;
 mod schedules;
 
-use locks::ids::Endpoint;
+use domain::ids::Endpoint;
 
 use super::definition::{Exercise, Language};
 use super::reason::{BrokenRule, Reason};

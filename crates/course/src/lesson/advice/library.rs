@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use chrono::{DateTime, Datelike, Timelike, Utc};
-use locks::catalog::Dialect;
+use domain::catalog::Dialect;
 use scenario::cron::timetable::Timetable;
 
 use super::recipe::Language;

@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use locks::catalog::Dialect;
+use domain::catalog::Dialect;
 use scenario::cron::timetable::Timetable;
 use scenario::cron::zone::Zone;
 use scenario::cron::{InvalidSchedule, nickname};

@@ -1,7 +1,7 @@
 //! The job's code under a setting of the switches. It is cut from `Settlement.java`, which `scripts/test` compiles
 //! against ShedLock.
 
-use locks::strategy::Anchor;
+use domain::strategy::Anchor;
 
 use super::{Switch, Switches};
 

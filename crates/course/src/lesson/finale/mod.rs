@@ -15,11 +15,11 @@ mod switches;
 #[cfg(test)]
 mod tests;
 
-use locks::catalog::Schedule;
-use locks::guard::Guard;
-use locks::incident::Incident;
-use locks::setup::{Handler, Setup};
-use locks::strategy::{none, pg_lease};
+use domain::catalog::Schedule;
+use domain::guard::Guard;
+use domain::incident::Incident;
+use domain::setup::{Handler, Setup};
+use domain::strategy::{none, pg_lease};
 use scenario::Scenario;
 pub use switches::{InvalidSwitches, Switch, Switches};
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use locks::incident::Incident;
-use locks::outcome::{Summary, TickNote, TickOutcome};
+use domain::incident::Incident;
+use domain::outcome::{Summary, TickNote, TickOutcome};
 
 use super::{NIGHTS, Switch, Switches};
 

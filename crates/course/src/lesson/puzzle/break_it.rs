@@ -1,6 +1,6 @@
 //! The two boards of the exercise `break`. Its grader plays the moves again.
 
-use locks::tool::Tool;
+use domain::tool::Tool;
 
 use super::moves::fire;
 use super::play::Cause;

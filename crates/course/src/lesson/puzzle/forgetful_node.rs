@@ -1,10 +1,10 @@
 //! The puzzle of step 6: any two majorities share a node, which helps only as long as that node remembers its vote.
 
-use locks::action::NextMove::{Pay, Run};
-use locks::action::{Action, Milestone, NodeAction};
-use locks::event::{CommandName, Fault, ProcessName};
-use locks::ids::Endpoint;
-use locks::tool::Tool;
+use domain::action::NextMove::{Pay, Run};
+use domain::action::{Action, Milestone, NodeAction};
+use domain::event::{CommandName, Fault, ProcessName};
+use domain::ids::Endpoint;
+use domain::tool::Tool;
 
 use super::moves::{ACQUIRE, fire, step, steps};
 use super::play::Cause;

@@ -1,11 +1,11 @@
 //! The puzzle of step 8: a bank that remembers the highest fencing token stops a late payment only if it comes second.
 
-use locks::action::NextMove::{Pay, Run};
-use locks::action::{Action, Milestone};
-use locks::guard::Guard;
-use locks::outcome::TickNote;
-use locks::setup::Setup;
-use locks::tool::Tool;
+use domain::action::NextMove::{Pay, Run};
+use domain::action::{Action, Milestone};
+use domain::guard::Guard;
+use domain::outcome::TickNote;
+use domain::setup::Setup;
+use domain::tool::Tool;
 
 use super::moves::{fire, step, strike};
 use super::{A, B, Move, Play, Puzzle, Remedy, Standing, Way, nightly};

@@ -1,10 +1,10 @@
 //! The puzzle of step 4: a replica without an answer cannot know whether its request took effect.
 
-use locks::action::Direction;
-use locks::action::NextMove::{Pay, Release, Run};
-use locks::event::Fault;
-use locks::ids::Endpoint;
-use locks::tool::Tool;
+use domain::action::Direction;
+use domain::action::NextMove::{Pay, Release, Run};
+use domain::event::Fault;
+use domain::ids::Endpoint;
+use domain::tool::Tool;
 
 use super::moves::{ACQUIRE, fire};
 use super::{A, B, Move, Play, Puzzle, Standing, Way, without_retry};

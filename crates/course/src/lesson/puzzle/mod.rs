@@ -13,11 +13,11 @@ mod play;
 #[cfg(test)]
 mod tests;
 
-use locks::action::Action;
-use locks::event::RunKind;
-use locks::guard::Guard;
-use locks::setup::Setup;
-use locks::tool::Tool;
+use domain::action::Action;
+use domain::event::RunKind;
+use domain::guard::Guard;
+use domain::setup::Setup;
+use domain::tool::Tool;
 pub use moves::Move;
 use play::Play;
 

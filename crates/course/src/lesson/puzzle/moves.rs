@@ -1,8 +1,8 @@
 //! The moves of a puzzle. A move is one click, and consists of ordinary actions of the lab.
 
-use locks::action::{Action, Direction, Fire, Links, Milestone, NextMove, NodeAction};
-use locks::event::CommandName;
-use locks::ids::Endpoint;
+use domain::action::{Action, Direction, Fire, Links, Milestone, NextMove, NodeAction};
+use domain::event::CommandName;
+use domain::ids::Endpoint;
 use serde::{Deserialize, Serialize};
 
 use crate::lesson::record::SCHEDULE;

@@ -1,8 +1,8 @@
 //! The puzzle of step 5: a correct lease and a careful job still pay twice, in three ways.
 
-use locks::action::Action;
-use locks::action::NextMove::{Pay, Release, Retry, Run};
-use locks::tool::Tool;
+use domain::action::Action;
+use domain::action::NextMove::{Pay, Release, Retry, Run};
+use domain::tool::Tool;
 
 use super::moves::{ACQUIRE, fire, steps, strike};
 use super::play::Cause;

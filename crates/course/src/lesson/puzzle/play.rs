@@ -1,9 +1,9 @@
 //! What a puzzle's judge needs to know about the tick, and the endings that all puzzles share. Undo plays the other
 //! moves again on a new tick, so only the latest tick counts.
 
-use locks::event::Fault;
-use locks::machine::Outcome;
-use locks::outcome::{TickNote, TickOutcome, TickResult};
+use domain::event::Fault;
+use domain::machine::Outcome;
+use domain::outcome::{TickNote, TickOutcome, TickResult};
 
 use super::Standing;
 use crate::lesson::record::{AttemptRecord, Record};

@@ -8,14 +8,14 @@ mod queries;
 use std::collections::BTreeMap;
 use std::ops::Deref;
 
-use locks::action::Direction;
-use locks::event::{CommandName, Event, Kind, LoggedName, Reply};
-use locks::ids::{AttemptId, CommandId, Endpoint};
-use locks::judge::{Finding, Judge};
-use locks::log_model::{Attempt, Faults, LockReading, Processes, SettledEffect};
-pub use locks::log_model::{FaultSpan as Span, Moment};
-use locks::machine::TaskState;
-use locks::setup::Setup;
+use domain::action::Direction;
+use domain::event::{CommandName, Event, Kind, LoggedName, Reply};
+use domain::ids::{AttemptId, CommandId, Endpoint};
+use domain::judge::{Finding, Judge};
+use domain::log_model::{Attempt, Faults, LockReading, Processes, SettledEffect};
+pub use domain::log_model::{FaultSpan as Span, Moment};
+use domain::machine::TaskState;
+use domain::setup::Setup;
 
 /// The name of the cron job that the lesson uses as its example.
 pub const SCHEDULE: &str = "settle-invoices";

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use locks::event::{EffectAnswer, Fault, ProcessName};
-use locks::guard::Guard;
-use locks::ids::Slot;
-use locks::judge::{Finding, Verdict};
-use locks::log_model::{Process, SettledEffect};
-use locks::machine::LockState;
-use locks::setup::Setup;
+use domain::event::{EffectAnswer, Fault, ProcessName};
+use domain::guard::Guard;
+use domain::ids::Slot;
+use domain::judge::{Finding, Verdict};
+use domain::log_model::{Process, SettledEffect};
+use domain::machine::LockState;
+use domain::setup::Setup;
 
 use super::{AttemptRecord, MAX_DELAY_US, Moment, Record, SCHEDULE, Span};
 

@@ -5,10 +5,10 @@ mod tests;
 
 use std::collections::BTreeSet;
 
+use domain::guard::Guard;
+use domain::ids::{Gate, Slot};
+use domain::setup::Setup;
 use film::{Frame, Part};
-use locks::guard::Guard;
-use locks::ids::{Gate, Slot};
-use locks::setup::Setup;
 
 use super::record::Moment;
 use super::{Check, DONE_ONLY, Evaluation, LessonStep, Record, Scene, TOO_LATE, Task};

@@ -4,12 +4,12 @@
 #[cfg(test)]
 mod tests;
 
+use domain::guard::Guard;
+use domain::ids::{Gate, Slot};
+use domain::machine::Outcome;
+use domain::setup::Setup;
+use domain::strategy::{self, LockScope};
 use film::{Film, Frame, Part, Picture, RunResult};
-use locks::guard::Guard;
-use locks::ids::{Gate, Slot};
-use locks::machine::Outcome;
-use locks::setup::Setup;
-use locks::strategy::{self, LockScope};
 
 use super::record::{AttemptRecord, SCHEDULE};
 use super::scene::{self, Stop};

@@ -5,8 +5,8 @@ mod scenes;
 #[cfg(test)]
 mod tests;
 
-use locks::event::{CommandName, Param, Reply};
-use locks::machine::{Outcome, TaskState};
+use domain::event::{CommandName, Param, Reply};
+use domain::machine::{Outcome, TaskState};
 
 use super::{Check, DONE_ONLY, Evaluation, LessonStep, NOT_CLOSED, Record, TOO_LATE, Task};
 use crate::lesson::record::AttemptRecord;

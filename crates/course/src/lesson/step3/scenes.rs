@@ -1,8 +1,8 @@
 //! The scenes of lesson step 3. Defines where each one stops and how each run is summarized.
 
+use domain::ids::Gate;
+use domain::strategy::Anchor;
 use film::{Frame, Part, Picture};
-use locks::ids::Gate;
-use locks::strategy::Anchor;
 
 use crate::lesson::scene::{self, NECK_AND_NECK, Scene};
 

@@ -55,7 +55,7 @@ fn both_enter_when_both_checked_before_acquiring() {
         by("A.1.1"),
         Kind::GateReached {
             attempt: id("A.1.1"),
-            gate: locks::ids::Gate::Effect,
+            gate: domain::ids::Gate::Effect,
             text: String::new(),
             params: Vec::new(),
         },
@@ -65,7 +65,7 @@ fn both_enter_when_both_checked_before_acquiring() {
         by("B.1.1"),
         Kind::GateReached {
             attempt: id("B.1.1"),
-            gate: locks::ids::Gate::Effect,
+            gate: domain::ids::Gate::Effect,
             text: String::new(),
             params: Vec::new(),
         },

@@ -3,9 +3,9 @@
 #[cfg(test)]
 mod tests;
 
+use domain::event::{CommandName, EffectAnswer};
+use domain::guard::Guard;
 use film::{Change, Frame, Part, Verb};
-use locks::event::{CommandName, EffectAnswer};
-use locks::guard::Guard;
 
 use super::record::{AttemptRecord, Command};
 use super::{Check, DONE_ONLY, Evaluation, LessonStep, Record, Scene, Task};

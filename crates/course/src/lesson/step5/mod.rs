@@ -5,7 +5,7 @@ mod scenes;
 #[cfg(test)]
 mod tests;
 
-use locks::machine::{LockState, Outcome};
+use domain::machine::{LockState, Outcome};
 
 use super::record::{AttemptRecord, Span};
 use super::{Check, Evaluation, LessonStep, Proof, Record, Task};

@@ -4,8 +4,8 @@ mod scenes;
 #[cfg(test)]
 mod tests;
 
-use locks::event::{CommandName, Fault, ProcessName};
-use locks::ids::Endpoint;
+use domain::event::{CommandName, Fault, ProcessName};
+use domain::ids::Endpoint;
 
 use super::record::{AttemptRecord, Span};
 use super::{Check, DONE_ONLY, Evaluation, LessonStep, MatrixAnswer, Proof, Record, TOO_LATE, Task};

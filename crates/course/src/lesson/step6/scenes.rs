@@ -1,7 +1,7 @@
 //! The scenes of lesson step 6. Defines where each one stops and how each run is summarized.
 
+use domain::ids::Endpoint;
 use film::{Change, Film, Frame, Part, RunResult, Verb};
-use locks::ids::Endpoint;
 
 use crate::lesson::Record;
 use crate::lesson::scene::{self, Scene};

@@ -5,7 +5,7 @@ mod scenes;
 #[cfg(test)]
 mod tests;
 
-use locks::event::Fault;
+use domain::event::Fault;
 
 use super::trial::Trial;
 use super::{Check, DONE_ONLY, Evaluation, LessonStep, Proof, Record, ScenarioRun, Task};

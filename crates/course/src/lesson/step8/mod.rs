@@ -4,7 +4,7 @@ mod scenes;
 #[cfg(test)]
 mod tests;
 
-use locks::guard::Guard;
+use domain::guard::Guard;
 
 use super::{Check, DONE_ONLY, Evaluation, LessonStep, MatrixAnswer, Proof, Record, Task};
 

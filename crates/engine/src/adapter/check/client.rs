@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use locks::event::Param;
-use locks::strategy::own::protocol::{self, AdapterReply, expected};
+use domain::event::Param;
+use domain::strategy::own::protocol::{self, AdapterReply, expected};
 use tokio::time::timeout;
 
 use super::mistake::Mistake;

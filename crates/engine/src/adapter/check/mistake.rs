@@ -1,6 +1,6 @@
 //! What the protocol check can find wrong with an adapter.
 
-use locks::ids::Endpoint;
+use domain::ids::Endpoint;
 
 use crate::adapter::Failure;
 

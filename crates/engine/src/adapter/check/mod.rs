@@ -9,9 +9,9 @@ mod several;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-use locks::ids::Endpoint;
-use locks::strategy::own::Profile;
-use locks::strategy::own::protocol::expected;
+use domain::ids::Endpoint;
+use domain::strategy::own::Profile;
+use domain::strategy::own::protocol::expected;
 use nix::sys::signal::Signal;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

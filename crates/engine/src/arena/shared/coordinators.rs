@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use locks::ids::Endpoint;
+use domain::ids::Endpoint;
 
 use crate::address;
 use crate::error::LabError;

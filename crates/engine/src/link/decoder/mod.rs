@@ -16,8 +16,8 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use locks::action::Direction;
-use locks::ids::Endpoint;
+use domain::action::Direction;
+use domain::ids::Endpoint;
 
 use super::error_reply::Fallible;
 use super::rules::{Hold, Rules};

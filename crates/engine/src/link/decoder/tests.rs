@@ -1,5 +1,5 @@
-use locks::action::Direction::{Reply, Request};
-use locks::ids::Endpoint;
+use domain::action::Direction::{Reply, Request};
+use domain::ids::Endpoint;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 

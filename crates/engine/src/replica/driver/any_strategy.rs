@@ -1,6 +1,6 @@
 //! Hides the type of a strategy and of its commands, so that the driver is compiled once for all strategies.
 
-use locks::ids::At;
+use domain::ids::At;
 use strategies::{Input, Op, Output, SessionSpec, Strategy, Wire};
 
 /// What the driver needs to know of an [`Op`].

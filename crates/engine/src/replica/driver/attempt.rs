@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use locks::event::{Kind, Why, WorkEnd};
-use locks::ids::{AttemptId, Gate, LockName, Slot, Token};
-use locks::machine::{Outcome, TaskState};
+use domain::event::{Kind, Why, WorkEnd};
+use domain::ids::{AttemptId, Gate, LockName, Slot, Token};
+use domain::machine::{Outcome, TaskState};
 use strategies::Input;
 
 use super::retry::{Mark, Try};

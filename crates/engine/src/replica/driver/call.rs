@@ -1,9 +1,9 @@
 //! Passes the request of a `call` step to the adapter. The strategy takes no part in it.
 
-use locks::action::Request;
-use locks::event::{Kind, LoggedName, StoreCommand};
-use locks::ids::{CommandId, Endpoint, LockName};
-use locks::strategy::own;
+use domain::action::Request;
+use domain::event::{Kind, LoggedName, StoreCommand};
+use domain::ids::{CommandId, Endpoint, LockName};
+use domain::strategy::own;
 use strategies::Session;
 
 use super::{Driver, Store};

@@ -13,11 +13,11 @@ use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 use std::time::Duration;
 
-use locks::action::Request;
-use locks::event::{EffectAnswer, Kind, Reply, WorkEnd};
-use locks::ids::{At, AttemptId, CommandId, Gate, LockName, Slot};
-use locks::setup::Setup;
-use locks::strategy::Info;
+use domain::action::Request;
+use domain::event::{EffectAnswer, Kind, Reply, WorkEnd};
+use domain::ids::{At, AttemptId, CommandId, Gate, LockName, Slot};
+use domain::setup::Setup;
+use domain::strategy::Info;
 use strategies::{Input, Output, Session};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};

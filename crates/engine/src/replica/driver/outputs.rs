@@ -4,10 +4,10 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use locks::event::{Binding, CommandName, EffectAnswer, Kind, Param, Reply, StoreCommand, WorkEnd};
-use locks::ids::{At, AttemptId, CommandId, Endpoint, Gate};
-use locks::machine::TaskState;
-use locks::strategy::own;
+use domain::event::{Binding, CommandName, EffectAnswer, Kind, Param, Reply, StoreCommand, WorkEnd};
+use domain::ids::{At, AttemptId, CommandId, Endpoint, Gate};
+use domain::machine::TaskState;
+use domain::strategy::own;
 use strategies::{Input, Language, Output, Session};
 use tokio::time::Instant;
 

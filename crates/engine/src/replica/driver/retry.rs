@@ -10,10 +10,10 @@
 use std::collections::VecDeque;
 use std::path::Path;
 
-use locks::event::{Blame, EffectAnswer, Kind, Problem, Why};
-use locks::ids::{At, AttemptId};
-use locks::machine::Outcome;
-use locks::setup::Gated;
+use domain::event::{Blame, EffectAnswer, Kind, Problem, Why};
+use domain::ids::{At, AttemptId};
+use domain::machine::Outcome;
+use domain::setup::Gated;
 
 use super::attempt::RunningAttempt;
 use super::{Driver, DueSlot};

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 use std::time::Duration;
 
-use locks::ids::{At, Endpoint, LockName, SinkName, Slot};
-use locks::setup::Setup;
-use locks::strategy::pg_advisory::SHARED_SESSION;
-use locks::strategy::{Info, LockScope, SYNC_STANDBY};
+use domain::ids::{At, Endpoint, LockName, SinkName, Slot};
+use domain::setup::Setup;
+use domain::strategy::pg_advisory::SHARED_SESSION;
+use domain::strategy::{Info, LockScope, SYNC_STANDBY};
 use strategies::{SessionSpec, Strategy, Visitor};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
@@ -103,7 +103,7 @@ impl Spec {
                 settings: from_strategy.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).collect(),
                 on_lost: Box::new(move || drop(lost.send(Message::SessionLost(session)))),
             };
-            if let Some(lock) = own.strategy.own().filter(|_| locks::strategy::own::is_session(&name)) {
+            if let Some(lock) = own.strategy.own().filter(|_| domain::strategy::own::is_session(&name)) {
                 let (adapter, first) = session::adapter::AdapterSession::start(context.clone(), lock.to_owned(), spec);
                 openings.push(Opening { first, limit: None });
                 stores.insert(session, Store::Adapter(adapter));

@@ -1,8 +1,8 @@
 //! Writes a job's side effect to the `ledger` table in the run's Postgres. One statement calls the function `settle`,
 //! which checks the guards and inserts the row. The function is defined in `migrations/arena`.
 
-use locks::event::{EffectAnswer, Param, Reply};
-use locks::guard::Guard;
+use domain::event::{EffectAnswer, Param, Reply};
+use domain::guard::Guard;
 
 use super::Effect;
 use crate::replica::session::postgres::Call;

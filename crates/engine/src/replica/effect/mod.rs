@@ -6,10 +6,10 @@ mod ledger;
 use std::rc::Rc;
 use std::time::Duration;
 
-use locks::event::EffectAnswer;
-use locks::guard::Guard;
-use locks::ids::{AttemptId, Endpoint, LockName, SinkName, Slot, Token};
-use locks::setup::Setup;
+use domain::event::EffectAnswer;
+use domain::guard::Guard;
+use domain::ids::{AttemptId, Endpoint, LockName, SinkName, Slot, Token};
+use domain::setup::Setup;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 

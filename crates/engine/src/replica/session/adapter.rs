@@ -4,9 +4,9 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use locks::event::{Kind, Reply};
-use locks::ids::At;
-use locks::strategy::own::protocol::Loss;
+use domain::event::{Kind, Reply};
+use domain::ids::At;
+use domain::strategy::own::protocol::Loss;
 use tokio::sync::{Notify, mpsc, oneshot};
 
 use super::Spec;

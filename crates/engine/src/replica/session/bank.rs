@@ -3,13 +3,13 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use domain::event::EffectAnswer;
+use domain::ids::Endpoint;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Bytes;
 use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper::{Method, Request, header};
 use hyper_util::rt::TokioIo;
-use locks::event::EffectAnswer;
-use locks::ids::Endpoint;
 use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
 

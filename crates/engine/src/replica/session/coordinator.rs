@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use locks::event::Reply;
-use locks::ids::Endpoint;
+use domain::event::Reply;
+use domain::ids::Endpoint;
 use tokio::sync::Mutex;
 
 use super::postgres::Call;

@@ -17,8 +17,8 @@ use std::pin::pin;
 use std::rc::Rc;
 use std::time::Duration;
 
-use locks::event::{Kind, LoggedWhy, Why};
-use locks::ids::Endpoint;
+use domain::event::{Kind, LoggedWhy, Why};
+use domain::ids::Endpoint;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 

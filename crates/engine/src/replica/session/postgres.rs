@@ -6,9 +6,9 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use locks::event::{Param, Reply};
-use locks::ids::Endpoint;
-use locks::setup::Setup;
+use domain::event::{Param, Reply};
+use domain::ids::Endpoint;
+use domain::setup::Setup;
 use sqlx::postgres::{PgArguments, PgConnectOptions, PgConnection, PgRow, PgSslMode, PgStatement, PgValueRef};
 use sqlx::{Arguments, AssertSqlSafe, Column, ConnectOptions, Either, Executor, Row, Statement, TypeInfo, ValueRef};
 use tokio_stream::StreamExt;

@@ -5,8 +5,8 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use locks::event::{Param, Reply};
-use locks::ids::Endpoint;
+use domain::event::{Param, Reply};
+use domain::ids::Endpoint;
 use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, Cmd, RedisConnectionInfo, RedisError, Script, Value};
 use strategies::Language;

@@ -1,6 +1,6 @@
 //! `add`: adds replicas with the current set-up. Returns when they are ready.
 
-use locks::setup::Setup;
+use domain::setup::Setup;
 
 use crate::run::connections;
 use crate::run::environment::Environment;

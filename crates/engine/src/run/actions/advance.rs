@@ -3,11 +3,11 @@
 
 use std::time::Duration;
 
-use locks::action::Advance;
-use locks::event::{Kind, Source};
-use locks::ids::{AttemptId, Gate};
-use locks::machine::Outcome;
-use locks::setup::Gated;
+use domain::action::Advance;
+use domain::event::{Kind, Source};
+use domain::ids::{AttemptId, Gate};
+use domain::machine::Outcome;
+use domain::setup::Gated;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 

@@ -1,9 +1,9 @@
 //! `assert`: queries a store with read-only privileges and compares the result with the expected value. A mismatch
 //! counts as a failed expectation, not as an error.
 
-use locks::action::Assert;
-use locks::ids::Endpoint;
-use locks::machine::LockState;
+use domain::action::Assert;
+use domain::ids::Endpoint;
+use domain::machine::LockState;
 use scenario::narrate::readable_slots;
 use serde_json::Value;
 

@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use locks::action::{ANSWER_LIMIT_MS, Call, Request};
-use locks::ids::CommandId;
+use domain::action::{ANSWER_LIMIT_MS, Call, Request};
+use domain::ids::CommandId;
 
 use crate::clock::now_us;
 use crate::protocol::control::Control;

@@ -1,7 +1,7 @@
 //! `clock`: offsets the wall clocks of replicas. An offset of 0 restores the correct time. Leases do not depend on wall
 //! clocks unless the set-up has `clock = "replica"`. Returns once the replicas use the new time.
 
-use locks::event::Fault;
+use domain::event::Fault;
 
 use crate::clock::now_us;
 use crate::run::environment::Environment;

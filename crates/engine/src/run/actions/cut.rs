@@ -1,7 +1,7 @@
 //! `cut`: makes the links block traffic in both directions. The bytes stay buffered until the action `heal`.
 
-use locks::action::Links;
-use locks::event::Fault;
+use domain::action::Links;
+use domain::event::Fault;
 
 use crate::clock::now_us;
 use crate::run::environment::Environment;

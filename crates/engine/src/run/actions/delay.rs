@@ -1,7 +1,7 @@
 //! `delay`: adds latency to all traffic through the selected links. A delay of 0 without jitter removes the latency.
 
-use locks::action::Links;
-use locks::event::Fault;
+use domain::action::Links;
+use domain::event::Fault;
 
 use crate::clock::now_us;
 use crate::link::Delay;

@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
+use domain::action::Drain;
 use futures_util::future::try_join_all;
-use locks::action::Drain;
 
 use crate::run::environment::Environment;
 use crate::run::error::ActError;

@@ -1,8 +1,8 @@
 //! `elapse`: skips time. All expiry times in the stores move earlier, and the lease clocks of all replicas move ahead
 //! by the same amount. A learner who steps through a run can thus make a long lease expire without waiting.
 
-use locks::event::ProcessState;
-use locks::ids::Endpoint;
+use domain::event::ProcessState;
+use domain::ids::Endpoint;
 
 use crate::run::environment::Environment;
 use crate::run::error::ActError;

@@ -1,8 +1,8 @@
 //! `error_reply`: makes the store behind each link answer one of the adapter's next requests with an error. The step
 //! ends at once. The fault is logged only if it strikes before `let_go` withdraws it.
 
-use locks::action::{Links, StoreError};
-use locks::event::Fault;
+use domain::action::{Links, StoreError};
+use domain::event::Fault;
 
 use crate::link::{Checkpoint, WaitingRequest};
 use crate::run::environment::Environment;

@@ -1,6 +1,6 @@
 //! `failover`: replaces a Redis node or Postgres with its standby. Data that was not replicated is lost.
 
-use locks::ids::Endpoint;
+use domain::ids::Endpoint;
 
 use crate::run::environment::Environment;
 use crate::run::error::ActError;

@@ -1,9 +1,9 @@
 //! `fire`: makes a slot due on replicas immediately, bypassing their timers. The fire time is the current time on
 //! the run's scripted clock or else on the wall clock, rounded up to a millisecond that is unique within the run.
 
-use locks::action::Fire;
-use locks::event::Kind;
-use locks::ids::Slot;
+use domain::action::Fire;
+use domain::event::Kind;
+use domain::ids::Slot;
 
 use crate::protocol::control::Control;
 use crate::run::environment::Environment;

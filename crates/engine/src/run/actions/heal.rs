@@ -1,8 +1,8 @@
 //! `heal`: ends a network partition made by `cut`, and delivers the buffered bytes. With the option `drop`, it resets
 //! the connections instead.
 
-use locks::action::Links;
-use locks::event::Fault;
+use domain::action::Links;
+use domain::event::Fault;
 
 use crate::run::environment::Environment;
 use crate::run::error::ActError;

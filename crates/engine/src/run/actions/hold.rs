@@ -1,7 +1,7 @@
 //! `hold`: makes the links buffer requests or replies until the action `let_go`.
 
-use locks::action::{Direction, Links};
-use locks::event::Fault;
+use domain::action::{Direction, Links};
+use domain::event::Fault;
 
 use crate::clock::now_us;
 use crate::run::environment::Environment;

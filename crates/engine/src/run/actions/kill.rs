@@ -1,6 +1,6 @@
 //! `kill`: kills replica processes and waits for them to exit. The fault stays active until the replica is restarted.
 
-use locks::event::{Fault, ProcessName};
+use domain::event::{Fault, ProcessName};
 
 use crate::run::environment::Environment;
 use crate::run::error::ActError;

@@ -1,8 +1,8 @@
 //! `let_go`: makes the links deliver the messages that the action `hold` has buffered, and stop buffering. Without a
 //! direction, it also withdraws an `error_reply` that has not struck.
 
-use locks::action::{Direction, Links};
-use locks::event::Fault;
+use domain::action::{Direction, Links};
+use domain::event::Fault;
 
 use crate::run::environment::Environment;
 use crate::run::error::ActError;

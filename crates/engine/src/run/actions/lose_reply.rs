@@ -1,8 +1,8 @@
 //! `lose_reply`: makes each link drop its next reply. The connection breaks with it, so the replica knows at once that
 //! it will get no answer, but not whether its request took effect.
 
-use locks::action::Links;
-use locks::event::Fault;
+use domain::action::Links;
+use domain::event::Fault;
 
 use crate::clock::now_us;
 use crate::run::environment::Environment;

@@ -1,12 +1,12 @@
 //! Performs actions, such as pausing a replica, for a script or an interactive run. Each action is implemented in a
-//! file here. Its parameters and description are in [`locks::action`].
+//! file here. Its parameters and description are in [`domain::action`].
 //!
 //! An action returns only when its effect is complete: a pause when every thread is stopped, a kill when the process is
 //! gone, a start when the replica is ready. An action that is impossible returns an error and changes nothing.
 
-use locks::action::{Action, Links};
-use locks::event::Kind;
-use locks::ids::Endpoint;
+use domain::action::{Action, Links};
+use domain::event::Kind;
+use domain::ids::Endpoint;
 
 use super::environment::Environment;
 use super::error::ActError;

@@ -6,9 +6,9 @@
 //! On shared stores, `kill` makes the node unreachable and deletes the run's keys. To replicas, this looks like a real
 //! kill. Other process faults are not applicable to shared nodes.
 
-use locks::action::NodeAction;
-use locks::event::{Fault, ProcessName};
-use locks::ids::Endpoint;
+use domain::action::NodeAction;
+use domain::event::{Fault, ProcessName};
+use domain::ids::Endpoint;
 
 use crate::clock::now_us;
 use crate::run::environment::Environment;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use locks::ids::{AttemptId, Gate};
-use locks::machine::Outcome;
+use domain::ids::{AttemptId, Gate};
+use domain::machine::Outcome;
 
 use crate::protocol::control::Control;
 use crate::run::environment::Environment;

@@ -6,10 +6,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use locks::action::Action;
-use locks::event::Kind;
-use locks::ids::AttemptId;
-use locks::setup::Setup;
+use domain::action::Action;
+use domain::event::Kind;
+use domain::ids::AttemptId;
+use domain::setup::Setup;
 use tokio::time::sleep;
 
 use super::elapse;

@@ -1,7 +1,7 @@
 //! `pause`: stops the processes of replicas. Returns when all their threads are stopped, because a thread that still
 //! runs could handle another reply.
 
-use locks::event::{Fault, ProcessName};
+use domain::event::{Fault, ProcessName};
 
 use crate::run::environment::Environment;
 use crate::run::error::ActError;

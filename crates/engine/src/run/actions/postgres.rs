@@ -2,9 +2,9 @@
 //! survives, but every session is lost. On shared stores, a restart only terminates this run's sessions, and the other
 //! faults are not applicable.
 
-use locks::action::PostgresAction;
-use locks::event::{Fault, ProcessName};
-use locks::ids::Endpoint;
+use domain::action::PostgresAction;
+use domain::event::{Fault, ProcessName};
+use domain::ids::Endpoint;
 
 use crate::clock::now_us;
 use crate::run::backends;

@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use locks::event::{Fault, ProcessName};
-use locks::ids::Endpoint;
-use locks::strategy::restart_delay_ms;
+use domain::event::{Fault, ProcessName};
+use domain::ids::Endpoint;
+use domain::strategy::restart_delay_ms;
 use tokio::time::sleep;
 
 use crate::clock::now_us;

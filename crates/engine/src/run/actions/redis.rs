@@ -1,7 +1,7 @@
 //! `redis`: sends a command to a Redis node as an external client. Administrative and blocking commands are rejected,
 //! based on their flags in `COMMAND INFO`.
 
-use locks::ids::Endpoint;
+use domain::ids::Endpoint;
 
 use crate::run::environment::Environment;
 use crate::run::error::ActError;

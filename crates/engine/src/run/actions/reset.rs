@@ -1,8 +1,8 @@
 //! `reset`: ends every fault, starts any stopped store, empties all stores, and restarts every replica. The run keeps
 //! its event log.
 
-use locks::event::ProcessState;
-use locks::ids::Endpoint;
+use domain::event::ProcessState;
+use domain::ids::Endpoint;
 
 use crate::protocol::done_marks::DoneMarks;
 use crate::run::aliases::Aliases;

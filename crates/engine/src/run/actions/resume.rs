@@ -1,6 +1,6 @@
 //! `resume`: continues paused replicas.
 
-use locks::event::{Fault, ProcessName};
+use domain::event::{Fault, ProcessName};
 
 use crate::run::environment::Environment;
 use crate::run::error::ActError;

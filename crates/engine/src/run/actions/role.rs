@@ -4,10 +4,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use locks::action::{Role, RoleStep};
-use locks::machine::LockState;
-use locks::role::{Roles, lease_over_us};
-use locks::strategy;
+use domain::action::{Role, RoleStep};
+use domain::machine::LockState;
+use domain::role::{Roles, lease_over_us};
+use domain::strategy;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::clock::now_us;

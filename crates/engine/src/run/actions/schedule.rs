@@ -3,10 +3,10 @@
 
 use std::time::Duration;
 
-use locks::action::CatalogUpdate;
-use locks::event::Kind;
-use locks::ids::Endpoint;
-use locks::setup::Setup;
+use domain::action::CatalogUpdate;
+use domain::event::Kind;
+use domain::ids::Endpoint;
+use domain::setup::Setup;
 
 use crate::protocol::control::Control;
 use crate::run::environment::Environment;

@@ -1,9 +1,9 @@
 //! `set`: changes the set-up while the run goes on. Running attempts keep the values with which they began.
 
-use locks::event::Kind;
-use locks::ids::Endpoint;
-use locks::setup::{Gated, Setup, SetupChange};
-use locks::strategy;
+use domain::event::Kind;
+use domain::ids::Endpoint;
+use domain::setup::{Gated, Setup, SetupChange};
+use domain::strategy;
 
 use crate::protocol::control::Control;
 use crate::run::environment::{Environment, check_observable, replicated_node};

@@ -1,6 +1,6 @@
 //! `sql`: runs a statement on a temporary connection, as an external client with the same privileges as a replica.
 
-use locks::ids::Endpoint;
+use domain::ids::Endpoint;
 use serde_json::Value;
 use sqlx::postgres::{PgRow, PgValueRef};
 use sqlx::{AssertSqlSafe, Column, ConnectOptions, Either, Executor, Row, ValueRef};

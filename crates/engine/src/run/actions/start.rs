@@ -1,6 +1,6 @@
 //! `start`: starts killed replicas again, as new processes. Returns when they are ready.
 
-use locks::event::{Fault, ProcessName};
+use domain::event::{Fault, ProcessName};
 
 use crate::run::environment::Environment;
 use crate::run::error::ActError;

@@ -6,11 +6,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use locks::action::{Milestone, NextMove};
-use locks::event::CommandName;
-use locks::ids::{AttemptId, Endpoint, Gate};
-use locks::machine::LockState;
-use locks::setup::{Gated, Setup};
+use domain::action::{Milestone, NextMove};
+use domain::event::CommandName;
+use domain::ids::{AttemptId, Endpoint, Gate};
+use domain::machine::LockState;
+use domain::setup::{Gated, Setup};
 
 use super::pass::{Waiting, gate_of, pass};
 use super::pass_lease::pass_time;

@@ -1,7 +1,7 @@
 //! `terminate_backend`: terminates the Postgres backends of replicas, as an administrator would. Returns when they are
 //! gone. The replicas notice it and open new sessions.
 
-use locks::event::Fault;
+use domain::event::Fault;
 
 use crate::clock::now_us;
 use crate::run::backends;

@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use locks::catalog::Schedule;
-use locks::event::Kind;
+use domain::catalog::Schedule;
+use domain::event::Kind;
 use scenario::cron::timetable::parse_time;
 
 use crate::protocol::control::Control;

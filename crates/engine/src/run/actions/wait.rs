@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use locks::action::{EventPattern, Wait};
-use locks::machine::LockState;
-use locks::strategy;
+use domain::action::{EventPattern, Wait};
+use domain::machine::LockState;
+use domain::strategy;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::role;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use locks::action::Request;
-use locks::event::{Event, Kind, ProcessName, ProcessState, Reply};
-use locks::ids::LockName;
-use locks::strategy::own;
-use locks::strategy::own::protocol::AdapterReply;
+use domain::action::Request;
+use domain::event::{Event, Kind, ProcessName, ProcessState, Reply};
+use domain::ids::LockName;
+use domain::strategy::own;
+use domain::strategy::own::protocol::AdapterReply;
 
 #[derive(Clone, Debug, Default)]
 pub struct Callers(BTreeMap<String, Caller>);

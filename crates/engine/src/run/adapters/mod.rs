@@ -7,8 +7,8 @@ mod traffic;
 use std::sync::Arc;
 use std::time::Duration;
 
-use locks::event::{Event, Kind};
-use locks::setup::Setup;
+use domain::event::{Event, Kind};
+use domain::setup::Setup;
 
 pub use self::callers::Caller;
 pub use self::state::AdapterState;

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use locks::action::Direction;
-use locks::event::{Event, Kind, ProcessName, ProcessState, Reply, Source};
-use locks::ids::{AttemptId, LockName};
-use locks::strategy::own::{self, Profile};
+use domain::action::Direction;
+use domain::event::{Event, Kind, ProcessName, ProcessState, Reply, Source};
+use domain::ids::{AttemptId, LockName};
+use domain::strategy::own::{self, Profile};
 
 use super::callers::Callers;
 use crate::run::state::RunState;

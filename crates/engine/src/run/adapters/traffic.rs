@@ -3,8 +3,8 @@
 
 use std::collections::HashSet;
 
-use locks::action::Direction;
-use locks::event::{Kind, Source};
+use domain::action::Direction;
+use domain::event::{Kind, Source};
 
 use crate::link::{Decoded, Passed};
 use crate::run::log::Recorder;

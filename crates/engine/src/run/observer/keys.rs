@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use locks::event::{Kind, Source};
-use locks::ids::Endpoint;
+use domain::event::{Kind, Source};
+use domain::ids::Endpoint;
 use redis::aio::MultiplexedConnection;
 use tokio::sync::mpsc;
 use tokio::time::sleep;

@@ -6,9 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use locks::event::Param;
-use locks::ids::{Endpoint, LockName};
-use locks::machine::LockState;
+use domain::event::Param;
+use domain::ids::{Endpoint, LockName};
+use domain::machine::LockState;
 use redis::aio::MultiplexedConnection;
 use sqlx::{PgPool, Row};
 use tokio::task::JoinSet;
@@ -73,7 +73,7 @@ pub(super) struct ReadResult {
 
 pub(super) struct Reader {
     /// Set if the current strategy is a user-supplied lock, whose adapter chooses its own key names.
-    pub(super) own_lock: Option<locks::strategy::own::Profile>,
+    pub(super) own_lock: Option<domain::strategy::own::Profile>,
     /// Whether the current strategy has epochs. Asking Postgres for them delays each reading, and most of all the first.
     pub(super) has_epochs: bool,
     arena: Arc<Arena>,

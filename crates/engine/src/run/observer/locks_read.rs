@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use locks::event::{Kind, Source};
-use locks::ids::{AttemptId, Endpoint, LockName, Token};
-use locks::machine::LockState;
+use domain::event::{Kind, Source};
+use domain::ids::{AttemptId, Endpoint, LockName, Token};
+use domain::machine::LockState;
 use sqlx::{PgPool, Row};
 use tokio::time::Instant;
 

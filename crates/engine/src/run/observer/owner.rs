@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use locks::ids::Token;
+use domain::ids::Token;
 
 use super::locks_read::Reading;
 use crate::run::state_watch::StateWatch;
@@ -41,7 +41,7 @@ mod tests {
     use std::pin::pin;
     use std::task::{Context, Poll, Waker};
 
-    use locks::event::{Kind, Source};
+    use domain::event::{Kind, Source};
 
     use super::*;
     use crate::run::log::Recorder;

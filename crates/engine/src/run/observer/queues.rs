@@ -6,12 +6,12 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use locks::event::{Kind, Param, Source, WAITING};
-use locks::ids::{Endpoint, LockName, Token};
-use locks::judge::Job;
-use locks::machine::LockState;
-use locks::strategy::k8s_lease::LEASES;
-use locks::strategy::{LockAt, redis_queue};
+use domain::event::{Kind, Param, Source, WAITING};
+use domain::ids::{Endpoint, LockName, Token};
+use domain::judge::Job;
+use domain::machine::LockState;
+use domain::strategy::k8s_lease::LEASES;
+use domain::strategy::{LockAt, redis_queue};
 use redis::aio::MultiplexedConnection;
 use sqlx::PgPool;
 use strategies::k8s_lease::LeaseObject;

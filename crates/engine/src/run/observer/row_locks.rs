@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use locks::ids::{Endpoint, LockName};
-use locks::machine::LockState;
+use domain::ids::{Endpoint, LockName};
+use domain::machine::LockState;
 use sqlx::{PgPool, Row};
 use tokio::time::Instant;
 

@@ -5,10 +5,10 @@
 use std::collections::{BTreeMap, HashMap};
 
 use chrono::{DateTime, Utc};
-use locks::event::{EffectAnswer, Kind, Source};
-use locks::guard::Guard;
-use locks::ids::{AttemptId, Endpoint, SinkName, Slot};
-use locks::machine::Outcome;
+use domain::event::{EffectAnswer, Kind, Source};
+use domain::guard::Guard;
+use domain::ids::{AttemptId, Endpoint, SinkName, Slot};
+use domain::machine::Outcome;
 use serde::Deserialize;
 use serde_json::Value;
 

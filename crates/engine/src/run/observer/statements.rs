@@ -1,7 +1,7 @@
 //! Runs SQL in the run's Postgres database for scenario actions. Built-in statements have full privileges. Statements
 //! from scenario files are read-only.
 
-use locks::event::Schedule;
+use domain::event::Schedule;
 use serde_json::Value;
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection};
 use tokio::time::timeout;

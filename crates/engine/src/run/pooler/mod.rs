@@ -20,9 +20,9 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use locks::ids::Endpoint;
-use locks::setup::Setup;
-use locks::strategy::pg_advisory::SHARED_SESSION;
+use domain::ids::Endpoint;
+use domain::setup::Setup;
+use domain::strategy::pg_advisory::SHARED_SESSION;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use tokio::time::sleep;

@@ -1,8 +1,8 @@
 //! Runs a counterexample from the model checker on real stores. Then checks the event log for the failure that the
 //! model checker predicted (the [`Harm`]).
 
-use locks::event::{Kind, RunKind};
-use locks::harm::Harm;
+use domain::event::{Kind, RunKind};
+use domain::harm::Harm;
 use scenario::Scenario;
 use tokio_util::sync::CancellationToken;
 
@@ -61,8 +61,8 @@ pub fn verdict(run: &Finished, harm: Harm) -> (bool, String) {
 mod tests {
     use std::sync::Arc;
 
-    use locks::event::{Event, Source};
-    use locks::ids::Slot;
+    use domain::event::{Event, Source};
+    use domain::ids::Slot;
 
     use super::*;
     use crate::run::runner::not_started;

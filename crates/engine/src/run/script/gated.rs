@@ -3,11 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use locks::action::{Action, Advance, EventPattern, Fire, Timeouts, Wait};
-use locks::ids::Gate;
-use locks::machine::LockState;
-use locks::setup::{Gated, Handler, Setup};
-use locks::strategy::LockAt;
+use domain::action::{Action, Advance, EventPattern, Fire, Timeouts, Wait};
+use domain::ids::Gate;
+use domain::machine::LockState;
+use domain::setup::{Gated, Handler, Setup};
+use domain::strategy::LockAt;
 use scenario::LIMIT_MS;
 
 use super::incident::{Incident, IncidentAttempt};

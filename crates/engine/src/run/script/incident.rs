@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 use std::sync::Arc;
 
-use locks::action::Action;
-use locks::event::{EffectAnswer, Event, Kind, Why};
-use locks::ids::{AttemptId, Slot};
-use locks::judge::{Finding, Verdict};
-use locks::log_model::Attempt;
-use locks::machine::Outcome;
-use locks::setup::{Gated, Setup};
+use domain::action::Action;
+use domain::event::{EffectAnswer, Event, Kind, Why};
+use domain::ids::{AttemptId, Slot};
+use domain::judge::{Finding, Verdict};
+use domain::log_model::Attempt;
+use domain::machine::Outcome;
+use domain::setup::{Gated, Setup};
 
 use super::steps_without_effect;
 use crate::run::export::judged;

@@ -4,10 +4,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use locks::action::Action;
-use locks::event::{EffectAnswer, Event, Kind};
-use locks::judge::{Finding, Verdict};
-use locks::setup::Setup;
+use domain::action::Action;
+use domain::event::{EffectAnswer, Event, Kind};
+use domain::judge::{Finding, Verdict};
+use domain::setup::Setup;
 use scenario::{Bound, Expect, Problem, Scenario, Step};
 use tokio_util::sync::CancellationToken;
 

@@ -2,19 +2,19 @@
 //! The replay omits the learner's thinking time, and adapts the actions as follows:
 //!
 //! - A fault on a replica becomes a fault on the replica with the same role, such as the lock's holder (see
-//!   `locks::role`).
+//!   `domain::role`).
 //! - If a lease expired before the next action, the scenario waits for the expiry. If work ended, it waits as long as
 //!   the work took.
 //! - Single-stepping becomes "advance to this gate", because the number of gates depends on the strategy.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use locks::action::{Action, Advance, Fire, Milestone, Role, RoleStep, Wait};
-use locks::event::{CommandName, Event, Kind, LoggedWhy, Why};
-use locks::ids::{AttemptId, Gate, Slot};
-use locks::machine::LockState;
-use locks::role::{Roles, lease_over_us};
-use locks::setup::{Gated, Setup, SetupChange};
+use domain::action::{Action, Advance, Fire, Milestone, Role, RoleStep, Wait};
+use domain::event::{CommandName, Event, Kind, LoggedWhy, Why};
+use domain::ids::{AttemptId, Gate, Slot};
+use domain::machine::LockState;
+use domain::role::{Roles, lease_over_us};
+use domain::setup::{Gated, Setup, SetupChange};
 use scenario::LIMIT_MS;
 
 /// A replay inserts a wait between two actions only if they were at least this far apart. Shorter gaps need no wait,
@@ -299,7 +299,7 @@ impl Writer<'_> {
 
 #[cfg(test)]
 mod tests {
-    use locks::event::Source;
+    use domain::event::Source;
 
     use super::*;
 

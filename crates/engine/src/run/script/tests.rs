@@ -1,8 +1,8 @@
-use locks::action::Fire;
-use locks::event::{CommandName, Source};
-use locks::ids::{AttemptId, Gate, Slot, Token};
-use locks::machine::Outcome;
-use locks::setup::{Gated, SetupChange};
+use domain::action::Fire;
+use domain::event::{CommandName, Source};
+use domain::ids::{AttemptId, Gate, Slot, Token};
+use domain::machine::Outcome;
+use domain::setup::{Gated, SetupChange};
 
 use super::*;
 use crate::run::ActError;

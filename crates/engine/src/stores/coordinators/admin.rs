@@ -4,9 +4,9 @@
 use std::io;
 use std::time::Duration;
 
-use locks::event::{Param, Reply};
-use locks::ids::Endpoint;
-use locks::strategy::zookeeper::parse_node;
+use domain::event::{Param, Reply};
+use domain::ids::Endpoint;
+use domain::strategy::zookeeper::parse_node;
 use serde_json::json;
 use tokio::time::timeout;
 

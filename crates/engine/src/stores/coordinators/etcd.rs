@@ -4,12 +4,12 @@
 use std::io;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
+use domain::event::{Param, Reply};
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Bytes;
 use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper::{Request, header};
 use hyper_util::rt::TokioIo;
-use locks::event::{Param, Reply};
 use serde_json::{Value, json};
 use tokio::net::{TcpStream, UnixStream};
 use tokio::task::JoinHandle;

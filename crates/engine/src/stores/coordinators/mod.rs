@@ -9,7 +9,7 @@ pub mod programs;
 pub mod server;
 pub mod zookeeper;
 
-use locks::event::{Param, Reply};
+use domain::event::{Param, Reply};
 
 /// Replaces `$1` to `$9` by the parameters.
 fn fill_in(text: &str, params: &[Param]) -> String {

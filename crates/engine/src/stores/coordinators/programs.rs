@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use locks::ids::Endpoint;
+use domain::ids::Endpoint;
 
 use crate::stores::programs::{search_path, version_of};
 

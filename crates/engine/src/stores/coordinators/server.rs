@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use std::{fs, io};
 
-use locks::ids::Endpoint;
+use domain::ids::Endpoint;
 use tokio::net::TcpSocket;
 
 use super::admin::Admin;

@@ -14,9 +14,9 @@
 use std::io;
 use std::time::Duration;
 
+use domain::event::{Param, Reply};
+use domain::strategy::zookeeper::parse_node;
 use futures_util::FutureExt;
-use locks::event::{Param, Reply};
-use locks::strategy::zookeeper::parse_node;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 use tokio::time::timeout;

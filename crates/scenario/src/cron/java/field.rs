@@ -1,6 +1,6 @@
 //! What the parsers of Spring and Quartz know about a field.
 
-use locks::catalog::Dialect;
+use domain::catalog::Dialect;
 
 use crate::cron::InvalidSchedule;
 

@@ -1,6 +1,6 @@
 //! Parses the expressions of Quartz. Sunday is 1, a range may wrap around, and either the day or the weekday is `?`.
 
-use locks::catalog::Dialect;
+use domain::catalog::Dialect;
 
 use super::day::Day;
 use super::field::{DAY, Field, HOUR, MINUTE, MONTH, SECOND, YEAR, number, split_step};

@@ -1,6 +1,6 @@
 //! Parses the expressions of Spring's `@Scheduled`. Day and weekday must both match, and a week begins with Monday.
 
-use locks::catalog::Dialect;
+use domain::catalog::Dialect;
 
 use super::day::Day;
 use super::field::{DAY, Field, HOUR, MINUTE, MONTH, SECOND, YEAR, number, split_step};

@@ -1,4 +1,4 @@
-use locks::catalog::{Dialect, Schedule};
+use domain::catalog::{Dialect, Schedule};
 
 use crate::cron::timetable::{Timetable, parse_time};
 use crate::cron::{InvalidSchedule, parse, warnings};

@@ -1,6 +1,6 @@
 mod dialects;
 
-use locks::catalog::*;
+use domain::catalog::*;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 

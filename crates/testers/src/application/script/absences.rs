@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use domain::application::{Note, Store, Strike};
+use domain::event::Fault;
+use domain::ids::Endpoint;
 use engine::clock::now_us;
 use engine::run::ActError;
-use locks::application::{Note, Store, Strike};
-use locks::event::Fault;
-use locks::ids::Endpoint;
-use schedulers::history::History;
-use schedulers::strikes::{self, Absence};
+use scheduler_rules::history::History;
+use scheduler_rules::strikes::{self, Absence};
 use tokio::time::sleep;
 
 use super::moments::{missed_moment, sleep_until_ms, time_until};

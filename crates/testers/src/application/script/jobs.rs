@@ -1,9 +1,9 @@
 //! Strikes on one job: its replica is killed, the bank answers it with an error, or it takes long.
 
+use domain::application::{Naming, Strike, Trial};
 use engine::run::ActError;
-use locks::application::{Naming, Strike, Trial};
-use schedulers::history::{History, Job};
-use schedulers::strikes::Accident;
+use scheduler_rules::history::{History, Job};
+use scheduler_rules::strikes::Accident;
 use tokio::time::sleep;
 
 use super::Script;

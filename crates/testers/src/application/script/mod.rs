@@ -1,6 +1,6 @@
-//! The steps of a run: start the replicas, see the job run once, and play the strikes that `schedulers::strikes` has
-//! planned, with a recovery after each. Nothing can drive a black box from gate to gate, so a strike begins while the
-//! bank holds a job, or by the clock.
+//! The steps of a run: start the replicas, see the job run once, and play the strikes that `scheduler_rules::strikes`
+//! has planned, with a recovery after each. Nothing can drive a black box from gate to gate, so a strike begins while
+//! the bank holds a job, or by the clock.
 //!
 //! Long strikes end halfway between two ticks. At a tick, the result would depend on which replica is a moment faster.
 //!
@@ -25,13 +25,13 @@ mod stores;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use domain::application::{Note, Profile, Strike, Trial, Untried};
+use domain::event::{EndReason, Kind};
+use domain::ids::Endpoint;
 use engine::run::ActError;
 use engine::run::environment::Environment;
 use futures_util::future::BoxFuture;
-use locks::application::{Note, Profile, Strike, Trial, Untried};
-use locks::event::{EndReason, Kind};
-use locks::ids::Endpoint;
-use schedulers::strikes::{self, Planned};
+use scheduler_rules::strikes::{self, Planned};
 
 use self::recovery::Progress;
 use super::bank::Bank;

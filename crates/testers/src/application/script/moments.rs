@@ -3,10 +3,10 @@
 
 use std::time::Duration;
 
+use domain::application::Strike;
 use engine::run::ActError;
-use locks::application::Strike;
-use schedulers::history::History;
-use schedulers::strikes;
+use scheduler_rules::history::History;
+use scheduler_rules::strikes;
 use tokio::time::{sleep, timeout};
 
 use super::{PATIENCE, Script};

@@ -4,12 +4,12 @@
 
 use std::time::Duration;
 
+use domain::action::Direction;
+use domain::application::Strike;
+use domain::event::Fault;
 use engine::clock::now_us;
 use engine::link::{Reply, WaitingRequest};
 use engine::run::ActError;
-use locks::action::Direction;
-use locks::application::Strike;
-use locks::event::Fault;
 use tokio::time::{Instant, timeout_at};
 
 use super::Script;

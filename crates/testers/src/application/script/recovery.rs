@@ -1,6 +1,6 @@
 //! Waits until the application has got over a strike. Otherwise a result could be that of two faults at once.
 
-use schedulers::history::{History, Job};
+use scheduler_rules::history::{History, Job};
 
 use super::Script;
 use super::moments::{is_idle, sleep_until_ms, time_until};

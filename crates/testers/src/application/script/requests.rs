@@ -3,12 +3,12 @@
 
 use std::collections::BTreeSet;
 
+use domain::application::{Phase, Strike, Trial, Untried};
+use domain::ids::Endpoint;
 use engine::link::{Checkpoint, WaitingRequest};
 use engine::run::ActError;
 use engine::text::shortened;
-use locks::application::{Phase, Strike, Trial, Untried};
-use locks::ids::Endpoint;
-use schedulers::requests::{Pattern, Rehearsal};
+use scheduler_rules::requests::{Pattern, Rehearsal};
 use tokio::sync::oneshot;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use domain::application::Strike;
+use domain::event::{Fault, ProcessName};
 use engine::clock::now_us;
 use engine::run::ActError;
 use futures_util::future::try_join_all;
-use locks::application::Strike;
-use locks::event::{Fault, ProcessName};
-use schedulers::strikes::BeforeTick;
+use scheduler_rules::strikes::BeforeTick;
 use tokio::time::sleep;
 
 use super::Script;

@@ -1,10 +1,10 @@
 //! Strikes on a store while a job runs: a restart, a flush and a failover.
 
+use domain::action::{self, Action};
+use domain::application::{Strike, Trial};
+use domain::event::{Fault, ProcessName};
+use domain::ids::Endpoint;
 use engine::run::{ActError, actions, outsider, postgres_pair, redis_pair};
-use locks::action::{self, Action};
-use locks::application::{Strike, Trial};
-use locks::event::{Fault, ProcessName};
-use locks::ids::Endpoint;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{REDIS, Script};

@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::io;
 use std::path::Path;
 
-use schedulers::gallery::{Gallery, Results};
+use scheduler_rules::gallery::{Gallery, Results};
 
 use crate::cli::command;
 

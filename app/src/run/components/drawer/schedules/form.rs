@@ -1,7 +1,7 @@
 //! The form that adds or edits a schedule, with a preview of its fire times.
 
+use domain::catalog::{Dialect, Misfire, Schedule};
 use leptos::prelude::*;
-use locks::catalog::{Dialect, Misfire, Schedule};
 use serde_json::{Value, json};
 use wasm_bindgen::JsCast;
 

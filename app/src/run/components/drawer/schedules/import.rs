@@ -1,7 +1,7 @@
 //! Adds the jobs of a crontab file to the catalog, and lists the lines that could not be imported.
 
+use domain::catalog::Imported;
 use leptos::prelude::*;
-use locks::catalog::Imported;
 use serde_json::json;
 
 use super::{Input, change_catalog};

@@ -3,8 +3,8 @@
 mod form;
 mod import;
 
+use domain::catalog::Schedule;
 use leptos::prelude::*;
-use locks::catalog::Schedule;
 use serde_json::{Value, json};
 
 use crate::run::components::view_state::{ViewState, view_state};

@@ -1,7 +1,7 @@
 //! Formats events for the drawer's log.
 
-use locks::application::Note;
-use locks::event::{Event, Kind, LoggedName, ProcessState, Source};
+use domain::application::Note;
+use domain::event::{Event, Kind, LoggedName, ProcessState, Source};
 
 use super::wire::result;
 use crate::run::state::view::epoch_words;
@@ -45,7 +45,7 @@ pub fn log_line(event: &Event, origin_us: u64) -> LogLine {
 
 /// Format an event as the name of its kind and a text with its details.
 fn describe(kind: &Kind) -> (&'static str, String) {
-    let slot = |slot: &locks::ids::Slot| format!("{} {}", slot.schedule, words::clock(slot.fire_ms));
+    let slot = |slot: &domain::ids::Slot| format!("{} {}", slot.schedule, words::clock(slot.fire_ms));
     match kind {
         Kind::Began { title, setup, .. } => ("run began", format!("{title}: {}", setup.strategy)),
         Kind::Set { change, .. } => ("set-up changed", words::change(change)),
@@ -88,12 +88,12 @@ fn describe(kind: &Kind) -> (&'static str, String) {
         Kind::Task { attempt, from, to } => ("task moved", format!("{attempt}: {} → {}", from.name(), to.name())),
         Kind::Strategy { schedule, from, on, to, timer_ms, .. } => {
             let timer = timer_ms.map_or(String::new(), |ms| format!(", for at most {ms} ms"));
-            let change = locks::strategy::label_in_words(&format!("{from} → {to} on {on}"));
+            let change = domain::strategy::label_in_words(&format!("{from} → {to} on {on}"));
             ("strategy moved", format!("{schedule}: {change}{timer}"))
         }
         Kind::GateReached { attempt, gate, .. } => ("gate reached", format!("{attempt}: {gate}")),
         Kind::GatePassed { attempt, gate } => ("gate passed", format!("{attempt}: {gate}")),
-        Kind::AdapterTraffic { direction: locks::action::Direction::Request, text, .. } => {
+        Kind::AdapterTraffic { direction: domain::action::Direction::Request, text, .. } => {
             ("sent to store", text.clone())
         }
         Kind::AdapterTraffic { text, .. } => ("store replied", text.clone()),
@@ -104,7 +104,7 @@ fn describe(kind: &Kind) -> (&'static str, String) {
         Kind::Application { note } => ("application", note.to_string()),
         Kind::AdapterOutput { text } => ("adapter wrote", text.clone()),
         Kind::AdapterFailed { text, .. } => ("adapter failed", text.clone()),
-        Kind::Sent { command, .. } if locks::strategy::own::is_session(&command.session) => {
+        Kind::Sent { command, .. } if domain::strategy::own::is_session(&command.session) => {
             ("adapter asked", command.text.clone())
         }
         Kind::Sent { command, .. } => ("command sent", format!("{} to {}", command.name, command.to)),
@@ -131,7 +131,7 @@ fn describe(kind: &Kind) -> (&'static str, String) {
         }
         Kind::LinkPassed { name, direction, kept_us, .. } => {
             let what = name.as_ref().map_or("message", LoggedName::as_str);
-            let way = if *direction == locks::action::Direction::Request { "request" } else { "reply" };
+            let way = if *direction == domain::action::Direction::Request { "request" } else { "reply" };
             ("link passed", format!("{what}, {way}, kept {}", words::fine_ms(*kept_us)))
         }
         Kind::StoreSays { lock, state, owner, epoch, ttl_ms, .. } => {
@@ -155,6 +155,6 @@ fn describe(kind: &Kind) -> (&'static str, String) {
     }
 }
 
-fn reason(why: &locks::event::LoggedWhy) -> String {
-    locks::strategy::label_in_words(&why.to_string())
+fn reason(why: &domain::event::LoggedWhy) -> String {
+    domain::strategy::label_in_words(&why.to_string())
 }

@@ -1,7 +1,7 @@
 //! Formats the reported database rows, Redis keys and side effects as tables for the drawer.
 
-use locks::event::EffectAnswer;
-use locks::machine::Outcome;
+use domain::event::EffectAnswer;
+use domain::machine::Outcome;
 use serde_json::Value;
 
 use crate::run::state::RunState;
@@ -59,7 +59,7 @@ pub fn sheets(run: &RunState, schedule: Option<&str>) -> Vec<Sheet> {
     }
     // Skip tables that are shown elsewhere: `audit` (below), `schedules` (in the timeline) and `waiting` (on the
     // stage).
-    let is_shown = |table: &&String| !matches!(table.as_str(), "audit" | "schedules" | locks::event::WAITING);
+    let is_shown = |table: &&String| !matches!(table.as_str(), "audit" | "schedules" | domain::event::WAITING);
     for (table, rows) in run.tables.rows.iter().filter(|(table, _)| is_shown(table)) {
         let mut heads: Vec<(String, bool)> = Vec::new();
         for row in rows {

@@ -1,6 +1,6 @@
 //! Formats store commands, effects and their replies for the Commands tab.
 
-use locks::event::{Param, Reply};
+use domain::event::{Param, Reply};
 
 use crate::run::state::RunState;
 use crate::run::state::wire::{Route, WireReply, WireRow};
@@ -61,7 +61,7 @@ fn wire_line(row: &WireRow) -> WireLine {
         result: row.answer.as_ref().map_or_else(|| "unanswered".to_owned(), |(what, _)| result(what)),
         open: row.answer.is_none(),
         latency: row.answer.as_ref().map(|(_, took)| words::fine_ms(*took)).unwrap_or_default(),
-        machine: locks::strategy::label_in_words(&row.machine),
+        machine: domain::strategy::label_in_words(&row.machine),
         task: match row.task {
             Some((from, to)) => format!("{} → {}", from.name(), to.name()),
             None => String::new(),

@@ -63,7 +63,7 @@ pub fn background(run: &RunState, scale: &Scale, lanes: &Lanes, window: (f64, f6
         line(y - 0.5);
     }
     let middle = lanes.store + lanes.store_height / 2.0;
-    if run.uses_store() && run.strategy().is_none_or(|info| info.lock_at != locks::strategy::LockAt::Hidden) {
+    if run.uses_store() && run.strategy().is_none_or(|info| info.lock_at != domain::strategy::LockAt::Hidden) {
         _ = write!(svg, r#"<path d="M{left:.0} {middle:.1}H{right:.0}" class="lk-free"/>"#);
     }
     svg

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use locks::judge::Job;
+use domain::judge::Job;
 
 use crate::run::state::RunState;
 use crate::run::state::track::{Section, Span};
@@ -151,6 +151,6 @@ fn sections<'a>(run: &'a RunState, shown: &'a ShownSchedules) -> impl Iterator<I
 }
 
 /// Map each slot (one firing of a schedule) to the `seq` of its latest side effect.
-fn last_of_slot(run: &RunState) -> BTreeMap<&locks::ids::Slot, u64> {
+fn last_of_slot(run: &RunState) -> BTreeMap<&domain::ids::Slot, u64> {
     run.track.effects.iter().map(|effect| (&effect.slot, effect.seq)).collect()
 }

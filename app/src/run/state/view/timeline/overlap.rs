@@ -1,7 +1,7 @@
 //! Finds overlapping critical sections of the same job, for display only. Uses the same rule as the verdict, but merges
 //! simultaneous overlaps into one.
 
-use locks::judge::Job;
+use domain::judge::Job;
 
 use super::{ShownSchedules, sections};
 use crate::run::state::RunState;

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use locks::event::EffectAnswer;
+use domain::event::EffectAnswer;
 
 use super::{ShownSchedules, marks, overlap_periods, schedule_of, sections};
 use crate::run::state::RunState;

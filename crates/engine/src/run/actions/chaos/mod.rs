@@ -5,9 +5,9 @@ mod series;
 
 use std::time::Duration;
 
-use locks::action::Action;
-use locks::ids::Endpoint;
-use locks::setup::Gated;
+use domain::action::Action;
+use domain::ids::Endpoint;
+use domain::setup::Gated;
 use tokio::time::{Instant, sleep};
 
 use super::pass::next_gate;

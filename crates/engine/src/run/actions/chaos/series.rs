@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use locks::action::{Action, Direction, Links, NodeAction, PostgresAction};
-use locks::ids::Endpoint;
+use domain::action::{Action, Direction, Links, NodeAction, PostgresAction};
+use domain::ids::Endpoint;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};

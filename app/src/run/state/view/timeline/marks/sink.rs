@@ -3,7 +3,7 @@
 
 use std::fmt::Write;
 
-use locks::event::EffectAnswer;
+use domain::event::EffectAnswer;
 
 use super::super::last_of_slot;
 use super::{MarkWriter, text_width};

@@ -3,7 +3,7 @@
 
 use std::fmt::Write;
 
-use locks::machine::LockState;
+use domain::machine::LockState;
 
 use super::super::schedule_of;
 use super::{MarkWriter, repeated_positions, text_width};

@@ -1,0 +1,203 @@
+//! What the event log says about a user's application, which runs in place of the lab's replicas. The crate
+//! `scheduler-rules` judges such runs, and `docs/own-scheduler.md` is the manual.
+
+mod store;
+mod strike;
+mod trial;
+
+use std::num::NonZeroU16;
+
+use borsh::{BorshDeserialize, BorshSerialize};
+use serde::{Deserialize, Serialize};
+
+pub use self::store::{Store, StoreSet};
+pub use self::strike::{BankError, Phase, Strike, Untried};
+pub use self::trial::Trial;
+use crate::ids::{AttemptId, Endpoint, Slot};
+use crate::strategy::{Info, LockAt, none};
+
+/// The strategy of an application's run is `app/NAME`. It is not in the registry, so no scenario can name it.
+pub const STRATEGY: &str = "app";
+/// The name of the only schedule of an application's run.
+pub const SCHEDULE: &str = "job";
+
+/// What an application declares about itself. The event log contains this profile, but never a command line.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+pub struct Profile {
+    pub store: StoreSet,
+    pub period_s: NonZeroU16,
+    /// Whether the job follows the clock. Otherwise its period counts from the previous run.
+    pub is_aligned: bool,
+    /// A time that is longer than each lock, heartbeat and stall timeout of the application.
+    pub recover_s: u16,
+}
+
+impl Profile {
+    pub fn period_ms(&self) -> i64 {
+        i64::from(self.period_s.get()) * 1000
+    }
+
+    pub fn recover_ms(&self) -> i64 {
+        i64::from(self.recover_s) * 1000
+    }
+
+    /// How long the bank lets the job work before its effect.
+    pub fn work_ms(&self) -> i64 {
+        (self.period_ms() / 4).min(1000)
+    }
+
+    /// A late timer fires within a quarter of a period, and the job must have ended by then.
+    pub fn work_ms_under(&self, trial: Trial) -> i64 {
+        if trial == Trial::LateTimer { self.work_ms() / 4 } else { self.work_ms() }
+    }
+
+    /// Describes the application like a strategy whose lock the lab cannot read.
+    pub fn info(&self) -> Info {
+        const REDIS: Endpoint = Endpoint::Redis(1);
+        let named = [Store::Postgres, Store::Redis, Store::Other].map(|store| self.store.contains(store));
+        let uses: &[Endpoint] = match named {
+            [false, false, false] => &[],
+            [true, false, false] => &[Endpoint::Postgres],
+            [false, true, false] => &[REDIS],
+            [true, true, false] => &[Endpoint::Postgres, REDIS],
+            [false, false, true] => &[Endpoint::Other],
+            [true, false, true] => &[Endpoint::Postgres, Endpoint::Other],
+            [false, true, true] => &[REDIS, Endpoint::Other],
+            [true, true, true] => &[Endpoint::Postgres, REDIS, Endpoint::Other],
+        };
+        Info { name: STRATEGY, lock_at: LockAt::Hidden, uses, transitions: &[], ..none::INFO }
+    }
+}
+
+/// An event that only the run of an application has.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+#[serde(tag = "is", rename_all = "snake_case")]
+pub enum Note {
+    /// Names the run's fault. Follows `began`.
+    Trial {
+        trial: Trial,
+    },
+    /// A line of the application's standard output or standard error.
+    Output {
+        text: String,
+    },
+    /// How the job introduced itself to the bank.
+    Called {
+        attempt: AttemptId,
+        naming: Naming,
+        has_idempotency_key: bool,
+    },
+    /// Every replica is up, and the job has run once. What happens from now on is judged.
+    Watching,
+    /// A strike of the fault is over.
+    Healed,
+    /// The application did something that its author should know about.
+    Mishap {
+        mishap: Mishap,
+        text: String,
+    },
+    /// A strike begins. It aims at the tick of `tick_ms`, which is an estimate if the job does not follow the clock.
+    Strike {
+        strike: Strike,
+        replica: Option<String>,
+        tick_ms: i64,
+    },
+    /// A replica that was stopped across a tick goes on. `is_after_job` says whether another had finished that tick.
+    TimerLate {
+        replica: String,
+        late_ms: i64,
+        is_after_job: bool,
+    },
+    Untried {
+        strikes: u32,
+        why: Untried,
+    },
+    /// The bank has answered a payment with status 500.
+    BankFailed {
+        attempt: AttemptId,
+        error: BankError,
+    },
+    /// A row that counted as a payment is missing on the final primary.
+    RowLost {
+        attempt: AttemptId,
+        slot: Slot,
+    },
+}
+
+/// How the bank learns which tick a job belongs to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Naming {
+    /// The job sends its planned fire time.
+    Slot { given_ms: i64 },
+    /// The job sends an id that a retry keeps.
+    Key,
+    /// The job sends neither, so the time of its call decides.
+    Arrival,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Mishap {
+    CannotStart,
+    /// A process ended although nobody asked it to.
+    Exited,
+    FloodsOutput,
+    Forks,
+    IgnoredSigterm,
+    /// A request to the bank did not follow the contract.
+    WrongCall,
+    FloodsCalls,
+    /// The job closed its connection while the bank was holding it.
+    HungUp,
+    /// Two different ticks had the same idempotency key.
+    KeyReused,
+    /// A replica was not up within the limit for a start.
+    NotStarted,
+    /// A replica has a connection that bypasses the links.
+    OutsideConnection,
+    /// Replicas without a store seem to agree through something that the lab does not see.
+    SharesSomething,
+    /// The started process ended on SIGTERM, but its descendants did not get the signal.
+    SigtermNotPassedOn,
+}
+
+impl Mishap {
+    /// Whether the run cannot be judged after it.
+    pub fn spoils_the_run(self) -> bool {
+        matches!(self, Mishap::CannotStart | Mishap::Forks | Mishap::WrongCall | Mishap::FloodsCalls)
+    }
+}
+
+impl std::fmt::Display for Note {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Note::Trial { trial } => write!(f, "this run tries the fault {}", trial.name()),
+            Note::Output { text } | Note::Mishap { text, .. } => f.write_str(text),
+            Note::Called { attempt, naming, has_idempotency_key } => {
+                let with = match naming {
+                    Naming::Slot { .. } => "its planned time",
+                    Naming::Key => "an id",
+                    Naming::Arrival => "neither a time nor an id",
+                };
+                let key = if *has_idempotency_key { "an" } else { "no" };
+                write!(f, "the job {attempt} sent {with}, and {key} idempotency key")
+            }
+            Note::Watching => f.write_str("all replicas are up, and judging begins"),
+            Note::Healed => f.write_str("the fault is over"),
+            Note::Strike { strike, replica: Some(replica), .. } => write!(f, "the fault strikes {replica} {strike}"),
+            Note::Strike { strike, replica: None, .. } => write!(f, "the fault strikes {strike}"),
+            Note::TimerLate { replica, late_ms, .. } => write!(f, "{replica} gets to its tick {late_ms} ms late"),
+            Note::Untried { strikes: 1, why } => write!(f, "one strike was left out, because {why}"),
+            Note::Untried { strikes, why } => write!(f, "{strikes} strikes were left out, because {why}"),
+            Note::BankFailed { attempt, error: BankError::BeforePaying } => {
+                write!(f, "the bank answers the job {attempt} with 500, and does not pay")
+            }
+            Note::BankFailed { attempt, error: BankError::AfterPaying } => {
+                write!(f, "the bank has paid, but answers the job {attempt} with 500")
+            }
+            Note::RowLost { attempt, .. } => write!(f, "the row of the job {attempt} is not on the new primary"),
+        }
+    }
+}

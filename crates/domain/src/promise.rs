@@ -1,0 +1,66 @@
+//! What every lock promises, whatever its kind. The crate `lock-rules` judges a run by them.
+
+use borsh::{BorshDeserialize, BorshSerialize};
+use serde::{Deserialize, Serialize};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Promise {
+    OneHolder,
+    HandsOff,
+    Truthful,
+    Freed,
+    Quiet,
+    WakesUp,
+    Recovers,
+}
+
+impl Promise {
+    pub const ALL: [Promise; 7] = [
+        Promise::OneHolder,
+        Promise::HandsOff,
+        Promise::Truthful,
+        Promise::Freed,
+        Promise::Quiet,
+        Promise::WakesUp,
+        Promise::Recovers,
+    ];
+
+    /// The name in scenario files and reports.
+    pub fn name(self) -> &'static str {
+        match self {
+            Promise::OneHolder => "one-holder",
+            Promise::HandsOff => "hands-off",
+            Promise::Truthful => "truthful",
+            Promise::Freed => "freed",
+            Promise::Quiet => "quiet",
+            Promise::WakesUp => "wakes-up",
+            Promise::Recovers => "recovers",
+        }
+    }
+
+    pub fn title(self) -> &'static str {
+        match self {
+            Promise::OneHolder => "One holder",
+            Promise::HandsOff => "Hands off",
+            Promise::Truthful => "Truthful",
+            Promise::Freed => "Freed",
+            Promise::Quiet => "Quiet",
+            Promise::WakesUp => "Wakes up",
+            Promise::Recovers => "Recovers",
+        }
+    }
+
+    pub fn meaning(self) -> &'static str {
+        match self {
+            Promise::OneHolder => "nobody gets the lock during another's lease",
+            Promise::HandsOff => "a late request leaves the next holder's lock alone",
+            Promise::Truthful => "a holder is not told that it has a lock which it has lost",
+            Promise::Freed => "the lock is free after a release, and one lease after a crash",
+            Promise::Quiet => "nothing follows a release",
+            Promise::WakesUp => "a waiter notices a free lock, and keeps its time limit",
+            Promise::Recovers => "the same process gets a free lock again after a fault",
+        }
+    }
+}

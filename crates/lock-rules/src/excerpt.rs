@@ -1,0 +1,167 @@
+//! Shows the requests and answers that led to a breach, in a few short lines.
+
+use domain::action::Direction;
+
+use crate::judge::{Breach, Symptom};
+use crate::transcript::{Call, FaultKind, Hit, Message, NEVER, Transcript};
+
+/// The most lines of an excerpt. A longer one loses its middle.
+const MAX_LINES: usize = 16;
+const MAX_WORD: usize = 28;
+const MAX_WORDS: usize = 8;
+/// A silence of this length is shown, because a lease may have ended in it.
+const LONG_SILENCE_US: u64 = 1_000_000;
+/// The commands with which a client opens a connection.
+const GREETINGS: &[&str] = &["AUTH", "CLIENT", "HELLO", "INFO"];
+
+struct Line {
+    at_us: u64,
+    /// For a request, the line without the parts that vary between repetitions.
+    gist: Option<String>,
+    text: String,
+    count: usize,
+}
+
+impl Breach {
+    /// The requests and answers that led to the breach, one per line, in the order in which the store saw them.
+    pub fn excerpt(&self, transcript: &Transcript) -> Vec<String> {
+        let struck_us = |hit: &Hit| hit.message.map_or(hit.at_us, |index| transcript.messages[index].at_us);
+        let from_us = self.faults(transcript).map(struck_us).fold(self.from_us, u64::min);
+        // If the breach is a wait, a reply that came after it would hide what it waited for.
+        let is_wait = matches!(self.symptom, Symptom::WaitsInStore | Symptom::Overwaits | Symptom::Hangs);
+        let messages = transcript.messages_between(from_us, self.at_us).iter();
+        let is_struck = |one: &Message| self.faults(transcript).any(|hit| struck_us(hit) == one.at_us);
+        let shown = messages.filter(|one| !one.is_one_of(GREETINGS) || is_struck(one)).filter(|one| {
+            one.held.is_some()
+                || transcript.call_of(one).is_some_and(|call| self.shows(call))
+                || !transcript.is_elsewhere(one, &self.lock)
+        });
+        let mut lines: Vec<Line> =
+            shown.map(|one| request_line(one, if is_wait { self.at_us } else { NEVER })).collect();
+        lines.extend(events(self, transcript).map(|(at_us, text)| Line { at_us, gist: None, text, count: 1 }));
+        lines.retain(|line| (from_us..=self.at_us).contains(&line.at_us));
+        lines.sort_by_key(|line| line.at_us);
+        note_silences(&mut lines);
+        let mut texts: Vec<String> = folded(lines).into_iter().map(Line::into_text).collect();
+        if texts.len() > MAX_LINES {
+            texts.splice(MAX_LINES / 2 - 1..texts.len() - MAX_LINES / 2, ["…".to_owned()]);
+        }
+        if transcript.omits_messages {
+            texts.push("(The run had too many requests for its log, so some may be missing.)".to_owned());
+        }
+        texts
+    }
+
+    /// The process that is to blame may have mixed its names up.
+    fn shows(&self, call: &Call) -> bool {
+        call.lock == self.lock || call.replica == self.replica
+    }
+}
+
+impl Line {
+    fn into_text(self) -> String {
+        if self.count > 1 { format!("{}  ({} times)", self.text, self.count) } else { self.text }
+    }
+}
+
+fn note_silences(lines: &mut [Line]) {
+    for index in 1..lines.len() {
+        let silence_us = lines[index].at_us - lines[index - 1].at_us;
+        if silence_us >= LONG_SILENCE_US {
+            lines[index].text += &format!("  ({:.1} s later)", silence_us as f64 / 1e6);
+        }
+    }
+}
+
+/// Shows a request once between two events, also if loops of several requests or replicas interleave.
+fn folded(lines: Vec<Line>) -> Vec<Line> {
+    let mut shown: Vec<Line> = Vec::new();
+    for line in lines {
+        let mut recent = shown.iter_mut().rev().take(MAX_LINES).take_while(|earlier| earlier.gist.is_some());
+        match recent.find(|earlier| earlier.gist == line.gist) {
+            Some(earlier) => earlier.count += 1,
+            None => shown.push(line),
+        }
+    }
+    shown
+}
+
+/// The answers, losses and faults.
+fn events(breach: &Breach, transcript: &Transcript) -> impl Iterator<Item = (u64, String)> {
+    let name =
+        move |call: &Call| if transcript.has_several_locks() { format!(" {}", call.lock) } else { String::new() };
+    let answers = transcript.calls.iter().filter(|call| breach.shows(call)).filter_map(move |call| {
+        let answer = call.answer.as_ref()?;
+        let took_ms = (answer.at_us - call.sent_us) / 1000;
+        let waited = match call.request.wait_ms() {
+            0 => String::new(),
+            wait_ms => format!("  (after {took_ms} of {wait_ms} ms)"),
+        };
+        Some((answer.at_us, format!("{} {}{}: {}{waited}", call.replica, call.request.name(), name(call), answer.line)))
+    });
+    let losses = transcript.losses.iter().map(move |loss| {
+        let call = &transcript.calls[loss.acquire];
+        (loss.at_us, format!("{} reports: lost{}", call.replica, name(call)))
+    });
+    let deaths = transcript.processes.iter().filter_map(|process| {
+        Some((process.death?.at_us, format!("{} dies", transcript.calls[*process.calls.first()?].replica)))
+    });
+    let faults = transcript.hits.iter().filter_map(|hit| {
+        let text = match hit.kind {
+            FaultKind::Cut => format!("{} is cut off", hit.replica),
+            FaultKind::Reset => format!("{} loses its connection", hit.replica),
+            FaultKind::Cancel => format!("{} cancels its call", hit.replica),
+            FaultKind::ScriptsForgotten => "Redis forgets its scripts".to_owned(),
+            FaultKind::Kill | FaultKind::LateRequest | FaultKind::SlowReply | FaultKind::ErrorReply => return None,
+        };
+        Some((hit.at_us, text))
+    });
+    answers.chain(losses).chain(deaths).chain(faults)
+}
+
+/// Shows the reply only if it had come by `until_us`.
+fn request_line(message: &Message, until_us: u64) -> Line {
+    let reply = message.reply.as_ref().filter(|(at_us, _)| *at_us <= until_us);
+    let (replied_us, reply) = reply.map_or((message.at_us, "no reply"), |(at_us, text)| (*at_us, text));
+    let (at_us, note) = match message.held {
+        Some(Direction::Request) => (replied_us, "  (held back)"),
+        Some(Direction::Reply) => (message.at_us, "  (reply held back)"),
+        None => (message.at_us, ""),
+    };
+    // 0 and 1 are outcomes. Other numbers are times or versions, which change with each poll.
+    let outcome: Vec<&str> = reply
+        .split(' ')
+        .filter(|word| matches!(*word, "0" | "1") || !word.bytes().any(|byte| byte.is_ascii_digit()))
+        .collect();
+    Line {
+        at_us,
+        gist: Some(format!("{} {:?} {outcome:?}{note}", message.replica, message.shape())),
+        text: format!("{}   {} → {}{note}", message.replica, brief(&message.text), brief(reply)),
+        count: 1,
+    }
+}
+
+/// Shortens long words, and leaves out the middle of a statement. A script is shown as the commands that it calls.
+fn brief(text: &str) -> String {
+    let mut words: Vec<String> = text.split(' ').map(short).collect();
+    if words.len() > MAX_WORDS {
+        let calls: Vec<&str> = text.split("call(").skip(1).filter_map(|call| call.split(['\'', '"']).nth(1)).collect();
+        let (kept, gap) = if calls.is_empty() {
+            (MAX_WORDS / 2, "…".to_owned())
+        } else {
+            (1, format!("[{}] …", calls.join(", ")))
+        };
+        words.splice(kept..words.len() - MAX_WORDS / 2, [gap]);
+    }
+    words.join(" ")
+}
+
+/// Tokens differ at their start, and paths and keys at their end.
+fn short(word: &str) -> String {
+    let length = word.chars().count();
+    if length <= MAX_WORD {
+        return word.to_owned();
+    }
+    let tail = if word.contains(['/', ':']) { MAX_WORD - 9 } else { 0 };
+    word.chars().take(8).chain(['…']).chain(word.chars().skip(length - tail)).collect()
+}

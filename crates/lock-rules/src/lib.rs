@@ -1,0 +1,30 @@
+//! Finds the bugs of one lock. The failure matrix asks which failures a kind of lock covers. This crate asks whether a
+//! lock keeps its own promises, which a correct lease does under every fault here.
+//!
+//! Two sources make histories of calls and faults, and one checker judges them all. It reads only the adapters' answers
+//! and their traffic, so it fits every store.
+//!
+//! | module | content |
+//! |---|---|
+//! | [`plan`], `script`, `story` | healthy runs, and one strike for each of their requests and each fault |
+//! | [`history`] | histories that are generated from a seed, and how a failing one is shrunk |
+//! | [`transcript`], `traffic` | the calls, store requests and faults in a log |
+//! | `claim` | one acquire and what followed: when it was surely held, and when it must be over |
+//! | [`judge`] | the checker: the breaches of a history, and what they rest on |
+//! | `words`, `advice`, `excerpt` | a breach as a sentence, its remedy, and the commands around it |
+//!
+//! Like `domain`, this crate does no I/O, and reads no clock.
+
+mod advice;
+mod claim;
+mod excerpt;
+pub mod history;
+pub mod judge;
+pub mod plan;
+mod script;
+mod story;
+#[cfg(test)]
+mod tests;
+mod traffic;
+pub mod transcript;
+mod words;

@@ -1,0 +1,60 @@
+//! The plan that follows from a rehearsal.
+
+use domain::action::{Action, Request, Wait};
+use domain::ids::Endpoint;
+use domain::promise::Promise;
+use domain::strategy::own::Profile;
+use scenario::Scenario;
+
+use super::log::*;
+use crate::plan::{self, LongLease, places};
+
+#[test]
+fn places_are_capped_for_long_calls_and_polling_loops() {
+    let numbers =
+        |commands: &[&str], is_loop| places(commands, is_loop).iter().map(|place| place.nth).collect::<Vec<_>>();
+    assert_eq!(numbers(&["SET"; 9], false), [4, 5, 6, 7, 8, 9]);
+    assert_eq!(numbers(&["SET", "SUBSCRIBE", "SET", "SET", "SET", "SET"], true), [1, 2, 3, 4]);
+}
+
+#[test]
+fn every_planned_run_is_a_valid_scenario_file() {
+    for (grant, nodes) in [(GRANTED, 1), (RENEWS, 1), (GRANTED, 5)] {
+        let used = |log: Log| {
+            log.call("A", SHORT, grant).call("A", RENEW, HELD).says("A", "EVALSHA").call(
+                "A",
+                Request::Release,
+                RELEASED,
+            )
+        };
+        let mut rehearsed = used(used(Log::default())).transcript();
+        rehearsed.messages.iter_mut().for_each(|message| message.to = Endpoint::Redis(nodes));
+        let profile =
+            Profile { uses: (1..=nodes).map(Endpoint::Redis).collect(), can_cancel: true, ..Profile::default() };
+        let strikes = plan::strikes(&profile, [&rehearsed; 4]).unwrap();
+        assert!(strikes.len() > 30, "{}", strikes.len());
+        assert_eq!(strikes.iter().any(|trial| trial.title().contains("on 3 of the five nodes")), nodes == 5);
+        for trial in plan::rehearsals().iter().chain(&strikes) {
+            let scenario = trial.scenario("own/mine".into(), &[Promise::Freed]);
+            let read = Scenario::parse(&scenario.to_toml())
+                .unwrap_or_else(|problems| panic!("{}: {problems:?}", trial.title()));
+            assert!(read.steps.iter().map(|step| &step.action).eq(&trial.steps()), "{}", trial.title());
+            assert_eq!(read.expect, scenario.expect);
+        }
+    }
+}
+
+#[test]
+fn a_library_that_renews_by_itself_must_report_a_loss_before_it_is_asked() {
+    let rehearsed = holding(RENEWS).transcript();
+    let strikes = plan::strikes(&Profile { uses: vec![NODE], ..Profile::default() }, [&rehearsed; 4]).unwrap();
+    let steps = strikes.iter().find(|trial| trial.title().contains("B had come and gone")).unwrap().steps();
+    let asked = steps.iter().position(|step| matches!(step, Action::Call(call) if call.request == RENEW)).unwrap();
+    assert!(matches!(steps[asked - 1], Action::Wait(Wait::Ms(2700..))), "{steps:?}");
+}
+
+#[test]
+fn a_lease_that_is_too_long_to_wait_for_is_refused() {
+    let rehearsed = holding(r#"{"granted":true,"lease_ms":30000}"#).transcript();
+    assert_eq!(plan::strikes(&Profile::default(), [&rehearsed; 4]), Err(LongLease { lease_ms: 30_000 }));
+}

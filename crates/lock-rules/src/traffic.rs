@@ -1,0 +1,98 @@
+//! What the text of store requests reveals about a lock, whichever library sent them.
+
+use std::collections::BTreeMap;
+
+use domain::ids::Endpoint;
+
+use crate::transcript::{Call, Message, Transcript};
+
+/// The commands and options with which Redis ends a key by itself.
+const EXPIRIES: &[&str] = &["PX", "EX", "PEXPIRE", "EXPIRE", "PEXPIREAT", "EXPIREAT", "SETEX", "PSETEX"];
+/// Commands that neither read nor change a lock.
+const CHORES: &[&str] = &[
+    "AUTH",
+    "CLIENT",
+    "HELLO",
+    "INFO",
+    "PING",
+    "SCRIPT",
+    "SUBSCRIBE",
+    "UNSUBSCRIBE",
+    "PSUBSCRIBE",
+    "PUNSUBSCRIBE",
+    "SSUBSCRIBE",
+    "SUNSUBSCRIBE",
+    "BEGIN",
+    "COMMIT",
+    "ROLLBACK",
+    "SHOW",
+    "(connect)",
+    "(ping)",
+    "(prepare)",
+];
+
+/// Requests to Redis and etcd that can wait for another client.
+const BLOCKING: &[&str] =
+    &["BLPOP", "BRPOP", "BRPOPLPUSH", "BLMOVE", "BLMPOP", "BZPOPMIN", "BZPOPMAX", "XREAD", "Watch", "Lock"];
+
+fn is_among(word: &str, words: &[&str]) -> bool {
+    words.iter().any(|other| other.eq_ignore_ascii_case(word))
+}
+
+impl Message {
+    pub fn is_one_of(&self, commands: &[&str]) -> bool {
+        is_among(self.command(), commands)
+    }
+
+    /// Also looks into scripts and statements.
+    pub fn has_word(&self, words: &[&str]) -> bool {
+        self.text.split(|letter: char| !letter.is_alphanumeric()).any(|word| is_among(word, words))
+    }
+
+    pub fn is_to_redis(&self) -> bool {
+        matches!(self.to, Endpoint::Redis(_))
+    }
+
+    pub fn sets_expiry(&self) -> bool {
+        self.is_to_redis() && self.has_word(EXPIRIES)
+    }
+
+    /// Whether the store may withhold its reply because the lock is taken.
+    pub fn may_block(&self) -> bool {
+        self.to == Endpoint::Postgres || self.is_one_of(BLOCKING)
+    }
+
+    pub fn misses_script(&self) -> bool {
+        self.reply.as_ref().is_some_and(|(_, text)| text.starts_with("NOSCRIPT"))
+    }
+
+    pub fn is_chore(&self) -> bool {
+        (self.is_one_of(CHORES) && !self.text.contains("; ")) || self.misses_script()
+    }
+
+    /// The words that stay when the request is repeated with another token or time. The second names a key or a script.
+    pub fn shape(&self) -> Vec<&str> {
+        let stays = |(index, word): &(usize, &str)| *index < 2 || !word.bytes().any(|byte| byte.is_ascii_digit());
+        self.text.split(' ').enumerate().filter(stays).map(|(_, word)| word).collect()
+    }
+}
+
+impl Transcript {
+    /// The last request for the lock that an acquire sent again after it had the reply. So that try had failed.
+    pub(crate) fn last_failed_try<'a>(&'a self, call: &'a Call) -> Option<&'a Message> {
+        let mut later = BTreeMap::new();
+        let mut tries = self.messages_of(call).filter(|one| self.names(one, &call.lock) && !one.is_chore());
+        tries.rfind(|one| later.insert((one.to, one.shape()), one.at_us).is_some_and(|at_us| one.replied_us() <= at_us))
+    }
+
+    /// From when a call was at work on its lock. The first call of a process may have to load its library and connect.
+    pub(crate) fn began_us(&self, call: &Call) -> u64 {
+        let is_first = self.process_of(call).calls.first().is_some_and(|index| self.calls[*index].seq == call.seq);
+        let request = self.messages_of(call).find(|one| is_first && self.names(one, &call.lock));
+        request.map_or(call.sent_us, |one| one.at_us)
+    }
+
+    pub(crate) fn has_reached_store(&self, call: &Call) -> bool {
+        self.messages_of(call).any(|message| message.reply.is_some())
+    }
+}

@@ -1,0 +1,296 @@
+//! What the rules need from a log: the `call` steps with their answers, the adapters' store requests, and the faults.
+//! Times are microseconds of the machine's monotonic clock. Every list is sorted by time.
+
+mod reader;
+mod spans;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use domain::action::{Direction, Request};
+use domain::ids::Endpoint;
+use domain::strategy::own::protocol::AdapterReply;
+
+pub(crate) use self::spans::Spans;
+
+/// The end of something that did not end. It leaves room for adding leases and margins.
+pub(crate) const NEVER: u64 = 1 << 62;
+/// A run is too slow for the rules' margins if a process had to wait this long for the CPU.
+pub(crate) const MAX_LAG_US: u64 = 300_000;
+/// How long a new process may need to load its library and send its first request.
+const START_US: u64 = 2_000_000;
+
+#[derive(Debug, Default)]
+pub struct Transcript {
+    /// Every call but `cancel`, in the order in which they were sent.
+    pub(crate) calls: Vec<Call>,
+    pub(crate) messages: Vec<Message>,
+    /// A replica has a new process after each start.
+    pub(crate) processes: Vec<Process>,
+    /// For each replica, when one of its links was cut, held a message back, or answered with an error.
+    troubles: BTreeMap<String, Spans>,
+    pub(crate) hits: Vec<Hit>,
+    pub(crate) losses: Vec<Loss>,
+    /// When Redis was made to forget its scripts.
+    pub(crate) flushes: Spans,
+    locks: BTreeSet<String>,
+    pub(crate) stores: BTreeSet<Endpoint>,
+    /// Without this promise, an adapter may use one lock for all names.
+    pub(crate) tells_names_apart: bool,
+    /// Whether the log lacks some store requests, because there were too many.
+    pub(crate) omits_messages: bool,
+    pub(crate) end_us: u64,
+    /// Whether the transcript ends early, at a fault under which a correct lock may fail too.
+    pub is_cut_short: bool,
+    /// When a step was more than [`MAX_LAG_US`] late.
+    pub(crate) lags: Spans,
+}
+
+#[derive(Debug)]
+pub(crate) struct Call {
+    pub replica: String,
+    pub process: usize,
+    pub lock: String,
+    pub request: Request,
+    pub seq: u64,
+    pub sent_us: u64,
+    pub answer: Option<Answer>,
+    pub was_cancelled: bool,
+    messages: Vec<usize>,
+}
+
+#[derive(Debug)]
+pub(crate) struct Answer {
+    pub seq: u64,
+    pub at_us: u64,
+    pub line: String,
+    pub reply: AdapterReply,
+    pub valid_until_us: Option<u64>,
+}
+
+/// A request from an adapter to a store.
+#[derive(Debug)]
+pub(crate) struct Message {
+    pub replica: String,
+    pub to: Endpoint,
+    pub seq: u64,
+    pub at_us: u64,
+    pub text: String,
+    /// The reply, and when the adapter got it.
+    pub reply: Option<(u64, String)>,
+    /// What the link held back of it.
+    pub held: Option<Direction>,
+    /// The index of the call during which it was sent. `None` if the library sent it by itself.
+    pub call: Option<usize>,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Process {
+    pub calls: Vec<usize>,
+    pub resets: Spans,
+    pub error_replies: Spans,
+    pub death: Option<Death>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Death {
+    pub seq: u64,
+    pub at_us: u64,
+    /// Whether the adapter exited or broke the protocol. Otherwise it was killed.
+    pub is_crash: bool,
+}
+
+/// An adapter's report that it has lost a lock.
+#[derive(Debug)]
+pub(crate) struct Loss {
+    /// The index of the call that had asked for the lock.
+    pub acquire: usize,
+    pub seq: u64,
+    pub at_us: u64,
+}
+
+/// A fault that has landed.
+#[derive(Debug)]
+pub(crate) struct Hit {
+    pub kind: FaultKind,
+    /// Empty if it concerns all replicas.
+    pub replica: String,
+    pub at_us: u64,
+    /// The index of the request that it struck.
+    pub message: Option<usize>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum FaultKind {
+    Kill,
+    Cut,
+    LateRequest,
+    SlowReply,
+    Reset,
+    ErrorReply,
+    ScriptsForgotten,
+    Cancel,
+}
+
+impl FaultKind {
+    pub const ALL: [FaultKind; 8] = [
+        FaultKind::Kill,
+        FaultKind::Cut,
+        FaultKind::LateRequest,
+        FaultKind::SlowReply,
+        FaultKind::Reset,
+        FaultKind::ErrorReply,
+        FaultKind::ScriptsForgotten,
+        FaultKind::Cancel,
+    ];
+
+    /// The name in reports.
+    pub fn name(self) -> &'static str {
+        match self {
+            FaultKind::Kill => "kill",
+            FaultKind::Cut => "cut",
+            FaultKind::LateRequest => "late-request",
+            FaultKind::SlowReply => "slow-reply",
+            FaultKind::Reset => "reset",
+            FaultKind::ErrorReply => "error-reply",
+            FaultKind::ScriptsForgotten => "scripts-forgotten",
+            FaultKind::Cancel => "cancel",
+        }
+    }
+}
+
+/// Converts milliseconds. The cap keeps sums from overflowing, whatever an adapter or an imported log says.
+pub(crate) fn micros(ms: u64) -> u64 {
+    ms.saturating_mul(1000).min(NEVER >> 6)
+}
+
+impl Transcript {
+    pub fn has_calls(&self) -> bool {
+        !self.calls.is_empty()
+    }
+
+    pub fn call_count(&self) -> usize {
+        self.calls.len()
+    }
+
+    pub fn was_too_slow(&self) -> bool {
+        self.lags.touches(0, NEVER)
+    }
+
+    /// The first calls of processes that were slow to reach the store. A JVM that loads classes on a busy machine is late
+    /// by seconds, although the lab's own steps, which need little CPU, are punctual.
+    pub(crate) fn slow_starts(&self) -> impl Iterator<Item = &Call> {
+        let first_calls = self.processes.iter().filter_map(|process| Some(&self.calls[*process.calls.first()?]));
+        first_calls.filter(|call| {
+            let first_us = self.messages_of(call).next().map_or(0, |message| message.at_us);
+            first_us > call.sent_us + START_US
+                && !self.troubles_of(&call.replica).touches(call.sent_us, call.sent_us + START_US)
+        })
+    }
+
+    /// Whether a link has held back a request or its reply.
+    pub fn has_held_message(&self) -> bool {
+        self.messages.iter().any(|message| message.held.is_some())
+    }
+
+    /// One entry for each fault that has landed.
+    pub fn landed(&self) -> Vec<FaultKind> {
+        self.hits.iter().map(|hit| hit.kind).collect()
+    }
+
+    pub(crate) fn troubles_of(&self, replica: &str) -> &Spans {
+        self.troubles.get(replica).unwrap_or(Spans::NONE)
+    }
+
+    pub(crate) fn all_troubles(&self) -> impl Iterator<Item = (&String, &Spans)> {
+        self.troubles.iter()
+    }
+
+    pub(crate) fn process_of(&self, call: &Call) -> &Process {
+        &self.processes[call.process]
+    }
+
+    /// When the call was answered, or could no longer be.
+    pub(crate) fn over_us(&self, call: &Call) -> u64 {
+        call.end_us().min(self.process_of(call).died_us())
+    }
+
+    /// Whether a fault or a cancellation touched the call.
+    pub(crate) fn is_disturbed(&self, call: &Call) -> bool {
+        call.was_cancelled || self.troubles_of(&call.replica).touches(call.sent_us, self.over_us(call))
+    }
+
+    /// The store requests of one of the transcript's calls.
+    pub(crate) fn messages_of(&self, call: &Call) -> impl DoubleEndedIterator<Item = &Message> {
+        call.messages.iter().map(|index| &self.messages[*index])
+    }
+
+    pub(crate) fn messages_between(&self, from_us: u64, until_us: u64) -> &[Message] {
+        let later = &self.messages[self.messages.partition_point(|message| message.at_us < from_us)..];
+        &later[..later.partition_point(|message| message.at_us <= until_us)]
+    }
+
+    pub(crate) fn call_of(&self, message: &Message) -> Option<&Call> {
+        message.call.map(|index| &self.calls[index])
+    }
+
+    pub(crate) fn has_several_locks(&self) -> bool {
+        self.locks.len() > 1
+    }
+
+    /// Whether the request mentions `lock`, and not just a longer name that contains it.
+    pub(crate) fn names(&self, message: &Message, lock: &str) -> bool {
+        let mut longer = self.locks.iter().filter(|other| other.len() > lock.len() && other.contains(lock));
+        message.text.contains(lock) && !longer.any(|other| message.text.contains(other))
+    }
+
+    /// Whether the request clearly belongs to another lock than `lock`.
+    pub(crate) fn is_elsewhere(&self, message: &Message, lock: &str) -> bool {
+        !self.names(message, lock)
+            && (self.call_of(message).is_some_and(|call| call.lock != lock)
+                || self.locks.iter().any(|other| message.text.contains(other)))
+    }
+
+    /// Whether the store itself ends a lock with its holder's session.
+    pub(crate) fn has_sessions(&self) -> bool {
+        self.stores.contains(&Endpoint::Etcd) || self.stores.contains(&Endpoint::ZooKeeper)
+    }
+}
+
+impl Process {
+    pub fn died_us(&self) -> u64 {
+        self.death.map_or(NEVER, |death| death.at_us)
+    }
+}
+
+impl Call {
+    pub fn end_us(&self) -> u64 {
+        self.answer.as_ref().map_or(NEVER, |answer| answer.at_us)
+    }
+
+    pub fn success(&self) -> Option<bool> {
+        self.answer.as_ref()?.reply.success
+    }
+
+    pub fn is_error(&self) -> bool {
+        self.answer.as_ref().is_some_and(|answer| answer.reply.is_error)
+    }
+
+    pub fn is_acquire(&self) -> bool {
+        matches!(self.request, Request::Acquire { .. })
+    }
+
+    pub fn wait_us(&self) -> u64 {
+        micros(self.request.wait_ms())
+    }
+}
+
+impl Message {
+    /// The request's first word, such as `SET`.
+    pub fn command(&self) -> &str {
+        self.text.split(' ').next().unwrap_or_default()
+    }
+
+    pub fn replied_us(&self) -> u64 {
+        self.reply.as_ref().map_or(NEVER, |(at_us, _)| *at_us)
+    }
+}

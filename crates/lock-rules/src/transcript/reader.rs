@@ -1,0 +1,318 @@
+//! Reads a log into a transcript, in one pass.
+
+use std::collections::BTreeMap;
+
+use domain::action::{Action, Direction, NodeAction, Request, Wait};
+use domain::event::{Event, Fault, Kind, ProcessName, Reply, Source};
+use domain::ids::Endpoint;
+use domain::strategy::own;
+use domain::strategy::own::protocol::{self, AdapterReply};
+
+use super::{Answer, Call, Death, FaultKind, Hit, Loss, MAX_LAG_US, Message, NEVER, Process, Transcript, micros};
+
+impl Transcript {
+    pub fn of<'a>(events: impl IntoIterator<Item = &'a Event>) -> Transcript {
+        let mut events: Vec<&Event> = events.into_iter().filter(|event| event.at_us < NEVER).collect();
+        events.sort_by(|one, other| one.order().cmp(&other.order()));
+        let mut reader = Reader::default();
+        for event in events {
+            if reader.transcript.is_cut_short {
+                break;
+            }
+            reader.read(event);
+        }
+        reader.end_blocks(NEVER, |_| true);
+        reader.transcript
+    }
+}
+
+#[derive(Default)]
+struct Reader<'a> {
+    transcript: Transcript,
+    callers: BTreeMap<&'a str, Caller<'a>>,
+    /// The faults of links that have not ended.
+    blocks: Vec<Block<'a>>,
+    /// The step that is under way, and when it began.
+    step: Option<(&'a Action, u64)>,
+}
+
+/// The current process of a replica.
+#[derive(Default)]
+struct Caller<'a> {
+    process: usize,
+    /// The index of the unanswered call.
+    open: Option<usize>,
+    /// For each name, the index of its latest acquire, and whether the process believes that it holds the lock.
+    acquires: BTreeMap<&'a str, (usize, bool)>,
+    /// The index of each unanswered request, by connection and number.
+    requests: BTreeMap<(u64, u64), usize>,
+}
+
+struct Block<'a> {
+    fault: u32,
+    replica: &'a str,
+    endpoint: Endpoint,
+    /// `None` for a cut.
+    holds: Option<Direction>,
+    /// `None` as long as a hold cannot have caught anything.
+    from_us: Option<u64>,
+    has_caught: bool,
+}
+
+impl<'a> Reader<'a> {
+    fn read(&mut self, event: &'a Event) {
+        let at_us = event.at_us;
+        let replica = event.replica().unwrap_or_default();
+        match &event.kind {
+            Kind::Began { setup, .. } => {
+                let profile = setup.profile(&setup.strategy);
+                self.transcript.tells_names_apart = profile.is_some_and(|profile| profile.several_locks);
+            }
+            Kind::StepBegan { action, .. } => self.begin_step(action, at_us),
+            Kind::StepEnded { .. } => {
+                self.transcript.end_us = at_us;
+                if let Some((Action::Wait(Wait::Ms(ms)), began_us)) = self.step.take() {
+                    self.note_lag(began_us + micros(*ms), at_us);
+                }
+            }
+            Kind::FaultBegan { fault, what } => self.begin_fault(*fault, what, event),
+            Kind::FaultEnded { fault, .. } => self.end_blocks(at_us, |block| block.fault == *fault),
+            Kind::Sent { attempt: None, lock, command } if own::is_session(&command.session) => {
+                self.note_lag(self.step.map_or(at_us, |(_, began_us)| began_us), at_us);
+                match serde_json::from_str(&command.text) {
+                    Ok(Request::Cancel) => self.cancel(replica, at_us),
+                    Ok(request) => self.begin_call(replica, lock, request, event),
+                    Err(_) => {}
+                }
+            }
+            Kind::Answered { attempt: None, name, reply: Reply::Adapter { line, valid_until }, .. } => {
+                let reply = AdapterReply::parse(name.as_str(), line).unwrap_or_default();
+                let valid_until_us = valid_until.map(|at| micros(at.0));
+                self.end_call(replica, Answer { seq: event.seq, at_us, line: line.clone(), reply, valid_until_us });
+            }
+            Kind::AdapterOutput { .. } if event.source == Source::Runner => self.transcript.omits_messages = true,
+            Kind::AdapterOutput { text } => self.read_output(replica, text, event),
+            Kind::AdapterFailed { name, hangs: false, .. } => {
+                self.process(name).death.get_or_insert(Death { seq: event.seq, at_us, is_crash: true });
+            }
+            Kind::AdapterTraffic { .. } => self.read_traffic(event),
+            _ => {}
+        }
+    }
+
+    fn caller(&mut self, replica: &'a str) -> &mut Caller<'a> {
+        let processes = &mut self.transcript.processes;
+        self.callers.entry(replica).or_insert_with(|| {
+            processes.push(Process::default());
+            Caller { process: processes.len() - 1, ..Caller::default() }
+        })
+    }
+
+    fn process(&mut self, replica: &'a str) -> &mut Process {
+        let index = self.caller(replica).process;
+        &mut self.transcript.processes[index]
+    }
+
+    fn note_lag(&mut self, due_us: u64, at_us: u64) {
+        if at_us > due_us + MAX_LAG_US {
+            self.transcript.lags.add(due_us, at_us);
+        }
+    }
+
+    fn note_trouble(&mut self, replica: &str, from_us: u64, until_us: u64) {
+        self.transcript.troubles.entry(replica.to_owned()).or_default().add(from_us, until_us);
+    }
+
+    fn note_hit(&mut self, kind: FaultKind, replica: &str, at_us: u64, message: Option<usize>) {
+        self.transcript.hits.push(Hit { kind, replica: replica.to_owned(), at_us, message });
+    }
+
+    fn begin_step(&mut self, action: &'a Action, at_us: u64) {
+        self.step = Some((action, at_us));
+        match action {
+            Action::Node(NodeAction::ScriptFlush(_)) => {
+                self.transcript.flushes.add(at_us, at_us);
+                self.note_hit(FaultKind::ScriptsForgotten, "", at_us, None);
+            }
+            Action::Heal { links, drop: true } => links.replica.iter().for_each(|name| self.reset(name, at_us)),
+            Action::Start(names) => {
+                for name in names {
+                    if self.process(name).death.is_some() {
+                        self.callers.remove(name.as_str());
+                    }
+                }
+            }
+            Action::Call(_)
+            | Action::Wait(_)
+            | Action::Assert(_)
+            | Action::Kill(_)
+            | Action::Cut(_)
+            | Action::Heal { .. }
+            | Action::Hold { .. }
+            | Action::ErrorReply { .. }
+            | Action::LetGo { .. } => {}
+            _ => self.transcript.is_cut_short = true,
+        }
+    }
+
+    fn reset(&mut self, replica: &'a str, at_us: u64) {
+        self.process(replica).resets.add(at_us, at_us);
+        self.note_trouble(replica, at_us, at_us);
+        // A script cuts a link for a moment in order to reset it.
+        let hits = &mut self.transcript.hits;
+        hits.pop_if(|hit| hit.kind == FaultKind::Cut && hit.replica == replica && at_us < hit.at_us + MAX_LAG_US);
+        self.note_hit(FaultKind::Reset, replica, at_us, None);
+    }
+
+    fn begin_fault(&mut self, fault: u32, what: &'a Fault, event: &Event) {
+        let at_us = event.at_us;
+        // A fault may act before it is logged.
+        let ordered_us = match self.step {
+            Some((Action::Kill(_) | Action::Cut(_) | Action::Hold { .. }, began_us)) => began_us,
+            _ => at_us,
+        };
+        let block =
+            |replica, endpoint, holds, from_us| Block { fault, replica, endpoint, holds, from_us, has_caught: false };
+        match what {
+            Fault::Cut { replica, endpoint } => {
+                if !self.blocks.iter().any(|block| block.replica == replica && block.holds.is_none()) {
+                    self.note_hit(FaultKind::Cut, replica, at_us, None);
+                }
+                self.blocks.push(block(replica.as_str(), *endpoint, None, Some(ordered_us)));
+            }
+            Fault::Hold { replica, endpoint, direction } => {
+                // A hold also catches a request that is already under way, and the log does not mark that one.
+                let is_busy = self.transcript.omits_messages || !self.caller(replica).requests.is_empty();
+                self.blocks.push(block(replica.as_str(), *endpoint, Some(*direction), is_busy.then_some(ordered_us)));
+            }
+            Fault::ErrorReply { replica, endpoint, .. } => {
+                self.process(replica).error_replies.add(at_us, at_us);
+                self.note_trouble(replica, at_us, at_us);
+                let mut messages = self.transcript.messages.iter();
+                let struck = messages.rposition(|message| message.replica == *replica && message.to == *endpoint);
+                self.note_hit(FaultKind::ErrorReply, replica, at_us, struck);
+            }
+            Fault::Kill { process: ProcessName::Replica(replica) } => {
+                self.process(replica).death.get_or_insert(Death { seq: event.seq, at_us: ordered_us, is_crash: false });
+                self.note_hit(FaultKind::Kill, replica, at_us, None);
+            }
+            _ => {}
+        }
+    }
+
+    fn end_blocks(&mut self, at_us: u64, ends: impl Fn(&Block) -> bool) {
+        let ended: Vec<Block> = self.blocks.extract_if(.., |block| ends(block)).collect();
+        for block in ended {
+            if let Some(from_us) = block.from_us {
+                self.note_trouble(block.replica, from_us, at_us);
+            }
+        }
+    }
+
+    fn cancel(&mut self, replica: &'a str, at_us: u64) {
+        let Some(index) = self.caller(replica).open else { return };
+        self.transcript.calls[index].was_cancelled = true;
+        // A client may close its connection to cancel, which concerns its other locks too.
+        self.note_trouble(replica, at_us, at_us);
+        self.note_hit(FaultKind::Cancel, replica, at_us, None);
+    }
+
+    fn begin_call(&mut self, replica: &'a str, lock: &'a str, request: Request, event: &Event) {
+        let index = self.transcript.calls.len();
+        let caller = self.caller(replica);
+        caller.open = Some(index);
+        match request {
+            Request::Acquire { .. } => _ = caller.acquires.insert(lock, (index, false)),
+            Request::Release => _ = caller.acquires.entry(lock).and_modify(|(_, holds)| *holds = false),
+            Request::Renew { .. } | Request::Cancel => {}
+        }
+        let process = caller.process;
+        self.transcript.processes[process].calls.push(index);
+        self.transcript.locks.insert(lock.to_owned());
+        self.transcript.calls.push(Call {
+            replica: replica.to_owned(),
+            process,
+            lock: lock.to_owned(),
+            request,
+            seq: event.seq,
+            sent_us: event.at_us,
+            answer: None,
+            was_cancelled: false,
+            messages: Vec::new(),
+        });
+    }
+
+    fn end_call(&mut self, replica: &str, answer: Answer) {
+        let Some(caller) = self.callers.get_mut(replica) else { return };
+        let Some(index) = caller.open.take() else { return };
+        let call = &mut self.transcript.calls[index];
+        if let Some((_, holds)) = caller.acquires.get_mut(call.lock.as_str()).filter(|_| call.is_acquire()) {
+            *holds = answer.reply.success == Some(true);
+        }
+        call.answer = Some(answer);
+    }
+
+    /// A loss without a name means all that the process holds or asks for, or else the lock that it asked for last.
+    fn read_output(&mut self, replica: &'a str, text: &str, event: &Event) {
+        let Some(loss) = protocol::Loss::parse(text) else { return };
+        let Caller { acquires, open, .. } = self.caller(replica);
+        let mut lost: Vec<&(usize, bool)> = match &loss.lock {
+            Some(lock) => acquires.get(lock.as_str()).into_iter().collect(),
+            None => acquires.values().filter(|(index, holds)| *holds || *open == Some(*index)).collect(),
+        };
+        if lost.is_empty() && loss.lock.is_none() {
+            lost.extend(acquires.values().max());
+        }
+        let losses: Vec<Loss> =
+            lost.iter().map(|(acquire, _)| Loss { acquire: *acquire, seq: event.seq, at_us: event.at_us }).collect();
+        self.transcript.losses.extend(losses);
+    }
+
+    fn read_traffic(&mut self, event: &'a Event) {
+        let (Kind::AdapterTraffic { connection, nth, direction, text, is_held }, Source::Link { replica, endpoint }) =
+            (&event.kind, &event.source)
+        else {
+            return;
+        };
+        let index = self.transcript.messages.len();
+        let caller = self.caller(replica);
+        if *direction == Direction::Reply {
+            if let Some(index) = caller.requests.remove(&(*connection, *nth)) {
+                self.transcript.messages[index].reply = Some((event.at_us, text.clone()));
+            }
+            return;
+        }
+        caller.requests.insert((*connection, *nth), index);
+        let call = caller.open;
+        if let Some(call) = call {
+            self.transcript.calls[call].messages.push(index);
+        }
+        let held = if *is_held { self.catch(replica, *endpoint, event.at_us) } else { None };
+        self.transcript.stores.insert(*endpoint);
+        self.transcript.messages.push(Message {
+            replica: replica.clone(),
+            to: *endpoint,
+            seq: event.seq,
+            at_us: event.at_us,
+            text: text.clone(),
+            reply: None,
+            held,
+            call,
+        });
+    }
+
+    /// Notes that a hold has caught the next message, and returns what it holds back.
+    fn catch(&mut self, replica: &str, endpoint: Endpoint, at_us: u64) -> Option<Direction> {
+        let is_first = !self.blocks.iter().any(|block| block.replica == replica && block.has_caught);
+        let mut holds = self.blocks.iter_mut().filter(|block| block.holds.is_some());
+        let hold = holds.rfind(|block| block.replica == replica && block.endpoint == endpoint)?;
+        hold.from_us.get_or_insert(at_us);
+        hold.has_caught = true;
+        let direction = hold.holds?;
+        if is_first {
+            let kind = if direction == Direction::Request { FaultKind::LateRequest } else { FaultKind::SlowReply };
+            self.note_hit(kind, replica, at_us, Some(self.transcript.messages.len()));
+        }
+        Some(direction)
+    }
+}

@@ -1,0 +1,305 @@
+//! Finds what is wrong with an application's set-up. A set-up with such a flaw would get a verdict that means nothing.
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+
+use domain::application::{Mishap, Naming, Profile, Store, StoreSet, Trial};
+use domain::event::EndReason;
+
+use crate::history::{History, Job};
+use crate::words::{listed, seconds};
+
+/// A `slot` this long before the run is no backlog. Time zones differ by half an hour or more.
+const OTHER_ZONE_MS: i64 = 25 * 60_000;
+
+/// Describes the first flaw that the run shows, with its remedy.
+pub fn flaw(history: &History) -> Option<String> {
+    if let Some((_, text)) = history.mishaps.iter().find(|(mishap, _)| mishap.spoils_the_run()) {
+        return Some(text.clone());
+    }
+    if history.bypasses_links() {
+        return Some(bypass(history));
+    }
+    // A run that was disturbed or broken off says nothing about what the application fails to do.
+    if history.trouble.is_some() || matches!(history.ended, None | Some(EndReason::Interrupted)) {
+        return None;
+    }
+    let Some(watching_ms) = history.watching_ms() else { return Some(never_runs(history)) };
+    if let Some(flaw) = other_zone(history) {
+        return Some(flaw);
+    }
+    let of_kind = |kind| history.mishaps.iter().find(|(mishap, _)| *mishap == kind).map(|(_, text)| text.clone());
+    let healthy =
+        || of_kind(Mishap::KeyReused).or_else(|| constant_key(history)).or_else(|| other_period(history, watching_ms));
+    (history.trial == Trial::Healthy).then(healthy).flatten()
+}
+
+/// Lists what the run has shown to work.
+pub fn passed(history: &History) -> Vec<String> {
+    let jobs = history.jobs();
+    let profile = &history.profile;
+    let Some(job) = jobs.iter().find(|job| job.is_complete) else { return Vec::new() };
+    let mut lines = vec!["The application starts, and its job calls the bank.".to_owned()];
+    let used = used_stores(history);
+    if !used.is_empty() && !history.bypasses_links() {
+        lines.push(format!("It reaches {} through the lab's links.", in_words(used)));
+    }
+    if history.ended == Some(EndReason::Done) && flaw(history).is_none() {
+        lines.push(format!("The job runs every {}.", seconds(profile.period_ms())));
+    }
+    match job.naming {
+        Naming::Slot { .. } => lines.push("The job names its tick with `slot`.".to_owned()),
+        Naming::Key => lines.push("The job names its tick with `key`.".to_owned()),
+        Naming::Arrival => {}
+    }
+    lines
+}
+
+/// What the healthy run shows that makes the results worth less than they seem.
+pub fn warnings(history: &History) -> Vec<String> {
+    let is_warning = |mishap: &Mishap| matches!(mishap, Mishap::OutsideConnection | Mishap::SharesSomething);
+    let seen = history.mishaps.iter().filter(|(mishap, _)| is_warning(mishap));
+    let mut warnings: Vec<String> = seen.map(|(_, text)| text.clone()).collect();
+    if history.bypasses_links() {
+        return warnings;
+    }
+    let named = history.profile.store;
+    let used = used_stores(history);
+    let unnamed: StoreSet = used.iter().filter(|store| !named.contains(*store)).collect();
+    if !unnamed.is_empty() {
+        warnings.push(format!(
+            "The application uses {0}, but `store` does not name it, so no fault restarts, empties or fails over {0}. \
+             Write {1}.",
+            in_words(unnamed),
+            as_setting(named.iter().chain(used.iter()).collect())
+        ));
+    }
+    let unused: StoreSet = named.iter().filter(|store| !used.contains(*store)).collect();
+    if !unused.is_empty() && history.ended == Some(EndReason::Done) {
+        warnings.push(format!(
+            "No request reached {}, although `store` names it. The application may be using one of your own. Let it \
+             take the address from {}.",
+            in_words(unused),
+            variables(unused)
+        ));
+    }
+    warnings
+}
+
+/// The text of [`Mishap::OutsideConnection`].
+pub fn outside_connection(replica: &str, peer: SocketAddr) -> String {
+    format!(
+        "{replica} has a connection to {peer} that bypasses the lab's links, so no fault hits it. If that is a store of \
+         your own, the test writes to it. Let the application take each store's address from the environment."
+    )
+}
+
+/// The text of [`Mishap::SharesSomething`].
+pub fn shares_something(profile: &Profile) -> String {
+    let although =
+        if profile.store.is_empty() { "they have no store" } else { "they sent no request to the lab's stores" };
+    format!(
+        "The replicas agreed on who runs each tick, although {although}. They seem to share something outside the lab, \
+         which no fault hits. If it is a file, replicas on different machines will each run the job. If it is a store of \
+         your own, use DATABASE_URL or REDIS_URL instead, or let the lab start it with [other_store]."
+    )
+}
+
+/// Whether jobs have run, and no two replicas have run the same one.
+pub fn replicas_agree(history: &History) -> bool {
+    let jobs = history.jobs();
+    let due: BTreeSet<_> = jobs.iter().map(|job| (job.tick, job.item)).collect();
+    let taken: BTreeSet<_> = jobs.iter().map(|job| (job.tick, job.item, job.replica)).collect();
+    !due.is_empty() && due.len() == taken.len()
+}
+
+fn used_stores(history: &History) -> StoreSet {
+    let is_used = |store: &Store| store.endpoint().is_some_and(|endpoint| history.stores_used.contains(&endpoint));
+    Store::ALL.into_iter().filter(is_used).collect()
+}
+
+fn in_words(stores: StoreSet) -> String {
+    listed(stores.iter().map(|store| if store == Store::Other { "the other store" } else { store.name() }))
+}
+
+fn as_setting(stores: StoreSet) -> String {
+    match stores.iter().map(Store::name).collect::<Vec<_>>().as_slice() {
+        [name] => format!("store = {name:?}"),
+        names => format!("store = {names:?}"),
+    }
+}
+
+fn variables(stores: StoreSet) -> String {
+    listed(stores.iter().filter_map(|store| match store {
+        Store::Postgres => Some("DATABASE_URL or JDBC_DATABASE_URL"),
+        Store::Redis => Some("REDIS_URL"),
+        Store::Other => Some(crate::manifest::STORE_PORT),
+        Store::None => None,
+    }))
+}
+
+fn bypass(history: &History) -> String {
+    let used = used_stores(history);
+    let unused: StoreSet = history.profile.store.iter().filter(|store| !used.contains(*store)).collect();
+    if !used.is_empty() {
+        return format!(
+            "The application talks to {}, but not to {}. Write {}.",
+            in_words(used),
+            in_words(unused),
+            as_setting(used)
+        );
+    }
+    format!(
+        "The job ran, but no request reached {} through the lab's links, so no fault would hit it. The application \
+         may be using a store of your own. Let it take its address from {}, or write store = \"none\".",
+        in_words(unused),
+        variables(unused)
+    )
+}
+
+/// Explains why judging never began.
+fn never_runs(history: &History) -> String {
+    let jobs = history.jobs();
+    let exit = history.mishaps.iter().rfind(|(mishap, _)| *mishap == Mishap::Exited);
+    let down = history.down();
+    let overdue = history.mishaps.iter().find(|(mishap, _)| *mishap == Mishap::NotStarted);
+    match (exit, overdue) {
+        (Some((_, text)), _) if history.keeps_exiting() || !down.is_empty() => {
+            format!("The application does not start, or does not stay in the foreground. {text}")
+        }
+        (_, Some((_, text))) => text.clone(),
+        _ if jobs.is_empty() && !down.is_empty() => format!(
+            "The application showed no sign of life: {} neither talked to a store nor called $AEGIS_JOB_URL. It may \
+             hang, or use a store of your own. If it only waits for its first tick, let it call $AEGIS_JOB_URL/ready \
+             once it has started.",
+            listed(down)
+        ),
+        _ if jobs.is_empty() => format!(
+            "The application starts, but never calls the job. Let the job request $AEGIS_JOB_URL/run, and check that \
+             its period is {}.",
+            seconds(history.profile.period_ms())
+        ),
+        _ if !jobs.iter().any(Job::has_paid) => {
+            "The job begins, but never gets to its effect. /run answers with redirects, so the HTTP client must follow \
+             them (curl -L) and have no timeout. After /begin, the job must call /effect itself, or insert \
+             into aegis.payments."
+                .to_owned()
+        }
+        _ if !jobs.iter().any(|job| job.is_complete) => {
+            "The job pays, but never ends. After /effect, it must call /end.".to_owned()
+        }
+        _ if !down.is_empty() => format!(
+            "The job runs, but {} showed no sign of life. Let each replica call $AEGIS_JOB_URL/ready once it has \
+             started.",
+            listed(down)
+        ),
+        _ if !jobs.iter().any(|job| history.is_on_time(job)) => {
+            "The job's `slot` is always more than a period in the past. Send the planned time of this tick, in UTC."
+                .to_owned()
+        }
+        _ => runs_too_rarely(history),
+    }
+}
+
+/// A replica with another time zone names other ticks, which would hide that it repeats them.
+fn other_zone(history: &History) -> Option<String> {
+    let jobs = history.jobs();
+    let job = jobs.iter().find(|job| time_of(job) < history.wall_ms(0) - OTHER_ZONE_MS)?;
+    Some(format!(
+        "{} sent a `slot` that lay {} in the past, long before this run began. Send the planned time in UTC, or with \
+         its time zone.",
+        job.replica,
+        seconds(job.began_ms - time_of(job))
+    ))
+}
+
+fn constant_key(history: &History) -> Option<String> {
+    let jobs = history.jobs();
+    let (first, last) = (jobs.first()?, jobs.last()?);
+    let is_constant = jobs.iter().all(|job| job.naming == Naming::Key && job.tick == first.tick);
+    (is_constant && last.began_ms - first.began_ms > history.profile.period_ms() * 3 / 2).then(|| {
+        "Every job sends the same `key`, so they all count as one tick. Send an id that only the retries of a tick \
+         share."
+            .to_owned()
+    })
+}
+
+fn runs_too_rarely(history: &History) -> String {
+    let period = seconds(history.profile.period_ms());
+    format!("The job ran, but not again although several periods of {period} passed. Check `period_s`.")
+}
+
+/// The planned time of a job if it sends one, and else the time of its call.
+fn time_of(job: &Job) -> i64 {
+    match job.naming {
+        Naming::Slot { given_ms } => given_ms,
+        Naming::Key | Naming::Arrival => job.began_ms,
+    }
+}
+
+/// The intervals between the jobs. Jobs that follow each other within a moment count as one.
+fn intervals<'a>(jobs: impl Iterator<Item = &'a Job<'a>>, moment_ms: i64) -> Vec<i64> {
+    let mut times: Vec<i64> = jobs.map(time_of).collect();
+    times.sort_unstable();
+    times.dedup_by(|later, earlier| *later - *earlier < moment_ms);
+    times.windows(2).map(|pair| pair[1] - pair[0]).collect()
+}
+
+/// Items may be paid one after the other, or less often than every tick. So one that keeps the period is enough.
+fn other_period(history: &History, watching_ms: i64) -> Option<String> {
+    let mut jobs = history.jobs();
+    let items: BTreeSet<_> = jobs.iter().map(|job| job.item).collect();
+    let of_item = |item| jobs.iter().filter(|job| job.item == item).cloned().collect::<Vec<_>>();
+    let mut series: Vec<Vec<Job>> = items.iter().copied().map(of_item).collect();
+    if series.len() > 1 {
+        series.retain(|jobs| jobs.len() > 1);
+        // If no item comes again, as with invoice numbers, the first job of each tick stands for that tick.
+        if series.len() < items.len() {
+            jobs.dedup_by_key(|job| job.tick);
+            series.push(jobs);
+        }
+    }
+    let flaws: Option<Vec<String>> = series.iter().map(|jobs| other_period_of(history, jobs, watching_ms)).collect();
+    flaws?.into_iter().next()
+}
+
+fn other_period_of(history: &History, all: &[Job], watching_ms: i64) -> Option<String> {
+    let profile = &history.profile;
+    let period_ms = profile.period_ms();
+    let moment_ms = (period_ms / 4).min(900);
+    // The job that completed the start counts too.
+    let first = all.iter().rposition(|job| job.began_ms < watching_ms)?;
+    let jobs = &all[first..];
+    let between = intervals(jobs.iter(), moment_ms);
+    let Some(shortest_ms) = between.iter().copied().min() else { return Some(runs_too_rarely(history)) };
+
+    // The first job may make up for a tick that was missed before the start, and the next tick may follow at once.
+    let jobs = if between.len() > 1 { &jobs[1..] } else { jobs };
+    let steady = intervals(jobs.iter(), moment_ms);
+    let mean_ms = steady.iter().sum::<i64>() / steady.len().max(1) as i64;
+    // Replicas that do not coordinate also cause short intervals, but each of them keeps the period.
+    let is_hasty = |job: &Job| {
+        let own = jobs.iter().filter(|other| other.replica == job.replica);
+        intervals(own, moment_ms).iter().any(|ms| *ms < period_ms * 3 / 4)
+    };
+    let are_planned = jobs.iter().all(|job| matches!(job.naming, Naming::Slot { given_ms } if given_ms % 1000 == 0));
+    let is_shorter = mean_ms < period_ms * 3 / 4 && ((are_planned && profile.is_aligned) || jobs.iter().any(is_hasty));
+    // Planned times are exact, so even a small difference is real if it repeats.
+    let is_exact = are_planned && profile.is_aligned && steady.len() > 1 && steady.iter().all(|ms| *ms == mean_ms);
+    // The times of calls vary, so they must be even. Replicas that take turns would cause half the period, or less.
+    let is_even = steady.len() > 1 && steady.iter().all(|ms| (ms - mean_ms).abs() <= period_ms / 50);
+    let is_a_little_shorter = is_even && (period_ms * 3 / 5..=period_ms * 9 / 10).contains(&mean_ms);
+    let is_shorter = is_shorter || is_a_little_shorter || (is_exact && mean_ms < period_ms);
+    if is_shorter || shortest_ms > period_ms * 7 / 5 {
+        let (real, declared) = (seconds(if is_shorter { mean_ms } else { shortest_ms }), profile.period_s);
+        return Some(format!("The job runs about every {real}, but `period_s` is {declared}. Change one of them."));
+    }
+    let drifts = profile.is_aligned && between.len() > 1 && shortest_ms > period_ms + profile.work_ms() * 3 / 4;
+    drifts.then(|| {
+        format!(
+            "The job runs about every {}, so it seems to count from its previous run, not from the clock. Write \
+             aligned = false, or correct `period_s`.",
+            seconds(shortest_ms)
+        )
+    })
+}

@@ -1,0 +1,122 @@
+//! The recorded results of applications. `/systems` shows those of `aegis app gallery`, and the lesson's last page those
+//! of `aegis app recipes`.
+
+pub mod excerpt;
+
+use std::collections::BTreeMap;
+
+use domain::application::Trial;
+use serde::de::IgnoredAny;
+use serde::{Deserialize, Serialize};
+
+use crate::verdict::{RULES, Verdict, Word};
+
+/// The tag of a recorded run of the gallery.
+pub const TAG: &str = "gallery";
+
+/// The results of each application, by its name.
+pub type Gallery = BTreeMap<String, Results>;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "StoredResults")]
+pub struct Results {
+    /// The SHA-256 of the files that were measured. Only recipes have one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub digest: Option<String>,
+    pub faults: BTreeMap<Trial, Recorded>,
+}
+
+/// Earlier releases wrote a date, and verdicts in words. Such a file can be updated, and its faults count as open.
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct StoredResults {
+    digest: Option<String>,
+    faults: BTreeMap<Trial, Recorded>,
+    #[serde(rename = "date")]
+    _date: IgnoredAny,
+    #[serde(rename = "verdicts")]
+    _verdicts: IgnoredAny,
+}
+
+impl From<StoredResults> for Results {
+    fn from(StoredResults { digest, faults, .. }: StoredResults) -> Results {
+        Results { digest, faults }
+    }
+}
+
+/// The result of one run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Recorded {
+    /// The version of the rules that played and judged the run.
+    pub rules: u32,
+    pub date: String,
+    /// Has the counts of ticks and strikes, but not each tick.
+    pub verdict: Verdict,
+}
+
+impl Recorded {
+    pub fn new(verdict: &Verdict, date: String) -> Recorded {
+        Recorded { rules: RULES, date, verdict: Verdict { ticks: Vec::new(), ..verdict.clone() } }
+    }
+
+    pub fn is_outdated(&self) -> bool {
+        self.rules != RULES
+    }
+}
+
+impl Results {
+    pub fn get(&self, trial: Trial) -> Option<Recorded> {
+        self.faults.get(&trial).cloned()
+    }
+
+    /// Forgets all results, unless they were measured with the files that have this digest.
+    pub fn keep_only(&mut self, digest: Option<String>) {
+        if self.digest != digest {
+            *self = Results { digest, faults: BTreeMap::new() };
+        }
+    }
+
+    /// Whether today's rules have given this fault a conclusive result.
+    pub fn is_settled(&self, trial: Trial) -> bool {
+        self.faults.get(&trial).is_some_and(|one| !one.is_outdated() && !one.verdict.has(Word::Inconclusive))
+    }
+
+    /// Replaces the fault's result, but never a settled one by an inconclusive one. Returns whether it did.
+    pub fn record(&mut self, trial: Trial, recorded: Recorded) -> bool {
+        if recorded.verdict.has(Word::Inconclusive) && self.is_settled(trial) {
+            return false;
+        }
+        self.faults.insert(trial, recorded);
+        true
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn fresh(word: Word) -> Recorded {
+        Recorded::new(&Verdict { words: [word].into(), ..Verdict::default() }, "2027-01-01".to_owned())
+    }
+
+    #[test]
+    fn results_of_other_files_are_forgotten() {
+        let mut results = Results { digest: Some("a".to_owned()), faults: [(Trial::Cut, fresh(Word::Once))].into() };
+        results.keep_only(Some("a".to_owned()));
+        assert!(results.is_settled(Trial::Cut));
+        results.keep_only(Some("b".to_owned()));
+        assert_eq!(results, Results { digest: Some("b".to_owned()), ..Results::default() });
+    }
+
+    #[test]
+    fn only_a_conclusive_result_of_todays_rules_settles_a_fault() {
+        let mut results = Results::default();
+        for open in [fresh(Word::Inconclusive), Recorded { rules: RULES - 1, ..fresh(Word::Twice) }] {
+            assert!(results.record(Trial::Cut, open));
+            assert!(!results.is_settled(Trial::Cut));
+        }
+        results.record(Trial::Cut, fresh(Word::Once));
+        assert!(!results.record(Trial::Cut, fresh(Word::Inconclusive)));
+        assert_eq!(results, Results { faults: [(Trial::Cut, fresh(Word::Once))].into(), ..Results::default() });
+    }
+}

@@ -1,0 +1,399 @@
+//! What the log of an application's run says so far. The engine asks it when to go on, and the verdict is computed from
+//! it. All times are wall-clock milliseconds.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use domain::action::Direction;
+use domain::application::{Mishap, Naming, Note, Profile, Strike, Trial, Untried};
+use domain::event::{EffectAnswer, EndReason, Event, Kind, LoggedWhy, ProcessName, ProcessState, Source, Why};
+use domain::ids::{AttemptId, Endpoint, SinkName, Slot};
+use domain::item;
+use domain::judge::{Judge, Verdict};
+use domain::log_model::Attempt;
+
+use crate::ticks;
+
+/// A schedule has stopped if the last periods, this many, had no effect.
+const SILENT_PERIODS: i64 = 3;
+
+#[derive(Clone, Debug)]
+pub struct History {
+    pub profile: Profile,
+    pub trial: Trial,
+    /// The start of the run on the monotonic clock and on the wall clock.
+    origin: (u64, i64),
+    judge: Judge,
+    attempts: BTreeMap<AttemptId, Tracked>,
+    /// Each process that a replica has had, by name and incarnation.
+    lives: BTreeMap<(String, u32), Life>,
+    /// The items that `aegis.toml` lists as due at every tick.
+    pub(crate) due_items: Vec<String>,
+    /// The payments that stand, in order of time.
+    pub(crate) payments: Vec<Settled>,
+    pub(crate) refusals: Vec<Settled>,
+    pub(crate) claims: Vec<Claim>,
+    pub(crate) strikes: Vec<Aimed>,
+    pub(crate) untried: Vec<(u32, Untried)>,
+    pub(crate) late_timers: Vec<LateTimer>,
+    pub(crate) stores_used: BTreeSet<Endpoint>,
+    pub(crate) mishaps: Vec<(Mishap, String)>,
+    /// The first reason why the run proves nothing.
+    pub(crate) trouble: Option<String>,
+    watching_us: Option<u64>,
+    pub(crate) healed_ms: Option<i64>,
+    pub(crate) now_ms: i64,
+    pub(crate) ended: Option<EndReason>,
+}
+
+/// An effect that the bank has accepted or refused.
+#[derive(Clone, Debug)]
+pub(crate) struct Settled {
+    pub attempt: AttemptId,
+    pub slot: Slot,
+    pub at_ms: i64,
+    is_row: bool,
+}
+
+/// A request to set a Redis key unless it exists.
+#[derive(Clone, Debug)]
+pub(crate) struct Claim {
+    pub replica: String,
+    pub name: String,
+    pub at_ms: i64,
+}
+
+/// A strike, with its target.
+#[derive(Clone, Debug)]
+pub(crate) struct Aimed {
+    pub strike: Strike,
+    pub replica: Option<String>,
+    pub tick_ms: i64,
+    pub at_ms: i64,
+}
+
+impl Aimed {
+    /// A strike in a job comes after its tick, and others come before it.
+    pub fn since_ms(&self) -> i64 {
+        self.at_ms.min(self.tick_ms)
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct LateTimer {
+    pub replica: String,
+    pub late_ms: i64,
+    pub is_after_job: bool,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Tracked {
+    attempt: Attempt,
+    /// How the job named its tick, and whether it sent an idempotency key.
+    called: Option<(Naming, bool)>,
+    /// When the bank accepted an effect of this attempt.
+    paid_ms: Vec<i64>,
+    is_refused: bool,
+    has_called_end: bool,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Life {
+    started_ms: Option<i64>,
+    is_ready: bool,
+    gone_ms: Option<i64>,
+}
+
+/// One execution of the job.
+#[derive(Clone, Debug)]
+pub struct Job<'a> {
+    pub replica: &'a str,
+    pub tick: i64,
+    /// The item that it named when it began.
+    pub item: Option<&'a str>,
+    pub began_ms: i64,
+    /// `None` while the job runs.
+    pub ended_ms: Option<i64>,
+    pub paid_ms: &'a [i64],
+    /// Whether the bank refused its effect as a repeat.
+    pub is_refused: bool,
+    /// Whether it has paid, and called `/end`.
+    pub is_complete: bool,
+    pub naming: Naming,
+    pub has_idempotency_key: bool,
+    /// The number of the event with which it began.
+    pub(crate) seq: u64,
+    pub(crate) attempt: &'a AttemptId,
+    pub(crate) slot: &'a Slot,
+}
+
+impl Job<'_> {
+    pub fn has_paid(&self) -> bool {
+        !self.paid_ms.is_empty()
+    }
+}
+
+impl History {
+    /// Reads a log. Returns `None` unless it begins like the log of an application.
+    pub fn of<'a>(events: impl IntoIterator<Item = &'a Event>) -> Option<History> {
+        let mut events = events.into_iter();
+        let first = events.next()?;
+        let Kind::Began { setup, wall_ms, .. } = &first.kind else { return None };
+        let due_items = setup.schedules.iter().filter_map(|schedule| item::of_schedule(&schedule.name));
+        let mut history = History {
+            profile: setup.application?,
+            trial: Trial::Healthy,
+            origin: (first.at_us, *wall_ms),
+            judge: Judge::default(),
+            attempts: BTreeMap::new(),
+            lives: BTreeMap::new(),
+            due_items: due_items.map(str::to_owned).collect(),
+            payments: Vec::new(),
+            refusals: Vec::new(),
+            claims: Vec::new(),
+            strikes: Vec::new(),
+            untried: Vec::new(),
+            late_timers: Vec::new(),
+            stores_used: BTreeSet::new(),
+            mishaps: Vec::new(),
+            trouble: None,
+            watching_us: None,
+            healed_ms: None,
+            now_ms: *wall_ms,
+            ended: None,
+        };
+        [first].into_iter().chain(events).for_each(|event| history.push(event));
+        Some(history)
+    }
+
+    pub fn push(&mut self, event: &Event) {
+        let at_ms = self.wall_ms(event.at_us);
+        self.now_ms = self.now_ms.max(at_ms);
+        self.judge.push(event);
+        match (&event.kind, &event.source) {
+            (Kind::Application { note }, _) => self.push_note(note, event.at_us),
+            (Kind::Process { process: ProcessName::Replica(name), incarnation, state, .. }, _) => {
+                let life = self.lives.entry((name.clone(), *incarnation)).or_default();
+                life.started_ms.get_or_insert(at_ms);
+                life.gone_ms = life.gone_ms.or((*state == ProcessState::Gone).then_some(at_ms));
+            }
+            (Kind::Ready, Source::Replica { name, incarnation }) => {
+                self.lives.entry((name.clone(), *incarnation)).or_default().is_ready = true;
+            }
+            (Kind::AdapterTraffic { direction, text, .. }, Source::Link { replica, endpoint }) => {
+                self.stores_used.insert(*endpoint);
+                if let (Endpoint::Redis(_), Direction::Request) = (endpoint, direction) {
+                    self.claims.extend(claimed(text).map(|name| Claim { replica: replica.clone(), name, at_ms }));
+                }
+            }
+            (Kind::EffectSettled { attempt, slot, answer, .. }, source) => {
+                let is_row = *source == Source::Sink(SinkName::Ledger);
+                let settled = Settled { attempt: attempt.clone(), slot: slot.clone(), at_ms, is_row };
+                let tracked = self.attempts.entry(attempt.clone()).or_default();
+                if *answer == EffectAnswer::Accepted {
+                    tracked.paid_ms.push(at_ms);
+                    self.payments.push(settled);
+                } else {
+                    tracked.is_refused = true;
+                    self.refusals.push(settled);
+                }
+            }
+            (Kind::Finished { attempt, why, .. }, _) => {
+                let tracked = self.attempts.entry(attempt.clone()).or_default();
+                tracked.has_called_end = matches!(why, LoggedWhy::Known(why) if *why != Why::Cancelled);
+                tracked.attempt.apply(event);
+            }
+            (Kind::Trouble { problem }, _) => _ = self.trouble.get_or_insert_with(|| problem.text.clone()),
+            (Kind::Ended { why }, _) => self.ended = Some(*why),
+            (kind, _) => {
+                if let Some(id) = kind.attempt() {
+                    self.attempts.entry(id.clone()).or_default().attempt.apply(event);
+                }
+            }
+        }
+    }
+
+    fn push_note(&mut self, note: &Note, at_us: u64) {
+        match note {
+            Note::Trial { trial } => self.trial = *trial,
+            Note::Output { .. } | Note::BankFailed { .. } => {}
+            Note::Called { attempt, naming, has_idempotency_key } => {
+                self.attempts.entry(attempt.clone()).or_default().called = Some((*naming, *has_idempotency_key));
+            }
+            Note::Watching => self.watching_us = Some(at_us),
+            Note::Healed => self.healed_ms = Some(self.wall_ms(at_us)),
+            Note::Strike { strike, replica, tick_ms } => {
+                let at_ms = self.wall_ms(at_us);
+                self.strikes.push(Aimed { strike: strike.clone(), replica: replica.clone(), tick_ms: *tick_ms, at_ms });
+            }
+            &Note::TimerLate { ref replica, late_ms, is_after_job } => {
+                self.late_timers.push(LateTimer { replica: replica.clone(), late_ms, is_after_job });
+            }
+            Note::Untried { strikes, why } => match self.untried.iter_mut().find(|(_, other)| other == why) {
+                Some((sum, _)) => *sum = sum.saturating_add(*strikes),
+                None => self.untried.push((*strikes, *why)),
+            },
+            Note::RowLost { attempt, slot } => {
+                if let Some(index) = self.payments.iter().rposition(|one| one.attempt == *attempt && one.slot == *slot)
+                {
+                    self.payments.remove(index);
+                    self.attempts.entry(attempt.clone()).or_default().paid_ms.pop();
+                }
+            }
+            Note::Mishap { mishap, text } => self.mishaps.push((*mishap, text.clone())),
+        }
+    }
+
+    pub(crate) fn wall_ms(&self, at_us: u64) -> i64 {
+        self.origin.1.saturating_add_unsigned(at_us.saturating_sub(self.origin.0) / 1000)
+    }
+
+    pub(crate) fn watching_ms(&self) -> Option<i64> {
+        self.watching_us.map(|at_us| self.wall_ms(at_us))
+    }
+
+    /// The judge's findings since judging began.
+    pub(crate) fn judged(&self) -> Verdict {
+        self.judge.verdict_since(0, self.watching_us.unwrap_or(0))
+    }
+
+    /// All executions of the job, in the order in which they began.
+    pub fn jobs(&self) -> Vec<Job<'_>> {
+        let jobs = self.attempts.iter().filter_map(|(id, tracked)| {
+            let entered = tracked.attempt.entered?;
+            let (naming, has_idempotency_key) = tracked.called?;
+            let gone_ms = self.lives.get(&(id.replica.clone(), id.incarnation)).and_then(|life| life.gone_ms);
+            let slot = tracked.attempt.slot.as_ref()?;
+            Some(Job {
+                replica: &id.replica,
+                tick: slot.fire_ms,
+                item: item::of(slot),
+                began_ms: self.wall_ms(entered.at_us),
+                ended_ms: tracked.attempt.left_us().map(|at_us| self.wall_ms(at_us)).or(gone_ms),
+                paid_ms: &tracked.paid_ms,
+                is_refused: tracked.is_refused,
+                is_complete: tracked.has_called_end && !tracked.paid_ms.is_empty(),
+                naming,
+                has_idempotency_key,
+                seq: entered.seq,
+                attempt: id,
+                slot,
+            })
+        });
+        let mut jobs: Vec<Job> = jobs.collect();
+        jobs.sort_by_key(|job| job.seq);
+        jobs
+    }
+
+    /// The newest process of each replica that has been started.
+    fn current_lives(&self) -> BTreeMap<&str, &Life> {
+        self.lives.iter().map(|((name, _), life)| (name.as_str(), life)).collect()
+    }
+
+    /// The replicas that have been started, but are not up.
+    pub fn down(&self) -> Vec<&str> {
+        let lives = self.current_lives().into_iter();
+        lives.filter(|(_, life)| !life.is_ready || life.gone_ms.is_some()).map(|(name, _)| name).collect()
+    }
+
+    /// When the process of an attempt was started.
+    pub(crate) fn started_ms(&self, attempt: &AttemptId) -> Option<i64> {
+        self.lives.get(&(attempt.replica.clone(), attempt.incarnation))?.started_ms
+    }
+
+    pub fn pays_by_rows(&self) -> bool {
+        !self.payments.is_empty() && self.payments.iter().all(|payment| payment.is_row)
+    }
+
+    /// Whether the last payment was so long ago that the schedule has stopped.
+    pub fn has_stopped(&self, now_ms: i64) -> bool {
+        self.payments.last().is_some_and(|last| now_ms - last.at_ms > SILENT_PERIODS * self.profile.period_ms())
+    }
+
+    /// Whether going on is pointless, because the run can no longer be judged.
+    pub fn is_spoiled(&self) -> bool {
+        self.trouble.is_some() || self.mishaps.iter().any(|(mishap, _)| mishap.spoils_the_run()) || self.keeps_exiting()
+    }
+
+    /// Whether the application has exited again and again before judging began.
+    pub(crate) fn keeps_exiting(&self) -> bool {
+        let exits = self.mishaps.iter().filter(|(mishap, _)| *mishap == Mishap::Exited).count();
+        self.watching_us.is_none() && exits > 2 * self.current_lives().len()
+    }
+
+    /// Whether the job has run although no declared store has seen a request.
+    pub fn bypasses_links(&self) -> bool {
+        let stores = self.profile.store;
+        let is_unused = !stores.is_empty() && stores.endpoints().all(|store| !self.stores_used.contains(&store));
+        is_unused && self.jobs().iter().any(|job| job.is_complete)
+    }
+
+    pub(crate) fn is_on_time(&self, job: &Job) -> bool {
+        job.began_ms < job.tick + self.profile.period_ms()
+    }
+
+    /// Returns the tick of a job that has begun after `since_ms` and is complete, once no other job runs that tick.
+    pub fn completed_since(&self, since_ms: i64) -> Option<i64> {
+        let jobs = self.jobs();
+        let is_over = |tick: i64| jobs.iter().all(|job| job.tick != tick || job.ended_ms.is_some());
+        let is_new = |job: &&Job| job.is_complete && job.began_ms >= since_ms && self.is_on_time(job);
+        jobs.iter().filter(is_new).map(|job| job.tick).find(|tick| is_over(*tick))
+    }
+
+    /// Whether the jobs since `since_ms` have shortened a backlog by a period or more. A schedule that `setup` has stored
+    /// has a long one if its run had to wait.
+    pub fn is_catching_up(&self, since_ms: i64) -> bool {
+        let jobs = self.jobs();
+        let recent = jobs.iter().filter(|job| job.is_complete && job.began_ms >= since_ms);
+        let behind_ms: Vec<i64> = recent.map(|job| job.began_ms - job.tick).collect();
+        let before = jobs.iter().filter(|job| job.began_ms < since_ms).map(|job| job.began_ms - job.tick);
+        let least_before_ms = before.chain(behind_ms.first().copied()).min();
+        least_before_ms.zip(behind_ms.last()).is_some_and(|(before, now)| before - now >= self.profile.period_ms())
+    }
+
+    /// How many ticks in a row must run on time before the run may end.
+    pub fn ticks_to_see(&self) -> i64 {
+        let after_fault = if self.profile.period_s.get() >= 60 { 1 } else { 2 };
+        after_fault + i64::from(self.trial == Trial::Healthy)
+    }
+
+    /// Whether the application is back to normal: all replicas are up, no job runs, and the newest ticks came after the
+    /// fault and ran on time.
+    pub fn has_recovered(&self, now_ms: i64) -> bool {
+        let ticks = self.ticks_to_see();
+        let Some(healed_ms) = self.healed_ms else { return false };
+        let jobs = self.jobs();
+        let is_new = |job: &&Job| job.has_paid() && job.began_ms > healed_ms && self.is_on_time(job);
+        let mut done: BTreeSet<i64> = jobs.iter().filter(is_new).map(|job| job.tick).collect();
+        // Judging may have begun between two items of a tick.
+        for job in jobs.iter().take_while(|job| Some(job.began_ms) < self.watching_ms()) {
+            done.remove(&job.tick);
+        }
+        let period_ms = self.profile.period_ms();
+        let is_steady = if self.profile.is_aligned {
+            let latest = ticks::latest(&self.profile, now_ms);
+            (0..ticks)
+                .map(|back| latest - back * period_ms)
+                .all(|tick| done.contains(&tick) && self.has_due_items(tick))
+        } else {
+            // Each item has ticks of its own, so those that lie close together count as one.
+            let mut recent = Vec::from_iter(done.range(now_ms - ticks * (period_ms + period_ms / 4)..));
+            recent.dedup_by(|later, earlier| **later - **earlier < period_ms / 2);
+            recent.len() as i64 >= ticks
+        };
+        is_steady && self.down().is_empty() && jobs.iter().all(|job| job.ended_ms.is_some())
+    }
+
+    fn has_due_items(&self, tick: i64) -> bool {
+        let paid = || self.payments.iter().filter(|payment| payment.slot.fire_ms == tick);
+        self.due_items.iter().all(|due| paid().any(|payment| item::of(&payment.slot) == Some(due)))
+    }
+}
+
+/// The key of a `SETNX`, or of a `SET` with `NX`.
+fn claimed(request: &str) -> Option<String> {
+    let mut words = request.split(' ');
+    let command = words.next()?.to_ascii_uppercase();
+    let key = words.next()?;
+    let is_claim = command == "SETNX" || (command == "SET" && words.any(|word| word.eq_ignore_ascii_case("NX")));
+    is_claim.then(|| key.to_owned())
+}

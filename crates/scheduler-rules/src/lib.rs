@@ -1,0 +1,32 @@
+//! The rules of `aegis app`, which tests a user's whole application as a black box. The engine starts copies of the
+//! application and injects the faults. This crate says what its files and calls mean, and what the log of a run proves.
+//!
+//! | module | content |
+//! |---|---|
+//! | [`manifest`] | reads `aegis.toml` |
+//! | [`ticks`] | which tick a call of the job belongs to |
+//! | [`start`], [`pace`] | when a replica is up, and how many runs fit on the machine |
+//! | [`strikes`], [`requests`] | the strikes of each fault, and the store requests that `--thorough` disturbs |
+//! | [`history`] | what the log says so far, and whether the run may go on to its next phase |
+//! | [`strikes`], [`requests`] | which strikes make up a fault, and which store requests are struck |
+//! | [`check`] | what is wrong with the set-up |
+//! | [`verdict`] | once, late, twice, lost and so on, for one run |
+//! | [`advice`] | the sentences that sum up all runs |
+//! | [`gallery`] | the recorded results of well-known schedulers |
+//!
+//! Like `domain`, this crate does no I/O, and reads no clock.
+
+pub mod advice;
+pub mod check;
+pub mod gallery;
+pub mod history;
+pub mod manifest;
+pub mod pace;
+pub mod requests;
+pub mod start;
+pub mod strikes;
+#[cfg(test)]
+mod tests;
+pub mod ticks;
+pub mod verdict;
+mod words;

@@ -1,0 +1,245 @@
+//! Reads `aegis.toml`, the file that says how to start an application. It uses the parser of scenario files, and so
+//! forgives the same typing slips.
+
+use std::num::NonZeroU16;
+
+use domain::application::{Profile, Store, StoreSet};
+use domain::item;
+use scenario::Problem;
+use scenario::cron::foreign::is_kubernetes;
+use scenario::read::node::{Node, Table, Value};
+use scenario::read::problems::Problems;
+use scenario::read::values;
+
+pub const FILE: &str = "aegis.toml";
+pub const MAX_BYTES: usize = 16 << 10;
+/// The variables that tell the application's own store its folder and its port, and the application that port.
+pub const STORE_FOLDER: &str = "AEGIS_STORE_FOLDER";
+pub const STORE_PORT: &str = "AEGIS_STORE_PORT";
+
+const MAX_ITEMS: usize = 20;
+const MAX_START_S: u16 = 900;
+const MAX_COMMANDS: usize = 8;
+const MAX_PERIOD_S: u16 = 300;
+const MAX_RECOVER_S: u16 = 600;
+const DEFAULT_RECOVER_S: u16 = 30;
+
+/// Words that mean something only to a shell.
+const OPERATORS: [&str; 6] = ["&&", "||", "|", ";", "&", "<"];
+/// Commands that only a shell has.
+const BUILT_IN: [&str; 2] = ["cd", "source"];
+/// Programs that run no application unless they get an argument.
+const LAUNCHERS: [&str; 10] = ["bash", "go", "java", "node", "npm", "pnpm", "python", "python3", "sh", "yarn"];
+
+/// Stores that users are likely to name, although the lab does not have them.
+const OTHER_STORES: [&str; 8] = ["cassandra", "mariadb", "mongo", "mongodb", "mssql", "mysql", "oracle", "sqlserver"];
+const OTHER_STORE: &str = r#"store = "other", and at the end of the file a table [other_store] with a line such as run = "mongod --dbpath ${AEGIS_STORE_FOLDER} --port ${AEGIS_STORE_PORT}""#;
+
+const KUBERNETES: &str = "this is a Kubernetes manifest, which Aegis does not read. It starts your program itself, \
+    without a cluster: write an aegis.toml with `aegis app example FOLDER`, and put the container's command into `run`";
+
+/// A program and its arguments.
+pub type Command = Vec<String>;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Manifest {
+    pub profile: Profile,
+    /// Runs once, before all runs.
+    pub setup: Option<Command>,
+    /// A replica is one process of each of these.
+    pub run: Vec<Command>,
+    pub other_store: Option<StoreCommands<Command>>,
+    /// How long a replica may take to start.
+    pub start_s: Option<u16>,
+    /// The items that are due at every tick.
+    pub items: Vec<String>,
+}
+
+/// The commands of a store that the lab does not have.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StoreCommands<C> {
+    /// Fills the store's empty folder. Runs once, before `setup`.
+    pub prepare: Option<C>,
+    pub run: C,
+}
+
+impl Manifest {
+    pub fn parse(text: &str) -> Result<Manifest, Vec<Problem>> {
+        let mut problems = Problems::default();
+        let root = Node::of_toml(text, &mut problems);
+        if !problems.is_empty() && is_kubernetes(text) {
+            problems = Problems::default();
+            problems.add(&(0..0), KUBERNETES, "");
+        }
+        let manifest = if problems.is_empty() { read(&root, &mut problems) } else { None };
+        manifest.filter(|_| problems.is_empty()).ok_or_else(|| problems.in_text(text))
+    }
+}
+
+fn read(root: &Node, problems: &mut Problems) -> Option<Manifest> {
+    let mut file = Table::of(root, "the file", problems)?;
+    let named = need(&mut file, "store", r#"store = "postgres", "redis", "other" or "none""#, problems);
+    let store = named.and_then(|node| stores(node, problems));
+    let other = file.get("other_store");
+    match (named.zip(store), other) {
+        (Some((node, store)), None) if store.contains(Store::Other) => {
+            problems.add(&node.span, "the file does not say how to start the other store", OTHER_STORE);
+        }
+        (Some((node, store)), Some(_)) if !store.contains(Store::Other) => {
+            let example = r#"store = "other", or a list such as ["other", "redis"]"#;
+            problems.add(&node.span, "the file has [other_store], but `store` does not name it", example);
+        }
+        _ => {}
+    }
+    let other_store = other.and_then(|node| store_commands(node, problems));
+    let setup = file.get("setup").and_then(|node| command(node, "setup", problems));
+    let run = need(&mut file, "run", r#"a line such as run = ["java -jar target/app.jar"]"#, problems)
+        .and_then(|node| commands(node, problems));
+    let period_s = need(&mut file, "period_s", "the job's period in seconds, as in period_s = 10", problems)
+        .and_then(|node| values::number(node, "period_s", 1..=MAX_PERIOD_S, problems));
+    let is_aligned = file.get("aligned").and_then(|node| values::flag(node, "aligned", problems));
+    let recover_s =
+        file.get("recover_s").and_then(|node| values::number(node, "recover_s", 1..=MAX_RECOVER_S, problems));
+    let start_s = file.get("start_s").and_then(|node| values::number(node, "start_s", 1..=MAX_START_S, problems));
+    let items = file.get("items").map(|node| items(node, problems)).unwrap_or_default();
+    file.done(problems);
+    let profile = Profile {
+        store: store?,
+        period_s: NonZeroU16::new(period_s?)?,
+        is_aligned: is_aligned.unwrap_or(true),
+        recover_s: recover_s.unwrap_or(DEFAULT_RECOVER_S),
+    };
+    Some(Manifest { profile, setup, run: run?, other_store, start_s, items })
+}
+
+/// A single value stands for a list of one.
+fn elements(node: &Node) -> &[Node] {
+    if let Value::List(elements) = &node.value { elements } else { std::slice::from_ref(node) }
+}
+
+fn stores(node: &Node, problems: &mut Problems) -> Option<StoreSet> {
+    let words = Store::ALL.map(|store| (store.name(), store));
+    let store = |node: &Node| match &node.value {
+        Value::Text(name) if OTHER_STORES.contains(&name.to_lowercase().as_str()) => {
+            problems.add(&node.span, format!("the lab has no {name}, but it can start yours"), OTHER_STORE);
+            None
+        }
+        Value::Text(names) if names.contains(',') => {
+            problems.add(&node.span, "several stores need a list", r#"store = ["postgres", "redis"]"#);
+            None
+        }
+        _ => values::word(node, "store", &words, problems),
+    };
+    let stores: Vec<Store> = elements(node).iter().map(store).collect::<Option<_>>()?;
+    if stores.len() > 1 && stores.contains(&Store::None) {
+        problems.add(&node.span, "`none` cannot stand beside another store", "");
+    }
+    Some(stores.into_iter().collect())
+}
+
+fn store_commands(node: &Node, problems: &mut Problems) -> Option<StoreCommands<Command>> {
+    let mut table = Table::of(node, "[other_store]", problems)?;
+    let mut single = |node: &Node, key| match elements(node) {
+        [only] => command(only, key, problems),
+        _ => command(node, key, problems),
+    };
+    let prepare = table.get("prepare").and_then(|node| single(node, "prepare"));
+    let run = table.get("run").map(|node| single(node, "run"));
+    if run.is_none() {
+        problems.add(&node.span, "[other_store] needs `run`", OTHER_STORE);
+    }
+    for key in ["setup", "period_s", "aligned", "recover_s", "start_s", "items"] {
+        // `get` alone would offer the key among those that the table allows.
+        if table.has(key)
+            && let Some(node) = table.get(key)
+        {
+            problems.add(&node.span, format!("`{key}` must stand above the line [other_store]"), "");
+        }
+    }
+    table.done(problems);
+    Some(StoreCommands { prepare, run: run.flatten()? })
+}
+
+fn items(node: &Node, problems: &mut Problems) -> Vec<String> {
+    let mut items = Vec::new();
+    for node in elements(node) {
+        if !matches!(node.value, Value::Text(_)) {
+            problems.add(&node.span, "`items` must list names", r#"items = ["invoice-1", "invoice-2"]"#);
+            continue;
+        }
+        let Some(name) = values::text(node, "items", problems) else { continue };
+        if !item::is_valid(&name) {
+            problems.add(
+                &node.span,
+                format!("{name:?} cannot be the name of an item"),
+                format!("1 to {} bytes on one line", item::MAX_BYTES),
+            );
+        } else if items.contains(&name) {
+            problems.add(&node.span, format!("`items` lists {name:?} twice"), "");
+        }
+        items.push(name);
+    }
+    if items.len() > MAX_ITEMS {
+        problems.add(&node.span, format!("`items` has {} names", items.len()), format!("at most {MAX_ITEMS}"));
+    }
+    items
+}
+
+fn need<'n>(file: &mut Table<'n>, key: &'static str, example: &str, problems: &mut Problems) -> Option<&'n Node> {
+    let node = file.get(key);
+    if node.is_none() {
+        problems.add(&file.span, format!("the file needs `{key}`"), example);
+    }
+    node
+}
+
+fn commands(node: &Node, problems: &mut Problems) -> Option<Vec<Command>> {
+    let Value::List(items) = &node.value else { return Some(vec![command(node, "run", problems)?]) };
+    let texts: Vec<String> = items.iter().map(|item| values::text(item, "run", problems)).collect::<Option<_>>()?;
+    if texts.windows(2).any(|pair| LAUNCHERS.contains(&pair[0].as_str()) || is_an_argument(&pair[1])) {
+        let joined = shlex::try_join(texts.iter().map(String::as_str)).unwrap_or_default();
+        problems.add(&node.span, "each item of `run` is a whole command, not one word", format!("run = [{joined:?}]"));
+        return None;
+    }
+    if !(1..=MAX_COMMANDS).contains(&items.len()) {
+        problems.add(&node.span, format!("`run` has {} commands", items.len()), format!("1 to {MAX_COMMANDS}"));
+        return None;
+    }
+    items.iter().map(|item| command(item, "run", problems)).collect()
+}
+
+/// Whether a text looks like an option or a file name, rather than a command.
+fn is_an_argument(text: &str) -> bool {
+    text.starts_with('-') || (text.contains('.') && !text.contains([' ', '/']))
+}
+
+fn is_operator(word: &str) -> bool {
+    OPERATORS.contains(&word) || word.starts_with('>') || word.starts_with("2>")
+}
+
+/// Splits a command into words as a shell would, but expands nothing.
+fn command(node: &Node, key: &str, problems: &mut Problems) -> Option<Command> {
+    let text = values::text(node, key, problems)?;
+    let Some(words) = shlex::split(&text).filter(|words| !words.is_empty()) else {
+        problems.add(&node.span, format!("the command of `{key}` is empty, or has an unclosed quote"), "");
+        return None;
+    };
+    if words[0].contains('=') {
+        problems.add(
+            &node.span,
+            "no shell runs the command, so it cannot begin with a variable",
+            format!("env {text}"),
+        );
+        return None;
+    }
+    let has_bare_operator = text.split_whitespace().any(is_operator);
+    let operator = words.iter().find(|word| has_bare_operator && is_operator(word));
+    let built_in = words.first().filter(|word| BUILT_IN.contains(&word.as_str()));
+    if let Some(operator) = built_in.or(operator) {
+        let quoted = shlex::try_quote(&text).unwrap_or_default();
+        let what = format!("no shell runs the command, so `{operator}` does not work");
+        problems.add(&node.span, what, format!("a script, or sh -c {quoted}"));
+        return None;
+    }
+    Some(words)
+}

@@ -1,0 +1,135 @@
+//! Chooses the store requests that `--thorough` fails and stalls. A request is recognised by its pattern, because
+//! polls and heartbeats give it another position on its link each time.
+
+use std::collections::BTreeSet;
+
+use domain::ids::Endpoint;
+
+/// The most distinct requests that are struck in each of a start, a tick and a takeover.
+pub const CAP: usize = 8;
+
+/// A request without its times, ids and values.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Pattern {
+    pub store: Endpoint,
+    pub text: String,
+}
+
+impl Pattern {
+    /// `text` is the request as the link of `replica` has decoded it.
+    pub fn of(store: Endpoint, replica: &str, text: &str) -> Pattern {
+        let text = if store == Endpoint::Postgres { of_statements(text, replica) } else { of_command(text, replica) };
+        Pattern { store, text }
+    }
+}
+
+/// Parameters follow a statement as a comment.
+fn of_statements(text: &str, replica: &str) -> String {
+    let statements = text.split("; ").map(|statement| {
+        let code = statement.rsplit_once(" -- ").map_or(statement, |(code, _)| code);
+        without_ids(&code.split('\'').step_by(2).collect::<Vec<_>>().join("?"), replica)
+    });
+    statements.collect::<Vec<_>>().join("; ")
+}
+
+/// A command is known by its key, and a script by its hash or its text.
+fn of_command(text: &str, replica: &str) -> String {
+    let head = text.split(' ').take(2).collect::<Vec<_>>().join(" ");
+    match text.split(' ').next().unwrap_or_default().to_ascii_uppercase().as_str() {
+        "EVALSHA" | "EVALSHA_RO" => head,
+        "EVAL" | "EVAL_RO" => without_ids(text, replica),
+        _ => without_ids(&head, replica),
+    }
+}
+
+/// Replaces the replica's name, and each word with a digit.
+fn without_ids(text: &str, replica: &str) -> String {
+    let is_separator = |c: char| !c.is_alphanumeric() && c != '-' && c != '_';
+    let pieces = text.split_inclusive(is_separator).flat_map(|piece| {
+        let word = piece.trim_end_matches(is_separator);
+        let is_id = word == replica || word.contains(|c: char| c.is_ascii_digit());
+        [if is_id { "?" } else { word }, &piece[word.len()..]]
+    });
+    pieces.collect()
+}
+
+/// A distinct request of a rehearsal.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Seen {
+    pub pattern: Pattern,
+    may_write: bool,
+    senders: BTreeSet<String>,
+}
+
+impl Seen {
+    /// Whose request to strike, in turn. `None` means whoever sends it, because the next tick may have another winner.
+    pub fn targets(&self) -> Vec<Option<&str>> {
+        match self.senders.len() {
+            1 => vec![None],
+            _ => self.senders.iter().map(|name| Some(name.as_str())).collect(),
+        }
+    }
+}
+
+/// The distinct requests of one phase, in the order of their first appearance.
+#[derive(Debug, Default)]
+pub struct Rehearsal(Vec<Seen>);
+
+impl Rehearsal {
+    pub fn add(&mut self, pattern: Pattern, replica: &str, may_write: bool) {
+        match self.0.iter_mut().find(|seen| seen.pattern == pattern) {
+            Some(seen) => _ = seen.senders.insert(replica.to_owned()),
+            None => self.0.push(Seen { pattern, may_write, senders: [replica.to_owned()].into() }),
+        }
+    }
+
+    pub fn into_patterns(self) -> impl Iterator<Item = Pattern> {
+        self.0.into_iter().map(|seen| seen.pattern)
+    }
+
+    /// Returns the requests to strike, and how many are over the cap. Writes go first.
+    pub fn choose(&self, except: &BTreeSet<Pattern>) -> (Vec<Seen>, usize) {
+        let mut chosen = self.0.clone();
+        chosen.retain(|seen| !except.contains(&seen.pattern));
+        chosen.sort_by_key(|seen| !seen.may_write);
+        let over_cap = chosen.len().saturating_sub(CAP);
+        chosen.truncate(CAP);
+        (chosen, over_cap)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const REDIS: Endpoint = Endpoint::Redis(1);
+
+    #[test]
+    fn a_pattern_keeps_only_what_stays_the_same() {
+        for (store, text, pattern) in [
+            (REDIS, "SET claimed:1700000000 A NX EX 60", "SET claimed:?"),
+            (REDIS, "GET größe:A:abcd-12ef", "GET größe:?:?"),
+            (REDIS, "evalsha 9f2c 1 lock A", "evalsha 9f2c"),
+            (REDIS, "EVAL return redis.call('del', KEYS[1]) 1 A", "EVAL return redis.call('del', KEYS[?]) ? ?"),
+            (Endpoint::Postgres, "BEGIN; update l set by = $1 -- pod; COMMIT", "BEGIN; update l set by = $?; COMMIT"),
+            (Endpoint::Postgres, "insert into t values (17, 'pod')", "insert into t values (?, ?)"),
+        ] {
+            assert_eq!(Pattern::of(store, "A", text).text, pattern);
+        }
+    }
+
+    #[test]
+    fn the_cap_leaves_out_reads_and_each_sender_is_struck() {
+        let pattern = |text: &str| Pattern::of(REDIS, "A", text);
+        let mut rehearsal = Rehearsal::default();
+        for key in ('a'..='z').take(CAP + 1) {
+            rehearsal.add(pattern(&format!("GET {key}")), "A", false);
+        }
+        rehearsal.add(pattern("SET lock:1"), "A", true);
+        rehearsal.add(pattern("SET lock:2"), "B", true);
+        let (chosen, over_cap) = rehearsal.choose(&[pattern("GET a")].into());
+        assert_eq!((chosen.len(), over_cap), (CAP, 1));
+        assert_eq!(chosen[0].targets(), [Some("A"), Some("B")]);
+        assert_eq!((chosen[1].pattern.text.as_str(), chosen[1].targets()), ("GET b", vec![None]));
+    }
+}

@@ -1,0 +1,273 @@
+//! Decides when a replica is up, and how long to wait for that. A replica that calls `ready` says so itself. For any
+//! other, a request to a store proves little, as it may be a migration's. So the healthy run measures the time until the
+//! first job, and traffic counts only once that time has passed.
+//!
+//! Times are milliseconds of the log's monotonic clock.
+
+use std::collections::BTreeMap;
+
+use domain::application::{Note, Profile};
+use domain::event::{Event, Kind, ProcessName, ProcessState, Source};
+
+use crate::words::seconds;
+
+/// How long a start may take without `start_s`, and how long if the replica keeps the CPU busy.
+const DEFAULT_LIMIT_MS: i64 = 60_000;
+const BUSY_LIMIT_MS: i64 = 300_000;
+/// How long after its first request to a store a replica is up at the earliest.
+const UP_AFTER_MS: i64 = 3000;
+/// A replica is at rest once it has not been seen busy for this long.
+const REST_MS: i64 = 2000;
+/// A job also makes its replica count as ready. The two events then lie this close together.
+const SAME_CALL_MS: i64 = 250;
+
+/// The start of a replica, as the healthy run has measured it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Start {
+    pub took_ms: i64,
+    pub sign: Sign,
+}
+
+/// What shows that a replica is up.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Sign {
+    Ready,
+    /// Its job or its traffic. The measured time may then be up to a period too long.
+    Activity,
+}
+
+/// The newest process of each replica in one run.
+#[derive(Clone, Debug)]
+pub struct Starts {
+    profile: Profile,
+    start_s: Option<u16>,
+    /// `None` in the run that measures it.
+    known: Option<Start>,
+    lives: BTreeMap<String, Life>,
+    first_job_ms: Option<i64>,
+    /// When the newest message passed a link to a store.
+    pub traffic_ms: Option<i64>,
+    pub watching_ms: Option<i64>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Life {
+    began_ms: i64,
+    busy_ms: i64,
+    first_request_ms: Option<i64>,
+    up: Option<(i64, Sign)>,
+    is_gone: bool,
+}
+
+impl Starts {
+    pub fn new(profile: Profile, start_s: Option<u16>, known: Option<Start>) -> Starts {
+        Starts {
+            profile,
+            start_s,
+            known,
+            lives: BTreeMap::new(),
+            first_job_ms: None,
+            traffic_ms: None,
+            watching_ms: None,
+        }
+    }
+
+    pub fn push(&mut self, event: &Event) {
+        let at_ms = (event.at_us / 1000) as i64;
+        match (&event.kind, &event.source) {
+            (Kind::Process { process: ProcessName::Replica(name), state, .. }, _) => match state {
+                ProcessState::Started => {
+                    // A quick process may have called before its start was logged.
+                    let old = self.life(name);
+                    let up = old.up.filter(|(up_ms, _)| *up_ms >= at_ms);
+                    let first_request_ms = old.first_request_ms.filter(|ms| *ms >= at_ms);
+                    *old = Life { began_ms: at_ms, busy_ms: at_ms, first_request_ms, up, is_gone: false };
+                }
+                ProcessState::Gone => *self.life(name) = Life { is_gone: true, ..Life::default() },
+                _ => {}
+            },
+            (Kind::Ready, Source::Replica { name, .. }) => _ = self.life(name).up.get_or_insert((at_ms, Sign::Ready)),
+            (Kind::Entered { attempt, .. }, _) => {
+                self.first_job_ms.get_or_insert(at_ms);
+                if let Some((up_ms, sign)) = &mut self.life(&attempt.replica).up
+                    && at_ms - *up_ms < SAME_CALL_MS
+                {
+                    *sign = Sign::Activity;
+                }
+            }
+            (Kind::AdapterTraffic { .. }, Source::Link { replica, .. }) => {
+                self.traffic_ms = Some(at_ms);
+                self.life(replica).first_request_ms.get_or_insert(at_ms);
+            }
+            (Kind::Application { note: Note::Watching }, _) => self.watching_ms = Some(at_ms),
+            _ => {}
+        }
+    }
+
+    fn life(&mut self, name: &str) -> &mut Life {
+        self.lives.entry(name.to_owned()).or_default()
+    }
+
+    /// Notes that a starting replica keeps the CPU busy.
+    pub fn saw_busy(&mut self, name: &str, now_ms: i64) {
+        self.life(name).busy_ms = now_ms;
+    }
+
+    fn lives_down(&self) -> impl Iterator<Item = (&String, &Life)> {
+        self.lives.iter().filter(|(_, life)| life.up.is_none() || life.is_gone)
+    }
+
+    /// The replicas that have been started, but are not up.
+    pub fn down(&self) -> Vec<String> {
+        self.lives_down().map(|(name, _)| name.clone()).collect()
+    }
+
+    /// Whether the replicas that are not up only wait, and leave the CPU to others.
+    pub fn are_at_rest(&self, now_ms: i64) -> bool {
+        self.lives_down().all(|(_, life)| now_ms >= life.busy_ms + REST_MS)
+    }
+
+    /// Marks the replicas whose traffic now counts as up, and returns them.
+    pub fn admit_by_traffic(&mut self, now_ms: i64) -> Vec<String> {
+        let due = self.lives_down().filter(|(_, life)| self.traffic_counts_ms(life).is_some_and(|ms| ms <= now_ms));
+        let names: Vec<String> = due.map(|(name, _)| name.clone()).collect();
+        names.iter().for_each(|name| self.life(name).up = Some((now_ms, Sign::Activity)));
+        names
+    }
+
+    fn traffic_counts_ms(&self, life: &Life) -> Option<i64> {
+        let request_ms = life.first_request_ms.filter(|_| !life.is_gone)?;
+        let took_ms = match self.known {
+            Some(Start { sign: Sign::Ready, .. }) => return None,
+            Some(start) => start.took_ms,
+            // The margin lets a replica that is only a little slower than the first one call `ready`.
+            None => self.first_job_ms? - life.began_ms + UP_AFTER_MS.min(self.profile.period_ms() / 2),
+        };
+        // Beside other runs, a start can take longer than it did alone. But some applications never rest.
+        let rested_ms = (life.busy_ms + REST_MS).min(life.began_ms + 2 * took_ms);
+        Some((request_ms + UP_AFTER_MS).max(life.began_ms + took_ms).max(rested_ms))
+    }
+
+    /// The start of the healthy run. In that run itself, `None` until all replicas are up.
+    pub fn measured(&self) -> Option<Start> {
+        self.known.or_else(|| {
+            let mut start = Start { took_ms: 0, sign: Sign::Ready };
+            for life in self.lives.values() {
+                let (mut up_ms, sign) = life.up?;
+                if sign == Sign::Activity {
+                    start.sign = sign;
+                    up_ms = self.first_job_ms?.max(life.busy_ms).min(up_ms);
+                }
+                start.took_ms = start.took_ms.max(up_ms - life.began_ms);
+            }
+            (!self.lives.is_empty()).then_some(start)
+        })
+    }
+
+    /// How long to wait for a replica that is started again. It may have to outwait a lock of its former self.
+    pub fn restart_limit_ms(&self) -> i64 {
+        let took_ms = self.measured().map_or(DEFAULT_LIMIT_MS, |start| start.took_ms);
+        let declared_ms = i64::from(self.start_s.unwrap_or(0)) * 1000;
+        declared_ms.max(3 * took_ms + 10_000) + self.profile.recover_ms() + self.profile.period_ms()
+    }
+
+    /// A replica that has used up the time for its first start, which began at `since_ms`, and what to tell the user.
+    pub fn overdue(&self, since_ms: i64, now_ms: i64) -> Option<(String, String)> {
+        self.lives_down().find_map(|(name, life)| {
+            let by_default_ms = (life.busy_ms - since_ms).clamp(DEFAULT_LIMIT_MS, BUSY_LIMIT_MS);
+            let limit_ms = self.start_s.map_or(by_default_ms, |start_s| i64::from(start_s) * 1000);
+            let limit_ms = limit_ms.max(self.known.map_or(0, |start| 3 * start.took_ms));
+            // A replica may show no life before its first tick, and a scheduler may need a few to elect its leader.
+            let (periods, seen) = match life.first_request_ms {
+                Some(_) => (3, "It talked to a store, but never called $AEGIS_JOB_URL"),
+                None => (1, "It neither talked to a store of the lab nor called $AEGIS_JOB_URL"),
+            };
+            (now_ms > since_ms + limit_ms + periods * self.profile.period_ms() + REST_MS).then(|| {
+                let text = format!(
+                    "{name} did not come up within the start limit of {}. {seen}. If it may still be starting, raise \
+                     the limit with `start_s` in aegis.toml. Otherwise, let it call $AEGIS_JOB_URL/ready once it has \
+                     started, and let its job request $AEGIS_JOB_URL/run.",
+                    seconds(limit_ms)
+                );
+                (name.clone(), text)
+            })
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::num::NonZeroU16;
+
+    use domain::action::Direction;
+    use domain::application::{Store, StoreSet};
+    use domain::ids::{AttemptId, Endpoint};
+
+    use super::*;
+
+    fn push(starts: &mut Starts, at_s: u64, source: Source, kind: Kind) {
+        starts.push(&Event { seq: 0, at_us: at_s * 1_000_000, until_us: None, source, kind });
+    }
+
+    fn ready(starts: &mut Starts, at_s: u64, name: &str) {
+        push(starts, at_s, Source::Replica { name: name.to_owned(), incarnation: 1 }, Kind::Ready);
+    }
+
+    /// A and B were started at 0 s, and have sent a query at 1 s.
+    fn migrating(start_s: Option<u16>, known: Option<Start>) -> Starts {
+        let period_s = NonZeroU16::new(10).unwrap();
+        let profile = Profile { store: StoreSet::of(Store::Postgres), period_s, is_aligned: true, recover_s: 30 };
+        let mut starts = Starts::new(profile, start_s, known);
+        for name in ["A", "B"] {
+            let process = ProcessName::Replica(name.to_owned());
+            let started = Kind::Process { process, pid: 1, incarnation: 1, state: ProcessState::Started };
+            push(&mut starts, 0, Source::Runner, started);
+            let direction = Direction::Request;
+            let query = Kind::AdapterTraffic { connection: 1, nth: 1, direction, text: String::new(), is_held: false };
+            push(&mut starts, 1, Source::Link { replica: name.to_owned(), endpoint: Endpoint::Postgres }, query);
+        }
+        starts
+    }
+
+    #[test]
+    fn without_ready_the_start_lasts_until_the_first_job() {
+        let mut starts = migrating(None, None);
+        assert!(starts.admit_by_traffic(49_000).is_empty());
+        ready(&mut starts, 50, "A");
+        let attempt = AttemptId { replica: "A".to_owned(), incarnation: 1, n: 1 };
+        push(&mut starts, 50, Source::Runner, Kind::Entered { attempt, lock: String::new(), epoch: None });
+        assert_eq!(starts.measured(), None);
+        assert_eq!(starts.admit_by_traffic(53_000), ["B"]);
+        assert_eq!(starts.measured(), Some(Start { took_ms: 50_000, sign: Sign::Activity }));
+    }
+
+    #[test]
+    fn traffic_counts_after_the_measured_start_and_later_for_a_busy_replica() {
+        let mut starts = migrating(None, Some(Start { took_ms: 20_000, sign: Sign::Activity }));
+        assert!(starts.admit_by_traffic(19_900).is_empty());
+        starts.saw_busy("B", 20_000);
+        assert_eq!(starts.admit_by_traffic(20_000), ["A"]);
+        starts.saw_busy("B", 40_000);
+        assert_eq!(starts.admit_by_traffic(40_000), ["B"]);
+    }
+
+    #[test]
+    fn traffic_never_counts_for_an_application_that_calls_ready() {
+        let mut healthy = migrating(None, None);
+        ready(&mut healthy, 7, "A");
+        ready(&mut healthy, 9, "B");
+        assert_eq!(healthy.measured(), Some(Start { took_ms: 9000, sign: Sign::Ready }));
+        assert!(migrating(None, healthy.measured()).admit_by_traffic(900_000).is_empty());
+    }
+
+    #[test]
+    fn only_the_default_limit_grows_while_the_replicas_are_busy() {
+        assert!(migrating(None, None).overdue(0, 100_000).unwrap().1.contains("limit of 60 s"));
+        for (start_s, is_overdue) in [(None, false), (Some(60), true), (Some(90), false)] {
+            let mut starts = migrating(start_s, None);
+            starts.saw_busy("A", 99_000);
+            starts.saw_busy("B", 99_000);
+            assert_eq!(starts.overdue(0, 100_000).is_some(), is_overdue, "{start_s:?}");
+        }
+    }
+}

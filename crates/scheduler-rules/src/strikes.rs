@@ -1,0 +1,198 @@
+//! Which strikes make up each fault, and how long they take. Nobody can see which replica of a black box leads, so a
+//! fault that depends on it strikes each replica in turn.
+
+use domain::application::{Profile, Trial};
+use domain::ids::Endpoint;
+
+use crate::requests;
+
+/// Replicas that poll may ask too far apart to meet in one race, but hardly in so many.
+const RACES: usize = 4;
+
+/// One strike of a plan. Replicas are numbered from 0.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Planned {
+    Accident(Accident),
+    /// Played only if the job names its tick, and an earlier accident was retried within its period.
+    LateAccident(Accident),
+    AbsentInJob(Absence),
+    AbsentAcrossTick(Absence, usize),
+    KillAcrossTick(usize),
+    AllDown,
+    Roll,
+    RestartAtTick(usize, BeforeTick),
+    SlowStart,
+    LongJob,
+    LateTimer(usize),
+    Race {
+        first: usize,
+    },
+    ResetConnections(usize),
+    RestartStore(Endpoint),
+    FlushRedis,
+    FailOver(Endpoint),
+    /// A series of strikes, which depends on the requests that the application sends.
+    SingleRequests,
+}
+
+/// What breaks off a job, so that it may be retried.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Accident {
+    KillBeforePaying,
+    KillAfterPaying,
+    ErrorBeforePaying,
+    ErrorAfterPaying,
+}
+
+/// How a replica is away for longer than its locks last.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Absence {
+    Paused,
+    CutOff,
+}
+
+/// What a new replica does just before a tick. Code that catches up on ticks may run at either end of a start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum BeforeTick {
+    ComesUp,
+    IsLaunched,
+}
+
+pub fn plan(trial: Trial, profile: &Profile, replicas: usize) -> Vec<Planned> {
+    // To take away the only replica across a tick is the fault `all-down`.
+    let in_turn = || (0..replicas).filter(move |_| replicas > 1);
+    let accidents = |accident, count| {
+        let late = profile.is_aligned.then_some(Planned::LateAccident(accident));
+        std::iter::repeat_n(Planned::Accident(accident), count).chain(late)
+    };
+    let absences = |absence| {
+        let across_ticks = in_turn().map(move |replica| Planned::AbsentAcrossTick(absence, replica));
+        [Planned::AbsentInJob(absence)].into_iter().chain(across_ticks).collect()
+    };
+    let restarts = |moment| in_turn().map(move |replica| Planned::RestartAtTick(replica, moment));
+    match trial {
+        Trial::Healthy => Vec::new(),
+        Trial::KillInJob => {
+            accidents(Accident::KillBeforePaying, 1).chain(in_turn().map(Planned::KillAcrossTick)).collect()
+        }
+        Trial::KillAfterEffect => accidents(Accident::KillAfterPaying, 1).collect(),
+        // If an error ends a replica's timer, the others hide that until each has had one.
+        Trial::BankError => accidents(Accident::ErrorBeforePaying, replicas).collect(),
+        Trial::BankErrorAfterPaying => accidents(Accident::ErrorAfterPaying, replicas).collect(),
+        Trial::Pause => absences(Absence::Paused),
+        Trial::Cut => absences(Absence::CutOff),
+        Trial::StoreRestart => profile.store.endpoints().map(Planned::RestartStore).collect(),
+        Trial::StoreEmptied => vec![Planned::RestartStore(Endpoint::Redis(1)), Planned::FlushRedis],
+        Trial::Failover => profile.store.of_the_lab().endpoints().map(Planned::FailOver).collect(),
+        Trial::RollingRestart => {
+            let at_ticks = [BeforeTick::ComesUp, BeforeTick::IsLaunched].into_iter().flat_map(restarts);
+            [Planned::Roll].into_iter().chain(at_ticks).collect()
+        }
+        Trial::LongJob => vec![Planned::LongJob],
+        Trial::SlowStart => vec![Planned::SlowStart],
+        Trial::LateTimer => in_turn().map(Planned::LateTimer).collect(),
+        Trial::Race => (0..replicas).cycle().take(RACES).map(|first| Planned::Race { first }).collect(),
+        Trial::AllDown => vec![Planned::AllDown],
+        Trial::ConnectionReset => (0..replicas).map(Planned::ResetConnections).collect(),
+        Trial::RequestFails | Trial::RequestStalls => vec![Planned::SingleRequests],
+    }
+}
+
+/// The first moment halfway between two ticks that is not before `earliest_ms`. One tick is at `tick_ms`.
+pub fn halfway(profile: &Profile, tick_ms: i64, earliest_ms: i64) -> i64 {
+    in_step(profile, tick_ms + profile.period_ms() / 2, earliest_ms)
+}
+
+/// The first moment that is a whole number of periods away from `moment_ms`, and not before `earliest_ms`.
+pub fn in_step(profile: &Profile, moment_ms: i64, earliest_ms: i64) -> i64 {
+    earliest_ms + (moment_ms - earliest_ms).rem_euclid(profile.period_ms())
+}
+
+/// What a run is expected to need once its replicas are up and the job has run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Effort {
+    pub ms: i64,
+    /// How many times a replica is started.
+    pub starts: usize,
+}
+
+pub fn effort(trial: Trial, profile: &Profile, replicas: usize, start_ms: i64) -> Effort {
+    let period_ms = profile.period_ms();
+    let recover_ms = profile.recover_ms();
+    // Each strike waits for its tick, and is followed by an undisturbed one.
+    let around_ms = 2 * period_ms;
+    let mut total = Effort { ms: if trial == Trial::Healthy { 3 * period_ms } else { recover_ms }, starts: 0 };
+    for planned in plan(trial, profile, replicas) {
+        let (ms, starts) = match planned {
+            // Most applications do not get this strike.
+            Planned::LateAccident(_) => continue,
+            Planned::Accident(Accident::KillBeforePaying) => (recover_ms - period_ms, 1),
+            Planned::Accident(Accident::ErrorBeforePaying) => (recover_ms - period_ms, 0),
+            Planned::Accident(Accident::KillAfterPaying) | Planned::KillAcrossTick(_) | Planned::SlowStart => (0, 1),
+            Planned::AbsentInJob(_) | Planned::AbsentAcrossTick(..) => (recover_ms, 0),
+            Planned::AllDown => (0, replicas),
+            Planned::Roll => (period_ms * replicas as i64, replicas),
+            Planned::RestartAtTick(..) => (0, 1),
+            Planned::LongJob => (2 * period_ms, 0),
+            Planned::SingleRequests => {
+                // A typical application reaches the cap in a tick, and half of it in the other two phases.
+                let strike_ms = around_ms + if trial == Trial::RequestStalls { recover_ms } else { period_ms };
+                (strike_ms * (2 * requests::CAP + 3) as i64, requests::CAP + 2)
+            }
+            Planned::Accident(Accident::ErrorAfterPaying)
+            | Planned::LateTimer(_)
+            | Planned::Race { .. }
+            | Planned::ResetConnections(_)
+            | Planned::RestartStore(_)
+            | Planned::FlushRedis
+            | Planned::FailOver(_) => (0, 0),
+        };
+        total.ms += around_ms + ms.max(0) + start_ms * starts as i64;
+        total.starts += starts;
+    }
+    total
+}
+
+#[cfg(test)]
+mod tests {
+    use std::num::NonZeroU16;
+
+    use domain::application::{Store, StoreSet};
+
+    use super::*;
+
+    const PROFILE: Profile = Profile {
+        store: StoreSet::of(Store::Redis),
+        period_s: NonZeroU16::new(10).unwrap(),
+        is_aligned: true,
+        recover_s: 30,
+    };
+
+    #[test]
+    fn each_replica_is_struck_unless_it_is_the_only_one() {
+        let across_ticks = [0, 1, 2].map(|replica| Planned::AbsentAcrossTick(Absence::CutOff, replica));
+        assert_eq!(plan(Trial::Cut, &PROFILE, 3)[1..], across_ticks);
+        assert_eq!(plan(Trial::Cut, &PROFILE, 1), [Planned::AbsentInJob(Absence::CutOff)]);
+        assert_eq!(plan(Trial::RollingRestart, &PROFILE, 1), [Planned::Roll]);
+    }
+
+    #[test]
+    fn each_store_restarts_but_only_those_of_the_lab_fail_over() {
+        let profile = Profile { store: Store::ALL.into_iter().collect(), ..PROFILE };
+        assert_eq!(plan(Trial::StoreRestart, &profile, 2).len(), 3);
+        assert_eq!(plan(Trial::Failover, &profile, 2), [Endpoint::Postgres, Endpoint::Redis(1)].map(Planned::FailOver));
+    }
+
+    #[test]
+    fn a_long_strike_ends_halfway_between_two_ticks() {
+        let ends = [20_000, 25_000, 25_001, 50_000].map(|earliest_ms| halfway(&PROFILE, 20_000, earliest_ms));
+        assert_eq!(ends, [25_000, 25_000, 35_000, 55_000]);
+    }
+
+    #[test]
+    fn no_usual_fault_is_planned_to_take_over_four_minutes() {
+        for trial in Trial::ALL {
+            assert!(effort(trial, &PROFILE, 2, 1000).ms <= 240_000, "{trial:?}");
+        }
+    }
+}

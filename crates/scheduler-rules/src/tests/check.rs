@@ -1,0 +1,81 @@
+use super::*;
+use crate::check::flaw;
+use crate::verdict::Verdict;
+
+#[track_caller]
+fn assert_flaw(history: &History, words: &str) {
+    let found = flaw(history).unwrap_or_default();
+    assert!(found.contains(words), "{found:?}");
+    assert_eq!(Verdict::of(history).summary(), "inconclusive");
+}
+
+#[test]
+fn an_application_that_never_completes_a_job_is_told_why() {
+    let started = || Log::started(PROFILE, Trial::Healthy);
+    let up = || Log::up(PROFILE, Trial::Healthy);
+    assert_flaw(&started().until(70.0), "A and B neither talked to a store");
+    assert_flaw(&started().mishap(Mishap::Exited, "A exited.").until(9.0), "does not start");
+    assert_flaw(&up().until(40.0), "never calls the job");
+    assert_flaw(&up().on_time(&[10.0]).until(10.5), "must follow");
+    assert_flaw(&up().job("A", 0.0, 20.0..21.0, Fate::Pays).until(40.0), "in the past");
+}
+
+#[test]
+fn a_job_that_ran_without_its_store_bypasses_the_links() {
+    let profile = Profile { store: domain::application::StoreSet::of(Store::Postgres), ..PROFILE };
+    assert_flaw(&Log::up(profile, Trial::Cut).on_time(&[10.0]).until(12.0), "JDBC_DATABASE_URL");
+}
+
+#[test]
+fn another_period_is_a_flaw() {
+    let with = |ticks: &[f64]| Log::watched(PROFILE, Trial::Healthy).on_time(ticks).until(45.0);
+    assert_eq!(flaw(&with(&[20.0, 30.0, 40.0])), None);
+    assert_flaw(&with(&[15.0, 20.0, 25.0, 30.0]), "about every 5 s");
+    assert_flaw(&with(&[18.0, 26.1, 34.0, 42.0]), "about every 8 s");
+    assert_eq!(flaw(&with(&[23.0, 31.0, 40.5])), None, "a job that is less late each time");
+    assert_flaw(&with(&[25.0, 40.0]), "about every 15 s");
+    assert_flaw(&with(&[21.0, 32.0, 43.0]), "aligned = false");
+    assert_flaw(&with(&[]), "not again");
+}
+
+#[test]
+fn a_job_that_catches_up_at_the_start_is_no_other_period() {
+    let mut log = Log::up(PROFILE, Trial::Healthy);
+    log.job("A", 10.0, 18.5..19.5, Fate::Pays).note(19.6, Note::Watching).note(19.6, Note::Healed);
+    assert_eq!(flaw(&log.on_time(&[20.0, 30.0, 40.0]).until(45.0)), None);
+}
+
+#[test]
+fn replicas_that_each_keep_the_period_repeat_the_job_and_have_no_flaw() {
+    let mut log = Log::watched(PROFILE, Trial::Healthy);
+    for tick_s in [20.0, 30.0, 40.0] {
+        log.on_time(&[tick_s]).job("B", tick_s, tick_s + 4.0..tick_s + 5.0, Fate::Pays);
+    }
+    assert_eq!(Verdict::of(&log.until(46.0)).summary(), "twice");
+}
+
+#[test]
+fn planned_times_show_a_period_that_is_only_a_little_shorter() {
+    let with = |ticks: &[f64]| {
+        let mut log = Log::up(PROFILE, Trial::Healthy).named(planned);
+        log.on_time(ticks).note(11.5, Note::Watching).note(11.5, Note::Healed).until(45.0)
+    };
+    assert_flaw(&with(&[10.0, 18.0, 26.0, 34.0]), "about every 8 s");
+    assert_eq!(flaw(&with(&[10.0, 20.0, 30.0, 40.0])), None);
+}
+
+#[test]
+fn a_replica_in_another_time_zone_is_a_flaw() {
+    let mut log = Log::watched(PROFILE, Trial::Pause).named(planned);
+    log.on_time(&[20.0, 30.0]).job("B", 20.0 - 3600.0, 20.0..21.0, Fate::Pays);
+    assert_flaw(&log.until(35.0), "B sent a `slot` that lay 3600 s in the past");
+}
+
+#[test]
+fn a_constant_key_is_a_flaw() {
+    let mut log = Log::up(PROFILE, Trial::Healthy).named(|_| Naming::Key);
+    for at_s in [10.0, 20.0, 30.0] {
+        log.job("A", 10.0, at_s..at_s + 1.0, Fate::Pays);
+    }
+    assert_flaw(&log.note(11.5, Note::Watching).until(35.0), "the same `key`");
+}

@@ -1,0 +1,178 @@
+//! Tests on written logs. `server/tests/application` tests real applications.
+
+mod check;
+mod manifest;
+mod report;
+mod ticks;
+mod verdict;
+
+use std::num::NonZeroU16;
+
+use domain::application::{Mishap, Naming, Note, Profile, SCHEDULE, Store, StoreSet, Trial};
+use domain::catalog::Schedule;
+use domain::event::{EffectAnswer, EndReason, Event, Kind, ProcessName, ProcessState, Source, Why};
+use domain::guard::Guard;
+use domain::ids::{AttemptId, SinkName, Slot};
+use domain::item;
+use domain::machine::Outcome;
+use domain::setup::Setup;
+
+use crate::history::History;
+
+/// When the logs begin: 00:00:00 on some day.
+const START_MS: i64 = 1_798_761_600_000;
+
+const PROFILE: Profile = Profile {
+    store: StoreSet::of(Store::None),
+    period_s: NonZeroU16::new(10).unwrap(),
+    is_aligned: true,
+    recover_s: 30,
+};
+
+/// How a job ends.
+#[derive(Clone, Copy, PartialEq)]
+enum Fate {
+    Pays,
+    Refused,
+    Cancelled,
+}
+
+/// A log under construction. Times are in seconds since `START_MS`.
+struct Log {
+    profile: Profile,
+    events: Vec<(f64, Source, Kind)>,
+    jobs: u32,
+    /// The item of the next jobs.
+    item: Option<&'static str>,
+    /// The items that are due at every tick.
+    due: &'static [&'static str],
+    /// How the next jobs name their tick, given its time.
+    naming: fn(i64) -> Naming,
+}
+
+fn ms(at_s: f64) -> i64 {
+    START_MS + (at_s * 1000.0) as i64
+}
+
+fn slot(tick_s: f64) -> Slot {
+    Slot { schedule: SCHEDULE.to_owned(), fire_ms: ms(tick_s) }
+}
+
+fn planned(given_ms: i64) -> Naming {
+    Naming::Slot { given_ms }
+}
+
+fn replica(name: &str) -> Source {
+    Source::Replica { name: name.to_owned(), incarnation: 1 }
+}
+
+impl Log {
+    /// A and B have been started.
+    fn started(profile: Profile, trial: Trial) -> Log {
+        let mut log = Log { profile, events: Vec::new(), jobs: 0, item: None, due: &[], naming: |_| Naming::Arrival };
+        log.note(0.0, Note::Trial { trial });
+        for name in ["A", "B"] {
+            let process = ProcessName::Replica(name.to_owned());
+            let started = Kind::Process { process, pid: 1, incarnation: 1, state: ProcessState::Started };
+            log.events.push((0.0, Source::Runner, started));
+        }
+        log
+    }
+
+    fn named(mut self, naming: fn(i64) -> Naming) -> Log {
+        self.naming = naming;
+        self
+    }
+
+    fn up(profile: Profile, trial: Trial) -> Log {
+        let mut log = Log::started(profile, trial);
+        log.events.extend(["A", "B"].map(|name| (1.0, replica(name), Kind::Ready)));
+        log
+    }
+
+    /// A has run the tick at 10 s, and judging has begun.
+    fn watched(profile: Profile, trial: Trial) -> Log {
+        let mut log = Log::up(profile, trial);
+        log.on_time(&[10.0]).note(11.5, Note::Watching).note(11.5, Note::Healed);
+        log
+    }
+
+    fn note(&mut self, at_s: f64, note: Note) -> &mut Log {
+        self.events.push((at_s, Source::Runner, Kind::Application { note }));
+        self
+    }
+
+    fn mishap(&mut self, mishap: Mishap, text: &str) -> &mut Log {
+        self.note(2.0, Note::Mishap { mishap, text: text.to_owned() })
+    }
+
+    fn on_time(&mut self, ticks_s: &[f64]) -> &mut Log {
+        ticks_s.iter().for_each(|tick_s| _ = self.job("A", *tick_s, *tick_s..tick_s + 1.0, Fate::Pays));
+        self
+    }
+
+    fn job(&mut self, name: &str, tick_s: f64, span: std::ops::Range<f64>, fate: Fate) -> &mut Log {
+        self.jobs += 1;
+        let attempt = AttemptId { replica: name.to_owned(), incarnation: 1, n: self.jobs };
+        let schedule = item::schedule(self.item);
+        let lock = || schedule.clone();
+        let slot = |tick_s| Slot { schedule: lock(), fire_ms: ms(tick_s) };
+        let has_idempotency_key = fate == Fate::Refused;
+        let called = Note::Called { attempt: attempt.clone(), naming: (self.naming)(ms(tick_s)), has_idempotency_key };
+        let begin = [
+            Kind::SlotDue { attempt: attempt.clone(), slot: slot(tick_s), lock: lock(), by_timer: true },
+            Kind::Application { note: called },
+            Kind::Entered { attempt: attempt.clone(), lock: lock(), epoch: None },
+        ];
+        self.events.extend(begin.map(|kind| (span.start, replica(name), kind)));
+        if fate != Fate::Cancelled {
+            let answer =
+                if fate == Fate::Pays { EffectAnswer::Accepted } else { EffectAnswer::Rejected(Guard::UniqueSlot) };
+            let attempt = attempt.clone();
+            let settled =
+                Kind::EffectSettled { attempt, lock: lock(), slot: slot(tick_s), epoch: None, answer, nth: 1 };
+            self.events.push((span.end, Source::Sink(SinkName::Bank), settled));
+        }
+        let outcome = if fate == Fate::Pays { Outcome::Executed } else { Outcome::Failed };
+        let end = [
+            Kind::Left { attempt: attempt.clone(), lock: lock(), why: Why::Unstated.into() },
+            Kind::Finished { attempt, slot: slot(tick_s), outcome, why: Why::Unstated.into() },
+        ];
+        self.events.extend(end.map(|kind| (span.end, replica(name), kind)));
+        self
+    }
+
+    /// Ends the log. Adds the ticks that the engine expects.
+    fn until(&self, end_s: f64) -> History {
+        let mut events = self.events.clone();
+        let is_watched = events.iter().any(|(_, _, kind)| *kind == Kind::Application { note: Note::Watching });
+        let ticks = (2..).map(|nth| f64::from(nth) * 10.0).take_while(|tick_s| *tick_s <= end_s);
+        for tick_s in ticks.filter(|_| is_watched && self.profile.is_aligned) {
+            let fired = Kind::SlotFired { slot: slot(tick_s), lock: SCHEDULE.to_owned(), to: Vec::new() };
+            events.push((tick_s, Source::Runner, fired));
+        }
+        events.sort_by(|one, other| one.0.total_cmp(&other.0));
+        events.retain(|(at_s, ..)| *at_s <= end_s);
+        events.push((end_s, Source::Runner, Kind::Ended { why: EndReason::Done }));
+        let schedules = self.due.iter().map(|due| Schedule::new(&item::schedule(Some(due)), "@every 10s")).collect();
+        let began = Kind::Began {
+            run: String::new(),
+            name: String::new(),
+            title: String::new(),
+            tag: None,
+            script: String::new(),
+            wall_ms: START_MS,
+            setup: Box::new(Setup { application: Some(self.profile), schedules, ..Setup::default() }),
+            catalog: Vec::new(),
+        };
+        events.insert(0, (0.0, Source::Runner, began));
+        let event = |(seq, (at_s, source, kind)): (u64, (f64, Source, Kind))| Event {
+            seq,
+            at_us: (at_s * 1e6) as u64,
+            until_us: None,
+            source,
+            kind,
+        };
+        History::of(&(1..).zip(events).map(event).collect::<Vec<_>>()).unwrap()
+    }
+}

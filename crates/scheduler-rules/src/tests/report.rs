@@ -1,0 +1,253 @@
+//! Several strikes, items and rows, and what the report says about them.
+
+use domain::action::Direction;
+use domain::application::{Phase, Strike, Untried};
+use domain::ids::Endpoint;
+use proptest::prelude::*;
+use proptest::test_runner::{Config, RngSeed};
+
+use super::*;
+use crate::advice;
+use crate::verdict::{Cause, Verdict, Word};
+
+impl Log {
+    fn strike(&mut self, tick_s: f64, strike: Strike, replica: &str) -> &mut Log {
+        let at_s = if strike == Strike::InJob { tick_s + 0.05 } else { tick_s - 1.0 };
+        self.note(at_s, Note::Strike { strike, replica: Some(replica.to_owned()), tick_ms: ms(tick_s) })
+    }
+
+    fn item(&mut self, item: &'static str) -> &mut Log {
+        self.item = Some(item);
+        self
+    }
+
+    fn request(&mut self, at_s: f64, replica: &str, text: &str) -> &mut Log {
+        let source = Source::Link { replica: replica.to_owned(), endpoint: Endpoint::Redis(1) };
+        let text = text.to_owned();
+        let kind = Kind::AdapterTraffic { connection: 1, nth: 1, direction: Direction::Request, text, is_held: false };
+        self.events.push((at_s, source, kind));
+        self
+    }
+
+    fn verdict(&self) -> Verdict {
+        Verdict::of(&self.until(82.0))
+    }
+}
+
+const TICKS: [f64; 7] = [20.0, 30.0, 40.0, 50.0, 60.0, 70.0, 80.0];
+
+fn ticks_but(missing: &[f64]) -> Vec<f64> {
+    TICKS.into_iter().filter(|tick| !missing.contains(tick)).collect()
+}
+
+fn without(trial: Trial, missing: &[f64]) -> Log {
+    let mut log = Log::watched(PROFILE, trial);
+    log.on_time(&ticks_but(missing));
+    log
+}
+
+fn cut_thrice(missing: &[f64]) -> Log {
+    let mut log = without(Trial::Cut, missing);
+    log.strike(20.0, Strike::InJob, "A").strike(40.0, Strike::AcrossTick, "A").strike(60.0, Strike::AcrossTick, "B");
+    log
+}
+
+#[track_caller]
+fn assert_tells(trial: Trial, verdict: Verdict, parts: &[&str]) {
+    let own = [verdict.label(), verdict.sentences.join(" "), verdict.remarks.join(" ")].join(" ");
+    let text = own + &advice::sentences(&[(trial, verdict)].into()).join(" ");
+    assert!(parts.iter().all(|part| text.contains(part)), "{parts:?} in {text}");
+}
+
+#[test]
+fn a_run_shows_its_worst_strike_with_the_count() {
+    assert_eq!(cut_thrice(&[]).verdict().label(), "paid once (all 3 strikes)");
+    assert_eq!(cut_thrice(&[30.0]).verdict().label(), "paid once (all 3 strikes, 1 tick skipped)");
+    assert_eq!(cut_thrice(&[40.0, 60.0]).verdict().label(), "never paid (2 of 3 strikes, 2 ticks skipped)");
+    let verdict = cut_thrice(&[60.0]).verdict();
+    assert_eq!(verdict.worst_tick, Some(ms(60.0)));
+    assert_tells(Trial::Cut, verdict, &["never paid (1 of 3 strikes", "struck B across a tick"]);
+}
+
+#[test]
+fn a_repeat_is_blamed_on_the_strike_after_which_it_was_paid() {
+    let verdict = cut_thrice(&[]).job("B", 30.0, 42.0..43.0, Fate::Pays).verdict();
+    assert_eq!(Vec::from_iter(verdict.strikes.iter().map(|struck| struck.is_good)), [true, false, true]);
+    assert_eq!(verdict.worst_tick, Some(ms(30.0)));
+}
+
+#[test]
+fn a_request_is_not_blamed_for_what_its_rehearsal_did_too() {
+    let phase = Phase::Takeover;
+    let with = |missing: &[f64]| {
+        let mut log = without(Trial::RequestFails, missing);
+        let request = Strike::Request { phase, text: "GET a".to_owned() };
+        log.strike(20.0, Strike::Rehearsal { phase }, "A").strike(50.0, request, "B").verdict()
+    };
+    assert_eq!(with(&[50.0]).summary(), "skipped");
+    assert!(with(&[20.0, 50.0]).is_good());
+    assert_tells(Trial::RequestFails, with(&[20.0, 50.0]), &["but a plain restart or kill did"]);
+    let only_rehearsed = without(Trial::RequestFails, &[]).strike(20.0, Strike::Rehearsal { phase }, "A").verdict();
+    assert!(only_rehearsed.has(Word::Inconclusive));
+}
+
+#[test]
+fn an_overlap_that_the_lab_causes_by_delaying_a_kill_does_not_count() {
+    let words = |strike| {
+        let mut log = without(Trial::KillInJob, &[20.0]);
+        log.job("A", 20.0, 20.0..30.0, Fate::Cancelled).job("B", 20.0, 26.0..27.0, Fate::Pays);
+        log.strike(20.0, strike, "A").verdict().summary()
+    };
+    assert_eq!([Strike::LateRetry, Strike::InJob].map(words), ["late", "overlap, late"]);
+}
+
+#[test]
+fn a_report_says_what_was_not_tried() {
+    let late = Note::TimerLate { replica: "B".to_owned(), late_ms: 1240, is_after_job: true };
+    let verdict = without(Trial::LateTimer, &[]).note(21.2, late).verdict();
+    assert_tells(Trial::LateTimer, verdict, &["paid once (timer 1.2 s late)", "more than 1.2 s was not tried"]);
+
+    let verdict =
+        without(Trial::Cut, &[]).note(70.0, Note::Untried { strikes: 2, why: Untried::NotRecovered }).verdict();
+    assert_tells(Trial::Cut, verdict, &["(2 strikes left out)", "had not recovered", "strikes of cut were left out"]);
+
+    let verdict = without(Trial::Cut, &[]).job("B", 10.0, 10.0..11.0, Fate::Pays).verdict();
+    assert_tells(Trial::Cut, verdict, &["(a repeat during the start)", "repeated while the replicas started"]);
+
+    let verdicts = [(Trial::Healthy, Verdict::inconclusive("slow")), (Trial::Cut, cut_thrice(&[]).verdict())];
+    assert!(advice::sentences(&verdicts.into()).concat().contains("were not checked"));
+}
+
+#[test]
+fn a_replica_that_never_came_back_fails_the_run() {
+    let mut log = without(Trial::KillAfterEffect, &[]);
+    let process = ProcessName::Replica("B".to_owned());
+    log.events.push((
+        25.0,
+        Source::Runner,
+        Kind::Process { process, pid: 2, incarnation: 2, state: ProcessState::Started },
+    ));
+    assert!(!log.verdict().is_good());
+    assert_tells(Trial::KillAfterEffect, log.verdict(), &["paid once (B never came back)", "lock file"]);
+    log.events.push((26.0, Source::Replica { name: "B".to_owned(), incarnation: 2 }, Kind::Ready));
+    assert!(log.verdict().is_good());
+}
+
+fn with_items(due: &'static [&'static str], missing_a: &[f64], missing_b: &[f64]) -> Log {
+    let mut log = Log { due, ..Log::up(PROFILE, Trial::Pause) };
+    log.item("a").on_time(&[10.0]).on_time(&ticks_but(missing_a)).item("b").on_time(&ticks_but(missing_b));
+    log.note(11.5, Note::Watching).note(11.5, Note::Healed);
+    log
+}
+
+#[test]
+fn each_item_is_judged_alone_and_skipped_only_if_it_is_due() {
+    assert_tells(Trial::Pause, with_items(&[], &[], &[]).verdict(), &["Each item of 7 ticks was paid once"]);
+    assert_eq!(with_items(&["a"], &[], &[20.0]).verdict().summary(), "once");
+    assert_tells(Trial::Pause, with_items(&["b"], &[], &[20.0]).verdict(), &["item `b` of 00:00:20 was not run"]);
+    assert_eq!(with_items(&["a", "b"], &[20.0], &[20.0]).verdict().skipped, 1);
+    assert_eq!(with_items(&[], &[20.0], &[20.0]).verdict().summary(), "skipped");
+    assert_eq!(with_items(&[], &[], &[20.0]).job("A", 20.0, 20.0..21.0, Fate::Cancelled).verdict().summary(), "lost");
+    let repeated = with_items(&[], &[], &[]).job("B", 20.0, 25.0..26.0, Fate::Pays).verdict();
+    assert_tells(Trial::Pause, repeated, &["paid twice (1 of 7 ticks)", "item `b` of 00:00:20 was paid twice"]);
+}
+
+#[test]
+fn a_tick_that_is_paid_in_part_needs_a_key_for_its_retry() {
+    let verdict = with_items(&["a", "b"], &[], &[20.0, 30.0]).verdict();
+    assert_tells(Trial::Pause, verdict, &["2 items were skipped", "00:00:20 was paid in part", "key for each item"]);
+    assert!(with_items(&["a", "b"], &[20.0], &[20.0]).verdict().causes.is_empty());
+}
+
+#[test]
+fn a_misspelt_item_is_shown_beside_what_the_job_paid() {
+    let verdict = with_items(&["a", "B"], &[], &[]).verdict();
+    assert_tells(
+        Trial::Healthy,
+        verdict,
+        &["lists `B`, which the job never paid. It did pay `b`.", "exactly as the job"],
+    );
+}
+
+#[test]
+fn a_loss_in_a_deployment_gets_advice_beside_a_repeat() {
+    let results = [(Trial::LateTimer, Word::Twice), (Trial::RollingRestart, Word::Lost)];
+    let verdicts = results.map(|(trial, word)| (trial, Verdict { words: [word].into(), ..Verdict::default() }));
+    let text = crate::advice::sentences(&verdicts.into()).join(" ");
+    assert!(text.contains("lockAtLeastFor") && text.contains("SIGTERM"), "{text}");
+}
+
+#[test]
+fn a_run_waits_for_the_items_that_are_due() {
+    assert!(with_items(&["a"], &[], &[80.0]).until(82.0).has_recovered(ms(82.0)));
+    assert!(!with_items(&["b"], &[], &[80.0]).until(82.0).has_recovered(ms(82.0)));
+}
+
+#[test]
+fn a_backlog_is_waited_for_only_while_it_shrinks() {
+    let is_catching_up = |tick_s| {
+        let mut log = Log::up(PROFILE, Trial::Healthy);
+        log.job("A", -100.0, 2.0..3.0, Fate::Pays).job("A", tick_s, 12.0..13.0, Fate::Pays);
+        log.until(15.0).is_catching_up(ms(1.0))
+    };
+    assert_eq!([-50.0, -90.0].map(is_catching_up), [true, false]);
+}
+
+#[test]
+fn a_row_that_a_failover_loses_was_never_paid() {
+    let mut log = without(Trial::Failover, &[20.0]);
+    log.on_time(&[20.0]);
+    let attempt = AttemptId { replica: "A".to_owned(), incarnation: 1, n: log.jobs };
+    assert_eq!(log.note(23.0, Note::RowLost { attempt, slot: slot(20.0) }).verdict().summary(), "lost");
+    assert_eq!(log.job("B", 20.0, 25.0..26.0, Fate::Pays).verdict().summary(), "late");
+}
+
+#[test]
+fn a_claim_under_another_name_is_told_from_a_short_lock() {
+    let claiming = |name: &str| {
+        let mut log = without(Trial::LateTimer, &[]);
+        log.request(19.99, "A", "SET ran:20 A NX").request(21.99, "B", &format!("set {name} B nx"));
+        log.job("B", 20.0, 22.0..23.0, Fate::Pays).verdict()
+    };
+    assert_tells(Trial::LateTimer, claiming("ran:22"), &["B as `ran:22`", "Name the claim after the planned time"]);
+    assert_eq!(claiming("ran:20").causes, [Cause::FinishedTick].into());
+}
+
+#[test]
+fn advice_follows_the_cause() {
+    for (trial, word, cause, part) in [
+        (Trial::Race, Word::Twice, None, "in one step"),
+        (Trial::Race, Word::Skipped, None, "in one step"),
+        (Trial::Race, Word::Skipped, Some(Cause::UnknownItem), "`items` lists a name"),
+        (Trial::LateTimer, Word::Twice, None, "lockAtLeastFor"),
+        (Trial::RollingRestart, Word::Skipped, None, "while it shuts down"),
+        (Trial::BankError, Word::Stopped, None, "Catch every error"),
+        (Trial::ConnectionReset, Word::Stopped, None, "connect again"),
+        (Trial::BankErrorAfterPaying, Word::Twice, None, "the bank may have paid"),
+        (Trial::AllDown, Word::Skipped, None, "never made up for"),
+        (Trial::StoreEmptied, Word::Twice, Some(Cause::FinishedTick), "can forget"),
+        (Trial::RollingRestart, Word::Twice, Some(Cause::CatchUp), "has just started"),
+        (Trial::RollingRestart, Word::Lost, Some(Cause::SigtermNotPassedOn), "does not reach"),
+        (Trial::Healthy, Word::Twice, Some(Cause::SeveralPayments), "`item`"),
+    ] {
+        let verdict = Verdict { words: [word].into(), causes: cause.into_iter().collect(), ..Verdict::default() };
+        assert_tells(trial, verdict, &[part]);
+    }
+}
+
+proptest! {
+    #![proptest_config(Config { rng_seed: RngSeed::Fixed(48), cases: 64, failure_persistence: None, ..Config::default() })]
+
+    #[test]
+    fn a_strike_is_good_only_if_each_of_its_ticks_has_one_payment(payments in [0..3usize, 0..3, 0..3, 0..3, 0..3, 0..3]) {
+        let mut log = cut_thrice(&TICKS[..6]);
+        for (tick_s, count) in TICKS.into_iter().zip(payments) {
+            log.on_time(&vec![tick_s; count]);
+        }
+        let verdict = log.verdict();
+        let expected: Vec<bool> = payments.chunks(2).map(|pair| pair == [1, 1]).collect();
+        prop_assert_eq!(Vec::from_iter(verdict.strikes.iter().map(|struck| struck.is_good)), expected);
+        prop_assert_eq!(verdict.has(Word::Twice), payments.contains(&2));
+        prop_assert_eq!(verdict.skipped, payments.iter().filter(|count| **count == 0).count());
+    }
+}

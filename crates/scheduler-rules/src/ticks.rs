@@ -1,0 +1,107 @@
+//! Decides which tick a call of the job belongs to. A tick is named by its time, in milliseconds since the Unix epoch.
+
+use std::collections::BTreeMap;
+
+use chrono::{DateTime, NaiveDateTime};
+use domain::application::{Naming, Profile};
+
+/// The years 2001 to 2099, in milliseconds. Outside of them, a number is unlikely to be a time.
+const PLAUSIBLE_MS: std::ops::Range<i64> = 1_000_000_000_000..4_102_444_800_000;
+
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SlotError {
+    #[error("it is not a time. Send seconds or milliseconds since 1970, or ISO 8601, and send an id as `key`")]
+    NoTime,
+    #[error("it lies {} in the future. Send the time of this tick, not of the next", crate::words::seconds(*.0))]
+    InFuture(i64),
+}
+
+/// Reads the parameter `slot`: seconds, milliseconds or ISO 8601. A time without a zone is in UTC.
+pub fn parse_slot(text: &str) -> Result<i64, SlotError> {
+    let ms = match text.parse::<f64>() {
+        Ok(number) if number < 1e11 => Some((number * 1000.0).round() as i64),
+        Ok(number) => Some(number as i64),
+        Err(_) => parse_iso(text),
+    };
+    ms.filter(|ms| PLAUSIBLE_MS.contains(ms)).ok_or(SlotError::NoTime)
+}
+
+/// Also accepts what Java and Python print: no seconds, a space for the `T`, a zone's name in brackets.
+fn parse_iso(text: &str) -> Option<i64> {
+    let text = text.split('[').next()?;
+    let date = text.get(..10)?;
+    // A `+` that was not escaped in the URL arrives as a space.
+    let time = text.get(11..)?.replace(' ', "+");
+    let text = format!("{date}T{time}");
+    ["%FT%T%.f", "%FT%R"].into_iter().find_map(|format| {
+        let with_zone = DateTime::parse_from_str(&text, &format!("{format}%#z")).map(|time| time.to_utc());
+        let time = with_zone.or_else(|_| NaiveDateTime::parse_from_str(&text, format).map(|time| time.and_utc()));
+        time.ok().map(|time| time.timestamp_millis())
+    })
+}
+
+/// The latest tick at `time_ms`, for a job that follows the clock.
+pub fn latest(profile: &Profile, time_ms: i64) -> i64 {
+    time_ms - time_ms.rem_euclid(profile.period_ms())
+}
+
+/// Assigns ticks to the calls of one run.
+#[derive(Debug)]
+pub struct Ticks {
+    profile: Profile,
+    /// The tick of each id that has been seen.
+    known: BTreeMap<String, i64>,
+    /// Without alignment: the newest tick, and when the next one is due if none is ever left out.
+    newest: Option<(i64, i64)>,
+}
+
+impl Ticks {
+    pub fn new(profile: Profile) -> Ticks {
+        Ticks { profile, known: BTreeMap::new(), newest: None }
+    }
+
+    /// Returns the tick of a call that arrives at `now_ms` with these parameters, and how it was found.
+    pub fn assign(&mut self, slot: Option<&str>, key: Option<&str>, now_ms: i64) -> Result<(i64, Naming), SlotError> {
+        let Some(slot) = slot else {
+            return Ok(match key {
+                Some(key) => (self.of_id(key, now_ms), Naming::Key),
+                None => (self.of_time(now_ms), Naming::Arrival),
+            });
+        };
+        let given_ms = parse_slot(slot)?;
+        if given_ms - now_ms > self.profile.period_ms() / 2 {
+            return Err(SlotError::InFuture(given_ms - now_ms));
+        }
+        let tick = match self.profile.is_aligned {
+            true => self.of_time(given_ms),
+            false => self.of_id(&given_ms.to_string(), now_ms),
+        };
+        Ok((tick, Naming::Slot { given_ms }))
+    }
+
+    fn of_id(&mut self, id: &str, now_ms: i64) -> i64 {
+        if let Some(tick) = self.known.get(id) {
+            return *tick;
+        }
+        let tick = self.of_time(now_ms);
+        self.known.insert(id.to_owned(), tick);
+        tick
+    }
+
+    /// Without alignment, a call begins a new tick if enough time has passed for all ticks so far. So a backlog may run
+    /// at once, but two replicas that each run every period share their ticks.
+    fn of_time(&mut self, time_ms: i64) -> i64 {
+        let period_ms = self.profile.period_ms();
+        if self.profile.is_aligned {
+            // Some timers fire a little early.
+            return latest(&self.profile, time_ms + (period_ms / 10).min(500));
+        }
+        let (tick, due_ms) = match self.newest {
+            Some((tick, due_ms)) if time_ms < due_ms - period_ms / 4 => return tick,
+            Some((tick, due_ms)) => (time_ms.max(tick + 1), due_ms),
+            None => (time_ms, time_ms),
+        };
+        self.newest = Some((tick, due_ms + period_ms));
+        tick
+    }
+}

@@ -1,0 +1,230 @@
+//! Judges one run of an application. A black box never says that it has given up, so a missing run is reported as "not
+//! run within N s", and only after the engine has waited for the application to recover.
+
+mod blame;
+mod causes;
+mod findings;
+mod tell;
+
+use std::collections::BTreeSet;
+
+use domain::application::{Mishap, Note, Profile, Store, Strike, Trial};
+use domain::event::EndReason;
+use domain::outcome::{Summary, TickNote, TickOutcome, TickResult};
+use serde::{Deserialize, Serialize};
+
+pub use self::causes::Cause;
+use self::findings::Run;
+use crate::check;
+use crate::history::History;
+use crate::words::{capitalised, counted, seconds};
+
+/// The version of the faults and of the rules that judge them. Raise it with each change that can change an
+/// application's result, so that recorded results are marked as outdated.
+pub const RULES: u32 = 1;
+
+/// One word of a verdict. The worst come first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Word {
+    Stopped,
+    Twice,
+    Lost,
+    Skipped,
+    Gap,
+    Overlap,
+    Late,
+    Once,
+    Inconclusive,
+    NotApplicable,
+}
+
+impl Word {
+    pub fn is_good(self) -> bool {
+        matches!(self, Word::Once | Word::Late)
+    }
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Word::Stopped => "stopped",
+            Word::Twice => "twice",
+            Word::Lost => "lost",
+            Word::Skipped => "skipped",
+            Word::Gap => "gap",
+            Word::Overlap => "overlap",
+            Word::Late => "late",
+            Word::Once => "once",
+            Word::Inconclusive => "inconclusive",
+            Word::NotApplicable => "not applicable",
+        }
+    }
+}
+
+/// The result of one strike of a fault.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Struck {
+    /// `None` if the log names no strike, as in a run without a fault.
+    pub strike: Option<Strike>,
+    pub replica: Option<String>,
+    pub tick_ms: Option<i64>,
+    pub outcome: TickOutcome,
+    /// What happened to any tick until the next strike.
+    pub words: BTreeSet<Word>,
+    pub is_good: bool,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Verdict {
+    /// What pages and reports show: the worst of the strikes. `None` if the run was inconclusive or not applicable.
+    pub outcome: Option<Summary>,
+    pub strikes: Vec<Struck>,
+    /// How many further strikes were left out.
+    pub untried: u32,
+    /// The tick that decided the outcome.
+    pub worst_tick: Option<i64>,
+    /// The result of each tick that was judged, or of each of its items.
+    pub ticks: Vec<TickResult>,
+    /// How many ticks no replica began.
+    pub skipped: usize,
+    pub words: BTreeSet<Word>,
+    /// Says what happened, in one sentence for each word.
+    pub sentences: Vec<String>,
+    /// What else the author should know, such as a process that exited.
+    pub remarks: Vec<String>,
+    /// How many repeats the bank refused because of their idempotency key.
+    pub refused: usize,
+    pub sends_idempotency_key: bool,
+    /// Whether the time of a job's call had to decide its tick.
+    pub is_by_arrival: bool,
+    /// Whether the job pays by rows of the lab's table.
+    pub pays_by_rows: bool,
+    /// Whether a tick was paid twice before the fault struck.
+    pub repeated_during_start: bool,
+    /// The replicas that were not up when the run ended.
+    pub never_back: Vec<String>,
+    /// The longest delay of a timer under `late-timer`.
+    pub timer_late_ms: Option<i64>,
+    pub causes: BTreeSet<Cause>,
+}
+
+impl Verdict {
+    pub fn inconclusive(why: impl Into<String>) -> Verdict {
+        Verdict::default().with(Word::Inconclusive, why.into())
+    }
+
+    /// Returns the verdict of a fault that this set-up cannot have.
+    pub fn not_applicable(trial: Trial, profile: &Profile, replicas: usize) -> Option<Verdict> {
+        let store = profile.store;
+        let needs_lab_store = matches!(trial, Trial::Failover | Trial::RequestFails | Trial::RequestStalls);
+        let needs_store = matches!(
+            trial,
+            Trial::Cut
+                | Trial::StoreRestart
+                | Trial::StoreEmptied
+                | Trial::SlowStart
+                | Trial::Race
+                | Trial::ConnectionReset
+        );
+        let why = match trial {
+            _ if (needs_store || needs_lab_store) && store.is_empty() => "The application has no store.",
+            _ if needs_lab_store && store.of_the_lab().is_empty() => "This fault needs the lab's Postgres or Redis.",
+            Trial::StoreEmptied if store.of_the_lab().is_empty() => "This fault needs the lab's Redis.",
+            Trial::StoreEmptied if !store.contains(Store::Redis) => "Postgres keeps its data in a restart.",
+            Trial::SlowStart | Trial::LateTimer | Trial::Race if replicas < 2 => "This fault needs a second replica.",
+            Trial::LateTimer | Trial::Race if !profile.is_aligned => "This fault needs a job that follows the clock.",
+            _ => return None,
+        };
+        Some(Verdict::default().with(Word::NotApplicable, why.to_owned()))
+    }
+
+    pub fn of(history: &History) -> Verdict {
+        let flaw = check::flaw(history);
+        let remarks = remarks(history, flaw.is_some());
+        let verdict = match (flaw.or_else(|| history.trouble.clone()), history.watching_ms()) {
+            (Some(why), _) => Verdict::inconclusive(why),
+            (None, Some(watching_ms)) if history.ended == Some(EndReason::Done) => {
+                tell::verdict(&Run::new(history, watching_ms))
+            }
+            (None, _) => Verdict::inconclusive("The run was broken off."),
+        };
+        Verdict { remarks, ..verdict }
+    }
+
+    fn with(mut self, word: Word, sentence: String) -> Verdict {
+        self.words.insert(word);
+        self.sentences.push(sentence);
+        self
+    }
+
+    pub fn has(&self, word: Word) -> bool {
+        self.words.contains(&word)
+    }
+
+    pub fn is_measured(&self) -> bool {
+        !self.has(Word::Inconclusive) && !self.has(Word::NotApplicable)
+    }
+
+    /// Whether each tick had exactly one effect, and nothing else went wrong. This is what `--require` asks for.
+    pub fn is_good(&self) -> bool {
+        self.words.iter().all(|word| word.is_good()) && self.never_back.is_empty()
+    }
+
+    /// How many strikes had the run's outcome, and how many there were.
+    pub fn strike_count(&self) -> (usize, usize) {
+        let outcome = self.outcome.as_ref().map(|summary| summary.outcome);
+        (self.strikes.iter().filter(|struck| Some(struck.outcome) == outcome).count(), self.strikes.len())
+    }
+
+    /// What stands beside the outcome. Skipped ticks have their count, if the job follows the clock.
+    pub fn details(&self) -> Vec<String> {
+        let Some(mut summary) = self.outcome.clone() else { return Vec::new() };
+        let mut details = Vec::from_iter(match self.strike_count() {
+            (_, ..=1) => None,
+            (2, 2) => Some("both strikes".to_owned()),
+            (count, all) if count == all => Some(format!("all {all} strikes")),
+            (count, all) => Some(format!("{count} of {all} strikes")),
+        });
+        let is_counted = self.skipped > 0 && summary.notes.remove(&TickNote::TicksSkipped);
+        match details.is_empty() {
+            true => details.extend(summary.details()),
+            false => details.extend(summary.notes.iter().map(|note| note.title().to_owned())),
+        }
+        details.extend(is_counted.then(|| format!("{} skipped", counted(self.skipped, "tick"))));
+        details.extend(self.timer_late_ms.map(|late_ms| format!("timer {} late", seconds(late_ms))));
+        details.extend(self.repeated_during_start.then(|| "a repeat during the start".to_owned()));
+        details.extend(self.never_back.iter().map(|name| format!("{name} never came back")));
+        details.extend((self.untried > 0).then(|| format!("{} left out", counted(self.untried as usize, "strike"))));
+        details
+    }
+
+    /// The result for people, as in "paid late (both ran, 2 ticks skipped)".
+    pub fn label(&self) -> String {
+        match (&self.outcome, self.details().as_slice()) {
+            (None, _) => self.summary(),
+            (Some(summary), []) => summary.outcome.to_string(),
+            (Some(summary), details) => format!("{} ({})", summary.outcome, details.join(", ")),
+        }
+    }
+
+    /// The words as JSON has them, as in "twice, lost" or "once, a repeat was refused".
+    pub fn summary(&self) -> String {
+        let refused = (self.refused > 0).then_some("a repeat was refused");
+        self.words.iter().map(|word| word.name()).chain(refused).collect::<Vec<_>>().join(", ")
+    }
+}
+
+/// The first mishap of each kind, and the strikes that were left out. Omits what a flaw or a warning already tells.
+fn remarks(history: &History, has_flaw: bool) -> Vec<String> {
+    let is_told = |mishap: Mishap| match mishap {
+        Mishap::OutsideConnection | Mishap::SharesSomething => true,
+        Mishap::Exited | Mishap::NotStarted => has_flaw && history.watching_ms().is_none(),
+        Mishap::KeyReused => has_flaw && history.watching_ms().is_some(),
+        _ => mishap.spoils_the_run(),
+    };
+    let mut kinds = BTreeSet::new();
+    let mishaps = history.mishaps.iter().filter(|(mishap, _)| !is_told(*mishap) && kinds.insert(*mishap));
+    let untried =
+        history.untried.iter().map(|&(strikes, why)| capitalised(&format!("{}.", Note::Untried { strikes, why })));
+    mishaps.map(|(_, text)| text.clone()).chain(untried).collect()
+}

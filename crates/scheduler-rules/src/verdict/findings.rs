@@ -1,0 +1,235 @@
+//! Finds what happened to the ticks of a run that has come to its regular end. Each item of a tick is looked at alone.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use domain::application::Trial;
+use domain::ids::Slot;
+use domain::item;
+use domain::outcome::{TickOutcome, TickResult};
+
+use super::Word;
+use crate::history::{History, Job, Settled};
+use crate::words::{clock, listed, seconds, tick_of};
+
+/// One departure from "once, and on time".
+pub(super) struct Finding {
+    pub word: Word,
+    pub tick_ms: i64,
+    /// The time that decides which strike is blamed.
+    pub at_ms: i64,
+    pub sentence: String,
+}
+
+pub(super) struct Run<'a> {
+    pub history: &'a History,
+    /// When judging began. Under a fault, that is at the first strike or the first job of a new tick.
+    pub watching_ms: i64,
+    pub jobs: Vec<Job<'a>>,
+    /// The judge's results for the ticks that count, one for each item.
+    pub results: Vec<TickResult>,
+    /// The earliest tick whose first job came after judging began.
+    pub first_tick_ms: Option<i64>,
+    overlaps: Vec<domain::judge::Finding>,
+}
+
+impl<'a> Run<'a> {
+    pub fn new(history: &'a History, watching_ms: i64) -> Run<'a> {
+        let jobs = history.jobs();
+        let mut seen = BTreeSet::new();
+        let firsts: Vec<&Job> =
+            jobs.iter().filter(|job| seen.insert(job.tick) && job.began_ms >= watching_ms).collect();
+        let first_tick_ms = firsts.iter().map(|job| job.tick).min();
+        let struck_ms = history.strikes.first().map(|strike| strike.at_ms);
+        let disturbed_ms = struck_ms.into_iter().chain(firsts.first().map(|job| job.began_ms)).min();
+        let watching_ms = disturbed_ms.filter(|_| history.trial != Trial::Healthy).unwrap_or(watching_ms);
+
+        let new: BTreeSet<i64> = jobs.iter().filter(|job| job.began_ms >= watching_ms).map(|job| job.tick).collect();
+        // An unpaid tick does not count if the end of the run cut it short, or if the schedule had stopped.
+        let last_paid = jobs.iter().filter(|job| job.has_paid()).map(|job| job.tick).max();
+        let stopped_at = last_paid.filter(|_| history.has_stopped(history.now_ms));
+        let until_ms = stopped_at.unwrap_or(history.now_ms - history.profile.period_ms());
+        let mut judged = history.judged();
+        judged.ticks.retain(|tick| match tick.payments.is_empty() {
+            true => tick.slot.fire_ms < until_ms,
+            false => new.contains(&tick.slot.fire_ms),
+        });
+        Run { history, watching_ms, jobs, results: judged.ticks, first_tick_ms, overlaps: judged.overlaps }
+    }
+
+    /// The worst come first.
+    pub fn findings(&self) -> Vec<Finding> {
+        let mut findings = Vec::from_iter(self.stopped());
+        findings.extend(self.twice());
+        findings.extend(self.unpaid());
+        findings.extend(self.gaps());
+        findings.extend(self.both_ran());
+        findings.extend(self.ticks_overlap());
+        findings.extend(self.late());
+        findings.sort_by_key(|finding| finding.word);
+        findings
+    }
+
+    fn stopped(&self) -> Option<Finding> {
+        let at_ms = self.history.now_ms;
+        let last = self.history.payments.last().filter(|_| self.history.has_stopped(at_ms))?;
+        let waited = seconds(at_ms - last.at_ms);
+        let sentence = format!("The job last ran at {}, and not again within {waited}.", clock(last.at_ms));
+        Some(Finding { word: Word::Stopped, tick_ms: last.slot.fire_ms, at_ms, sentence })
+    }
+
+    fn all_repeats(&self) -> Vec<Repeat<'a>> {
+        let mut paid: BTreeMap<(i64, &Slot), Vec<&Settled>> = BTreeMap::new();
+        for payment in &self.history.payments {
+            paid.entry((payment.slot.fire_ms, &payment.slot)).or_default().push(payment);
+        }
+        let repeats = paid.into_values().filter_map(|all| match all[..] {
+            [first, .., last] => Some(Repeat { first, last, all }),
+            _ => None,
+        });
+        repeats.collect()
+    }
+
+    /// A repeat while the replicas start is not caused by a fault, so only the run without one counts it.
+    fn counts(&self, repeat: &Repeat) -> bool {
+        let began_ms = self.job_of(repeat.last).map_or(repeat.last.at_ms, |job| job.began_ms);
+        self.history.trial == Trial::Healthy || began_ms >= self.watching_ms
+    }
+
+    pub fn repeats(&self) -> impl Iterator<Item = Repeat<'a>> {
+        self.all_repeats().into_iter().filter(|repeat| self.counts(repeat))
+    }
+
+    pub fn repeated_during_start(&self) -> bool {
+        self.all_repeats().iter().any(|repeat| !self.counts(repeat))
+    }
+
+    pub fn job_of(&self, settled: &Settled) -> Option<&Job<'a>> {
+        self.jobs.iter().find(|job| *job.attempt == settled.attempt)
+    }
+
+    /// The repeats that the bank ignored because of their idempotency key.
+    pub fn ignored(&self) -> impl Iterator<Item = &'a Settled> {
+        let history = self.history;
+        let is_paid = move |refusal: &Settled| history.payments.iter().any(|payment| payment.slot == refusal.slot);
+        history.refusals.iter().filter(move |refusal| refusal.at_ms >= self.watching_ms && is_paid(refusal))
+    }
+
+    fn twice(&self) -> impl Iterator<Item = Finding> {
+        self.repeats().map(|Repeat { last, all, .. }| {
+            let payers: BTreeSet<&str> = all.iter().map(|payment| payment.attempt.replica.as_str()).collect();
+            let times = if all.len() == 2 { "twice".to_owned() } else { format!("{} times", all.len()) };
+            let sentence = format!("The {} was paid {times}, by {}.", tick_of(&last.slot), listed(payers));
+            Finding { word: Word::Twice, tick_ms: last.slot.fire_ms, at_ms: last.at_ms, sentence }
+        })
+    }
+
+    /// A job without an item has also begun the items of its tick, if jobs name them only when they pay.
+    fn begun_by(&self, slot: &Slot) -> Option<&Job<'a>> {
+        let item = item::of(slot);
+        let item = item.filter(|_| self.jobs.iter().any(|job| job.item == item));
+        self.jobs.iter().find(|job| job.tick == slot.fire_ms && job.item == item)
+    }
+
+    fn unpaid(&self) -> impl Iterator<Item = Finding> {
+        self.results.iter().filter(|result| result.payments.is_empty()).map(|result| {
+            let tick = tick_of(&result.slot);
+            let tick_ms = result.slot.fire_ms;
+            let begun_by = self.begun_by(&result.slot);
+            let waited = seconds(self.history.now_ms - begun_by.map_or(tick_ms, |job| job.began_ms));
+            let (word, sentence) = match begun_by {
+                Some(Job { replica, .. }) => (
+                    Word::Lost,
+                    format!("{replica} began the {tick} but did not pay, and it was not run within {waited}."),
+                ),
+                None => (Word::Skipped, format!("The {tick} was not run within {waited}.")),
+            };
+            Finding { word, tick_ms, at_ms: tick_ms, sentence }
+        })
+    }
+
+    /// Without alignment no tick is expected at a certain time, so missing runs show as a long interval.
+    fn gaps(&self) -> Vec<Finding> {
+        if self.history.profile.is_aligned {
+            return Vec::new();
+        }
+        let began: Vec<i64> = self.jobs.iter().map(|job| job.began_ms).collect();
+        let mut gaps = self.gaps_between(&began, "no job began");
+        for due in &self.history.due_items {
+            let paid = self.history.payments.iter().filter(|payment| item::of(&payment.slot) == Some(due));
+            let ends = began.first().into_iter().chain(began.last()).copied();
+            let times: BTreeSet<i64> =
+                paid.filter_map(|payment| Some(self.job_of(payment)?.began_ms)).chain(ends).collect();
+            gaps.extend(self.gaps_between(&Vec::from_iter(times), &format!("the item `{due}` was not paid")));
+        }
+        gaps
+    }
+
+    fn gaps_between(&self, times_ms: &[i64], missing: &str) -> Vec<Finding> {
+        let profile = &self.history.profile;
+        let longest_ms = profile.period_ms() * 3 / 2 + profile.work_ms();
+        let gaps = times_ms.windows(2).filter(|pair| pair[1] >= self.watching_ms && pair[1] - pair[0] > longest_ms);
+        let finding = |pair: &[i64]| {
+            let sentence = format!("After {}, {missing} for {}.", clock(pair[0]), seconds(pair[1] - pair[0]));
+            Finding { word: Word::Gap, tick_ms: pair[0], at_ms: pair[0] + longest_ms, sentence }
+        };
+        gaps.map(finding).collect()
+    }
+
+    fn at_once(&self) -> impl Iterator<Item = (&Job<'a>, &Job<'a>)> {
+        let job_at = |seq: &u64| self.jobs.get(self.jobs.binary_search_by_key(seq, |job| job.seq).ok()?);
+        let certain = self.overlaps.iter().filter(|found| found.certain);
+        certain.filter_map(move |found| Some((job_at(found.events.first()?)?, job_at(found.events.last()?)?)))
+    }
+
+    /// A repeat explains an overlap within its tick. So does a transaction, which takes all work of the loser back.
+    fn both_ran(&self) -> Vec<Finding> {
+        if self.history.pays_by_rows() {
+            return Vec::new();
+        }
+        let ignored: BTreeSet<&Slot> = self.ignored().map(|refusal| &refusal.slot).collect();
+        let unrepeated = self.results.iter().filter(|result| result.payments.len() < 2).map(|result| &result.slot);
+        let unexplained: BTreeSet<&Slot> = unrepeated.filter(|slot| !ignored.contains(slot)).collect();
+        let pairs = self.at_once().filter(|(one, other)| one.slot == other.slot && unexplained.contains(one.slot));
+        let findings = pairs.map(|(one, other)| {
+            let sentence = format!("{} and {} ran the {} at once.", one.replica, other.replica, tick_of(one.slot));
+            Finding { word: Word::Overlap, tick_ms: one.tick, at_ms: other.began_ms, sentence }
+        });
+        findings.collect()
+    }
+
+    /// Overlaps of different ticks count only under `long-job`. Other faults hold the job for long, and so cause them.
+    pub fn ticks_overlap(&self) -> Option<Finding> {
+        let pays_by_rows = self.history.pays_by_rows();
+        let is_rolled_back = |job: &Job| pays_by_rows && !job.has_paid();
+        let mut pairs = self.at_once().filter(|(one, other)| !is_rolled_back(one) && !is_rolled_back(other));
+        let (long, next) = pairs.find(|(one, other)| one.tick != other.tick)?;
+        let sentence = format!(
+            "{} began the {} while {} was still running that of {}.",
+            next.replica,
+            tick_of(next.slot),
+            long.replica,
+            clock(long.tick)
+        );
+        let finding = Finding { word: Word::Overlap, tick_ms: long.tick, at_ms: next.began_ms, sentence };
+        (self.history.trial == Trial::LongJob).then_some(finding)
+    }
+
+    /// The latest comes first.
+    fn late(&self) -> impl Iterator<Item = Finding> {
+        let late = self.results.iter().filter(|tick| tick.outcome == Some(TickOutcome::Late));
+        let mut late: Vec<_> = late.filter_map(|tick| Some((&tick.slot, tick.payments.first()?))).collect();
+        late.sort_by_key(|(_, payment)| payment.delay_ms);
+        late.into_iter().rev().map(|(slot, payment)| {
+            let delay = seconds(i64::try_from(payment.delay_ms).unwrap_or(i64::MAX));
+            let sentence = format!("{} paid the {} once, but {delay} late.", payment.attempt.replica, tick_of(slot));
+            Finding { word: Word::Late, tick_ms: slot.fire_ms, at_ms: slot.fire_ms, sentence }
+        })
+    }
+}
+
+/// The payments of a tick, or of an item, that has more than one.
+pub(super) struct Repeat<'a> {
+    pub first: &'a Settled,
+    pub last: &'a Settled,
+    pub all: Vec<&'a Settled>,
+}

@@ -1,0 +1,47 @@
+//! Times and lists in sentences.
+
+use chrono::DateTime;
+use domain::ids::Slot;
+use domain::item;
+
+/// A duration in whole seconds, or in tenths below ten seconds.
+pub(crate) fn seconds(ms: i64) -> String {
+    let tenths = ms.saturating_add(50) / 100;
+    if tenths >= 100 || tenths % 10 == 0 {
+        format!("{} s", ms.saturating_add(500) / 1000)
+    } else {
+        format!("{}.{} s", tenths / 10, tenths % 10)
+    }
+}
+
+/// The time of day in UTC.
+pub(crate) fn clock(unix_ms: i64) -> String {
+    DateTime::from_timestamp_millis(unix_ms).unwrap_or_default().format("%H:%M:%S").to_string()
+}
+
+/// Names a tick or one of its items, without the article.
+pub(crate) fn tick_of(slot: &Slot) -> String {
+    match item::of(slot) {
+        Some(item) => format!("item `{item}` of {}", clock(slot.fire_ms)),
+        None => format!("tick of {}", clock(slot.fire_ms)),
+    }
+}
+
+/// As in "1 tick" and "2 ticks".
+pub(crate) fn counted(count: usize, thing: &str) -> String {
+    format!("{count} {thing}{}", if count == 1 { "" } else { "s" })
+}
+
+pub(crate) fn capitalised(text: &str) -> String {
+    let mut chars = text.chars();
+    chars.next().into_iter().flat_map(char::to_uppercase).chain(chars).collect()
+}
+
+/// Joins items as in "A, B and C".
+pub(crate) fn listed<'a>(items: impl IntoIterator<Item = &'a str>) -> String {
+    let items: Vec<&str> = items.into_iter().collect();
+    match items.split_last() {
+        Some((last, first)) if !first.is_empty() => format!("{} and {last}", first.join(", ")),
+        _ => items.concat(),
+    }
+}
