@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Every script sources this file. It loads the shared functions and sets two paths. ROOT is the checkout. CACHE holds
-# downloads that all checkouts share (wasm compiler, wasm-opt).
+# downloads that all checkouts share (stores, wasm compiler, wasm-opt).
 
 ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/aegis
@@ -9,10 +9,13 @@ CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/aegis
 {
     source "$ROOT/scripts/lib/say.sh"
     source "$ROOT/scripts/lib/packages.sh"
+    source "$ROOT/scripts/lib/fetch.sh"
+    source "$ROOT/scripts/lib/programs.sh"
     source "$ROOT/scripts/lib/wasm-debian.sh"
     source "$ROOT/scripts/lib/wasm.sh"
     source "$ROOT/scripts/lib/bundle.sh"
     source "$ROOT/scripts/lib/axe.sh"
 }
 
+add_fetched_to_path
 trap report_failed_step EXIT

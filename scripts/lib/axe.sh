@@ -6,7 +6,7 @@ AXE_VERSION=4.14.1
 AXE=$CACHE/axe-core-$AXE_VERSION/node_modules/axe-core/axe.min.js
 
 need_npm() {
-    [ -e "$AXE" ] || have npm || need npm node
+    [ -e "$AXE" ] || have npm || need npm
 }
 
 # Fails if axe-core cannot be fetched: without it the tests would skip the accessibility checks.

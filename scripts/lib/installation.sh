@@ -6,8 +6,8 @@
 INSTALLATION=$CACHE/installation
 
 need_packagers() {
-    have git || need git git
-    have objdump || need binutils binutils
+    have git || need git
+    have objdump || need binutils
 }
 
 # Runs git on a separate repository, without the user's hooks and signing settings.

@@ -1,8 +1,8 @@
 # shellcheck shell=bash
 # Provides a wasm compiler on machines where rustup is missing or cannot download the wasm target. Unpacks Debian's
 # rustc-web and the sources of its standard library into $DEBIAN_RUST and builds std for wasm once. The packages are not
-# installed, because they conflict with rustup. Only LLVM's library is installed into the system.
-# Needs say.sh, packages.sh, CACHE and WASM_TARGET.
+# installed, because they conflict with rustup.
+# Needs say.sh, packages.sh, fetch.sh, CACHE and WASM_TARGET.
 
 DEBIAN_RUST=$CACHE/rust-web
 
@@ -19,9 +19,7 @@ debian_rustc() { LD_LIBRARY_PATH=$(debian_libraries) "$DEBIAN_RUST/usr/bin/rustc
 minimum_rust() { sed -n 's/^rust-version = "\(.*\)"$/\1/p' "$ROOT/Cargo.toml"; }
 
 # is_new_enough VERSION: can this version of rustc build the workspace?
-is_new_enough() {
-    [ -n "$1" ] && [ "$(printf '%s\n' "$(minimum_rust)" "$1" | sort -V | head -n 1)" = "$(minimum_rust)" ]
-}
+is_new_enough() { is_at_least "$(minimum_rust)" "$1"; }
 
 debian_version() { debian_rustc -V 2>/dev/null | cut -d ' ' -f 2; }
 
@@ -46,28 +44,24 @@ get_debian_toolchain() {
 # debian_dependency PACKAGE PREFIX: the dependency of PACKAGE whose name begins with PREFIX. The full names contain
 # versions, which change.
 debian_dependency() {
-    apt-cache depends "$1" 2>/dev/null | sed -n "s/^ *Depends: \($2[0-9.]*\)\$/\1/p" | head -n 1
+    own_apt apt-cache depends "$1" 2>/dev/null | sed -n "s/^ *Depends: \($2[0-9.]*\)\$/\1/p" | head -n 1
 }
 
 unpack_debian_packages() {
     local library llvm package
-    # Refresh the package lists: Debian updates this compiler often, and stale lists may offer only a version that is
-    # too old.
-    if can_be_root; then
-        quietly as_root apt-get update
-    fi
+    update_own_apt
     library=$(debian_dependency libstd-rust-web-dev libstd-rust-web-)
     [ -n "$library" ] || die "apt does not find the package rustc-web, which is part of Debian 12 and newer"
     llvm=$(debian_dependency "$library" libllvm)
     (
         cd "$DEBIAN_RUST" || exit
-        quietly apt-get download rustc-web "$library" libstd-rust-web-dev rust-web-src rust-web-clippy
+        quietly own_apt apt-get download rustc-web "$library" libstd-rust-web-dev rust-web-src rust-web-clippy
         for package in *.deb; do
             dpkg -x "$package" .
             rm "$package"
         done
     )
-    dpkg -s "$llvm" >/dev/null 2>&1 || apt_install "$llvm"
+    dpkg -s "$llvm" >/dev/null 2>&1 || unpack_packages "$DEBIAN_RUST" "$llvm"
 }
 
 # rustc looks for its linker next to its own libraries. Creates a symlink there to rustup's rust-lld or, if that is
@@ -79,7 +73,8 @@ link_debian_linker() {
     for linker in "$(rustc --print sysroot)"/lib/rustlib/*/bin/rust-lld; do
         if [ ! -x "$linker" ]; then
             lld=lld-$(debian_rustc -vV | sed -n 's/^LLVM version: \([0-9]*\).*/\1/p')
-            have "$lld" || apt_install "$lld"
+            have "$lld" || need "$lld"
+            install_missing
             linker=$(command -v "$lld")
         fi
         ln -sf "$linker" "$folder/rust-lld"

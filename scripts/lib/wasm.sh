@@ -35,7 +35,7 @@ add_target() {
 
 # Says what `get_wasm_toolchain` will install, if anything.
 announce_wasm_toolchain() {
-    local debian="Debian's rustc-web into $DEBIAN_RUST, and its LLVM with apt"
+    local debian="Debian's rustc-web into $DEBIAN_RUST"
     case ${AEGIS_WASM_TOOLCHAIN:-any} in
     debian) [ -e "$DEBIAN_RUST/complete" ] || say "   to install: $debian" ;;
     rustup) has_library "$WASM_TARGET" || say "   to install with rustup: the target $WASM_TARGET" ;;
@@ -57,7 +57,7 @@ get_wasm_toolchain() {
             die "\"rustup target add $WASM_TARGET\" failed; run it by hand to see why, or unset AEGIS_WASM_TOOLCHAIN"
     fi
     say "   using Debian's compiler for the page"
-    get_debian_toolchain
+    one_at_a_time get_debian_toolchain
     # In a common folder, the builds of two compilers would discard each other's results.
     WASM_FOLDER=$ROOT/target/wasm
     # shellcheck disable=SC2034 # For scripts/test.

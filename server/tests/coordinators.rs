@@ -42,7 +42,8 @@ fn missing_program_stops_only_its_own_strategies() {
     {
         std::os::unix::fs::symlink(path, programs.path().join(name)).unwrap();
     }
-    let (code, results, text) = measure(&[("PATH", programs.path().to_str().unwrap())]);
+    let programs = programs.path().to_str().unwrap();
+    let (code, results, text) = measure(&[("PATH", programs), ("AEGIS_PROGRAMS", programs)]);
     assert_eq!(code, Some(0), "{text}");
     assert_eq!(
         json!(results),

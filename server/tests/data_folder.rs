@@ -50,6 +50,17 @@ async fn missing_or_wrong_password_is_replaced() {
     assert_eq!(fs::read(&file).unwrap(), password, "a password that works stays");
 }
 
+/// Under root, the cluster belongs to `nobody` until a package adds the user `postgres`. Only root can give a cluster
+/// to another user, so for everybody else it keeps its owner.
+#[tokio::test]
+async fn cluster_runs_as_its_owner() {
+    let (data, cluster) = with_progress().await;
+    if nix::unistd::geteuid().is_root() {
+        common::output_with_status(Command::new("chown").args(["-R", "daemon:"]).arg(cluster), 0);
+    }
+    assert_eq!(has_progress(&data).await, Ok(true));
+}
+
 #[tokio::test]
 async fn damaged_cluster_is_left_alone() {
     let (data, cluster) = with_progress().await;

@@ -32,7 +32,9 @@ fn complete_machine_has_no_problems_and_a_missing_page_is_found() {
     let site = page.path().to_str().unwrap();
     let (status, text) = doctor(&["--data-dir", folder, "--port", "0", "--site-root", site]);
     assert_eq!(status, 0, "scenarios run without pages: {text}");
-    let lacking: Vec<&str> = text.lines().filter(|line| line.starts_with("lacking")).collect();
+    let mut lacking: Vec<&str> = text.lines().filter(|line| line.starts_with("lacking")).collect();
+    // etcd and ZooKeeper are optional.
+    lacking.retain(|line| !line.contains("--all-stores"));
     assert_eq!(lacking.len(), 1, "{text}");
     assert!(lacking[0].contains("aegis.js is missing") && lacking[0].contains("scripts/run"), "{text}");
 

@@ -17,7 +17,7 @@ use crate::arena::embedded::POSTGRES;
 use crate::arena::{shared, standby};
 use crate::error::LabError;
 use crate::stores::user::check_reachable;
-use crate::stores::{has_generated_name, memory, sockets};
+use crate::stores::{fetched, has_generated_name, memory, sockets};
 use crate::warden::{User, processes};
 
 /// How long to wait for another lab's folder lock. The slowest operation under such a lock is creating a Postgres
@@ -199,7 +199,7 @@ fn kill_left_over_now(folder: &Path, programs: Vec<PathBuf>) -> usize {
     let until = Instant::now() + KILL_LIMIT;
     let text = fs::read_to_string(folder.join(PROCESSES)).unwrap_or_default();
     let mut killed = 0;
-    let mut programs: Vec<PathBuf> = programs.iter().filter_map(|path| fs::canonicalize(path).ok()).collect();
+    let mut programs: Vec<PathBuf> = programs.iter().filter_map(|path| fetched::executable(path).ok()).collect();
     for line in text.lines() {
         let mut fields = line.splitn(3, ' ');
         let (Some(Ok(pid)), Some(Ok(started)), Some(program)) =
@@ -207,7 +207,7 @@ fn kill_left_over_now(folder: &Path, programs: Vec<PathBuf>) -> usize {
         else {
             continue;
         };
-        programs.extend(fs::canonicalize(program));
+        programs.extend(fetched::executable(Path::new(program)));
         if processes::started(pid) == Some(started) {
             killed += usize::from(processes::kill_unrelated(pid, started, until));
         }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use domain::strategy::own::is_valid_name;
 use engine::protocol::adapter::Program;
+use engine::stores::fetched;
 use scenario::Problem;
 use scenario::read::node::{Node, Table, Value};
 use scenario::read::problems::Problems;
@@ -128,8 +129,19 @@ pub fn program(words: &[String], folder: &Path) -> Result<Program, String> {
         ));
     }
     let folder = folder.canonicalize().map_err(|error| format!("{}: {error}", folder.display()))?;
-    let env = INHERITED.iter().filter_map(|name| Some(((*name).to_owned(), std::env::var(name).ok()?))).collect();
+    let env = INHERITED.iter().filter_map(|name| Some(((*name).to_owned(), inherited(name)?))).collect();
     Ok(Program { command: command.clone(), args: args.to_vec(), folder, env })
+}
+
+/// `PATH` also gets the fetched programs, because applications call `psql` and `redis-cli`.
+fn inherited(variable: &str) -> Option<String> {
+    let value = std::env::var(variable).ok()?;
+    if variable == "PATH"
+        && let Ok(path) = std::env::join_paths(fetched::search_path())
+    {
+        return Some(path.to_string_lossy().into_owned());
+    }
+    Some(value)
 }
 
 #[cfg(test)]

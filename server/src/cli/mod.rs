@@ -201,7 +201,8 @@ mod tests {
     #[test]
     fn manual_lists_every_environment_variable() {
         // These variables are not read by clap.
-        let mut variables = BTreeSet::from(["AEGIS_LOG", "AEGIS_WASM_TOOLCHAIN", "DATABASE_URL"].map(str::to_owned));
+        let mut variables =
+            BTreeSet::from(["AEGIS_LOG", "AEGIS_PROGRAMS", "AEGIS_WASM_TOOLCHAIN", "DATABASE_URL"].map(str::to_owned));
         for command in visible_commands() {
             // The tables of options have the variables of the visible ones.
             let names = command.get_arguments().filter(|arg| arg.is_hide_set()).filter_map(Arg::get_env);

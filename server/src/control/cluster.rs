@@ -11,6 +11,7 @@ use engine::stores::cluster::{Cluster, DATABASE, LAB_LOGINS, PostgresLauncher, s
 use engine::stores::private_folder;
 use engine::stores::programs::Postgres;
 use engine::stores::sockets::{self, Sockets};
+use engine::stores::user::owner_of;
 use engine::warden::limits::ResourceLimits;
 use engine::warden::{Process, User, Warden};
 use sqlx::postgres::PgConnectOptions;
@@ -123,7 +124,8 @@ impl Embedded {
             files.move_aside()?;
             private_folder(&files.root, config.user)?;
         }
-        let sockets = Sockets::for_folder(&files.root, config.user)?;
+        let user = config.user.map(|user| owner_of(&files.root).unwrap_or_else(|| user.clone()));
+        let sockets = Sockets::for_folder(&files.root, user.as_ref())?;
         let mut cluster = Cluster {
             data: files.data(),
             sockets: sockets.folder().to_owned(),
@@ -131,7 +133,7 @@ impl Embedded {
             password: files.password().unwrap_or_else(new_password),
         };
         let limits = ResourceLimits::default();
-        let launcher = PostgresLauncher { warden: config.warden.clone(), postgres, user: config.user.cloned(), limits };
+        let launcher = PostgresLauncher { warden: config.warden.clone(), postgres, user, limits };
         cluster.remove_stale_lock_files()?;
         if version.is_none() {
             cluster.init(&launcher, SETTINGS, LAB_LOGINS).await?;

@@ -19,7 +19,7 @@ pub(super) struct Redis(Child);
 impl Redis {
     pub(super) async fn start(folder: &Path) -> Redis {
         let socket = folder.join("redis");
-        let child = Command::new("redis-server")
+        let child = Command::new(engine::stores::programs::find_redis().unwrap().path)
             .args(["--port", "0", "--save", "", "--unixsocket"])
             .arg(&socket)
             .arg("--dir")

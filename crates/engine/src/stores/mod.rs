@@ -7,6 +7,7 @@
 //! | `install` | instructions for installing what is missing or too old |
 //! | `memory` | frees shared memory that a killed Postgres leaves behind |
 //! | [`programs`] | finds the installed programs and checks their versions |
+//! | [`fetched`] | the programs that the scripts have put into the cache folder |
 //! | [`user`] | the unprivileged user that stores run as, and which folders it can access |
 //! | [`cluster`] | creates, starts and stops a Postgres cluster |
 //! | [`sockets`] | folders for Unix sockets, whose paths must be short |
@@ -17,6 +18,7 @@
 
 pub mod cluster;
 pub mod coordinators;
+pub mod fetched;
 mod install;
 pub mod memory;
 pub mod programs;
@@ -41,7 +43,7 @@ pub const MAX_SOCKET_PATH: usize = 103;
 
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
-    #[error("{program} was not found. {install}")]
+    #[error("{program} was not found. {install}\nIn a checkout, scripts/run can fetch it without root")]
     Missing {
         program: &'static str,
         /// Installation instructions for the missing program.
@@ -49,7 +51,8 @@ pub enum StoreError {
     },
     #[error(
         "your progress was stored by Postgres {major}, which is not installed, and only that version can open it. \
-         Nothing is lost. {install} To move the data to a newer version afterwards, see \"Upgrade Postgres\" in \
+         Nothing is lost. {install} Without root, scripts/run fetches it if apt has that version, or if micromamba is \
+         installed. To move the data to a newer version afterwards, see \"Upgrade Postgres\" in \
          docs/installation.md. To start without it, choose an empty folder with --data-dir"
     )]
     MissingMajor { major: u32, install: String },

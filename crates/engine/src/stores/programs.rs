@@ -1,5 +1,5 @@
-//! Finds the newest installed Postgres and Redis. Searches `PATH` and the usual package folders. If a program is
-//! missing or too old, the error says what to install.
+//! Finds the newest installed Postgres and Redis. Searches `PATH`, the fetched programs and the usual package folders.
+//! If a program is missing or too old, the error says what to install.
 
 use std::collections::HashSet;
 use std::fmt;
@@ -7,6 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use super::fetched::search_path;
 use super::{StoreError, install};
 
 /// The oldest Postgres version that runs can use. Postgres 13 lacks `client_connection_check_interval`, and its
@@ -149,10 +150,6 @@ fn newest_redis(all: Vec<Program>) -> Result<Program, StoreError> {
     };
     best.check(OLDEST_REDIS, format!("Redis {}.{}", OLDEST_REDIS.0, OLDEST_REDIS.1), install::newer_redis)?;
     Ok(best)
-}
-
-pub(super) fn search_path() -> Vec<PathBuf> {
-    std::env::var_os("PATH").map(|path| std::env::split_paths(&path).collect()).unwrap_or_default()
 }
 
 /// Runs a program with `--version`. `None` if it does not exist or prints no version.

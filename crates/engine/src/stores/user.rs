@@ -19,6 +19,17 @@ pub fn store_user() -> Result<Option<User>, StoreError> {
         .ok_or(StoreError::NoUser)
 }
 
+/// The user that an existing cluster must run as: the owner of its folder, unless that is root. It differs from the
+/// store user if the cluster was created as `nobody`, and a package has added the user `postgres` since.
+pub fn owner_of(folder: &Path) -> Option<User> {
+    let metadata = fs::metadata(folder).ok()?;
+    let owner = nix::unistd::User::from_uid(metadata.uid().into()).ok()??;
+    if owner.uid.is_root() {
+        return None;
+    }
+    Some(User { name: owner.name, uid: owner.uid.as_raw(), gid: owner.gid.as_raw() })
+}
+
 /// Checks that the store user can access a folder.
 pub fn check_reachable(folder: &Path, user: Option<&User>) -> Result<(), StoreError> {
     let Some(user) = user else { return Ok(()) };

@@ -4,7 +4,8 @@ use std::path::{Path, PathBuf};
 
 use domain::ids::Endpoint;
 
-use crate::stores::programs::{search_path, version_of};
+use crate::stores::fetched::search_path;
+use crate::stores::programs::version_of;
 
 /// The first etcd version that serves the JSON API under `/v3`.
 const OLDEST_ETCD: (u32, u32) = (3, 4);
@@ -41,7 +42,7 @@ impl Installed {
     }
 }
 
-/// Finds ZooKeeper's Java class path. Keep the searched folders in sync with scripts/lib/packages.sh.
+/// Finds ZooKeeper's Java class path. Keep the searched folders in sync with scripts/lib/programs.sh.
 fn class_path() -> Option<String> {
     let home = std::env::var("ZOOKEEPER_HOME").unwrap_or_else(|_| "/opt/zookeeper".to_owned());
     let folders = [&format!("{home}/lib"), "/opt/homebrew/opt/zookeeper/libexec", "/usr/local/opt/zookeeper/libexec"];
