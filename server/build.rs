@@ -61,7 +61,7 @@ fn page_folder() -> Result<PathBuf, Box<dyn Error>> {
     }
     let root = PathBuf::from(variable("CARGO_MANIFEST_DIR")?).join("..");
     for source in
-        ["Cargo.toml", "Cargo.lock", "app", "frontend", "crates/film", "crates/domain", "style", "scripts/bundle"]
+        ["Cargo.toml", "Cargo.lock", "app", "frontend", "crates/film", "crates/domain", "style", "crates/bundle"]
     {
         instruct_cargo("rerun-if-changed", root.join(source).display());
     }

@@ -21,7 +21,7 @@ page_is_fresh() {
     [ -e "$SITE/pkg/aegis.wasm" ] && [ -e "$PAGE_STAMP" ] || return 1
     [ "$(cat "$PAGE_STAMP")" = "$(page_settings)" ] || return 1
     # `find` also checks folders: deleting a file changes only the modification time of its folder.
-    changed=$(find Cargo.toml Cargo.lock .cargo app frontend crates/film crates/domain style scripts/bundle \
+    changed=$(find Cargo.toml Cargo.lock .cargo app frontend crates/film crates/domain style crates/bundle \
         scripts/lib/bundle.sh -newer "$PAGE_STAMP" | head -n 1)
     [ -z "$changed" ]
 }
