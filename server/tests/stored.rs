@@ -1,9 +1,11 @@
 //! Data of earlier releases can still be opened. Each folder `stored-v*` has a README.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::process::Command;
 
 use app::lesson::scenes::data::LearnerState;
+use app::run::puzzle;
 use app::theatre::screening::RunStatus;
 use common::learner::{Learner, form};
 use common::served::{Served, serve};
@@ -200,13 +202,74 @@ async fn data_of_the_third_release_is_complete() {
     arena.close().await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn data_of_the_fourth_release_is_complete() {
+    const PUZZLE_RUN: &str = "db7621d9a13c51dc4ba6557f439818ec";
+    let arena = OwnArena::open().await;
+    let (served, control) = open(&arena, "stored-v4/control.sql.gz").await;
+    let learner = Learner { lab: &served, cookie: stored("stored-v4/cookie.txt").trim().to_owned() };
+    let answers = json(&stored("stored-v4/answers.json.gz"));
+    let runs = answers["/api/runs"].as_array().unwrap();
+    check_runs(&learner, &control, &runs.iter().map(|run| run["id"].as_str().unwrap()).collect::<Vec<_>>()).await;
+    for (route, old) in answers.as_object().unwrap() {
+        let lost = &fields(old, "") - &fields(&json(&learner.page(route)), "");
+        assert!(lost.is_empty(), "{route} has lost {lost:#?}");
+    }
+
+    let progress = json(&stored("stored-v4/progress.json"));
+    let other = Learner::new(&served);
+    assert_eq!(other.post("/api/lesson/progress", &progress).status, 204);
+    for learner in [&learner, &other] {
+        let now = json(&learner.page("/api/lesson/progress"));
+        progress.as_object().unwrap().iter().for_each(|(field, old)| assert_eq!(&now[field], old, "{field}"));
+        check_finished(learner, &[1, 2, 3, 4, 5, 6, 7, 8, 9], 21);
+    }
+    assert!(learner.page("/homework").contains(&format!("6 of {} passed", course::homework::EXERCISES.len())));
+    assert_eq!(json(&learner.page("/api/lesson/fix"))["score"], 6);
+
+    let export = format!("/api/runs/{PUZZLE_RUN}/export");
+    assert!(events(&json(&learner.page(&export))) == events(&answers[&export]), "events were changed");
+    check_import(&other, &answers[&export]);
+    let puzzle = common::until_some("the half-played puzzle", || {
+        let state = json(&learner.post("/api/puzzles/pay-twice", &serde_json::json!(puzzle::Command::Open)).body);
+        state["wait"].is_null().then_some(state)
+    });
+    assert_eq!(puzzle["moves"].as_array().unwrap().len(), 2, "{puzzle}");
+    check_results(&learner);
+    drop(served);
+    arena.close().await;
+}
+
+/// The path of each field, and again with its type unless it is null. All items of a list have the same path.
+fn fields(value: &Value, path: &str) -> BTreeSet<String> {
+    let mut all = BTreeSet::from([path.to_owned()]);
+    let kind = match value {
+        Value::Null => return all,
+        Value::Bool(_) => "boolean",
+        Value::Number(_) => "number",
+        Value::String(_) => "string",
+        Value::Array(items) => {
+            all.extend(items.iter().flat_map(|item| fields(item, &format!("{path}[]"))));
+            "list"
+        }
+        Value::Object(object) => {
+            all.extend(object.iter().flat_map(|(name, field)| fields(field, &format!("{path}.{name}"))));
+            "object"
+        }
+    };
+    all.insert(format!("{path}: {kind}"));
+    all
+}
+
 /// Checks that exactly these steps are finished, and that the certificate lists so many of the lesson's tasks.
 fn check_finished(learner: &Learner, steps: &[u8], tasks: usize) {
     let bar = learner.json::<LearnerState>("/api/lesson/steps/1").steps;
     assert_eq!(bar.iter().filter(|step| step.is_done).map(|step| step.number).collect::<Vec<_>>(), steps);
     let page = learner.page("/lesson/certificate");
     let (_, certificate) = page.split_once("<main").unwrap();
-    assert!(certificate.contains(&format!("You completed {} of 8 steps", steps.len())), "{certificate}");
+    // The finale has the number 9, but does not count as a step.
+    let count = steps.iter().filter(|&&step| step <= 8).count();
+    assert!(certificate.contains(&format!("You completed {count} of 8 steps")), "{certificate}");
     let end = certificate.find("<h2>Homework").or(certificate.find("</main>")).unwrap();
     assert_eq!(certificate[..end].matches("<li>").count(), tasks, "{certificate}");
 }
