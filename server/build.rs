@@ -2,7 +2,7 @@
 //!
 //! - With `AEGIS_PAGE`, the page is the content of that folder (an absolute path). The scripts set it.
 //! - Otherwise a release build compiles and packs the page itself, for example during `cargo install`.
-//! - A debug build contains no page. It serves the one in `AEGIS_SITE` or `target/site`.
+//! - Any other build contains no page. It serves the one in `AEGIS_SITE` or `target/site`.
 
 use std::env;
 use std::error::Error;
@@ -49,20 +49,18 @@ fn page_folder() -> Result<PathBuf, Box<dyn Error>> {
     let out = PathBuf::from(variable("OUT_DIR")?);
     let page = out.join("page");
     instruct_cargo("rerun-if-changed", "build.rs");
-    if variable("PROFILE")? != "release" {
-        fs::create_dir_all(&page)?;
-        return Ok(page);
-    }
     instruct_cargo("rerun-if-env-changed", "AEGIS_PAGE");
     if let Some(built) = env::var_os("AEGIS_PAGE") {
         // Do not emit `rerun-if-changed` for this folder: each change to the page would recompile the server library.
         // The compiler already tracks the embedded files.
         return Ok(built.into());
     }
+    if variable("PROFILE")? != "release" {
+        fs::create_dir_all(&page)?;
+        return Ok(page);
+    }
     let root = PathBuf::from(variable("CARGO_MANIFEST_DIR")?).join("..");
-    for source in
-        ["Cargo.toml", "Cargo.lock", "app", "frontend", "crates/film", "crates/domain", "style", "crates/bundle"]
-    {
+    for source in include_str!("../frontend/sources.txt").lines() {
         instruct_cargo("rerun-if-changed", root.join(source).display());
     }
     build(&root, &out.join("page-target"), &page)?;
@@ -87,12 +85,9 @@ fn build(root: &Path, target_dir: &Path, page: &Path) -> Result<(), Box<dyn Erro
     // repository's cargo configuration, so copy the setting from the server's build.
     let flags = if env::var_os("CARGO_CFG_ERASE_COMPONENTS").is_some() { "--cfg\u{1f}erase_components" } else { "" };
     // An unoptimised server gets a page that is quick to build.
-    let (profile, config): (_, &[_]) = match variable("OPT_LEVEL")? == "0" {
-        true => ("quick", &["--config", ".cargo/quick-wasm.toml"]),
-        false => ("wasm-release", &[]),
-    };
+    let profile = if variable("OPT_LEVEL")? == "0" { "quick" } else { "wasm-release" };
     let frontend = ["--package", "frontend", "--target", TARGET, "--profile", profile];
-    run(cargo("build").env("CARGO_ENCODED_RUSTFLAGS", flags).args(frontend).args(config))?;
+    run(cargo("build").env("CARGO_ENCODED_RUSTFLAGS", flags).args(frontend))?;
     let wasm = target_dir.join(TARGET).join(profile).join("frontend.wasm");
     let pack = ["--profile", "quick", "--package", "bundle", "--example", "pack", "--"];
     run(cargo("run").args(pack).arg(wasm).arg(page).arg("--compress"))

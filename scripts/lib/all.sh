@@ -11,6 +11,7 @@ CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/aegis
     source "$ROOT/scripts/lib/packages.sh"
     source "$ROOT/scripts/lib/fetch.sh"
     source "$ROOT/scripts/lib/programs.sh"
+    source "$ROOT/scripts/lib/cargo.sh"
     source "$ROOT/scripts/lib/wasm-debian.sh"
     source "$ROOT/scripts/lib/wasm.sh"
     source "$ROOT/scripts/lib/bundle.sh"

@@ -1,29 +1,34 @@
 # shellcheck shell=bash
 # Builds the web page into target/site: wasm, JavaScript bindings and stylesheet. Skips the whole build if no source has
 # changed, because cargo takes seconds even when it has nothing to compile.
-# Needs say.sh, packages.sh, wasm.sh, CACHE and ROOT.
+# Needs say.sh, packages.sh, cargo.sh, wasm.sh, CACHE and ROOT.
 
 SITE=$ROOT/target/site
 # Tells server/build.rs to embed this page instead of building its own.
 export AEGIS_PAGE=$SITE
-# Cargo's profile: `quick`, or `release` for a page that is optimised as far as possible and has compressed copies.
+# `quick`, `dev` for an unoptimised page, or `release` for one that is optimised and compressed as far as possible.
 PROFILE=quick
 # The stamp file holds the settings of the last build. Its modification time is the start of that build.
 PAGE_STAMP=$ROOT/target/site.stamp
 BINARYEN_VERSION=132.0.0
-# The limit for the wasm of the profile `quick`, which is sent without compression.
-MAX_WASM_BYTES=5400000
+# The limit for the wasm of the profile `quick` as it is sent, with gzip.
+MAX_WASM_BYTES=1650000
 
 page_settings() { printf '%s %s' "$PROFILE" "${AEGIS_WASM_TOOLCHAIN:-any}"; }
 
+# has_changed STAMP PATH...: is anything in these files and folders newer than the stamp?
+has_changed() {
+    # `find` also checks folders: deleting a file changes only the modification time of its folder. It leaves out the
+    # swap files of editors, and what the recipes download and build.
+    [ -n "$(find "${@:2}" '(' -name '.*.sw?' -o -name node_modules -o -name target ')' -prune -o -newer "$1" -print |
+        head -n 1)" ]
+}
+
 page_is_fresh() {
-    local changed
     [ -e "$SITE/pkg/aegis.wasm" ] && [ -e "$PAGE_STAMP" ] || return 1
     [ "$(cat "$PAGE_STAMP")" = "$(page_settings)" ] || return 1
-    # `find` also checks folders: deleting a file changes only the modification time of its folder.
-    changed=$(find Cargo.toml Cargo.lock .cargo app frontend crates/film crates/domain style crates/bundle \
-        scripts/lib/bundle.sh -newer "$PAGE_STAMP" | head -n 1)
-    [ -z "$changed" ]
+    # shellcheck disable=SC2046 # One path a line, without spaces.
+    ! has_changed "$PAGE_STAMP" $(cat frontend/sources.txt) scripts/lib/bundle.sh
 }
 
 # Builds the page if it is out of date, and gets a wasm compiler first if there is none.
@@ -33,50 +38,46 @@ make_page() {
         return
     fi
     step "A compiler for wasm" get_wasm_toolchain
-    step "The page" build_page
+    step "The page" build_page true
 }
 
-# Sets WASM to the compiled frontend.
-compile_frontend() {
-    if [ "$PROFILE" = release ]; then
-        wasm_build -p frontend --profile wasm-release --locked
-        WASM=$WASM_FOLDER/$WASM_TARGET/wasm-release/frontend.wasm
-    else
-        wasm_build -p frontend --profile quick --config "$ROOT/.cargo/quick-wasm.toml" --locked
-        WASM=$WASM_FOLDER/$WASM_TARGET/quick/frontend.wasm
-    fi
-}
-
-# quick_cargo SUBCOMMAND ...: runs cargo for this machine with the profile `quick`. With `--target`, cargo does not pass
-# the project's compiler flags to macro crates, and so reuses those that it compiled for the wasm.
-quick_cargo() {
-    local subcommand=$1
-    shift
-    cargo "$subcommand" --profile quick --locked --target "$(host_target)" --target-dir "$ROOT/target" "$@"
-}
-
-host_target() { rustc -vV | sed -n 's/^host: //p'; }
-
+# build_page COMMAND...: runs the command while the wasm compiles, which for a long while needs only one core.
 build_page() {
-    local options=()
     rm -f "$PAGE_STAMP"
     mkdir -p "$ROOT/target"
     page_settings >"$PAGE_STAMP.new"
-    compile_frontend
+    # Nothing flows through this pipe. Unlike `&`, it keeps both in the foreground, where Ctrl-C reaches them. Their two
+    # progress bars would overwrite each other.
+    CARGO_TERM_PROGRESS_WHEN=never "$@" >&2 | CARGO_TERM_PROGRESS_WHEN=never compile_frontend || return
+    pack_page && mv "$PAGE_STAMP.new" "$PAGE_STAMP"
+}
+
+compile_frontend() {
+    case $PROFILE in
+    dev) wasm_build -p frontend --profile quick --config "$ROOT/.cargo/dev-wasm.toml" ;;
+    # With one job less than there are cores, the wasm ends at about the same time as the program's libraries.
+    quick) wasm_build -p frontend --profile quick --jobs "${CARGO_BUILD_JOBS:--1}" ;;
+    release) wasm_build -p frontend --profile wasm-release ;;
+    esac
+}
+
+pack_page() {
+    local folder=$WASM_FOLDER/$WASM_TARGET options=(--compress)
+    say "   packing the page"
     if [ "$PROFILE" = release ]; then
-        options=(--compress)
         if find_wasm_opt; then options+=("$WASM_OPT"); fi
+        # Without optimisation, brotli would take minutes.
+        native_cargo run --profile quick -p bundle --example pack -- "$folder/wasm-release/frontend.wasm" "$SITE" "${options[@]}"
+    else
+        native_cargo run --example pack -- "$folder/quick/frontend.wasm" "$SITE"
     fi
-    say "   packing the page (the first time this builds the packing tool)"
-    quick_cargo run -p bundle --example pack -- "$WASM" "$SITE" ${options[@]+"${options[@]}"}
-    mv "$PAGE_STAMP.new" "$PAGE_STAMP"
 }
 
 check_wasm_size() {
     local bytes
-    bytes=$(wc -c <"$SITE/pkg/aegis.wasm") || return 1
+    bytes=$(wc -c <"$SITE/pkg/aegis.wasm.gz") || return 1
     [ "$bytes" -lt "$MAX_WASM_BYTES" ] && return
-    complain "the wasm has $((bytes)) bytes, and must stay below $MAX_WASM_BYTES. app/src/lib.rs says how to keep it small"
+    complain "with gzip, the wasm has $((bytes)) bytes, and must stay below $MAX_WASM_BYTES. app/src/lib.rs says how to keep it small"
     return 1
 }
 

@@ -131,15 +131,21 @@ nothing_left_running() {
     return 1
 }
 
-# Prints the reasons of all failures, so that nobody has to search for them, then all checks with their results, and the
-# total. Fails if any test or check failed.
-end_checks() {
-    if [ -n "$REASONS" ]; then
+# Prints the reasons of all failures, so that nobody has to search for them, and then all checks with their results.
+# Fails if any test or check failed.
+list_checks() {
+    if [[ $REASONS == *[![:space:]]* ]]; then
         say "== Why tests failed"
         say "$REASONS"
     fi
     say "== In $(duration $(($(now_ms) - CHECKS_BEGAN)))"
     printf '%s\n' "${CHECK_LINES[@]}"
+    [ "$FAILED" -eq 0 ]
+}
+
+# Like `list_checks`, with the total of the tests.
+end_checks() {
+    list_checks || true
     say "$PASSED passed, $FAILED failed"
     [ "$FAILED" -eq 0 ]
 }

@@ -64,9 +64,14 @@ check_adapters() {
         skip "$language" "$tool is not installed"
         return
     fi
+    # The program knows the libraries of its adapters.
+    if ! "$ROOT/scripts/build"; then
+        check "$language, which needs the built program" false
+        return
+    fi
     for name in "$@"; do
         # If only the compilation fails, the lint reports that.
-        quietly within 600 "${CARGO_TARGET_DIR:-$ROOT/target}/debug/aegis" lock install "$name" || true
+        quietly within 600 "$ROOT/target/release/aegis" lock install "$name" || true
         if [ ! -e "$CACHE/gallery/$name/$fetched" ]; then
             skip "$language" "the libraries of $name could not be downloaded"
             return

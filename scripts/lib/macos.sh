@@ -8,7 +8,7 @@ MACOS_TARGET=aarch64-apple-darwin
 check_macos() {
     local label="The server compiles for macOS"
     if add_target "$MACOS_TARGET"; then
-        check "$label" cargo check --locked -p server --target "$MACOS_TARGET"
+        check "$label" env -u AEGIS_PAGE cargo check --locked -p server --target "$MACOS_TARGET"
     else
         skip "$label" "this needs \"rustup target add $MACOS_TARGET\", which did not work here"
     fi

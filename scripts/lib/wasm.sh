@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Finds a compiler for wasm32-unknown-unknown. Tries the installed compiler, then adding the target with rustup, then
 # Debian's compiler (see wasm-debian.sh). Set `AEGIS_WASM_TOOLCHAIN` to `rustup` or `debian` to allow only that
-# toolchain. Needs say.sh, packages.sh, wasm-debian.sh, CACHE and ROOT.
+# toolchain. Needs say.sh, packages.sh, fetch.sh, cargo.sh, wasm-debian.sh, CACHE and ROOT.
 
 WASM_TARGET=wasm32-unknown-unknown
 
@@ -9,7 +9,7 @@ WASM_TARGET=wasm32-unknown-unknown
 # the clippy of the same version.
 WASM_ENV=()
 WASM_FOLDER=$ROOT/target
-WASM_CLIPPY=clippy-driver
+WASM_CLIPPY=cargo
 
 # has_library TARGET: does the installed compiler have the standard library for this target?
 has_library() {
@@ -60,11 +60,16 @@ get_wasm_toolchain() {
     one_at_a_time get_debian_toolchain
     # In a common folder, the builds of two compilers would discard each other's results.
     WASM_FOLDER=$ROOT/target/wasm
-    # shellcheck disable=SC2034 # For scripts/test.
-    WASM_CLIPPY=$DEBIAN_RUST/usr/bin/clippy-driver
+    WASM_CLIPPY=$DEBIAN_RUST/usr/bin/cargo-clippy
     WASM_ENV=("RUSTC=$DEBIAN_RUST/usr/bin/rustc" "LD_LIBRARY_PATH=$(debian_libraries)")
 }
 
+# The profile decides whether this is incremental. The variable would override that, and make the wasm larger.
 wasm_build() {
-    env ${WASM_ENV[@]+"${WASM_ENV[@]}"} cargo build --target "$WASM_TARGET" --target-dir "$WASM_FOLDER" "$@"
+    with_huge_pages env -u CARGO_INCREMENTAL ${WASM_ENV[@]+"${WASM_ENV[@]}"} \
+        cargo build --locked --target "$WASM_TARGET" --target-dir "$WASM_FOLDER" "$@"
+}
+
+wasm_clippy() {
+    env ${WASM_ENV[@]+"${WASM_ENV[@]}"} "$WASM_CLIPPY" clippy --target "$WASM_TARGET" --target-dir "$WASM_FOLDER" "$@"
 }

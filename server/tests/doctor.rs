@@ -36,7 +36,7 @@ fn complete_machine_has_no_problems_and_a_missing_page_is_found() {
     // etcd and ZooKeeper are optional.
     lacking.retain(|line| !line.contains("--all-stores"));
     assert_eq!(lacking.len(), 1, "{text}");
-    assert!(lacking[0].contains("aegis.js is missing") && lacking[0].contains("scripts/run"), "{text}");
+    assert!(lacking[0].contains("aegis.js is missing") && lacking[0].contains("AEGIS_SITE"), "{text}");
 
     std::fs::create_dir(page.path().join("pkg")).unwrap();
     for file in ["pkg/aegis.js", "pkg/aegis.wasm", "pkg/aegis.css"] {

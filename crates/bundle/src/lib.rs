@@ -15,21 +15,19 @@ use std::{
 
 use anyhow::{Context, Result};
 
-pub use precompress::Compressed;
+pub use precompress::{Compressed, Effort};
+
+/// The base name of the generated `.js`, `.wasm` and `.css` files.
+const NAME: &str = "aegis";
 
 /// The input files and options of [`pack`].
 #[derive(Clone, Debug)]
 pub struct Sources {
     /// The frontend, compiled for wasm32-unknown-unknown.
     pub wasm: PathBuf,
-    /// The base name of the generated `.js`, `.wasm` and `.css` files.
-    pub name: String,
-    /// The main stylesheet, which imports the others.
+    /// The folder with `main.css`, which imports the other stylesheets, and with `static`, which is served from `/`.
     pub style: PathBuf,
-    /// A folder of static files that are served from `/`. The folder need not exist.
-    pub assets: PathBuf,
-    /// Whether the wasm gets compressed copies (`.br`, `.gz`) too. They only help over a network.
-    pub compress: bool,
+    pub compression: Effort,
     /// Binaryen's wasm-opt, which makes the wasm smaller.
     pub wasm_opt: Option<PathBuf>,
 }
@@ -45,27 +43,39 @@ pub struct Packed {
 
 /// Packs the frontend into the folder `out`. The returned paths are relative to `out`.
 pub fn pack(sources: &Sources, out: &Path) -> Result<Packed> {
+    let fresh = with_style(&sources.style, out)?;
+    let wasm = bindings::write(&sources.wasm, NAME, &fresh.join("pkg"))?;
+    let wasm_opt_failed = sources.wasm_opt.as_ref().and_then(|wasm_opt| bindings::shrink(wasm_opt, &wasm).err());
+    let mut files = precompress::folder(&fresh, sources.compression)?;
+    for file in &mut files {
+        file.path = file.path.strip_prefix(&fresh).unwrap_or(&file.path).to_owned();
+    }
+    replace(out, &fresh)?;
+    Ok(Packed { files, wasm_opt_failed })
+}
+
+/// Replaces the stylesheet and the static files in `out`, and keeps the wasm and its bindings. Nothing is compressed.
+pub fn restyle(style: &Path, out: &Path) -> Result<()> {
+    let fresh = with_style(style, out)?;
+    for extension in ["js", "wasm"] {
+        let file = format!("pkg/{NAME}.{extension}");
+        fs::copy(out.join(&file), fresh.join(&file)).with_context(|| format!("copy {file}"))?;
+    }
+    replace(out, &fresh)
+}
+
+/// Creates the folder that will replace `out`, with the stylesheet and the static files.
+fn with_style(style: &Path, out: &Path) -> Result<PathBuf> {
     let fresh = out.with_extension("new");
     if fresh.exists() {
         fs::remove_dir_all(&fresh).with_context(|| format!("remove {}", fresh.display()))?;
     }
     let pkg = fresh.join("pkg");
     fs::create_dir_all(&pkg).with_context(|| format!("create {}", pkg.display()))?;
-
-    let wasm = bindings::write(&sources.wasm, &sources.name, &pkg)?;
-    let wasm_opt_failed = sources.wasm_opt.as_ref().and_then(|wasm_opt| bindings::shrink(wasm_opt, &wasm).err());
-    let css = stylesheet::join(&sources.style)?;
-    fs::write(pkg.join(format!("{}.css", sources.name)), css).context("write the stylesheet")?;
-    if sources.assets.is_dir() {
-        copy_files(&sources.assets, &fresh)?;
-    }
-    let extensions = if sources.compress { precompress::ALL } else { precompress::QUICK };
-    let mut files = precompress::folder(&fresh, extensions)?;
-    for file in &mut files {
-        file.path = file.path.strip_prefix(&fresh).unwrap_or(&file.path).to_owned();
-    }
-    replace(out, &fresh)?;
-    Ok(Packed { files, wasm_opt_failed })
+    let css = stylesheet::join(&style.join("main.css"))?;
+    fs::write(pkg.join(format!("{NAME}.css")), css).context("write the stylesheet")?;
+    copy_files(&style.join("static"), &fresh)?;
+    Ok(fresh)
 }
 
 /// Copies a folder with all its subfolders.
@@ -97,4 +107,31 @@ fn replace(out: &Path, fresh: &Path) -> Result<()> {
         fs::remove_dir_all(&old).with_context(|| format!("remove {}", old.display()))?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn new_style_keeps_the_wasm_and_leaves_no_old_copy() {
+        let top = tempfile::tempdir().unwrap();
+        let style = top.path().join("style");
+        let out = top.path().join("site");
+        fs::create_dir_all(style.join("static")).unwrap();
+        fs::create_dir_all(out.join("pkg")).unwrap();
+        for file in ["aegis.css", "aegis.css.gz", "aegis.js", "aegis.wasm"] {
+            fs::write(out.join("pkg").join(file), "old").unwrap();
+        }
+        let read = |file: &str| fs::read_to_string(out.join("pkg").join(file)).unwrap();
+
+        fs::write(style.join("main.css"), "@import wrong").unwrap();
+        restyle(&style, &out).unwrap_err();
+        assert_eq!(read("aegis.css"), "old");
+
+        fs::write(style.join("main.css"), "new").unwrap();
+        restyle(&style, &out).unwrap();
+        assert_eq!(["aegis.css", "aegis.js", "aegis.wasm"].map(read), ["new\n", "old", "old"]);
+        assert!(!out.join("pkg/aegis.css.gz").exists());
+    }
 }

@@ -11,21 +11,27 @@ use anyhow::{Context, Result};
 use flate2::{Compression, write::GzEncoder};
 
 /// Extensions of files to compress. Others, such as images and fonts, are already compressed.
-pub const ALL: &[&str] = &["css", "html", "js", "json", "svg", "txt", "wasm"];
-/// Those that even a quick build has the time to compress.
-pub const QUICK: &[&str] = &["css", "js"];
+const EXTENSIONS: [&str; 7] = ["css", "html", "js", "json", "svg", "txt", "wasm"];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Effort {
+    /// Only a `.gz` copy, within a second.
+    Quick,
+    /// A `.br` and a `.gz` copy, both as small as possible.
+    Best,
+}
 
 #[derive(Debug)]
 pub struct Compressed {
     /// The original file.
     pub path: PathBuf,
     pub bytes: usize,
-    /// The size of the `.br` copy.
-    pub brotli_bytes: usize,
+    /// The size of the copy that browsers get.
+    pub sent_bytes: usize,
 }
 
-/// Writes a `.br` and a `.gz` copy of each file with one of the `extensions`, in a folder and its subfolders.
-pub fn folder(folder: &Path, extensions: &[&str]) -> Result<Vec<Compressed>> {
+/// Writes the copies for a folder and its subfolders.
+pub fn folder(folder: &Path, effort: Effort) -> Result<Vec<Compressed>> {
     let mut done = Vec::new();
     let entries = fs::read_dir(folder).with_context(|| format!("read {}", folder.display()))?;
     let mut paths = entries.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
@@ -33,25 +39,32 @@ pub fn folder(folder: &Path, extensions: &[&str]) -> Result<Vec<Compressed>> {
     for path in paths {
         let ending = path.extension().and_then(|ending| ending.to_str());
         if path.is_dir() {
-            done.extend(self::folder(&path, extensions)?);
-        } else if ending.is_some_and(|ending| extensions.contains(&ending)) {
-            let compressed = file(&path).with_context(|| format!("compress {}", path.display()))?;
+            done.extend(self::folder(&path, effort)?);
+        } else if ending.is_some_and(|ending| EXTENSIONS.contains(&ending)) {
+            let compressed = file(&path, effort).with_context(|| format!("compress {}", path.display()))?;
             done.push(compressed);
         }
     }
     Ok(done)
 }
 
-fn file(path: &Path) -> Result<Compressed> {
+fn file(path: &Path, effort: Effort) -> Result<Compressed> {
     let content = fs::read(path)?;
-    let mut brotli = Vec::new();
-    let best = brotli::enc::BrotliEncoderParams { quality: 11, lgwin: 22, ..Default::default() };
-    brotli::BrotliCompress(&mut content.as_slice(), &mut brotli, &best)?;
-    fs::write(beside(path, "br"), &brotli)?;
-    let mut gzip = GzEncoder::new(fs::File::create(beside(path, "gz"))?, Compression::best());
+    let level = match effort {
+        Effort::Quick => Compression::new(4),
+        Effort::Best => Compression::best(),
+    };
+    let mut gzip = GzEncoder::new(Vec::new(), level);
     gzip.write_all(&content)?;
-    gzip.finish()?;
-    Ok(Compressed { path: path.to_owned(), bytes: content.len(), brotli_bytes: brotli.len() })
+    let mut sent = gzip.finish()?;
+    fs::write(beside(path, "gz"), &sent)?;
+    if effort == Effort::Best {
+        sent.clear();
+        let best = brotli::enc::BrotliEncoderParams { quality: 11, lgwin: 22, ..Default::default() };
+        brotli::BrotliCompress(&mut content.as_slice(), &mut sent, &best)?;
+        fs::write(beside(path, "br"), &sent)?;
+    }
+    Ok(Compressed { path: path.to_owned(), bytes: content.len(), sent_bytes: sent.len() })
 }
 
 fn beside(path: &Path, ending: &str) -> PathBuf {
@@ -75,10 +88,10 @@ mod tests {
         fs::write(folder.path().join("pkg/aegis.css"), &text).unwrap();
         fs::write(folder.path().join("icon.png"), [1, 2, 3]).unwrap();
 
-        let done = self::folder(folder.path(), ALL).unwrap();
+        let done = self::folder(folder.path(), Effort::Best).unwrap();
 
         assert_eq!(done.len(), 1);
-        assert!(done[0].brotli_bytes < done[0].bytes);
+        assert!(done[0].sent_bytes < done[0].bytes);
         let (mut brotli, mut gzip) = (Vec::new(), String::new());
         let copy = fs::read(folder.path().join("pkg/aegis.css.br")).unwrap();
         brotli::BrotliDecompress(&mut copy.as_slice(), &mut brotli).unwrap();

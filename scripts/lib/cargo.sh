@@ -1,0 +1,24 @@
+# shellcheck shell=bash
+# Calls cargo in the same way for all scripts, so that the program and the tests share one build. Needs ROOT.
+#
+# Cargo unifies the features of all packages that a command selects, and adds those of their dev-dependencies only if it
+# builds a test or an example. Other features would rebuild most crates. So the scripts select no package, which means
+# all default members, and they build the example `pack` together with the program.
+
+# Incremental compilation makes the first build slower.
+export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0}
+
+# with_huge_pages COMMAND...: huge pages save the compiler many page faults. Only for builds: Redis reads the same
+# variable.
+with_huge_pages() {
+    if [ -d /sys/kernel/mm/transparent_hugepage ]; then
+        MALLOC_CONF=thp:always,metadata_thp:always "$@"
+    else
+        "$@"
+    fi
+}
+
+CARGO_OPTIONS=(--locked --target-dir "$ROOT/target")
+
+# native_cargo SUBCOMMAND ...: builds for this machine.
+native_cargo() { with_huge_pages cargo "$1" "${CARGO_OPTIONS[@]}" "${@:2}"; }
