@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# usage: test-runner.sh PROGRAM [ARGUMENT...]
+# usage: TEST_PARTS="PART..." test-runner.sh PROGRAM [ARGUMENT...]
 #
 # Cargo starts each test program through this script (see scripts/test). It adds a time limit, and gives each test on
 # real stores a process of its own. Such tests cannot share one: a lab that closes kills all orphans that its process
-# has adopted, including those of other tests.
+# has adopted, including those of other tests. It also decides which tests belong to which part of scripts/test.
 
 set -euo pipefail
 # shellcheck source=scripts/lib/say.sh
@@ -35,24 +35,77 @@ group_of() {
     esac
 }
 
-# is_wanted TEST: does the test belong to one of the parts in TEST_PARTS? Without that variable, every test is wanted.
-is_wanted() {
-    local part=lab
-    case $program:$1 in
-    browser:*) part=browser ;;
-    *:homework*) part=homework ;;
-    *:matrix::*) part=matrix ;;
-    *:own::*) part=locks ;;
-    *:application::*) part=schedulers ;;
+# part_of_ordinary TEST: prints the part of a test on real stores that is not marked as ignored. `short` has about four
+# minutes for them, so it takes one path through each feature.
+part_of_ordinary() {
+    case $1 in
+    scenarios::* | stored::* | doctor::* | scripts::* | http::pages::*) echo short ;;
+    http::scenes::* | http::puzzles::the_lease_* | http::finale::a_class_* | http::by_hand::a_double_*) echo short ;;
+    homework::* | homework_moves::* | homework_choose::sample_*) echo short ;;
+    matrix::retry_changes_* | own::histories::generated_* | application::verdicts::example_loses_*) echo short ;;
+    *) echo rest ;;
     esac
-    [[ " ${TEST_PARTS:-$part} " == *" $part "* ]]
+}
+
+# parts_of_ignored TEST: prints the parts of a test that is marked as ignored, because it is long or needs more programs.
+parts_of_ignored() {
+    case $program:$1 in
+    # Another test, a script or a person starts these.
+    *:shots::every_page* | *:recording::* | *:homework_twenty::* | *:warden::server_to_kill) ;;
+    *:install::*) echo installation ;;
+    *_with_all_stores) echo rest ;;
+    browser:*::by_mouse*) echo rest browser ;;
+    browser:*) echo browser ;;
+    *:homework*) echo homework ;;
+    *:matrix::*) echo matrix ;;
+    *:own::*) echo locks ;;
+    *:application::*) echo schedulers ;;
+    *) echo lab ;;
+    esac
+}
+
+# wants PART...: is one of these parts in TEST_PARTS?
+wants() {
+    local part
+    for part in "$@"; do
+        [[ " $TEST_PARTS " != *" $part "* ]] || return 0
+    done
+    return 1
+}
+
+list() { "$@" --list --format terse | sed -n 's/: test$//p'; }
+
+# wanted_tests PROGRAM [ARGUMENT...]
+wanted_tests() {
+    local ignored name parts
+    ignored=$'\n'$(list "$@" --ignored)$'\n'
+    for name in $(list "$@"); do
+        if [[ $ignored == *$'\n'$name$'\n'* ]]; then
+            parts=$(parts_of_ignored "$name")
+        else
+            parts=$(part_of_ordinary "$name")
+        fi
+        # shellcheck disable=SC2086 # One word for each part.
+        if wants $parts; then echo "$name"; fi
+    done
+}
+
+# run_without_stores PROGRAM [ARGUMENT...]: such tests can share a process, and run on all cores.
+run_without_stores() {
+    local part=short status=0
+    unset RUST_TEST_THREADS
+    # The model checks visit millions of states.
+    if [ "$program" = model ]; then part=rest; fi
+    if wants "$part"; then within 900 "$@" --quiet || status=1; fi
+    if wants lab; then within 900 "$@" --ignored || status=1; fi
+    return "$status"
 }
 
 # run_one MINUTES TEST PROGRAM [ARGUMENT...]: prints the test's result and time, and its output if it fails.
 run_one() {
     local minutes=$1 name=$2 log=$RESULTS/$2.log
     shift 2
-    if ! within $((minutes * 60)) "$@" --exact "$name" >"$log" 2>&1; then
+    if ! within $((minutes * 60)) "$@" --include-ignored --exact "$name" >"$log" 2>&1; then
         touch "$RESULTS/$name.failed"
         printf 'FAILED %4d s  %s\n%s\n' "$SECONDS" "$name" "$(grep -av '^test result: ' "$log")"
     elif grep -aq '^test result: ok. 1 passed' "$log"; then
@@ -66,7 +119,7 @@ run_group() {
     local group=$1 at_a_time=$2 minutes=$3 name
     shift 3
     for name in $tests; do
-        if is_wanted "$name" && [ "$(group_of "$name")" = "$group" ]; then echo "$name"; fi
+        if [ "$(group_of "$name")" = "$group" ]; then echo "$name"; fi
     done | xargs -P "$at_a_time" -I '{}' bash -c 'run_one "$@"' run_one "$minutes" '{}' "$@"
 }
 
@@ -75,11 +128,11 @@ count() { find "$RESULTS" -name "*.$1" | grep -c . || true; }
 program=$(basename "$1")
 program=${program%-*}
 if [ "$program" != integration ] && [ "$program" != browser ]; then
-    if is_wanted ''; then within 900 "$@"; fi
+    run_without_stores "$@"
     exit
 fi
 
-tests=$("$@" --list --format terse | sed -n 's/: test$//p')
+tests=$(wanted_tests "$@")
 # The longest tests start first, so that they do not run alone at the end.
 longest='^walk::steps_6_and_8::|^homework::.*::rest$'
 tests=$(grep -E "$longest" <<<"$tests" || true; grep -Ev "$longest" <<<"$tests" || true)

@@ -121,7 +121,8 @@ async fn compare<A: Action>(
 }
 
 #[tokio::test]
-async fn models_answer_like_the_real_stores() {
+#[ignore = "needs etcd and ZooKeeper: scripts/test --full runs it"]
+async fn models_answer_correctly_with_all_stores() {
     let arena = OwnArena::open().await;
     for store in Endpoint::COORDINATORS {
         arena.start_coordinator(store).await.unwrap();

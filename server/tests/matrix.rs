@@ -126,7 +126,8 @@ fn failed_requirement_names_the_outcome_or_the_note() {
 
 /// One row with and without a guard, and the column of one strategy.
 #[test]
-fn sample_of_cells_has_the_expected_results() {
+#[ignore = "needs etcd and ZooKeeper: scripts/test --full runs it"]
+fn sample_of_cells_has_the_expected_results_with_all_stores() {
     measure("--faults pause-past-lease --guards none,current-epoch", 2 * strategy::ALL.len());
     let light: Vec<&str> = faults::ALL.iter().filter(|fault| !fault.heavy).map(|fault| fault.name).collect();
     measure(&format!("--strategies pg-lease --retry --faults {}", light.join(",")), light.len());

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use domain::event::Event;
+use domain::ids::Endpoint;
 use domain::setup::StrategyName;
 use domain::strategy::{self, Variant};
 use scenario::{Problem, Scenario};
@@ -83,9 +84,26 @@ fn every_file_is_valid_has_its_own_name_and_expects_something() {
 }
 
 #[test]
-fn every_file_holds() {
-    let files = files();
-    let reports = run_patiently(&files.values().collect::<Vec<_>>());
+fn every_file_on_postgres_and_redis_holds() {
+    assert_hold(files().values().filter(|path| !needs_a_coordinator(path)).collect());
+}
+
+#[test]
+#[ignore = "needs etcd and ZooKeeper: scripts/test --full runs it"]
+fn every_other_file_holds_with_all_stores() {
+    assert_hold(files().values().filter(|path| needs_a_coordinator(path)).collect());
+}
+
+/// Whether the set-up or a step names a strategy on etcd or ZooKeeper.
+fn needs_a_coordinator(path: &Path) -> bool {
+    let text = read(path).to_toml();
+    let named = strategy::ALL.iter().filter(|info| text.contains(&format!("strategy = \"{}", info.name)));
+    named.flat_map(|info| info.uses).any(|store| Endpoint::COORDINATORS.contains(store))
+}
+
+fn assert_hold(files: Vec<&PathBuf>) {
+    assert!(!files.is_empty());
+    let reports = run_patiently(&files);
     let describe = |run: &Value| format!("{}: {} {} {}", run["name"], run["outcome"], run["why"], run["checks"]);
     let others: Vec<String> = reports.iter().filter(|report| report["outcome"] != "held").map(describe).collect();
     assert!(others.is_empty(), "{}", others.join("\n"));

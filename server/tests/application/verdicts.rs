@@ -10,6 +10,12 @@ use crate::common::served::Served;
 use crate::common::{self, until_some};
 
 #[test]
+fn example_loses_the_tick_of_a_crash_and_fails_that_requirement() {
+    let report = Folder::example().test(1, "--faults kill-in-job --require kill-in-job");
+    assert_verdicts(&report, &["kill-in-job: lost"]);
+}
+
+#[test]
 fn example_runs_at_most_once() {
     let folder = Folder::example();
     let report = folder.test(0, "--junit report.xml");

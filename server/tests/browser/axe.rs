@@ -1,4 +1,4 @@
-//! Accessibility checks with axe-core. `scripts/test` installs axe-core and sets `AEGIS_AXE` to its path. The page's
+//! Accessibility checks with axe-core. `scripts/test --full` installs axe-core and sets `AEGIS_AXE` to its path. The page's
 //! content security policy does not block axe-core, because WebDriver runs it.
 
 use serde_json::Value;

@@ -56,7 +56,7 @@ async fn fix_the_job(learner: Learner) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page, a browser and axe-core: scripts/test runs it"]
+#[ignore = "needs the page, a browser and axe-core: scripts/test --full runs it"]
 async fn by_mouse() {
     fix_the_job(Learner::open(InputDevice::Mouse, 1440, 900).await).await;
 }

@@ -47,6 +47,19 @@ fn invalid_address_gets_a_page_or_a_problem_detail() {
 }
 
 #[test]
+fn wasm_is_sent_with_gzip_to_browsers_that_accept_it() {
+    let data = crate::common::data_dir();
+    let site = data.path().join("site");
+    std::fs::create_dir_all(site.join("pkg")).unwrap();
+    std::fs::write(site.join("pkg/aegis.wasm"), "plain").unwrap();
+    std::fs::write(site.join("pkg/aegis.wasm.gz"), "compressed").unwrap();
+    let lab = Served::spawn(crate::common::served::serve(data.path(), 0).env("AEGIS_SITE", site), data);
+    let answer = lab.ask("GET", "/pkg/aegis.wasm", &[("Host", "localhost"), ("Accept-Encoding", "gzip, br")], "");
+    assert_eq!((answer.header("content-encoding"), answer.body.as_str()), (Some("gzip"), "compressed"));
+    assert_eq!(lab.get("/pkg/aegis.wasm").body, "plain");
+}
+
+#[test]
 fn health_and_metrics_are_available() {
     let lab = Served::start();
     assert!(lab.get("/healthz").body.contains("ok"));

@@ -1,5 +1,7 @@
 //! How `scripts/test` runs and reports its checks.
 
+use std::process::Command;
+
 use super::System;
 
 /// Runs only the check for macOS of `scripts/test`. Returns whether it passed, and its summary.
@@ -33,5 +35,37 @@ fn job_in_the_background_fails_at_its_first_failing_command() {
         let job = format!("job() {{ echo began; {command}; echo ended; }}");
         let (passed, output) = checks(&format!("{job}; start_job job; check Other true; check_job Job job"), &[]);
         assert_eq!((passed, output.contains("began"), output.contains("ended")), (passes, true, passes), "{output}");
+    }
+}
+
+/// The tests of this very program that the runner chooses for these parts.
+fn chosen(parts: &str) -> Vec<String> {
+    let program = std::env::current_exe().unwrap();
+    let program = shlex::try_quote(program.to_str().unwrap()).unwrap();
+    let fake = format!(r#"case $* in *--list*) exec {program} "$@" ;; esac; echo "$3" >>"$HOME/chosen""#);
+    let runner = r#"scripts/lib/test-runner.sh "$HOME/integration-1" >/dev/null; cat "$HOME/chosen""#;
+    let output = System::with(&[("integration-1", &fake)]).output_of(&format!("TEST_PARTS='{parts}' {runner}"));
+    output.lines().map(str::to_owned).collect()
+}
+
+#[test]
+fn continuous_integration_runs_every_ordinary_test_once() {
+    let list = |options: &[&str]| {
+        let output = Command::new(std::env::current_exe().unwrap()).args(options).output().unwrap();
+        String::from_utf8(output.stdout).unwrap()
+    };
+    let ignored = list(&["--list", "--ignored"]);
+    let short = chosen("short");
+    let rest = chosen("rest");
+    for name in list(&["--list"]).lines().filter_map(|line| line.strip_suffix(": test")) {
+        let is_long = ignored.contains(&format!("{name}: test")) && !name.ends_with("_with_all_stores");
+        let runs = short.iter().chain(&rest).filter(|chosen| *chosen == name).count();
+        assert_eq!(runs, usize::from(!is_long), "{name}");
+    }
+    // The runner chooses these by name, so a rename could take a feature out of the short part.
+    let features = "scenarios:: stored:: http::scenes:: http::puzzles:: http::finale:: http::by_hand:: homework:: \
+        homework_moves:: homework_choose:: matrix:: own:: application::";
+    for feature in features.split_whitespace() {
+        assert!(short.iter().any(|name| name.starts_with(feature)), "the short part has no test in {feature}");
     }
 }

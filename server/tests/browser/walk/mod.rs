@@ -19,7 +19,7 @@ macro_rules! walks {
             use super::*;
 
             #[tokio::test(flavor = "multi_thread")]
-            #[ignore = "needs the page and a browser: scripts/test runs it"]
+            #[ignore = "needs the page and a browser: scripts/test --full runs it"]
             async fn by_mouse() {
                 walk(InputDevice::Mouse, $steps, $size).await;
             }

@@ -1,4 +1,4 @@
-//! The job's code under a setting of the switches. It is cut from `Settlement.java`, which `scripts/test` compiles
+//! The job's code under a setting of the switches. It is cut from `Settlement.java`, which `scripts/lint` compiles
 //! against ShedLock.
 
 use domain::strategy::Anchor;
