@@ -11,6 +11,7 @@ use domain::guard::Guard;
 use domain::ids::*;
 use domain::machine::{LockState, Outcome, TaskState};
 use domain::setup::{Setup, SetupChange};
+use domain::test_log;
 
 pub const SETTLE: &str = "settle-invoices";
 const ORIGIN_US: u64 = 5_000_000_000;
@@ -64,9 +65,7 @@ impl Log {
     }
 
     pub fn record(&mut self, at_ms: f64, source: Source, kind: Kind) {
-        let seq = self.events.len() as u64 + 1;
-        let at_us = ORIGIN_US + (at_ms * 1000.0) as u64;
-        self.events.push(Event { seq, at_us, until_us: None, source, kind });
+        test_log::push(&mut self.events, ORIGIN_US + (at_ms * 1000.0) as u64, source, kind);
     }
 
     pub fn replica(&mut self, at_ms: f64, name: &str, kind: Kind) {

@@ -26,6 +26,7 @@
 //! | [`item`] | the several payments or jobs of an application's tick |
 //! | [`harm`] | what the search "How can this break?" looks for |
 //! | [`tool`] | the controls that a puzzle offers |
+//! | [`test_log`] | a builder of event logs for tests, which is not compiled for the browser |
 //! | [`grading`] | how far the grading of a homework submission is |
 
 pub mod action;
@@ -49,4 +50,6 @@ pub mod promise;
 pub mod role;
 pub mod setup;
 pub mod strategy;
+#[cfg(not(target_arch = "wasm32"))]
+pub mod test_log;
 pub mod tool;

@@ -24,7 +24,7 @@ fn in_turn(second: EffectAnswer) -> Log {
     let mut log = under("none");
     pays(&mut log, 10, "A.1.1", EffectAnswer::Accepted);
     pays(&mut log, 500, "B.1.1", second);
-    log.ended(600);
+    log.closed(600);
     log
 }
 
@@ -56,6 +56,6 @@ fn a_scene_begins_at_its_beat_and_waits_for_it() {
     let mut log = under("none");
     pays(&mut log, 10, "A.1.1", EffectAnswer::Accepted);
     assert_eq!(Show::starting_at(film(&log), &beat).cuts.len(), 1, "B may still get the tick");
-    log.ended(600);
+    log.closed(600);
     assert_eq!(Show::starting_at(film(&log), &beat), Show::of(film(&log)));
 }

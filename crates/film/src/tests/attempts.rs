@@ -178,7 +178,7 @@ fn renewals_share_a_frame_until_one_fails() {
 #[test]
 fn one_firing_reaches_its_replicas_in_one_frame() {
     let mut log = under("redis-set-nx");
-    log.add(5, "runner", "slot_fired", json!({ "slot": log::slot(1), "to": ["A", "B"] }));
+    log.json(5, "runner", "slot_fired", json!({ "slot": log::slot(1), "to": ["A", "B"] }));
     for (ms, attempt) in [(10, "A.1.1"), (200, "B.1.1")] {
         log.due(ms, attempt, 1).task(ms, attempt, TaskState::Due).command(ms + 1, attempt, "acquire", Reply::Busy);
     }

@@ -12,7 +12,8 @@ use domain::ids::Endpoint;
 use domain::machine::{LockState, Outcome, TaskState};
 use domain::outcome::TickOutcome;
 use domain::strategy::Anchor;
-use log::Log;
+use domain::test_log::Log;
+use log::FilmLog;
 use serde_json::json;
 
 use crate::*;

@@ -51,7 +51,7 @@ fn the_index_leaves_out_only_what_the_film_does_not_need() {
 fn a_film_leaves_out_other_jobs_and_what_was_undone() {
     let mut log = under("pg-lease");
     log.pays(10, "A.1.1", 1, EffectAnswer::Accepted).step(100, json!("reset")).holds(200, "B.2.1", 2);
-    log.add(300, "store postgres", "store_says", json!({ "lock": "mail", "state": "held", "owner": "A.2.1" }));
+    log.json(300, "store postgres", "store_says", json!({ "lock": "mail", "state": "held", "owner": "A.2.1" }));
     assert!(last(&log).store.is_held_by("B") && last(&log).bank.payments.is_empty());
     assert_eq!(Focus::at(&log.events, 2, &Focus::Job(JOB.into())), Focus::Tick(slot(1)));
 }
@@ -62,7 +62,7 @@ fn each_tick_has_the_listing_of_its_own_set_up() {
     let nightly = domain::catalog::Schedule::new(JOB, "0 0 2 * * *");
     let setup =
         json!({ "strategy": "pg-lease", "schedules": [nightly], "replica": { "B": { "handler": "stubborn" } } });
-    log.due(10, "A.1.1", 1).add(20, "runner", "set", json!({ "change": {}, "setup": setup })).due(30, "B.1.1", 2);
+    log.due(10, "A.1.1", 1).json(20, "runner", "set", json!({ "change": {}, "setup": setup })).due(30, "B.1.1", 2);
     assert!(!tick(&log, 1).scenery.has_lock());
     let scenery = tick(&log, 2).scenery;
     assert_eq!(scenery.lines[0].text, r#"@Scheduled(cron = "0 0 2 * * *")"#);

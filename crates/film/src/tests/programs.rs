@@ -5,7 +5,7 @@ use super::*;
 fn traffic(log: &mut Log, ms: u64, request: &str, reply: &str) {
     for (direction, text) in [("request", request), ("reply", reply)] {
         let fields = json!({ "connection": 1, "nth": ms, "direction": direction, "text": text, "is_held": false });
-        log.add(ms, "link A redis-1", "adapter_traffic", fields);
+        log.json(ms, "link A redis-1", "adapter_traffic", fields);
     }
 }
 
@@ -16,8 +16,8 @@ fn send_call(log: &mut Log, ms: u64, call: &serde_json::Value) {
     let lock = call["lock"].as_str().unwrap_or("mail").to_owned();
     let sent = Kind::Sent { attempt: None, lock, command: serde_json::from_value(command).unwrap() };
     let source = format!("replica {}.1", call["replica"].as_str().unwrap());
-    log.add(ms, "runner", "step_began", json!({ "step": 1, "action": { "call": call } }));
-    log.add(ms, &source, "sent", json!(sent));
+    log.json(ms, "runner", "step_began", json!({ "step": 1, "action": { "call": call } }));
+    log.json(ms, &source, "sent", json!(sent));
 }
 
 fn application(trial: &str) -> Log {
@@ -28,7 +28,7 @@ fn application(trial: &str) -> Log {
 }
 
 fn note(log: &mut Log, ms: u64, note: serde_json::Value) {
-    log.add(ms, "runner", "application", json!({ "note": note }));
+    log.json(ms, "runner", "application", json!({ "note": note }));
 }
 
 fn rows(tail: &Tail) -> Vec<(&str, Option<&str>, u32)> {
@@ -42,7 +42,7 @@ fn a_call_lists_its_commands_and_counts_their_repeats() {
     send_call(&mut log, 10, &call);
     (20..50).for_each(|ms| traffic(&mut log, ms, "SET mail c17220d8-fec2-4ad2-a7c1 NX", "(nil)"));
     let reply = Reply::Adapter { line: r#"{"granted": false}"#.into(), valid_until: None };
-    log.add(60, "replica A.1", "answered", json!({ "command": 1, "name": "acquire", "reply": reply, "took_us": 1 }));
+    log.json(60, "replica A.1", "answered", json!({ "command": 1, "name": "acquire", "reply": reply, "took_us": 1 }));
     // The engine skips this step, because A has nothing to release.
     log.step(70, json!({ "call": { "replica": "A", "op": "release" } }));
     assert_eq!(
@@ -61,7 +61,7 @@ fn only_holders_of_the_same_lock_clash() {
         let reply = Reply::Adapter { line: r#"{"granted": true}"#.into(), valid_until: None };
         let answer = json!({ "command": ms, "name": "acquire", "lock": lock, "reply": reply, "took_us": 1 });
         send_call(&mut log, ms, &call);
-        log.add(ms + 1, &format!("replica {replica}.1"), "answered", answer);
+        log.json(ms + 1, &format!("replica {replica}.1"), "answered", answer);
     }
     let frames = film(&log).frames;
     let aside = frames.iter().find(|frame| frame.caption.ends_with("has the other lock “backup”.")).unwrap();

@@ -4,6 +4,7 @@ use domain::action::{Action, Direction, Links, Request, StoreError, Wait};
 use domain::event::{Event, Fault, Kind, ProcessName, Reply, Source, StoreCommand};
 use domain::ids::{At, CommandId, Endpoint};
 use domain::strategy::own::protocol::LOST;
+use domain::test_log;
 
 use crate::judge::{Evidence, Part, Symptom, first_breach};
 use crate::transcript::Transcript;
@@ -33,8 +34,7 @@ pub struct Log {
 impl Log {
     pub fn add(mut self, source: Source, kind: Kind) -> Log {
         self.now_ms += 1;
-        let seq = self.events.len() as u64 + 1;
-        self.events.push(Event { seq, at_us: self.now_ms * 1000, until_us: None, source, kind });
+        test_log::push(&mut self.events, self.now_ms * 1000, source, kind);
         self
     }
 

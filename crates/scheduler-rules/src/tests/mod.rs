@@ -10,12 +10,13 @@ use std::num::NonZeroU16;
 
 use domain::application::{Mishap, Naming, Note, Profile, SCHEDULE, Store, StoreSet, Trial};
 use domain::catalog::Schedule;
-use domain::event::{EffectAnswer, EndReason, Event, Kind, ProcessName, ProcessState, Source, Why};
+use domain::event::{EffectAnswer, EndReason, Kind, ProcessName, ProcessState, Source, Why};
 use domain::guard::Guard;
 use domain::ids::{AttemptId, SinkName, Slot};
 use domain::item;
 use domain::machine::Outcome;
 use domain::setup::Setup;
+use domain::test_log;
 
 use crate::history::History;
 
@@ -166,13 +167,10 @@ impl Log {
             catalog: Vec::new(),
         };
         events.insert(0, (0.0, Source::Runner, began));
-        let event = |(seq, (at_s, source, kind)): (u64, (f64, Source, Kind))| Event {
-            seq,
-            at_us: (at_s * 1e6) as u64,
-            until_us: None,
-            source,
-            kind,
-        };
-        History::of(&(1..).zip(events).map(event).collect::<Vec<_>>()).unwrap()
+        let mut log = Vec::new();
+        for (at_s, source, kind) in events {
+            test_log::push(&mut log, (at_s * 1e6) as u64, source, kind);
+        }
+        History::of(&log).unwrap()
     }
 }

@@ -1,7 +1,7 @@
 //! Judges small logs. The tests of the HTTP server play each puzzle on real stores.
 
 use super::*;
-use crate::lesson::test_log::{EffectAnswer, Endpoint, Fault, Log, Outcome};
+use crate::lesson::test_log::{EffectAnswer, Endpoint, Fault, LessonLog, Log, Outcome};
 
 const FIRST: &str = "B.1.1";
 const SECOND: &str = "A.1.1";

@@ -29,7 +29,7 @@ fn one_replica_settles_a_slot_once() {
 fn a_second_replica_fails_the_first_task() {
     let mut log = Log::new("lesson/1/both", Setup::default());
     run_attempt(&mut log, 5000, "A.1.1", 1, EffectAnswer::Accepted);
-    log.ended(6000);
+    log.closed(6000);
     assert_eq!(log.hint("1a"), "not-alone");
 }
 
@@ -79,7 +79,7 @@ fn guard_rejects_a_duplicate() {
     assert_eq!(log.hint("1c"), "too-few", "B has not worked");
     run_attempt(&mut log, 5001, "B.1.1", 1, rejected());
     assert_eq!(log.hint("1c"), "too-few", "a late effect may still arrive");
-    log.ended(15_010);
+    log.closed(15_010);
     assert_eq!(log.proved("1c"), ["done"]);
 }
 

@@ -120,7 +120,7 @@ fn sequential_attempts_do_not_count() {
     log.granted(21, "A.1.1", &[Endpoint::Redis(1)]).entered(22, "A.1.1").left(30, "A.1.1");
     log.finished(31, "A.1.1", 1, Outcome::Executed);
     log.command(40, "B.1.1", "acquire", ok()).granted(41, "B.1.1", &[Endpoint::Redis(1)]).entered(42, "B.1.1");
-    log.left(50, "B.1.1").finished(51, "B.1.1", 1, Outcome::Executed).ended(60);
+    log.left(50, "B.1.1").finished(51, "B.1.1", 1, Outcome::Executed).closed(60);
     assert_eq!(log.hint("3c"), "not-both");
 }
 

@@ -33,7 +33,7 @@ fn paused_past_lease(a_has_entered: bool) -> Log {
 fn a_holder_paused_before_entering_stays_out() {
     let mut log = paused_past_lease(false);
     assert_eq!(log.hint("5b"), "not-over");
-    log.finished(3110, "A.1.1", 1, Outcome::Skipped).ended(3120);
+    log.finished(3110, "A.1.1", 1, Outcome::Skipped).closed(3120);
     assert_eq!(log.proved("5b"), ["enter"]);
 }
 
@@ -41,7 +41,7 @@ fn a_holder_paused_before_entering_stays_out() {
 fn a_holder_paused_after_its_last_check_sends_a_stale_effect() {
     let mut log = paused_past_lease(true);
     log.settled(3110, "A.1.1", 1, EffectAnswer::Accepted).left(3120, "A.1.1");
-    log.finished(3130, "A.1.1", 1, Outcome::Executed).ended(3140);
+    log.finished(3130, "A.1.1", 1, Outcome::Executed).closed(3140);
     assert_eq!(log.proved("5b"), ["effect"]);
 }
 
@@ -49,7 +49,7 @@ fn a_holder_paused_after_its_last_check_sends_a_stale_effect() {
 fn a_stale_effect_that_a_guard_rejects_does_not_count() {
     let mut log = paused_past_lease(true);
     log.settled(3110, "A.1.1", 1, EffectAnswer::Rejected(Guard::CurrentEpoch)).left(3120, "A.1.1");
-    log.finished(3130, "A.1.1", 1, Outcome::Failed).ended(3140);
+    log.finished(3130, "A.1.1", 1, Outcome::Failed).closed(3140);
     assert_eq!(log.hint("5b"), "nothing-new");
 }
 
@@ -97,7 +97,7 @@ fn a_release_without_owner_check_lets_c_in() {
     let mut log = late_release("pg-lease/no-owner-check", 1);
     assert_eq!(log.hint("5c"), "under-way");
     log.granted(3060, "C.1.1", &[]).entered(3061, "C.1.1").left(3080, "B.1.1").left(3090, "C.1.1");
-    log.finished(3081, "B.1.1", 1, Outcome::Executed).finished(3091, "C.1.1", 1, Outcome::Executed).ended(4000);
+    log.finished(3081, "B.1.1", 1, Outcome::Executed).finished(3091, "C.1.1", 1, Outcome::Executed).closed(4000);
     assert_eq!(log.proved("5c"), ["broken"]);
 }
 
@@ -105,6 +105,6 @@ fn a_release_without_owner_check_lets_c_in() {
 fn a_release_with_owner_check_keeps_c_out() {
     let mut log = late_release("pg-lease", 0);
     log.finished(3060, "C.1.1", 1, Outcome::Skipped).left(3080, "B.1.1");
-    log.finished(3081, "B.1.1", 1, Outcome::Executed).ended(4000);
+    log.finished(3081, "B.1.1", 1, Outcome::Executed).closed(4000);
     assert_eq!(log.proved("5c"), ["mended"]);
 }

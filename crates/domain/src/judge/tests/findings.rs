@@ -8,7 +8,7 @@ use super::*;
 fn accepted_effects_are_counted_by_slot() {
     let mut log = Log::default();
     log.accepted(10, "A.1.1", 1, None).accepted(11, "B.1.1", 1, None).accepted(12, "A.1.2", 2, None);
-    log.settled(13, "B.1.2", 2, None, EffectAnswer::Rejected(crate::guard::Guard::UniqueSlot));
+    log.settled(13, "B.1.2", 2, EffectAnswer::Rejected(crate::guard::Guard::UniqueSlot));
     let verdict = log.verdict();
     assert_eq!(verdict.effects_per_slot, BTreeMap::from([(slot(1), 2), (slot(2), 1)]));
     assert_eq!(verdict.most_effects(), 2);
@@ -17,7 +17,7 @@ fn accepted_effects_are_counted_by_slot() {
 #[test]
 fn an_effect_is_stale_after_a_grant_with_a_higher_epoch() {
     let mut log = Log::default();
-    log.granted(10, "A.1.1", Some(7), Some(100)).granted(200, "B.1.1", Some(8), Some(300));
+    log.acquired(10, "A.1.1", Some(7), Some(100)).acquired(200, "B.1.1", Some(8), Some(300));
     log.accepted(210, "A.1.1", 1, Some(7)).accepted(220, "B.1.1", 1, Some(8)).ended(400);
     let verdict = log.verdict();
     assert_eq!(
@@ -30,15 +30,15 @@ fn an_effect_is_stale_after_a_grant_with_a_higher_epoch() {
 #[test]
 fn effect_accepted_before_the_newer_grant_or_rejected_is_not_stale() {
     let mut log = Log::default();
-    log.granted(10, "A.1.1", Some(7), None).accepted(20, "A.1.1", 1, Some(7)).granted(30, "B.1.1", Some(8), None);
-    log.settled(40, "A.1.1", 1, Some(7), EffectAnswer::Rejected(crate::guard::Guard::CurrentEpoch));
+    log.acquired(10, "A.1.1", Some(7), None).accepted(20, "A.1.1", 1, Some(7)).acquired(30, "B.1.1", Some(8), None);
+    log.fenced(40, "A.1.1", 1, Some(7), EffectAnswer::Rejected(crate::guard::Guard::CurrentEpoch));
     assert_eq!(log.verdict().stale_effects, []);
 }
 
 #[test]
 fn without_epochs_a_later_grant_makes_an_effect_stale() {
     let mut log = Log::default();
-    log.granted(10, "A.1.1", None, None).granted(30, "B.1.1", None, None);
+    log.acquired(10, "A.1.1", None, None).acquired(30, "B.1.1", None, None);
     log.accepted(40, "A.1.1", 1, None).accepted(41, "B.1.1", 1, None);
     let stale = log.verdict().stale_effects;
     assert_eq!(texts(&stale), ["the bank accepted A's payment after B had been granted s"]);
@@ -54,7 +54,7 @@ fn without_grants_no_effect_is_stale() {
 #[test]
 fn stale_effect_is_uncertain_if_its_interval_includes_the_newer_grant() {
     let mut log = Log::default();
-    log.granted(10, "A.1.1", Some(7), None).granted(30, "B.1.1", Some(8), None);
+    log.acquired(10, "A.1.1", Some(7), None).acquired(30, "B.1.1", Some(8), None);
     log.accepted(25, "A.1.1", 1, Some(7)).until(35);
     assert!(!log.verdict().stale_effects[0].certain);
 }
@@ -62,7 +62,7 @@ fn stale_effect_is_uncertain_if_its_interval_includes_the_newer_grant() {
 #[test]
 fn release_of_another_attempts_grant_is_foreign() {
     let mut log = Log::default();
-    log.granted(10, "A.1.1", Some(1), Some(100)).granted(200, "B.1.1", Some(2), Some(400));
+    log.acquired(10, "A.1.1", Some(1), Some(100)).acquired(200, "B.1.1", Some(2), Some(400));
     log.command("release", "A.1.1", [220, 222], Some(221), 1).ended(500);
     let found = log.verdict().foreign_releases;
     assert_eq!(texts(&found), ["A's release took effect on B's grant of s"]);
@@ -72,7 +72,7 @@ fn release_of_another_attempts_grant_is_foreign() {
 #[test]
 fn refused_release_and_release_of_the_own_grant_are_not_foreign() {
     let mut log = Log::default();
-    log.granted(10, "A.1.1", Some(1), Some(100)).granted(200, "B.1.1", Some(2), Some(400));
+    log.acquired(10, "A.1.1", Some(1), Some(100)).acquired(200, "B.1.1", Some(2), Some(400));
     log.command("release", "A.1.1", [220, 222], Some(221), 0);
     log.command("renew", "B.1.1", [230, 232], Some(231), 1).command("release", "B.1.1", [240, 242], Some(241), 1);
     assert_eq!(log.verdict().foreign_releases, []);
@@ -84,7 +84,7 @@ fn release_in_etcd_is_foreign_if_it_reaches_the_holders_key() {
     for (target, foreign) in [("1", 0), ("2", 1), ("s", 1)] {
         let mut log = Log::default();
         log.due(1, "A.1.1", 1).due(1, "C.1.1", 1).etcd(10, "begin", "B.1.1", "60").etcd(20, "acquire", "B.1.1", "2");
-        log.granted(30, "B.1.1", None, Some(900)).at(Endpoint::Etcd);
+        log.acquired(30, "B.1.1", None, Some(900)).at(Endpoint::Etcd);
         log.etcd(40, "acquire", "C.1.1", "3").etcd(50, "renew", "C.1.1", "3").etcd(60, "release", "A.1.1", target);
         assert_eq!(texts(&log.verdict().foreign_releases), ["A's release took effect on B's grant of s"][..foreign]);
     }
@@ -95,7 +95,7 @@ fn release_in_etcd_is_foreign_if_it_reaches_the_holders_key() {
 fn release_at_a_node_outside_the_holders_quorum_is_not_foreign() {
     for (nodes, foreign) in [(2..=5, 0), (1..=5, 1)] {
         let mut log = Log::default();
-        log.granted(10, "A.1.1", Some(1), Some(100));
+        log.acquired(10, "A.1.1", Some(1), Some(100));
         let (attempt, lock, token) = (id("B.1.1"), "s".to_owned(), Token("B".to_owned()));
         let nodes = nodes.map(Endpoint::Redis).collect();
         let kind = Kind::Granted { attempt, lock, token, epoch: None, trusted_until_us: Some(400_000), nodes };
@@ -127,17 +127,17 @@ fn release_of_a_key_taken_after_the_node_forgot_it_is_not_foreign() {
 fn release_is_judged_by_the_time_when_the_link_passed_it_on() {
     // A sends its release before B gets the lock, but the proxy delivers the release only afterwards.
     let mut log = Log::default();
-    log.granted(10, "A.1.1", Some(1), Some(100)).granted(200, "B.1.1", Some(2), Some(400));
+    log.acquired(10, "A.1.1", Some(1), Some(100)).acquired(200, "B.1.1", Some(2), Some(400));
     log.command("release", "A.1.1", [150, 302], Some(300), 1);
     assert_eq!(log.verdict().foreign_releases.len(), 1);
     // The proxy forwarded the release before B's grant, when A still held the lock.
     let mut log = Log::default();
-    log.granted(10, "A.1.1", Some(1), Some(100)).granted(200, "B.1.1", Some(2), Some(400));
+    log.acquired(10, "A.1.1", Some(1), Some(100)).acquired(200, "B.1.1", Some(2), Some(400));
     log.command("release", "A.1.1", [90, 302], Some(95), 1);
     assert_eq!(log.verdict().foreign_releases, []);
     // The log has no delivery time for the release, so the store may have run it at any time before the reply.
     let mut log = Log::default();
-    log.granted(10, "A.1.1", Some(1), Some(100)).granted(200, "B.1.1", Some(2), Some(400));
+    log.acquired(10, "A.1.1", Some(1), Some(100)).acquired(200, "B.1.1", Some(2), Some(400));
     log.command("release", "A.1.1", [150, 302], None, 1);
     assert_eq!(texts(&log.verdict().foreign_releases), ["? A's release took effect on B's grant of s"]);
 }
@@ -147,7 +147,7 @@ fn command_after_the_end_of_a_grant_is_not_foreign() {
     for by_release in [true, false] {
         let mut log = Log::default();
         let trusted = if by_release { 900 } else { 300 };
-        log.granted(10, "A.1.1", Some(1), None).granted(200, "B.1.1", Some(2), Some(trusted));
+        log.acquired(10, "A.1.1", Some(1), None).acquired(200, "B.1.1", Some(2), Some(trusted));
         if by_release {
             log.command("release", "B.1.1", [250, 252], Some(251), 1);
         }
@@ -159,7 +159,7 @@ fn command_after_the_end_of_a_grant_is_not_foreign() {
 #[test]
 fn release_of_a_renewed_grant_is_foreign_until_its_new_end() {
     let mut log = Log::default();
-    log.granted(10, "A.1.1", Some(1), Some(100)).granted(200, "B.1.1", Some(2), Some(300));
+    log.acquired(10, "A.1.1", Some(1), Some(100)).acquired(200, "B.1.1", Some(2), Some(300));
     log.add(290, by("B.1.1"), Kind::Extended { attempt: id("B.1.1"), trusted_until_us: 600_000 });
     log.command("renew", "A.1.1", [400, 402], Some(401), 1);
     assert_eq!(texts(&log.verdict().foreign_releases), ["A's renew took effect on B's grant of s"]);
@@ -168,11 +168,11 @@ fn release_of_a_renewed_grant_is_foreign_until_its_new_end() {
 #[test]
 fn grant_without_a_reply_of_the_store_does_not_count() {
     let mut log = Log::default();
-    log.granted(10, "B.1.1", Some(1), Some(900));
+    log.acquired(10, "B.1.1", Some(1), Some(900));
     let (attempt, lock, name) = (Some(id("A.1.1")), "s".to_owned(), "acquire".to_owned());
     let kind =
         Kind::Answered { attempt, lock, command: CommandId(1), name: name.into(), reply: Reply::Unknown, took_us: 1 };
-    log.add(20, by("A.1.1"), kind).granted(20, "A.1.1", None, Some(900)).entered(21, "A.1.1");
+    log.add(20, by("A.1.1"), kind).acquired(20, "A.1.1", None, Some(900)).entered(21, "A.1.1");
     log.accepted(30, "B.1.1", 1, Some(1)).command("release", "B.1.1", [40, 42], Some(41), 1).ended(50);
     assert_eq!(log.verdict().foreign_releases, []);
     assert_eq!(log.verdict().stale_effects, []);
@@ -185,19 +185,19 @@ fn pause(replica: &str) -> Fault {
 #[test]
 fn takeover_is_the_time_from_the_fault_to_the_next_grant_to_another_replica() {
     let mut log = Log::default();
-    log.granted(10, "A.1.1", Some(1), Some(100)).entered(11, "A.1.1");
+    log.acquired(10, "A.1.1", Some(1), Some(100)).entered(11, "A.1.1");
     log.fault(50, pause("A")).fault(51, pause("B"));
-    log.granted(170, "B.1.1", Some(2), Some(400));
+    log.acquired(170, "B.1.1", Some(2), Some(400));
     assert_eq!(log.verdict().takeover_ms, [Some(120)], "B held nothing when its fault began");
 }
 
 #[test]
 fn fault_without_a_takeover_has_no_time() {
     let mut log = Log::default();
-    log.granted(10, "A.1.1", Some(1), Some(100)).entered(11, "A.1.1").fault(50, pause("A"));
+    log.acquired(10, "A.1.1", Some(1), Some(100)).entered(11, "A.1.1").fault(50, pause("A"));
     assert_eq!(log.verdict().takeover_ms, [None]);
     // A resumes and releases the lock, so B's later grant is not a takeover.
-    log.left(60, "A.1.1").command("release", "A.1.1", [61, 63], Some(62), 1).granted(5000, "B.1.1", Some(2), None);
+    log.left(60, "A.1.1").command("release", "A.1.1", [61, 63], Some(62), 1).acquired(5000, "B.1.1", Some(2), None);
     assert_eq!(log.verdict().takeover_ms, [None]);
 }
 
@@ -206,8 +206,8 @@ fn fault_without_a_takeover_has_no_time() {
 #[test]
 fn commit_releases_the_row_lock() {
     let mut log = Log::default();
-    log.granted(10, "A.1.1", None, None).entered(11, "A.1.1").fault(50, pause("A"));
-    log.left(160, "A.1.1").command("commit", "A.1.1", [161, 163], Some(162), 0).granted(600, "B.1.1", None, None);
+    log.acquired(10, "A.1.1", None, None).entered(11, "A.1.1").fault(50, pause("A"));
+    log.left(160, "A.1.1").command("commit", "A.1.1", [161, 163], Some(162), 0).acquired(600, "B.1.1", None, None);
     assert_eq!(log.verdict().takeover_ms, [None]);
     log.command("commit", "A.1.1", [610, 612], Some(611), 0);
     assert_eq!(log.verdict().foreign_releases, []);
@@ -219,17 +219,17 @@ fn commit_releases_the_row_lock() {
 fn release_of_an_earlier_try_does_not_end_the_grant() {
     let mut log = Log::default();
     log.due(0, "A.1.1", 1).command("release", "A.1.1", [5, 7], Some(6), 1);
-    log.granted(10, "A.1.1", Some(1), Some(100)).entered(11, "A.1.1").fault(50, pause("A"));
-    log.granted(170, "B.1.1", Some(2), Some(400));
+    log.acquired(10, "A.1.1", Some(1), Some(100)).entered(11, "A.1.1").fault(50, pause("A"));
+    log.acquired(170, "B.1.1", Some(2), Some(400));
     assert_eq!(log.verdict().takeover_ms, [Some(120)]);
 }
 
 #[test]
 fn fault_on_a_restarted_replica_does_not_count_for_its_dead_process() {
     let mut log = Log::default();
-    log.granted(10, "A.1.1", Some(1), Some(100)).entered(11, "A.1.1").process(20, "A.1.1", ProcessState::Gone);
+    log.acquired(10, "A.1.1", Some(1), Some(100)).entered(11, "A.1.1").process(20, "A.1.1", ProcessState::Gone);
     log.fault(21, Fault::Kill { process: ProcessName::Replica("A".to_owned()) });
-    log.granted(120, "B.1.1", Some(2), None).left(130, "B.1.1");
+    log.acquired(120, "B.1.1", Some(2), None).left(130, "B.1.1");
     log.process(140, "A.2.1", ProcessState::Started).fault(150, pause("A"));
     assert_eq!(log.verdict().takeover_ms, [Some(99)]);
 }
@@ -313,7 +313,7 @@ fn verdict_since_a_time_counts_attempts_that_began_then_or_later() {
     log.accepted(20, "A.1.1", 1, None).accepted(21, "B.1.1", 1, None);
     log.left(200, "A.1.1").left(200, "B.1.1");
     log.finished(201, "A.1.1", 1, Outcome::Executed).finished(201, "B.1.1", 1, Outcome::Executed);
-    log.due(100, "C.1.1", 2).granted(101, "C.1.1", Some(1), None).entered(102, "C.1.1").left(103, "C.1.1");
+    log.due(100, "C.1.1", 2).acquired(101, "C.1.1", Some(1), None).entered(102, "C.1.1").left(103, "C.1.1");
     log.accepted(102, "C.1.1", 2, Some(1)).finished(104, "C.1.1", 2, Outcome::Executed);
     let judge = log.judge();
     assert_eq!(judge.verdict().overlaps.len(), 3);
@@ -327,7 +327,7 @@ fn verdict_since_a_time_counts_attempts_that_began_then_or_later() {
 #[test]
 fn restored_checkpoint_continues_like_the_original() {
     let mut log = Log::default();
-    log.due(0, "A.1.1", 1).granted(1, "A.1.1", Some(1), None).entered(2, "A.1.1");
+    log.due(0, "A.1.1", 1).acquired(1, "A.1.1", Some(1), None).entered(2, "A.1.1");
     log.command("release", "A.1.1", [5, 6], Some(5), 1);
     let half = borsh::to_vec(&log.judge()).unwrap();
     let mut read: Judge = borsh::from_slice(&half).unwrap();

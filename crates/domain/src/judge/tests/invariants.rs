@@ -63,7 +63,7 @@ impl Play {
                 self.log.finished(self.ms + 3, &id, slot, Outcome::Skipped);
             } else if free {
                 self.holder = Some(id.clone());
-                self.log.granted(ms + 3, &id, None, None).at(NODE);
+                self.log.acquired(ms + 3, &id, None, None).at(NODE);
                 one.granted = true;
                 self.tries.insert(replica, one);
             } else {
@@ -117,7 +117,7 @@ proptest! {
         delays in proptest::collection::vec(0..400_u64, 1..8),
     ) {
         let log = Play::of(&steps);
-        let late = Log { events: arriving(&log, &delays) };
+        let late = Log { events: arriving(&log, &delays), ..Log::default() };
         prop_assert_eq!(late.verdict(), log.verdict());
     }
 }

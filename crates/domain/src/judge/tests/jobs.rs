@@ -45,7 +45,7 @@ fn schedule_lock_overlaps_with_all_slots_at_once() {
 fn two_locks(trusted_ms: u64) -> Log {
     let mut log = Log::default();
     log.due(1, "A.1.1", 1).due(1, "B.1.1", 1).of_lock(SLOT_1);
-    log.granted(10, "A.1.1", Some(7), Some(trusted_ms)).granted(200, "B.1.1", Some(1), Some(900)).of_lock(SLOT_1);
+    log.acquired(10, "A.1.1", Some(7), Some(trusted_ms)).acquired(200, "B.1.1", Some(1), Some(900)).of_lock(SLOT_1);
     log.accepted(300, "A.1.1", 1, Some(7));
     log
 }
@@ -65,7 +65,7 @@ fn grant_of_another_lock_does_not_replace_a_held_one() {
     assert_eq!(two_locks(900).verdict().stale_effects, []);
     // Locks in different stores are different locks, even if they have the same name.
     let mut log = Log::default();
-    log.granted(10, "A.1.1", None, Some(900)).granted(20, "B.1.1", None, Some(900)).at(Endpoint::Redis(1));
+    log.acquired(10, "A.1.1", None, Some(900)).acquired(20, "B.1.1", None, Some(900)).at(Endpoint::Redis(1));
     log.accepted(30, "A.1.1", 1, None);
     assert_eq!(log.verdict().stale_effects, []);
 }
@@ -74,7 +74,7 @@ fn grant_of_another_lock_does_not_replace_a_held_one() {
 fn grant_without_an_epoch_replaces_one_with_an_epoch() {
     // Fencing was turned off while A held the lock, so B's grant has no epoch.
     let mut log = Log::default();
-    log.granted(10, "A.1.1", Some(7), Some(900)).granted(20, "B.1.1", None, Some(900));
+    log.acquired(10, "A.1.1", Some(7), Some(900)).acquired(20, "B.1.1", None, Some(900));
     log.accepted(30, "A.1.1", 1, Some(7));
     assert_eq!(log.verdict().stale_effects.len(), 1);
 }
@@ -82,9 +82,9 @@ fn grant_without_an_epoch_replaces_one_with_an_epoch() {
 #[test]
 fn takeover_counts_grants_of_every_lock_of_the_job() {
     let mut log = Log::default();
-    log.granted(10, "A.1.1", Some(1), Some(900)).entered(11, "A.1.1");
+    log.acquired(10, "A.1.1", Some(1), Some(900)).entered(11, "A.1.1");
     log.fault(50, Fault::Kill { process: ProcessName::Replica("A".to_owned()) });
-    log.granted(60, "B.1.1", Some(1), None).of_lock("other@1").granted(90, "B.1.2", Some(1), None).of_lock(SLOT_1);
+    log.acquired(60, "B.1.1", Some(1), None).of_lock("other@1").acquired(90, "B.1.2", Some(1), None).of_lock(SLOT_1);
     assert_eq!(log.verdict().takeover_ms, [Some(40)]);
 }
 
@@ -94,7 +94,7 @@ fn release_at_one_store_is_not_foreign_at_another() {
     // Postgres, but not if B holds it in Redis.
     for (store, foreign) in [(Endpoint::Redis(1), 0), (Endpoint::Postgres, 1)] {
         let mut log = Log::default();
-        log.granted(10, "A.1.1", Some(1), Some(900)).granted(20, "B.1.1", None, Some(900)).at(store);
+        log.acquired(10, "A.1.1", Some(1), Some(900)).acquired(20, "B.1.1", None, Some(900)).at(store);
         log.command("release", "A.1.1", [30, 32], Some(31), 1);
         assert_eq!(log.verdict().foreign_releases.len(), foreign, "{store}");
     }
@@ -105,8 +105,8 @@ fn row_lock_cannot_be_released_by_another_session() {
     // A's lease and B's row lock are both in Postgres and have the same name. A's release is not a foreign release,
     // because only B's transaction can release the row lock.
     let mut log = Log::default();
-    log.granted(10, "A.1.1", Some(1), Some(900));
-    log.command("begin", "B.1.1", [18, 19], Some(18), 0).granted(20, "B.1.1", None, None);
+    log.acquired(10, "A.1.1", Some(1), Some(900));
+    log.command("begin", "B.1.1", [18, 19], Some(18), 0).acquired(20, "B.1.1", None, None);
     log.command("release", "A.1.1", [30, 32], Some(31), 1);
     assert_eq!(log.verdict().foreign_releases, []);
 }

@@ -48,7 +48,7 @@ fn fired_slot_is_missed_as_soon_as_all_its_replicas_have_finished() {
     send_effect(&mut log, 12, "B.1.1");
     log.finished(13, "B.1.1", 1, Outcome::Failed);
     assert_eq!(slots(&log), (vec![], vec![slot(1)]), "B's effect may still arrive");
-    log.settled(14, "B.1.1", 1, None, EffectAnswer::Rejected(Guard::UniqueSlot));
+    log.settled(14, "B.1.1", 1, EffectAnswer::Rejected(Guard::UniqueSlot));
     assert_eq!(slots(&log), (vec![slot(1)], vec![]));
     fire(&mut log, 20, &["A"]);
     assert_eq!(slots(&log), (vec![], vec![slot(1)]), "A tries again");
@@ -79,7 +79,7 @@ fn slot_is_missed_after_its_effect_was_rejected() {
     let mut log = Log::default();
     log.fault(1, Fault::Cut { replica: "B".to_owned(), endpoint: Endpoint::Bank }).due(2, "A.1.1", 1);
     send_effect(&mut log, 10, "A.1.1");
-    log.settled(11, "A.1.1", 1, None, EffectAnswer::Rejected(crate::guard::Guard::UniqueSlot));
+    log.settled(11, "A.1.1", 1, EffectAnswer::Rejected(crate::guard::Guard::UniqueSlot));
     log.finished(12, "A.1.1", 1, Outcome::Failed);
     later(&mut log, 1000);
     assert_eq!(slots(&log), (vec![slot(1)], vec![]));

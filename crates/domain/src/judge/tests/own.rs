@@ -28,7 +28,7 @@ impl Log {
 fn release_after_lost_reply() -> Log {
     let mut log = Log::default();
     log.due(1, "A.1.1", 1).due(1, "B.1.1", 1);
-    log.command_to(NODE, "acquire", "A.1.1", [10, 12], Some(11), 1).granted(12, "A.1.1", None, Some(900)).at(NODE);
+    log.command_to(NODE, "acquire", "A.1.1", [10, 12], Some(11), 1).acquired(12, "A.1.1", None, Some(900)).at(NODE);
     log.command_to(NODE, "acquire", "B.1.1", [20, 40], Some(21), 1).unanswered();
     log.command_to(NODE, "release", "B.1.1", [41, 43], Some(42), 1);
     log
@@ -57,7 +57,7 @@ fn release_of_a_failed_try_is_not_foreign() {
     // A's key is lost while A holds the lock. B sets the key, abandons the acquisition, and releases the key.
     let mut log = Log::default();
     log.due(1, "A.1.1", 1).due(1, "B.1.1", 1);
-    log.command_to(NODE, "acquire", "A.1.1", [10, 12], Some(11), 1).granted(12, "A.1.1", Some(1), Some(900)).at(NODE);
+    log.command_to(NODE, "acquire", "A.1.1", [10, 12], Some(11), 1).acquired(12, "A.1.1", Some(1), Some(900)).at(NODE);
     log.command_to(NODE, "acquire", "B.1.1", [20, 22], Some(21), 1);
     log.command_to(NODE, "release", "B.1.1", [30, 32], Some(31), 1);
     assert_eq!(log.verdict().foreign_releases, []);
@@ -68,7 +68,7 @@ fn expiry_set_on_another_attempts_key_is_foreign() {
     let mut log = Log::default();
     log.due(1, "A.1.1", 1).due(1, "B.1.1", 1);
     log.command_to(NODE, "acquire", "A.1.1", [10, 12], Some(11), 1);
-    log.command_to(NODE, "acquire", "B.1.1", [20, 22], Some(21), 1).granted(22, "B.1.1", None, Some(900)).at(NODE);
+    log.command_to(NODE, "acquire", "B.1.1", [20, 22], Some(21), 1).acquired(22, "B.1.1", None, Some(900)).at(NODE);
     log.command_to(NODE, "expire", "A.1.1", [30, 32], Some(31), 1);
     assert_eq!(texts(&log.verdict().foreign_releases), ["A's expire took effect on B's grant of s"]);
 }

@@ -113,8 +113,8 @@ fn overlap_is_uncertain_if_the_exit_time_is_only_an_interval() {
 #[test]
 fn order_of_arrival_does_not_matter() {
     let mut log = Log::default();
-    log.due(1, "A.1.1", 1).granted(5, "A.1.1", Some(1), Some(100)).entered(10, "A.1.1");
-    log.due(1, "B.1.1", 1).granted(15, "B.1.1", Some(2), Some(200)).entered(20, "B.1.1");
+    log.due(1, "A.1.1", 1).acquired(5, "A.1.1", Some(1), Some(100)).entered(10, "A.1.1");
+    log.due(1, "B.1.1", 1).acquired(15, "B.1.1", Some(2), Some(200)).entered(20, "B.1.1");
     log.command("release", "A.1.1", [30, 31], Some(30), 1).left(29, "A.1.1").finished(
         32,
         "A.1.1",

@@ -7,8 +7,8 @@ use super::*;
 /// A starts at 10 ms. B starts at 200 ms, while A is in its critical section. A's effect at 300 ms is stale.
 fn overlap_and_stale_effect() -> Log {
     let mut log = Log::default();
-    log.due(10, "A.1.1", 1).granted(11, "A.1.1", Some(7), Some(150)).entered(12, "A.1.1");
-    log.due(200, "B.1.1", 2).granted(201, "B.1.1", Some(8), Some(400)).entered(202, "B.1.1");
+    log.due(10, "A.1.1", 1).acquired(11, "A.1.1", Some(7), Some(150)).entered(12, "A.1.1");
+    log.due(200, "B.1.1", 2).acquired(201, "B.1.1", Some(8), Some(400)).entered(202, "B.1.1");
     log.accepted(300, "A.1.1", 1, Some(7)).left(301, "A.1.1");
     log.finished(302, "A.1.1", 1, Outcome::Executed);
     log.accepted(350, "B.1.1", 2, Some(8)).left(351, "B.1.1");
@@ -58,8 +58,8 @@ fn slot_from_before_a_change_is_not_missed_by_the_new_strategy() {
 fn takeover_from_a_holder_of_an_earlier_strategy_does_not_count() {
     let mut log = Log::default();
     let kill = Fault::Kill { process: ProcessName::Replica("A".to_owned()) };
-    log.due(10, "A.1.1", 1).granted(11, "A.1.1", Some(1), Some(900)).entered(12, "A.1.1");
-    log.fault(150, kill).due(200, "B.1.1", 2).granted(201, "B.1.1", Some(2), Some(900));
+    log.due(10, "A.1.1", 1).acquired(11, "A.1.1", Some(1), Some(900)).entered(12, "A.1.1");
+    log.fault(150, kill).due(200, "B.1.1", 2).acquired(201, "B.1.1", Some(2), Some(900));
     let measured = |began: u64, done: u64| log.judge().verdict_since(began * 1000, done * 1000).takeover_ms;
     assert_eq!(measured(0, 0), [Some(51)]);
     assert_eq!(measured(100, 100), [], "A began before the change");

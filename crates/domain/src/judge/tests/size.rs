@@ -16,7 +16,7 @@ fn crowd(events: usize) -> Log {
         let ms = u64::from(n) * 1000;
         for replica in ["A", "B", "C", "D", "E", "F", "G", "H", "I"] {
             let attempt = format!("{replica}.1.{n}");
-            log.due(ms, &attempt, i64::from(n)).granted(ms + 1, &attempt, Some(n.into()), Some(ms + 900));
+            log.due(ms, &attempt, i64::from(n)).acquired(ms + 1, &attempt, Some(n.into()), Some(ms + 900));
             log.entered(ms + 2, &attempt).accepted(ms + 300, &attempt, i64::from(n), Some(n.into()));
             log.left(ms + 350, &attempt).command("release", &attempt, [ms + 351, ms + 353], Some(ms + 352), 0);
             log.finished(ms + 354, &attempt, i64::from(n), Outcome::Executed);

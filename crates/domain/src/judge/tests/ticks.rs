@@ -26,7 +26,7 @@ impl Log {
     }
 
     fn takes(&mut self, ms: u64, attempt: &str) -> &mut Self {
-        self.fired(ms, attempt).granted(ms + 1, attempt, None, Some(ms + 3000)).entered(ms + 2, attempt)
+        self.fired(ms, attempt).acquired(ms + 1, attempt, None, Some(ms + 3000)).entered(ms + 2, attempt)
     }
 
     fn pays(&mut self, ms: u64, attempt: &str) -> &mut Self {
@@ -99,7 +99,7 @@ fn a_paid_tick_is_over_when_its_last_replica_is() {
 fn only_a_known_key_is_an_ignored_repeat() {
     let repeat = |guard| {
         let answer = EffectAnswer::Rejected(guard);
-        Log::running().pays(210, "A.1.1").takes(300, "B.1.1").settled(510, "B.1.1", 1, None, answer).says()
+        Log::running().pays(210, "A.1.1").takes(300, "B.1.1").settled(510, "B.1.1", 1, answer).says()
     };
     assert_eq!(repeat(Guard::UniqueSlot), "paid once (repeat ignored)");
     assert_eq!(repeat(Guard::MaxSeen), "paid once");

@@ -3,6 +3,7 @@ use domain::event::{CommandName, Source};
 use domain::ids::{AttemptId, Gate, Slot, Token};
 use domain::machine::Outcome;
 use domain::setup::{Gated, SetupChange};
+use domain::test_log;
 
 use super::*;
 use crate::run::ActError;
@@ -10,7 +11,7 @@ use crate::run::ActError;
 /// Builds a log from events with times in milliseconds.
 #[derive(Default)]
 struct Log {
-    events: Vec<Arc<Event>>,
+    written: test_log::Log,
     step: u32,
 }
 
@@ -24,17 +25,13 @@ fn attempt(replica: &str) -> AttemptId {
 
 impl Log {
     fn new(setup: Setup) -> Log {
-        let (run, name, title) = (String::new(), "live".to_owned(), "A live session".to_owned());
-        let (script, setup, catalog) = (String::new(), Box::new(setup), Vec::new());
         let mut log = Log::default();
-        log.record(0, Kind::Began { run, name, title, tag: None, script, wall_ms: 0, setup, catalog });
+        log.written.began("live", None, setup);
         log
     }
 
     fn record(&mut self, at_ms: u64, kind: Kind) {
-        let seq = self.events.len() as u64 + 1;
-        let event = Event { seq, at_us: at_ms * 1000, until_us: None, source: Source::Runner, kind };
-        self.events.push(Arc::new(event));
+        self.written.add(at_ms, Source::Runner, kind);
     }
 
     fn act(&mut self, at_ms: u64, text: &str) {
@@ -77,9 +74,13 @@ impl Log {
         );
     }
 
+    fn scenario(&self) -> Scenario {
+        of_log(&self.written.events.iter().cloned().map(Arc::new).collect::<Vec<_>>())
+    }
+
     /// Returns the replay steps generated from this log. Also checks that the generated TOML parses.
     fn steps(&self) -> Vec<String> {
-        let scenario = of_log(&self.events);
+        let scenario = self.scenario();
         if !scenario.steps.is_empty() {
             let text = scenario.to_toml();
             Scenario::parse(&text).unwrap_or_else(|problems| panic!("{text}\n{problems:#?}"));
@@ -184,7 +185,7 @@ fn changes_of_the_set_up_before_a_reset_are_kept() {
     log.record(20, Kind::Set { change, setup: Box::new(Setup { lease_ms: 900, ..live() }) });
     log.act(30, "reset = true");
     log.act(40, FIRE);
-    let scenario = of_log(&log.events);
+    let scenario = log.scenario();
     assert_eq!((scenario.setup.lease_ms, scenario.setup.replicas.concat()), (900, "ABCD".to_owned()));
     assert_eq!(log.steps(), [FIRE]);
 }
@@ -202,7 +203,7 @@ fn a_saved_session_has_no_timers() {
     let mut log = Log::new(Setup { cron: true, ..live() });
     log.act(0, "set = { every_s = 2 }");
     log.act(0, "set = { lease_ms = 900, every_s = 2 }");
-    let scenario = of_log(&log.events);
+    let scenario = log.scenario();
     assert!(scenario.timed && !scenario.setup.cron);
     assert_eq!(log.steps(), ["set = { lease_ms = 900 }"]);
     let fire = Fire { schedule: "send-digests".to_owned(), to: None, again: false };
