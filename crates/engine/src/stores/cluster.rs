@@ -11,7 +11,7 @@ use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use tokio::io::AsyncWriteExt;
 
 use super::programs::Postgres;
-use super::{START_LIMIT, StoreError, at, environment, log_file, log_tail, private_folder};
+use super::{START_LIMIT, StoreError, at, environment, log_file, log_tail, private_folder, scram};
 use crate::warden::limits::ResourceLimits;
 use crate::warden::{Io, Process, Spawn, User, Warden};
 
@@ -81,7 +81,7 @@ impl Cluster {
         let folder = self.data.parent().unwrap_or(&self.data);
         private_folder(&self.data, launcher.user.as_ref())?;
         let password = folder.join("initdb.password");
-        write_private(&password, &self.password, launcher.user.as_ref())?;
+        write_private(&password, &scram::verifier(&self.password), launcher.user.as_ref())?;
         let args = [
             format!("--pgdata={}", self.data.display()),
             format!("--username={SUPERUSER}"),

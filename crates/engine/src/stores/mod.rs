@@ -10,6 +10,7 @@
 //! | [`fetched`] | the programs that the scripts have put into the cache folder |
 //! | [`user`] | the unprivileged user that stores run as, and which folders it can access |
 //! | [`cluster`] | creates, starts and stops a Postgres cluster |
+//! | `scram` | hashes a cluster's password, so that a login is quick |
 //! | [`sockets`] | folders for Unix sockets, whose paths must be short |
 //! | [`template`] | the cluster that each arena's cluster is copied from |
 //! | [`reader`] | read-only access, for the statements of assertions |
@@ -24,6 +25,7 @@ pub mod memory;
 pub mod programs;
 pub mod reader;
 pub mod redis_node;
+mod scram;
 pub mod sockets;
 pub mod template;
 pub mod user;

@@ -61,7 +61,7 @@ datestyle = 'iso, mdy'
 ";
 
 /// Bump this version when the code that builds the template cluster changes, to force a rebuild.
-const FORMAT: &str = "4";
+const FORMAT: &str = "5";
 
 const SHUTDOWN_LIMIT: Duration = Duration::from_secs(20);
 

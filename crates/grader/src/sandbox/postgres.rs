@@ -82,7 +82,7 @@ fn recipe(version: (u32, u32)) -> TemplateRecipe {
         kind: "homework",
         settings: format!("{SETTINGS}{notices}"),
         logins: "local attempt hw_learner,hw_grader trust",
-        format: "1",
+        format: "2",
         sources: vec![FILL.as_bytes().to_vec()],
         fill: |cluster| Box::pin(fill(cluster)),
     }
