@@ -38,25 +38,30 @@ make_page() {
         return
     fi
     step "A compiler for wasm" get_wasm_toolchain
-    step "The page" build_page true
+    step "The page" build_page
 }
 
-# build_page COMMAND...: runs the command while the wasm compiles, which for a long while needs only one core.
+# build_page [COMMAND...]: runs the command while the wasm compiles, which for a long while needs only one core.
 build_page() {
     rm -f "$PAGE_STAMP"
     mkdir -p "$ROOT/target"
     page_settings >"$PAGE_STAMP.new"
-    # Nothing flows through this pipe. Unlike `&`, it keeps both in the foreground, where Ctrl-C reaches them. Their two
-    # progress bars would overwrite each other.
-    CARGO_TERM_PROGRESS_WHEN=never "$@" >&2 | CARGO_TERM_PROGRESS_WHEN=never compile_frontend || return
+    if [ $# -gt 0 ] && has_plenty_of_memory; then
+        # Nothing flows through this pipe. Unlike `&`, it keeps both in the foreground, where Ctrl-C reaches them. Their
+        # two progress bars would overwrite each other. With one job less than there are cores, the wasm ends at about
+        # the same time as the program's libraries.
+        CARGO_TERM_PROGRESS_WHEN=never "$@" >&2 |
+            CARGO_TERM_PROGRESS_WHEN=never CARGO_BUILD_JOBS=${CARGO_BUILD_JOBS:--1} compile_frontend || return
+    else
+        compile_frontend && "$@" || return
+    fi
     pack_page && mv "$PAGE_STAMP.new" "$PAGE_STAMP"
 }
 
 compile_frontend() {
     case $PROFILE in
     dev) wasm_build -p frontend --profile quick --config "$ROOT/.cargo/dev-wasm.toml" ;;
-    # With one job less than there are cores, the wasm ends at about the same time as the program's libraries.
-    quick) wasm_build -p frontend --profile quick --jobs "${CARGO_BUILD_JOBS:--1}" ;;
+    quick) wasm_build -p frontend --profile quick ;;
     release) wasm_build -p frontend --profile wasm-release ;;
     esac
 }

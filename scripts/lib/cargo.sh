@@ -8,10 +8,16 @@
 # Incremental compilation makes the first build slower.
 export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0}
 
+# Two builds side by side, with huge pages, take up to 6 GB. Reads what the machine has free, and a container's limit.
+has_plenty_of_memory() {
+    awk -v needed=7e9 '/^MemAvailable:/ && $2 * 1024 < needed || /^[0-9]+$/ && $1 < needed { exit 1 }' \
+        <<<"$(cat /proc/meminfo /sys/fs/cgroup/memory.max 2>/dev/null || true)"
+}
+
 # with_huge_pages COMMAND...: huge pages save the compiler many page faults. Only for builds: Redis reads the same
 # variable.
 with_huge_pages() {
-    if [ -d /sys/kernel/mm/transparent_hugepage ]; then
+    if [ -d /sys/kernel/mm/transparent_hugepage ] && has_plenty_of_memory; then
         MALLOC_CONF=thp:always,metadata_thp:always "$@"
     else
         "$@"

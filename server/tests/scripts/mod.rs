@@ -1,5 +1,6 @@
 //! Tests of the scripts on other systems, simulated by a `PATH` with fake programs.
 
+mod build;
 mod checks;
 mod programs;
 
@@ -9,8 +10,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The programs that the scripts need before they install anything. Every Linux has them.
-const BASIC_PROGRAMS: &str = "awk basename bash cat chmod cp cut date dirname env find flock grep head ln mkdir mktemp mv \
-    realpath rm sed sort tail tee timeout touch xargs";
+const BASIC_PROGRAMS: &str = "awk basename bash cat chmod cp cut date dirname env find flock grep head ln mkdir mkfifo \
+    mktemp mv realpath rm sed sort tail tee timeout touch xargs";
 
 /// A simulated system of an ordinary user: a folder to use as `PATH` and `HOME`, with basic Unix tools and a test's fake
 /// programs.
