@@ -23,7 +23,7 @@ use testers::matrix::faults::{self, Fault};
 use testers::matrix::report::{Matrix, tally};
 use testers::matrix::timing::Timing;
 use testers::matrix::trial::CellError;
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, oneshot};
 use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
 
@@ -310,12 +310,18 @@ fn start(
 ) -> JoinSet<Result<Measured, CellError>> {
     let permits = Arc::new(Semaphore::new(jobs));
     let mut running = JoinSet::new();
+    // Tasks start in any order. A heavy cell that overtook a light one would leave cores idle before and after it.
+    let (_, mut previous) = oneshot::channel::<()>();
     for cell in cells {
         let (lab, permits, cancel) = (lab.clone(), permits.clone(), cancel.clone());
         let needed = u32::try_from(if cell.fault.heavy { jobs } else { 1 }).unwrap_or(u32::MAX);
+        let (started, next) = oneshot::channel();
+        let turn = std::mem::replace(&mut previous, next);
         running.spawn(async move {
+            _ = turn.await;
             // Acquiring cannot fail, because the semaphore is never closed.
             let _permits = permits.acquire_many_owned(needed).await;
+            drop(started);
             cell.measure(&lab, &cancel).await
         });
     }
