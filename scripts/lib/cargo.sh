@@ -8,7 +8,7 @@
 # Incremental compilation makes the first build slower.
 export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0}
 
-# Two builds side by side, with huge pages, take up to 6 GB. Reads what the machine has free, and a container's limit.
+# Two builds side by side, with huge pages, take about 5 GB. Reads what the machine has free, and a container's limit.
 has_plenty_of_memory() {
     awk -v needed=7e9 '/^MemAvailable:/ && $2 * 1024 < needed || /^[0-9]+$/ && $1 < needed { exit 1 }' \
         <<<"$(cat /proc/meminfo /sys/fs/cgroup/memory.max 2>/dev/null || true)"

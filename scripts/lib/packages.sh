@@ -34,6 +34,7 @@ package_name() {
     brew:chromium) echo google-chrome ;;
     dnf:chromium-driver | brew:chromium-driver) echo chromedriver ;;
     pacman:chromium-driver) echo chromium ;;
+    dnf:procps | pacman:procps) echo procps-ng ;;
     dnf:shellcheck) echo ShellCheck ;;
     pacman:python3) echo python ;;
     brew:npm) echo node ;;

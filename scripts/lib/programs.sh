@@ -124,14 +124,14 @@ need_postgres_of_data() {
     fetch_postgres "$major" || say "   Postgres $major could not be fetched"
 }
 
-# need_program PROGRAM [DEBIAN_PACKAGE]: for a program that works from any folder, and has its own name on conda-forge.
+# need_program PROGRAM [DEBIAN_PACKAGE [CONDA_PACKAGE]]: for a program that works from any folder.
 need_program() {
     local package=${2:-$1}
     if "$1" --version >/dev/null 2>&1; then return; fi
     if apt_offers "$package"; then
         fetch_with_apt "$1" "$package" "$1"
     else
-        fetch_with_conda "$1" "$1" "$1" || need "$package"
+        fetch_with_conda "$1" "${3:-$1}" "$1" || need "$package"
     fi
 }
 

@@ -46,7 +46,8 @@ fn complete_machine_has_no_problems_and_a_missing_page_is_found() {
     }
     let (status, text) = doctor(&["--data-dir", folder, "--port", "0", "--site-root", site]);
     assert_eq!(status, 0, "{text}");
-    for wanted in ["postgres", "redis", folder, "The lab can start."] {
+    assert!(!text.contains("is missing"), "{text}");
+    for wanted in ["postgres", "redis", folder, "The lab can start"] {
         assert!(text.contains(wanted), "{wanted} is not in\n{text}");
     }
 }

@@ -172,7 +172,7 @@ fn etcd_and_zookeeper_are_installed_only_on_request() {
     let system = without_redis();
     assert!(system.error_of("scripts/run").contains("packages: redis-server\n"));
     assert!(system.error_of("scripts/run --all-stores").contains("packages: redis-server etcd-server zookeeper\n"));
-    assert!(system.error_of("scripts/test").contains("packages: redis-server python3 curl\n"));
+    assert!(system.error_of("scripts/test").contains("packages: redis-server python3 curl procps\n"));
 }
 
 #[test]
