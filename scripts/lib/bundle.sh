@@ -60,7 +60,7 @@ build_page() {
 
 compile_frontend() {
     case $PROFILE in
-    dev) wasm_build -p frontend --profile quick --config "$ROOT/.cargo/dev-wasm.toml" ;;
+    dev) wasm_build -p frontend --profile quick --config "$ROOT/.cargo/dev.toml" ;;
     quick) wasm_build -p frontend --profile quick ;;
     release) wasm_build -p frontend --profile wasm-release ;;
     esac
