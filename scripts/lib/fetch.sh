@@ -31,7 +31,11 @@ add_fetched_to_path() {
 
 # one_at_a_time COMMAND...: lets the command wait while another script fetches programs.
 one_at_a_time() {
-    mkdir -p "$CACHE" || die "cannot create $CACHE. Set XDG_CACHE_HOME to a folder that you can write to"
+    # A read-only cache is an error only if something must be fetched.
+    if ! { mkdir -p "$CACHE" && touch "$CACHE/fetch.lock"; } 2>/dev/null; then
+        "$@"
+        return
+    fi
     {
         if have flock && ! flock --nonblock 9; then
             say "   waiting for another script that sets up programs"
@@ -51,7 +55,8 @@ own_apt() {
 update_own_apt() {
     if $APT_IS_UPDATED; then return; fi
     say "   reading apt's package lists"
-    mkdir -p "$APT_FOLDER/lists/partial" "$APT_FOLDER/archives/partial"
+    mkdir -p "$APT_FOLDER/lists/partial" "$APT_FOLDER/archives/partial" ||
+        die "cannot write to $CACHE. Set XDG_CACHE_HOME to a folder that you can write to"
     quietly own_apt apt-get update || true
     APT_IS_UPDATED=true
 }

@@ -66,6 +66,7 @@ need_store() {
     elif [ -n "$3" ]; then
         BY_HAND+=("$problem Install a newer version. $conda")
     else
+        [ "$(package_manager)" = brew ] || say "   $1 is missing. $conda"
         need "$4"
     fi
 }

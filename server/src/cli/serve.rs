@@ -11,9 +11,12 @@ use std::time::Duration;
 
 use clap::Args as ClapArgs;
 use domain::setup::Setup;
+use engine::data_dir::DataDir;
 use engine::error::LabError;
 use engine::lab::{Lab, LabConfig};
 use engine::output;
+use engine::stores::programs::Postgres;
+use engine::stores::user::store_user;
 use futures_util::future::OptionFuture;
 use testers::application::Application;
 use tokio::net::TcpListener;
@@ -24,6 +27,7 @@ use crate::cli::app::file as app_file;
 use crate::cli::schedule::file::CatalogFile;
 use crate::control::Control;
 use crate::control::archive::RunArchive;
+use crate::control::cluster_folder::ClusterFolder;
 use crate::http::problem::Causes;
 use crate::http::{App, homework, listen, metrics, origin, router, sse};
 use crate::live::{Limits, Sessions};
@@ -132,7 +136,7 @@ async fn serve(args: Args, shutdown: CancellationToken) -> Result<(), ServeError
 
     // This goes to standard error, because scripts read the address from the first line of standard output.
     output::error("setting up the stores; the first start takes a few seconds ...");
-    let lab = Lab::open(args.lab).await?;
+    let lab = open_lab(args.lab).await?;
     if let Err(error) = engine::own::load_all(&lab, &programs).await {
         lab.close().await;
         return Err(error.into());
@@ -142,6 +146,17 @@ async fn serve(args: Args, shutdown: CancellationToken) -> Result<(), ServeError
     let served = serve_lab(&lab, listener, &shutdown, site, names, application, sessions).await;
     lab.close().await;
     served
+}
+
+/// If there is no Postgres at all, the error names the version that stored progress needs, because no other would help.
+async fn open_lab(config: LabConfig) -> Result<Arc<Lab>, LabError> {
+    if config.postgres_url.is_none() && config.database_url.is_none() && Postgres::find().is_err() {
+        let data = DataDir::open(config.data_dir.as_deref(), store_user()?.as_ref())?;
+        if let Some(major) = ClusterFolder::of(&data).version()? {
+            Postgres::find_major(major)?;
+        }
+    }
+    Lab::open(config).await
 }
 
 /// Serves HTTP requests until shutdown, then saves all live sessions. The caller must close the lab.

@@ -81,6 +81,14 @@ fn store_that_no_longer_runs_is_fetched_again() {
 }
 
 #[test]
+fn unusable_cache_is_an_error_only_if_something_must_be_fetched() {
+    let system = with_apt("99.0.1");
+    system.write(".cache", "a file stops root too");
+    assert!(system.error_of(STORES).contains("Set XDG_CACHE_HOME"));
+    system.and(&[("redis-server", "echo v=7.0.15")]).output_of(STORES);
+}
+
+#[test]
 fn failed_download_names_the_cause_and_leaves_no_program() {
     let system = with_apt("99.0.1").and(&[("apt-get", "echo 'Temporary failure resolving'; exit 100")]);
     let errors = system.error_of(STORES);

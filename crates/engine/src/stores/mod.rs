@@ -45,7 +45,7 @@ pub const MAX_SOCKET_PATH: usize = 103;
 
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
-    #[error("{program} was not found. {install}\nIn a checkout, scripts/run can fetch it without root")]
+    #[error("{program} was not found. (In a checkout, scripts/run can fetch it without root.) {install}")]
     Missing {
         program: &'static str,
         /// Installation instructions for the missing program.
@@ -55,7 +55,7 @@ pub enum StoreError {
         "your progress was stored by Postgres {major}, which is not installed, and only that version can open it. \
          Nothing is lost. {install} Without root, scripts/run fetches it if apt has that version, or if micromamba is \
          installed. To move the data to a newer version afterwards, see \"Upgrade Postgres\" in \
-         docs/installation.md. To start without it, choose an empty folder with --data-dir"
+         docs/installation.md. To start without your progress, choose an empty folder with --data-dir"
     )]
     MissingMajor { major: u32, install: String },
     #[error("{program} is {found}, but the lab needs {needed} or newer. {install}")]
