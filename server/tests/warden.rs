@@ -222,7 +222,9 @@ async fn a_killed_server_leaves_no_processes() {
     assert!(processes_of(data.path()).len() > 10, "{:#?}", processes_of(data.path()));
     server.child.kill().unwrap();
     server.child.wait().unwrap();
-    until("nothing of the lab is left", || processes_of(data.path()).is_empty() && state(warden).is_none()).await;
+    // If an earlier test has opened a lab in this process, this process adopts the warden, which then stays a zombie.
+    let has_exited = || matches!(state(warden), None | Some('Z'));
+    until("nothing of the lab is left", || processes_of(data.path()).is_empty() && has_exited()).await;
 }
 
 #[tokio::test]
