@@ -122,7 +122,13 @@ impl Record {
         if last.state != LockState::Held {
             return None;
         }
-        last.owner.as_ref().map(|owner| owner.replica.as_str())
+        let owner = last.owner.as_ref()?;
+        // The reading that shows a release may come only after the holder has finished.
+        let finished_us = self.attempts.get(owner).and_then(|attempt| attempt.finished_us());
+        if finished_us.is_some_and(|finished_us| finished_us <= at.at_us) {
+            return None;
+        }
+        Some(&owner.replica)
     }
 
     /// Finds the first reading that shows a lock in `state`, and has not ended before `since_us`.
@@ -137,4 +143,21 @@ impl Record {
 fn was_ready(process: &Process, due: Moment) -> bool {
     let ready = process.ready.is_some_and(|ready| ready.at_us.saturating_add(MAX_DELAY_US) < due.at_us);
     ready && process.gone.is_none_or(|gone| gone.at_us > due.at_us)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::lesson::test_log::*;
+
+    #[test]
+    fn a_fault_after_the_release_hits_no_holder_even_if_the_store_is_read_later() {
+        let hits_at = |ms| {
+            let mut log = Log::new("", Setup::default());
+            log.due(10, "A.1.1", 1).store_reports(20, LockState::Held, Some("A.1.1"));
+            log.finished(50, "A.1.1", 1, Outcome::Executed).store_reports(90, LockState::Free, None);
+            log.fault(ms, 1, Fault::Pause { process: ProcessName::Replica("A".to_owned()) }, true);
+            Record::of(&log.events).has_hit()
+        };
+        assert_eq!([15, 30, 60, 95].map(hits_at), [false, true, false, false]);
+    }
 }
