@@ -84,9 +84,22 @@ fn every_cell_has_the_expected_result() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn every_cell_of_an_incident_has_the_expected_outcome() {
-    for options in ["--guards all --faults everyday", "--guards all --retry"] {
-        measure(options, Incident::ALL.len() * strategy::ALL.len() * (1 + Guard::ALL.len()));
+    for flag in ["", " --retry"] {
+        let options = format!("--guards all --faults {}{flag}", Incident::ALL.map(Incident::name).join(","));
+        measure(&options, Incident::ALL.len() * strategy::ALL.len() * (1 + Guard::ALL.len()));
     }
+}
+
+#[test]
+fn partition_and_restart_tell_lease_row_lock_and_key_apart() {
+    let options = "--retry --faults network-partition,store-restarts --strategies pg-lease,pg-row-lock,redis-set-nx";
+    let cells = measure(options, 6);
+    let outcomes = |strategy: &str| -> Value {
+        cells.iter().filter(|cell| cell["strategy"] == strategy).map(|cell| cell["outcome"].clone()).collect()
+    };
+    assert_eq!(outcomes("pg-lease"), json!(["twice", "once"]));
+    assert_eq!(outcomes("pg-row-lock"), json!(["late", "twice"]));
+    assert_eq!(outcomes("redis-set-nx"), json!(["twice", "twice"]));
 }
 
 #[test]

@@ -16,11 +16,13 @@ pub enum Incident {
     LongPause,
     LostReply,
     StoreFailsOver,
+    NetworkPartition,
+    StoreRestarts,
 }
 
 impl Incident {
     /// In the order of the matrix.
-    pub const ALL: [Incident; 8] = [
+    pub const ALL: [Incident; 10] = [
         Incident::WakeTogether,
         Incident::LateTimer,
         Incident::LongJob,
@@ -28,6 +30,8 @@ impl Incident {
         Incident::CrashAfterPaying,
         Incident::LongPause,
         Incident::LostReply,
+        Incident::NetworkPartition,
+        Incident::StoreRestarts,
         Incident::StoreFailsOver,
     ];
 
@@ -51,7 +55,10 @@ impl Incident {
 
     /// Whether the incident strikes the lock's store, and so cannot happen without a lock.
     pub const fn needs_store(self) -> bool {
-        matches!(self, Incident::LostReply | Incident::StoreFailsOver)
+        matches!(
+            self,
+            Incident::LostReply | Incident::NetworkPartition | Incident::StoreRestarts | Incident::StoreFailsOver
+        )
     }
 
     const fn words(self) -> (&'static str, &'static str, &'static str) {
@@ -65,6 +72,10 @@ impl Incident {
             Incident::CrashAfterPaying => ("crash-after-paying", "Crash after paying", "A dies before it can finish"),
             Incident::LongPause => ("long-pause", "Long pause", "A freezes until its lease is over"),
             Incident::LostReply => ("lost-reply", "Lost reply", "A never hears that it got the lock"),
+            Incident::NetworkPartition => {
+                ("network-partition", "Network partition", "A loses the store, but still pays")
+            }
+            Incident::StoreRestarts => ("store-restarts", "The store restarts", "A holds the lock, and then B asks"),
             Incident::StoreFailsOver => {
                 ("store-fails-over", "The store fails over", "Its standby has not seen A’s lock")
             }

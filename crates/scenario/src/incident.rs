@@ -3,16 +3,19 @@
 //! A script has only moves that a learner can make in the lab, and never waits for the clock. It needs no branches,
 //! because a `step` does nothing if the replica has no move left.
 
-use domain::action::{Action, Fire, Links, Milestone};
+use domain::action::{Action, Fire, Links, Milestone, NodeAction, PostgresAction};
 use domain::ids::Endpoint;
 use domain::incident::Incident;
 use domain::setup::{Gated, Handler, Setup};
-use domain::strategy::{Info, LockAt, SYNC_STANDBY};
+use domain::strategy::{Info, LockAt, SYNC_STANDBY, restart_delay_ms};
 
 use crate::{Expect, Scenario, Step};
 
 const A: &str = "A";
 const B: &str = "B";
+
+/// A restart takes real time, which the short lease of an own lock would not outlast.
+const OWN_RESTART_LEASE_MS: u64 = 60_000;
 
 /// The scenario of one tick with this incident. `None` if the incident cannot happen to the lock.
 pub fn script(incident: Incident, wanted: &Setup) -> Option<Scenario> {
@@ -28,6 +31,8 @@ pub fn script(incident: Incident, wanted: &Setup) -> Option<Scenario> {
         Incident::CrashAfterPaying => script.crash(Milestone::Leave),
         Incident::LongPause => script.long_pause(),
         Incident::LostReply => script.lost_reply(),
+        Incident::NetworkPartition => script.partition(),
+        Incident::StoreRestarts => script.restart(*info.uses.first()?),
         Incident::StoreFailsOver => script.fail_over(),
     }
     Some(Scenario {
@@ -61,6 +66,9 @@ fn adapted(incident: Incident, wanted: &Setup) -> Setup {
     if incident == Incident::LongJob {
         setup.handler = Handler::Stubborn;
         setup.work_ms = setup.lease_ms.next_multiple_of(1000) / 2 * 3;
+    }
+    if incident == Incident::StoreRestarts && setup.strategy.own().is_some() {
+        setup.lease_ms = setup.lease_ms.max(OWN_RESTART_LEASE_MS);
     }
     setup
 }
@@ -117,7 +125,7 @@ impl Script {
     fn lost_reply(&mut self) {
         self.wake(&[A, B]);
         self.run(A, Milestone::Send);
-        self.actions.push(Action::LoseReply(Links { replica: vec![A.to_owned()], endpoint: self.info.uses.to_vec() }));
+        self.actions.push(Action::LoseReply(self.links_of_a()));
         self.step(A);
         self.run(B, Milestone::Done);
         self.run(A, Milestone::Done);
@@ -128,6 +136,31 @@ impl Script {
         }
         self.retry(B, Milestone::Done);
         self.retry(A, Milestone::Done);
+    }
+
+    /// A is cut off from the store for one lease, and pays before the network is back.
+    fn partition(&mut self) {
+        self.meet();
+        self.actions.extend([Action::Cut(self.links_of_a()), Action::PassLease]);
+        self.retry(B, Milestone::Done);
+        self.run(A, Milestone::Leave);
+        self.actions.push(Action::Heal { links: self.links_of_a(), drop: false });
+        self.run(A, Milestone::Done);
+    }
+
+    fn restart(&mut self, store: Endpoint) {
+        self.wake(&[A]);
+        self.run(A, Milestone::Effect);
+        if store == Endpoint::Postgres {
+            self.actions.push(Action::Postgres(PostgresAction::Restart));
+        } else {
+            self.actions.push(Action::Node(NodeAction::Kill(store)));
+            // A node that waits out the lease comes back only after this tick.
+            if restart_delay_ms(&self.setup) == 0 {
+                self.actions.push(Action::Node(NodeAction::Start(store)));
+            }
+        }
+        self.challenge();
     }
 
     fn fail_over(&mut self) {
@@ -144,6 +177,11 @@ impl Script {
             self.run(A, Milestone::Effect);
         }
         self.actions.push(Action::Failover(store));
+        self.challenge();
+    }
+
+    /// B gets the tick only now. If it gets the lock too, A pays first.
+    fn challenge(&mut self) {
         self.wake(&[B]);
         self.run(B, Milestone::Effect);
         self.run(A, Milestone::Done);
@@ -155,6 +193,10 @@ impl Script {
         self.wake(&[A, B]);
         self.run(A, Milestone::Effect);
         self.run(B, Milestone::Done);
+    }
+
+    fn links_of_a(&self) -> Links {
+        Links { replica: vec![A.to_owned()], endpoint: self.info.uses.to_vec() }
     }
 
     fn wake(&mut self, replicas: &[&str]) {
@@ -201,9 +243,22 @@ mod tests {
             "etcd-lease store-fails-over",
             "k8s-lease store-fails-over",
             "none lost-reply",
+            "none network-partition",
             "none store-fails-over",
+            "none store-restarts",
             "zookeeper store-fails-over",
         ];
         assert_eq!(left_out, expected);
+    }
+
+    #[test]
+    fn restart_does_not_wait_for_a_node_that_stays_away_for_a_lease() {
+        let starts_the_node = |strategy: &str| {
+            let setup = Setup { strategy: strategy.into(), ..Setup::by_hand() };
+            let steps = script(Incident::StoreRestarts, &setup).unwrap().steps;
+            steps.iter().any(|step| matches!(step.action, Action::Node(NodeAction::Start(_))))
+        };
+        assert!(starts_the_node("redlock"));
+        assert!(!starts_the_node("redlock/delayed-restart"));
     }
 }

@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use clap::Args as ClapArgs;
 use domain::guard::Guard;
+use domain::incident::Incident;
 use domain::matrix::Coverage;
 use domain::setup::StrategyName;
 use domain::strategy;
@@ -38,13 +39,14 @@ pub struct Args {
     /// Strategies, separated by commas; `strategy/mutant` for a broken variant (default: all strategies).
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     strategies: Vec<String>,
-    /// Faults, separated by commas; `everyday` for the eight of the page's first view (default: all the others).
+    /// Faults, separated by commas; `everyday` for those of the page's first view, except network-partition and
+    /// store-restarts, which run only by name (default: those under "More faults").
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     faults: Vec<String>,
     /// The bank's checks, separated by commas: none, max-seen, current-epoch, unique-slot, or all.
     #[arg(long, value_name = "NAMES", value_delimiter = ',', default_value = "none")]
     guards: Vec<String>,
-    /// Let a replica that skipped a tick ask again. Applies to the everyday faults, and makes them the default.
+    /// Let a replica that skipped a tick ask again. Applies to the everyday faults, and makes `everyday` the default.
     #[arg(long)]
     retry: bool,
     /// Exit with 1 unless each tick is paid once or late under these faults, and not by a former holder. Without a check
@@ -73,11 +75,17 @@ pub fn main(args: Args) -> ExitCode {
     command::run(selection, lab, |selection, lab, cancel| measure(args, selection, lab, cancel))
 }
 
-/// The name that stands for all incidents.
+/// The name that stands for the incidents, except those of [`ONLY_BY_NAME`].
 const EVERYDAY: &str = "everyday";
+/// Users' builds rely on the exit code of `--require everyday`, so that group does not grow.
+const ONLY_BY_NAME: [Incident; 2] = [Incident::NetworkPartition, Incident::StoreRestarts];
+
+fn is_in_everyday(fault: &Fault) -> bool {
+    fault.incident.is_some_and(|incident| !ONLY_BY_NAME.contains(&incident))
+}
 
 fn named(name: &str) -> impl Iterator<Item = &'static Fault> {
-    faults::ALL.iter().filter(move |fault| fault.name == name || (name == EVERYDAY && fault.incident.is_some()))
+    faults::ALL.iter().filter(move |fault| fault.name == name || (name == EVERYDAY && is_in_everyday(fault)))
 }
 
 /// The part of the matrix to measure.
@@ -130,8 +138,10 @@ impl Selection {
                 }
             }
         }
-        if faults.is_empty() {
-            faults.extend(faults::ALL.iter().filter(|fault| fault.incident.is_some() == args.retry));
+        if faults.is_empty() && args.retry {
+            faults.extend(named(EVERYDAY));
+        } else if faults.is_empty() {
+            faults.extend(faults::ALL.iter().filter(|fault| fault.incident.is_none()));
         }
         let has_everyday = faults.iter().any(|fault| fault.incident.is_some());
         if args.retry && !has_everyday {
@@ -346,4 +356,29 @@ fn record(folder: &Path, measured: &Measured) -> Result<(), String> {
         tester::save_run(folder, &format!("{name}{suffix}"), &Export::new(scenario.clone(), events.clone()))?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::{Command, FromArgMatches};
+
+    use super::*;
+
+    fn selected(line: &str) -> Vec<&'static str> {
+        let matches = Args::augment_args(Command::new("matrix")).try_get_matches_from(line.split(' ')).unwrap();
+        let selection = Selection::read(&Args::from_arg_matches(&matches).unwrap()).unwrap();
+        selection.faults.iter().map(|fault| fault.name).collect()
+    }
+
+    #[test]
+    fn partition_and_restart_run_only_by_name() {
+        let everyday = "wake-together late-timer long-job crash-before-paying crash-after-paying long-pause \
+                        lost-reply store-fails-over";
+        for line in ["matrix --faults everyday", "matrix --require everyday", "matrix --retry"] {
+            assert_eq!(selected(line).join(" "), everyday, "{line}");
+        }
+        assert!(selected("matrix").into_iter().all(|name| Incident::named(name).is_none()));
+        let by_name = selected("matrix --retry --faults network-partition,store-restarts");
+        assert_eq!(by_name, ["network-partition", "store-restarts"]);
+    }
 }

@@ -73,7 +73,7 @@ impl Trial {
             Trial::KillAfterEffect => Incident::CrashAfterPaying.title(),
             Trial::Pause => Incident::LongPause.title(),
             Trial::Cut => "Cut off from the store",
-            Trial::StoreRestart => "The store restarts",
+            Trial::StoreRestart => Incident::StoreRestarts.title(),
             Trial::StoreEmptied => "Redis comes back empty",
             Trial::RollingRestart => "Deployment",
             Trial::LongJob => Incident::LongJob.title(),

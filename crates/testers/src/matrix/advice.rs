@@ -95,7 +95,7 @@ pub fn explain(fault: &str, setup: &Setup, figures: &Figures, profile: &Profile,
         "lost-reply-to-release" => OWN_TOKEN.to_owned(),
         // The remedies below are for gaps that no lock of this kind can close.
         _ if gap == Some(Gap::OnlyThisLock) && setup.guard.is_empty() && fault != "late-effect" => FIND_THE_BUG.to_owned(),
-        "pause-past-lease" | "late-effect" | "long-pause" => format!(
+        "pause-past-lease" | "late-effect" | "long-pause" | "network-partition" => format!(
             "No check in the lock holder can prevent a late payment. Instead, {add_fence}let the bank refuse \
              payments with an outdated fencing token. The usual check (--guards max-seen) does so once the new holder \
              has paid; asking the lock's store (--guards current-epoch) does so at once. Without fencing, an \

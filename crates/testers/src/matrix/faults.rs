@@ -199,6 +199,8 @@ pub const ALL: &[Fault] = &[
     everyday(Incident::CrashAfterPaying, &[Holder, LeaseEnds]),
     everyday(Incident::LongPause, &[Holder, LeaseEnds]),
     everyday(Incident::LostReply, &[]),
+    everyday(Incident::NetworkPartition, &[Holder, LeaseEnds]),
+    everyday(Incident::StoreRestarts, WITHIN_LEASE),
     everyday(Incident::StoreFailsOver, FAILOVER),
     Fault {
         without_lock: true,
