@@ -326,6 +326,5 @@ fn obstacle(script: &Script, info: &Info) -> Option<Obstacle> {
 
 /// Whether a strategy has a column without "More locks".
 pub fn is_main(strategy: &str) -> bool {
-    film::LESSON_STRATEGIES.iter().any(|(name, _)| *name == strategy)
-        || strategy::ALL.iter().all(|info| info.name != strategy)
+    strategy::FIRST_VIEW.contains(&strategy) || strategy::ALL.iter().all(|info| info.name != strategy)
 }

@@ -10,7 +10,7 @@ async fn keys_make_moves_and_a_command_leads_to_its_state() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
     one.to_lab(&lab).await;
-    one.choose_in("MoreLocks", &["Row lock"]).await;
+    one.press("Row lock").await;
     one.reads("[data-step=A]", "acquire").await;
     for (key, button, text) in [
         ('1', "step", "run"),

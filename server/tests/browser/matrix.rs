@@ -37,7 +37,7 @@ async fn guess_race_and_watch() {
     chrome.client.find(Locator::Css("#cell [name=race]")).await.unwrap().click().await.unwrap();
     let paid =
         "return [...document.querySelectorAll('.mx-lane')].map(lane => lane.querySelectorAll('.st-payment').length)
-        .join() === '2,1,1,1,1'";
+        .join() === '2,1,1,1,1,1'";
     chrome.until_within(RUN_LIMIT, "the race has played up to its payments", paid).await;
     chrome.until("its address, without a reload", "return window.same && location.search.includes('race=')").await;
     for width in [390, 768, 1024, 1440] {
@@ -58,7 +58,7 @@ async fn phone_shows_one_fault_and_explains_a_result_in_its_cell() {
     open(&chrome, &lab, "").await;
     chrome.client.find(Locator::Css("[aria-label='Next fault']")).await.unwrap().click().await.unwrap();
     let shown = "const cells = [...document.querySelectorAll('.og td')].filter(cell => cell.offsetParent);
-        return cells.length === 5 && cells[0].querySelector('#c-none-late-timer')";
+        return cells.length === 6 && cells[0].querySelector('#c-none-late-timer')";
     chrome.until("the second fault", shown).await;
     chrome.button("predict", "none/late-timer/twice").await;
     chrome.until_within(RUN_LIMIT, "the way to the run", &shows("none", "late-timer", "Watch the run")).await;
@@ -166,7 +166,7 @@ async fn table_scrolls_to_the_column_of_a_linked_cell() {
         return cell.getBoundingClientRect().bottom < innerHeight";
     chrome.until("the cell is marked and visible", is_marked).await;
     let columns = "return document.querySelectorAll('.og thead th + th').length";
-    assert_eq!(chrome.script(columns).await, 5);
+    assert_eq!(chrome.script(columns).await, 6);
     chrome.press("More locks").await;
     chrome.until("all strategies", &format!("{columns} === {}", domain::strategy::ALL.len())).await;
     chrome.close().await;

@@ -122,10 +122,10 @@ fn first_view_has_the_incidents_and_a_link_shows_what_it_names() {
         (page.rows.len(), page.strategies.len())
     };
     let faults = testers::matrix::faults::ALL.len();
-    assert_eq!(size(""), (10, 5));
-    assert_eq!(size("cell=pg-claim/pause-past-lease"), (faults - 2, 5), "the rows of etcd and ZooKeeper are left out");
+    assert_eq!(size(""), (10, 6));
+    assert_eq!(size("cell=pg-claim/pause-past-lease"), (faults - 2, 6), "the rows of etcd and ZooKeeper are left out");
     assert_eq!(size("cell=zookeeper/cut-off"), (faults, domain::strategy::ALL.len()));
-    assert_eq!(size("race=lost-reply"), (1, 4));
+    assert_eq!(size("race=lost-reply"), (1, 5));
     assert_eq!(size("race=coordinator-restart"), (1, 3));
 }
 

@@ -18,7 +18,7 @@ pub(super) fn grid(state: MatrixState) -> AnyView {
         let place = state.place.get();
         let target = match before {
             Some(before) if before.rows != place.rows => Some(".og-divider + tr + tr + tr th"),
-            Some(before) if before.columns != place.columns => Some(".og .current td:nth-child(9)"),
+            Some(before) if before.columns != place.columns => Some(".og .current td:nth-child(10)"),
             Some(_) => None,
             None if place.cell.is_some() => Some(".og .selected"),
             None => Some(".og .current th"),

@@ -3,7 +3,8 @@
 use std::ops::RangeInclusive;
 
 use domain::setup::{Gated, Handler, Setup, SetupChange};
-use film::{LESSON_STRATEGIES, lock_title};
+use domain::strategy::FIRST_VIEW;
+use film::{lock_title, strategy_title};
 use leptos::prelude::*;
 
 use super::button::{button, face};
@@ -57,10 +58,11 @@ fn segment(
 
 fn locks(state: ViewState) -> AnyView {
     let is_chosen = move |name: &str| state.setup.read().strategy == name.into();
-    let first = LESSON_STRATEGIES.map(|(name, title)| {
+    let first = FIRST_VIEW.map(|name| {
+        let title = strategy_title(name).unwrap_or(name);
         segment(state, title, ["strategy", name], Start::lock(name), Signal::derive(move || is_chosen(name)))
     });
-    let is_other = move || !LESSON_STRATEGIES.iter().any(|(name, _)| is_chosen(name));
+    let is_other = move || !FIRST_VIEW.into_iter().any(is_chosen);
     let title = move || if is_other() { lock_title(&state.setup.read().strategy) } else { "More".to_owned() };
     view! {
         <form class="seg" class:lab-other=is_other method="post" action="/lab">

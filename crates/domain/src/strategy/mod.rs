@@ -49,6 +49,9 @@ pub const ALL: &[&Info] = &[
     &zookeeper::INFO,
 ];
 
+/// The strategies that lab and matrix show without "More locks".
+pub const FIRST_VIEW: [&str; 6] = ["none", "pg-lease", "pg-claim", "pg-row-lock", "redis-set-nx", "redlock"];
+
 /// Looks up a strategy by name. The name must not include a variant.
 pub fn info(name: &str) -> Option<&'static Info> {
     ALL.iter().copied().chain([&own::INFO]).find(|info| info.name == name)

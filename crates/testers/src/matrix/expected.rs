@@ -128,9 +128,9 @@ mod tests {
         table
     }
 
-    /// The outcomes of the incidents under the lesson's locks, with and without Retry.
+    /// The outcomes of the incidents under the locks of the first view, with and without Retry.
     fn incident_table() -> String {
-        let names = ["none", "pg-lease", "pg-claim", "redis-set-nx", "redlock"];
+        let names = domain::strategy::FIRST_VIEW;
         let mut table = format!("| | {} |\n|---|{}\n", names.join(" | "), "---|".repeat(names.len()));
         for incident in domain::incident::Incident::ALL {
             let outcome =

@@ -4,7 +4,7 @@ use domain::guard::Guard;
 use domain::incident::Incident;
 use domain::setup::{Gated, Setup, SetupChange};
 use domain::strategy;
-use film::{LESSON_STRATEGIES, lock_title};
+use film::lock_title;
 use serde::Serialize;
 
 use super::{DIVIDER, Entry, EntryKind, entry, stores_title, submenu};
@@ -54,13 +54,13 @@ fn choice(label: &str, how: &str, start: Start) -> Entry {
 }
 
 pub(super) fn all_locks(setup: &Setup) -> Vec<Entry> {
-    let first = LESSON_STRATEGIES.map(|(name, title)| choice(title, "", Start::lock(name)));
+    let first = strategy::FIRST_VIEW.map(|name| choice(&lock_title(&name.into()), "", Start::lock(name)));
     first.into_iter().chain([DIVIDER, submenu("More locks", more_locks(setup))]).collect()
 }
 
 pub(super) fn more_locks(setup: &Setup) -> Vec<Entry> {
     let title = |info: &strategy::Info| lock_title(&info.name.into());
-    let others = strategy::ALL.iter().filter(|info| LESSON_STRATEGIES.iter().all(|(name, _)| *name != info.name));
+    let others = strategy::ALL.iter().filter(|info| !strategy::FIRST_VIEW.contains(&info.name));
     let mut list: Vec<Entry> =
         others.map(|info| choice(&title(info), &stores_title(info.uses), Start::lock(info.name))).collect();
     if let Some(info) = strategy::info(&setup.strategy.strategy).filter(|info| !info.variants.is_empty()) {
