@@ -10,6 +10,8 @@
 //! | `focus` | moves the keyboard focus, and keeps it when the data changes |
 //! | `view` | the components |
 
+use domain::incident::Incident;
+use domain::strategy::pg_claim;
 use film::Show;
 use serde::{Deserialize, Serialize};
 
@@ -99,10 +101,13 @@ impl MatrixPage {
         self.cells().find(|cell| self.place.cell.as_ref() == Some(&cell.name))
     }
 
-    /// The cell that offers its guesses unasked: the first open one from the selected cell on.
+    /// The cell that offers its guesses unasked: the first open one from the selected cell on. Without a selection, the
+    /// search starts at a cell near the top that the lesson does not ask about.
     fn next_open(&self) -> Option<&CellName> {
-        let from_selected = self.cells().skip_while(|cell| self.place.cell.as_ref() != Some(&cell.name));
-        from_selected.chain(self.cells()).find(|cell| cell.state() == CellState::Open).map(|cell| &cell.name)
+        let suggested = CellName::new(pg_claim::INFO.name, Incident::LongJob.name());
+        let start = self.place.cell.as_ref().unwrap_or(&suggested);
+        let from_start = self.cells().skip_while(|cell| cell.name != *start);
+        from_start.chain(self.cells()).find(|cell| cell.state() == CellState::Open).map(|cell| &cell.name)
     }
 
     /// The index of the one row that a phone shows.

@@ -129,6 +129,17 @@ fn first_view_has_the_incidents_and_a_link_shows_what_it_names() {
     assert_eq!(size("race=coordinator-restart"), (1, 3));
 }
 
+#[test]
+fn first_suggested_guess_is_not_a_run_of_the_lesson() {
+    let lab = Served::start();
+    let page = Learner::new(&lab).page("/matrix");
+    let suggested = page.split("<td").find(|cell| cell.contains("mx-next")).unwrap();
+    assert!(suggested.contains("pg-claim/long-job/once"), "{suggested}");
+    for told in course::lesson::scripts::incidents() {
+        assert!(!suggested.contains(&format!("{}/{}/", told.strategy, told.incident.name())), "{told:?}");
+    }
+}
+
 #[tokio::test]
 async fn cancelling_ends_all_processes() {
     let lab = Served::start();

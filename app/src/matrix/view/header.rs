@@ -16,15 +16,13 @@ pub(super) const TITLE_ID: &str = "matrix-title";
 pub(super) fn header(state: MatrixState) -> AnyView {
     let raced = state.select(|page| page.race.as_ref().and(page.rows.first()).map(|row| row.heading.clone()));
     let title = move || raced.get().map_or("How is the tick paid?".to_owned(), |row| format!("Race: {}", row.title));
-    let lede = move || {
-        match raced.get() {
+    let lede = move || match raced.get() {
         Some(row) => view! { <p>{format!("{}. Each lock has a real run of its own.", row.detail)}</p> }.into_any(),
         None => view! {
-            <p class="mx-wide">"Click your guess in any cell, and it runs at once. What you ran in the lesson is filled in."</p>
+            <p class="mx-wide">"Click your guess in any cell, and it runs at once."</p>
             <p class="mx-narrow">"Tap your guess, and it runs at once."</p>
         }
         .into_any(),
-    }
     };
     let has_switch = memo(move || raced.get().is_none_or(|row| row.kind == RowKind::Incident));
     view! {
