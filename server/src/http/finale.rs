@@ -2,8 +2,8 @@
 //!
 //! | route | purpose |
 //! |---|---|
-//! | `GET /lesson/fix` | the switches and the six results; `?on=lock,retry` sets the switches |
-//! | `POST /lesson/fix` | `turn_on` or `turn_off` a switch, or `ask` for `hint`, `show` or `again` |
+//! | `GET /lesson/fix` | the switches and the six results; `?on=lock,retry` sets and frees the switches |
+//! | `POST /lesson/fix` | `turn_on` or `turn_off` a switch, or `ask` for `hint`, `show`, `again` or the `next` goal |
 //! | `GET /lesson/fix/{night}?on=…` | one night on the stage |
 //! | `GET /lesson/fix/in-effect` | the closing list |
 
@@ -86,6 +86,7 @@ fn request(fields: &[(String, String)]) -> Result<Request, TutorError> {
         Some(("turn_off", switch)) => Ok(Request::TurnOff(switch.parse()?)),
         Some(("ask", "hint")) => Ok(Request::Hint),
         Some(("ask", "show")) => Ok(Request::ShowMe),
+        Some(("ask", "next")) => Ok(Request::NextGoal),
         Some(("ask", "again")) => Ok(Request::RunAgain),
         _ => Err(TutorError::Bad(
             "The server does not know this button. The page may be outdated, so reload it.".to_owned(),

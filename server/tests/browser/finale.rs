@@ -21,17 +21,26 @@ async fn turn_on(learner: &Learner, switch: &str, score: &str) {
     assert_eq!(learner.script("return document.activeElement.value").await, switch, "the switch has lost the focus");
 }
 
+async fn next_goal(learner: &Learner, label: &str) {
+    learner.reads(".fix-goal", "You did it").await;
+    learner.press("Next goal").await;
+    learner.reads(".fix[data-ready] #fix-goal", label).await;
+    assert_eq!(learner.script("return document.activeElement.id").await, "fix-goal");
+    learner.sees("[value=lock]:disabled").await;
+}
+
 async fn fix_the_job(learner: Learner) {
     let lab = Served::start();
     learner.to_step(&lab, 8).await;
     learner.follow(".steps a[href='/lesson/fix']").await;
-    learner.sees("[value=retry]:disabled").await;
+    learner.sees("[value=key]:disabled").await;
     turn_on(&learner, "lock", "4 of 6").await;
     learner.reads(".fix-code .fix-new", "@SchedulerLock").await;
     learner.press("Hint").await;
     learner.sees(".fix-hint").await;
     learner.press("Show me").await;
     scores(&learner, "at-least", "5 of 6").await;
+    next_goal(&learner, "Goal 2 of 3").await;
     turn_on(&learner, "retry", "3 of 6").await;
     learner.reads(".fix-review", "The retry saved one night, and broke three.").await;
     learner.reads("[data-night=crash-after-paying]", "was once").await;
@@ -45,11 +54,17 @@ async fn fix_the_job(learner: Learner) {
     learner.inspect("night", true).await;
     learner.follow(".run-title a").await;
 
+    learner.sees("[value=key]:disabled").await;
+    turn_on(&learner, "renew", "4 of 6").await;
+    next_goal(&learner, "Goal 3 of 3").await;
     turn_on(&learner, "key", "6 of 6").await;
-    learner.reads(".fix-extra", "now 3").await;
     learner.sees(".steps [aria-current] .done").await;
-    turn_on(&learner, "renew", "6 of 6").await;
-    learner.reads(".fix-extra", "reached").await;
+    learner.sees("[value=lock]:enabled").await;
+    learner.resize(1366, 657).await;
+    learner.until("the page fits a laptop", "return document.documentElement.scrollHeight === 657").await;
+    learner.follow(".fix-tools [href$='on=key']").await;
+    scores(&learner, "key", "6 of 6").await;
+    learner.reads(".fix-review", "The key alone pays every night once.").await;
     learner.navigate_by(".fix-tools a.btn-main").await;
     learner.reads("main", "LockAssert.assertLocked()").await;
     learner.close().await;

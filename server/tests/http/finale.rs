@@ -5,7 +5,7 @@ use std::sync::Barrier;
 
 use app::lesson::finale::PATH;
 use app::lesson::finale::data::{BenchPage, NightLine, NightPage, NightStatus, Standing};
-use course::lesson::finale::Switches;
+use course::lesson::finale::{Goal, Switches};
 use domain::outcome::TickNote;
 
 use crate::common::learner::Learner;
@@ -82,6 +82,41 @@ fn each_switch_changes_the_nights_as_the_lesson_says() {
     assert_eq!(proved_nights(), 0);
     assert_eq!(other.post("/api/lesson/progress", &learner.json("/api/lesson/progress")).status, 204);
     assert_eq!(proved_nights(), 6);
+    assert_eq!(measured(&other).goal.title, Goal::Free.title());
+}
+
+#[test]
+fn a_goal_must_be_reached_and_then_stays() {
+    let mut lab = Served::start();
+    let learner = Learner::new(&lab);
+    press(&learner, "turn_on=lock");
+    press(&learner, "ask=next");
+    assert_eq!(learner.json::<BenchPage>("/api/lesson/fix").goal.label, "Goal 1 of 3");
+    press(&learner, "turn_on=at-least");
+    let page = measured(&learner);
+    assert!(page.goal.is_reached);
+    assert_eq!(learner.json::<NightPage>(&format!("/api{}", page.nights[0].path)).back, PATH);
+
+    let cookie = learner.cookie;
+    lab.restart();
+    let learner = Learner { lab: &lab, cookie };
+    for form in ["ask=next", "ask=next", "turn_off=at-least"] {
+        press(&learner, form);
+        assert_eq!(learner.json::<BenchPage>("/api/lesson/fix").goal.label, "Goal 2 of 3", "{form}");
+    }
+}
+
+#[test]
+fn a_link_frees_the_switches_but_the_key_alone_finishes_nothing() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    assert_eq!(learner.ask("GET", &format!("{PATH}?on=lock"), "text/plain", "").status, 303);
+    assert!(learner.json::<BenchPage>("/api/lesson/fix").switches.iter().all(|switch| switch.is_allowed));
+
+    let other = Learner::new(&lab);
+    press(&other, "turn_on=key");
+    let page = measured(&other);
+    assert_eq!((page.score, page.steps.last().unwrap().is_done), (6, false));
 }
 
 #[test]

@@ -2,8 +2,9 @@
 //! arrive.
 
 use leptos::prelude::*;
+use wasm_bindgen::JsCast;
 
-use super::data::{BenchPage, CodeLine, NightLine, Standing, SwitchLine};
+use super::data::{BenchPage, CodeLine, GoalLine, NightLine, Standing, SwitchLine};
 use super::{CLOSING_PATH, NUMBER, PATH, chip, poll};
 use crate::lesson::scenes::view::step_bar::step_bar;
 use crate::theatre::remote::Remote;
@@ -35,31 +36,36 @@ pub(super) fn page(page: BenchPage) -> AnyView {
 }
 
 fn is_fixed(page: Page) -> bool {
-    matches!(page.read().standing, Standing::Fixed { .. })
+    page.read().goal.is_reached && page.read().goal.is_last
+}
+
+/// "Next goal" disappears when it is pressed, so the goal takes the focus.
+fn focus_goal() {
+    if let Some(goal) = document().get_element_by_id("fix-goal") {
+        _ = goal.unchecked_into::<web_sys::HtmlElement>().focus();
+    }
 }
 
 fn goal(page: Page) -> AnyView {
     let count = page.read_untracked().nights.len();
-    let kicker = move || {
-        let (icon, text) = if is_fixed(page) { ("check", "You did it") } else { ("flag", "Your goal") };
-        view! { <Icon name=icon />{text} }
+    let goal = memo(move || page.read().goal.clone());
+    let words = move || {
+        let GoalLine { label, title, detail, is_reached, .. } = goal.get();
+        let icon = if is_reached { "check" } else { "flag" };
+        view! { <p class="fix-kicker"><Icon name=icon />{label}</p><h2>{title}</h2><p>{detail}</p> }
     };
     let extra = move || {
         let Standing::Fixed { repeats, allowed } = page.read().standing else { return None };
-        let is_met = repeats <= allowed;
-        let now = if is_met { "reached".to_owned() } else { format!("now {repeats}") };
-        let text = format!("Extra goal: a repeat on at most {allowed} nights ({now})");
-        Some(view! { <p class="fix-extra" class:met=is_met>{text}</p> })
+        let text = format!("Extra goal: a repeat on at most {allowed} nights (now {repeats})");
+        (is_fixed(page) && repeats > allowed).then(|| view! { <p class="fix-extra">{text}</p> })
     };
     let meter = (0..count).map(|index| view! { <i class:on=move || { index < page.read().score }></i> });
     view! {
-        <section class="panel fix-goal" class:won=move || is_fixed(page)>
-            <div>
-                <p class="fix-kicker">{reactive(kicker)}</p><h2>"Pay every night exactly once"</h2><p>"Late is fine."</p>
-            </div>
+        <section class="panel fix-goal" class:won=move || goal.read().is_reached>
+            <div id="fix-goal" tabindex="-1" role="status">{reactive(words)}</div>
             {reactive(extra)}
             <span class="fix-meter" aria-hidden="true">{meter.collect_view()}</span>
-            <b class="fix-score">{reactive(move || format!("{} of {count}", page.read().score))}</b>
+            <p class="fix-score"><b>{reactive(move || format!("{} of {count}", page.read().score))}</b><small>" exactly once"</small></p>
         </section>
     }
     .into_any()
@@ -103,7 +109,9 @@ fn source(page: Page) -> AnyView {
     view! {
         <section class="panel fix-source">
             <header><h2>"The job, on both replicas"</h2><small>"In the runs, the lab’s lease stands in for ShedLock."</small></header>
-            <div class="fix-code">{reactive(move || code.get().into_iter().map(line).collect_view())}</div>
+            <div class="fix-code" tabindex="0" role="group" aria-label="The job’s code">
+                {reactive(move || code.get().into_iter().map(line).collect_view())}
+            </div>
         </section>
     }
     .into_any()
@@ -135,7 +143,7 @@ fn night(line: Memo<NightLine>) -> AnyView {
     view! {
         <a href=move || line.read().path.clone() data-night=night.name()>
             <b>{night.title()}</b>
-            <small>{night.detail()}</small>
+            <small>{reactive(move || line.read().detail.clone())}</small>
             <span class="fix-result">{reactive(was)}{reactive(move || chip(&line.read().status))}</span>
             <span class="oc-notes">{reactive(notes)}</span>
             <span class="fix-cause">{reactive(move || line.read().cause.clone())}</span>
@@ -162,7 +170,10 @@ fn review(page: Page) -> AnyView {
 }
 
 fn tools(page: Page) -> AnyView {
-    let is_all_on = move || page.read().switches.iter().all(|switch| switch.is_on);
+    let has_next = move || page.read().goal.is_reached && !page.read().goal.is_last;
+    let needs_no_help =
+        move || has_next() || page.read().switches.iter().all(|switch| switch.is_on || !switch.is_allowed);
+    let is_finished = move || page.read().steps.last().is_some_and(|finale| finale.is_done);
     let is_not = move |standing| page.read().standing != standing;
     let show = move || if page.read().is_shown { "Show the next step" } else { "Show me" };
     let has_no_hint = move || (!page.read().has_more_hints).to_string();
@@ -170,9 +181,13 @@ fn tools(page: Page) -> AnyView {
         <p class="fix-tools">
             <a class="btn without-scripts" href=PATH hidden=move || is_not(Standing::Running)>"Update the results"</a>
             <button class="btn btn-main" name="ask" value="again" hidden=move || is_not(Standing::Inconclusive)>"Run again"</button>
-            <button class="btn" name="ask" value="hint" hidden=is_all_on aria-disabled=has_no_hint>"Hint"</button>
-            <button class="btn btn-quiet" name="ask" value="show" hidden=is_all_on>{reactive(show)}</button>
-            <a class="btn btn-main" href=CLOSING_PATH hidden=move || !is_fixed(page)>"Before you ship it"<Icon name="arrow" /></a>
+            <button class="btn" name="ask" value="hint" hidden=needs_no_help aria-disabled=has_no_hint>"Hint"</button>
+            <button class="btn btn-quiet" name="ask" value="show" hidden=needs_no_help>{reactive(show)}</button>
+            <button class="btn btn-main" name="ask" value="next" hidden=move || !has_next() on:click=|_| focus_goal()>
+                "Next goal"<Icon name="arrow" />
+            </button>
+            <a class="btn" href=format!("{PATH}?on=key") hidden=move || !is_fixed(page)>"Try the key alone"</a>
+            <a class="btn btn-main" href=CLOSING_PATH hidden=move || !is_finished()>"Before you ship it"<Icon name="arrow" /></a>
         </p>
     }
     .into_any()

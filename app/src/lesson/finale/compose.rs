@@ -3,18 +3,20 @@
 use std::collections::BTreeMap;
 
 use course::lesson::finale::review::{MAX_REPEATS, Review};
-use course::lesson::finale::{NIGHTS, Switch, Switches, listing};
+use course::lesson::finale::{self, Goal, NIGHTS, Switch, Switches, listing};
 use domain::incident::Incident;
 use film::{Film, Show};
 use serde::{Deserialize, Serialize};
 
 use super::PATH;
-use super::data::{BenchPage, CodeLine, NightLine, NightPage, NightStatus, Standing, SwitchLine};
+use super::data::{BenchPage, CodeLine, GoalLine, NightLine, NightPage, NightStatus, Standing, SwitchLine};
 use crate::lesson::scenes::data::StepProgress;
 
 /// What the server stores about a learner in the finale.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub struct Bench {
+    #[serde(default)]
+    pub goal: Goal,
     pub switches: Switches,
     pub before: Switches,
     /// How many hints the learner has asked for since the last flip.
@@ -53,7 +55,8 @@ impl Runs {
             _ => review.cause(night).map(str::to_owned),
         };
         let was = review.outcome(night).and_then(|now| was?.outcome(night).filter(|was| *was != now));
-        NightLine { night, path: format!("{PATH}/{}?on={}", night.name(), self.switches), status, was, cause }
+        let detail = finale::detail(self.switches, night).to_owned();
+        NightLine { night, detail, path: format!("{PATH}/{}?on={}", night.name(), self.switches), status, was, cause }
     }
 }
 
@@ -71,9 +74,12 @@ pub fn bench(bench: Bench, runs: &Runs, before: &Review, steps: Vec<StepProgress
         ),
         Standing::Broken | Standing::Fixed { .. } => (review.headline(before), review.comment()),
     };
-    let hints = if review.is_complete() { review.hints() } else { &[] };
+    let goal = goal_line(bench.goal, &review);
+    let awaits_next_goal = goal.is_reached && !goal.is_last;
+    let hints = if review.is_complete() && !awaits_next_goal { review.hints() } else { &[] };
     BenchPage {
         steps,
+        goal,
         switches: Switch::ALL.map(|switch| switch_line(bench, switch)).into(),
         code: code(bench),
         nights: NIGHTS.map(|night| runs.line(night, Some(before))).into(),
@@ -88,17 +94,29 @@ pub fn bench(bench: Bench, runs: &Runs, before: &Review, steps: Vec<StepProgress
     }
 }
 
+fn goal_line(goal: Goal, review: &Review) -> GoalLine {
+    let is_reached = goal.is_reached(review);
+    GoalLine {
+        label: if is_reached { "You did it" } else { goal.label() }.to_owned(),
+        title: goal.title().to_owned(),
+        detail: goal.detail().to_owned(),
+        is_reached,
+        is_last: goal.next().is_none(),
+    }
+}
+
 fn switch_line(bench: Bench, switch: Switch) -> SwitchLine {
     let (title, short_title) = switch.titles();
-    let is_allowed = bench.switches.allows(switch);
+    let needs_lock = (!bench.switches.allows(switch)).then_some("This needs the lock.");
+    let obstacle = bench.goal.why_held(switch).or(needs_lock);
     SwitchLine {
         name: switch.name().to_owned(),
         number: switch.number(),
         title: title.to_owned(),
         short_title: short_title.to_owned(),
-        detail: if is_allowed { switch.detail() } else { "This needs the lock." }.to_owned(),
+        detail: obstacle.unwrap_or(switch.detail()).to_owned(),
         is_on: bench.switches.has(switch),
-        is_allowed,
+        is_allowed: obstacle.is_none(),
         is_latest: bench.switches.flipped_since(bench.before) == Some(switch),
     }
 }
@@ -117,11 +135,12 @@ fn code(bench: Bench) -> Vec<CodeLine> {
     lines.collect()
 }
 
-pub fn night(night: Incident, runs: &Runs, mut film: Film, steps: Vec<StepProgress>) -> NightPage {
+pub fn night(bench: Bench, night: Incident, runs: &Runs, mut film: Film, steps: Vec<StepProgress>) -> NightPage {
     film.scenery.lines = listing::on_stage(runs.switches);
     NightPage {
         steps,
-        back: format!("{PATH}?on={}", runs.switches),
+        // A link that sets the switches also frees them, which watching one's own night must not do.
+        back: if runs.switches == bench.switches { PATH.to_owned() } else { format!("{PATH}?on={}", runs.switches) },
         facts: facts(runs.switches).map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
         nights: NIGHTS.map(|night| runs.line(night, None)).into(),
         shown: runs.line(night, None),

@@ -10,6 +10,7 @@ use crate::lesson::scenes::data::StepProgress;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct BenchPage {
     pub steps: Vec<StepProgress>,
+    pub goal: GoalLine,
     pub switches: Vec<SwitchLine>,
     pub code: Vec<CodeLine>,
     pub nights: Vec<NightLine>,
@@ -25,6 +26,15 @@ pub struct BenchPage {
     pub has_more_hints: bool,
     /// Whether "Show me" has made the last change.
     pub is_shown: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct GoalLine {
+    pub label: String,
+    pub title: String,
+    pub detail: String,
+    pub is_reached: bool,
+    pub is_last: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,6 +73,7 @@ pub struct CodeLine {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct NightLine {
     pub night: Incident,
+    pub detail: String,
     pub path: String,
     pub status: NightStatus,
     /// The outcome before the last flip, if that was another one.

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | [`data`] | what the server sends to the pages |
 //! | `compose` | makes that data from the runs; server only |
-//! | `bench` | the switches, the listing and the six results |
+//! | `bench` | the goal, the switches, the listing and the six results |
 //! | `night` | one night on the stage |
 //! | `closing` | the ways in which a lock is not in effect; server only |
 
@@ -15,6 +15,8 @@ mod closing;
 pub mod compose;
 pub mod data;
 mod night;
+#[cfg(all(test, feature = "ssr"))]
+mod tests;
 
 use leptos::prelude::*;
 

@@ -1,5 +1,5 @@
-//! The server side of the finale: each learner's switches, and the proof that they have fixed the job. The runs belong
-//! to the server (`nights`).
+//! The server side of the finale: each learner's goal and switches, and the proof that they have fixed the job. The
+//! runs belong to the server (`nights`).
 
 mod nights;
 
@@ -8,7 +8,7 @@ use std::sync::Arc;
 use app::lesson::finale::compose::{self, Bench, Runs};
 use app::lesson::finale::data::{BenchPage, NightPage, NightStatus};
 use chrono::Utc;
-use course::lesson::finale::{self, InvalidSwitches, Switch, Switches};
+use course::lesson::finale::{self, Goal, InvalidSwitches, Switch, Switches};
 use course::lesson::scripts::TICK_MS;
 use domain::incident::Incident;
 use film::Film;
@@ -31,7 +31,10 @@ pub struct Finale {
 pub enum Request {
     TurnOn(Switch),
     TurnOff(Switch),
+    /// Also frees all switches.
     Set(Switches),
+    /// Does nothing unless the present goal is reached.
+    NextGoal,
     Hint,
     ShowMe,
     /// Repeats the nights that were inconclusive.
@@ -49,16 +52,19 @@ impl Finale {
         Finale { nights: Arc::new(Nights::new(tutor.clone())), tutor }
     }
 
-    /// The learner's page. The finale counts as soon as that page has six good nights.
+    /// The learner's page. The finale counts as soon as that page has six good nights with the lock on.
     pub async fn page(&self, learner: &str) -> Result<BenchPage, TutorError> {
-        let bench = self.bench(learner).await?;
+        let mut bench = self.bench(learner).await?;
         self.nights.order(bench.switches).await?;
         let runs = self.nights.runs(bench.switches);
-        if runs.review().is_won() {
+        if Goal::ExactlyOnce.is_reached(&runs.review()) {
             self.store_proofs(learner, &runs).await?;
         }
-        let steps = self.tutor.lesson_progress(learner).await?.steps();
-        Ok(compose::bench(bench, &runs, &self.nights.runs(bench.before).review(), steps))
+        let progress = self.tutor.lesson_progress(learner).await?;
+        if progress.has_fixed_the_job() {
+            bench.goal = Goal::Free;
+        }
+        Ok(compose::bench(bench, &runs, &self.nights.runs(bench.before).review(), progress.steps()))
     }
 
     pub async fn night(&self, learner: &str, switches: Switches, night: Incident) -> Result<NightPage, TutorError> {
@@ -71,7 +77,8 @@ impl Finale {
             _ => finale::script(switches, night).map(|script| Film::before(&script.setup, TICK_MS)),
         };
         let steps = self.tutor.lesson_progress(learner).await?.steps();
-        Ok(compose::night(night, &runs, film.ok_or(TutorError::NoRun)?, steps))
+        let bench = self.tutor.stored(learner, BENCH_KEY).await?;
+        Ok(compose::night(bench, night, &runs, film.ok_or(TutorError::NoRun)?, steps))
     }
 
     pub async fn handle(&self, learner: &str, request: Request) -> Result<(), TutorError> {
@@ -80,7 +87,20 @@ impl Finale {
         let switches = match request {
             Request::TurnOn(switch) => before.with(switch)?,
             Request::TurnOff(switch) => before.without(switch),
-            Request::Set(switches) => switches,
+            Request::Set(switches) => {
+                bench.goal = Goal::Free;
+                switches
+            }
+            Request::NextGoal => {
+                // A server that was restarted since the page was shown has to load the nights first.
+                self.nights.order(before).await?;
+                if let Some(goal) = bench.goal.next()
+                    && bench.goal.is_reached(&self.nights.runs(before).review())
+                {
+                    bench = Bench { goal, before, hints: 0, is_shown: false, ..bench };
+                }
+                before
+            }
             Request::ShowMe => before.first_off().map_or(Ok(before), |switch| before.with(switch))?,
             Request::Hint => {
                 bench.hints += usize::from(self.nights.runs(before).review().is_complete());
@@ -92,14 +112,19 @@ impl Finale {
             }
         };
         if switches != before {
-            bench = Bench { before, is_shown: request == Request::ShowMe, ..self.new_bench(switches).await? };
+            bench = Bench {
+                goal: bench.goal,
+                before,
+                is_shown: request == Request::ShowMe,
+                ..self.new_bench(switches).await?
+            };
         }
         Ok(self.tutor.store(learner, BENCH_KEY, &bench).await?)
     }
 
     async fn bench(&self, learner: &str) -> Result<Bench, TutorError> {
-        if let Some(bench) = self.tutor.stored(learner, BENCH_KEY).await? {
-            return Ok(bench);
+        if let Some(bench) = self.tutor.stored::<Option<Bench>>(learner, BENCH_KEY).await? {
+            return Ok(Bench { goal: bench.goal.fitted_to(bench.switches), ..bench });
         }
         let bench = self.new_bench(Switches::default()).await?;
         self.tutor.store(learner, BENCH_KEY, &bench).await?;

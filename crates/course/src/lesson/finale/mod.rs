@@ -4,10 +4,12 @@
 //! | module | what it holds |
 //! |---|---|
 //! | `switches` | the switches, and which of them can be on together |
+//! | `goal` | the three goals, and the switches that each unlocks |
 //! | [`listing`] | the job's Java for each setting |
 //! | [`review`] | the score, and what the page says about the measured nights |
 //! | [`pitfalls`] | the closing list: how a configured lock can be without effect |
 
+mod goal;
 pub mod listing;
 pub mod pitfalls;
 pub mod review;
@@ -20,6 +22,7 @@ use domain::guard::Guard;
 use domain::incident::Incident;
 use domain::setup::{Handler, Setup};
 use domain::strategy::{none, pg_lease};
+pub use goal::Goal;
 use scenario::Scenario;
 pub use switches::{InvalidSwitches, Switch, Switches};
 
@@ -27,6 +30,7 @@ use super::record::SCHEDULE;
 use super::scripts::{CRON, TICK};
 
 pub const TITLE: &str = "Fix the job";
+/// A test of `app::lesson::finale` computes this from the page's text.
 pub const MINUTES: u8 = 6;
 
 pub const NIGHTS: [Incident; 6] = [
@@ -45,6 +49,15 @@ const AT_LEAST_MS: u64 = 60_000;
 /// The name under which a night of the fixed job is stored among the learner's proofs.
 pub fn mark(night: Incident) -> String {
     format!("fix/paid/{}", night.name())
+}
+
+/// One line that says what happens in a night. A job without a lock has no lease to speak of.
+pub fn detail(switches: Switches, night: Incident) -> &'static str {
+    match night {
+        Incident::LongJob if !switches.has(Switch::Lock) => "It takes far longer than usual",
+        Incident::LongPause if !switches.has(Switch::Lock) => "A freezes for minutes",
+        _ => night.detail(),
+    }
 }
 
 /// One night of the job. Like a job under ShedLock, it never checks its lease.

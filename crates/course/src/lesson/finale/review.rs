@@ -64,8 +64,8 @@ impl Review {
         let is_twice = |night| self.outcome(night) == Some(TickOutcome::Twice);
         match (self.is_won(), self.switches.has(Switch::Lock)) {
             (true, false) => {
-                "That counts. But both replicas do all the work every night, and everything rests on the bank. Can you \
-                 spare it most of those repeats?"
+                "But both replicas do all the work every night, and everything rests on a bank that takes keys. That’s \
+                 why a fixed job keeps its lock."
             }
             (true, true) if self.repeats() > MAX_REPEATS => {
                 "The retry makes sure that the tick is paid, and the key makes a repeat harmless. B still repeats work \
@@ -73,7 +73,7 @@ impl Review {
             }
             (true, true) => {
                 "The lock saves work, the retry makes sure that the tick is paid, and the key makes a repeat harmless. \
-                 If your receiver takes no key, you have to choose between twice and never."
+                 If your bank takes no key, you have to choose between twice and never."
             }
             (false, false) => "Each replica has its own timer, and neither knows of the other. Turn on a switch.",
             _ if is_twice(Incident::LongJob) => {
@@ -134,6 +134,9 @@ impl Review {
                 "Both sent the payment, but the bank knew the key."
             }
             (_, TickOutcome::Twice) if !has_lock => "Nothing kept B from running the same tick as A.",
+            (Incident::CrashBeforePaying, TickOutcome::Once) if self.switches.has(Switch::Key) => {
+                "Both run every tick, so B paid when A couldn’t."
+            }
             (Incident::CrashBeforePaying, TickOutcome::Once) => "That was luck: both ran, and only B lived to pay.",
             (Incident::WakeTogether, TickOutcome::Once) => "A got the lock, so B skipped the tick.",
             (Incident::LateTimer, TickOutcome::Twice) => "A had already released the lock, so B got it and paid again.",

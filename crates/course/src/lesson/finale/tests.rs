@@ -49,3 +49,19 @@ fn the_listing_says_what_is_run() {
         }
     }
 }
+
+#[test]
+fn a_setting_that_is_ahead_of_the_goal_moves_it_on_and_never_back() {
+    for (goal, names, fitted) in [
+        (Goal::NeverTwice, "", Goal::NeverTwice),
+        (Goal::NeverTwice, "lock,at-least", Goal::NeverTwice),
+        (Goal::NeverTwice, "lock,renew", Goal::NeverUnpaid),
+        (Goal::NeverTwice, "lock,key", Goal::ExactlyOnce),
+        (Goal::NeverTwice, "key", Goal::Free),
+        (Goal::NeverUnpaid, "", Goal::Free),
+        (Goal::ExactlyOnce, "lock", Goal::ExactlyOnce),
+        (Goal::Free, "lock", Goal::Free),
+    ] {
+        assert_eq!(goal.fitted_to(on(names)), fitted, "{goal:?} with {names}");
+    }
+}

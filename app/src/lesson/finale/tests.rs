@@ -1,0 +1,114 @@
+//! The finale's page with given results. `server/tests/http/finale.rs` measures the same results on real stores.
+
+use std::collections::BTreeSet;
+
+use course::lesson::finale::{Goal, MINUTES, NIGHTS};
+use domain::outcome::{Summary, TickNote, TickOutcome};
+
+use super::compose::{self, Bench, Runs};
+use super::data::{BenchPage, NightStatus};
+use crate::ui::static_html;
+
+/// Each page of a learner who makes no mistake. One click leads from each to the next.
+const WALK: [(Goal, &str); 8] = [
+    (Goal::NeverTwice, ""),
+    (Goal::NeverTwice, "lock"),
+    (Goal::NeverTwice, "lock,at-least"),
+    (Goal::NeverUnpaid, "lock,at-least"),
+    (Goal::NeverUnpaid, "lock,at-least,retry"),
+    (Goal::NeverUnpaid, "lock,at-least,retry,renew"),
+    (Goal::ExactlyOnce, "lock,at-least,retry,renew"),
+    (Goal::Free, "lock,at-least,retry,renew,key"),
+];
+
+/// How long the six nights of a new setting run on two cores.
+const WAIT_SECONDS: usize = 5;
+
+fn runs(on: &str) -> Runs {
+    let cells = match on {
+        "" => "twice¹ twice twice¹ once¹ twice¹ twice¹",
+        "lock" => "once twice once never once late",
+        "lock,at-least" => "once once once never once late",
+        "lock,at-least,retry" => "once once twice¹³ late twice twice¹³",
+        "lock,at-least,retry,renew" => "once once once late twice twice¹³",
+        "lock,at-least,retry,renew,key" => "once once once late once² late¹²",
+        "key" => "once¹² once² once¹² once¹ once¹² once¹²",
+        _ => panic!("no results for {on}"),
+    };
+    Runs { switches: on.parse().unwrap(), nights: NIGHTS.into_iter().zip(cells.split(' ').map(status)).collect() }
+}
+
+fn status(cell: &str) -> NightStatus {
+    let outcome = TickOutcome::OF_A_TICK.into_iter().find(|outcome| cell.starts_with(outcome.name())).unwrap();
+    let signs = [('¹', TickNote::BothRan), ('²', TickNote::RepeatIgnored), ('³', TickNote::ByFormerHolder)];
+    let notes = signs.into_iter().filter(|(sign, _)| cell.contains(*sign)).map(|(_, note)| note).collect();
+    NightStatus::Measured { run: String::new(), last_event: 1, summary: Summary { outcome, notes, count: 1, ticks: 1 } }
+}
+
+fn page(goal: Goal, now: &Runs, before: &Runs) -> BenchPage {
+    let bench = Bench { goal, switches: now.switches, before: before.switches, ..Bench::default() };
+    compose::bench(bench, now, &before.review(), Vec::new())
+}
+
+fn walk() -> Vec<BenchPage> {
+    let before = [""].into_iter().chain(WALK.map(|(_, on)| on));
+    WALK.into_iter().zip(before).map(|((goal, on), before)| page(goal, &runs(on), &runs(before))).collect()
+}
+
+fn running() -> BenchPage {
+    page(
+        Goal::NeverTwice,
+        &Runs { nights: NIGHTS.map(|night| (night, NightStatus::Running)).into(), ..runs("") },
+        &runs(""),
+    )
+}
+
+/// The texts of the rendered page, without the listing.
+fn lines(page: BenchPage) -> Vec<String> {
+    let html = static_html(|| super::bench::page(BenchPage { code: Vec::new(), ..page }));
+    html.split('<').filter_map(|tag| Some(tag.split_once('>')?.1.to_owned())).collect()
+}
+
+#[test]
+fn each_goal_unlocks_its_switches_and_takes_all_of_them() {
+    let expected = [
+        ("lock", false),
+        ("lock at-least", false),
+        ("lock at-least", true),
+        ("at-least retry renew", false),
+        ("at-least retry renew", false),
+        ("at-least retry renew", true),
+        ("at-least retry renew key", false),
+        ("lock at-least retry renew key", true),
+    ];
+    for (page, expected) in walk().into_iter().zip(expected) {
+        let free: Vec<_> =
+            page.switches.iter().filter(|switch| switch.is_allowed).map(|switch| &*switch.name).collect();
+        assert_eq!((&*free.join(" "), page.goal.is_reached), expected);
+        assert_eq!(page.has_more_hints, !page.goal.is_reached, "{expected:?}");
+    }
+    assert!(!running().goal.is_reached);
+}
+
+#[test]
+fn the_key_alone_is_neither_a_win_nor_luck_and_has_no_lease() {
+    let alone = page(Goal::Free, &runs("key"), &runs(""));
+    assert_eq!((alone.score, alone.goal.is_reached), (6, false));
+    let nights = format!("{:?}", alone.nights);
+    assert!(!nights.contains("luck") && !nights.contains("lease"), "{nights}");
+    assert!(!lines(running()).concat().contains("its lease"));
+}
+
+#[test]
+fn the_minutes_are_those_of_the_text() {
+    let lines: BTreeSet<String> = walk().into_iter().chain([running()]).flat_map(lines).collect();
+    let words = lines.iter().flat_map(|line| line.split_whitespace()).count();
+    let clicks = WALK.len();
+    let pictures = 1;
+    let puzzles = Goal::IN_TURN.len();
+    let effort = words * 60 / 220 + 3 * clicks + 15 * pictures + 30 * puzzles;
+    let seconds = effort + WAIT_SECONDS * BTreeSet::from(WALK.map(|(_, on)| on)).len();
+    let minutes = (seconds + 30) / 60;
+    assert_eq!(usize::from(MINUTES), minutes, "{words} words, {seconds} s");
+    assert!(minutes <= 6);
+}

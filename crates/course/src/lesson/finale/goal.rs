@@ -1,0 +1,88 @@
+//! The finale's goals. Each unlocks the switches that it takes, so that the key comes only after the retry's damage.
+
+use domain::incident::Incident;
+use domain::outcome::TickOutcome;
+use serde::{Deserialize, Serialize};
+
+use super::review::Review;
+use super::{Switch, Switches};
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Goal {
+    #[default]
+    NeverTwice,
+    NeverUnpaid,
+    ExactlyOnce,
+    /// The last goal with all switches free: after the finale, or through a link that sets them.
+    Free,
+}
+
+impl Goal {
+    pub const IN_TURN: [Goal; 3] = [Goal::NeverTwice, Goal::NeverUnpaid, Goal::ExactlyOnce];
+
+    pub fn label(self) -> &'static str {
+        match self {
+            Goal::NeverTwice => "Goal 1 of 3",
+            Goal::NeverUnpaid => "Goal 2 of 3",
+            Goal::ExactlyOnce => "Goal 3 of 3",
+            Goal::Free => "Your goal",
+        }
+    }
+
+    pub fn title(self) -> &'static str {
+        match self {
+            Goal::NeverTwice => "Pay no night twice",
+            Goal::NeverUnpaid => "Leave no night unpaid, and pay the long job once",
+            Goal::ExactlyOnce => "Pay every night exactly once",
+            Goal::Free => "Pay every night exactly once, with the lock on",
+        }
+    }
+
+    pub fn detail(self) -> &'static str {
+        match self {
+            Goal::NeverTwice => "For now, the bank takes no idempotency key.",
+            Goal::NeverUnpaid => "Late is fine, and other nights may get worse.",
+            Goal::ExactlyOnce => "The bank is ready to help now.",
+            Goal::Free => "All switches are free.",
+        }
+    }
+
+    /// `None` if reaching this goal finishes the finale.
+    pub fn next(self) -> Option<Goal> {
+        Goal::IN_TURN.into_iter().find(|goal| *goal > self)
+    }
+
+    pub fn is_reached(self, review: &Review) -> bool {
+        let has_none = |outcome| review.is_complete() && review.nights.values().all(|night| night.outcome != outcome);
+        match self {
+            Goal::NeverTwice => has_none(TickOutcome::Twice),
+            Goal::NeverUnpaid => {
+                has_none(TickOutcome::Never) && review.outcome(Incident::LongJob).is_some_and(TickOutcome::is_good)
+            }
+            Goal::ExactlyOnce | Goal::Free => review.is_won() && review.switches.has(Switch::Lock),
+        }
+    }
+
+    /// Why the switch cannot be flipped during this goal. `None` if it can.
+    pub fn why_held(self, switch: Switch) -> Option<&'static str> {
+        match (self, switch) {
+            (Goal::NeverTwice, Switch::Retry | Switch::Renew) => Some("You get this with goal 2."),
+            (Goal::NeverTwice | Goal::NeverUnpaid, Switch::Key) => Some("You get this with goal 3."),
+            (Goal::NeverUnpaid | Goal::ExactlyOnce, Switch::Lock) => Some("The lock stays on for this goal."),
+            _ => None,
+        }
+    }
+
+    /// The first goal from this one on that has this setting. Forms and stored switches of releases without goals can
+    /// be ahead of the learner's goal.
+    pub fn fitted_to(self, switches: Switches) -> Goal {
+        Goal::IN_TURN.into_iter().find(|goal| *goal >= self && goal.permits(switches)).unwrap_or(Goal::Free)
+    }
+
+    /// A goal holds the lock on, and any other switch off.
+    fn permits(self, switches: Switches) -> bool {
+        let mut held = Switch::ALL.into_iter().filter(|switch| self.why_held(*switch).is_some());
+        held.all(|switch| switches.has(switch) == (switch == Switch::Lock))
+    }
+}
