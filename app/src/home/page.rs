@@ -77,30 +77,30 @@ pub(crate) fn page() -> AnyView {
                         "Each pod has its own timer for your " <code>"@Scheduled"</code> " method. A lock takes care of \
                          that, right up to the night when a pod stalls, a reply goes missing or Redis restarts."
                     </p>
+                    <a class="btn btn-main btn-l" href=LESSON.href>{LESSON.button}</a>
                     <p class="hide-s">
                         "Aegis starts real replicas, Postgres and Redis on your machine, and breaks them in front of \
                          you. That way you know what each failure does to your job before production shows you."
                     </p>
-                    <a class="btn btn-main btn-l show-s" href=LESSON.href>{LESSON.button}</a>
                 </div>
                 {SHOW.clone().map(|show| ROOT.render(show))}
             </div>
             <div class="ways">
-                {way(LESSON, "btn btn-main btn-l", format!("{} steps, about {minutes} minutes", STEPS.len()))}
-                {way(LAB, "btn btn-l", "Nobody asks you questions".to_owned())}
-                {way(OWN_LOCK, "btn btn-l", "A small adapter, in any language".to_owned())}
+                {way(LESSON, format!("{} steps, about {minutes} minutes", STEPS.len()))}
+                {way(LAB, "Nobody asks you questions".to_owned())}
+                {way(OWN_LOCK, "A small adapter, in any language".to_owned())}
             </div>
         </main>
     }
     .into_any()
 }
 
-fn way(Way { icon, title, text, href, button }: Way, class: &'static str, note: String) -> AnyView {
+fn way(Way { icon, title, text, href, button }: Way, note: String) -> AnyView {
     view! {
         <section class="panel">
             <h2><Icon name=icon />{title}</h2>
             <p>{text}</p>
-            <p class="row"><a class=class href=href>{button}</a><span class="muted">{note}</span></p>
+            <p class="row"><a class="btn btn-l" href=href>{button}</a><span class="muted">{note}</span></p>
         </section>
     }
     .into_any()

@@ -1,4 +1,4 @@
-//! The recorded run on the home page.
+//! The home page and its recorded run.
 
 use crate::chrome::Chrome;
 use crate::common::served::Served;
@@ -28,5 +28,20 @@ async fn with_reduced_motion_the_run_stands_at_its_end() {
     chrome.client.goto(&lab.url).await.unwrap();
     chrome.until("the run is hydrated", &format!("return {BUTTON}?.textContent === 'Play'")).await;
     assert_eq!(chrome.script("return document.querySelectorAll('.st-payment').length").await, 2);
+    chrome.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn the_lesson_begins_without_scrolling() {
+    let lab = Served::start();
+    let chrome = Chrome::open_with_reduced_motion(1440, 900).await;
+    chrome.client.goto(&lab.url).await.unwrap();
+    let in_view = "const box = document.querySelector('main [href=\"/lesson/1\"]').getBoundingClientRect();
+        return box.height > 0 && box.bottom <= innerHeight";
+    for (width, height) in [(1366, 657), (1024, 600), (390, 844)] {
+        chrome.resize(width, height).await;
+        chrome.until(&format!("the button at {width}×{height}"), in_view).await;
+    }
     chrome.close().await;
 }
