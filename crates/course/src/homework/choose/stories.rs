@@ -107,8 +107,8 @@ pub const STORIES: [Story; 6] = [
     Story {
         name: "story6",
         title: "five nodes",
-        text: "You have five Redis nodes and no Postgres. Nobody is ever paused, but a node may be down or \
-            come back empty. Every tick must run, and never on two replicas at once.",
+        text: "You have five Redis nodes and no Postgres. Nobody is paused, and no clock jumps. Within one lease, at \
+            most one node is down or comes back empty. Every tick must run, and never on two replicas at once.",
         scenarios: &[NODE_EMPTY, NODE_DEAD],
         has_postgres: false,
         forbids_overlaps: true,

@@ -26,3 +26,9 @@ fn an_invalid_choice_is_refused_with_its_line() {
         assert_eq!(mistake.line, Some(line), "{from} -> {to}: {mistake:?}");
     }
 }
+
+#[test]
+fn the_texts_name_the_limits_that_the_answers_rest_on() {
+    assert!(STORIES[5].text.contains("Within one lease, at most one node"));
+    assert!(EXERCISE.text.contains("(/lesson/6)") && EXERCISE.text.contains("is set to end an idle transaction"));
+}
