@@ -149,9 +149,17 @@ pub struct Report {
 pub struct Counterexample {
     /// The index of the failed check in [`Task::checks`].
     pub check: Option<usize>,
+    /// The later checks that failed too. `None` if they were not run.
+    pub later: Option<Vec<usize>>,
     pub expected: String,
     pub observed: String,
     pub evidence: Evidence,
+}
+
+impl Counterexample {
+    pub fn has_failed(&self, check: usize) -> bool {
+        self.check == Some(check) || self.later.as_ref().is_some_and(|later| later.contains(&check))
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

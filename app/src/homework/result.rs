@@ -33,10 +33,10 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
             kind: ResultKind::Failed,
             headline: format!("{}.", failure.why.trim_end_matches('.')),
             context: match page.exercise.language {
-                Language::Choice => format!("Story {}.", failure.schedule),
-                Language::Moves => format!("Part {}.", failure.schedule),
+                Language::Choice | Language::Moves => format!("{}.", part_name(page, failure)),
                 _ => schedule_title(failure),
             },
+            notes: failure.later.iter().flatten().map(|later| later_note(page, later)).collect(),
             counterexample: Some(counterexample(page, attempt, failure)),
             links: run_links(page, failure),
             ..base
@@ -81,22 +81,41 @@ fn schedule_title(failure: &Failure) -> String {
     }
 }
 
-fn counterexample(page: &ExercisePage, attempt: &SubmissionView, failure: &Failure) -> Counterexample {
+/// The index of the failed check among those of the page.
+fn check_of(page: &ExercisePage, failure: &Failure) -> Option<usize> {
     let checks = Text::of(page.exercise.slug).map_or(&[][..], |text| &text.schedules);
-    let check = checks.iter().position(|(key, _)| belongs_to(&failure.schedule, key) || failure.reason == *key);
+    checks.iter().position(|(key, _)| belongs_to(&failure.schedule, key) || failure.reason == *key)
+}
+
+/// What a form calls the part that failed.
+fn part_name(page: &ExercisePage, failure: &Failure) -> String {
+    let word = if page.exercise.language == Language::Choice { "Story" } else { "Part" };
+    check_of(page, failure).map_or_else(|| "An earlier part".to_owned(), |index| format!("{word} {}", index + 1))
+}
+
+fn later_note(page: &ExercisePage, failure: &Failure) -> String {
+    format!("{} failed too. {}.", part_name(page, failure), failure.why.trim_end_matches('.'))
+}
+
+fn counterexample(page: &ExercisePage, attempt: &SubmissionView, failure: &Failure) -> Counterexample {
+    let check = check_of(page, failure);
+    let later = failure.later.as_ref().map(|all| all.iter().filter_map(|later| check_of(page, later)).collect());
     let evidence = match (page.exercise.slug == "keep").then(|| trace::html(&attempt.text)).flatten() {
         Some(html) => Evidence::Trace(html),
         None if page.exercise.language.has_form() => Evidence::Text(String::new()),
         None if page.steps.is_empty() => Evidence::Text(failure.steps.clone()),
         None => Evidence::Steps(page.steps.clone()),
     };
-    Counterexample { check, expected: failure.expected.clone(), observed: failure.observed.clone(), evidence }
+    Counterexample { check, later, expected: failure.expected.clone(), observed: failure.observed.clone(), evidence }
 }
 
 fn run_links(page: &ExercisePage, failure: &Failure) -> Vec<(String, String)> {
     let Some(run) = &failure.run else { return Vec::new() };
     let open = match failure.at {
         0 => (format!("/runs/{run}"), "Open the run".to_owned()),
+        at if failure.later.as_ref().is_some_and(|later| !later.is_empty()) => {
+            (format!("/runs/{run}?at={at}"), format!("See {} on the stage", part_name(page, failure).to_lowercase()))
+        }
         at => (format!("/runs/{run}?at={at}"), "See it on the stage".to_owned()),
     };
     // The run of a test case in a sandbox would only show the same steps again.

@@ -56,8 +56,9 @@ impl Session {
 
     /// Whether the present answer has failed the check with this index.
     pub fn has_failed(self, check: usize) -> bool {
-        let failed = self.results.with(|results| results.shown.as_ref()?.counterexample.as_ref()?.check);
-        failed == Some(check) && !self.is_outdated.get() && !self.is_grading.get()
+        let results = self.results.read();
+        let found = results.shown.as_ref().and_then(|shown| shown.counterexample.as_ref());
+        found.is_some_and(|found| found.has_failed(check)) && !self.is_outdated.get() && !self.is_grading.get()
     }
 
     pub fn path(self) -> String {

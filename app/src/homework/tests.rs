@@ -42,6 +42,7 @@ fn failure() -> Failure {
         evidence: Vec::new(),
         at: 57,
         run: Some("d90a".to_owned()),
+        later: None,
     }
 }
 
@@ -161,4 +162,21 @@ fn a_pass_links_to_the_next_open_exercise() {
 fn the_page_source_has_no_solution_before_a_pass_and_no_markup_from_the_learner() {
     let html = render(&shown("release", "</textarea></script><img>", Some(Graded::mistake("<img>"))));
     assert!(!html.contains("<img>") && !html.contains("Redis runs a script whole"), "{html}");
+}
+
+fn failed_in(schedule: &str) -> Graded {
+    Graded::Failed(Box::new(Failure { schedule: schedule.to_owned(), ..failure() }))
+}
+
+#[test]
+fn every_story_has_its_result_unless_an_earlier_release_stopped_before_it() {
+    let page = |graded| render(&shown("choose", exercise("choose").unwrap().starter, graded));
+    let counts =
+        |html: &str| ["passed", "failed", "not run"].map(|word| html.matches(&format!("\"r\">{word}<")).count());
+    let html = page(Graded::of_unpassed([failed_in("2"), failed_in("5")]));
+    assert_eq!(counts(&html), [4, 2, 0]);
+    assert!(html.contains("Story 5 failed too."), "{html}");
+    assert_eq!(counts(&page(Some(failed_in("2")))), [1, 1, 4]);
+    let unsure = Graded::of_unpassed([failed_in("2"), Graded::LabFailed { why: String::new() }]);
+    assert_eq!(counts(&page(unsure)), [0, 0, 0]);
 }

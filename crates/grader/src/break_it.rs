@@ -62,6 +62,7 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
             at: last_rejected_effect(&events),
             evidence: cloned(&events),
             run: None,
+            later: None,
         }));
     }
     details.push(format!("part 3: {}", reason.explanation));
@@ -108,6 +109,7 @@ fn missed_goal(part: &Part, scenario: &Scenario, finished: Finished) -> Option<G
             at: last_move(&events),
             evidence: cloned(&events),
             run: None,
+            later: None,
         }))
     };
     match outcome {

@@ -36,37 +36,31 @@ struct Violation {
     at: u64,
 }
 
-/// Tests the learner's lock set-up for every use case in `STORIES`, and reports the first failure.
+/// Tests the learner's lock set-up for every use case in `STORIES`, and reports all that fail.
 pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded {
     let choices = match read(text) {
         Ok(choices) => choices,
         Err(mistake) => return Graded::YourError(mistake),
     };
-    // Only the first failure is reported, so no story after one with a missing store needs to run.
-    let hopeless = STORIES.iter().zip(&choices).position(|(story, choice)| missing_store(story, choice).is_some());
-    let count = hopeless.map_or(STORIES.len(), |index| index + 1);
-    progress.set_total(count);
+    progress.set_total(STORIES.len());
     let permits = Semaphore::new(CONCURRENT_RUNS);
-    let stories = STORIES.iter().zip(&choices).take(count).enumerate().map(|(index, (story, choice))| {
+    let stories = STORIES.iter().zip(&choices).enumerate().map(|(index, (story, choice))| {
         let (permits, number) = (&permits, index + 1);
         async move {
             let played = Box::pin(play_story(lab, permits, number, story, choice));
             progress.track(&number.to_string(), story.title, played).await
         }
     });
-    let mut played = 0;
-    for result in futures_util::future::join_all(stories).await {
-        match result {
-            Ok(scenarios) => played += scenarios,
-            Err(graded) => return *graded,
-        }
+    let results = futures_util::future::join_all(stories).await;
+    let played = results.iter().flatten().sum();
+    if let Some(graded) = Graded::of_unpassed(results.into_iter().filter_map(Result::err).map(|graded| *graded)) {
+        return graded;
     }
     let details = choices.iter().zip(1..).map(|(choice, n)| format!("{n}: {}", choice.words()));
     Graded::Passed { schedules: played, score: None, details: Some(details.collect::<Vec<_>>().join("; ")) }
 }
 
-/// Runs the scenarios of one use case and returns how many ran. An `Err` holds the grading result for the whole
-/// submission.
+/// Runs the scenarios of one use case and returns how many ran. An `Err` says why it did not pass.
 async fn play_story(
     lab: &Lab,
     permits: &Semaphore,
@@ -267,5 +261,6 @@ fn failed(
         evidence: events.iter().map(|event| (**event).clone()).collect(),
         at,
         run: None,
+        later: None,
     })))
 }

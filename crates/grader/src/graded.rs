@@ -66,6 +66,7 @@ fn failed(schedule: Schedule, (reason, why): Reason, violation: Violation, evide
         evidence,
         at,
         run: None,
+        later: None,
     }))
 }
 

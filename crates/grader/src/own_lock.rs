@@ -100,6 +100,7 @@ fn broken_promise(finding: Finding) -> Failure {
         evidence: finding.events.iter().map(|event| (**event).clone()).collect(),
         at: finding.at,
         run: None,
+        later: None,
     }
 }
 
@@ -115,6 +116,7 @@ fn failed_check(problems: &[String]) -> Failure {
         evidence: Vec::new(),
         at: 0,
         run: None,
+        later: None,
     }
 }
 
@@ -153,5 +155,6 @@ fn failure(fault: &faults::Fault, number: u32, TrialResult { figures, scenario, 
         evidence: events.iter().map(|event| (**event).clone()).collect(),
         at: finding.and_then(|finding| finding.events.last().copied()).unwrap_or(0),
         run: None,
+        later: None,
     }
 }

@@ -129,6 +129,7 @@ async fn check_against_pause(lab: &Lab, answer: &Formulas) -> Result<String, Box
             at: last_move(&finished.events),
             evidence: finished.events.iter().map(Arc::as_ref).cloned().collect(),
             run: None,
+            later: None,
         }));
     }
     Ok(format!("{numbers}. Your answer correctly treats the lock as not acquired."))

@@ -167,9 +167,8 @@ fn text(exercise: &Exercise, graded: &Graded) -> String {
             format!("passed: {title}: no violation in {schedules} test cases{score}{details}")
         }
         Graded::Failed(failure) => {
-            let place = format!("test case {}: {}", failure.schedule, failure.title);
-            let seen = format!("expected: {}\nobserved: {}", failure.expected, failure.observed);
-            let summary = format!("failed: {title}: {}\n{}\n{place}\n{seen}", failure.headline(), failure.why);
+            let all = [&**failure].into_iter().chain(failure.later.iter().flatten());
+            let summary = all.map(|failure| failure_text(title, failure)).collect::<Vec<_>>().join("\n\n");
             match failure.steps.contains("[[step]]") {
                 true => format!("{}\n{}", commented(&summary), failure.steps),
                 false => format!("{summary}\n\n{}", failure.steps),
@@ -189,4 +188,10 @@ fn text(exercise: &Exercise, graded: &Graded) -> String {
         }
         Graded::LabFailed { why } => format!("the lab failed: {why}\nYour answer was not graded. Try again."),
     }
+}
+
+fn failure_text(title: &str, failure: &Failure) -> String {
+    let place = format!("test case {}: {}", failure.schedule, failure.title);
+    let seen = format!("expected: {}\nobserved: {}", failure.expected, failure.observed);
+    format!("failed: {title}: {}\n{}\n{place}\n{seen}", failure.headline(), failure.why)
 }

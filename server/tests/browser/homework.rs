@@ -298,6 +298,7 @@ async fn choose_is_a_form() {
     one.sees("[data-hydrated]").await;
     grade_form(&one, "Failed").await;
     one.reads("#h-result", "Redlock needs 5 independent nodes").await;
+    one.until("six failed stories", "return document.querySelectorAll('.hw-part.fail').length === 6").await;
     check_all_is_in_view(&one).await;
     for (name, label) in [
         ("story1.strategy", "Redis SET NX"),

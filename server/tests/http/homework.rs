@@ -225,11 +225,15 @@ fn typed_answers_fill_the_forms_which_work_without_scripts() {
 
     let mut sheet = model;
     sheet.fields.insert("story1.strategy".to_owned(), "\"redlock\"".to_owned());
+    // Each of these needs a store that its story lacks, and so fails without a run.
+    sheet.fields.insert("story2.strategy".to_owned(), "\"redlock\"".to_owned());
+    sheet.fields.insert("story6.strategy".to_owned(), "\"pg-lease\"".to_owned());
     let fields = sheet.fields.iter().map(|(name, value)| (name.as_str(), value.as_str()));
     let fields: Vec<_> = fields.chain([("do", "grade")]).collect();
     assert_eq!(learner.press("/homework/choose", &learner::form(&fields)).status, 303);
     let page = learner.page("/homework/choose?attempt=1");
     assert!(page.contains("Redlock needs 5 independent nodes") && !page.contains("earlier version"), "{page}");
+    assert!(page.contains("Story 2 failed too") && page.contains("Story 6 failed too"), "{page}");
 
     assert!(learner.page("/homework/break").contains("data-puzzle=\"break-set-nx\""));
     learner.draft("break", break_it::EXERCISE.model);

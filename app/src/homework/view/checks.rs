@@ -59,12 +59,14 @@ fn status(session: Session, index: usize, key: &str) -> Status {
     }
     let results = session.results.read();
     let Some(report) = &results.shown else { return Status::Unknown };
-    match report.counterexample.as_ref().and_then(|found| found.check) {
-        None if report.kind == ResultKind::Passed => Status::Passed,
+    let Some(found) = &report.counterexample else {
+        return if report.kind == ResultKind::Passed { Status::Passed } else { Status::Unknown };
+    };
+    match found.check {
         None => Status::Unknown,
-        Some(failed) if failed == index => Status::Failed,
+        Some(_) if found.has_failed(index) => Status::Failed,
         Some(_) if session.task.read_value().checks_together => Status::Unknown,
-        Some(failed) if index < failed => Status::Passed,
+        Some(failed) if index < failed || found.later.is_some() => Status::Passed,
         Some(_) => Status::NotRun,
     }
 }

@@ -77,8 +77,8 @@ fn report(session: Session, report: Report) -> AnyView {
                 <p><b class="b">{with_code(&headline)}</b>" "<span class="ink2">{context}</span></p>
                 <span class="muted num nw hide-s">{name}</span>
             </header>
-            <div class="res-m">{message.map(|message| view! { <samp>{message}</samp> })}{notes}</div>
             {counterexample.map(failure)}
+            <div class="res-m">{message.map(|message| view! { <samp>{message}</samp> })}{notes}</div>
             <footer class="res-f">{links}</footer>
         </section>
     }

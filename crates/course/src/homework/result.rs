@@ -53,6 +53,9 @@ pub struct Failure {
     /// The id of the stored run that contains the failed test case's event log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub run: Option<String>,
+    /// The later test cases that failed too, without their logs. `None` if grading stopped at this one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub later: Option<Vec<Failure>>,
 }
 
 impl Failure {
@@ -148,6 +151,20 @@ impl Graded {
         Graded::Passed { schedules, score: None, details: None }
     }
 
+    /// Joins the results of independent test cases that did not pass. One without a verdict decides the whole, because
+    /// it would otherwise look passed. `None` if there are no results.
+    pub fn of_unpassed(results: impl IntoIterator<Item = Graded>) -> Option<Graded> {
+        let mut failures = Vec::new();
+        for graded in results {
+            let Graded::Failed(failure) = graded else { return Some(graded) };
+            failures.push(*failure);
+        }
+        let mut failures = failures.into_iter();
+        let first = failures.next()?;
+        let later = failures.map(|failure| Failure { evidence: Vec::new(), at: 0, ..failure });
+        Some(Graded::Failed(Box::new(Failure { later: Some(later.collect()), ..first })))
+    }
+
     /// Reports an error in the submission that has no line or column.
     pub fn mistake(message: impl Into<String>) -> Graded {
         Graded::YourError(Mistake { message: message.into(), ..Mistake::default() })
@@ -217,6 +234,7 @@ mod tests {
             evidence: Vec::new(),
             at: 7,
             run: None,
+            later: None,
         };
         for graded in [
             Graded::passed(212),

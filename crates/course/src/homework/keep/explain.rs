@@ -163,6 +163,7 @@ pub(super) fn failure(violation: Violation, trace: &Trace, table: &Table) -> Fai
         evidence: Vec::new(),
         at: 0,
         run: None,
+        later: None,
     }
 }
 

@@ -162,6 +162,7 @@ fn failure(name: &str, reason: &str, why: &str, steps: String, expected: String,
         evidence: Vec::new(),
         at: 0,
         run: None,
+        later: None,
     }
 }
 
