@@ -7,7 +7,7 @@ use futures_util::{StreamExt, stream};
 
 use crate::common;
 
-/// Returns the model answer to the exercise `break`, optionally with other actions for part 1 or part 2.
+/// Returns the model answer of earlier releases, which has a part 1, optionally with other actions for part 1 or part 2.
 fn with(part1: Option<&str>, part2: Option<&str>) -> String {
     let part1 = part1.unwrap_or(r#""A until effect", "elapse", "B done", "A done""#);
     let part2 = part2.unwrap_or(r#""hold A 1 2", "A until effect", "jump 3", "B done", "A done""#);
@@ -36,7 +36,8 @@ async fn check_answers(part: Part) {
     };
 
     let right = [
-        (break_it::EXERCISE.model.to_owned(), 9),
+        (break_it::EXERCISE.model.to_owned(), 5),
+        (with(None, None), 9),
         (with(Some(r#""A until effect", "pause A", "elapse", "B done", "resume A", "A done""#), None), 11),
         (with(None, Some(r#""A until effect", "jump 1", "jump 2", "jump 3", "B done", "A done""#)), 10),
         (with(None, Some(r#""hold A 4 5", "A until effect", "jump 2", "B done", "A done""#)), 9),
@@ -50,7 +51,7 @@ async fn check_answers(part: Part) {
         (None, Some(r#""hold A 1 2 3", "A until effect", "B done", "A done""#), "a move did not end"),
     ];
     // Grade two submissions at a time. The grader runs at most two at once.
-    let right = stream::iter(part.of(1, right)).map(|(text, score)| async move { (score, grade(text).await) });
+    let right = stream::iter(part.of(2, right)).map(|(text, score)| async move { (score, grade(text).await) });
     let right: Vec<_> = right.buffer_unordered(2).collect().await;
     let wrong = stream::iter(part.of(2, wrong))
         .map(|(part1, part2, reason)| async move { (reason, grade(with(part1, part2)).await) });
@@ -76,7 +77,10 @@ async fn check_answers(part: Part) {
         }
     }
     match other_reason {
-        Graded::Failed(failure) => assert_eq!((&*failure.reason, &*failure.schedule), ("another reason", "3")),
+        Graded::Failed(failure) => {
+            assert_eq!((&*failure.reason, &*failure.schedule), ("another reason", "3"));
+            assert!(failure.at > 0 && failure.steps.contains("pg-lease"), "the bank rejects the lease's former holder");
+        }
         other => panic!("{other:?}"),
     }
 }

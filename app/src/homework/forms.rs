@@ -1,6 +1,6 @@
 //! The forms of `choose` and `break`, and how a stored answer fills them in.
 
-use course::homework::break_it::moves::{PARTS, REASONS};
+use course::homework::break_it::moves::{self, PARTS, Part, REASONS};
 use course::homework::break_it::played;
 use course::homework::choose::choices::{LEASES_MS, STRATEGIES};
 use course::homework::choose::stories::{STORIES, Story};
@@ -10,21 +10,33 @@ use scenario::read::node::{Node, Value};
 use scenario::read::problems::Problems;
 use serde_json::json;
 
+use super::content::Text;
 use super::data::{Field, Input, StagePart, StoryForm};
 use super::sheet::Sheet;
 
-pub(super) fn input(exercise: &Exercise) -> Input {
+fn parts(answer: &str) -> &'static [Part] {
+    moves::parts(&Node::of_toml(answer, &mut Problems::default()))
+}
+
+/// The key and title of each check. Those of `break` are the parts of this answer, and the question.
+pub(super) fn checks(exercise: &Exercise, answer: &str) -> Vec<(String, String)> {
+    let left_out = if exercise.language == Language::Moves { PARTS.len() - parts(answer).len() } else { 0 };
+    Text::of(exercise.slug).iter().flat_map(|text| &text.schedules).skip(left_out).cloned().collect()
+}
+
+pub(super) fn input(exercise: &Exercise, answer: &str) -> Input {
     match exercise.language {
         Language::Choice => Input::Stories(STORIES.iter().map(story).collect()),
         Language::Moves => {
-            let parts = PARTS.iter().map(|part| StagePart {
+            let parts = parts(answer).iter().map(|part| StagePart {
                 name: part.name.to_owned(),
                 puzzle: part.puzzle.to_owned(),
                 title: film::lock_title(&part.strategy.into()),
             });
             let question = Field {
                 name: "part3.because".to_owned(),
-                label: "Now the bank looks up the current fencing token. Why can A no longer pay as a former holder?"
+                label: "Now the job uses the database lease instead, and the bank looks up the current fencing token. \
+                    Why can A no longer pay as a former holder?"
                     .to_owned(),
                 options: REASONS.map(|reason| option(reason.name, reason.text)).into(),
             };
@@ -59,7 +71,7 @@ fn story(story: &Story) -> StoryForm {
 /// Fills in the exercise's form from an answer. Answers used to be typed, so whatever is missing or invalid is left
 /// empty. `None` if the exercise has an editor instead.
 pub fn sheet(exercise: &Exercise, text: &str) -> Option<Sheet> {
-    let (fields, parts) = match input(exercise) {
+    let (fields, parts) = match input(exercise, text) {
         Input::Code => return None,
         Input::Stories(stories) => (stories.into_iter().flat_map(|story| story.fields).collect(), &[][..]),
         Input::Stage { question, .. } => (vec![question], &PARTS[..]),

@@ -74,7 +74,7 @@ impl ExercisePage {
             self.exercise.language == Language::Moves && self.text == self.exercise.starter && self.shown.is_none();
         let sheet = forms::sheet(self.exercise, if is_unplayed { "" } else { &self.text });
         ExerciseData {
-            task: task(self.exercise, Text::of(self.exercise.slug).unwrap_or(&Text::default())),
+            task: task(self.exercise, Text::of(self.exercise.slug).unwrap_or(&Text::default()), &self.text),
             text: sheet.as_ref().map_or_else(|| self.text.clone(), |sheet| sheet.text()),
             sheet: sheet.unwrap_or_default(),
             saved_ms: self.kept_ms,
@@ -84,14 +84,14 @@ impl ExercisePage {
     }
 }
 
-fn task(exercise: &Exercise, text: &Text) -> Task {
+fn task(exercise: &Exercise, text: &Text, answer: &str) -> Task {
     Task {
         slug: exercise.slug.to_owned(),
         heading_html: static_html(|| heading(exercise)),
         description_html: static_html(|| description(text)),
         reference_html: static_html(|| reference(text)),
-        input: forms::input(exercise),
-        checks: text.schedules.clone(),
+        input: forms::input(exercise, answer),
+        checks: forms::checks(exercise, answer),
         checks_together: text.together,
         hints: exercise.hints.map(str::to_owned).into(),
         starter: exercise.starter.to_owned(),

@@ -2,7 +2,6 @@
 
 use course::homework::{EXERCISES, Failure, Graded, Language, Mistake};
 
-use super::content::Text;
 use super::data::{Counterexample, Evidence, Report, ResultKind, belongs_to};
 use super::page::ExercisePage;
 use super::state::SubmissionView;
@@ -83,7 +82,7 @@ fn schedule_title(failure: &Failure) -> String {
 
 /// The index of the failed check among those of the page.
 fn check_of(page: &ExercisePage, failure: &Failure) -> Option<usize> {
-    let checks = Text::of(page.exercise.slug).map_or(&[][..], |text| &text.schedules);
+    let checks = forms::checks(page.exercise, &page.text);
     checks.iter().position(|(key, _)| belongs_to(&failure.schedule, key) || failure.reason == *key)
 }
 

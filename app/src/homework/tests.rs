@@ -180,3 +180,16 @@ fn every_story_has_its_result_unless_an_earlier_release_stopped_before_it() {
     let unsure = Graded::of_unpassed([failed_in("2"), Graded::LabFailed { why: String::new() }]);
     assert_eq!(counts(&page(unsure)), [0, 0, 0]);
 }
+
+#[test]
+fn break_shows_its_former_first_part_only_for_an_answer_that_has_it() {
+    let model = exercise("break").unwrap().model;
+    let new = render(&shown("break", model, Some(failed_in("3"))));
+    assert!(!new.contains("SET NX") && new.contains("Part 2."), "{new}");
+    assert!(new.contains("2. Now the job uses the database lease"), "{new}");
+    let answer = format!("[part1]\nmoves = ['A until effect', 'elapse', 'B done', 'A done']\n{model}");
+    let old = render(&shown("break", &answer, Some(failed_in("3"))));
+    assert!(old.contains("<li>Let the lease run out.</li>") && old.contains("Part 3."), "{old}");
+    let passed = render(&shown("break", &answer, Some(Graded::passed(3))));
+    assert!(!passed.contains("not solved") && !passed.contains("earlier version"), "{passed}");
+}

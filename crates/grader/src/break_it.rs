@@ -3,77 +3,77 @@
 
 use std::sync::Arc;
 
-use course::homework::break_it::EXERCISE;
-use course::homework::break_it::moves::{BreakAnswer, PARTS, Part};
+use course::homework::break_it::QUESTION_RUN;
+use course::homework::break_it::moves::{BreakAnswer, Part, Reason};
 use course::homework::{Failure, Graded, Mistake};
 use domain::event::{EffectAnswer, Event, Kind, RunKind};
-use domain::guard::Guard;
 use domain::judge::Verdict;
 use engine::lab::Lab;
 use engine::run::runner::{Finished, Outcome, run};
-use scenario::Scenario;
+use futures_util::future::join_all;
+use scenario::{Problem, Scenario};
 
 use super::Progress;
 use super::graded::last_move;
 
-/// Grades all three parts of the exercise. Parts 1 and 2 are run as scenarios. Part 3 asks why a guard would prevent
-/// the failure in part 1, so its model answer is run with the guard.
+/// Plays the learner's moves, and the run that the question is about.
 pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded {
-    let (answer, guarded) = match BreakAnswer::read(text).and_then(|answer| Ok((answer, with_guard()?))) {
-        Ok(read) => read,
+    let BreakAnswer { parts, because } = match BreakAnswer::read(text) {
+        Ok(answer) => answer,
         Err(mistake) => return Graded::YourError(mistake),
     };
-    progress.set_total(PARTS.len() + 1);
-    let (played, guarded_run) = tokio::join!(play_both(lab, &answer, progress), play(lab, &guarded, "part3", progress));
-    let (mut score, mut details) = (0, Vec::new());
-    for ((part, (scenario, moves)), finished) in PARTS.iter().zip(&answer.parts).zip(played) {
-        if let Some(graded) = missed_goal(part, scenario, finished) {
-            return graded;
-        }
+    let guarded = match Scenario::parse(QUESTION_RUN) {
+        Ok(scenario) => scenario,
+        Err(problems) => return Graded::LabFailed { why: Problem::render_all(&problems, "the question's scenario") },
+    };
+    let count = parts.len() + 1;
+    progress.set_total(count);
+    let played = join_all(parts.iter().map(|(part, scenario, _)| play(lab, scenario, part.name, progress)));
+    let (played, guarded_run) = tokio::join!(played, play(lab, &guarded, "part3", progress));
+    let missed = parts.iter().zip(played).filter_map(|((part, scenario, _), run)| missed_goal(part, scenario, run));
+    if let Some(graded) = Graded::of_unpassed(missed.chain(wrong_reason(because, &guarded, guarded_run))) {
+        return graded;
+    }
+    let mut score = 0;
+    let mut details = Vec::new();
+    for (part, _, moves) in &parts {
         score += moves;
         details.push(format!("{} in {moves} moves (the fewest known: {})", lock_title(part), part.fewest_moves));
     }
-    let Finished { outcome, verdict, events, .. } = guarded_run;
-    match &outcome {
-        Outcome::Held | Outcome::Failed if stale_effects(&verdict) == 0 => {}
-        Outcome::Held | Outcome::Failed => {
-            return Graded::LabFailed {
-                why: "the bank's check `current-epoch` accepted a former holder's payment. This is a bug in the lab, \
-                    not in your answer"
-                    .to_owned(),
-            };
-        }
-        other => return Graded::LabFailed { why: cause(other) },
-    }
-    let reason = &answer.because;
-    if !reason.is_right {
-        return Graded::Failed(Box::new(Failure {
-            schedule: "3".to_owned(),
-            title: "part 1 again, with a bank that checks the fencing token".to_owned(),
-            reason: "another reason".to_owned(),
-            why: format!(
-                "The bank rejected the former holder's payment, but not for the reason you chose. Your answer is \
-                 wrong because {}",
-                reason.explanation
-            ),
-            expected: "Your answer names the reason why the bank rejects replica A's payment.".to_owned(),
-            observed: format!("You chose: “{}” Open the run to see the bank's reply to replica A.", reason.text),
-            steps: guarded.to_toml(),
-            at: last_rejected_effect(&events),
-            evidence: cloned(&events),
-            run: None,
-            later: None,
-        }));
-    }
-    details.push(format!("part 3: {}", reason.explanation));
-    Graded::Passed { schedules: 3, score: u32::try_from(score).ok(), details: Some(details.join("; ")) }
+    details.push(format!("under the database lease, {}", because.explanation));
+    Graded::Passed { schedules: count as u32, score: u32::try_from(score).ok(), details: Some(details.join("; ")) }
 }
 
-/// Runs the scenarios for parts 1 and 2 of the exercise concurrently.
-async fn play_both(lab: &Lab, answer: &BreakAnswer, progress: &Progress) -> [Finished; 2] {
-    let part = |index: usize| play(lab, &answer.parts[index].0, PARTS[index].name, progress);
-    let (first, second) = tokio::join!(part(0), part(1));
-    [first, second]
+/// Returns `None` if the bank rejected the former holder for the reason that the learner chose.
+fn wrong_reason(reason: Reason, guarded: &Scenario, finished: Finished) -> Option<Graded> {
+    let Finished { outcome, verdict, events, .. } = finished;
+    if !matches!(outcome, Outcome::Held | Outcome::Failed) {
+        return Some(Graded::LabFailed { why: cause(&outcome) });
+    }
+    if stale_effects(&verdict) > 0 {
+        let why = "the bank's check accepted a former holder's payment. This is a bug in the lab, not in your answer";
+        return Some(Graded::LabFailed { why: why.to_owned() });
+    }
+    if reason.is_right {
+        return None;
+    }
+    Some(Graded::Failed(Box::new(Failure {
+        schedule: "3".to_owned(),
+        title: "the database lease, with a bank that checks the fencing token".to_owned(),
+        reason: "another reason".to_owned(),
+        why: format!(
+            "The bank rejected the former holder's payment, but not for the reason you chose. Your answer is wrong \
+             because {}",
+            reason.explanation
+        ),
+        expected: "Your answer names the reason why the bank rejects replica A's payment.".to_owned(),
+        observed: format!("You chose: “{}” Open the run to see the bank's reply to replica A.", reason.text),
+        steps: guarded.to_toml(),
+        at: last_rejected_effect(&events),
+        evidence: cloned(&events),
+        run: None,
+        later: None,
+    })))
 }
 
 async fn play(lab: &Lab, scenario: &Scenario, part: &str, progress: &Progress) -> Finished {
@@ -81,23 +81,12 @@ async fn play(lab: &Lab, scenario: &Scenario, part: &str, progress: &Progress) -
     progress.track(part.trim_start_matches("part"), &scenario.title, played).await
 }
 
-/// Returns the model answer's scenario from part 1, with the guard `current-epoch` enabled. Single steps from the stage
-/// would not fit, because a replica needs more of them to get a fencing token.
-fn with_guard() -> Result<Scenario, Mistake> {
-    let (mut scenario, _) = BreakAnswer::read(EXERCISE.model)?.parts.swap_remove(0);
-    scenario.name = "homework-break-part3".to_owned();
-    scenario.title = "Break it: part 1 again, with a bank that checks the fencing token".to_owned();
-    scenario.setup.guard = vec![Guard::CurrentEpoch];
-    scenario.expect = scenario::Expect::default();
-    Ok(scenario)
-}
-
 /// Returns `None` if the learner's scenario reached the goal of `part`, and otherwise the grading result.
 fn missed_goal(part: &Part, scenario: &Scenario, finished: Finished) -> Option<Graded> {
     let Finished { outcome, verdict, events, .. } = finished;
     let failed = |(reason, why): (&str, &str), observed: String| {
         Graded::Failed(Box::new(Failure {
-            schedule: part.name["part".len()..].to_owned(),
+            schedule: part.case().to_owned(),
             title: format!("your moves, under {}", lock_title(part)),
             reason: reason.to_owned(),
             why: why.to_owned(),

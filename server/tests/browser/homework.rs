@@ -272,12 +272,10 @@ async fn break_is_played_on_the_stage() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
     one.client.goto(&format!("{}/homework/break", lab.url)).await.unwrap();
-    for (index, puzzle) in ["break-set-nx", "break-redlock"].into_iter().enumerate() {
-        puzzles::play(&one, puzzle).await;
-        one.sees(&format!("#h-part-{index} .done")).await;
-        one.press("Continue").await;
-    }
-    one.reads("#h-form", "Let the lease run out.").await;
+    puzzles::play(&one, "break-redlock").await;
+    one.sees("#h-part-0 .done").await;
+    one.press("Continue").await;
+    one.reads("#h-form", "Crash node 3.").await;
     one.press_by("[value*=written][type=radio]").await;
     grade_form(&one, "Failed").await;
     one.sees("[role=radiogroup].fail").await;

@@ -235,7 +235,7 @@ fn typed_answers_fill_the_forms_which_work_without_scripts() {
     assert!(page.contains("Redlock needs 5 independent nodes") && !page.contains("earlier version"), "{page}");
     assert!(page.contains("Story 2 failed too") && page.contains("Story 6 failed too"), "{page}");
 
-    assert!(learner.page("/homework/break").contains("data-puzzle=\"break-set-nx\""));
+    assert!(learner.page("/homework/break").contains("data-puzzle=\"break-redlock\""));
     learner.draft("break", break_it::EXERCISE.model);
     assert!(learner.page("/homework/break").replace("<!>", "").contains("<li>Step A until it is about to pay.</li>"));
 }
@@ -272,5 +272,5 @@ fn moves_from_the_stage_pass_although_they_waited_for_a_timeout_and_were_undone(
     sheet.replace_parts(learner.json::<Sheet>(&format!("/api/homework/break/played/part2/{}", last.run.unwrap())));
     assert!(sheet.fields.contains_key("part2.played"));
     let report = learner.report_on("break", &sheet.text());
-    assert!(report.kind == ResultKind::Passed && report.notes[0].starts_with("Score: 9."), "{report:?}");
+    assert!(report.kind == ResultKind::Passed && report.notes[0].starts_with("Score: 5"), "{report:?}");
 }

@@ -2,7 +2,7 @@
 
 use leptos::prelude::*;
 
-use crate::homework::data::{ResultKind, belongs_to};
+use crate::homework::data::{Input, ResultKind, belongs_to};
 use crate::homework::session::Session;
 use crate::ui::icons::Icon;
 use crate::ui::{memo, reactive, with_code};
@@ -32,8 +32,11 @@ pub(super) fn Checks(session: Session) -> impl IntoView {
 }
 
 fn row(session: Session, index: usize, key: String, title: &str) -> AnyView {
-    // Show the check's key only if it is a number. Other keys are internal names.
-    let number = key.starts_with(|c: char| c.is_ascii_digit()).then(|| key.clone());
+    let number = match session.task.read_value().input {
+        // Show the check's key only if it is a number. Other keys are internal names.
+        Input::Code => key.starts_with(|c: char| c.is_ascii_digit()).then(|| key.clone()),
+        Input::Stories(_) | Input::Stage { .. } => Some((index + 1).to_string()),
+    };
     let look = memo(move || match status(session, index, &key) {
         Status::Unknown => ("", None, ""),
         Status::Running => ("running", Some("play"), "running"),

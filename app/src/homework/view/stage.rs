@@ -135,6 +135,6 @@ pub(super) fn summary(parts: &[StagePart], question: &Field, sheet: &Sheet) -> A
     let part = |part: &StagePart| {
         view! { <div class="hw-part"><b class="b">{part.title.clone()}</b>{moves(sheet, &part.name)}</div> }.into_any()
     };
-    let parts = parts.iter().map(part).collect_view();
+    let parts = parts.iter().filter(|part| sheet.moves.contains_key(&part.name)).map(part).collect_view();
     view! { <div class="hw-played">{parts}</div><p class="hw-part">{sheet.label(question)}</p> }.into_any()
 }

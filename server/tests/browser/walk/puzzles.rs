@@ -10,7 +10,6 @@ pub async fn play(one: &Learner, id: &str) {
         "pay-twice" => pay_twice(one).await,
         "forgetful-node" => forgetful_node(one).await,
         "late-payment" => late_payment(one).await,
-        "break-set-nx" => former_holder(one, press(one, ".lab-lease")).await,
         "break-redlock" => former_holder(one, restart_a_majority(one)).await,
         _ => panic!("the walk lacks the puzzle {id}"),
     }

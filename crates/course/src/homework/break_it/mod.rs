@@ -13,8 +13,8 @@ pub const EXERCISE: Exercise = Exercise {
     number: 4,
     slug: "break",
     title: "Break it",
-    minutes: 15,
-    step: 7,
+    minutes: 10,
+    step: 6,
     language: Language::Moves,
     starter: include_str!("starter.toml"),
     model: include_str!("model.toml"),
@@ -26,16 +26,19 @@ pub const EXERCISE: Exercise = Exercise {
     ],
 };
 
-/// The hints on the stage of part 1.
+/// The scenario that the question is about.
+pub const QUESTION_RUN: &str = include_str!("question.toml");
+
+/// The hints on the stage of `part1`.
 pub const SET_NX_HINTS: [&str; 3] = [
     "A checks its lease before it pays. When is it too late for that check to help?",
     "Step A until its next move is to pay. Then take the lock away from it.",
     "Step A twice, let the lease run out, step B until it has paid, and then step A.",
 ];
 
-/// The hints on the stage of part 2.
+/// The hints on the stage of `part2`.
 pub const REDLOCK_HINTS: [&str; 3] = [
-    "B needs three of the five nodes. How can a node lose A's key early?",
-    "Each node has a menu. Crash it and start it again, or let its clock jump past the lease.",
+    "B needs three of the five nodes. When is it too late for A to notice that it has lost them?",
+    "Step A until its next move is to pay. Then use the menus of three nodes to make them forget A's key.",
     "Step A twice, let three nodes' clocks jump by 600,000 ms, and let B and then A pay.",
 ];

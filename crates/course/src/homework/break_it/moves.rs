@@ -8,7 +8,7 @@ use scenario::read::problems::Problems;
 use super::played;
 use crate::homework::result::Mistake;
 
-/// The parts of the exercise whose moves are run as scenarios.
+/// The parts of the exercise whose moves are run as scenarios. Only answers of earlier releases have the first.
 pub const PARTS: [Part; 2] = [
     Part { name: "part1", puzzle: "break-set-nx", strategy: "redis-set-nx", can_elapse: true, fewest_moves: 4 },
     Part { name: "part2", puzzle: "break-redlock", strategy: "redlock", can_elapse: false, fewest_moves: 5 },
@@ -85,8 +85,8 @@ pub struct Reason {
 
 #[derive(Clone, Debug)]
 pub struct BreakAnswer {
-    /// For each entry of [`PARTS`], the scenario built from the learner's moves, and the number of those moves.
-    pub parts: Vec<(Scenario, usize)>,
+    /// For each of its [`parts`], the scenario built from the learner's moves, and the number of those moves.
+    pub parts: Vec<(&'static Part, Scenario, usize)>,
     /// The multiple-choice answer that the learner picked in part 3 of the exercise.
     pub because: Reason,
 }
@@ -112,11 +112,19 @@ impl BreakAnswer {
     }
 }
 
+/// The parts that this answer is shown and graded with.
+pub fn parts(root: &Node) -> &'static [Part] {
+    let top = Table::of(root, "the file", &mut Problems::default());
+    if top.is_some_and(|top| top.has(PARTS[0].name)) { &PARTS } else { &PARTS[1..] }
+}
+
 fn answer(root: &Node, problems: &mut Problems) -> Option<BreakAnswer> {
     let mut top = Table::of(root, "the file", problems)?;
+    let wanted = parts(root);
     let mut parts = Vec::new();
-    for part in &PARTS {
-        parts.extend(top.need(part.name, problems).and_then(|node| part.read(node, problems)));
+    for part in wanted {
+        let read = top.need(part.name, problems).and_then(|node| part.read(node, problems));
+        parts.extend(read.map(|(scenario, moves)| (part, scenario, moves)));
     }
     let third = top.need("part3", problems).and_then(|node| Table::of(node, "[part3]", problems));
     let because = third.and_then(|mut table| {
@@ -125,10 +133,15 @@ fn answer(root: &Node, problems: &mut Problems) -> Option<BreakAnswer> {
         because
     });
     top.done(problems);
-    (parts.len() == PARTS.len()).then_some(BreakAnswer { parts, because: because? })
+    (parts.len() == wanted.len()).then_some(BreakAnswer { parts, because: because? })
 }
 
 impl Part {
+    /// The name of the part's test case in a result.
+    pub fn case(&self) -> &'static str {
+        self.name.trim_start_matches("part")
+    }
+
     /// Reads this part's table, which has either written `moves` or actions that were `played` on the stage. Returns
     /// the scenario and the number of moves.
     pub fn read(&self, node: &Node, problems: &mut Problems) -> Option<(Scenario, usize)> {

@@ -22,7 +22,7 @@ pub(super) const SET_NX: Puzzle = Puzzle {
 pub(super) const REDLOCK: Puzzle = Puzzle {
     id: "break-redlock",
     goal: "Pay twice, once by a former holder, without waiting",
-    situation: "Both replicas have the tick. The buttons with three dots have more faults. There, a restart is two moves: Crash, and then Start.",
+    situation: "The buttons with three dots have more faults. A node forgets A’s key if you crash and start it, or if its clock jumps past the key’s expiry.",
     setup: || without_retry("redlock"),
     tools: &[Tool::Pause, Tool::Crash, Tool::Menus],
     ways: &[Way { hints: &REDLOCK_HINTS, ..FORMER_HOLDER }],
