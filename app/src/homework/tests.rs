@@ -193,3 +193,12 @@ fn break_shows_its_former_first_part_only_for_an_answer_that_has_it() {
     let passed = render(&shown("break", &answer, Some(Graded::passed(3))));
     assert!(!passed.contains("not solved") && !passed.contains("earlier version"), "{passed}");
 }
+
+#[test]
+fn the_texts_call_the_banks_checks_as_the_pages_do() {
+    for Exercise { slug, text, .. } in EXERCISES {
+        for guard in domain::guard::Guard::ALL {
+            assert!(!text.contains(&guard.to_string()), "{slug}: {guard}");
+        }
+    }
+}

@@ -9,6 +9,7 @@ use std::mem::discriminant;
 use course::homework::schedule::{
     Arg, CaseStep, ExerciseSettings, Replica, Schedule, Session, command_line, grader, learner, unescape,
 };
+use course::homework::trace::without_note;
 use domain::action::{Action, Wait};
 use scenario::Scenario;
 use serde_json::{Map, Value};
@@ -86,7 +87,7 @@ impl ExerciseSteps<'_> {
             Action::Elapse { ms } => CaseStep::Elapse(i64::try_from(*ms).map_err(|_| "`ms` is too large")?),
             Action::Sql(sql) => self
                 .all()
-                .find(|step| matches!(step, CaseStep::Sql(known) if known == sql))
+                .find(|step| matches!(step, CaseStep::Sql(known) if without_note(known) == without_note(sql)))
                 .cloned()
                 .ok_or(not_known)?,
             Action::Redis { command: text, .. } => {
@@ -136,8 +137,10 @@ impl ExerciseSteps<'_> {
             "submit" => learner_only(CaseStep::Submit(replica, self.args(fields.get("with"))?)),
             _ if is_own => {
                 let sql = text("sql").unwrap_or_default();
-                let is =
-                    |step: &&CaseStep| matches!(step, CaseStep::SendOwn(by, known) if *by == replica && known == sql);
+                let is = |step: &&CaseStep| match step {
+                    CaseStep::SendOwn(by, known) => *by == replica && without_note(known) == without_note(sql),
+                    _ => false,
+                };
                 self.all().find(is).cloned().ok_or_else(|| {
                     "with `own = true`, only statements of the exercise's test cases may be used".to_owned()
                 })

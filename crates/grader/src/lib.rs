@@ -178,13 +178,28 @@ fn decode<'a>(exercise: &Exercise, submission: &'a [u8]) -> Result<&'a str, Mist
 #[cfg(test)]
 mod tests {
     use course::homework::schedule::{ExerciseSettings, Schedule};
+    use course::homework::trace::without_note;
     use course::homework::{Exercise, LUA_EXERCISES, SQL_EXERCISES, release};
+    use domain::action::Action;
     use scenario::{Problem, Scenario};
 
     use super::evidence::Evidence;
     use super::from_file::{self, ExerciseSteps};
     use super::graded::Stopwatch;
     use super::play_lua::Scripts;
+
+    /// Files of earlier releases have no notes.
+    fn remove_note(action: &mut Action) {
+        match action {
+            Action::Sql(sql) => *sql = without_note(sql).to_owned(),
+            Action::Session(fields) => {
+                if let Some(sql) = fields.get_mut("sql") {
+                    *sql = without_note(sql.as_str().unwrap()).into();
+                }
+            }
+            _ => {}
+        }
+    }
 
     #[test]
     fn every_schedule_can_be_written_to_a_file_and_read_back() {
@@ -194,11 +209,13 @@ mod tests {
             for schedule in &schedules {
                 let text =
                     Evidence::new(exercise, schedule, environment, "answer", &Stopwatch::default()).steps_as_file();
-                let scenario = Scenario::parse(&text).unwrap_or_else(|problems| {
+                let mut scenario = Scenario::parse(&text).unwrap_or_else(|problems| {
                     panic!("{}\n{text}", Problem::render_all(&problems, &schedule.name));
                 });
                 let steps = from_file::steps(&scenario, &known).unwrap_or_else(|what| panic!("{what}\n{text}"));
                 assert_eq!(steps, schedule.steps, "{text}");
+                scenario.steps.iter_mut().for_each(|step| remove_note(&mut step.action));
+                assert_eq!(from_file::steps(&scenario, &known).unwrap(), steps, "without notes: {text}");
                 count += 1;
             }
         };

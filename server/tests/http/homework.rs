@@ -4,7 +4,7 @@ use app::homework::data::{Evidence, Report, ResultKind, Results};
 use app::homework::forms;
 use app::homework::sheet::Sheet;
 use app::run::puzzle::{Click, Command, PuzzleState};
-use course::homework::{EXERCISES, break_it, choose, keep, pay, redlock, release};
+use course::homework::{EXERCISES, break_it, choose, fence, keep, pay, redlock, release};
 use nix::sys::signal::Signal;
 use scenario::Scenario;
 use serde_json::json;
@@ -195,7 +195,7 @@ fn the_progress_file_moves_homework_to_another_browser() {
 fn a_trace_shows_who_took_the_lock_and_what_the_bank_paid() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    let steps = |slug, text| match learner.report_on(slug, text).counterexample.unwrap().evidence {
+    let steps = |slug, text: &str| match learner.report_on(slug, text).counterexample.unwrap().evidence {
         Evidence::Steps(steps) => steps,
         other => panic!("{other:?}"),
     };
@@ -204,6 +204,13 @@ fn a_trace_shows_who_took_the_lock_and_what_the_bank_paid() {
     assert_eq!(who, [Some("A"), None, Some("B"), Some("A")]);
     let changes = steps("pay", pay::EXERCISE.starter).into_iter().flat_map(|step| step.changes);
     assert_eq!(changes.filter(|change| change.starts_with("The bank pays invoice 7 of acme")).count(), 2);
+
+    let unlocked = fence::EXERCISE.model.replace("for share", "");
+    let fenced = steps("fence", &unlocked);
+    assert_eq!(fenced[0].action, "gives A the lock “settle”, with fencing token 1");
+    assert!(fenced[0].changes[0].contains("expires_at in "), "{fenced:?}");
+    let marked = fenced.iter().find(|step| step.violation.is_some()).unwrap();
+    assert!(marked.replica.as_deref() == Some("B") && marked.action.starts_with("takes the lock over"), "{marked:?}");
 }
 
 #[test]

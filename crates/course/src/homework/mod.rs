@@ -8,6 +8,7 @@
 //! | [`keep`], [`redlock`], [`break_it`], [`choose`], [`own_lock`] | exercises that need no sandbox |
 //! | [`schedule`] | test cases: the steps that a submission is run through |
 //! | [`sql`], [`lua`] | what the exercises in SQL, or in Lua, have in common |
+//! | [`trace`] | the grader's statements and times in words |
 //! | [`reason`] | explains why a submission failed |
 //!
 //! To add an exercise, create its folder, declare its module here, and list it in [`EXERCISES`].
@@ -31,6 +32,7 @@ pub mod rescue;
 pub mod result;
 pub mod schedule;
 pub mod sql;
+pub mod trace;
 
 pub use definition::{Exercise, Language};
 pub use result::{Failure, Graded, Mistake};

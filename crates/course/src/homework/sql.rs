@@ -5,6 +5,7 @@ use serde_json::{Map, Value};
 use super::definition::Exercise;
 use super::reason::{BrokenRule, Reason, Violation, truncated};
 use super::schedule::{CaseStep, ExerciseSettings, Schedule};
+use super::trace::noted;
 
 /// An exercise in which the learner submits one SQL statement. The server checks the statement's results and row
 /// changes against a model of the tables.
@@ -57,7 +58,8 @@ pub const LOOK: &str = "look";
 /// Enables the gate [`LOOK`] on a table. The gate is a row-level security policy. It can pause a statement
 /// at each row that the statement reads.
 pub fn install_look_gate(table: &str) -> CaseStep {
-    CaseStep::Sql(format!("alter table {table} enable row level security"))
+    let sql = format!("alter table {table} enable row level security");
+    CaseStep::Sql(noted(&sql, "sets up a gate that can pause your statement after it has read a row"))
 }
 
 /// A row as JSON.

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use borsh::{BorshDeserialize, BorshSerialize};
+use course::homework::trace;
 use domain::action::{Action, Wait};
 use domain::event::{Event, Kind, Param, Reply, RunKind, Source};
 use domain::ids::Endpoint;
@@ -26,11 +27,16 @@ pub struct SessionStep {
 /// The steps of a run. `None` if the run does not belong to the homework.
 pub fn steps<'a>(events: impl Iterator<Item = &'a Event>) -> Option<Vec<SessionStep>> {
     let mut steps = Vec::<SessionStep>::new();
+    let mut clock_offset_ms = 0;
     for event in events {
+        let at_ms = (event.at_us / 1000).cast_signed();
         match (&event.kind, steps.last_mut()) {
-            (Kind::Began { tag, .. }, _) => {
+            (Kind::Began { tag, wall_ms, .. }, _) => {
                 RunKind::Homework.subject(tag.as_deref())?;
+                clock_offset_ms = wall_ms.saturating_sub(at_ms);
             }
+            // What the grader finds while it waits belongs to the statement that it waits for.
+            (Kind::StepBegan { action: Action::Wait(Wait::Blocked { .. }), .. }, _) => {}
             (Kind::StepBegan { action, .. }, _) => steps.push(step(event.seq, action)),
             (Kind::Answered { reply, .. }, Some(step)) => step.answers.push(answer(reply)),
             (Kind::Outsider { to: Endpoint::Bank, answer, .. }, Some(step)) => step.changes.push(answer.clone()),
@@ -40,7 +46,9 @@ pub fn steps<'a>(events: impl Iterator<Item = &'a Event>) -> Option<Vec<SessionS
                     step.session = Some(name.clone());
                 }
             }
-            (Kind::Row { table, key, row }, Some(step)) => step.changes.push(row_change(table, key, row.as_ref())),
+            (Kind::Row { table, key, row }, Some(step)) => {
+                step.changes.push(row_change(table, key, row.as_ref(), at_ms.saturating_add(clock_offset_ms)));
+            }
             (Kind::Key { key, value, pttl_ms }, Some(step)) => {
                 step.changes.push(key_change(key, value.as_deref(), *pttl_ms));
             }
@@ -57,11 +65,8 @@ fn step(seq: u64, action: &Action) -> SessionStep {
     let (session, action) = match action {
         Action::Session(fields) => session_action(fields),
         Action::Wait(Wait::Ms(ms)) => (None, format!("waits {ms} ms")),
-        Action::Wait(Wait::Blocked { replica, .. }) => {
-            (None, format!("waits until {replica} is blocked by a lock, or gets its reply"))
-        }
         Action::Elapse { ms } => (None, format!("fast-forwards every lease by {ms} ms")),
-        Action::Sql(sql) => (None, sql.clone()),
+        Action::Sql(sql) => (None, trace::note(sql).unwrap_or(sql).to_owned()),
         Action::Redis { command, .. } => (None, command.clone()),
         other => (None, scenario::action::to_toml_inline(other)),
     };
@@ -76,10 +81,12 @@ fn session_action(fields: &BTreeMap<String, Value>) -> (Option<String>, String) 
         "begin" => "begins a transaction".to_owned(),
         "commit" => "commits".to_owned(),
         "rollback" => "rolls back".to_owned(),
-        "answer" => "waits for the reply to the request that it sent earlier".to_owned(),
+        "answer" => "gets the reply to the request that it sent earlier".to_owned(),
         "pass" => "passes the gate".to_owned(),
         "submit" => format!("runs the submitted code with {with}"),
-        "send" if fields.contains_key("own") => format!("sends {}", text("sql")),
+        "send" if fields.contains_key("own") => {
+            trace::note(text("sql")).map_or_else(|| format!("sends {}", text("sql")), str::to_owned)
+        }
         "send" if fields.contains_key("until") => {
             let gate = text("until");
             format!("sends the submitted code with {with}, and the code pauses at gate {gate}")
@@ -124,9 +131,12 @@ fn shown_param(param: &Param) -> String {
     }
 }
 
-fn row_change(table: &str, key: &str, row: Option<&BTreeMap<String, Value>>) -> String {
+fn row_change(table: &str, key: &str, row: Option<&BTreeMap<String, Value>>, now_ms: i64) -> String {
     let Some(row) = row else { return format!("{table} {key}: deleted") };
-    let columns = row.iter().map(|(name, value)| format!("{name} {}", param(value)));
+    let columns = row.iter().map(|(name, value)| {
+        let text = param(value);
+        format!("{name} {}", trace::relative_time(&text, now_ms).unwrap_or(text))
+    });
     format!("{table} {key}: {}", columns.collect::<Vec<_>>().join(", "))
 }
 

@@ -3,6 +3,7 @@ use std::collections::BTreeMap;
 use crate::homework::aim::align_to_tenth;
 use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, grader, learner};
 use crate::homework::sql::{LOOK, install_look_gate};
+use crate::homework::trace::noted;
 
 /// The number of randomly generated test cases.
 const SEEDS: u64 = 30;
@@ -34,16 +35,18 @@ fn insert_slots(rows: &[(i64, i64, &str)]) -> CaseStep {
         let by = if *state == "due" { "null, null" } else { "'Z', 'Z-1'" };
         format!("({id}, 'settle', clock_timestamp() + {in_s} * interval '1 s', '{state}', {by})")
     });
-    CaseStep::Sql(format!("insert into slot values {}", rows.collect::<Vec<_>>().join(", ")))
+    let sql = format!("insert into slot values {}", rows.collect::<Vec<_>>().join(", "));
+    CaseStep::Sql(noted(&sql, "adds ticks"))
 }
 
 /// Inserts `count` due slots. Earlier slots have higher ids, so that a submission that sorts by id instead of fire time
 /// fails the test.
 fn insert_many(first_id: i64, count: i64) -> CaseStep {
-    CaseStep::Sql(format!(
+    let sql = format!(
         "insert into slot select {first_id} + {count} - n, 'settle', clock_timestamp() - interval '1 day' + n * interval '1 s', \
          'due', null, null from generate_series(1, {count}) n"
-    ))
+    );
+    CaseStep::Sql(noted(&sql, &format!("adds {count} due ticks, the earliest with the highest id")))
 }
 
 /// The SQL prefix that [`lock_above`] writes and [`locked_above`] parses.
@@ -52,7 +55,10 @@ const LOCK_ABOVE: &str = "select from slot where id > ";
 /// Makes replica `by` lock every slot with an id above `id`, as if it were claiming them. The locks last until its
 /// transaction ends.
 fn lock_above(by: Replica, id: i64) -> CaseStep {
-    CaseStep::SendOwn(by, format!("{LOCK_ABOVE}{id} for update"))
+    CaseStep::SendOwn(
+        by,
+        noted(&format!("{LOCK_ABOVE}{id} for update"), &format!("locks all ticks with an id above {id}")),
+    )
 }
 
 /// Extracts the id from a statement that [`lock_above`] built.
@@ -65,16 +71,23 @@ const NOW: &str = "clock_timestamp()";
 /// Inserts one slot in state `due` per `(id, schedule, offset)` tuple. The slot fires `offset` microseconds after
 /// `base`, a SQL expression.
 fn insert_due(base: &str, rows: &[(i64, &str, i64)]) -> CaseStep {
+    // A trace rounds times, and these can differ by a microsecond.
+    let mut by_time = BTreeMap::<i64, Vec<String>>::new();
+    for (id, _, in_us) in rows {
+        by_time.entry(*in_us).or_default().push(id.to_string());
+    }
+    let order = by_time.values().map(|ids| ids.join(" together with ")).collect::<Vec<_>>().join(", ");
     let rows = rows.iter().map(|(id, schedule, in_us)| format!("({id}, '{schedule}', {in_us})"));
-    CaseStep::Sql(format!(
+    let sql = format!(
         "insert into slot select id, schedule, {base} + in_us * interval '1 us', 'due', null, null from (values {}) as of \
          (id, schedule, in_us)",
         rows.collect::<Vec<_>>().join(", ")
-    ))
+    );
+    CaseStep::Sql(noted(&sql, &format!("adds ticks that fire in the order {order}")))
 }
 
 fn analyze() -> CaseStep {
-    CaseStep::Sql("analyze slot".to_owned())
+    CaseStep::Sql(noted("analyze slot", "updates the statistics of the query planner"))
 }
 
 pub fn schedules() -> Vec<Schedule> {
@@ -201,12 +214,12 @@ pub fn schedules() -> Vec<Schedule> {
             "12",
             "two jobs have due ticks, and one due tick has the same fire time as a finished tick",
             vec![
-                CaseStep::Sql(
+                CaseStep::Sql(noted(
                     "insert into slot select id, schedule, now() - in_s * interval '1 s', state, null, null from (values \
                      (1, 'settle', 50, 'done'), (2, 'settle', 40, 'done'), (3, 'settle', 40, 'due'), \
-                     (4, 'dispatch', 30, 'due'), (5, 'settle', 40, 'done')) as of (id, schedule, in_s, state)"
-                        .to_owned(),
-                ),
+                     (4, 'dispatch', 30, 'due'), (5, 'settle', 40, 'done')) as of (id, schedule, in_s, state)",
+                    "adds ticks",
+                )),
                 submit("A", 1),
                 submit("B", 1),
             ],
@@ -221,8 +234,14 @@ pub fn schedules() -> Vec<Schedule> {
                 three(),
                 install_look_gate("slot"),
                 CaseStep::Send("B", claim_args("B", 1), Some(LOOK)),
-                CaseStep::Sql("update slot set state = 'claimed', claimed_by = 'Z', token = 'Z-1' where id = 3".into()),
-                CaseStep::Sql("update slot set state = 'due', claimed_by = null, token = null where id = 3".into()),
+                CaseStep::Sql(noted(
+                    "update slot set state = 'claimed', claimed_by = 'Z', token = 'Z-1' where id = 3",
+                    "lets Z claim tick 3",
+                )),
+                CaseStep::Sql(noted(
+                    "update slot set state = 'due', claimed_by = null, token = null where id = 3",
+                    "lets Z give tick 3 back",
+                )),
                 CaseStep::Pass("B"),
                 CaseStep::Answer(learner("B")),
             ],

@@ -2,6 +2,7 @@ use std::collections::BTreeMap;
 
 use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, grader, learner};
 use crate::homework::sql::LOOK_ALIKE_NAMES;
+use crate::homework::trace::noted;
 
 /// The number of randomly generated test cases.
 const SEEDS: u64 = 40;
@@ -10,23 +11,22 @@ const SERIES_STEPS: usize = 40;
 
 /// Grants the lock to `holder` by writing the lock's row directly.
 fn grant(lock: &str, epoch: i64, holder: &str) -> CaseStep {
-    CaseStep::Sql(format!(
+    let sql = format!(
         "insert into lock (name, epoch, token, holder, expires_at) \
          values ('{lock}', {epoch}, '{holder}-{epoch}', '{holder}', clock_timestamp() + interval '1 min') \
          on conflict (name) do update set epoch = excluded.epoch, token = excluded.token, holder = excluded.holder, \
          expires_at = excluded.expires_at"
-    ))
+    );
+    CaseStep::Sql(noted(&sql, &format!("gives {holder} the lock “{lock}”, with fencing token {epoch}")))
 }
 
 /// The grader takes over the lock on behalf of replica `by`.
 fn take_over(by: Replica) -> CaseStep {
-    CaseStep::SendOwn(
-        by,
-        format!(
-            "update lock set epoch = epoch + 1, holder = '{by}', token = '{by}-' || (epoch + 1), \
-             expires_at = clock_timestamp() + interval '1 min' where name = 'settle'"
-        ),
-    )
+    let sql = format!(
+        "update lock set epoch = epoch + 1, holder = '{by}', token = '{by}-' || (epoch + 1), \
+         expires_at = clock_timestamp() + interval '1 min' where name = 'settle'"
+    );
+    CaseStep::SendOwn(by, noted(&sql, "takes the lock over, with the next fencing token"))
 }
 
 fn args(lock: &str, slot: &str, epoch: i64, replica: &str) -> Vec<Arg> {

@@ -1,6 +1,7 @@
 use crate::homework::aim::align_to_tenth;
 use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, learner};
 use crate::homework::sql::{LOOK, LOOK_ALIKE_NAMES, install_look_gate};
+use crate::homework::trace::noted;
 
 /// The number of randomly generated test cases.
 const SEEDS: u64 = 40;
@@ -26,9 +27,10 @@ fn send_take(by: Replica, number: usize) -> CaseStep {
 
 /// Inserts a lease that expires in `in_ms`, which may be negative.
 fn insert_lease(lock: &str, epoch: i64, in_ms: i64) -> CaseStep {
-    CaseStep::Sql(format!(
+    let sql = format!(
         "insert into lease values ('{lock}', 'Z', 'before', {epoch}, clock_timestamp() + {in_ms} * interval '1 ms')"
-    ))
+    );
+    CaseStep::Sql(noted(&sql, &format!("gives Z the lease “{lock}”, with fencing token {epoch}")))
 }
 
 pub fn schedules() -> Vec<Schedule> {

@@ -2,6 +2,7 @@
 //! after the payment simulates a crash.
 
 use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, learner};
+use crate::homework::trace::noted;
 
 /// An invoice's customer and number.
 type Invoice = (&'static str, i64);
@@ -16,7 +17,8 @@ struct Steps(Vec<CaseStep>);
 impl Steps {
     fn with(invoices: &[Invoice]) -> Steps {
         let insert = |(customer, number): &Invoice| {
-            CaseStep::Sql(format!("insert into invoice values (default, '{customer}', {number}, 1200, false)"))
+            let sql = format!("insert into invoice values (default, '{customer}', {number}, 1200, false)");
+            CaseStep::Sql(noted(&sql, &format!("adds invoice {number} of “{customer}”")))
         };
         Steps(invoices.iter().map(insert).collect())
     }
@@ -58,7 +60,7 @@ fn pay_all(invoices: &[Invoice]) -> Steps {
 
 pub(super) fn schedules() -> Vec<Schedule> {
     let crashed = || Steps::with(&[INVOICE]).crash("A", INVOICE);
-    let import = CaseStep::Sql("update invoice set id = default, cents = 1250".to_owned());
+    let import = CaseStep::Sql(noted("update invoice set id = default, cents = 1250", "imports the invoice again"));
     let fixed = [
         ("1", "A pays and commits", pay_all(&[INVOICE])),
         ("2", "B tries to pay an invoice that is already paid", pay_all(&[INVOICE]).pay("B", INVOICE)),

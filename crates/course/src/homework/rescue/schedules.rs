@@ -3,6 +3,7 @@
 
 use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, grader, learner};
 use crate::homework::sql::{LOOK, install_look_gate};
+use crate::homework::trace::noted;
 
 const MINUTE_MS: i64 = 60_000;
 const LIMIT_MIN: i64 = 4;
@@ -13,9 +14,13 @@ const EDIT: &str = "update slot set claimed_by = 'B (offline)' where id = 1";
 
 /// Adds a slot that worker B claimed an hour ago. B's last heartbeat was `silent_min` minutes ago.
 fn slot(id: i64, state: &str, silent_min: i64) -> CaseStep {
-    CaseStep::Sql(format!(
+    let sql = format!(
         "insert into slot values ({id}, '{state}', 'B', 'token-{id}', clock_timestamp() - interval '1 hour', \
          clock_timestamp() - interval '{silent_min} min')"
+    );
+    CaseStep::Sql(noted(
+        &sql,
+        &format!("adds tick {id} ({state}), whose worker B has been silent for {silent_min} min"),
     ))
 }
 
@@ -40,7 +45,7 @@ pub(super) fn schedules() -> Vec<Schedule> {
             dead(1),
             dead(2),
             CaseStep::Begin(worker),
-            CaseStep::SendOwn("B", HEARTBEAT.into()),
+            CaseStep::SendOwn("B", noted(HEARTBEAT, "sends a heartbeat for tick 1")),
             CaseStep::Answer(worker),
         ];
         [start, rescue_without_waiting("A"), vec![end, rescue()]].concat()
@@ -50,12 +55,12 @@ pub(super) fn schedules() -> Vec<Schedule> {
         rescue_without_waiting("C"),
         vec![CaseStep::Commit(learner("A"))],
     ];
-    let after_read = |sql: &str| {
+    let after_read = |sql, note| {
         vec![
             dead(1),
             install_look_gate("slot"),
             CaseStep::Send("A", args(LIMIT_MIN, 0), Some(LOOK)),
-            CaseStep::Sql(sql.to_owned()),
+            CaseStep::Sql(noted(sql, note)),
             CaseStep::Pass("A"),
             CaseStep::Answer(learner("A")),
         ]
@@ -74,9 +79,21 @@ pub(super) fn schedules() -> Vec<Schedule> {
         Schedule::new("6", "a heartbeat is not committed yet", open_heartbeat(CaseStep::Commit(worker))),
         Schedule::new("6-2", "a worker dies during a heartbeat", open_heartbeat(CaseStep::Rollback(worker))),
         Schedule::new("7", "two replicas rescue abandoned ticks at the same time", two_rescuers.concat()),
-        Schedule::new("8", "a heartbeat arrives while your statement runs", after_read(HEARTBEAT)),
-        Schedule::new("8-2", "the worker finishes while your statement runs", after_read(FINISH)),
-        Schedule::new("9", "a dead claim's row is edited while your statement runs", after_read(EDIT)),
+        Schedule::new(
+            "8",
+            "a heartbeat arrives while your statement runs",
+            after_read(HEARTBEAT, "sends a heartbeat for tick 1"),
+        ),
+        Schedule::new(
+            "8-2",
+            "the worker finishes while your statement runs",
+            after_read(FINISH, "marks tick 1 as done"),
+        ),
+        Schedule::new(
+            "9",
+            "a dead claim's row is edited while your statement runs",
+            after_read(EDIT, "renames the worker of tick 1"),
+        ),
     ];
     all.extend((1..=RANDOM_SCHEDULES).map(random_series));
     all
