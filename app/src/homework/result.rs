@@ -45,7 +45,7 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
             headline: place(mistake),
             context: during(mistake),
             message: Some(mistake.message.clone()),
-            notes: mistake.code.iter().map(|code| format!("The store's error code: `{code}`")).collect(),
+            notes: mistake.specific_code().iter().map(|code| format!("The store's error code: `{code}`")).collect(),
             error_line: mistake.line.map(|line| line as usize),
             ..base
         },

@@ -43,7 +43,7 @@ use std::sync::Arc;
 
 use course::homework::lua::LuaExercise;
 use course::homework::sql::SqlExercise;
-use course::homework::{Exercise, Graded, LUA_EXERCISES, Language, Mistake, SQL_EXERCISES};
+use course::homework::{Exercise, Graded, LUA_EXERCISES, Language, Mistake, SQL_EXERCISES, lua_error};
 use engine::error::LabError;
 use engine::lab::Lab;
 pub use graded::commented;
@@ -87,6 +87,9 @@ pub async fn grade_with_progress(
         Err(mistake) => return Graded::YourError(mistake),
     };
     match grade_text(lab, exercise, text, progress).await {
+        Graded::YourError(mistake) if exercise.language == Language::Lua => {
+            Graded::YourError(lua_error::explain(mistake, text).explain_typography(text))
+        }
         Graded::YourError(mistake) => Graded::YourError(mistake.explain_typography(text)),
         graded => graded,
     }

@@ -180,7 +180,7 @@ fn text(exercise: &Exercise, graded: &Graded) -> String {
                 (Some(line), None) => format!(" at line {line}"),
                 _ => String::new(),
             };
-            let code = mistake.code.as_ref().map_or(String::new(), |code| format!(" ({code})"));
+            let code = mistake.specific_code().map_or(String::new(), |code| format!(" ({code})"));
             let schedule = mistake.schedule.as_ref().map_or(String::new(), |name| format!("\nin test case {name}"));
             let running = mistake.still_running.as_ref();
             let running = running.map_or(String::new(), |what| format!("\nstill running: {what}"));

@@ -214,6 +214,17 @@ fn a_trace_shows_who_took_the_lock_and_what_the_bank_paid() {
 }
 
 #[test]
+fn a_habit_from_java_is_explained_in_both_lua_exercises() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    for slug in ["release", "renew"] {
+        let report = learner.report_on(slug, "if redis.call('GET', KEYS[1]) != ARGV[1] then return 0 end");
+        assert_eq!(report.message.unwrap(), "'then' expected near '!'. Lua writes ~= instead of !=");
+        assert!(report.notes.is_empty(), "{:?}", report.notes);
+    }
+}
+
+#[test]
 fn a_missing_server_option_is_not_the_learners_error() {
     let lab = Served::start();
     let report = Learner::new(&lab).report_on("own-lock", "mine");

@@ -9,7 +9,7 @@
 //! | [`schedule`] | test cases: the steps that a submission is run through |
 //! | [`sql`], [`lua`] | what the exercises in SQL, or in Lua, have in common |
 //! | [`trace`] | the grader's statements and times in words |
-//! | [`reason`] | explains why a submission failed |
+//! | [`reason`], [`lua_error`] | explain why a submission failed |
 //!
 //! To add an exercise, create its folder, declare its module here, and list it in [`EXERCISES`].
 
@@ -22,6 +22,7 @@ pub mod fence;
 pub mod keep;
 pub mod lease;
 pub mod lua;
+pub mod lua_error;
 pub mod own_lock;
 pub mod pay;
 pub mod reason;

@@ -117,6 +117,11 @@ pub struct Mistake {
 }
 
 impl Mistake {
+    /// The error's code, unless it is the one that Redis gives to nearly every error.
+    pub fn specific_code(&self) -> Option<&str> {
+        self.code.as_deref().filter(|code| *code != "ERR")
+    }
+
     /// Adds a hint if the failing line contains a curly quote or a no-break space. Searches the whole submission if the
     /// line is unknown. Editors and web pages insert these characters, but SQL and Lua reject them.
     pub fn explain_typography(mut self, answer: &str) -> Mistake {
