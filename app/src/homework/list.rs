@@ -73,7 +73,7 @@ fn status(exercise_progress: &ExerciseProgress) -> String {
         n => format!(", {n} attempts"),
     };
     match &exercise_progress.passed {
-        Some(Passed { score: Some(score), .. }) => format!("passed, best {score}{attempts}"),
+        Some(Passed { score: Some(score), .. }) => format!("passed in {score} moves{attempts}"),
         Some(_) => format!("passed{attempts}"),
         None if exercise_progress.attempts > 0 => format!("not passed yet{attempts}"),
         None => "not started".to_owned(),

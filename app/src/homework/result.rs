@@ -22,7 +22,7 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
                 ("keep", _) => format!("No violation in {} states.", words::grouped(u64::from(*schedules))),
                 _ => no_violation(*schedules),
             };
-            let score = score.map(|score| format!("Score: {score}. Lower is better."));
+            let score = score.map(|score| format!("Score: {score} moves. Fewer are better."));
             // The details of `choose` only repeat its form.
             let details = details.clone().filter(|_| page.exercise.language != Language::Choice);
             let notes = score.into_iter().chain(details).collect();
@@ -136,11 +136,11 @@ pub(super) fn summary_line(graded: &Graded) -> String {
     }
 }
 
-/// Summarizes a passing submission in one line, with the number of test cases and the score.
+/// Summarizes a passing submission in one line, with the number of test cases or of moves.
 pub(crate) fn passed_summary_line(schedules: u32, score: Option<u32>) -> String {
     match score {
         None => format!("passed: {}", no_violation(schedules).to_lowercase()),
-        Some(score) => format!("passed with {score} in {schedules} parts"),
+        Some(score) => format!("passed in {score} moves"),
     }
 }
 

@@ -125,7 +125,7 @@ fn the_list_shows_the_progress() {
     progress.exercises.insert("break".to_owned(), ExerciseProgress { attempts: 1, passed });
     let html = static_html(|| super::list::main(&progress));
     assert!(html.contains(">Continue with exercise 2"), "{html}");
-    assert!(html.contains("passed, 2 attempts") && html.contains("passed, best 9, 1 attempt"), "{html}");
+    assert!(html.contains("passed, 2 attempts") && html.contains("passed in 9 moves, 1 attempt"), "{html}");
 }
 
 #[test]

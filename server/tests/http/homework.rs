@@ -290,5 +290,5 @@ fn moves_from_the_stage_pass_although_they_waited_for_a_timeout_and_were_undone(
     sheet.replace_parts(learner.json::<Sheet>(&format!("/api/homework/break/played/part2/{}", last.run.unwrap())));
     assert!(sheet.fields.contains_key("part2.played"));
     let report = learner.report_on("break", &sheet.text());
-    assert!(report.kind == ResultKind::Passed && report.notes[0].starts_with("Score: 5"), "{report:?}");
+    assert!(report.kind == ResultKind::Passed && report.notes[0].starts_with("Score: 5 moves."), "{report:?}");
 }

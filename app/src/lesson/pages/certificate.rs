@@ -1,4 +1,4 @@
-//! The printable certificate. It lists the learner's completed tasks and the runs that prove them.
+//! The printable certificate. It says what each finished step has shown, and folds away the runs that prove it.
 
 use std::collections::BTreeSet;
 
@@ -11,6 +11,24 @@ use super::state::{LessonProgress, ProofAt};
 use crate::homework::{HomeworkProgress, Passed, passed_summary_line};
 use crate::ui::icons::Icon;
 use crate::ui::words;
+
+/// What each step has shown.
+const TAKEAWAYS: [&str; STEPS.len()] = [
+    "Every replica has its own timer, so a second replica runs each tick a second time.",
+    "A lock keeps replicas apart while it is held. It doesn’t remember that a tick was paid.",
+    "Mutual exclusion needs one atomic step. If you look first and write afterwards, both replicas can get into the \
+     critical section.",
+    "A timeout is neither a yes nor a no. The lock may be yours, and the payment may have arrived.",
+    "A lease frees the lock of a dead holder, but a holder that was only paused can wake up and still pay.",
+    "In a partition, a lock gives up safety or liveness. If it expires, the tick can be paid twice, and if it waits, \
+     the tick can stay unpaid.",
+    "A test of a lock has to force the bad order of events, and then count the payments.",
+    "Know which failure your lock covers, and leave the rest to the bank: a fencing token stops a former holder, and \
+     an idempotency key stops a repeat.",
+];
+
+const FINALE_TAKEAWAY: &str =
+    "The lock saves work, the retry makes sure that the tick is paid, and the key makes a repeat harmless.";
 
 #[derive(Clone, Debug, Default)]
 pub struct CertificateData {
@@ -29,8 +47,7 @@ pub(super) fn main(data: &CertificateData) -> AnyView {
     let passed = data.homework.passed();
     let says = format!(
         "You completed {steps} of {} steps of the guided lesson and {passed} of {} homework exercises, as of {} \
-         (UTC). If you completed a task in a run, the proof is an event in that run's log. The run and the event are \
-         named below the task. Proofs that were imported from a file are not checked.",
+         (UTC).",
         STEPS.len(),
         EXERCISES.len(),
         words::date(data.at_ms)
@@ -41,22 +58,36 @@ pub(super) fn main(data: &CertificateData) -> AnyView {
             <h1>"What was proved"</h1>
             <p class="ink2">{says}</p>
             {(done + passed == 0).then(nothing)}
-            {STEPS.iter().map(|step| tasks_of(step, data)).collect_view()}
+            {STEPS.iter().zip(TAKEAWAYS).map(|(step, takeaway)| tasks_of(step, takeaway, data)).collect_view()}
             {fixed_job(data)}
             {homework(&data.homework)}
-            <p class="muted">"The verdict “No violation” applies only to the runs named here."</p>
+            <p class="muted">
+                "The verdict “No violation” applies only to the runs named here. Proofs that were imported from a file \
+                 are not checked."
+            </p>
         </main>
     }
     .into_any()
 }
 
 /// A list with a tick before each item. `None` if there are no items.
-fn section(title: String, items: impl Iterator<Item = AnyView>) -> Option<AnyView> {
+fn ticked(items: impl Iterator<Item = AnyView>) -> Option<AnyView> {
     let items: Vec<_> = items.map(|item| view! { <li><Icon name="check" /> <div>{item}</div></li> }).collect();
-    (!items.is_empty()).then(|| view! { <section><h2>{title}</h2> <ul>{items}</ul></section> }.into_any())
+    (!items.is_empty()).then(|| view! { <ul>{items}</ul> }.into_any())
 }
 
-fn tasks_of(step: &LessonStep, data: &CertificateData) -> Option<AnyView> {
+fn section(title: String, takeaway: &'static str, tasks: AnyView) -> AnyView {
+    view! {
+        <section>
+            <h2>{title}</h2>
+            <p class="takeaway">{takeaway}</p>
+            <details><summary>"What you did, and the proof"</summary>{tasks}</details>
+        </section>
+    }
+    .into_any()
+}
+
+fn tasks_of(step: &LessonStep, takeaway: &'static str, data: &CertificateData) -> Option<AnyView> {
     let done = step.tasks.iter().filter(|task| data.progress.is_done(step.number, task));
     let items = done.filter_map(|task| {
         let text = Lesson::step(step.number)?.task(task.id)?;
@@ -67,7 +98,8 @@ fn tasks_of(step: &LessonStep, data: &CertificateData) -> Option<AnyView> {
         });
         Some(view! { <p>{text.title.clone()}</p> {proofs.collect_view()} }.into_any())
     });
-    section(format!("{}. {}", step.number, step.title()), items)
+    let takeaway = if data.progress.is_step_done(step) { takeaway } else { "You have begun this step." };
+    Some(section(format!("{}. {}", step.number, step.title()), takeaway, ticked(items)?))
 }
 
 fn fixed_job(data: &CertificateData) -> Option<AnyView> {
@@ -77,7 +109,7 @@ fn fixed_job(data: &CertificateData) -> Option<AnyView> {
     });
     let nights: Vec<_> = nights.collect::<Option<_>>()?;
     let item = view! { <p>"Six bad nights, each paid exactly once"</p> {nights} }.into_any();
-    section(finale::TITLE.to_owned(), std::iter::once(item))
+    Some(section(finale::TITLE.to_owned(), FINALE_TAKEAWAY, ticked(std::iter::once(item))?))
 }
 
 /// The exercises that the learner passed.
@@ -93,7 +125,7 @@ fn homework(homework_progress: &HomeworkProgress) -> Option<AnyView> {
         let line = format!(" {}, first on {}", line.trim_end_matches('.'), words::date(at_ms));
         Some(view! { <p><a href=path>{exercise.title}</a></p> <p class="ev num">{answer} {line}</p> }.into_any())
     });
-    section("Homework".to_owned(), items)
+    ticked(items).map(|list| view! { <section><h2>"Homework"</h2>{list}</section> }.into_any())
 }
 
 fn evidence(data: &CertificateData, ProofAt { run, event }: &ProofAt, check: Check) -> AnyView {
@@ -109,5 +141,35 @@ fn evidence(data: &CertificateData, ProofAt { run, event }: &ProofAt, check: Che
             view! { "run " <a href=format!("/runs/{run}?at={event}")>{id}</a> {format!(", event #{event}")} }.into_any()
         }
         _ => view! { "run " {id} {format!(", event #{event}; not on this server")} }.into_any(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ui::static_html;
+
+    #[test]
+    fn a_finished_step_leads_with_its_takeaway() {
+        let takeaways =
+            [(3, "needs one atomic step"), (6, "gives up safety or liveness"), (8, "which failure your lock")];
+        for step in STEPS {
+            let mut data = CertificateData::default();
+            for task in step.tasks {
+                let marks = task.marks.iter().map(|mark| format!("{}/{}/{mark}", step.number, task.id));
+                data.progress.proofs.extend(marks.map(|mark| (mark, ProofAt { run: "d90a".to_owned(), event: 7 })));
+            }
+            let html = static_html(|| main(&data));
+            let (open, folded) = html.split_once("<details>").unwrap();
+            assert!(!open.contains("d90a") && folded.contains("d90a"), "{html}");
+            for (number, takeaway) in takeaways {
+                assert_eq!(html.contains(takeaway), number == step.number, "{takeaway} in {html}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_score_is_a_number_of_moves() {
+        assert_eq!(passed_summary_line(3, Some(13)), "passed in 13 moves");
     }
 }
