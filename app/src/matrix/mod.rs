@@ -8,6 +8,7 @@
 //! | `cell` | what a cell shows, and how a guess compares with its result |
 //! | `state` | the page's data in the browser, and the requests that update it |
 //! | `focus` | moves the keyboard focus, and keeps it when the data changes |
+//! | `tradeoffs` | the excerpt of the matrix with which the lesson compares its locks; server only |
 //! | `view` | the components |
 
 use domain::incident::Incident;
@@ -21,6 +22,8 @@ mod cell;
 pub(crate) mod focus;
 pub mod place;
 mod state;
+#[cfg(feature = "ssr")]
+pub mod tradeoffs;
 mod view;
 
 pub use cell::{CellState, Guess, Measured, Obstacle, PendingRun, Score, ShownCell};

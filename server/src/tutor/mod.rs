@@ -30,6 +30,7 @@ mod scenes;
 pub mod service;
 mod stepping;
 mod tasks;
+pub mod tradeoffs;
 pub mod trial;
 
 pub use crate::tutor::service::{Tutor, TutorError};

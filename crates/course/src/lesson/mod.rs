@@ -41,6 +41,7 @@ mod step8;
 mod test_log;
 #[cfg(test)]
 mod tests;
+pub mod tradeoffs;
 pub mod trial;
 
 pub use cost::cost_of;

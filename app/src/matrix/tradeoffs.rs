@@ -1,0 +1,58 @@
+//! The table that compares the lesson's locks, with links into the matrix. On a narrow screen, the style sheet turns
+//! each row into a card, whose cells show their `data-label`.
+
+use course::lesson::tradeoffs::{CAPTION, INCIDENTS, LOCKS, Lock, NOTES};
+use domain::incident::Incident;
+use domain::outcome::TickOutcome;
+use film::lock_title;
+use leptos::prelude::*;
+
+use super::{CellName, MatrixQuery};
+use crate::ui::outcome::Chip;
+use crate::ui::{static_html, with_code};
+
+const COSTS: &str = "What it costs";
+const USED_BY: &str = "Who uses it";
+
+/// Looks up how a strategy pays in an incident. `None` if the matrix has no such cell.
+pub type Outcomes = fn(&str, Incident) -> Option<TickOutcome>;
+
+pub fn html(outcomes: Outcomes) -> String {
+    static_html(|| {
+        let notes = NOTES.map(|note| view! { <p><b>{note.question}</b>" "{with_code(note.answer)}</p> }.into_any());
+        view! { <div class="tradeoffs">{table(outcomes)}<div class="to-notes">{notes}</div></div> }.into_any()
+    })
+}
+
+fn table(outcomes: Outcomes) -> AnyView {
+    let incidents = INCIDENTS.map(|incident| view! { <th scope="col" class="to-outcome">{incident.title()}</th> });
+    view! {
+        <table>
+            <caption>{CAPTION}</caption>
+            <thead>
+                <tr><th scope="col">"The lock, and what it needs"</th><th scope="col">{COSTS}</th>{incidents}<th scope="col">{USED_BY}</th></tr>
+            </thead>
+            <tbody>{LOCKS.map(|lock| row(&lock, outcomes))}</tbody>
+        </table>
+    }
+    .into_any()
+}
+
+fn row(lock: &Lock, outcomes: Outcomes) -> AnyView {
+    view! {
+        <tr>
+            <th scope="row">{lock_title(&lock.strategy.into())}<small>{lock.needs}</small></th>
+            <td data-label=COSTS>{lock.costs}</td>
+            {INCIDENTS.map(|incident| cell(lock, incident, outcomes(lock.strategy, incident)))}
+            <td data-label=USED_BY>{lock.used_by}</td>
+        </tr>
+    }
+    .into_any()
+}
+
+fn cell(lock: &Lock, incident: Incident, outcome: Option<TickOutcome>) -> AnyView {
+    let href = MatrixQuery::default().with_cell(CellName::new(lock.strategy, incident.name())).href();
+    let caveat = lock.caveats.iter().find(|(of, _)| *of == incident).map(|&(_, text)| view! { <small>{text}</small> });
+    let link = outcome.map(|outcome| view! { <a href=href target="_blank">{Chip::Tick(outcome).view()}{caveat}</a> });
+    view! { <td class="to-outcome" data-label=incident.title()>{link}</td> }.into_any()
+}
