@@ -55,7 +55,9 @@ pub struct PuzzleState {
     pub opening_seq: u64,
     pub round: Round,
     pub stand: Stand,
-    /// Takes the place of the last frame's caption.
+    /// What came of the last move, in one sentence.
+    pub last_move: Option<String>,
+    /// The situation before the first move, or the reason for a win or a setback.
     pub text: Option<String>,
     /// The replica and the label of each move.
     pub moves: Vec<(Option<String>, String)>,

@@ -1,6 +1,5 @@
 //! A replica's code, with a marker and with results as a debugger shows them.
 
-use domain::machine::TaskState;
 use domain::strategy::Anchor;
 use film::{Health, Line, Replica, Scenery, seconds};
 use leptos::prelude::*;
@@ -56,7 +55,7 @@ fn line(scene: Scene, names: StoredValue<Vec<String>>, number: usize, Line { anc
     let gutter = move || match here.get().as_slice() {
         [] => (number + 1).to_string().into_any(),
         here if is_shared => here.iter().map(|(name, _)| badge(name)).collect_view().into_any(),
-        _ => view! { <i class="st-marker" role="img" aria-label="Current line"></i> }.into_any(),
+        _ => view! { <i class="st-marker" role="img" aria-label="Next line"></i> }.into_any(),
     };
     let note = memo(move || {
         let frame = scene.frame.read();
@@ -78,14 +77,12 @@ fn line(scene: Scene, names: StoredValue<Vec<String>>, number: usize, Line { anc
     .into_any()
 }
 
-/// The index of the line that has the replica's marker. A replica that is paused after a line has run is shown before
-/// the next one.
+/// The index of the line that the replica runs next. `None` if its method has returned, and it plans no retry.
 pub(super) fn marked_line(scenery: &Scenery, replica: &Replica) -> Option<usize> {
-    if replica.state().is_final() && (replica.is_paused() || replica.state() == TaskState::Executed) {
-        return None;
+    if replica.state().is_final() {
+        return replica.plans_retry.then(|| scenery.line_of(Anchor::Look));
     }
-    let has_paid = replica.marker == Some(Anchor::Pay) && replica.note(Anchor::Pay).is_some();
-    Some(scenery.line_of(if replica.is_paused() && has_paid { Anchor::Release } else { replica.marker? }))
+    Some(scenery.line_of(replica.marker?))
 }
 
 /// The result beside a line, and whether it is a check that has grown old during a pause.

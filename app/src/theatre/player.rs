@@ -12,9 +12,9 @@ use crate::ui::client::performance_ms;
 const TICK: Duration = Duration::from_millis(40);
 /// The shortest time for which a cut is shown.
 const CUT_MS: f64 = 1700.0;
-/// A long caption stays for this long per letter.
-const LETTER_MS: f64 = 36.0;
-/// The time for which a cut is shown if the learner has asked for it by stepping a replica.
+/// A long caption stays for this long per word, which makes 200 words a minute.
+const WORD_MS: f64 = 300.0;
+/// The time for which a cut is shown when the lab replays a tick or plays an incident.
 const QUICK_CUT_MS: f64 = 900.0;
 /// The time that the cuts ahead of a live picture share.
 const BACKLOG_MS: f64 = 900.0;
@@ -26,15 +26,14 @@ const LEAVING_MS: f64 = 300.0;
 const LOOP_REST_MS: f64 = 4500.0;
 
 /// How long a cut with this caption is shown at the default speed.
-pub fn cut_ms(caption: &str) -> f64 {
-    CUT_MS.max(LETTER_MS * caption.chars().count() as f64)
+pub(crate) fn cut_ms(caption: &str) -> f64 {
+    CUT_MS.max(WORD_MS * caption.split_whitespace().count() as f64)
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Pace {
     Paused,
     Reading,
-    /// Follows the learner's own moves.
     Quick,
     /// Shows a new cut at once, and hurries the more cuts are waiting.
     Live,

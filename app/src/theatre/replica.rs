@@ -37,7 +37,6 @@ pub(super) fn card(scene: Scene, side: usize, replica: Memo<Replica>) -> AnyView
                 {reactive(move || scene.is_crowded.get().then(|| pin(scene, replica.get_untracked().name)))}
             </header>
             {body}
-            {scene.step_button.zip(index).map(|(button, index)| button.run(index))}
             {foot(scene.slots.replica, name.clone())}
         </div>
     }

@@ -1,10 +1,7 @@
 //! One run that the server plays for a page, and how far it has got.
 
 use film::Show;
-use film::turns::Turn;
 use serde::{Deserialize, Serialize};
-
-pub use super::player::cut_ms;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Screening {
@@ -22,8 +19,6 @@ pub enum RunStatus {
     Starting,
     /// The scenario is still running, so more frames will follow.
     Playing,
-    /// The replicas are at gates, and wait for the learner to resume one of them.
-    Waiting { turns: Vec<Turn>, can_undo: bool },
     /// The run stops for a question. The server withholds the remaining frames until it is answered or skipped.
     Stopped,
     /// The run has finished, and its result can be saved.
@@ -53,7 +48,7 @@ impl RunStatus {
             RunStatus::InLine(place) => {
                 format!("The lab is busy with other runs. You’re number {place} in line.")
             }
-            RunStatus::Starting => "We’re starting fresh stores and replicas for your run.".to_owned(),
+            RunStatus::Starting => "We’re starting fresh stores and replicas for you.".to_owned(),
             RunStatus::Failed(why) => why.clone(),
             _ => return None,
         })

@@ -47,7 +47,6 @@ pub(super) struct Scene {
     pub pinned: RwSignal<Vec<String>>,
     /// Whether there are more replicas than cards.
     pub is_crowded: Memo<bool>,
-    pub step_button: Slot<usize>,
     pub noun: &'static str,
 }
 
@@ -59,9 +58,6 @@ pub(crate) fn Stage(
     /// The part to point at.
     #[prop(optional, into)]
     look: Signal<Option<Part>>,
-    /// Renders the lesson's large button for the replica with this index.
-    #[prop(optional_no_strip)]
-    step_button: Option<Callback<usize, AnyView>>,
     /// What a replica is called. The home page says "Pod".
     #[prop(default = "Replica")]
     noun: &'static str,
@@ -82,7 +78,7 @@ pub(crate) fn Stage(
             frame.read().seats(&scenery.read_value(), &pinned.read(), seated.map_or(&[], Vec::as_slice))
         });
         let is_crowded = memo(move || frame.read().present(&scenery.read_value()).len() > seats.read().len());
-        let scene = Scene { scenery, frame, look, slots, seats, pinned, is_crowded, step_button, noun };
+        let scene = Scene { scenery, frame, look, slots, seats, pinned, is_crowded, noun };
         parts(scene, player, fills, breach)
     };
     let stage = view! { <div class="st-box">{rebuilt(scenery, draw)}</div> }.into_any();
@@ -130,16 +126,14 @@ fn layout(scene: Scene, fills: bool, motion: Motion) -> String {
     let store = scene.scenery.read_value().store;
     let is_quorum = matches!(store, StoreKind::Nodes(_));
     let is_alone = scene.seats.read().len() == 1 && !fills;
-    let is_by_hand = scene.step_button.is_some();
     classes(
         "st",
         [
             ("no-lock", store == StoreKind::Catalog),
             ("quorum", is_quorum),
             ("of-1", is_alone),
-            ("solo", is_alone && !is_by_hand && !is_quorum && store != StoreKind::Catalog),
+            ("solo", is_alone && !is_quorum && store != StoreKind::Catalog),
             ("crowded", scene.is_crowded.get()),
-            ("by-hand", is_by_hand),
             ("of-app", scene.cast() == Cast::Application),
             ("of-calls", scene.cast() == Cast::Calls),
             ("jumped", motion == Motion::Jumped),

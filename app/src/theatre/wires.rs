@@ -184,7 +184,7 @@ fn as_one(messages: &[&Message]) -> Option<Message> {
     // A script answers 1 where it has released or renewed the key, and 0 elsewhere.
     if texts.iter().all(|text| matches!(*text, "0" | "1")) {
         let done = texts.iter().filter(|text| **text == "1").count();
-        return Some(Message { reply: Some(format!("done on {done} of {}", texts.len())), ..first.clone() });
+        return Some(Message { reply: Some(format!("{done} of {}", texts.len())), ..first.clone() });
     }
     texts.sort_unstable();
     let counted: Vec<String> =
@@ -211,7 +211,7 @@ mod tests {
             });
             as_one(&messages.each_ref()).unwrap().reply.unwrap()
         };
-        assert_eq!(folded(["1", "0", "1"]), "done on 2 of 3");
+        assert_eq!(folded(["1", "0", "1"]), "2 of 3");
         assert_eq!(folded(["OK", "nil", "OK"]), "OK ×2, nil ×1");
     }
 }

@@ -161,7 +161,12 @@ impl Summary {
             (count, ticks) if count == ticks => Some(format!("all {ticks} ticks")),
             (count, ticks) => Some(format!("{count} of {ticks} ticks")),
         };
-        count.into_iter().chain(self.notes.iter().map(|note| note.title().to_owned())).collect()
+        let mut notes: Vec<TickNote> = self.notes.iter().copied().collect();
+        // Before "by a former holder", it would read as if the repeat had been that holder's.
+        if self.notes.contains(&TickNote::ByFormerHolder) {
+            notes.sort_by_key(|note| *note == TickNote::RepeatIgnored);
+        }
+        count.into_iter().chain(notes.iter().map(|note| note.title().to_owned())).collect()
     }
 }
 

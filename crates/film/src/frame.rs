@@ -130,7 +130,7 @@ pub struct Replica {
     /// The states of the current attempt, in order. Empty before the first tick.
     pub path: Vec<TaskState>,
     pub tick: Option<usize>,
-    /// The line that is running, or that will run next.
+    /// The next line to run. It stays on a call until that has returned.
     pub marker: Option<Anchor>,
     /// The line from which the wire to the store starts: the one that sent the latest command.
     pub port: Option<Anchor>,

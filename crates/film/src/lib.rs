@@ -14,7 +14,7 @@
 //! | `pills`, `caption`, `ending` | commands, replies, changes and outcomes in words |
 //! | `names` | the titles of locks, stores and the bank's checks |
 //! | `show` | one run, or several that advance together |
-//! | [`turns`] | what each replica can do next in a run that the learner steps by hand |
+//! | `moves` | what came of a learner's move, in one sentence |
 //!
 //! The course and the browser both need these types. They have their own crate, so that the browser needs no course.
 
@@ -28,6 +28,7 @@ mod focus;
 mod frame;
 mod index;
 mod journal;
+mod moves;
 mod names;
 mod order;
 mod pills;
@@ -39,7 +40,6 @@ mod store;
 mod summary;
 #[cfg(test)]
 mod tests;
-pub mod turns;
 mod wires;
 
 pub use blow::Blow;
@@ -87,9 +87,18 @@ impl Film {
 
     /// Judges a short run, and films its first job. Returns `None` if the log does not begin with its run's set-up.
     pub fn of<'a>(events: impl IntoIterator<Item = &'a Event>) -> Option<Film> {
-        let log: Vec<&Event> = events.into_iter().collect();
+        Film::of_short_run(events.into_iter().collect(), is_in_listing)
+    }
+
+    /// Like [`Film::of`], for a caller whose own listing has a line that marks the tick as done.
+    pub fn with_done_marks<'a>(events: impl IntoIterator<Item = &'a Event>) -> Option<Film> {
+        Film::of_short_run(events.into_iter().collect(), |_| true)
+    }
+
+    fn of_short_run(mut log: Vec<&Event>, is_shown: fn(&&Event) -> bool) -> Option<Film> {
         let mut judge = Judge::default();
         log.iter().for_each(|event| judge.push(event));
+        log.retain(is_shown);
         Film::of_part(&log, &Focus::first_job(&log), &judge.verdict().ticks)
     }
 
@@ -100,7 +109,9 @@ impl Film {
 
     /// Like [`Film::focused`], for a caller that films one log many times.
     pub fn indexed(log: &[Event], index: &Index, focus: &Focus, results: &[TickResult]) -> Option<Film> {
-        Film::of_part(&index.part_for(log, focus), focus, results)
+        let mut part = index.part_for(log, focus);
+        part.retain(is_in_listing);
+        Film::of_part(&part, focus, results)
     }
 
     fn of_part(log: &[&Event], focus: &Focus, results: &[TickResult]) -> Option<Film> {
@@ -144,4 +155,9 @@ impl Film {
     pub fn has_overlap(&self) -> bool {
         self.frames.iter().any(|frame| frame.running() > 1)
     }
+}
+
+/// The mark that tells retries that a tick is done has no line in the strategies' listings.
+fn is_in_listing(event: &&Event) -> bool {
+    !matches!(event.kind, Kind::MarkedDone { .. })
 }

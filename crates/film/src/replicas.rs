@@ -1,6 +1,6 @@
 //! Updates a replica's card from what the replica reports: its task state, the marker and the notes beside the lines.
 
-use domain::event::{EffectAnswer, Kind, LoggedWhy, Why, WorkEnd};
+use domain::event::{CommandName, EffectAnswer, Kind, LoggedWhy, Why, WorkEnd};
 use domain::ids::Gate;
 use domain::log_model::Attempt;
 use domain::machine::TaskState;
@@ -31,6 +31,12 @@ impl Replica {
         self.has_grant = attempt.granted.is_some();
         self.fencing_token = attempt.epoch();
         self.is_running = attempt.is_inside() && self.is_alive();
+        if is_too_late_to_start(kind, attempt) {
+            self.has_lost_lock = true;
+            if scenery.has_line(Anchor::Check) {
+                self.set_note(Anchor::Check, false.to_string());
+            }
+        }
         match kind {
             Kind::Task { to: TaskState::Failed, .. } if is_ignored_repeat(attempt) => {
                 self.path.push(TaskState::Executed)
@@ -48,14 +54,14 @@ impl Replica {
                 self.marker = match to {
                     TaskState::Skipped if is_too_late => Some(Anchor::Release),
                     TaskState::Skipped => Some(Anchor::Skip),
-                    TaskState::Releasing if scenery.has_lock() => Some(Anchor::Release),
+                    TaskState::Releasing if scenery.has_lock() => self.line_of(Verb::Release),
                     TaskState::Releasing => Some(Anchor::Audit),
                     _ => self.marker,
                 };
             }
             Kind::GateReached { gate, text, params, .. } => match gate {
                 Gate::Send(Some(name)) => {
-                    if let Some(anchor) = Verb::of(*name).and_then(Verb::anchor) {
+                    if let Some(anchor) = Verb::of(*name).and_then(|verb| self.line_of(verb)) {
                         self.marker = Some(anchor);
                         self.next = Some(pills::command(Some(*name), text, params, short_commands));
                     }
@@ -69,7 +75,7 @@ impl Replica {
             },
             Kind::GatePassed { .. } => self.next = None,
             Kind::Sent { command, .. } => {
-                if let Some(anchor) = command.name.known().and_then(Verb::of).and_then(Verb::anchor) {
+                if let Some(anchor) = command.name.known().and_then(Verb::of).and_then(|verb| self.line_of(verb)) {
                     self.marker = Some(anchor);
                     self.port = self.marker;
                 }
@@ -86,6 +92,9 @@ impl Replica {
                     _ => "got it".to_owned(),
                 };
                 self.set_note(Anchor::Acquire, note);
+                if attempt.entered.is_none() {
+                    self.marker = Some(Anchor::Work);
+                }
             }
             Kind::Entered { .. } => self.marker = Some(Anchor::Work),
             Kind::WorkEnded { how: WorkEnd::Done, .. } => {
@@ -93,17 +102,25 @@ impl Replica {
                 self.set_note(Anchor::Work, euros(AMOUNT));
             }
             Kind::EffectSent { .. } => self.reach_payment(scenery),
-            Kind::EffectAnswered { answer, .. } => self.set_note(Anchor::Pay, bank_reply(answer).to_owned()),
+            Kind::EffectAnswered { answer, .. } => {
+                self.set_note(Anchor::Pay, bank_reply(answer).to_owned());
+                self.marker = Some(if scenery.has_lock() { Anchor::Release } else { Anchor::Audit });
+            }
             Kind::Left { why, .. } => {
                 self.has_lost_lock = !matches!(why, LoggedWhy::Known(Why::Cancelled | Why::HandlerFailed))
                     && attempt.effect_answer.is_none();
                 if self.has_lost_lock && self.note(Anchor::Check).is_none() && scenery.has_line(Anchor::Check) {
-                    self.marker = Some(Anchor::Check);
+                    self.marker = Some(Anchor::Release);
                     self.set_note(Anchor::Check, false.to_string());
                 }
             }
             _ => {}
         }
+    }
+
+    /// The line that sends a command. A replica that never got the lock releases just in case, within the call that asked.
+    fn line_of(&self, verb: Verb) -> Option<Anchor> {
+        if verb == Verb::Release && !self.has_grant { Some(Anchor::Acquire) } else { verb.anchor() }
     }
 
     /// The payment lies behind the last check, so that check has passed.
@@ -119,6 +136,7 @@ impl Replica {
         let note = match (verb, reply) {
             // One node's reply decides nothing.
             _ if matches!(store, StoreKind::Nodes(_)) => return,
+            (Verb::Release, _) if !self.has_grant => return,
             (_, None) => "timeout".to_owned(),
             (Verb::Acquire, Some((_, Answer::No))) => "busy".to_owned(),
             (Verb::Release, Some((_, Answer::Yes))) => "released".to_owned(),
@@ -135,6 +153,12 @@ impl Replica {
         self.notes.retain(|(at, _)| *at != anchor);
         self.notes.push((anchor, text));
     }
+}
+
+/// Whether a replica goes on to its release, because its lease was over before it could start the job.
+pub(crate) fn is_too_late_to_start(kind: &Kind, attempt: &Attempt) -> bool {
+    let is_at_release = matches!(kind, Kind::GateReached { gate: Gate::Send(Some(CommandName::Release)), .. });
+    is_at_release && attempt.granted.is_some() && attempt.entered.is_none()
 }
 
 pub(crate) fn bank_reply(answer: &EffectAnswer) -> &'static str {

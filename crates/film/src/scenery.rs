@@ -9,6 +9,8 @@ use serde::{Deserialize, Serialize};
 
 /// A lease of this length does not expire while anybody watches, so the stage leaves it out.
 const ENDLESS_LEASE_MS: u64 = 3_600_000;
+/// The most lines that fit a replica's card.
+const MAX_LINES: usize = 8;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Scenery {
@@ -48,7 +50,7 @@ pub enum Cast {
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Line {
-    /// `None` for the method's signature.
+    /// `None` for a line at which no replica waits, such as the method's signature.
     pub anchor: Option<Anchor>,
     pub text: String,
 }
@@ -94,10 +96,13 @@ impl Scenery {
 
     fn common(setup: &Setup, job: &Schedule, cast: Cast) -> Scenery {
         let info = setup.info(&setup.strategy);
+        let body = info.map_or(listing::GENERAL, |info| info.listing(setup.strategy.variant.as_deref()));
+        // What goes wrong with a key that is read before it is written has nothing to do with its expiry.
+        let looks_first = body.iter().any(|(anchor, _)| *anchor == Anchor::Look);
         let is_endless = setup.lease_ms >= ENDLESS_LEASE_MS;
         let store = match info.map_or(LockAt::Hidden, |info| info.lock_at) {
             LockAt::Nowhere => StoreKind::Catalog,
-            LockAt::Keys { nodes: 1, .. } if is_endless || cast == Cast::Calls => StoreKind::PlainKey,
+            LockAt::Keys { nodes: 1, .. } if is_endless || looks_first || cast == Cast::Calls => StoreKind::PlainKey,
             LockAt::Keys { nodes: 1, .. } => StoreKind::LeaseKey,
             LockAt::Keys { nodes, .. } => StoreKind::Nodes(nodes),
             LockAt::LocksRow => StoreKind::LeaseRow,
@@ -105,7 +110,7 @@ impl Scenery {
             LockAt::Hidden => StoreKind::Hidden,
             _ => StoreKind::Holder,
         };
-        let body = info.map_or(listing::GENERAL, |info| info.listing(setup.strategy.variant.as_deref()));
+
         let checks = store != StoreKind::PlainKey && !setup.handler.is_stubborn();
         let stores = info.map_or(&[][..], |info| info.uses);
         Scenery {
@@ -163,17 +168,25 @@ fn lines(job: &Schedule, setup: &Setup, body: listing::Listing, checks: bool, gu
         Line { anchor: Some(Anchor::Tick), text: annotation },
         Line { anchor: None, text: format!("void {}() {{", method(&job.name)) },
     ];
+    let taken = body.iter().filter(|(anchor, _)| matches!(anchor, Anchor::Look | Anchor::Acquire));
+    let lock = taken.filter_map(|(_, text)| text.strip_prefix("var ")?.split(' ').next()).next_back().unwrap_or("lock");
     let body = body.iter().filter(|(anchor, _)| checks || *anchor != Anchor::Check).map(|(anchor, text)| {
         let text = if checks { text } else { text.trim_start() };
-        Line { anchor: Some(*anchor), text: format!("  {}", text.replace("pay(total)", &payment(guards))) }
+        Line { anchor: Some(*anchor), text: format!("  {}", text.replace("pay(total)", &payment(lock, guards))) }
     });
-    head.into_iter().chain(body).collect()
+    let mut lines: Vec<Line> = head.into_iter().chain(body).collect();
+    let renews = setup.renew && setup.info(&setup.strategy).is_some_and(|info| info.has_lease);
+    let work = lines.iter().position(|line| line.anchor == Some(Anchor::Work));
+    if let Some(work) = work.filter(|_| renews && lines.len() < MAX_LINES) {
+        lines.insert(work, Line { anchor: None, text: format!("  {lock}.renewInBackground();") });
+    }
+    lines
 }
 
 /// The call that pays, with what the bank's checks need.
-fn payment(guards: &[Guard]) -> String {
-    let fence = if guards.iter().any(|guard| guard.needs_epoch()) { ", fence" } else { "" };
-    let key = if guards.contains(&Guard::UniqueSlot) { ", key" } else { "" };
+fn payment(lock: &str, guards: &[Guard]) -> String {
+    let fence = if guards.iter().any(|guard| guard.needs_epoch()) { format!(", {lock}.fence") } else { String::new() };
+    let key = if guards.contains(&Guard::UniqueSlot) { ", tickTime()" } else { "" };
     format!("pay(total{fence}{key})")
 }
 
@@ -219,9 +232,17 @@ mod tests {
     }
 
     #[test]
+    fn a_job_that_renews_its_lease_has_a_line_for_that() {
+        for renew in [false, true] {
+            let setup = Setup { handler: domain::setup::Handler::Stubborn, renew, ..Setup::by_hand() };
+            assert_eq!(Scenery::of(&setup).lines.iter().any(|line| line.text.contains("lease.renew")), renew);
+        }
+    }
+
+    #[test]
     fn every_listing_sends_what_the_bank_checks() {
         for info in domain::strategy::ALL {
-            for (guard, call) in [(Guard::UniqueSlot, "pay(total, key)"), (Guard::MaxSeen, "pay(total, fence)")] {
+            for (guard, call) in [(Guard::UniqueSlot, "pay(total, tickTime())"), (Guard::MaxSeen, ".fence)")] {
                 let scenery =
                     Scenery::of(&Setup { strategy: info.name.into(), guard: vec![guard], ..Setup::default() });
                 assert!(scenery.lines[scenery.line_of(Anchor::Pay)].text.contains(call), "{}", info.name);

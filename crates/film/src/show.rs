@@ -1,7 +1,7 @@
 //! What the scrubber moves through: the frames of one run, or of several runs that advance together. Several runs
 //! differ in their frames, so they are kept in step by named beats, such as "A pays".
 
-use domain::event::CommandName;
+use domain::event::{CommandName, Fault};
 use domain::strategy::Anchor;
 use serde::de::value::StrDeserializer;
 use serde::{Deserialize, Serialize};
@@ -27,6 +27,9 @@ pub struct Cut {
     /// The index of the frame that each reel shows.
     pub frames: Vec<usize>,
     pub caption: String,
+    /// The index of the beat, in a show that moves beat by beat.
+    #[serde(default)]
+    pub beat: usize,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,6 +38,8 @@ pub struct Beat {
     /// The replica that the moment is about. Empty if it is about none.
     pub replica: String,
     pub caption: String,
+    /// If the scene is a test, the statements that bring the moment about.
+    pub code: Vec<String>,
 }
 
 /// Something that happens in a run, whatever its strategy.
@@ -57,8 +62,11 @@ pub enum Moment {
     Paused,
     Resumed,
     Crashed,
+    /// The network cuts the replica off.
+    CutOff,
     /// A deployment asks the replica to leave.
     Drains,
+    TimeSkips,
     Expired,
     End,
 }
@@ -69,8 +77,6 @@ pub enum Picture {
     /// One stage for a single run, and small stages side by side for several.
     #[default]
     Stages,
-    /// One stage, on which the learner lets each replica send its next command.
-    ByHand,
     /// The path of a tick through the scheduler, with one run for each place of the lock.
     Places,
     /// Each run as the list of its commands.
@@ -101,7 +107,8 @@ impl Moment {
 impl Show {
     /// Shows one run frame by frame.
     pub fn of(film: Film) -> Show {
-        let cut = |(index, frame): (usize, &Frame)| Cut { frames: vec![index], caption: frame.caption.clone() };
+        let cut =
+            |(index, frame): (usize, &Frame)| Cut { frames: vec![index], caption: frame.caption.clone(), beat: 0 };
         let cuts = film.frames.iter().enumerate().map(cut).collect();
         Show { reels: vec![Reel { scenery: film.scenery, frames: film.frames }], cuts }
     }
@@ -122,16 +129,16 @@ impl Show {
         show
     }
 
-    /// Shows several runs beat by beat. A run in which a beat never happens stands still during that beat, and a
+    /// Shows runs beat by beat. A run in which a beat never happens stands still during that beat, and a
     /// beat in which all runs stand still is left out. The show ends at the first beat that a run may still reach.
     pub fn together(films: Vec<Film>, beats: &[Beat]) -> Show {
         let mut cuts: Vec<Cut> = Vec::new();
-        for beat in beats {
+        for (index, beat) in beats.iter().enumerate() {
             let from = |reel: usize| cuts.last().map_or(0, |cut| cut.frames[reel]);
             let frames = films.iter().enumerate().map(|(reel, film)| beat.frame_in(film, from(reel)));
             let Some(frames) = frames.collect::<Option<Vec<_>>>() else { break };
             if beat.moment == Moment::End || cuts.last().is_none_or(|cut| cut.frames != frames) {
-                cuts.push(Cut { frames, caption: beat.caption.clone() });
+                cuts.push(Cut { frames, caption: beat.caption.clone(), beat: index });
             }
         }
         let reels = films.into_iter().map(|film| Reel { scenery: film.scenery, frames: film.frames }).collect();
@@ -196,6 +203,8 @@ impl Beat {
             Moment::Paused => replica.is_some_and(|replica| replica.is_paused()),
             Moment::Resumed => is_about && frame.change == Change::Resumed,
             Moment::Crashed => replica.is_some_and(|replica| replica.health == Health::Crashed),
+            Moment::CutOff => is_about && matches!(frame.news.first(), Some(Fault::Cut { .. })),
+            Moment::TimeSkips => matches!(frame.change, Change::TimeSkips(_)),
             Moment::Expired => frame.change == Change::Expired,
             Moment::End => false,
         }

@@ -13,7 +13,7 @@ use crate::{Claim, ClaimState, Frame, Node, Store, Tenant, pills};
 /// A key that disappears this close to the end of its lease has expired, and was not deleted.
 const EXPIRY_MARGIN_MS: i64 = 100;
 /// How long a skip of time may take to reach the stores.
-const SKIP_LAG_US: u64 = 2_000_000;
+const SKIP_LAG_US: u64 = 10_000_000;
 
 /// What a reading has changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,6 +66,11 @@ impl StoreReader {
         match (&event.kind, &event.source) {
             (Kind::StoreSays { lock, state, token, owner, epoch, ttl_ms }, _) => {
                 if *lock != self.lock && *state != LockState::Held && frame.store.holder().is_some() {
+                    return None;
+                }
+                // The lab cannot name the session of a replica that has died or finished. It is still the same holder.
+                let is_nameless = *state == LockState::Held && owner.is_none() && token.is_none();
+                if is_nameless && *lock == self.lock && frame.store.holder().is_some() {
                     return None;
                 }
                 self.lock.clone_from(lock);

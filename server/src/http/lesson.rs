@@ -4,7 +4,7 @@
 //! | route | purpose |
 //! |---|---|
 //! | `GET /lesson`, `/lesson/glossary`, `/lesson/certificate` | pages |
-//! | `GET /lesson/{step}` | the page of a step; `?scene=` selects one of its tabs |
+//! | `GET /lesson/{step}` | the page of a step; `?scene=` selects one of its tabs, and `&route=short` the short route |
 //! | `POST /lesson/{step}` | a form of a step; `run_form` lists the fields |
 //! | `GET /api/lesson/steps/{step}`, `/lesson/{step}/parts` | the state of a step as JSON, and as an HTML fragment |
 //! | `GET /lesson/guide`, `POST /lesson/guide` | the recommendation for the learner's own job |
@@ -16,10 +16,10 @@ use std::collections::BTreeMap;
 
 use app::Page;
 use app::lesson::job::JobPage;
-use app::lesson::pages::LessonPage;
 use app::lesson::pages::certificate::CertificateData;
 use app::lesson::pages::decision::Decision;
 use app::lesson::pages::step::fragment;
+use app::lesson::pages::{LessonPage, short_route};
 use app::lesson::scenes::data::LearnerState;
 use axum::body::Bytes;
 use axum::extract::{DefaultBodyLimit, Path, Query, State};
@@ -161,7 +161,11 @@ async fn step(
         if let Some(scene) = query.get("scene") {
             app.tutor.select(&learner.0, step, scene).await?;
         }
-        app.tutor.page(&learner.0, step).await
+        let mut page = app.tutor.page(&learner.0, step).await?;
+        if query.get("route").is_some_and(|route| route == "short") {
+            page.shortcut = short_route::after(step.number, &page.learned.scene);
+        }
+        Ok::<_, TutorError>(page)
     };
     match page.await {
         Ok(page) => show(Page::Lesson(LessonPage::Step(Box::new(page)))),
@@ -245,12 +249,13 @@ async fn run_form(app: &App, learner: &str, step: &str, fields: &[(String, Strin
         tutor.build_test(learner, step, picks.map(Option::unwrap_or_default)).await?;
     }
     for (name, value) in fields {
-        return match (name.as_str(), field("script").zip(field("strategy"))) {
+        let (name, value) = of_first_release(step, name, value).unwrap_or((name, value));
+        if tutor.press_stepped(learner, step, name, value).await? {
+            return Ok(());
+        }
+        return match (name, field("script").zip(field("strategy"))) {
             ("scene", _) => tutor.select(learner, step, value).await,
             ("open", _) => tutor.open(learner, step, value).await,
-            ("solve", _) => tutor.solve(learner, step, value).await,
-            ("step", _) => tutor.step_replica(learner, step, value).await,
-            ("back", _) => tutor.step_back(learner, step).await,
             ("go_on", _) => tutor.resume(learner, step, value).await,
             ("skip", _) => tutor.skip_question(learner, step, value).await,
             ("test", _) if value == "run" => tutor.run_test(learner, step).await,
@@ -260,20 +265,24 @@ async fn run_form(app: &App, learner: &str, step: &str, fields: &[(String, Strin
             ("finish", _) => tutor.finish(learner, step, value).await,
             ("run", Some((script, strategy))) => tutor.run_own(learner, step, script, strategy),
             ("clear", _) => tutor.run_own(learner, step, "", ""),
-            // Pages from the first release send `do=<task>/<button number>`. Keep accepting those values.
-            ("do", _) if step.number == 3 => match value.as_str() {
-                "a/0" | "b/1" | "c/1" => tutor.step_replica(learner, step, "A").await,
-                "b/2" | "c/2" => tutor.step_replica(learner, step, "B").await,
-                "a/1" => tutor.open(learner, step, "look-alone").await,
-                "b/0" => tutor.open(learner, step, "look-then-take").await,
-                "c/0" => tutor.open(learner, step, "look-then-take@redis-set-nx").await,
-                _ => continue,
-            },
             _ => continue,
         };
     }
     (has_picks || field("predict").is_some()).then_some(()).ok_or_else(|| {
         TutorError::Bad("The server does not know this button. The page may be outdated, so reload it.".to_owned())
+    })
+}
+
+/// Pages from the first release send `do=<task>/<button number>`. Returns the button that took its place.
+fn of_first_release(step: &LessonStep, name: &str, value: &str) -> Option<(&'static str, &'static str)> {
+    Some(match value {
+        _ if name != "do" || step.number != 3 => return None,
+        "a/0" | "b/1" | "c/1" => ("step", "A"),
+        "b/2" | "c/2" => ("step", "B"),
+        "a/1" => ("open", "look-alone"),
+        "b/0" => ("open", "look-then-take"),
+        "c/0" => ("open", "look-then-take@redis-set-nx"),
+        _ => return None,
     })
 }
 

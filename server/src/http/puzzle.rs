@@ -16,8 +16,6 @@ use crate::tutor::puzzle::Known;
 /// The rate limit for the commands of one learner.
 const BURST: u32 = 60;
 const INTERVAL_MS: u64 = 100;
-/// How often a form asks for its session. Each try waits for a moment.
-const MAX_TRIES: usize = 12;
 
 pub fn router() -> Router<App> {
     let routes =
@@ -37,14 +35,11 @@ async fn command(
 
 /// Plays a solution, and leads to its run.
 async fn solution(State(app): State<App>, Path(id): Path<String>, learner: Learner) -> Response {
-    for command in [Command::ShowMe].into_iter().chain(std::iter::repeat_n(Command::Open, MAX_TRIES)) {
-        match play(&app, &learner, &id, command, Known::default()).await {
-            Ok(PuzzleState { run: Some(run), .. }) => return Redirect::to(&format!("/runs/{run}")).into_response(),
-            Ok(_) => {}
-            Err(error) => return problem(error),
-        }
+    let Some(puzzle) = course::lesson::puzzle::find(&id) else { return problem(ApiError::NotFound("puzzle")) };
+    match app.tutor.play_for_form(&learner.0, puzzle, Command::ShowMe).await {
+        Ok(run) => Redirect::to(&format!("/runs/{run}")).into_response(),
+        Err(error) => problem(error.into()),
     }
-    problem(ApiError::Full("The lab is busy with other runs. Try again in a minute".to_owned()))
 }
 
 /// Works in a task of its own, so that a move is completed even if the client disconnects.

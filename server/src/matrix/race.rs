@@ -51,7 +51,7 @@ fn cuts(reels: &[Reel], titles: &[String]) -> Vec<Cut> {
         false => "The stages will play together, as soon as their runs have ended.",
     };
     let mut at = vec![0; reels.len()];
-    let mut cuts = vec![Cut { frames: at.clone(), caption: opening.to_owned() }];
+    let mut cuts = vec![Cut { frames: at.clone(), caption: opening.to_owned(), beat: 0 }];
     loop {
         let ahead: Vec<&[Frame]> = reels.iter().zip(&at).map(|(reel, at)| &reel.frames[at + 1..]).collect();
         let Some(next) = next_change(&ahead) else { return cuts };
@@ -65,7 +65,7 @@ fn cuts(reels: &[Reel], titles: &[String]) -> Vec<Cut> {
             ..=2 => format!("{}: {}", told.join(", "), next.caption),
             count => format!("{} and {} more: {}", told[0], count - 1, next.caption),
         };
-        cuts.push(Cut { frames: at.clone(), caption });
+        cuts.push(Cut { frames: at.clone(), caption, beat: cuts.len() });
     }
 }
 

@@ -42,7 +42,6 @@ struct Take {
 pub(super) enum Driver {
     /// Nobody does, so the run ends with its script.
     Script,
-    Learner,
     /// The learner, on a puzzle's board. The run stays open after the last move, so that it can be undone.
     Board,
 }
@@ -113,7 +112,10 @@ impl Line {
             let shares_places = (take.driver == Driver::Script) == (takes[index].driver == Driver::Script);
             shares_places && take.runs.iter().any(|(_, run)| *run.borrow() == Progress::Waiting)
         };
+        // The runs of one take start a few at a time, and do not count as a line.
+        let is_alone = takes.iter().filter(|take| !take.cancel.is_cancelled()).count() == 1;
         match progress {
+            Progress::Waiting if is_alone => Some(RunStatus::Starting),
             Progress::Waiting => Some(RunStatus::InLine(1 + takes[..index].iter().filter(is_ahead).count())),
             Progress::Starting => Some(RunStatus::Starting),
             Progress::Failed(why) => Some(RunStatus::Failed(why)),
@@ -176,7 +178,7 @@ impl Line {
                 live.settle().await;
             }
             drop(keep_open);
-            if driver == Driver::Script || (driver == Driver::Learner && !super::stepping::has_moves(&live)) {
+            if driver == Driver::Script {
                 live.close().await;
             }
             progress.send_replace(Progress::Played);

@@ -8,11 +8,12 @@
 //! | `scenes` | which scene and run a step's page shows, and when a result counts |
 //! | `playback` | how much of a run the learner may see |
 //! | `line` | plays the runs of all learners in order of arrival, a few at a time |
-//! | `stepping` | steps the replicas of a run by hand |
+//! | [`puzzle`] | the moves that the learner makes on the stage |
 //! | [`trial`] | the test that the learner builds |
 //! | `job` | the learner's own job, on the last page |
 //! | `tasks` | checks activities, and stores proofs |
 //! | `own` | runs scenarios that the learner wrote |
+//! | `tradeoffs` | the table at the end of step 8 |
 //! | `costs` | what each strategy costs, measured in the learner's runs |
 //! | [`progress`] | the learner's progress, and its export and import as a file |
 
@@ -28,9 +29,8 @@ pub mod progress;
 pub mod puzzle;
 mod scenes;
 pub mod service;
-mod stepping;
 mod tasks;
-pub mod tradeoffs;
+mod tradeoffs;
 pub mod trial;
 
 pub use crate::tutor::service::{Tutor, TutorError};

@@ -8,7 +8,7 @@ use app::lesson::scenes::data::StoredResult;
 use chrono::{DateTime, Datelike, Utc};
 use course::homework::Graded;
 use course::lesson::advice::Job;
-use course::lesson::{Check, STEPS, finale};
+use course::lesson::{Check, STEPS, earlier, finale};
 use engine::error::LabError;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -122,11 +122,11 @@ impl File {
 
 fn check_answer(row: &AnswerRow) -> Result<(), InvalidFile> {
     let AnswerRow { question, answer, said_at, .. } = row;
-    let known =
-        split_step(question).and_then(|(step, id)| Lesson::step(step)?.questions().find(|known| known.id == id));
+    let known = split_step(question)
+        .and_then(|(step, id)| Lesson::step(step)?.questions().find(|known| known.id == id || known.miss_id() == id));
     let is_possible = match known {
         Some(known) => known.accepts(&answer.split(',').collect::<Vec<_>>()),
-        None if is_retired(question) => is_short_text(answer),
+        None if earlier::is_retired_question(question) => is_short_text(answer),
         None => return Err(InvalidFile(format!("The lesson has no question {question:?}."))),
     };
     if !is_possible {
@@ -138,12 +138,7 @@ fn check_answer(row: &AnswerRow) -> Result<(), InvalidFile> {
     }
 }
 
-/// Whether the quiz of earlier releases had this question. Its answer is kept, but no page shows it.
-fn is_retired(question: &str) -> bool {
-    (1..=10).any(|number| question == format!("8/quiz-{number}"))
-}
-
-fn is_short_text(text: &str) -> bool {
+pub(super) fn is_short_text(text: &str) -> bool {
     text.len() <= MAX_RESULT_BYTES && !text.contains('\0')
 }
 
@@ -223,7 +218,7 @@ fn is_plausible(at: &DateTime<Utc>) -> bool {
 /// Returns whether only a run can prove the subgoal that `name` refers to, or `None` if the name is unknown. The name
 /// has the form `<lesson step>/<task>/<subgoal>`.
 fn needs_run(name: &str) -> Option<bool> {
-    if finale::NIGHTS.into_iter().any(|night| finale::mark(night) == name) {
+    if earlier::is_retired_mark(name) || finale::NIGHTS.into_iter().any(|night| finale::mark(night) == name) {
         return Some(true);
     }
     let (step, rest) = split_step(name)?;

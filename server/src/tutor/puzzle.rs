@@ -1,6 +1,7 @@
 //! Plays a learner's puzzle on a live session, and stores what they have found. The session waits in the lesson's line,
 //! and leaves the learner's lab alone.
 
+mod forms;
 mod game;
 
 use std::sync::Arc;
@@ -15,6 +16,7 @@ use domain::event::{Event, Kind};
 use engine::run::ActError;
 use engine::run::decisions::short_form;
 use engine::run::log::new_run_id;
+use film::Film;
 use serde::Deserialize;
 use tokio::time::timeout;
 
@@ -58,7 +60,7 @@ impl Tutor {
         known: &Known,
     ) -> Result<PuzzleState, TutorError> {
         let _guard = self.0.line.one_request(learner).await;
-        let key = format!("puzzle/{}", puzzle.id);
+        let key = game_key(puzzle.id);
         let before: Game = self.stored(learner, &key).await?;
         let mut turn = Turn { tutor: self, learner, puzzle, game: before.clone() };
         let state = turn.take(command, known).await;
@@ -72,6 +74,14 @@ impl Tutor {
         }
         Ok(state)
     }
+
+    pub(super) async fn shows_solution(&self, learner: &str, puzzle: &str) -> Result<bool, TutorError> {
+        Ok(self.stored::<Game>(learner, &game_key(puzzle)).await?.round == Round::Shown)
+    }
+}
+
+fn game_key(puzzle: &str) -> String {
+    format!("puzzle/{puzzle}")
 }
 
 impl Turn<'_> {
@@ -194,6 +204,7 @@ impl Turn<'_> {
             opening_seq: opening.last().map_or(0, |event| event.seq),
             round: self.game.round,
             stand,
+            last_move: self.last_move(&log),
             text,
             moves: self.game.moves.iter().map(|one| (one.replica.clone(), one.label.clone())).collect(),
             actions: self.game.actions().map(short_form).collect(),
@@ -202,10 +213,18 @@ impl Turn<'_> {
         })
     }
 
+    /// Says what came of the last move.
+    fn last_move(&self, log: &[Arc<Event>]) -> Option<String> {
+        let first = self.game.moves.last()?.actions.first()?;
+        let began =
+            log.iter().rfind(|event| matches!(&event.kind, Kind::StepBegan { action, .. } if action == first))?;
+        Some(Film::of(log.iter().map(Arc::as_ref))?.sentence_since(began.seq))
+    }
+
     async fn prove(&self, record: &Record) -> Result<(), TutorError> {
         let Some((step, task)) = self.puzzle.task() else { return Ok(()) };
         // Without a selection, the page would move on to the first scene that is not done.
-        self.tutor.select(self.learner, step, task.id).await?;
+        self.tutor.select(self.learner, step, task.tab()).await?;
         let proved = task.marks.iter().map(|mark| Proof { mark, event: record.seq, run: Some(record.run.clone()) });
         let evaluation = Evaluation { proved: proved.collect(), hint: None };
         Ok(self.tutor.store_proofs(self.learner, step, task.id, &evaluation).await?)

@@ -1,20 +1,15 @@
 //! Tracks which scene and runs a lesson page shows, and saves their results. A task is completed once the event log
 //! shows that its goal was reached, the learner has passed the scene's question, and playback has ended.
 
-use std::time::Duration;
-
 use app::lesson::scenes::data::{LearnerState, OpenRun, SceneData, StoredResult};
 use app::theatre::screening::RunStatus;
 use course::lesson::trial::Trial;
-use course::lesson::{LessonStep, scripts};
+use course::lesson::{LessonStep, Scene, scripts};
 use domain::event::RunKind;
-use domain::ids::Gate;
 use engine::error::LabError;
 use engine::run::log::new_run_id;
 use film::Picture;
-use scenario::Step;
 use serde::{Deserialize, Serialize};
-use tokio::time::timeout;
 
 use super::line::{Driver, Order};
 use super::playback::{CLOSED, Playback, Recording};
@@ -23,9 +18,6 @@ use super::service::{LESSON, Tutor, TutorError, bad, text};
 use super::{tasks, trial};
 use crate::control::archive::RunArchiveError;
 use crate::live::SessionLabel;
-
-/// How long a request that opens a run for stepping waits until the replicas can be stepped.
-const READY_LIMIT: Duration = Duration::from_secs(5);
 
 /// What the learner has selected in a lesson step. Persisted, so that it survives a page reload.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -37,8 +29,8 @@ struct Selection {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Take {
-    scene: String,
+pub(super) struct Take {
+    pub scene: String,
     /// Never empty, except that a test without runs shows its form.
     runs: Vec<TakenRun>,
     state: TakeState,
@@ -48,9 +40,8 @@ struct Take {
 enum TakeState {
     /// The scene stops at its question.
     BeforeQuestion,
+    #[serde(alias = "Solution")]
     Free,
-    /// The run makes the moves that the learner would otherwise make.
-    Solution,
     /// The runs are stored results.
     Replay,
 }
@@ -80,17 +71,27 @@ impl Tutor {
         let scene = text.scene(&selection.scene).or_else(|| required().find(|scene| !learned.is_complete(scene)));
         let scene = scene.or(required().next_back()).ok_or(TutorError::NoStep)?;
         learned.scene.clone_from(&scene.id);
+        let mut take = selection.take.filter(|take| take.scene == scene.id);
         if let Some(activity) = &scene.activity {
-            return self.with_activity(learner, step, activity, learned).await;
+            // A puzzle can have the result of an earlier release.
+            take = take.filter(|take| take.runs.iter().any(|run| learned.result_of(&run.id).is_some()));
+            if take.is_none() {
+                return self.with_activity(learner, step, activity, learned).await;
+            }
         }
         if scene.picture == Picture::Test {
             learned.test = Some(trial::form(&self.trial(learner).await?));
         }
-        let take = selection.take.filter(|take| take.scene == scene.id).or_else(|| replay(scene, &learned));
+        let take = take.or_else(|| replay(scene, &learned));
         let Some(take) = take.filter(|take| !take.runs.is_empty()) else {
-            learned.show = self.opening(learner, step, scene).await?.visible(false).0;
+            let opening = self.opening(learner, step, scene).await?;
+            learned.show = opening.visible(false).0;
+            learned.statements = opening.statements();
             return Ok(learned);
         };
+        // A run that has counted is not checked again, because its script may have changed since.
+        let is_kept = take.runs.iter().all(|run| learned.result_of(&run.id).is_some());
+        let take = if is_kept { Take { state: TakeState::Replay, ..take } } else { take };
         let playback = self.playback(learner, step, &take).await?;
         if take.state == TakeState::Replay && playback.runs.iter().all(|run| run.status == RunStatus::Ended) {
             // An earlier release may have judged these runs by other rules.
@@ -98,10 +99,10 @@ impl Tutor {
                 learned.results.entry(run.script.clone()).and_modify(|stored| stored.result = result);
             }
         }
-        learned.shows_solution = take.state == TakeState::Solution;
+        learned.statements = playback.statements();
         let status;
         (learned.show, status) = playback.visible(take.state == TakeState::BeforeQuestion);
-        if matches!(scene.picture, Picture::ByHand | Picture::Test) {
+        if scene.picture == Picture::Test {
             learned.hints = playback.evaluations().first().and_then(|(task, found)| tasks::hints(text, task, found));
         }
         let TakenRun { id, script } = take.runs[0].clone();
@@ -113,7 +114,8 @@ impl Tutor {
     /// reappear if the learner returns to their scene.
     pub async fn select(&self, learner: &str, step: &LessonStep, scene: &str) -> Result<(), TutorError> {
         text(step)?.scene(scene).ok_or_else(|| bad("This lesson step has no such scene. Choose one of its tabs."))?;
-        let take = self.selection(learner, step).await?.take.filter(|take| take.state != TakeState::Replay);
+        let take = self.selection(learner, step).await?.take;
+        let take = take.filter(|take| take.state != TakeState::Replay && step.scene(&take.scene).is_some());
         Ok(self.store(learner, &selection_key(step), &Selection { scene: scene.to_owned(), take }).await?)
     }
 
@@ -124,47 +126,19 @@ impl Tutor {
             // The runs of a test are named after the learner's choices.
             .or_else(|| Trial::of_script(script).and(trial::test_scene(step).ok()))
             .ok_or_else(|| bad("This lesson step has no such scenario. Reload the page."))?;
-        let driver = if scene.picture == Picture::ByHand { Driver::Learner } else { Driver::Script };
-        let runs = self.start(learner, &step.number.to_string(), self.scripts(learner, scene).await?, driver)?;
-        let table = self.table(learner, step).await?;
-        let has_question = scene.key.as_ref().is_some_and(|key| !table.is_right(key));
-        let state = if has_question { TakeState::BeforeQuestion } else { TakeState::Free };
-        let first = runs[0].id.clone();
-        self.select_take(learner, step, Take { scene: scene.id.clone(), runs, state }).await?;
-        if driver == Driver::Learner {
-            _ = timeout(READY_LIMIT, self.0.line.played(&first)).await;
-        }
-        Ok(())
-    }
 
-    /// Plays the solution of the scene that has the scenario `script`. It counts like the learner's own moves.
-    pub async fn solve(&self, learner: &str, step: &'static LessonStep, script: &str) -> Result<(), TutorError> {
-        let scene = text(step)?.scene_of(script).and_then(|scene| step.scene(&scene.id));
-        let scene = scene.filter(|scene| scene.picture == Picture::ByHand);
-        let scene = scene.ok_or_else(|| bad("This scene has no solution to show. Reload the page."))?;
-        let run = TakenRun { id: new_run_id(), script: script.to_owned() };
-        let mut order = run.order(&step.number.to_string()).ok_or(TutorError::NoRun)?;
-        order.scenario.steps.extend(scene.solution_actions().into_iter().map(|action| Step { span: 0..0, action }));
-        self.0.tasks.spawn(self.0.line.join(learner, Driver::Script, vec![order], self.0.ending.child_token())?);
-        self.select_take(
-            learner,
-            step,
-            Take { scene: scene.id.to_owned(), runs: vec![run], state: TakeState::Solution },
-        )
-        .await
+        let runs = self.start(learner, &step.number.to_string(), self.scripts(learner, scene).await?)?;
+        let table = self.table(learner, step).await?;
+        let has_question = scene.strike.is_some() || scene.key.as_ref().is_some_and(|key| !table.is_right(key));
+        let state = if has_question { TakeState::BeforeQuestion } else { TakeState::Free };
+        self.select_take(learner, step, Take { scene: scene.id.clone(), runs, state }).await
     }
 
     /// Puts a run of each scenario into the line. `place` is the step's number, or the name of another page.
-    pub(super) fn start(
-        &self,
-        learner: &str,
-        place: &str,
-        scripts: Vec<String>,
-        driver: Driver,
-    ) -> Result<Vec<TakenRun>, TutorError> {
+    pub(super) fn start(&self, learner: &str, place: &str, scripts: Vec<String>) -> Result<Vec<TakenRun>, TutorError> {
         let runs: Vec<TakenRun> = scripts.into_iter().map(|script| TakenRun { id: new_run_id(), script }).collect();
         let orders = runs.iter().map(|run| run.order(place)).collect::<Option<_>>().ok_or(TutorError::NoRun)?;
-        self.0.tasks.spawn(self.0.line.join(learner, driver, orders, self.0.ending.child_token())?);
+        self.0.tasks.spawn(self.0.line.join(learner, Driver::Script, orders, self.0.ending.child_token())?);
         Ok(runs)
     }
 
@@ -192,20 +166,13 @@ impl Tutor {
         }
     }
 
-    /// Goes on after the scene's question, whatever its answer. In a manually stepped run, also lets the next replica
-    /// take the lock, because the question is about that move.
+    /// Goes on after the scene's question, whatever its answer.
     pub async fn skip_question(&self, learner: &str, step: &'static LessonStep, run: &str) -> Result<(), TutorError> {
         let take = self.selected_take(learner, step, run).await?;
         if take.state != TakeState::BeforeQuestion {
             return Ok(());
         }
-        self.select_take(learner, step, Take { state: TakeState::Free, ..take }).await?;
-        if let Some(OpenRun { status: RunStatus::Waiting { turns, .. }, .. }) = self.learned(learner, step).await?.run
-            && let Some(turn) = turns.iter().find(|turn| turn.until == Some(Gate::Effect))
-        {
-            self.step_replica(learner, step, &turn.replica).await?;
-        }
-        Ok(())
+        self.select_take(learner, step, Take { state: TakeState::Free, ..take }).await
     }
 
     /// Called when the learner has watched a scene's runs to their end. Saves the results, and completes the tasks that
@@ -215,7 +182,7 @@ impl Tutor {
         match take.state {
             TakeState::BeforeQuestion => return Err(TutorError::OpenQuestion),
             TakeState::Replay => return Ok(()),
-            TakeState::Free | TakeState::Solution => {}
+            TakeState::Free => {}
         }
         let playback = self.playback(learner, step, &take).await?;
         match playback.visible(false).1 {
@@ -237,13 +204,7 @@ impl Tutor {
     }
 
     /// Reads a run from the line, its live session or the archive. `is_new` is false for a stored result.
-    pub(super) async fn recording(
-        &self,
-        learner: &str,
-        run: &TakenRun,
-        picture: Picture,
-        is_new: bool,
-    ) -> Result<Recording, TutorError> {
+    pub(super) async fn recording(&self, learner: &str, run: &TakenRun, is_new: bool) -> Result<Recording, TutorError> {
         let scenario = scripts::find(&run.script);
         let setup = scenario.as_ref().map(|scenario| scenario.setup.clone()).unwrap_or_default();
         if let Some(status) = self.0.line.status(&run.id) {
@@ -261,7 +222,7 @@ impl Tutor {
                 Err(error) => return Err(error.into()),
             },
         };
-        let recording = log.and_then(|log| Recording::of(&log, scenario.as_ref().filter(|_| is_new), picture));
+        let recording = log.and_then(|log| Recording::of(&log, scenario.as_ref().filter(|_| is_new)));
         // A new run has no log if it was closed while it waited in the line.
         let why = if is_new { CLOSED } else { "This run is not stored on this server." };
         let missing = || RunStatus::Failed(why.to_owned());
@@ -269,18 +230,19 @@ impl Tutor {
     }
 
     async fn playback(&self, learner: &str, step: &'static LessonStep, take: &Take) -> Result<Playback, TutorError> {
-        let (text, scene) = (text(step)?, step.scene(&take.scene).ok_or(TutorError::NoRun)?);
+        let text = text(step)?;
+        // A puzzle has no rules for playing back the result of an earlier release.
+        let scene = step.scene(&take.scene).copied().unwrap_or(Scene::new("", &[]));
         let is_new = take.state != TakeState::Replay;
-        let picture = if take.state == TakeState::Solution { Picture::Stages } else { scene.picture };
-        let mut playback = Playback { step, text, scene, runs: Vec::new() };
+        let mut playback = Playback { step, text, scene, trial: None, runs: Vec::new() };
         for run in &take.runs {
-            playback.runs.push(self.recording(learner, run, picture, is_new).await?);
-        }
-        if is_new {
-            playback.expect_proofs();
-            for (recording, run) in playback.runs.iter_mut().zip(&take.runs) {
-                text.endings.get(&run.script).inspect(|ending| recording.expect(**ending));
+            let mut recording = self.recording(learner, run, is_new).await?;
+            if let Some(ending) = text.endings.get(&run.script).filter(|_| is_new) {
+                recording.expect(*ending);
             }
+            // A stored test has its choices only in its log.
+            playback.trial = Trial::of_script(&run.script).or_else(|| Trial::of_script(recording.record.script()));
+            playback.runs.push(recording);
         }
         Ok(playback)
     }
@@ -294,7 +256,8 @@ impl Tutor {
     ) -> Result<Playback, TutorError> {
         let scenarios = self.scripts(learner, scene).await?.into_iter().filter_map(|script| scripts::find(&script));
         let runs = scenarios.map(|scenario| Recording::before(&scenario.setup, RunStatus::Starting)).collect();
-        Ok(Playback { step, text: text(step)?, scene: step.scene(&scene.id).ok_or(TutorError::NoRun)?, runs })
+        let trial = if scene.picture == Picture::Test { Some(self.trial(learner).await?) } else { None };
+        Ok(Playback { step, text: text(step)?, scene: *step.scene(&scene.id).ok_or(TutorError::NoRun)?, trial, runs })
     }
 
     /// The names of the scenarios that a scene runs for this learner.
@@ -305,8 +268,20 @@ impl Tutor {
         })
     }
 
+    pub(super) async fn selected_scene(&self, learner: &str, step: &LessonStep) -> Result<String, LabError> {
+        Ok(self.selection(learner, step).await?.scene)
+    }
+
     async fn selection(&self, learner: &str, step: &LessonStep) -> Result<Selection, LabError> {
-        self.stored(learner, &selection_key(step)).await
+        let mut selection: Selection = self.stored(learner, &selection_key(step)).await?;
+        // An earlier release may have stopped for a question that the scene no longer has.
+        if let Some(take) = &mut selection.take
+            && take.state == TakeState::BeforeQuestion
+            && step.scene(&take.scene).is_some_and(|scene| scene.stop.is_none())
+        {
+            take.state = TakeState::Free;
+        }
+        Ok(selection)
     }
 
     async fn select_take(&self, learner: &str, step: &LessonStep, take: Take) -> Result<(), TutorError> {
@@ -316,7 +291,7 @@ impl Tutor {
     }
 
     /// Returns the selected take. Fails unless its first run is `id`, for example if another tab has started a new one.
-    async fn selected_take(&self, learner: &str, step: &LessonStep, id: &str) -> Result<Take, TutorError> {
+    pub(super) async fn selected_take(&self, learner: &str, step: &LessonStep, id: &str) -> Result<Take, TutorError> {
         let take =
             self.selection(learner, step).await?.take.filter(|take| take.runs.first().is_some_and(|run| run.id == id));
         take.ok_or_else(|| bad("You have opened a newer run, perhaps in another tab. Continue with that run."))

@@ -8,7 +8,7 @@ use app::lesson::pages::certificate::CertificateData;
 use app::lesson::pages::{Lesson, LessonProgress, Text};
 use app::lesson::scenes::data::{Activity, LearnerState, OwnRun, SceneData, ScenePage};
 use chrono::Utc;
-use course::lesson::{Check, LessonStep};
+use course::lesson::{Check, LessonStep, earlier};
 use engine::error::LabError;
 use engine::lab::Lab;
 use engine::run::ActError;
@@ -113,7 +113,13 @@ impl Tutor {
 
     pub async fn page(&self, learner: &str, step: &'static LessonStep) -> Result<ScenePage, TutorError> {
         let learned = self.learned(learner, step).await?;
-        Ok(ScenePage { learned, ..text(step)?.page.clone() })
+        let mut page = ScenePage { learned, ..text(step)?.page.clone() };
+        for scene in &mut page.scenes {
+            if let Some(Activity::Tradeoffs(html)) = &mut scene.activity {
+                *html = super::tradeoffs::html();
+            }
+        }
+        Ok(page)
     }
 
     /// Loads the learner's answers, results and completed tasks for one lesson step.
@@ -161,6 +167,10 @@ impl Tutor {
     /// Stores the learner's answer to a question.
     pub async fn answer(&self, learner: &str, step: &LessonStep, id: &str, values: &[&str]) -> Result<(), TutorError> {
         let text = text(step)?;
+        let answer = values.join(",");
+        if earlier::is_retired_question(&format!("{}/{id}", step.number)) && progress::is_short_text(&answer) {
+            return self.save_answer(learner, step, id, answer, false).await;
+        }
         let question = text.questions().find(|question| question.id == id);
         let question = question
             .ok_or_else(|| bad("The server does not know this question. The page may be outdated, so reload it."))?;
@@ -173,8 +183,23 @@ impl Tutor {
         if late && table.answers.contains_key(id) {
             return Err(bad("The measured result is already shown, so the prediction cannot be changed any more."));
         }
+        let is_first_in_quiz = text.quiz().any(|other| other == question) && !table.answers.contains_key(id);
+        if is_first_in_quiz && !question.right().any(|choice| choice.value == answer) {
+            self.save_answer(learner, step, &question.miss_id(), answer.clone(), late).await?;
+        }
+        self.save_answer(learner, step, id, answer, late).await
+    }
+
+    async fn save_answer(
+        &self,
+        learner: &str,
+        step: &LessonStep,
+        id: &str,
+        answer: String,
+        late: bool,
+    ) -> Result<(), TutorError> {
         let question = format!("{}/{id}", step.number);
-        let row = AnswerRow { question, answer: values.join(","), late, said_at: Utc::now() };
+        let row = AnswerRow { question, answer, late, said_at: Utc::now() };
         Ok(Control::of(&self.0.lab).await?.save_answer(learner, &row).await?)
     }
 
@@ -210,12 +235,12 @@ impl Tutor {
 /// A scene is complete if each of its runs has a result, and it has nothing left to prove for finishing the step.
 fn is_complete(step: &LessonStep, scene: &SceneData, progress: &LessonProgress, results: &progress::Results) -> bool {
     let Some(rules) = step.scene(&scene.id) else {
-        return step.task(&scene.id).is_some_and(|task| progress.is_done(step.number, task));
+        return step.task_of_tab(&scene.id).is_some_and(|task| progress.is_done(step.number, task));
     };
-    let is_proved = rules.tasks.iter().filter_map(|id| step.task(id)).all(|task| match task.check {
-        Check::Scenes => progress.is_step_done(step) || progress.proof(step.number, task.id, rules.id).is_some(),
-        Check::Trial(_) => progress.is_done(step.number, task),
-        _ => true,
+    let is_proved = rules.marks().filter(|(task, _)| step.required.contains(task)).all(|(task, mark)| {
+        // The learner's test has results even if it has caught nothing.
+        let is_test = step.task(task).is_some_and(|task| matches!(task.check, Check::Trial(_)));
+        progress.proof(step.number, task, mark).is_some() || (progress.is_step_done(step) && !is_test)
     });
     is_proved && scene.runs.iter().all(|run| results.contains_key(&run.script))
 }

@@ -5,7 +5,7 @@
 use app::lesson::pages::Text;
 use app::lesson::scenes::data::{Activity, Hints, LearnerState};
 use chrono::Utc;
-use course::lesson::{Check, Evaluation, LessonStep, NOT_CLOSED, TOO_LATE};
+use course::lesson::{Check, Evaluation, LessonStep};
 use engine::error::LabError;
 
 use super::service::{Tutor, TutorError, bad, text};
@@ -26,7 +26,11 @@ impl Tutor {
             Activity::Matrix => learned.costs = self.costs(learner).await?,
             Activity::Editor { .. } => learned.own = self.own(learner).await?,
             Activity::Quiz(_) => {}
-            Activity::Puzzle(_) => return Ok(learned),
+            Activity::Puzzle(id) => {
+                learned.shows_solution = self.shows_solution(learner, id).await?;
+                return Ok(learned);
+            }
+            Activity::Tradeoffs(_) => return Ok(learned),
         }
         learned.hints = hints(text(step)?, &learned.scene, &self.evaluate(learner, step, &learned.scene).await?);
         Ok(learned)
@@ -52,7 +56,7 @@ impl Tutor {
                 let table = self.table(learner, step).await?;
                 check(text(step)?.quiz().filter(|question| table.is_right(question)).count())
             }
-            Some(Check::Log(_) | Check::Scenes | Check::Trial(_) | Check::Puzzle(_)) | None => {
+            Some(Check::Scenes | Check::Trial(_) | Check::Puzzle(_)) | None => {
                 return Err(bad("This step has no such activity. Reload the page."));
             }
         })
@@ -81,7 +85,7 @@ impl Tutor {
 
 /// Returns the hints for an incomplete task, or `None` if the learner has nothing left to do.
 pub(super) fn hints(text: &Text, task: &str, evaluation: &Evaluation) -> Option<Hints> {
-    let key = evaluation.hint.filter(|key| *key != NOT_CLOSED)?;
+    let key = evaluation.hint?;
     let texts = text.task(task).and_then(|task| task.hints(key)).cloned().unwrap_or_default();
-    Some(Hints { texts, is_too_late: key == TOO_LATE })
+    Some(Hints { texts, is_too_late: false })
 }

@@ -42,6 +42,12 @@ mod tests {
     }
 
     #[test]
+    fn the_minutes_count_all_words() {
+        let words = course::lesson::minutes::words(&html());
+        assert!(words <= app::lesson::pages::minutes::TRADEOFF_WORDS, "{words}");
+    }
+
+    #[test]
     fn no_two_locks_have_the_same_outcomes() {
         let rows = LOCKS.map(|lock| INCIDENTS.map(|incident| outcome(lock.strategy, incident)));
         assert_eq!(BTreeSet::from(rows).len(), LOCKS.len());

@@ -15,21 +15,16 @@ async fn learner_continues_after_interruptions_and_is_isolated() {
         chrome.to_step(&lab, 3).await;
     }
     one.to_scene("alone").await;
-    one.submit("choice", "yes").await;
-    one.step("AAAA").await;
-    // The page saves the result automatically. Wait for that to finish.
-    one.at_moment("keep").await;
+    crate::walk::puzzles::play(&one, "whole-tick").await;
     one.to_scene("both").await;
-    one.press("Just run it").await;
-    one.step("A").await;
-    let has_looked = async || one.reads("[data-hydrated] .st-step[value=A]", "SET").await;
+    one.make_moves("A", &["look"]).await;
+    let has_looked = async || one.reads("[data-ready] [data-step=A]", "acquire").await;
     has_looked().await;
 
-    // The other learner has no answers and no results, and gets a run of their own.
+    // The other learner has no results, and gets a run of their own.
     other.reload().await;
-    other.sees("#scenes:not(:has(.scene-tab .ic use[href='#i-check'])) [name=predict]").await;
-    other.press("Just run it").await;
-    other.step("AA").await;
+    other.sees("#scenes:not(:has(.scene-tab .ic use[href='#i-check']))").await;
+    other.make_moves("A", &["look", "acquire"]).await;
 
     // The page shows the same run after a reload, and after returning from another lesson step or another run.
     one.reload().await;
@@ -46,13 +41,13 @@ async fn learner_continues_after_interruptions_and_is_isolated() {
     lab.signal(nix::sys::signal::Signal::SIGTERM);
     lab.process.wait().unwrap();
     one.press_by(".scene-tab[value=both]").await;
-    one.reads(".dock [role=alert]", "not answer").await;
+    one.reads(".puzzle [role=alert]", "not answer").await;
     lab.start_again();
-    one.reads(".dock:not(:has([role=alert]))", "closed early").await;
+    one.sees(".puzzle:not(:has([role=alert]))").await;
     one.reads(".scene-tab[value=alone]", "Solved").await;
-    one.submit("open", "look-then-take").await;
-    one.step("ABA").await;
-    one.at_moment("stop").await;
+    one.make_moves("B", &["look", "acquire", "run"]).await;
+    one.make_moves("A", &["acquire", "run"]).await;
+    one.sees(".pz-goal.won").await;
 
     // While the server was down, the browser logged failed connections to the console. No other error is allowed.
     for chrome in [one, other] {

@@ -68,7 +68,7 @@ impl Learner {
     pub async fn skip_to(&self, moment: &str) {
         let skip = "[...document.querySelectorAll('.dock button')].find(b => b.textContent === 'Skip ahead')?.click();
             const { moment } = document.querySelector('[data-moment]').dataset;
-            return !['watch', 'step'].includes(moment) && [moment, document.querySelector('.dock').textContent]";
+            return moment !== 'watch' && [moment, document.querySelector('.dock').textContent]";
         let mut reached = self.value_within(SCRIPT, moment, skip).await;
         if reached[0] == "retry" && moment != "retry" {
             self.press("Run again").await;
@@ -169,13 +169,6 @@ impl Learner {
             InputDevice::Keyboard => self.key(number).await,
         }
         self.reads(".dock .reply", if right { "Right" } else { "Not quite." }).await;
-    }
-
-    /// Advances one replica per letter of `order`. For example, `ABA` steps A, then B, then A.
-    pub async fn step(&self, order: &str) {
-        for replica in order.chars() {
-            self.submit("step", &replica.to_string()).await;
-        }
     }
 
     /// Chooses an option of a `<select>` element.

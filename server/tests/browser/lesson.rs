@@ -51,8 +51,8 @@ async fn stage_and_question_fit_a_phone_and_a_low_window() {
     let one = Learner::open(InputDevice::Mouse, 390, 844).await;
     one.to_step(&lab, 5).await;
     one.to_scene("pause").await;
-    let has_text = async || one.script("return document.getElementById('lede').checkVisibility()").await;
-    assert_eq!(has_text().await, true, "the story comes before the prediction");
+    let has_text = async || one.script("return document.querySelector('.scene-tabs').checkVisibility()").await;
+    assert_eq!(has_text().await, true, "the tabs come before the prediction");
     one.press("Just run it").await;
     one.at_moment("watch").await;
     one.skip_to("stop").await;
@@ -82,7 +82,7 @@ async fn click_while_a_result_is_saved_is_not_lost() {
     one.script(hold_saving).await;
     one.press("Just run it").await;
     one.until("the result is being saved", "return window.letGo").await;
-    let next = &Lesson::step(1).unwrap().page.scenes[1].id;
+    let next = &Lesson::step(1).unwrap().page.scenes[0].id;
     one.press_by(&format!("button[name=scene][value={next}]")).await;
     one.script("window.letGo()").await;
     one.at_moment("predict").await;
@@ -92,18 +92,20 @@ async fn click_while_a_result_is_saved_is_not_lost() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
-async fn scene_with_moves_and_a_question_works_without_scripts() {
+async fn scene_with_a_question_works_without_scripts() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
     one.forbid_scripts().await;
-    one.client.goto(&format!("{}/lesson/3", lab.url)).await.unwrap();
-    let (a, b) = (".st-step[value=A]", ".st-step[value=B]");
-    let until_question = [".scene-tab[value=both]", ".btn-quiet[name=open]", a, b, a, ".dock [value=overwrite]"];
-    for button in until_question.into_iter().chain(["[name=go_on]", a, b, a, b, "[name=seen]"]) {
+    one.client.goto(&format!("{}/lesson/4?scene=reply", lab.url)).await.unwrap();
+    one.navigate_by(".btn-quiet[name=open]").await;
+    for button in [".dock [value=stop]", "[name=go_on]", "[name=seen]"] {
+        while one.script(&format!("return document.querySelector('{button}') === null")).await == true {
+            one.navigate_by(".dock .without-scripts [name=scene]").await;
+        }
         one.navigate_by(button).await;
     }
-    let cell = one.script("return document.querySelector('.scene-tab[value=both]').textContent").await;
-    assert!(cell.as_str().unwrap().contains("Solved"), "{cell}");
+    let cell = one.script("return document.querySelector('.scene-tab[value=reply]').textContent").await;
+    assert!(cell.as_str().unwrap().contains("Never paid"), "{cell}");
     one.close().await;
 }
 

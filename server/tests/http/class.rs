@@ -5,6 +5,7 @@ use std::sync::Barrier;
 use std::time::{Duration, Instant};
 
 use app::lesson::scenes::data::{LearnerState, OpenRun};
+use app::run::puzzle::{Command, PuzzleState};
 use app::theatre::screening::RunStatus;
 
 use crate::common::learner::Learner;
@@ -27,26 +28,38 @@ fn runs_wait_in_a_line_and_a_new_run_ends_the_previous_one() {
     let data = data_dir();
     let lab = Served::spawn(serve(data.path(), 0).args(["--labs", "1"]), data);
     let [first, second, third] = [(); 3].map(|()| Learner::new(&lab));
-    // A run that is stepped by hand keeps its place for as long as its learner looks at it.
-    for learner in [&first, &second, &third] {
-        open(learner, 3, "look-alone");
-    }
-    let is_waiting = |learner| matches!(run(learner, 3).status, RunStatus::Waiting { .. }).then_some(());
-    until_some("the first run", || is_waiting(&first));
-    assert_eq!([&second, &third].map(|learner| run(learner, 3).status), [1, 2].map(RunStatus::InLine));
-    assert!(third.page("/lesson/3").contains("number 2 in line"));
+    // A puzzle keeps its place for as long as its learner looks at it.
+    let board = |learner: &Learner, command| -> PuzzleState {
+        serde_json::from_str(&learner.post("/api/puzzles/whole-tick", &serde_json::json!(command)).body).unwrap()
+    };
+    until_some("the first run", || board(&first, Command::Open).run);
+    let places = [&second, &third].map(|learner| board(learner, Command::Open).wait.unwrap());
+    assert_eq!(places, [1, 2].map(RunStatus::InLine));
 
     open(&first, 1, "alone");
-    until_some("the second run", || is_waiting(&second));
-    assert_eq!(run(&third, 3).status, RunStatus::InLine(1));
+    until_some("the second run", || board(&second, Command::Look).run);
+    assert_eq!(board(&third, Command::Look).wait, Some(RunStatus::InLine(1)));
     until_some("a scripted run beside it", || (run(&first, 1).status == RunStatus::Ended).then_some(()));
 
     // The first learner's run was replaced while it was open, and the third one's while it waited.
     open(&third, 1, "alone");
     for learner in [&first, &third] {
-        let status = run(learner, 3).status;
-        assert!(matches!(&status, RunStatus::Failed(why) if why.contains("start another scene")), "{status:?}");
+        let closed = board(learner, Command::Look);
+        assert_eq!((closed.run, closed.wait), (None, None));
     }
+}
+
+#[test]
+fn the_runs_of_a_single_learner_are_no_line() {
+    let data = data_dir();
+    let lab = Served::spawn(serve(data.path(), 0).args(["--labs", "1"]), data);
+    let learner = Learner::new(&lab);
+    open(&learner, 2, "m3@pg-lease");
+    until_some("the three runs", || {
+        let status = run(&learner, 2).status;
+        assert!(!matches!(status, RunStatus::InLine(_)));
+        (status == RunStatus::Ended).then_some(())
+    });
 }
 
 #[test]

@@ -16,12 +16,15 @@ fn every_page_exists() {
     for step in course::lesson::STEPS {
         assert!(agenda.contains(&format!("href=\"/lesson/{}\"", step.number)));
         let page = learner.page(&format!("/lesson/{}", step.number));
-        assert!(page.contains("Before it runs") && page.contains("The stage") != (step.number == 2), "{}", step.number);
-        assert!(agenda.contains(&format!("{} min", step.minutes)));
+        let opening = if [3, 6].contains(&step.number) { "Your goal" } else { "Before it runs" };
+        assert!(page.contains(opening) && page.contains("id=\"lede\""), "{}", step.number);
+        assert!(agenda.contains(&format!("{} min", app::lesson::pages::minutes::of_step(step.number))));
         assert!(learner.page(&format!("/lesson/{}/parts", step.number)).contains("id=\"l-steps\""));
         assert_eq!(page.matches("<main").count(), 1);
         assert_eq!(page.matches("<h1").count(), 1);
     }
+    assert!(agenda.contains("/lesson/1?scene=two&amp;route=short"));
+    assert!(learner.page("/lesson/1?scene=key&route=short").contains("/lesson/5?scene=renew"));
     assert!(learner.page("/lesson/glossary").contains("id=\"slot\""));
     assert!(learner.page("/lesson/certificate").contains("Nothing yet"));
     for missing in ["/lesson/0", "/lesson/99", "/lesson/x"] {
@@ -140,6 +143,7 @@ async fn result_counts_when_it_was_explained_and_seen() {
 fn activity_counts_only_when_the_learner_keeps_its_result() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
+    assert_eq!(learner.press("/lesson/8", "predict=case-7&choice=both").status, 303);
     for question in app::lesson::pages::Lesson::step(8).unwrap().quiz() {
         let right = question.choices.iter().find(|choice| choice.right).unwrap();
         assert_eq!(learner.press("/lesson/8", &format!("predict={}&choice={}", question.id, right.value)).status, 303);
@@ -149,6 +153,12 @@ fn activity_counts_only_when_the_learner_keeps_its_result() {
     assert_eq!(learner.press("/lesson/8", "finish=d").status, 303);
     assert_eq!(learned(&learner, 8)["done"], json!(["d"]));
     assert!(learner.page("/lesson").contains("1 of 3 tasks"));
+
+    let other = Learner::new(&lab);
+    assert_eq!(other.post("/api/lesson/progress", &learner.json("/api/lesson/progress")).status, 204);
+    let page = other.page("/lesson/8?scene=d");
+    assert!(page.contains("5 of 6 right at the first try"), "{page}");
+    assert!(page.contains("another look at <a target=\"_blank\" href=\"/lesson/6?scene=partition\""), "{page}");
 }
 
 #[test]

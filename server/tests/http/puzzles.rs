@@ -6,8 +6,10 @@ use std::time::{Duration, Instant};
 use app::lesson::scenes::data::LearnerState;
 use app::run::puzzle::{Click, Command, PuzzleState, Stand, Way};
 use app::theatre::screening::RunStatus;
+use course::lesson::minutes::{WORDS_PER_CONCLUSION, WORDS_PER_MOVE, words};
 use course::lesson::puzzle;
-use domain::action::Direction;
+use domain::action::{Action, Direction, NodeAction};
+use domain::ids::Endpoint;
 use serde_json::{Value, json};
 
 use crate::common::learner::Learner;
@@ -77,8 +79,72 @@ fn command(word: &str) -> Command {
     }
 }
 
+/// Makes the moves of a puzzle's first solution. Each must leave one new sentence, and only the last may win.
+pub fn solve_move_by_move(learner: &Learner, id: &str) {
+    let board = Board(learner, id);
+    let moves = puzzle::find(id).unwrap().ways[0].solution.unwrap()();
+    let mut state = board.send(Command::Open);
+    let mut sentences = Vec::new();
+    for one in &moves {
+        assert_eq!(state.stand, Stand::Open, "{id}: {sentences:#?}");
+        let replica = one.replica.clone().unwrap_or_default();
+        state = board.play(&match &one.actions[0] {
+            Action::Step { .. } => replica,
+            Action::PassLease => "lease".to_owned(),
+            Action::LoseReply(_) => format!("reply:{replica}"),
+            Action::Node(NodeAction::Kill(Endpoint::Redis(node))) => format!("restart:{node}"),
+            action => format!("{}:{replica}", action.name()),
+        });
+        assert_eq!(state.moves.last().unwrap().1, one.label, "{id}");
+        let sentence = state.last_move.clone().unwrap();
+        assert!(!sentences.contains(&sentence) && !sentence.contains(". "), "{id}: {sentence}");
+        assert!(!sentence.contains("changes nothing on the stage"), "{id}: {sentences:#?}");
+        sentences.push(sentence);
+    }
+    assert_eq!(state.stand, Stand::Solved, "{state:#?}");
+    assert!(words(&sentences.join(" ")) <= moves.len() * WORDS_PER_MOVE + WORDS_PER_MOVE, "{sentences:#?}");
+    assert!(words(&state.text.unwrap()) <= WORDS_PER_CONCLUSION, "{id}");
+}
+
+#[test]
+fn a_useless_move_says_what_came_of_it() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    for (id, moves, says) in [
+        ("pay-twice", "lease", "no lease runs out"),
+        ("pay-twice", "A lease A", "A sees that its lease is over, and doesn’t pay."),
+        ("pay-twice", "A", "its release changes nothing"),
+        ("pay-twice", "undo", "A sees that its lease is over"),
+        ("pay-twice", "again A B B", "B will retry later"),
+        ("lost-message", "request:A", "A’s request never reaches Redis"),
+        ("lost-message", "A", "it never got the lock"),
+    ] {
+        let sentence = Board(&learner, id).play(moves).last_move.unwrap();
+        assert!(sentence.contains(says), "{id}, {moves}: {sentence}");
+    }
+}
+
+#[test]
+fn a_wrong_order_is_a_dead_end_that_undo_leaves() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    for (id, wrong, says, right) in [
+        ("ignored-payment", "A A", "came first", "undo B B A"),
+        ("taking-turns", "B A", "A asked while the lock was held", "undo B B B A A A"),
+        ("both-inside", "B B A", "A looked when", "undo undo A A A A B B"),
+        ("one-command", "B B B B", "B has released", "undo A"),
+        ("same-version", "B B A", "won’t even try", "undo undo A A B"),
+    ] {
+        let board = Board(&learner, id);
+        board.ends(wrong, Stand::DeadEnd, says);
+        assert!(!board.counts(), "{id}");
+        board.ends(right, Stand::Solved, "");
+        assert!(board.counts(), "{id}");
+    }
+}
+
 /// Finishes a puzzle with "Show me".
-pub fn solve(learner: &Learner, id: &str) {
+fn solve(learner: &Learner, id: &str) {
     let state = Board(learner, id).send(Command::ShowMe);
     assert_eq!(state.stand, Stand::Solved, "{state:#?}");
 }

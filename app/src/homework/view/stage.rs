@@ -73,7 +73,7 @@ fn play(session: Session, open: RwSignal<usize>, part: &StagePart) -> AnyView {
     view! {
         <div class="hw-board">
             <p class="bad" role="alert">{reactive(move || session.save_error.get())}</p>
-            {board(&part.puzzle, Hooks { on_solved: Some(on_solved), onward: Some(onward) })}
+            {board(&part.puzzle, Hooks { intro: None, on_solved: Some(on_solved), onward: Some(onward) })}
         </div>
     }
     .into_any()

@@ -106,7 +106,7 @@ fn the_minutes_are_those_of_the_text() {
     let clicks = WALK.len();
     let pictures = 1;
     let puzzles = Goal::IN_TURN.len();
-    let effort = words * 60 / 220 + 3 * clicks + 15 * pictures + 30 * puzzles;
+    let effort = course::lesson::minutes::Effort { words, clicks, pictures, puzzles }.seconds() as usize;
     let seconds = effort + WAIT_SECONDS * BTreeSet::from(WALK.map(|(_, on)| on)).len();
     let minutes = (seconds + 30) / 60;
     assert_eq!(usize::from(MINUTES), minutes, "{words} words, {seconds} s");

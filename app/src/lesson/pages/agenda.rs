@@ -1,9 +1,10 @@
 //! The list of all steps with the learner's progress (`/lesson`).
 
-use course::lesson::finale;
+use course::lesson::{SHORT_ROUTE, finale};
 use leptos::prelude::*;
 
 use super::content::Lesson;
+use super::short_route;
 use crate::lesson::scenes::data::StepProgress;
 use crate::lesson::scenes::view::step_bar::badge;
 use crate::ui::import;
@@ -36,6 +37,11 @@ pub(super) fn main(steps: &[StepProgress]) -> AnyView {
                 <a class="btn" href="/lesson/glossary">"Glossary"</a>
                 <a class="btn" href="/lesson/certificate">"What you proved"</a>
             </p>
+            <p class="ink2 agenda-short">
+                "If you’re short of time, "
+                <a href=short_route::path(SHORT_ROUTE[0])>{format!("take the route of {} minutes", short_route::MINUTES)}</a>
+                ": you see the collision, break the lease, and fix the job."
+            </p>
             <ol class="agenda-l">{steps.iter().map(line).collect_view()}</ol>
             <section class="agenda-k">
                 <h2>"Your progress as a file"</h2>
@@ -49,7 +55,7 @@ pub(super) fn main(steps: &[StepProgress]) -> AnyView {
 
 fn line(step: &StepProgress) -> AnyView {
     let progress = (step.done > 0 && !step.is_done).then(|| format!("{} of {} tasks · ", step.done, step.tasks));
-    let minutes = course::lesson::step(step.number).map_or(finale::MINUTES, |step| step.minutes);
+    let minutes = if step.is_finale() { finale::MINUTES } else { super::minutes::of_step(step.number) };
     let topic =
         Lesson::step(step.number).map_or("The finale: five switches and six bad nights", |text| &text.page.topic);
     view! {

@@ -37,7 +37,7 @@ pub struct Text {
     /// The step's page, without the learner's progress.
     pub page: ScenePage,
     pub tasks: Vec<TaskText>,
-    /// The beats of each scene, by the scene's id. A scene with one run has at most one, at which it begins.
+    /// The beats of each scene, by the scene's id.
     pub beats: BTreeMap<String, Vec<Beat>>,
     /// The caption at which a scene with one run stops for its key question, by the scene's id.
     pub stop_captions: BTreeMap<String, String>,

@@ -4,6 +4,8 @@
 //! |---|---|
 //! | [`content`] | the parsed texts of all steps, and the glossary |
 //! | `read` | parses a step's text: Markdown with embeds for scenes, questions and tasks |
+//! | [`minutes`] | how long each scene takes, computed from its text |
+//! | [`short_route`] | the links from one scene of the short route to the next |
 //! | [`state`] | the learner's answers and proofs |
 //! | [`decision`] | what learners wrote on the last page in earlier releases |
 //! | `agenda`, [`step`], [`guide`], `glossary`, [`systems`], [`certificate`] | the pages |
@@ -14,7 +16,9 @@ pub mod content;
 pub mod decision;
 mod glossary;
 pub mod guide;
+pub mod minutes;
 mod read;
+pub mod short_route;
 pub mod state;
 pub mod step;
 pub mod systems;
@@ -48,7 +52,7 @@ pub enum LessonPage {
 
 /// How long the whole lesson takes.
 pub(crate) fn minutes() -> u8 {
-    course::lesson::STEPS.iter().map(|step| step.minutes).sum::<u8>() + course::lesson::finale::MINUTES
+    course::lesson::STEPS.iter().map(|step| minutes::of_step(step.number)).sum::<u8>() + course::lesson::finale::MINUTES
 }
 
 impl LessonPage {

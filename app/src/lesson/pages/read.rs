@@ -4,7 +4,7 @@
 
 use course::homework::exercises_of_step;
 use course::lesson::scene::Ending;
-use course::lesson::{Check, LessonStep, puzzle, scripts};
+use course::lesson::{Check, LessonStep};
 use film::{Beat, Moment, Picture};
 use pulldown_cmark::{Event, Options, Parser};
 
@@ -93,6 +93,11 @@ fn plain(line: &str) -> String {
     text.collect()
 }
 
+/// Makes links open in a new tab, so that the task stays on the screen.
+fn in_new_tab(html: &str) -> String {
+    html.replace("<a href=", "<a target=\"_blank\" href=")
+}
+
 impl<'a> Reader<'a> {
     fn new(terms: &'a [String]) -> Reader<'a> {
         Reader { markup: Markup { terms }, problems: Vec::new(), text: Text::default() }
@@ -129,6 +134,7 @@ impl<'a> Reader<'a> {
             "scene" => self.scene(step, words, body),
             "activity" => self.activity(step, words, body),
             "prediction" | "key" => self.scene_question(kind, words, body),
+            "tradeoffs" => self.tradeoffs(words, body),
             "task" => self.task(words, body),
             "explain" => self.prose(&body.join("\n")),
             "real" => self.prose(&format!("### In practice: {words}\n\n{}", body.join("\n"))),
@@ -140,7 +146,7 @@ impl<'a> Reader<'a> {
             }
             other => self.problems.push(format!(
                 "unknown embed type {other:?}; use scene, activity, prediction, key, task, explain, real, meet, \
-                 editor or quiz"
+                 editor, quiz or tradeoffs"
             )),
         }
     }
@@ -160,21 +166,13 @@ impl<'a> Reader<'a> {
                  `+ scenario | label | ending` and `! headline`"
             ));
         };
-        if (row.runs.len() > 1) != self.text.beats.get(&row.id).is_some_and(|beats| beats.len() > 1) {
-            self.problems
-                .push(format!("scene {:?} must have several beats if, and only if, it has several runs", row.id));
+        // The beats of the learner's test depend on the learner's choices.
+        let has_beats =
+            rules.picture == Picture::Test || self.text.beats.get(&row.id).is_some_and(|beats| beats.len() > 1);
+        if row.runs.len() > 1 && !has_beats {
+            self.problems.push(format!("scene {:?} has several runs, so it must have several beats", row.id));
         }
-        if (rules.picture == Picture::ByHand) == row.goal.is_empty() {
-            self.problems
-                .push(format!("scene {:?} must have a `> goal` if, and only if, it is stepped by hand", row.id));
-        }
-        let setup = scripts::shared_setup(row.runs.iter().map(|run| run.script.as_str()));
-        self.text.page.scenes.push(SceneData {
-            setup,
-            look: rules.stop.map(|stop| stop.look),
-            picture: rules.picture,
-            ..row
-        });
+        self.text.page.scenes.push(SceneData { look: rules.stop.map(|stop| stop.look), picture: rules.picture, ..row });
     }
 
     /// Parses the introduction of a scene's strategy. The header names the scene. The body has a code block with the
@@ -192,28 +190,45 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Parses an `:::activity` embed: a puzzle, matrix, editor or quiz task. The embed's id is the task's letter.
+    /// Parses an `:::activity` embed: a puzzle, matrix, editor or quiz task. The embed's id is the task's tab.
     fn activity(&mut self, step: &LessonStep, words: &str, body: &[&str]) {
         let mut row = self.row(step, words, body);
-        let activity = match step.task(&row.id).map(|task| task.check) {
+        let activity = match step.task_of_tab(&row.id).map(|task| task.check) {
             Some(Check::Puzzle(id)) => {
-                let words = puzzle::find(id).map(|puzzle| scripts::setup_words(&(puzzle.setup)()));
-                row.setup = words.into_iter().flatten().flatten().collect::<Vec<_>>().join(" · ");
+                let earlier = step.task_of_tab(&row.id).and_then(|task| task.stepped_scene());
+                row.runs.extend(earlier.map(|scene| RunData { script: scene.script.to_owned(), ..RunData::default() }));
                 Activity::Puzzle(id.to_owned())
             }
             Some(Check::Matrix(_)) => Activity::Matrix,
             Some(Check::OwnRuns(_)) => Activity::Editor { example: String::new(), strategies: Vec::new() },
             Some(Check::Quiz(_)) => Activity::Quiz(Vec::new()),
-            Some(Check::Log(_) | Check::Scenes | Check::Trial(_)) | None => {
+            Some(Check::Scenes | Check::Trial(_)) | None => {
                 return self.problems.push(format!(
                     "the id of activity {:?} must match the id of a puzzle, matrix, editor or quiz task",
                     row.id
                 ));
             }
         };
-        // Links open in a new tab, so that the task stays on the screen.
-        let html = row.html.replace("<a href=", "<a target=\"_blank\" href=");
+        let html = in_new_tab(&row.html);
         self.text.page.scenes.push(SceneData { html, activity: Some(activity), ..row });
+    }
+
+    /// Parses the tab with the trade-offs: `id | title | subtitle`, `! headline` and `= text`. The server adds the table.
+    fn tradeoffs(&mut self, words: &str, body: &[&str]) {
+        let [id, title, subtitle] = columns(words).map(str::to_owned);
+        let mut line = |start| self.line(body.iter().find_map(|line| line.strip_prefix(start)).unwrap_or_default());
+        let headline = line("! ");
+        let after = line("= ");
+        let activity = Some(Activity::Tradeoffs(String::new()));
+        self.text.page.scenes.push(SceneData {
+            id,
+            title,
+            subtitle,
+            headline,
+            after,
+            activity,
+            ..SceneData::default()
+        });
     }
 
     /// Copies the body of an `:::editor` or `:::quiz` block into every activity of that kind parsed so far.
@@ -229,9 +244,9 @@ impl<'a> Reader<'a> {
     /// the body has these lines:
     ///
     /// - `+ scenario | label | ending | explanation` for each run
-    /// - `@ [replica] moment | caption` for each beat, if there are several runs. A single run may have one, and
-    ///   then begins there.
-    /// - `> goal`, if the learner steps the replicas
+    /// - `@ [replica] moment | caption` for each beat, and in a test also `| statements`. A single run with
+    ///   fewer than two beats plays frame by frame, from its beat on.
+    /// - `> label`, if the scene stops until the learner strikes with this button
     /// - `~ first scene | label`, if the scene shares a tab
     /// - `! headline` and `= text` for the conclusion. A puzzle brings its own.
     fn row(&mut self, step: &LessonStep, words: &str, body: &[&str]) -> SceneData {
@@ -246,14 +261,14 @@ impl<'a> Reader<'a> {
                     let [tab, label] = columns(switch).map(str::to_owned);
                     row.switch = Some(Switch { tab, label });
                 }
-                Some(("> ", text)) => row.goal = self.line(text),
+                Some(("> ", text)) => row.strike = Some(plain(text)),
                 Some(("! ", text)) => row.headline = self.line(text),
                 Some(("= ", text)) => row.after += &self.html(text),
                 _ => story.push(*line),
             }
         }
         row.html = self.html(&story.join("\n"));
-        let is_puzzle = step.task(&row.id).is_some_and(|task| matches!(task.check, Check::Puzzle(_)));
+        let is_puzzle = step.task_of_tab(&row.id).is_some_and(|task| matches!(task.check, Check::Puzzle(_)));
         if row.title.is_empty() || row.html.is_empty() || (row.after.is_empty() && !is_puzzle) {
             let id = &row.id;
             self.problems
@@ -267,19 +282,20 @@ impl<'a> Reader<'a> {
         match Ending::named(ending) {
             Some(ending) => drop(self.text.endings.insert(script.to_owned(), ending)),
             None => self.problems.push(format!(
-                "run {script:?} must have a label and an ending: once, twice, missed, together, apart or open"
+                "run {script:?} must have a label and an ending: once, twice, missed, together, apart, taken-over, kept or open"
             )),
         }
         RunData { script: script.to_owned(), label: label.to_owned(), after: self.line(after) }
     }
 
     fn beat(&mut self, scene: &str, line: &str) {
-        let [when, caption] = columns(line);
+        let [when, caption, code] = columns(line);
         let (replica, moment) = when.split_once(' ').unwrap_or(("", when));
         let Some(moment) = Moment::named(moment) else {
             return self.problems.push(format!("scene {scene:?}: there is no moment {moment:?}; see `film::Moment`"));
         };
-        let beat = Beat { moment, replica: replica.to_owned(), caption: plain(caption) };
+        let code = code.split_inclusive(';').map(|statement| statement.trim().to_owned()).collect();
+        let beat = Beat { moment, replica: replica.to_owned(), caption: plain(caption), code };
         self.text.beats.entry(scene.to_owned()).or_default().push(beat);
     }
 
@@ -321,6 +337,8 @@ impl<'a> Reader<'a> {
                 choices.push(Choice { value: value.to_owned(), html, note, right });
             } else if let Some(text) = line.strip_prefix("? ") {
                 hint = self.line(text);
+            } else if let Some(link) = line.strip_prefix("> ") {
+                hint = in_new_tab(&self.line(link));
             } else if let Some(text) = line.strip_prefix("= ") {
                 after.push(text);
             } else {
@@ -336,17 +354,17 @@ impl<'a> Reader<'a> {
         Question { id, html, choices, hint, after }
     }
 
-    /// Parses a quiz. Each question is `? question`, followed by its choices and `= explanation`.
+    /// Parses a quiz. Each question is `? id | question`, followed by its choices, `= explanation` and `> link to its scene`.
     fn quiz(&mut self, body: &[&str]) -> Vec<Question> {
         let mut questions: Vec<Vec<&str>> = Vec::new();
         for line in body.iter().filter(|line| !line.trim().is_empty()) {
             match (line.strip_prefix("? "), questions.last_mut()) {
-                (Some(asked), _) => questions.push(vec![asked]),
+                (Some(asked), _) => questions.push(columns::<2>(asked).into()),
                 (None, Some(question)) => question.push(line),
                 (None, None) => self.problems.push(format!("a quiz must begin with `? question`, not {line:?}")),
             }
         }
-        (1..).zip(questions).map(|(n, body)| self.question(format!("case-{n}"), &body)).collect()
+        questions.iter().map(|lines| self.question(lines[0].to_owned(), &lines[1..])).collect()
     }
 
     /// Parses a task. The header is `letter | title`. Each body line is either three hints, from vague to specific

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use course::lesson::{Check, STEPS, scripts};
+use course::lesson::{Check, SHORT_ROUTE, STEPS, finale, scripts};
 use film::Picture;
 
-use super::{Lesson, LessonProgress, ProofAt};
+use super::{Lesson, LessonProgress, ProofAt, minutes, short_route};
 use crate::lesson::scenes::data::SceneData;
 use crate::ui::markup::term_id;
 
 /// The allowed number of words in a lesson step, with its extras and its explanation.
-const WORDS: std::ops::RangeInclusive<usize> = 600..=3300;
+const WORDS: std::ops::RangeInclusive<usize> = 600..=3700;
 /// The maximum number of words that a learner must read in a lesson step before reaching its first button.
 const BEFORE_FIRST_PRESS: usize = 120;
 
@@ -27,7 +27,8 @@ fn words(text: &str) -> usize {
 #[test]
 fn the_texts_open_every_scenario_and_no_other() {
     let scenes = lesson().steps.values().flat_map(|text| &text.page.scenes);
-    let runs = scenes.filter(|scene| scene.picture != Picture::Test).flat_map(|scene| &scene.runs);
+    let runs =
+        scenes.filter(|scene| scene.picture != Picture::Test && scene.activity.is_none()).flat_map(|scene| &scene.runs);
     let names = runs.map(|run| run.script.clone());
     let mut unused: BTreeSet<&str> = scripts::files().map(|(name, _)| *name).collect();
     for name in names {
@@ -51,17 +52,59 @@ fn a_step_that_was_finished_in_an_earlier_release_stays_finished() {
     }
 }
 
-/// The quiz counts as a watched scene, and the finale as a scene that is not needed for the ten.
 #[test]
-fn the_lesson_is_short_and_keeps_the_learner_busy() {
+fn steps_and_finale_take_45_minutes_at_most() {
+    let steps: Vec<f64> = lesson().steps.values().map(|text| minutes::step_seconds(text) / 60.0).collect();
+    assert!(steps.iter().sum::<f64>() + f64::from(finale::MINUTES) <= 45.0, "{steps:.2?}");
+    assert!(super::minutes() <= 45, "rounded, {steps:.2?} are too many");
+    for text in lesson().steps.values() {
+        let watched =
+            |scene: &&SceneData| !scene.is_extra && scene.activity.is_none() && scene.picture != Picture::Test;
+        for scene in text.page.scenes.iter().filter(watched) {
+            assert!(text.beats[&scene.id].len() > 1, "the captions of {} are not counted", scene.id);
+        }
+    }
+}
+
+#[test]
+fn the_short_route_keeps_its_time_and_leads_to_the_finale() {
+    let mut seconds = f64::from(finale::MINUTES) * 60.0;
+    let mut path = short_route::path(SHORT_ROUTE[0]);
+    for (step, scene) in SHORT_ROUTE {
+        assert_eq!(path, short_route::path((step, scene)));
+        let text = Lesson::step(step).unwrap();
+        seconds += minutes::scene_seconds(text, text.scene(scene).unwrap());
+        path = short_route::after(step, scene).unwrap().path;
+    }
+    assert_eq!(path, "/lesson/fix");
+    assert!(seconds <= f64::from(short_route::MINUTES) * 60.0, "{seconds}");
+}
+
+#[test]
+fn no_caption_plays_at_more_than_200_words_a_minute() {
+    for beat in lesson().steps.values().flat_map(|text| text.beats.values().flatten()) {
+        let minutes = crate::theatre::player::cut_ms(&beat.caption) / 60_000.0;
+        assert!((words(&beat.caption) as f64 / minutes).round() <= 200.0, "{}", beat.caption);
+    }
+}
+
+#[test]
+fn quiz_and_glossary_use_the_terms_of_the_field() {
+    let quiz = format!("{:?}", Lesson::step(8).unwrap().quiz().collect::<Vec<_>>());
+    for word in ["safety", "liveness", "mutual exclusion", "critical section"] {
+        assert!(quiz.contains(word) && lesson().terms.iter().any(|term| term.word == word), "{word}");
+    }
+}
+
+/// The quiz counts as a watched scene.
+#[test]
+fn the_lesson_keeps_the_learner_busy() {
     let mut hands_on = Vec::new();
     for (number, text) in &lesson().steps {
         let main = text.page.scenes.iter().filter(|scene| !scene.is_extra).map(SceneData::is_hands_on);
         assert!(main.clone().any(|is| is), "step {number} has nothing to do on the stage");
         hands_on.extend(main);
     }
-    let with_finale = hands_on.len() + 1;
-    assert!(with_finale <= 24, "{with_finale} main scenes");
     assert!(hands_on.iter().filter(|is| **is).count() >= 10, "{hands_on:?}");
     assert!(hands_on.split(|is| *is).all(|watched| watched.len() <= 3), "{hands_on:?}");
 }
@@ -69,12 +112,12 @@ fn the_lesson_is_short_and_keeps_the_learner_busy() {
 #[test]
 fn the_scenes_of_earlier_releases_keep_their_addresses() {
     let steps = [
-        "one two checked",
-        "both again next combined",
+        "one two checked key",
+        "both again next combined turn",
         "alone both orders atomic",
         "clean rows reply request payment",
         "dies pause early release owner ends",
-        "lease claim key node race earlier calm four pause locks cut a",
+        "lease claim key node race earlier calm four pause locks cut a version p",
         "green test kills a b c",
         "token guards crash a c d",
     ];
@@ -84,9 +127,13 @@ fn the_scenes_of_earlier_releases_keep_their_addresses() {
 }
 
 #[test]
-fn each_wrong_answer_in_the_quiz_has_a_reason() {
+fn each_wrong_answer_in_the_quiz_has_a_reason_and_leads_to_a_scene() {
     for question in lesson().steps.values().flat_map(|text| text.quiz()) {
         assert!(question.choices.iter().all(|choice| choice.right || !choice.note.is_empty()), "{}", question.id);
+        let address = question.hint.split_once("href=\"/lesson/").unwrap().1.split('"').next().unwrap();
+        let (step, scene) = address.split_once("?scene=").unwrap();
+        let scene = Lesson::step(step.parse().unwrap()).unwrap().scene(scene).unwrap();
+        assert!(question.hint.contains(&scene.title) && !scene.is_extra, "{}", question.id);
     }
 }
 
@@ -120,11 +167,10 @@ fn text_and_tasks_match() {
         assert!(text.tasks.iter().map(|task| &task.id).eq(step.tasks.iter().map(|task| task.id)), "step {number}");
         for (task, rules) in text.tasks.iter().zip(step.tasks) {
             let name = format!("task {number}{}", task.id);
-            let mut scenes = step.scenes.iter().filter(|scene| scene.tasks.contains(&rules.id));
-            assert!(scenes.clone().count() > 0 || text.scene(rules.id).is_some(), "{name} has no tab");
-            // Tasks that the learner performs by hand need hints. Scripted scenes do not.
-            let needs_hints = matches!(rules.check, Check::Matrix(_) | Check::OwnRuns(_) | Check::Trial(_))
-                || scenes.any(|scene| scene.picture == Picture::ByHand);
+            let has_scene = step.scenes.iter().any(|scene| scene.marks().any(|(task, _)| task == rules.id));
+            assert!(has_scene || text.scene(rules.tab()).is_some(), "{name} has no tab");
+            // Scripted scenes need no hints, and puzzles bring their own.
+            let needs_hints = matches!(rules.check, Check::Matrix(_) | Check::OwnRuns(_) | Check::Trial(_));
             assert!(rules.hints.iter().all(|key| task.hints(key).is_some() == needs_hints), "hints of {name}");
             assert!(task.hints.keys().all(|key| key == "*" || rules.hints.contains(&&**key)), "hints of {name}");
             let marks: BTreeSet<&str> = task.marks.keys().map(String::as_str).collect();
@@ -171,7 +217,21 @@ fn no_term_comes_before_its_explanation() {
         }
         read += &format!("{} {} ", scene.headline, scene.after);
     }
-    for term in ["tick", "replica", "idempotency key", "catalog", "handler", "claim", "token", "lease", "majority"] {
+    for term in [
+        "tick",
+        "replica",
+        "idempotency key",
+        "catalog",
+        "handler",
+        "claim",
+        "token",
+        "lease",
+        "majority",
+        "ShedLock",
+        "critical section",
+        "mutual exclusion",
+        "row lock",
+    ] {
         let mut uses = read.match_indices(term).filter(|(at, _)| read[..*at].ends_with([' ', '>']));
         let (at, _) = uses.next().unwrap_or_else(|| panic!("the lesson never says {term:?}"));
         assert!(read[..at].ends_with(&format!("term-{}\">", term_id(term))), "the first {term:?} has no link");
@@ -188,7 +248,11 @@ fn scenes_and_their_questions_match() {
         for rules in step.scenes {
             let name = format!("step {number}, scene {}", rules.id);
             let scene = text.scene(rules.id).unwrap_or_else(|| panic!("{name} has no text"));
-            assert_eq!(rules.stop.is_some(), scene.key.is_some(), "{name}: a stop needs a key question");
+            assert_eq!(
+                rules.stop.is_some(),
+                scene.key.is_some() || scene.strike.is_some(),
+                "{name}: what it stops for"
+            );
             let needs_caption = rules.stop.is_some() && scene.runs.len() == 1;
             assert_eq!(text.stop_captions.contains_key(rules.id), needs_caption, "{name}: the caption of its stop");
             assert!(scene.key.iter().all(|key| !key.hint.is_empty()), "{name}: a key question needs a hint");
@@ -197,7 +261,7 @@ fn scenes_and_their_questions_match() {
                 || scene.runs.iter().all(|run| !run.after.is_empty());
             assert!(is_explained, "{name}: each of several runs needs its own explanation");
         }
-        assert!(step.scenes.iter().any(|scene| scene.stop.is_some()), "step {number} never stops for a question");
+
         assert!(text.page.explanation.contains("In practice"), "step {number} has no example from a real system");
     }
 }

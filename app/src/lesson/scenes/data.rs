@@ -20,7 +20,17 @@ pub struct ScenePage {
     pub scenes: Vec<SceneData>,
     /// The homework that the step offers once it is finished, easiest first.
     pub exercises: Vec<ExerciseLink>,
+    /// Set if the learner has come by the short route.
+    pub shortcut: Option<Shortcut>,
     pub learned: LearnerState,
+}
+
+/// Where the short route leads from the scene `from`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Shortcut {
+    pub from: String,
+    pub path: String,
+    pub title: String,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -40,8 +50,8 @@ pub struct SceneData {
     pub subtitle: String,
     /// The story that leads into the scene, as HTML.
     pub html: String,
-    /// What the learner has to bring about by stepping the replicas, as HTML. Empty in other scenes.
-    pub goal: String,
+    /// The label of the button with which the learner strikes, if the scene stops for that and not for a question.
+    pub strike: Option<String>,
     /// Whether this is a side trip, which does not count for finishing the step.
     pub is_extra: bool,
     /// Set if the scene shares its tab with others.
@@ -52,8 +62,6 @@ pub struct SceneData {
     /// The part of the stage that `key` is about.
     pub look: Option<Part>,
     pub runs: Vec<RunData>,
-    /// The lock, check and retry setting that all runs share, in words. Empty without a stage.
-    pub setup: String,
     /// The conclusion in one sentence, as HTML. Empty for an activity.
     pub headline: String,
     /// The conclusion in full, as HTML.
@@ -93,6 +101,8 @@ pub enum Activity {
         strategies: Vec<String>,
     },
     Quiz(Vec<Question>),
+    /// The table of trade-offs, as HTML. It has no task.
+    Tradeoffs(String),
 }
 
 /// One run of a scene.
@@ -114,7 +124,7 @@ pub struct Question {
     pub choices: Vec<Choice>,
     /// An explanation that is shown with the right answer, as HTML.
     pub after: String,
-    /// A hint as HTML. May be empty.
+    /// A hint as HTML, or in a quiz a link to the scene that has the answer. May be empty.
     pub hint: String,
 }
 
@@ -146,11 +156,13 @@ pub struct LearnerState {
     /// The frames that the learner may see so far. Before a run, only its opening frame.
     pub show: Show,
     pub run: Option<OpenRun>,
-    /// Whether that run plays the solution of a scene that the learner would otherwise step.
+    /// Whether the selected puzzle shows a solution, and not the learner's own moves.
     pub shows_solution: bool,
+    /// The code of the scene's test, if it is about one. Each statement has the index of the beat that it brings about.
+    pub statements: Vec<(usize, String)>,
     /// The test that the learner is building. Only in the scene for it.
     pub test: Option<TestForm>,
-    /// Hints for the current activity, test or manually stepped run. `None` once the task's requirements are met.
+    /// Hints for the current activity or test. `None` once the task's requirements are met.
     pub hints: Option<Hints>,
     /// The scenario that the learner ran last in the editor.
     pub own: Option<OwnRun>,
@@ -172,7 +184,7 @@ pub struct StepProgress {
 pub struct Hints {
     /// Three hints as HTML, from a vague nudge to the exact solution.
     pub texts: [String; 3],
-    /// Whether the task can no longer be completed without undoing a move or restarting.
+    /// Always false, because a puzzle reports its own dead ends. Earlier releases had this field.
     pub is_too_late: bool,
 }
 
@@ -254,6 +266,11 @@ impl Question {
         (1..=most).contains(&values.len()) && values.iter().all(|value| is_choice(value.as_ref()))
     }
 
+    /// The name under which a wrong first answer to a quiz question is kept.
+    pub fn miss_id(&self) -> String {
+        format!("{}-missed", self.id)
+    }
+
     pub fn right(&self) -> impl Iterator<Item = &Choice> {
         self.choices.iter().filter(|choice| choice.right)
     }
@@ -269,7 +286,7 @@ impl SceneData {
 
     /// Whether the learner decides what happens on the stage.
     pub fn is_hands_on(&self) -> bool {
-        self.puzzle().is_some() || matches!(self.picture, Picture::ByHand | Picture::Test)
+        self.puzzle().is_some() || self.strike.is_some() || self.picture == Picture::Test
     }
 
     /// The id of the first scene on this scene's tab.
@@ -283,6 +300,11 @@ impl LearnerState {
     pub fn is_right(&self, question: &Question) -> bool {
         let chosen = self.chosen(question);
         !chosen.is_empty() && chosen.iter().all(|choice| choice.right)
+    }
+
+    /// Whether the learner's first answer to a quiz question was wrong.
+    pub fn has_missed(&self, question: &Question) -> bool {
+        self.answers.contains_key(&question.miss_id())
     }
 
     /// The choices that the learner selected for a question.

@@ -1,17 +1,13 @@
 //! The client state of a lesson step. The server owns the learner's progress and decides what is visible. The client
 //! adds only the playback position.
 
-use film::Picture;
 use leptos::prelude::*;
 
-use super::data::{LearnerState, RunData, SceneData, ScenePage};
+use super::data::{Activity, LearnerState, RunData, SceneData, ScenePage};
 use crate::theatre::player::{Pace, Player};
 use crate::theatre::remote::{Poll, Remote};
 use crate::theatre::screening::RunStatus;
 use crate::ui::client::http::Fields;
-
-/// The polling interval while the replicas wait for the learner. Polling keeps the server from closing the run as idle.
-const IDLE_POLL_MS: f64 = 2000.0;
 
 /// The current phase of a scene, which determines what the learner does next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -20,8 +16,6 @@ pub(crate) enum Phase {
     Predict,
     /// The run is playing back frame by frame.
     Watch,
-    /// The learner advances the replicas by hand, one gate at a time.
-    Step,
     /// Playback is paused just before the outcome, until the learner answers a question about the run.
     Stop,
     /// The result has been saved.
@@ -74,10 +68,6 @@ impl SceneState {
         self.learned.read().run.as_ref().map(|run| run.status.clone())
     }
 
-    pub(crate) fn is_by_hand(self) -> bool {
-        self.scene(|scene| scene.picture == Picture::ByHand) && !self.learned.read().shows_solution
-    }
-
     /// Whether the results of the runs on screen have been saved.
     pub(crate) fn is_kept(self) -> bool {
         let learned = self.learned.read();
@@ -101,6 +91,7 @@ impl SceneState {
         let Some(status) = self.status() else {
             return self.scene(|scene| match scene.activity {
                 None => Phase::Predict,
+                Some(Activity::Tradeoffs(_)) => Phase::Keep,
                 Some(_) if self.learned.read().is_complete(scene) => Phase::Keep,
                 Some(_) => Phase::Activity,
             });
@@ -110,14 +101,8 @@ impl SceneState {
             RunStatus::Failed(_) if has_reached_end => Phase::Retry,
             RunStatus::Stopped if has_reached_end => Phase::Stop,
             RunStatus::Ended if has_reached_end && self.is_kept() => Phase::Keep,
-            _ if status.has_begun() && self.is_by_hand() && !self.is_kept() => Phase::Step,
             _ => Phase::Watch,
         }
-    }
-
-    /// The speed at which the selected scene plays.
-    fn pace(self) -> Pace {
-        untrack(|| if self.is_by_hand() && !self.is_kept() { Pace::Quick } else { Pace::Reading })
     }
 
     /// What to ask the server next, or `None` if nothing can change until the learner acts. A run that the learner has
@@ -129,7 +114,6 @@ impl SceneState {
             RunStatus::Ended if is_unsaved => {
                 Some(Poll { after_ms: 0.0, form: Some(vec![("seen".to_owned(), self.run_id()?)]) })
             }
-            RunStatus::Waiting { .. } | RunStatus::Stopped if self.is_by_hand() => Some(fetch(IDLE_POLL_MS)),
             status => status.poll_ms().map(fetch),
         }
     }
@@ -140,8 +124,8 @@ impl SceneState {
         let has = |field: &str| form.iter().any(|(name, _)| name == field);
         if has("watch") {
             self.player.rewind(Pace::Reading);
-        } else if has("go_on") || has("skip") || has("step") || has("back") {
-            self.player.pace.set(self.pace());
+        } else if has("go_on") || has("skip") {
+            self.player.pace.set(Pace::Reading);
         }
     }
 
@@ -153,7 +137,7 @@ impl SceneState {
             self.learned.set(learned);
         }
         if is_other_run {
-            self.player.rewind(self.pace());
+            self.player.rewind(Pace::Reading);
             // A run that the learner has seen before opens at its result.
             if untrack(|| self.is_kept()) {
                 self.player.seek(usize::MAX);

@@ -1,7 +1,7 @@
 //! Tests the phases of a lesson scene without a browser. The phase is derived from the run's status and from how far
 //! the player has come.
 
-use film::{Cut, Picture, Show};
+use film::{Cut, Show};
 use leptos::prelude::*;
 
 use super::data::*;
@@ -19,8 +19,8 @@ fn kept(cuts: usize) -> LearnerState {
     LearnerState { results: [("both".to_owned(), result)].into(), ..learned(cuts, RunStatus::Ended) }
 }
 
-fn state(picture: Picture) -> SceneState {
-    let scenes = vec![SceneData { id: "two".to_owned(), picture, ..SceneData::default() }];
+fn state() -> SceneState {
+    let scenes = vec![SceneData { id: "two".to_owned(), ..SceneData::default() }];
     let learned = LearnerState { scene: "two".to_owned(), ..LearnerState::default() };
     SceneState::new(ScenePage { scenes, learned, ..ScenePage::default() })
 }
@@ -32,7 +32,7 @@ fn place(state: SceneState) -> (usize, Phase) {
 #[test]
 fn question_and_result_wait_until_the_picture_has_reached_them() {
     Owner::new().with(|| {
-        let state = state(Picture::Stages);
+        let state = state();
         assert_eq!(state.phase(), Phase::Predict);
         state.show(learned(4, RunStatus::Stopped));
         assert_eq!(place(state), (0, Phase::Watch));
@@ -56,23 +56,9 @@ fn question_and_result_wait_until_the_picture_has_reached_them() {
 #[test]
 fn a_run_that_was_seen_before_opens_at_its_result() {
     Owner::new().with(|| {
-        let state = state(Picture::Stages);
+        let state = state();
         state.show(kept(6));
         assert_eq!(place(state), (5, Phase::Keep));
-    });
-}
-
-#[test]
-fn picture_follows_a_move_that_is_taken_back() {
-    Owner::new().with(|| {
-        let state = state(Picture::ByHand);
-        let waiting = |cuts| learned(cuts, RunStatus::Waiting { turns: Vec::new(), can_undo: true });
-        state.show(learned(1, RunStatus::InLine(2)));
-        assert_eq!(state.phase(), Phase::Watch, "there is nothing to step yet");
-        state.show(waiting(5));
-        state.player.seek(4);
-        state.show(waiting(3));
-        assert_eq!(place(state), (2, Phase::Step));
     });
 }
 

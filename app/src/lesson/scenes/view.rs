@@ -1,4 +1,4 @@
-//! The components of a lesson step's page: from top to bottom the story with the tabs, the picture, and the dock that
+//! The components of a lesson step's page: from top to bottom the title with the tabs, the picture, and the dock that
 //! says what to do now. Every change is a form submission, so the page also works without JavaScript.
 
 mod activity;
@@ -14,8 +14,8 @@ mod puzzle;
 mod questions;
 mod result;
 pub(crate) mod step_bar;
-mod stepping;
 mod tabs;
+mod test_code;
 mod test_form;
 
 use leptos::prelude::*;
@@ -50,6 +50,9 @@ pub(crate) fn scene_page(page: ScenePage) -> AnyView {
             state.remote.send(fields);
         }
     };
+    // A puzzle's tab has a run only while it replays the result of an earlier release.
+    let open_puzzle =
+        move || state.scene(|scene| scene.puzzle().map(str::to_owned)).filter(|_| state.status().is_none());
     let below_story = move |puzzle: Option<String>| match puzzle {
         Some(id) => puzzle::puzzle(state, &id),
         None => view! { {picture::picture(state)} <Dock /> }.into_any(),
@@ -59,7 +62,7 @@ pub(crate) fn scene_page(page: ScenePage) -> AnyView {
         {reactive(move || step_bar::step_bar(&steps.read(), Some(step)))}
         <div class="playhouse" on:submit=submit data-moment=moment data-busy=move || state.remote.is_busy()>
             <div class="story">{story(state)} <Tabs /></div>
-            {rebuilt(move || state.scene(|scene| scene.puzzle().map(str::to_owned)), below_story)}
+            {rebuilt(open_puzzle, below_story)}
             <p class="sr" role="status">{memo(move || announcement(state))}</p>
             <Explanation />
         </div>
@@ -80,20 +83,12 @@ fn name_scene_in_address(state: SceneState) {
 
 fn story(state: SceneState) -> AnyView {
     let (title, topic) = state.page(|page| (page.title.clone(), page.topic.clone()));
-    let lede = memo(move || state.scene(|scene| scene.html.clone()));
-    let setup = memo(move || state.scene(|scene| scene.setup.clone()));
-    view! {
-        <div class="story-text">
-            <hgroup><h1>{title}</h1><p>{topic}</p><p class="story-setup">{setup}</p></hgroup>
-            <div id="lede" class="lede" inner_html=lede></div>
-        </div>
-    }
-    .into_any()
+    view! { <div class="story-text"><hgroup><h1>{title}</h1><p>{topic}</p></hgroup></div> }.into_any()
 }
 
 fn announcement(state: SceneState) -> &'static str {
     match state.phase() {
-        Phase::Stop => "The run has stopped for a question.",
+        Phase::Stop => "The run has stopped for you.",
         Phase::Keep if state.status().is_some() => "The run is over.",
         _ => "",
     }

@@ -18,6 +18,8 @@ use crate::ui::memo;
 /// How the page around a board takes part.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Hooks {
+    /// Draws the story that stands beside the goal.
+    pub intro: Option<Callback<(), AnyView>>,
     /// Called when the stage shows a run that has reached the goal. The progress is stored by then.
     pub on_solved: Option<Callback<PuzzleState>>,
     /// Draws the button that leads on from a finished puzzle.

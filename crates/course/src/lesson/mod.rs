@@ -14,17 +14,22 @@
 //! | [`scripts`] | finds the scenario of a run by its name |
 //! | [`puzzle`] | the goals that the learner reaches with the lab's controls |
 //! | [`trial`] | the test that the learner builds in step 7 |
+//! | [`tradeoffs`] | the texts of the table that compares the five locks |
 //! | [`advice`] | the recommendation at the end of the lesson |
 //! | [`cost`] | what a strategy costs: grant time, commands, takeover time |
+//! | [`minutes`] | how long a learner needs for a text and its clicks |
+//! | [`earlier`] | the names that earlier releases have stored, and that the lesson no longer uses |
 //! | `step1` … | one step: `text.md`, its tasks, and the scenario files that it opens |
 //!
 //! To add a step, create its folder, declare its module here, and list it in [`STEPS`].
 
 pub mod advice;
 pub mod cost;
+pub mod earlier;
 #[cfg(test)]
 mod film_tests;
 pub mod finale;
+pub mod minutes;
 pub mod puzzle;
 pub mod record;
 pub mod scene;
@@ -53,6 +58,9 @@ use serde::{Deserialize, Serialize};
 pub const STEPS: &[LessonStep] =
     &[step1::STEP, step2::STEP, step3::STEP, step4::STEP, step5::STEP, step6::STEP, step7::STEP, step8::STEP];
 
+/// The scenes of the short route, each with its step. The finale follows them.
+pub const SHORT_ROUTE: [(u8, &str); 4] = [(1, "two"), (1, "key"), (5, "renew"), (5, "p")];
+
 /// The lesson's glossary, as Markdown.
 pub const GLOSSARY: &str = include_str!("glossary.md");
 
@@ -61,8 +69,6 @@ pub struct LessonStep {
     /// Steps are numbered from 1, without gaps. The page's address (`/lesson/{number}`) and stored progress contain the
     /// number.
     pub number: u8,
-    /// How long the step takes at the default speed, with reading and without extras. A test adds it up.
-    pub minutes: u8,
     /// The step's Markdown, with embedded predictions, tasks and scenarios. `app::lesson::pages` parses it.
     pub text: &'static str,
     /// The step's scenario files, as (name, TOML). The text of any step can refer to a scenario by its name.
@@ -92,9 +98,7 @@ pub struct Task {
 /// A task's check function. The variant determines which data the function receives.
 #[derive(Clone, Copy, Debug)]
 pub enum Check {
-    /// Checks the event log of a run that the learner started from this lesson step.
-    Log(fn(&Record) -> Evaluation),
-    /// Each mark is the id of a scene. It is reached when that scene's runs have ended as its text says.
+    /// A mark is reached when the runs of a scene that names it have ended as the scene's text says.
     Scenes,
     /// Checks the two runs of the test that the learner has built: first under the broken lock, then under the other.
     Trial(fn(&Record, &Record) -> Evaluation),
@@ -187,12 +191,6 @@ impl Evaluation {
     }
 }
 
-/// The hint shown during manual stepping when the learner must undo a move to complete the task.
-pub const TOO_LATE: &str = "too-late";
-
-/// The hint shown during manual stepping when the learner has made the right moves and only has to finish the run.
-pub const NOT_CLOSED: &str = "not-closed";
-
 /// The subgoal name for tasks that have a single subgoal.
 const DONE: &str = "done";
 const DONE_ONLY: &[&str] = &[DONE];
@@ -201,25 +199,24 @@ pub fn step(number: u8) -> Option<&'static LessonStep> {
     STEPS.iter().find(|step| step.number == number)
 }
 
-/// The proof that earlier releases stored for the same scene, when it belonged to another task. Both names have the form
-/// `step/task/subgoal`.
-pub fn former_mark(mark: &str) -> Option<&'static str> {
-    match mark {
-        "2/d/both" => Some("2/a/handler-m1"),
-        "2/d/next" => Some("2/a/handler-m3"),
-        "8/f/token" => Some("8/e/token"),
-        _ => None,
-    }
-}
-
 impl Task {
-    /// A task that is done when the learner has seen these scenes.
-    const fn of_scenes(id: &'static str, scenes: &'static [&'static str]) -> Task {
-        Task { id, marks: scenes, hints: &[], check: Check::Scenes }
+    /// A task that is done when the learner has seen scenes that prove these marks.
+    const fn of_scenes(id: &'static str, marks: &'static [&'static str]) -> Task {
+        Task { id, marks, hints: &[], check: Check::Scenes }
     }
 
     const fn of_puzzle(id: &'static str, puzzle: &'static str) -> Task {
         Task { id, marks: DONE_ONLY, hints: &[], check: Check::Puzzle(puzzle) }
+    }
+
+    /// The id of the tab on which the learner does this task, if that is an activity.
+    pub fn tab(&self) -> &'static str {
+        self.stepped_scene().map_or(self.id, |scene| scene.id)
+    }
+
+    /// The scene of earlier releases that this task's puzzle stands for.
+    pub fn stepped_scene(&self) -> Option<&'static earlier::SteppedScene> {
+        earlier::STEPPED_SCENES.iter().find(|scene| matches!(self.check, Check::Puzzle(id) if id == scene.puzzle))
     }
 }
 
@@ -233,11 +230,16 @@ impl LessonStep {
         self.tasks.iter().find(|task| task.id == id)
     }
 
+    /// The task of the activity on this tab.
+    pub fn task_of_tab(&self, tab: &str) -> Option<&'static Task> {
+        self.tasks.iter().find(|task| task.tab() == tab)
+    }
+
     /// Whether a scene or activity is a side trip, which does not count for finishing the step.
     pub fn is_extra(&self, id: &str) -> bool {
         match self.scene(id) {
-            Some(scene) => !scene.tasks.iter().any(|task| self.required.contains(task)),
-            None => !self.required.contains(&id),
+            Some(scene) => !scene.marks().any(|(task, _)| self.required.contains(&task)),
+            None => self.task_of_tab(id).is_some_and(|task| !self.required.contains(&task.id)),
         }
     }
 

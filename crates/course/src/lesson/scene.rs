@@ -1,11 +1,7 @@
 //! A scene is a situation that the learner predicts, watches and explains. It is one tab of its step's page. If it has
 //! several runs, they run together. A `:::scene` block in the step's `text.md` defines the texts and runs.
 
-use domain::action::Action;
-use domain::event::CommandName;
-use domain::ids::Gate;
 use domain::outcome::TickOutcome;
-use film::turns::Turn;
 use film::{Film, Frame, Part, Picture, RunResult};
 
 use super::Record;
@@ -14,45 +10,24 @@ use super::Record;
 pub struct Scene {
     /// The scene's id, unique within its lesson step. Stored with the learner's progress.
     pub id: &'static str,
-    /// Where the scene stops until the learner has answered or skipped a question.
+    /// Where the scene stops until the learner has answered or skipped a question, or has made a move.
     pub stop: Option<Stop>,
     /// Summarizes a run for the scene's tab.
     pub result: fn(&Film, &Record) -> RunResult,
-    /// The ids of the lesson tasks that belong to this scene. A run's result is recorded only if the run reaches a
-    /// subgoal of one of these tasks.
-    pub tasks: &'static [&'static str],
+    /// The marks that the scene's runs prove, each as `task/subgoal`.
+    pub proves: &'static [&'static str],
     pub picture: Picture,
-    /// What "Show me" plays in a scene that the learner steps by hand.
-    pub solution: &'static [Move],
 }
-
-/// A replica, and the gate up to which it moves.
-pub type Move = (&'static str, Gate);
-
-const ASKS: Gate = Gate::Send(Some(CommandName::Acquire));
-
-/// Both replicas come as far as their request for the lock, and both send it before either one pays.
-pub(super) const NECK_AND_NECK: &[Move] =
-    &[("A", ASKS), ("B", ASKS), ("A", Gate::Effect), ("B", Gate::Effect), ("A", Gate::Done), ("B", Gate::Done)];
 
 impl Scene {
     /// Creates a scripted scene that plays without stopping and reports how often each tick was paid.
-    pub const fn new(id: &'static str, tasks: &'static [&'static str]) -> Scene {
-        Scene { id, stop: None, result: payments, tasks, picture: Picture::Stages, solution: &[] }
+    pub const fn new(id: &'static str, proves: &'static [&'static str]) -> Scene {
+        Scene { id, stop: None, result: payments, proves, picture: Picture::Stages }
     }
 
-    /// Creates a scene in which the learner steps the replicas after the script has ended.
-    pub const fn by_hand(id: &'static str, tasks: &'static [&'static str], solution: &'static [Move]) -> Scene {
-        Scene { picture: Picture::ByHand, solution, ..Scene::new(id, tasks) }
-    }
-
-    pub fn solution_actions(&self) -> Vec<Action> {
-        let turn = |(replica, gate): &Move| Turn {
-            replica: (*replica).to_owned(),
-            until: Some(gate.clone()),
-            ..Turn::default()
-        };
-        self.solution.iter().filter_map(|one| turn(one).action()).collect()
+    /// The task and the subgoal of each mark that the scene proves.
+    pub fn marks(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
+        self.proves.iter().filter_map(|mark| mark.split_once('/'))
     }
 
     /// Stops at the first frame of the scene's first run for which `at` is true.
@@ -83,6 +58,9 @@ pub enum Ending {
     /// Two replicas were running at once.
     Together,
     Apart,
+    /// A second replica got the lock.
+    TakenOver,
+    Kept,
     /// The learner decides what happens.
     Open,
 }
@@ -95,6 +73,8 @@ impl Ending {
             "missed" => Ending::Missed,
             "together" => Ending::Together,
             "apart" => Ending::Apart,
+            "taken-over" => Ending::TakenOver,
+            "kept" => Ending::Kept,
             "open" => Ending::Open,
             _ => return None,
         })
@@ -102,12 +82,15 @@ impl Ending {
 
     pub fn holds(self, film: &Film, record: &Record) -> bool {
         let outcome = record.verdict().summary().map(|summary| summary.outcome);
+        let holders = record.attempts.values().filter(|attempt| attempt.granted.is_some()).count();
         match self {
             Ending::Once => outcome.is_some_and(TickOutcome::is_good),
             Ending::Twice => outcome == Some(TickOutcome::Twice),
             Ending::Missed => outcome == Some(TickOutcome::Never),
             Ending::Together => film.has_overlap(),
             Ending::Apart => !film.has_overlap(),
+            Ending::TakenOver => holders > 1,
+            Ending::Kept => holders == 1,
             Ending::Open => true,
         }
     }

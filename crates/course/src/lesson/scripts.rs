@@ -2,12 +2,13 @@
 //! with the file's set-up, and then executing the file's steps.
 //!
 //! A script name may override the strategy and the guard of the file: `pause-at-effect@redlock+unique-slot`. A name with
-//! `@` but no `+` runs without a guard.
+//! `@` but no `+` runs without a guard. A `cut` applies only to the stores that the strategy uses.
 
+use domain::action::Action;
 use domain::catalog::Schedule;
 use domain::guard::Guard;
 use domain::incident::Incident;
-use domain::setup::{Setup, StrategyName};
+use domain::setup::StrategyName;
 use scenario::Scenario;
 
 use super::STEPS;
@@ -29,7 +30,10 @@ pub fn find(name: &str) -> Option<Scenario> {
     let text = file(base).map(str::to_owned).or_else(|| Trial::of_script(name).map(|trial| trial.file()))?;
     let mut scenario = Scenario::parse(&text).ok()?;
     scenario.setup.start_time = Some(TICK.to_owned());
-    scenario.setup.schedules = vec![Schedule::new(SCHEDULE, CRON)];
+    // A file in which a second tick fires brings a schedule that fits.
+    if scenario.setup.schedules.len() != 1 {
+        scenario.setup.schedules = vec![Schedule::new(SCHEDULE, CRON)];
+    }
     if let Some(overrides) = overrides {
         let (strategy, guard) = overrides.split_once('+').unwrap_or((overrides, "none"));
         scenario.setup.strategy = strategy.into();
@@ -39,6 +43,12 @@ pub fn find(name: &str) -> Option<Scenario> {
         };
     }
     domain::strategy::find(&scenario.setup.strategy).ok()?;
+    let stores = scenario.setup.info(&scenario.setup.strategy)?.uses;
+    for step in &mut scenario.steps {
+        if let Action::Cut(links) = &mut step.action {
+            links.endpoint.retain(|store| stores.contains(store));
+        }
+    }
     Some(scenario)
 }
 
@@ -107,23 +117,6 @@ fn retries(script: &str) -> bool {
     RETRIED.contains(&file_name(script))
 }
 
-/// Names the lock, the bank's check and the retry setting of a scene. Leaves out those in which its runs differ.
-pub fn shared_setup<'a>(scripts: impl Iterator<Item = &'a str>) -> String {
-    let words = |script: &str| Some(setup_words(&Setup { retry: retries(script), ..find(script)?.setup }));
-    let runs: Vec<_> = scripts.filter_map(words).collect();
-    let shared = runs.first().into_iter().flatten().filter(|word| runs.iter().all(|run| run.contains(word)));
-    shared.flatten().copied().collect::<Vec<_>>().join(" · ")
-}
-
-/// The titles of the lock, the bank's check and the retry setting. A broken variant of a lock has none.
-pub fn setup_words(setup: &Setup) -> [Option<&'static str>; 3] {
-    [
-        film::strategy_title(&setup.strategy.strategy).filter(|_| setup.strategy.variant.is_none()),
-        Some(film::guard_title(setup.guard.first().copied())),
-        Some(if setup.retry { "Retry on" } else { "Retry off" }),
-    ]
-}
-
 fn file_name(script: &str) -> &str {
     script.split_once('@').map_or(script, |(file, _)| file)
 }
@@ -142,6 +135,7 @@ pub fn file(name: &str) -> Option<&'static str> {
 mod tests {
     use std::collections::BTreeSet;
 
+    use domain::setup::Setup;
     use scenario::Problem;
 
     use super::*;
@@ -166,12 +160,6 @@ mod tests {
             assert_eq!(find(name).unwrap().title, incident.title());
         }
         assert!(RETRIED.iter().all(|name| file(name).is_some()));
-    }
-
-    #[test]
-    fn a_scene_names_what_its_runs_share() {
-        assert_eq!(shared_setup(["both"].into_iter()), "No lock · No check · Retry off");
-        assert_eq!(shared_setup(["race-after@pg-lease", "race-after@redlock"].into_iter()), "No check · Retry on");
     }
 
     #[test]

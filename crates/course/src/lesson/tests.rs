@@ -1,6 +1,6 @@
 //! Tests that apply to every lesson step.
 
-use super::{Check, Record, STEPS, finale, puzzle};
+use super::{Check, Record, STEPS, Scene, puzzle};
 
 #[test]
 fn steps_are_numbered_and_have_a_title() {
@@ -21,12 +21,14 @@ fn task_ids_are_unique_within_a_step() {
 }
 
 #[test]
-fn the_steps_name_their_own_tasks_and_take_45_minutes_at_most() {
+fn the_steps_name_their_own_tasks() {
     for step in STEPS {
         let mut named = step.required.iter().chain(step.formerly_required.iter().copied().flatten());
         assert!(named.all(|id| step.task(id).is_some()), "step {}", step.number);
+        for (task, mark) in step.scenes.iter().flat_map(Scene::marks) {
+            assert!(step.task(task).unwrap().marks.contains(&mark), "{}/{task}/{mark}", step.number);
+        }
     }
-    assert!(STEPS.iter().map(|step| step.minutes).sum::<u8>() + finale::MINUTES <= 45);
 }
 
 /// A task's check must return one of the hints that the task declares, because the page has no text for any other.
@@ -35,11 +37,11 @@ fn an_empty_log_proves_nothing_and_gives_a_listed_hint() {
     for step in STEPS {
         for task in step.tasks {
             let evaluation = match task.check {
-                Check::Log(check) => check(&Record::default()),
                 Check::Trial(check) => check(&Record::default(), &Record::default()),
                 Check::Scenes => {
-                    let is_its_scene = |id: &&str| step.scene(id).is_some_and(|scene| scene.tasks.contains(&task.id));
-                    assert!(task.marks.iter().all(is_its_scene), "{}{}", step.number, task.id);
+                    let has_scene =
+                        |mark: &&str| step.scenes.iter().flat_map(Scene::marks).any(|one| one == (task.id, *mark));
+                    assert!(task.marks.iter().all(has_scene), "{}{}", step.number, task.id);
                     continue;
                 }
                 Check::Puzzle(id) => {

@@ -1,6 +1,8 @@
 //! The test that the learner builds in step 7: a fault between two lines of the listing, and a promise that must hold.
 //! It becomes a scenario file, which runs under a broken lock and under the lock that it was made from.
 
+mod beats;
+
 use domain::judge::{Finding, Verdict};
 use domain::strategy::Anchor;
 
@@ -37,6 +39,8 @@ pub struct Gap {
 pub struct Promise {
     /// The line in the file's `[expect]`.
     expectation: &'static str,
+    /// The same as a statement of the test.
+    assertion: &'static str,
     holds: fn(&Verdict) -> bool,
 }
 
@@ -54,16 +58,24 @@ pub static STRIKES: [Pick<Strike>; 2] = [
 pub static GAPS: [Pick<Gap>; 5] = [
     gap("lock", "before it asks for the lock", Some(Anchor::Acquire), "send:acquire", false),
     gap("work", "just as it starts the job", Some(Anchor::Work), "enter", true),
-    gap("pay", "before it pays, after the fixed lock's check", Some(Anchor::Pay), "effect", true),
+    gap("pay", "before it pays, after any check", Some(Anchor::Pay), "effect", true),
     gap("release", "before it releases", Some(Anchor::Release), "send:release", true),
     gap("end", "after it has released", None, "done", false),
 ];
 
 pub static PROMISES: [Pick<Promise>; 4] = [
-    promise("once", "The tick is not paid twice", "effects_per_slot = { max = 1 }", |found| found.most_effects() <= 1),
-    promise("paid", "The tick is not missed", "missed_slots = 0", |found| found.missed_slots.is_empty()),
-    promise("apart", "A and B never run at once", "overlaps = 0", |found| is_clear(&found.overlaps)),
-    promise("own", "A never releases B’s lock", "foreign_releases = 0", |found| is_clear(&found.foreign_releases)),
+    promise("once", "The tick is not paid twice", "effects_per_slot = { max = 1 }", "assertNotPaidTwice();", |found| {
+        found.most_effects() <= 1
+    }),
+    promise("paid", "The tick is not missed", "missed_slots = 0", "assertPaid();", |found| {
+        found.missed_slots.is_empty()
+    }),
+    promise("apart", "A and B never run at once", "overlaps = 0", "assertNeverRanTogether();", |found| {
+        is_clear(&found.overlaps)
+    }),
+    promise("own", "A never releases B’s lock", "foreign_releases = 0", "assertReleasedOnlyOwnLock(A);", |found| {
+        is_clear(&found.foreign_releases)
+    }),
 ];
 
 const fn gap(
@@ -80,9 +92,10 @@ const fn promise(
     id: &'static str,
     text: &'static str,
     expectation: &'static str,
+    assertion: &'static str,
     holds: fn(&Verdict) -> bool,
 ) -> Pick<Promise> {
-    Pick { id, text, value: Promise { expectation, holds } }
+    Pick { id, text, value: Promise { expectation, assertion, holds } }
 }
 
 fn is_clear(findings: &[Finding]) -> bool {
@@ -145,7 +158,7 @@ impl Trial {
         let Gap { gate, is_lock_held, before } = self.gap.value;
         // A replica that is struck before it has entered would skip the tick, and the listing has no line for that.
         let is_in_job = before == Some(Anchor::Work);
-        let slow_job = if is_in_job { "[setup.replica.A]\nwork_ms = 2500\n\n" } else { "" };
+        let slow_job = if is_in_job { "[setup.replica.A]\nwork_ms = 60000\n\n" } else { "" };
         let is_pause = self.strike.value == Strike::Pause;
         let advance =
             |replica: &str, gate: &str| format!("advance = {{ replica = \"{replica}\", until = \"{gate}\" }}");
@@ -155,18 +168,19 @@ impl Trial {
             is_lock_held.then(|| "wait = { lock = \"held\" }".to_owned()),
             is_in_job.then(|| "step = { replica = \"A\", until = \"work\" }".to_owned()),
             Some(if is_pause { "pause = \"A\"" } else { "kill = \"A\"" }.to_owned()),
-            is_lock_held.then(|| "wait = { lock = \"expired\", limit_ms = 10000 }".to_owned()),
+            Some("pass_lease = true".to_owned()),
             Some(format!("fire = {{ schedule = \"{SCHEDULE}\", to = \"B\", again = true }}")),
             Some(advance("B", "effect")),
             is_pause.then(|| "resume = \"A\"".to_owned()),
-            is_pause.then(|| advance("A", "done")),
+            // Unlike `advance`, this skips the rest of a slow job.
+            is_pause.then(|| "step = { replica = \"A\", until = \"done\" }".to_owned()),
             Some(advance("B", "done")),
         ];
         let steps: String = steps.into_iter().flatten().map(|step| format!("[[step]]\n{step}\n")).collect();
         format!(
             "name = \"my-test\"\ntitle = \"{promise}\"\n\n{steps}\n[expect]\n{expectation}\n\n\
-             [setup]\nstrategy = \"{strategy}\"\nstore_timeout_ms = 2000\nstart_time = \"{TICK}\"\n\n\
-             {slow_job}[setup.replica.B]\nlease_ms = 20000\n\n[[schedule]]\nname = \"{SCHEDULE}\"\ncron = \"{CRON}\"\n",
+             [setup]\nstrategy = \"{strategy}\"\nlease_ms = 600000\nstore_timeout_ms = 2000\nstart_time = \"{TICK}\"\n\n\
+             {slow_job}[[schedule]]\nname = \"{SCHEDULE}\"\ncron = \"{CRON}\"\n",
             promise = self.promise.text,
             expectation = self.promise.value.expectation,
             strategy = self.bug.value,

@@ -128,7 +128,7 @@ impl Context<'_> {
                 format!("{store} overwrites {old}’s token and says OK, and {old} never hears of it.", old = old.replica)
             }
             _ if self.scenery.store == StoreKind::PlainKey => {
-                format!("{name}’s token is in the key now, so {name} starts the job.")
+                format!("{name}’s token is in the key now, so {name} believes that it has the lock.")
             }
             _ if frame.running() > 1 && self.before.store.state() == LockState::Free => {
                 format!("The lock looks free, so {name} gets it and starts, although the job is already running.")
@@ -177,6 +177,12 @@ impl Context<'_> {
             _ if self.is_quorum() && !self.replica.has_grant => {
                 format!("{name} has handed its nodes back, and skips this tick.")
             }
+            (_, None) if !self.replica.has_grant && self.before.store.is_held_by(name) => {
+                format!("{name} releases just in case, and frees a lock that it never knew it had.")
+            }
+            _ if !self.replica.has_grant && answer == Answer::No && !self.was_holder() => {
+                format!("{name} releases just in case, but it never got the lock, so nothing changes.")
+            }
             (_, Some(holder)) if holder.replica != *name => {
                 format!("The lock is {}’s now, so {name}’s release leaves it alone.", holder.replica)
             }
@@ -200,6 +206,13 @@ impl Context<'_> {
             _ if !self.replica.state().is_final() => "The lock is free again.".into(),
             _ => format!("The lock is free again, and {name} is done."),
         }
+    }
+
+    /// Whether the store has had this replica as its holder, even if the replica never heard so.
+    fn was_holder(&self) -> bool {
+        let store = &self.before.store;
+        let has_expired = store.expired.as_ref().is_some_and(|(owner, _)| owner == self.name);
+        has_expired || store.tenant.iter().chain(&store.deleted).any(|tenant| tenant.replica == self.name)
     }
 
     fn settled(&self, payment: &Payment) -> String {

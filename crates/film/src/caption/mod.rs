@@ -150,7 +150,7 @@ impl Context<'_> {
         let Context { name, frame, .. } = self;
         let holder = frame.store.holder().filter(|holder| holder.replica == *name);
         match holder.and_then(|holder| holder.left_ms(frame.time_ms)) {
-            Some(ms) => format!("{name} has its total, and checks its lease, which has {} left.", seconds(ms)),
+            Some(ms) => format!("{name} has its total, and its check passes with {} left.", seconds(ms)),
             None => format!("{name} has its total, and checks that it still has the lock."),
         }
     }
@@ -164,6 +164,9 @@ impl Context<'_> {
             }
             Some(Anchor::Pay) => {
                 format!("{name} can no longer trust its lock, so it stops without an answer from the bank.")
+            }
+            _ if self.frame.store.expired.as_ref().is_some_and(|(owner, _)| owner == name) => {
+                format!("{name} sees that its lease is over, and doesn’t pay.")
             }
             _ if self.scenery.has_line(Anchor::Check) => {
                 format!("{name}’s check fails this time, so {name} does not pay.")
@@ -188,7 +191,7 @@ impl Context<'_> {
             TaskState::Executed if payment.is_some_and(|payment| payment.nth.is_ok_and(|nth| nth > 1)) => {
                 format!("{name} records a success as well, and no error appears anywhere.")
             }
-            TaskState::Executed => format!("{name} writes EXECUTED to the audit table, and is done."),
+            TaskState::Executed => format!("{name} records a success, and is done."),
             TaskState::Lost => format!("{name} records that it lost the lock."),
             _ => format!("{name} records a failure."),
         }

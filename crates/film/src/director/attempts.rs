@@ -9,7 +9,7 @@ use domain::strategy::Anchor;
 
 use super::Director;
 use crate::excerpt::attempt_of;
-use crate::replicas::is_ignored_repeat;
+use crate::replicas::{is_ignored_repeat, is_too_late_to_start};
 use crate::{AuditRow, Change, Health, StoreKind, Verb};
 
 impl Director {
@@ -112,6 +112,7 @@ impl Director {
                 self.heard.remove(name);
                 self.complete_if_about(name);
             }
+            kind if is_too_late_to_start(kind, attempt) => self.begin_frame(Change::GivesUp, Some(name), None),
             Kind::GateReached { gate: Gate::Effect, .. } => self.check(name),
             Kind::EffectSent { epoch, .. } => self.pay(name, *epoch),
             Kind::EffectAnswered { answer, .. } => {
@@ -151,8 +152,8 @@ impl Director {
     }
 
     /// Whether the last frame belongs to the move that is going on. Each move by hand gets a frame of its own.
-    fn is_same_move(&self) -> bool {
-        self.last().seq > self.step_seq || self.is_last_recent()
+    pub(super) fn is_same_move(&self) -> bool {
+        self.last().seq > self.step_seq || (self.is_last_recent() && !self.is_single_move)
     }
 
     pub(super) fn has_just_heard(&self, name: &str) -> bool {
@@ -170,9 +171,7 @@ impl Director {
     fn check(&mut self, name: &str) {
         let scenery = self.film.scenery.of_replica(name);
         if scenery.has_line(Anchor::Check) && scenery.store != StoreKind::Claim {
-            self.replica(name).marker = Some(Anchor::Check);
             self.begin_frame(Change::Checked, Some(name), None);
-            self.replica(name).marker = Some(Anchor::Pay);
         }
     }
 }

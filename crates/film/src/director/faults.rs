@@ -135,6 +135,7 @@ impl Director {
     /// Shows the steps that disturb a run without being logged as a fault.
     pub(super) fn begin_step(&mut self, action: &Action, at_us: u64) {
         self.step_seq = self.now.seq;
+        self.is_single_move = matches!(action, Action::Step { until: None, .. });
         self.is_dropping = matches!(action, Action::Heal { drop: true, .. });
         match action {
             Action::Elapse { ms } if self.film.clock.skips_within(at_us..=at_us) => {

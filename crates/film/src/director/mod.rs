@@ -66,6 +66,8 @@ pub(crate) struct Director {
     highest_tokens: BTreeMap<LockName, Option<u64>>,
     /// The event with which the latest step began.
     step_seq: u64,
+    /// Whether that step is one move by hand, which shares no frame with the move before, however soon it follows.
+    is_single_move: bool,
     /// Whether that step heals links without delivering what they held back.
     is_dropping: bool,
     /// The replies that a waiting replica has heard. A retry gets a frame only if its reply is new.
@@ -115,6 +117,7 @@ impl Director {
             default_lock: setup.catalog().into_iter().next().map(|job| job.name).unwrap_or_default(),
             highest_tokens: BTreeMap::new(),
             step_seq: 0,
+            is_single_move: false,
             is_dropping: false,
             heard: BTreeMap::new(),
             trial: None,
@@ -306,7 +309,7 @@ impl Director {
             (Change::Replied(before, _), Change::Replied(verb, _)) => before == verb && self.last().who == [who],
             (before, change) => before == change,
         };
-        if !is_same || !is_recent {
+        if !is_same || !is_recent || (change != Change::Due && !self.is_same_move()) {
             return self.begin_frame(change, Some(who), message);
         }
         self.complete();

@@ -1,9 +1,6 @@
 //! The frames of attempts, their commands and their payments.
 
-use domain::ids::Gate;
-
 use super::*;
-use crate::turns::{since_reset, turns};
 
 fn in_turn(second: EffectAnswer) -> Log {
     let mut log = under("none");
@@ -90,7 +87,8 @@ fn a_holder_that_is_too_late_to_start_ends_at_its_release() {
 
 #[test]
 fn runs_side_by_side_wait_for_each_other() {
-    let beat = |replica: &str, moment| Beat { moment, replica: replica.to_owned(), caption: String::new() };
+    let beat =
+        |replica: &str, moment| Beat { moment, replica: replica.to_owned(), caption: String::new(), code: Vec::new() };
     let beats =
         [beat("", Moment::Start), beat("A", Moment::Settled), beat("B", Moment::Settled), beat("", Moment::End)];
     let (whole, mut alone) = (in_turn(EffectAnswer::Accepted), under("none"));
@@ -117,30 +115,29 @@ fn every_part_of_a_log_gives_frames_in_order_of_time() {
     assert_eq!(Film::of(&events[1..]), None);
 }
 
-fn reach(log: &mut Log, attempt: &str, gate: &str) {
-    log.by(1, attempt, "gate_reached", json!({ "gate": gate }));
+#[test]
+fn the_marker_leaves_a_call_when_it_has_returned() {
+    let frames = film(&in_turn(EffectAnswer::Accepted)).frames;
+    let marker = |change| frames.iter().find(|frame| frame.change == change).unwrap().replicas[0].marker;
+    assert_eq!(marker(Change::Sent(Verb::Pay)), Some(Anchor::Pay));
+    assert_eq!(marker(Change::Replied(Verb::Pay, Answer::Yes)), Some(Anchor::Audit));
 }
 
 #[test]
-fn a_turn_leads_to_the_next_command() {
-    let mut log = under("none");
-    reach(&mut log, "A.1.1", "send:look");
-    reach(&mut log, "A.1.1", "send:acquire");
-    reach(&mut log, "B.1.1", "done");
-    let [a, b] = &turns(&log.events)[..] else { panic!("two replicas have a tick") };
-    assert_eq!((a.has_moved, &a.until), (true, &Some(Gate::Effect)));
-    assert_eq!(b.action(), None);
+fn a_release_after_a_timeout_belongs_to_the_line_that_asked() {
+    let mut log = under("redis-set-nx");
+    log.due(10, "A.1.1", 1).command(15, "A.1.1", "acquire", Reply::Unknown);
+    log.command(900, "A.1.1", "release", Reply::Redis(Param::Int(0)));
+    assert!(film(&log).frames[1..].iter().all(|frame| frame.replicas[0].marker == Some(Anchor::Acquire)));
+    assert_says(&log, "it never got the lock");
 }
 
 #[test]
-fn moves_before_a_reset_do_not_count() {
-    let mut log = under("none");
-    reach(&mut log, "B.1.1", "effect");
-    log.step(2, json!("reset"));
-    reach(&mut log, "A.2.1", "send:look");
-    let current = since_reset(&log.events);
-    assert!(matches!(current[0].kind, Kind::Began { .. }));
-    assert_eq!(turns(current).iter().map(|turn| (&*turn.replica, turn.has_moved)).collect::<Vec<_>>(), [("A", false)]);
+fn a_done_mark_has_a_frame_only_if_it_has_a_line() {
+    let mut log = under("pg-lease");
+    log.holds(10, "A.1.1", 1).by(50, "A.1.1", "marked_done", json!({ "slot": log::slot(1) }));
+    assert!(!changes(&log).contains(&Change::MarksDone));
+    assert_eq!(Film::with_done_marks(&log.events).unwrap().frames.pop().unwrap().change, Change::MarksDone);
 }
 
 #[test]
@@ -183,4 +180,22 @@ fn one_firing_reaches_its_replicas_in_one_frame() {
         log.due(ms, attempt, 1).task(ms, attempt, TaskState::Due).command(ms + 1, attempt, "acquire", Reply::Busy);
     }
     assert_says(&log, "the tick fires on A and B.");
+}
+
+#[test]
+fn a_quick_move_has_a_sentence_of_its_own() {
+    let mut log = under("pg-lease");
+    log.due(10, "A.1.1", 1).command(15, "A.1.1", "acquire", Reply::Rows { affected: 1, row: Vec::new() });
+    let seq = log.granted(16, "A.1.1", &[Endpoint::Postgres]).events.len() as u64 + 1;
+    log.step(17, json!(domain::action::Action::Step { replica: "A".to_owned(), until: None }));
+    assert_eq!(film(&log).sentence_since(seq), "That move changes nothing on the stage.");
+    log.entered(18, "A.1.1").task(18, "A.1.1", TaskState::Running);
+    assert_eq!(film(&log).sentence_since(seq), "A starts adding up the invoices.");
+}
+
+#[test]
+fn a_row_lock_that_outlives_its_replica_keeps_its_holder() {
+    let mut log = under("pg-row-lock");
+    log.holds(10, "A.1.1", 1).strike(500, "kill", "A").store_reports(900, LockState::Held, None);
+    assert!(last(&log).store.is_held_by("A"));
 }

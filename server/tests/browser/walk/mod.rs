@@ -56,7 +56,7 @@ async fn walk(device: InputDevice, steps: &[u8], (width, height): (u32, u32)) {
         for (index, scene) in scenes.filter(|scene| !scene.is_extra || device == InputDevice::Keyboard).enumerate() {
             if scene.is_extra {
                 learner.to_scene(&scene.id).await;
-            } else if index > 0 {
+            } else if index > 0 && !scenes::is_continuation(scene) {
                 learner.press_by(&format!(":is(.dock, .puzzle) .btn-main[name=scene][value={}]", scene.id)).await;
                 learner.until(&scene.id, &format!("return location.search === '?scene={}'", scene.id)).await;
             }
@@ -66,12 +66,19 @@ async fn walk(device: InputDevice, steps: &[u8], (width, height): (u32, u32)) {
                     puzzles::play(&learner, id).await;
                     learner.reads(".scene-tab[aria-current=true]", "Solved").await;
                 }
+                Some(Activity::Tradeoffs(_)) => {
+                    learner.sees(".playhouse table a[href^='/matrix']").await;
+                    learner.inspect("tradeoffs", true).await;
+                }
                 Some(_) => activity(&learner, step, &scene.id).await,
             }
         }
         let is_done = "#l-steps [aria-current] .sn.done";
         learner.sees(is_done).await;
         if let Some(exercise) = Lesson::step(step).unwrap().page.exercises.first() {
+            if step == 8 {
+                learner.to_scene("t").await;
+            }
             learner.sees(&format!(":is(.dock, .puzzle) a[href='{}']", exercise.path)).await;
         }
         learner.reload().await;
@@ -81,10 +88,12 @@ async fn walk(device: InputDevice, steps: &[u8], (width, height): (u32, u32)) {
 }
 
 async fn first_answer_is_near(learner: &Learner) {
-    learner.sees(".dock:focus").await;
+    learner.sees(".dock:focus, .pz[data-ready] .pz-goal:focus").await;
     for _ in 0..5 {
         learner.key('\u{e004}').await;
-        if learner.script("return document.activeElement.matches('.dock :is(.opt, .btn-main)')").await == true {
+        if learner.script("return document.activeElement.matches('.dock :is(.opt, .btn-main), .lab-step')").await
+            == true
+        {
             return;
         }
     }
@@ -112,11 +121,12 @@ async fn activity(learner: &Learner, step: u8, task: &str) {
 /// Skips the first quiz question. Answers each of the others first wrongly, then correctly.
 async fn quiz(learner: &Learner, step: u8) {
     learner.press("Skip this question").await;
-    for (right, question) in Lesson::step(step).unwrap().quiz().enumerate().skip(1) {
+    for question in Lesson::step(step).unwrap().quiz().skip(1) {
         learner.sees(&format!(".dock:not(:has([name=finish])) [value={}]", question.id)).await;
         learner.answer(question, false).await;
         learner.answer(question, true).await;
-        learner.reads(".dock-k", &format!("{right} right so far")).await;
+        learner.reads(".dock-k", "0 right at the first try").await;
+        learner.sees(".quiz-again a").await;
         if !learner.script("return document.querySelector('.dock [name=finish]') !== null").await.as_bool().unwrap() {
             learner.press("Next question").await;
         }

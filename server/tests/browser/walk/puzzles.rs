@@ -6,6 +6,16 @@ use crate::learner::Learner;
 pub async fn play(one: &Learner, id: &str) {
     one.sees(&format!("[data-puzzle={id}][data-ready]")).await;
     match id {
+        "ignored-payment" => {
+            one.make_moves("B", &["run", "pay"]).await;
+            one.make_moves("A", &["run", "pay"]).await;
+            one.reads(".lab-said", "Paid once").await;
+        }
+        "taking-turns" => watch(one, ".pz-show").await,
+        "both-inside" => neck_and_neck(one, &["look", "acquire", "run"]).await,
+        "one-command" => neck_and_neck(one, &["acquire"]).await,
+        "whole-tick" => one.make_moves("A", &["look", "acquire", "run", "pay", "release"]).await,
+        "same-version" => neck_and_neck(one, &["look", "acquire"]).await,
         "lost-message" => lost_message(one).await,
         "pay-twice" => pay_twice(one).await,
         "forgetful-node" => forgetful_node(one).await,
@@ -13,7 +23,7 @@ pub async fn play(one: &Learner, id: &str) {
         "break-redlock" => former_holder(one, restart_a_majority(one)).await,
         _ => panic!("the walk lacks the puzzle {id}"),
     }
-    one.sees(".pz[data-ready] .pz-goal.won:has(.pz-onward)").await;
+    one.sees(".pz[data-ready] .pz-goal.won:has(.pz-onward):has(.pz-moral p)").await;
     one.inspect(&format!("puzzle-{id}"), true).await;
 }
 
@@ -32,17 +42,25 @@ async fn watch(one: &Learner, css: &str) {
     one.press_by(".pz .lab-replay").await;
 }
 
+async fn neck_and_neck(one: &Learner, moves: &[&str]) {
+    for name in moves {
+        one.make_moves("A", &[name]).await;
+        one.make_moves("B", &[name]).await;
+    }
+}
+
 async fn lost_message(one: &Learner) {
     press(one, ".pz-next-hint").await;
     one.reads(".pz-hint", "Hint 1 of 3").await;
     one.inspect("puzzle-start", true).await;
     press(one, "[data-replica=A] .pz-lose + .pz-lose").await;
+    one.reads("[data-ready] .lab-said", "Redis gives A the lock, but the reply is lost").await;
     one.make_moves("B", &["acquire"]).await;
     one.make_moves("A", &["release"]).await;
     one.reads(".lab-said", "Never paid").await;
     press(one, ".pz-another").await;
     watch(one, ".pz-show").await;
-    one.reads(".lab-said", "the payment never arrived").await;
+    one.reads(".pz-moral", "the payment never arrived").await;
 }
 
 async fn pay_twice(one: &Learner) {

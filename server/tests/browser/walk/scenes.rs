@@ -1,4 +1,4 @@
-//! Drives a lesson scene as a learner would: predict the result, watch the runs or step through them, answer the
+//! Drives a lesson scene as a learner would: predict the result, watch the runs, answer the
 //! question at which the scene stops, and see the result.
 
 use app::lesson::scenes::data::{Question, SceneData};
@@ -12,19 +12,31 @@ const PAUSE: &str = "const button = document.querySelector('.dock .pause');
     if (button?.textContent.includes('Pause') && scrubber.max > 1) button.click();
     return button?.textContent.includes('Play')";
 
+/// Whether the scene before has a button that starts this one.
+pub fn is_continuation(scene: &SceneData) -> bool {
+    scene.tab() != scene.id && scene.prediction.is_none()
+}
+
 pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
     let name = |moment: &str| format!("{step}-{}-{moment}", scene.id);
     // Accessibility checks are slow, so run them only for scenes that show something that no other scene has.
     let with_axe = scene.key.is_some() || scene.picture != Picture::Stages || ["renew", "race"].contains(&&*scene.id);
-    learner.at_moment("predict").await;
-    learner.inspect(&name("predict"), with_axe).await;
+    if !is_continuation(scene) {
+        learner.at_moment("predict").await;
+        learner.sees(".dock > .lede").await;
+        learner.inspect(&name("predict"), with_axe).await;
+    }
     match &scene.prediction {
         Some(question) => learner.submit("choice", &question.choices[0].value).await,
         None if scene.picture == Picture::Test => own_test(learner, &name).await,
         None => learner.submit("open", &scene.runs[0].script).await,
     }
-    if scene.picture == Picture::ByHand {
-        by_hand(learner, scene, &name).await;
+    learner.sees("[data-moment]:not([data-moment=keep], [data-moment=predict])").await;
+    if let Some(strike) = &scene.strike {
+        learner.skip_to("stop").await;
+        learner.inspect(&name("stop"), true).await;
+        learner.press(strike).await;
+        learner.sees(".playhouse:not([data-moment=stop])").await;
     } else if let Some(key) = &scene.key {
         learner.until("the picture is paused", PAUSE).await;
         learner.press_by(".st-next").await;
@@ -58,59 +70,7 @@ async fn own_test(learner: &Learner, name: &impl Fn(&str) -> String) {
     learner.inspect(&name("miss"), true).await;
     learner.submit("test", "show").await;
     learner.pick("gap", "work").await;
-    learner.reads(".test-file pre", "until = \"enter\"").await;
-    learner.reads(".dock .reply", "as it starts the job").await;
+    learner.reads(".test-code:has(details:not([open]))", "runUntilJob(A);").await;
     learner.submit("test", "run").await;
-}
-
-async fn by_hand(learner: &Learner, scene: &SceneData, name: &impl Fn(&str) -> String) {
-    match scene.id.as_str() {
-        "alone" => learner.step("AAAA").await,
-        "key" => {
-            learner.step("AA").await;
-            learner.reads(".dock .reply", "came first").await;
-            learner.inspect(&name("step"), true).await;
-            learner.submit("back", "").await;
-            learner.step("BBA").await;
-        }
-        "turn" => {
-            learner.step("AB").await;
-            learner.reads(".dock .reply", "has skipped").await;
-            learner.reads(".dock h2", "Get this tick paid twice").await;
-            learner.inspect(&name("step"), false).await;
-            learner.submit("solve", &scene.runs[0].script).await;
-            learner.at_moment("watch").await;
-        }
-        "version" => {
-            learner.step("AA").await;
-            learner.reads(".dock .reply", "won’t even try").await;
-            learner.inspect(&name("step"), false).await;
-            learner.submit("back", "").await;
-            learner.step("BBAB").await;
-        }
-        "both" => {
-            // The task is to make A and B overlap. That becomes impossible once A takes the lock before B has checked
-            // it. The page says so, and the learner undoes the move.
-            learner.step("AA").await;
-            learner.reads(".dock .reply", "run at the same time any more").await;
-            learner.inspect(&name("step"), true).await;
-            learner.submit("back", "").await;
-            learner.reads(".st-step[value=A]", "SET").await;
-            learner.step("BA").await;
-            learner.at_moment("stop").await;
-            key_question(learner, scene.key.as_ref().unwrap(), &name("stop")).await;
-            learner.reads(".dock .reply", "That’s it").await;
-            learner.step("ABAB").await;
-        }
-        "atomic" => {
-            // Running A to completion before B causes no contention, so the page asks for a retry.
-            learner.step("AAABBB").await;
-            learner.at_moment("retry").await;
-            learner.reads(".dock h2", "You found another way to pay twice").await;
-            learner.inspect(&name("retry"), true).await;
-            learner.submit("open", &scene.runs[0].script).await;
-            learner.step("BABB").await;
-        }
-        other => panic!("the walk lacks the moves of scene {other}"),
-    }
+    learner.reads(".test-code .here", "advanceClock(LEASE);").await;
 }

@@ -1,5 +1,6 @@
 //! Compares a run's frames with its log. Reads the log by itself, without the code that makes the frames.
 
+use domain::action::Action;
 use domain::event::{EffectAnswer, Event, Kind, Source};
 use domain::ids::{AttemptId, Gate};
 use domain::machine::{LockState, TaskState};
@@ -51,14 +52,15 @@ fn task(event: &Event) -> Option<(&AttemptId, TaskState)> {
 
 /// The marker is at the line that sends the frame's command. A replica that is paused or killed stays at its gate.
 fn marker(log: &[Event], frame: &Frame, event: &Event, reel: &Reel, place: &str) {
+    let Some(replica) = frame.who.first().and_then(|name| frame.replica(name)) else { return };
     let of_command = |name: &str| match name {
         "look" => Some(Anchor::Look),
         "acquire" | "rescue" => Some(Anchor::Acquire),
         "key" => Some(Anchor::Check),
+        "release" if !replica.has_grant => Some(Anchor::Acquire),
         "release" | "complete" => Some(Anchor::Release),
         _ => None,
     };
-    let Some(replica) = frame.who.first().and_then(|name| frame.replica(name)) else { return };
     let by_replica = |other: &&Event| matches!(&other.source, Source::Replica { name, .. } if *name == replica.name);
     let expected = match (&event.kind, frame.change) {
         (Kind::Sent { command, .. }, Change::Sent(_)) => of_command(command.name.as_str()),
@@ -66,6 +68,7 @@ fn marker(log: &[Event], frame: &Frame, event: &Event, reel: &Reel, place: &str)
         (_, Change::Paused | Change::Crashed) => {
             match log.iter().filter(by_replica).rfind(|other| other.at_us <= event.at_us).map(|last| &last.kind) {
                 Some(Kind::GateReached { gate: Gate::Effect, .. }) => Some(Anchor::Pay),
+                Some(Kind::GateReached { gate: Gate::Leave, .. }) => Some(Anchor::Release),
                 Some(Kind::GateReached { gate: Gate::Enter, .. }) => Some(Anchor::Work),
                 Some(Kind::GateReached { gate: Gate::Send(Some(name)), .. }) => of_command(name.as_str()),
                 _ => None,
@@ -120,6 +123,8 @@ fn payments(log: &[Event], frame: &Frame, event: &Event, place: &str) {
 /// The lock goes through the states and holders that the store has reported, in their order, and ends as reported.
 fn lock_states(log: &[Event], frames: &[Frame], name: &str) {
     let reported = log.iter().filter_map(|event| match &event.kind {
+        // The session of a dead replica has no owner in the log.
+        Kind::StoreSays { state: LockState::Held, owner: None, token: None, .. } => None,
         Kind::StoreSays { state, owner, .. } => {
             Some((*state, owner.as_ref().filter(|_| *state == LockState::Held).map(|owner| owner.replica.as_str())))
         }
@@ -130,6 +135,11 @@ fn lock_states(log: &[Event], frames: &[Frame], name: &str) {
         .iter()
         .map(|frame| (frame.store.state(), frame.store.holder().map(|one| one.replica.as_str())))
         .collect();
+    // A key that a skip of time has ended may be read as free.
+    if log.iter().any(|event| matches!(event.kind, Kind::StepBegan { action: Action::Elapse { .. }, .. })) {
+        let expired = logged.iter_mut().chain(&mut shown).filter(|(state, _)| *state == LockState::Expired);
+        expired.for_each(|(state, _)| *state = LockState::Free);
+    }
     logged.dedup();
     shown.dedup();
     assert_eq!(shown.last(), logged.last(), "{name}: the lock at the end");

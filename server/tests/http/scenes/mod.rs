@@ -3,10 +3,10 @@
 pub mod frames;
 
 use app::lesson::pages::Lesson;
-use app::lesson::scenes::data::{Activity, LearnerState, SceneData};
-use app::theatre::screening::{RunStatus, cut_ms};
+use app::lesson::scenes::data::{LearnerState, SceneData};
+use app::theatre::screening::RunStatus;
 use domain::machine::TaskState;
-use film::{Picture, Show};
+use film::Picture;
 
 use crate::common::learner::{Learner, form};
 use crate::common::served::Served;
@@ -14,14 +14,6 @@ use crate::common::until_some;
 
 /// A run on a busy machine may not count. The learner then presses "Run again".
 const TRIES: usize = 3;
-
-const WORDS_PER_MINUTE: f64 = 200.0;
-/// The time to think about a question, after reading it.
-const THINKING_MS: f64 = 6000.0;
-/// The time to choose a move or a radio button.
-const MOVE_MS: f64 = 2000.0;
-/// The time to solve a puzzle, with one dead end.
-const PUZZLE_MS: f64 = 120_000.0;
 
 fn press(learner: &Learner, step: u8, fields: &[(&str, &str)]) {
     let answer = learner.press(&format!("/lesson/{step}"), &form(fields));
@@ -32,24 +24,12 @@ fn learned(learner: &Learner, step: u8) -> LearnerState {
     learner.json(&format!("/api/lesson/steps/{step}"))
 }
 
-fn moves(scene: &SceneData) -> &'static str {
-    match (scene.picture, scene.id.as_str()) {
-        (Picture::ByHand, "alone") => "AAAA",
-        (Picture::ByHand, "both") => "ABAABAB",
-        (Picture::ByHand, "key") => "ABBA",
-        (Picture::ByHand, "turn") => "AAABBB",
-        (Picture::ByHand, "version") => "ABABA",
-        (Picture::ByHand, _) => "ABAA",
-        _ => "",
-    }
-}
-
 /// Plays a scene to its end, and keeps its result.
 fn play(learner: &Learner, step: u8, scene: &SceneData) -> LearnerState {
     let mut failures = Vec::new();
     while failures.len() < TRIES {
         press(learner, step, &[("open", &scene.runs[0].script)]);
-        let (mut moves, mut has_stopped) = (moves(scene).chars(), false);
+        let mut has_stopped = false;
         let ended = until_some(&scene.id, || {
             let LearnerState { run, show, .. } = learned(learner, step);
             let run = run.unwrap();
@@ -61,7 +41,6 @@ fn play(learner: &Learner, step: u8, scene: &SceneData) -> LearnerState {
                     }
                     press(learner, step, &[("skip", &run.id)]);
                 }
-                RunStatus::Waiting { .. } => press(learner, step, &[("step", &moves.next().unwrap().to_string())]),
                 RunStatus::Failed(why) => return Some(Err(why)),
                 RunStatus::Ended => return Some(Ok(run.id)),
                 _ => {}
@@ -70,7 +49,12 @@ fn play(learner: &Learner, step: u8, scene: &SceneData) -> LearnerState {
         });
         match ended {
             Ok(run) => {
-                assert_eq!(has_stopped, scene.key.is_some(), "{} stops for its question", scene.id);
+                assert_eq!(
+                    has_stopped,
+                    scene.key.is_some() || scene.strike.is_some(),
+                    "{} stops for its question",
+                    scene.id
+                );
                 press(learner, step, &[("seen", &run)]);
                 return learned(learner, step);
             }
@@ -106,38 +90,15 @@ fn build_test(learner: &Learner, [bug, strike, gap, promise]: [&str; 4]) {
     press(learner, 7, &[("bug", bug), ("strike", strike), ("gap", gap), ("promise", promise)]);
 }
 
-/// How long a learner needs to read, answer and watch a scene.
-fn duration_ms(scene: &SceneData, show: &Show) -> f64 {
-    let quiz = Lesson::step(8).unwrap().quiz().filter(|_| matches!(scene.activity, Some(Activity::Quiz(_))));
-    let questions: Vec<_> = scene.prediction.iter().chain(&scene.key).chain(quiz).collect();
-    let asked =
-        questions.iter().flat_map(|one| one.choices.iter().map(|choice| &choice.html).chain([&one.html, &one.after]));
-    let profile = scene.profile.iter().flat_map(|profile| [&profile.choose, &profile.beware]);
-    let texts = [&scene.html, &scene.goal, &scene.headline, &scene.after]
-        .into_iter()
-        .chain(scene.runs.iter().map(|run| &run.after));
-    let words =
-        texts.chain(asked).chain(profile).flat_map(|html| html.split_whitespace()).filter(|word| !word.contains('='));
-    let moves = if scene.picture == Picture::Test { 30 } else { moves(scene).len() };
-    let watching: f64 = show.cuts.iter().map(|cut| cut_ms(&cut.caption)).sum();
-    words.count() as f64 * 60_000.0 / WORDS_PER_MINUTE
-        + questions.len() as f64 * THINKING_MS
-        + moves as f64 * MOVE_MS
-        + watching
-}
-
 /// Plays the scenes that finish a step, or its extras.
 fn play_step(step: u8, is_extra: bool) {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    let mut needed_ms = 0.0;
     for scene in Lesson::step(step).unwrap().page.scenes.iter().filter(|scene| scene.is_extra == is_extra) {
         if let Some(id) = scene.puzzle() {
-            super::puzzles::solve(&learner, id);
-            needed_ms += PUZZLE_MS;
+            super::puzzles::solve_move_by_move(&learner, id);
         }
         if scene.activity.is_some() {
-            needed_ms += duration_ms(scene, &Show::default());
             continue;
         }
         if scene.picture == Picture::Test {
@@ -149,15 +110,13 @@ fn play_step(step: u8, is_extra: bool) {
         for (reel, run) in show.reels.iter().zip(run.unwrap().runs) {
             frames::compare(&learner, &run, reel, &format!("{step}/{} under {}", scene.id, reel.scenery.strategy));
         }
+        let beats = Lesson::step(step).unwrap().beats.get(&scene.id).filter(|_| !is_extra);
+        if let Some(beats) = beats {
+            assert_eq!(show.cuts.len(), beats.len(), "each caption of {} happens: {:#?}", scene.id, show.cuts);
+        }
         check_matrix(&learner, step, scene);
-        needed_ms += duration_ms(scene, &show);
     }
-    let (minutes, progress) = (course::lesson::step(step).unwrap().minutes, learned(&learner, step).steps);
-    assert!(
-        is_extra || needed_ms <= f64::from(minutes) * 60_000.0,
-        "step {step} takes {:.1} min",
-        needed_ms / 60_000.0
-    );
+    let progress = learned(&learner, step).steps;
     // Step 8 also has the quiz. The extras of step 4 are the scenes that finished it in earlier releases.
     let is_done = if is_extra { step == 4 } else { step != 8 };
     assert_eq!(progress[usize::from(step) - 1].is_done, is_done);
@@ -185,23 +144,27 @@ fn extras() {
 }
 
 #[test]
-fn show_me_solves_every_scene_that_is_stepped_by_hand() {
+fn the_forms_of_earlier_releases_still_solve_their_scenes() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    for (&step, text) in &Lesson::get().unwrap().steps {
-        for scene in text.page.scenes.iter().filter(|scene| scene.picture == Picture::ByHand) {
-            press(&learner, step, &[("solve", &scene.runs[0].script)]);
-            let run = until_some(&scene.id, || {
-                learned(&learner, step).run.filter(|run| {
-                    !matches!(run.status, RunStatus::InLine(_) | RunStatus::Starting | RunStatus::Playing)
-                })
-            });
-            assert_eq!(run.status, RunStatus::Ended, "{}", scene.id);
-            press(&learner, step, &[("seen", &run.id)]);
-            let tasks = course::lesson::step(step).unwrap().scene(&scene.id).unwrap().tasks;
-            assert!(learned(&learner, step).done.contains(tasks[0]), "{}", scene.id);
+    for (step, task, script, moves) in [
+        (1, "d", "key-by-hand", "AA<BBA"),
+        (2, "e", "lock-by-hand", "AAABBB"),
+        (3, "a", "look-alone", "AAAA"),
+        (3, "b", "look-then-take", "AA<BABABAB"),
+        (6, "h", "claim-by-hand", "ABABA"),
+    ] {
+        press(&learner, step, &[("open", script)]);
+        assert!(!learned(&learner, step).done.contains(task), "{script}");
+        for replica in moves.split_inclusive(|_| true) {
+            press(&learner, step, &[(if replica == "<" { "back" } else { "step" }, replica)]);
         }
+        press(&learner, step, &[("seen", "a run of the earlier release")]);
+        assert!(learned(&learner, step).done.contains(task), "{script}");
     }
+    press(&learner, 3, &[("predict", "p4"), ("choice", "waits"), ("solve", "look-then-take@redis-set-nx")]);
+    let solved = learned(&learner, 3);
+    assert!(solved.done.contains("c") && solved.shows_solution && solved.answers["p4"] == "waits");
 }
 
 #[test]
@@ -211,7 +174,7 @@ fn a_test_counts_only_if_it_tells_the_locks_apart() {
     let scene = Lesson::step(7).unwrap().scene("test").unwrap();
     for (choices, hint) in [
         (["no-check", "crash", "end", "once"], Some("nobody held the lock")),
-        (["no-check", "pause", "pay", "once"], Some("after the fixed lock")),
+        (["no-check", "pause", "pay", "once"], Some("no lease can close that gap")),
         (["plain-del", "pause", "work", "once"], Some("can’t see this bug")),
         (["plain-del", "pause", "work", "own"], None),
     ] {
@@ -220,6 +183,8 @@ fn a_test_counts_only_if_it_tells_the_locks_apart() {
         if choices[2] == "work" {
             let end = learned.show.reels[1].frames.last().unwrap();
             assert_eq!(end.replicas[0].state(), TaskState::Lost, "the fixed lock's check stops A");
+            let said = "With the bug A deletes B’s key, and without it A stops at its check.";
+            assert!(learned.show.cuts.iter().any(|cut| cut.caption == said), "{:#?}", learned.show.cuts);
         }
         let given = learned.hints.map(|hints| hints.texts[0].clone()).unwrap_or_default();
         assert!(given.contains(hint.unwrap_or_default()), "{choices:?}: {given}");

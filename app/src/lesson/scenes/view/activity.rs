@@ -2,9 +2,9 @@
 
 use leptos::prelude::*;
 
-use super::controls::{MAIN, QUIET, actions, body, button, heading, submit};
-use super::{questions, stepping};
-use crate::lesson::scenes::data::{Activity, Question, SceneData};
+use super::controls::{MAIN, QUIET, actions, body, button, heading, open_hints, submit};
+use super::questions;
+use crate::lesson::scenes::data::{Activity, LearnerState, Question, SceneData};
 use crate::lesson::scenes::state::SceneState;
 use crate::ui::{memo, reactive, rebuilt};
 
@@ -15,7 +15,7 @@ pub(super) fn activity(state: SceneState) -> AnyView {
     }
     let hints = memo(move || state.learned.read().hints.clone());
     let status = move || match hints.get() {
-        Some(hints) => stepping::open_hints(&hints),
+        Some(hints) => open_hints(&hints),
         None => view! {
             <p class="reply">"You’ve done what this task asks for."</p>
             {actions(state, vec![submit(MAIN, "finish", &id, "Keep this result")])}
@@ -44,15 +44,34 @@ fn quiz(state: SceneState, task: String, questions: Vec<Question>) -> AnyView {
         let class = if next_open(0).is_some() { "btn" } else { MAIN };
         let is_passed = state.learned.read().hints.is_none();
         let finish = is_passed.then(|| submit(class, "finish", &task.get_value(), "Finish the quiz"));
-        actions(state, next.into_iter().chain(finish).collect())
+        let again = questions.with_value(|all| scenes_of_misses(&state.learned.read(), &all[current.get()..][..1]));
+        actions(state, again.into_iter().chain(next).chain(finish).collect())
     };
     let question = move |index: usize| {
         let question = questions.with_value(|all| all.get(index).cloned()).unwrap_or_default();
         let label = Signal::derive(move || {
-            format!("Question {} of {count} · {} right so far", index + 1, (0..count).filter(is_right).count())
+            let score = questions.with_value(|all| first_tries(&state.learned.read(), all));
+            format!("Question {} of {count} · {score} right at the first try", index + 1)
         });
         questions::with_replies(state, label, question, Box::new(below))
     };
     view! { <div class="quiz" tabindex="-1" node_ref=section>{rebuilt(move || current.get(), question)}</div> }
         .into_any()
+}
+
+/// How the finished quiz went.
+pub(super) fn score(learned: &LearnerState, questions: &[Question]) -> AnyView {
+    let text = format!("You got {} of {} right at the first try. ", first_tries(learned, questions), questions.len());
+    view! { <p class="dock-text">{text}{scenes_of_misses(learned, questions)}</p> }.into_any()
+}
+
+fn first_tries(learned: &LearnerState, questions: &[Question]) -> usize {
+    questions.iter().filter(|question| learned.is_right(question) && !learned.has_missed(question)).count()
+}
+
+fn scenes_of_misses(learned: &LearnerState, questions: &[Question]) -> Option<AnyView> {
+    let missed = questions.iter().filter(|question| learned.has_missed(question));
+    let links: Vec<&str> = missed.map(|question| question.hint.as_str()).collect();
+    let html = format!("Have another look at {}.", links.join(", "));
+    (!links.is_empty()).then(|| view! { <span class="dock-text quiz-again" inner_html=html></span> }.into_any())
 }

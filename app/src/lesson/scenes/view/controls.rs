@@ -3,7 +3,7 @@
 use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 
-use crate::lesson::scenes::data::{Choice, Picks};
+use crate::lesson::scenes::data::{Choice, Hints, Picks};
 use crate::lesson::scenes::state::SceneState;
 
 pub(super) const MAIN: &str = "btn btn-main";
@@ -25,7 +25,7 @@ pub(super) fn button(class: &'static str, text: &'static str, press: impl Fn() +
         .into_any()
 }
 
-/// The left side of the dock: a small label, and the one thing to read now. Both are HTML from the lesson text.
+/// A small label, and the one thing to read now. Both are HTML from the lesson text.
 pub(super) fn heading(label: &str, title: &str) -> AnyView {
     view! {
         <div class="dock-head">
@@ -36,7 +36,7 @@ pub(super) fn heading(label: &str, title: &str) -> AnyView {
     .into_any()
 }
 
-/// The right side of the dock.
+/// What follows the dock's heading.
 pub(super) fn body(content: impl IntoView) -> AnyView {
     view! { <div class="dock-body">{content}</div> }.into_any()
 }
@@ -75,6 +75,21 @@ pub(super) fn hint(label: &'static str, html: &str) -> AnyView {
         </details>
     }
     .into_any()
+}
+
+/// Renders the three hints, with the first visible and the others collapsed.
+pub(super) fn open_hints(hints: &Hints) -> AnyView {
+    let [nudge, pointer, moves] = &hints.texts;
+    view! {
+        <p class="reply" inner_html=nudge.clone()></p>
+        <div class="hint-row">{hint("A clearer hint", pointer)} {hint("The solution", moves)}</div>
+    }
+    .into_any()
+}
+
+/// The story that leads into the selected scene.
+pub(super) fn intro(state: SceneState) -> AnyView {
+    view! { <div id="lede" class="lede" inner_html=state.scene(|scene| scene.html.clone())></div> }.into_any()
 }
 
 /// After the next render, scrolls just far enough to make the element visible.

@@ -5,8 +5,8 @@ use leptos::html;
 use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 
-use super::controls::{MAIN, QUIET, actions, body, button, heading, reveal, submit};
-use super::{activity, questions, result, scene_state, stepping, test_form};
+use super::controls::{MAIN, QUIET, actions, body, button, heading, intro, reveal, submit};
+use super::{activity, questions, result, scene_state, test_form};
 use crate::lesson::scenes::state::{Phase, SceneState};
 use crate::theatre::controls::is_shortcut;
 use crate::theatre::player::Pace;
@@ -47,38 +47,40 @@ fn draw_attention(dock: web_sys::HtmlElement, phase: Phase, is_page_new: bool) {
     {
         return;
     }
-    let step_button = find(".st-step").filter(|_| phase == Phase::Step).map(JsCast::unchecked_into);
+
     let options = web_sys::FocusOptions::new();
     options.set_prevent_scroll(true);
-    _ = step_button.as_ref().unwrap_or(&dock).focus_with_options(&options);
+    _ = dock.focus_with_options(&options);
     match phase {
         _ if is_page_new => {}
         Phase::Stop | Phase::Keep | Phase::Retry => reveal(dock.into()),
-        Phase::Watch | Phase::Step if is_narrow() => find(".theatre").into_iter().for_each(reveal),
+        Phase::Watch if is_narrow() => find(".theatre").into_iter().for_each(reveal),
         Phase::Predict | Phase::Activity if is_narrow() => window().scroll_to_with_x_and_y(0.0, 0.0),
         _ => {}
     }
 }
 
 fn content(state: SceneState, phase: Phase) -> AnyView {
-    match phase {
-        Phase::Predict if state.scene(|scene| scene.picture == Picture::Test) => test_form::dock(state),
+    let has_intro = matches!(phase, Phase::Predict | Phase::Watch | Phase::Activity);
+    let content = match phase {
+        Phase::Predict if state.scene(|scene| scene.picture == Picture::Test) => test_form::dock(),
         Phase::Predict => questions::predict(state),
         Phase::Watch => watch(state),
-        Phase::Step => stepping::step(state, manual_progress(state)),
+
         Phase::Stop => questions::stop(state),
         Phase::Keep => result::keep(state),
         Phase::Retry => result::retry(state),
         Phase::Activity => activity::activity(state),
-    }
+    };
+    (has_intro.then(|| intro(state)), content).into_any()
 }
 
-/// A digit presses the answer or the step button with that number.
+/// A digit presses the answer with that number.
 fn press_option(event: &web_sys::KeyboardEvent) {
     let Some(number) = event.key().parse::<u8>().ok().filter(|number| *number > 0 && is_shortcut(event)) else {
         return;
     };
-    let css = format!(".dock .opt:nth-child({number}), .st-replica.at-{} .st-step[type=submit]", number - 1);
+    let css = format!(".dock .opt:nth-child({number})");
     if let Ok(Some(option)) = document().query_selector(&css) {
         option.unchecked_into::<web_sys::HtmlElement>().click();
         event.prevent_default();
@@ -92,19 +94,14 @@ fn watch(state: SceneState) -> AnyView {
     let single = state.single_run().map(|run| run.label);
     let label = if single.is_some() { "One run by itself".to_owned() } else { questions::with_guess(state, "Watch") };
     let back = single.is_some().then(|| submit(QUIET, "scene", &state.learned.read().scene, "Back to all runs"));
-    let goal = Some(state.scene(|scene| scene.goal.clone())).filter(|goal| !goal.is_empty());
-    let title = single.or(goal).or(question).unwrap_or_else(|| match player.show.read_untracked().reels.len() {
+    let fault = state.scene(|scene| Some(scene.switch.clone()?.label));
+    let title = single.or(question).or(fault).unwrap_or_else(|| match player.show.read_untracked().reels.len() {
         ..=1 => "Follow the marker in the code, and the messages on the wires.".to_owned(),
         _ => "The runs move together, so you can compare them at each change.".to_owned(),
     });
     let pause = move || if player.pace.get() == Pace::Paused { "Play on" } else { "Pause" };
     let content = view! {
-        {result::profile(state)}
-        <p class="dock-text" role="status">
-            {reactive(move || {
-                notice.get().unwrap_or_else(|| "The picture’s caption says what has just changed.".to_owned())
-            })}
-        </p>
+        <p class="dock-text" role="status">{reactive(move || notice.get())}</p>
         <div class="acts with-scripts">
             <button class="btn pause" on:click=move |_| player.toggle(Pace::Reading, false)>
                 {reactive(pause)}<kbd class="hide-s">"space"</kbd>

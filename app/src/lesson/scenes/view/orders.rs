@@ -16,7 +16,7 @@ pub(super) fn orders(state: SceneState) -> AnyView {
 }
 
 /// The commands of a reel that have been answered up to a cut.
-pub(super) fn answered(show: &Show, reel: usize, cut: usize) -> Vec<Message> {
+fn answered(show: &Show, reel: usize, cut: usize) -> Vec<Message> {
     let last = show.cuts.get(cut).and_then(|cut| cut.frames.get(reel));
     let frames = show.reels.get(reel).zip(last).and_then(|(reel, last)| reel.frames.get(..=*last)).unwrap_or_default();
     let reply = |frame: &Frame| {

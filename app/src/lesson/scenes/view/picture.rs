@@ -3,7 +3,7 @@
 use film::{Picture, RunResult};
 use leptos::prelude::*;
 
-use super::{costs, editor, orders, places, stepping, test_form};
+use super::{costs, editor, orders, places, test_code, test_form};
 use crate::lesson::scenes::data::{Activity, RunData};
 use crate::lesson::scenes::state::{Phase, SceneState};
 use crate::theatre::controls::Controls;
@@ -19,10 +19,11 @@ pub(super) fn picture(state: SceneState) -> AnyView {
     };
     rebuilt(key, move |(_, reels, is_building)| match state.scene(|scene| scene.activity.clone()) {
         None if is_building => test_form::form(state),
-        None => theatre(state, reels),
+        None | Some(Activity::Puzzle(_)) => theatre(state, reels),
+        Some(Activity::Tradeoffs(html)) => view! { <div inner_html=html></div> }.into_any(),
         Some(Activity::Editor { example, strategies }) => editor::editor(state, example, strategies),
         Some(Activity::Matrix) => reactive(move || costs::costs(&state.learned.read().costs)),
-        Some(Activity::Quiz(_) | Activity::Puzzle(_)) => ().into_any(),
+        Some(Activity::Quiz(_)) => ().into_any(),
     })
 }
 
@@ -32,20 +33,19 @@ fn theatre(state: SceneState, reels: usize) -> AnyView {
         state.scene(|scene| scene.look).filter(|_| state.phase() == Phase::Stop && player.is_at_end())
     });
     let body = match (state.scene(|scene| scene.picture), reels) {
-        (picture, ..=1) => {
-            let step_button =
-                (picture == Picture::ByHand).then(|| Callback::new(move |at| stepping::button(state, at)));
-            view! { <Stage player look step_button /> }.into_any()
-        }
+        (_, ..=1) => view! { <Stage player look /> }.into_any(),
         (Picture::Places, _) => places::places(state),
         (Picture::Orders, _) => orders::orders(state),
         _ => {
-            // A question is about the first run.
+            let has_test = !state.learned.read_untracked().statements.is_empty();
+            let test = has_test.then(|| test_code::running(state));
+            // A question is about the first run, and a strike hits all.
+            let is_strike = state.scene(|scene| scene.strike.is_some());
             let lanes = runs(state).map(|(reel, run)| {
-                let look = Signal::derive(move || look.get().filter(|_| reel == 0));
+                let look = Signal::derive(move || look.get().filter(|_| reel == 0 || is_strike));
                 view! { <section class="lane">{lane_header(state, reel, run)}<Stage player reel look /></section> }
             });
-            view! { <div class=format!("lanes of-{reels}")>{lanes.collect_view()}</div> }.into_any()
+            view! { <div class=format!("lanes of-{reels}")>{test}{lanes.collect_view()}</div> }.into_any()
         }
     };
     let is_complete = Signal::derive(move || state.status().is_none_or(|status| status.poll_ms().is_none()));

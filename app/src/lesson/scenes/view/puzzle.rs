@@ -1,17 +1,19 @@
-//! Puts a puzzle's board on a step's page. The board keeps its own state, and the page only adds the way on.
+//! Puts a puzzle's board on a step's page. The board keeps its own state, and the page only adds the story and the way on.
 
 use leptos::prelude::*;
 
-use super::controls::actions;
+use super::controls::{actions, intro, prose};
 use super::result;
 use crate::lesson::scenes::state::SceneState;
 use crate::run::components::board::{Hooks, board};
 
 pub(super) fn puzzle(state: SceneState, id: &str) -> AnyView {
     let onward = move || actions(state, result::onward(state));
+    let story = state.scene(|scene| prose(&scene.html));
     let hooks = Hooks {
+        intro: Some(Callback::new(move |()| untrack(|| intro(state)))),
         on_solved: Some(Callback::new(move |_| state.remote.refresh())),
         onward: Some(Callback::new(move |()| onward.into_any())),
     };
-    view! { <div class="puzzle">{state.remote.alert()}{board(id, hooks)}</div> }.into_any()
+    view! { <div class="puzzle"><div class="without-scripts">{story}</div>{state.remote.alert()}{board(id, hooks)}</div> }.into_any()
 }

@@ -4,7 +4,7 @@ use leptos::html;
 use leptos::prelude::*;
 
 use super::controls::{MAIN, QUIET, actions, body, heading, hint, reveal, submit};
-use super::{result, stepping};
+use super::result;
 use crate::lesson::scenes::data::{Choice, Question, SceneData};
 use crate::lesson::scenes::state::SceneState;
 use crate::ui::{memo, reactive};
@@ -18,10 +18,7 @@ pub(super) fn predict(state: SceneState) -> AnyView {
     let buttons = |start| actions(state, [start].into_iter().chain(earlier).chain(result::switch(state)).collect());
     let is_open = |question: &Question| !learned.answers.contains_key(&question.id) && !learned.has_result(&scene);
     let Some(Question { id, html, choices, .. }) = scene.prediction.clone().filter(is_open) else {
-        if state.is_by_hand() {
-            return (stepping::goal(state), body(buttons(submit(MAIN, "open", &script, "Start")))).into_any();
-        }
-        let content = (result::profile(state), buttons(submit(MAIN, "open", &script, "Run it")));
+        let content = buttons(submit(MAIN, "open", &script, "Run it"));
         return (heading("Before it runs", "Run it when you’re ready."), body(content)).into_any();
     };
     let options = (1..).zip(choices).map(|(number, Choice { value, html, note, .. }): (usize, _)| {
@@ -40,7 +37,7 @@ pub(super) fn predict(state: SceneState) -> AnyView {
             <div class="opts">{options.collect_view()}</div>
         </form>
         <div class="dock-foot">
-            <p class="dock-text">"Your guess starts the run, and a wrong one costs you nothing."</p>
+            <p class="dock-text">"Your guess starts the run."</p>
             {buttons(submit(QUIET, "open", &script, "Just run it"))}
         </div>
     };
@@ -61,6 +58,14 @@ pub(super) fn quoted<'a>(choices: impl Iterator<Item = &'a Choice>, joint: &str)
 }
 
 pub(super) fn stop(state: SceneState) -> AnyView {
+    if let Some(strike) = state.scene(|scene| scene.strike.clone()) {
+        let button = submit(MAIN, "go_on", &state.run_id().unwrap_or_default(), &strike);
+        return (
+            heading(&with_guess(state, "Stopped here"), "Now it’s your move."),
+            body(actions(state, vec![button])),
+        )
+            .into_any();
+    }
     let key = state.scene(|scene| scene.key.clone()).unwrap_or_default();
     let (run, help) = (state.run_id().unwrap_or_default(), key.hint.clone());
     let below = move |is_right| match is_right {

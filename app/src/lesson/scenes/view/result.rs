@@ -3,9 +3,9 @@
 use film::Picture;
 use leptos::prelude::*;
 
-use super::controls::{MAIN, QUIET, actions, body, button, heading, submit};
-use super::{explanation, questions, stepping};
-use crate::lesson::scenes::data::{ExerciseLink, LearnerState, Profile, SceneData};
+use super::controls::{MAIN, QUIET, actions, body, button, heading, open_hints, submit};
+use super::{activity, explanation, questions};
+use crate::lesson::scenes::data::{Activity, ExerciseLink, LearnerState, Profile, SceneData};
 use crate::lesson::scenes::state::SceneState;
 use crate::theatre::player::Pace;
 use crate::theatre::screening::RunStatus;
@@ -15,7 +15,14 @@ pub(super) fn keep(state: SceneState) -> AnyView {
     let (scene, learned) = (state.scene(SceneData::clone), state.learned.read());
     let text = |html: &str| view! { <div class="dock-text" inner_html=html.to_owned()></div> }.into_any();
     let Some(run) = &learned.run else {
-        return (heading("Done", &scene.title), body((text(&scene.after), actions(state, next(state))))).into_any();
+        let (head, score) = match &scene.activity {
+            Some(Activity::Tradeoffs(_)) => (heading("What to take away", &scene.headline), None),
+            Some(Activity::Quiz(questions)) => {
+                (heading("Done", &scene.title), Some(activity::score(&learned, questions)))
+            }
+            _ => (heading("Done", &scene.title), None),
+        };
+        return (head, body((text(&scene.after), score, actions(state, next(state))))).into_any();
     };
     let again = button(QUIET, "Watch again", move || state.player.rewind(Pace::Reading));
     if let Some(shown) = state.single_run() {
@@ -23,10 +30,14 @@ pub(super) fn keep(state: SceneState) -> AnyView {
         return (heading("One run by itself", &shown.label), body((text(&shown.after), actions(state, buttons))))
             .into_any();
     }
+    if scene.puzzle().is_some() {
+        let buttons = vec![submit(MAIN, "scene", &scene.id, "To the puzzle"), again];
+        return (heading("Your earlier run", &scene.title), body(actions(state, buttons))).into_any();
+    }
     let is_test = scene.picture == Picture::Test;
     let change = |class| submit(class, "test", "show", "Change my test");
     if let Some(hints) = learned.hints.as_ref().filter(|_| is_test) {
-        let content = (stepping::open_hints(hints), actions(state, vec![change(MAIN), again]));
+        let content = (open_hints(hints), actions(state, vec![change(MAIN), again]));
         return (heading("What happened", "This test doesn’t tell the two locks apart yet."), body(content)).into_any();
     }
     let mut buttons = next(state);
@@ -49,12 +60,8 @@ pub(super) fn retry(state: SceneState) -> AnyView {
     let (Some(RunStatus::Failed(why)), Some(run)) = (state.status(), state.learned.read().run.clone()) else {
         return ().into_any();
     };
-    let hints = state.learned.read().hints.as_ref().filter(|hints| hints.is_too_late).map(stepping::open_hints);
-    let (label, buttons) = match state.is_by_hand() {
-        true => ("What happened", vec![submit(MAIN, "open", &run.script, "Try again"), stepping::show_me(&run.script)]),
-        false => ("This run doesn’t count", vec![submit(MAIN, "open", &run.script, "Run again")]),
-    };
-    (heading(label, &escaped(&why)), body((hints, actions(state, buttons)))).into_any()
+    let again = submit(MAIN, "open", &run.script, "Run again");
+    (heading("This run doesn’t count", &escaped(&why)), body(actions(state, vec![again]))).into_any()
 }
 
 /// Answers the learner's prediction, as HTML.
@@ -67,7 +74,7 @@ fn correction(scene: &SceneData, learned: &LearnerState) -> Option<String> {
 }
 
 /// The introduction of the scene's strategy, if it has one.
-pub(super) fn profile(state: SceneState) -> Option<AnyView> {
+fn profile(state: SceneState) -> Option<AnyView> {
     let Profile { command, choose, beware } = state.scene(|scene| scene.profile.clone())?;
     let view = view! {
         <div class="profile">
@@ -81,6 +88,9 @@ pub(super) fn profile(state: SceneState) -> Option<AnyView> {
 
 /// The switch between the scenes that share the selected scene's tab.
 pub(super) fn switch(state: SceneState) -> Option<AnyView> {
+    if !continuations(state).is_empty() {
+        return None;
+    }
     let (selected, tab) = state.scene(|scene| Some((scene.id.clone(), scene.switch.clone()?.tab)))?;
     let option = |scene: &SceneData| {
         let label = scene.switch.clone().filter(|switch| switch.tab == tab)?.label;
@@ -91,6 +101,18 @@ pub(super) fn switch(state: SceneState) -> Option<AnyView> {
     Some(view! { <span class="seg switch" role="group" aria-label="Fault">{options}</span> }.into_any())
 }
 
+/// A button for each unseen scene that continues the selected one: it has the same tab, and no guess of its own.
+fn continuations(state: SceneState) -> Vec<AnyView> {
+    let learned = state.learned.read();
+    let tab = state.scene(|scene| scene.tab().to_owned());
+    let start = |scene: &SceneData| {
+        let switch = scene.switch.as_ref().filter(|switch| switch.tab == tab && scene.prediction.is_none())?;
+        let run = scene.runs.first().filter(|_| scene.id != learned.scene && !learned.is_complete(scene))?;
+        Some(submit(MAIN, "open", &run.script, &format!("What if {}?", switch.label)))
+    };
+    state.page(|page| page.scenes.iter().filter_map(start).collect())
+}
+
 fn next(state: SceneState) -> Vec<AnyView> {
     let mut buttons = onward(state);
     buttons.extend(next_scene(state).is_none().then(|| explanation::opener(QUIET, "Explanation")));
@@ -99,6 +121,14 @@ fn next(state: SceneState) -> Vec<AnyView> {
 
 /// The button to continue. After the step's last scene, also a link to its first exercise.
 pub(super) fn onward(state: SceneState) -> Vec<AnyView> {
+    let shortcut = state.page(|page| page.shortcut.clone());
+    if let Some(next) = shortcut.filter(|shortcut| shortcut.from == state.learned.read().scene) {
+        return vec![view! { <a class=MAIN href=next.path>{format!("Next: {}", next.title)}</a> }.into_any()];
+    }
+    let continuations = continuations(state);
+    if !continuations.is_empty() {
+        return continuations;
+    }
     let exercise = state.page(|page| page.exercises.first().cloned()).filter(|_| next_scene(state).is_none());
     let exercise = exercise.map(|ExerciseLink { path, title, minutes }| {
         view! { <a class="btn" href=path title=title>{format!("Homework, {minutes} min")}</a> }.into_any()

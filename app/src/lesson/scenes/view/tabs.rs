@@ -120,7 +120,7 @@ fn status(
         _ if is_complete => format!("{} runs compared", scene.runs.len()),
         (Some(Phase::Watch), _) => "Running".to_owned(),
         (Some(Phase::Stop), _) => "Stopped for you".to_owned(),
-        (Some(Phase::Step | Phase::Activity), _) => "Your turn".to_owned(),
+        (Some(Phase::Activity), _) => "Your turn".to_owned(),
         _ if scene.is_hands_on() => "Try it yourself".to_owned(),
         _ if scene.activity.is_some() => "Not done yet".to_owned(),
         _ => "Not run yet".to_owned(),

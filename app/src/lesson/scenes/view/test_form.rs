@@ -3,6 +3,7 @@
 use leptos::prelude::*;
 
 use super::controls::{MAIN, QUIET, body, heading, radios, submit, submit_on_change};
+use super::test_code;
 use crate::lesson::scenes::data::{Choice, Picks, TestForm};
 use crate::lesson::scenes::state::SceneState;
 use crate::theatre::marks::{badge, header};
@@ -34,41 +35,28 @@ pub(super) fn form(state: SceneState) -> AnyView {
                 </div>
             </fieldset>
             <div class="test-picks">{radios("4. Say what must hold", &first.promise)}</div>
-            <div class="st-card test-file">
-                {header("file", "Your test as a file", submit(QUIET, "save", "test", "Save as file"))}
-                <pre tabindex="0" role="group" aria-label="Your test as a scenario file" inner_html=file></pre>
+            <div class="st-card test-code test-file">
+                {header("file", "Your test", submit(QUIET, "save", "test", "Save as file"))}
+                {reactive(move || test_code::listing(&state.learned.read().statements, None))}
+                <details>
+                    <summary>"Show it as a scenario file"</summary>
+                    <pre tabindex="0" role="group" aria-label="Your test as a scenario file" inner_html=file></pre>
+                </details>
             </div>
         </form>
     }
     .into_any()
 }
 
-/// The dock: the goal, the test as it stands, and the button that runs it.
-pub(super) fn dock(state: SceneState) -> AnyView {
-    let summary = memo(move || state.learned.read().test.as_ref().map(summary).unwrap_or_default());
+/// The dock: the goal, and the button that runs the test.
+pub(super) fn dock() -> AnyView {
     let content = view! {
-        <p class="reply" role="status" inner_html=summary></p>
-        <div class="dock-foot">
-            <p class="dock-text">"Would the bug show in that test? If you run it and it doesn’t, you’ll get a hint."</p>
-            <p class="acts">
-                <button class=MAIN form=ID name="test" value="run"><Icon name="play" />"Run my test against both locks"</button>
-                <button class="btn without-scripts" form=ID>"Update the file"</button>
-            </p>
-        </div>
+        <p class="acts">
+            <button class=MAIN form=ID name="test" value="run"><Icon name="play" />"Run my test"</button>
+            <button class="btn without-scripts" form=ID>"Update the code"</button>
+        </p>
     };
-    (heading("Your turn", "Change any of the choices above, so that only the broken lock fails."), body(content))
-        .into_any()
-}
-
-/// The test in two sentences, as HTML.
-fn summary(test: &TestForm) -> String {
-    let [strike, gap, promise] = [&test.strike, &test.gap, &test.promise].map(|picks| {
-        let chosen = picks.choices.iter().find(|choice| choice.value == picks.chosen);
-        chosen.map_or("", |choice| &choice.html)
-    });
-    format!(
-        "Your test so far: <b>{strike}</b>, <b>{gap}</b>. Then B gets the same tick. What must hold: <b>{promise}</b>."
-    )
+    (heading("Your turn", "Change the choices, so that the test fails only with the bug."), body(content)).into_any()
 }
 
 fn listing(test: &TestForm) -> AnyView {

@@ -1,4 +1,4 @@
-//! The bar above a board's stage: the goal, the ways to it, and what comes next.
+//! The panel that goes with a board's stage: the story and the goal, and after a win the conclusion and what comes next.
 
 use leptos::html::Section;
 use leptos::prelude::*;
@@ -7,7 +7,7 @@ use super::{Board, Hooks};
 use crate::run::components::button::{button, face, when};
 use crate::run::puzzle::{Command, PuzzleState, Round, Stand, Way};
 use crate::ui::icons::Icon;
-use crate::ui::{memo, reactive, rebuilt};
+use crate::ui::{memo, reactive, rebuilt, with_code};
 
 pub(super) fn bar(board: Board, hooks: Hooks) -> AnyView {
     let shown = board.shown;
@@ -22,6 +22,15 @@ pub(super) fn bar(board: Board, hooks: Hooks) -> AnyView {
     let kicker = memo(move || kicker(&shown.read()));
     let icon = |is_won| view! { <Icon name=if is_won { "check" } else { "flag" } /> }.into_any();
     let ways = memo(move || shown.read().ways.clone());
+    let conclusion = memo(move || shown.read().text.clone().filter(|_| is_won()));
+    let moral = move || conclusion.get().map(|text| view! { <p>{with_code(&text)}</p> });
+    // In the lesson, the button that has led here is gone.
+    Effect::new(move |_| {
+        let has_no_focus = matches!(document().query_selector(":focus"), Ok(None));
+        if let Some(bar) = bar.get().filter(|_| hooks.intro.is_some() && has_no_focus) {
+            _ = bar.focus();
+        }
+    });
     let show_me = move || {
         button("btn-quiet pz-show", move || face("", "Show me").enabled_if(is_free()), move || send(Command::ShowMe))
     };
@@ -37,11 +46,13 @@ pub(super) fn bar(board: Board, hooks: Hooks) -> AnyView {
     };
     let onward = move || view! { <div class="pz-onward">{hooks.onward.map(|onward| onward.run(()))}</div> }.into_any();
     view! {
-        <section class="panel pz-goal" class:won=is_won class:pz-remedy=move || shown.read().round == Round::Remedy node_ref=bar tabindex="-1" aria-label="Your goal">
+        <section class="panel pz-goal" class:won=is_won node_ref=bar tabindex="-1" aria-label="Your goal">
+            {when(move || !is_won(), move || hooks.intro.map(|intro| intro.run(())).into_any())}
             <div class="pz-aim">
                 <p class="pz-kicker" role="status">{rebuilt(is_won, icon)}{kicker}</p>
                 {when(move || !shown.read().goal.is_empty(), move || view! { <h2>{reactive(move || shown.read().goal.clone())}</h2> }.into_any())}
             </div>
+            <div class="pz-moral" role="status">{reactive(moral)}</div>
             {reactive(move || list(ways.get()))}
             <div class="pz-acts">
                 {when(move || !is_won() && shown.read().has_solution, show_me)}

@@ -22,8 +22,16 @@ pub(super) fn caption(board: Board) -> AnyView {
         Stand::Open | Stand::Solved | Stand::Prevented => None,
     };
     let text = memo(move || {
-        let judged = board.shown.read().text.clone().filter(|_| is_present());
-        board.busy_text().or(judged).unwrap_or_else(|| state.player.caption())
+        // The frames of a move pass quickly, so its sentence stands from the first of them on.
+        let latest = board.latest.read();
+        let sentence = if state.is_behind() {
+            None
+        } else if latest.is_won() || latest.text.is_none() {
+            latest.last_move.clone()
+        } else {
+            latest.text.clone()
+        };
+        board.busy_text().or(sentence).unwrap_or_else(|| state.player.caption())
     });
     let alert = move || {
         let notice = state.notice.get()?;

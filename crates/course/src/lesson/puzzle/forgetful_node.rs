@@ -1,4 +1,4 @@
-//! The puzzle of step 6: any two majorities share a node, which helps only as long as that node remembers its vote.
+//! A puzzle of step 6: any two majorities share a node, which helps only as long as that node remembers its vote.
 
 use domain::action::NextMove::{Pay, Run};
 use domain::action::{Action, Milestone, NodeAction};

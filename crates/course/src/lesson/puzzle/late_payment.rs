@@ -1,14 +1,15 @@
 //! The puzzle of step 8: a bank that remembers the highest fencing token stops a late payment only if it comes second.
 
 use domain::action::NextMove::{Pay, Run};
-use domain::action::{Action, Milestone};
+use domain::action::{Action, Fire, Milestone};
 use domain::guard::Guard;
 use domain::outcome::TickNote;
 use domain::setup::Setup;
 use domain::tool::Tool;
 
-use super::moves::{fire, step, strike};
+use super::moves::{step, strike};
 use super::{A, B, Move, Play, Puzzle, Remedy, Standing, Way, nightly};
+use crate::lesson::record::SCHEDULE;
 
 pub(super) const PUZZLE: Puzzle = Puzzle {
     id: "late-payment",
@@ -38,15 +39,11 @@ const FIRST: Way = Way {
 };
 
 fn opening() -> Vec<Action> {
+    let fire = |name: &str, again| {
+        Action::Fire(Fire { schedule: SCHEDULE.to_owned(), to: Some(vec![name.to_owned()]), again })
+    };
     let pause = Action::Pause(vec![A.to_owned()]);
-    vec![
-        fire(),
-        step(A, Some(Milestone::Effect)),
-        step(B, Some(Milestone::Done)),
-        pause,
-        Action::PassLease,
-        step(B, None),
-    ]
+    vec![fire(A, false), step(A, Some(Milestone::Effect)), pause, Action::PassLease, fire(B, true), step(B, None)]
 }
 
 fn judge(play: &Play) -> Standing {
@@ -54,8 +51,11 @@ fn judge(play: &Play) -> Standing {
         let text = "The bank saw token 1 and then token 2, so it had no reason to refuse either. A fencing token keeps payments in order, but it doesn’t count them.";
         FIRST.solved(text.to_owned())
     } else if play.tick.notes.contains(&TickNote::RepeatIgnored) {
-        let text = "Both payments carried the tick as their key, so the bank ignored the second. That works whichever of them comes first.";
-        Standing::Prevented(text.to_owned())
+        let is_late = play.tick.notes.contains(&TickNote::ByFormerHolder);
+        let first = if is_late { "A paid after losing the lock" } else { "B paid first" };
+        Standing::Prevented(format!(
+            "{first}. But both payments carried the tick as their key, so the bank ignored the second. That works whichever comes first."
+        ))
     } else if play.record.rejected(&play.tick.slot, Guard::MaxSeen).next().is_some() {
         Standing::DeadEnd(
             "B’s payment had shown the bank token 2, so it refused A’s token 1. In this order, the check works."

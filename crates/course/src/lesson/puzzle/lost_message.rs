@@ -14,7 +14,7 @@ const REDIS: &[Endpoint] = &[Endpoint::Redis(1)];
 pub(super) const PUZZLE: Puzzle = Puzzle {
     id: "lost-message",
     goal: "Lose one message, so that nobody pays",
-    situation: "Both replicas are about to ask for the lock. Step lets a message through, and the other two buttons lose it on its way there or back.",
+    situation: "Step lets a message through, and the other two buttons lose it on its way there or back.",
     setup: || without_retry("redis-set-nx"),
     opening: || vec![fire()],
     tools: &[Tool::LoseMessage],
@@ -55,7 +55,7 @@ fn judge(play: &Play) -> Standing {
     if play.is_never_paid() {
         return match lost[..] {
             [Fault::LoseReply { replica, .. }] => REPLY.solved(format!(
-                "Redis said yes, but {replica} never heard it, so its key kept everybody out. No answer doesn’t mean no, so after a timeout the lock library releases just in case, as a finally block would."
+                "Redis said yes, but {replica} never heard it, so its key kept everybody out. No answer doesn’t mean no, so after a timeout the lock library releases just in case."
             )),
             [Fault::Cut { replica, .. }] => PAYMENT.solved(format!(
                 "The lock worked, but the payment never arrived. {replica} can’t simply send it again, because a lost reply would look just the same."

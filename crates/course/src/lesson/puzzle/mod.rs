@@ -1,22 +1,26 @@
 //! Puzzles: a tick that the learner plays by hand, with a goal and a few of the lab's controls. How a puzzle stands is
 //! a pure function of the run's log, so any order of moves that reaches the goal counts.
 //!
-//! Each puzzle has a file, and is listed in [`ALL`]. A lesson step shows it through a task with [`Check::Puzzle`].
+//! Each puzzle is listed in [`ALL`]. A lesson step shows it through a task with [`Check::Puzzle`].
 
 mod break_it;
 mod forgetful_node;
+mod ignored_payment;
 mod late_payment;
+mod look_then_take;
 mod lost_message;
 mod moves;
 mod pay_twice;
 mod play;
+mod same_version;
+mod taking_turns;
 #[cfg(test)]
 mod tests;
 
 use domain::action::Action;
-use domain::event::RunKind;
+use domain::event::{CommandName, RunKind};
 use domain::guard::Guard;
-use domain::setup::Setup;
+use domain::setup::{Gated, Setup};
 use domain::tool::Tool;
 pub use moves::Move;
 use play::Play;
@@ -25,8 +29,14 @@ use super::scripts::CRON;
 use super::{Check, LessonStep, Record, STEPS, Task};
 
 pub const ALL: &[Puzzle] = &[
+    ignored_payment::PUZZLE,
+    taking_turns::PUZZLE,
+    look_then_take::BOTH_INSIDE,
+    look_then_take::ONE_COMMAND,
+    look_then_take::WHOLE_TICK,
     lost_message::PUZZLE,
     pay_twice::PUZZLE,
+    same_version::PUZZLE,
     forgetful_node::PUZZLE,
     late_payment::PUZZLE,
     break_it::SET_NX,
@@ -74,7 +84,7 @@ pub struct Remedy {
     pub title: &'static str,
 }
 
-/// How a run stands. The texts say what has happened, and why.
+/// How a run stands. The texts say what has happened, and why. They mark code with backticks.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Standing {
     Open,
@@ -141,4 +151,9 @@ fn nightly() -> Setup {
 
 fn without_retry(strategy: &str) -> Setup {
     Setup { strategy: strategy.into(), retry: false, ..nightly() }
+}
+
+/// For a lock that reads before it writes. The read is a move of its own.
+fn with_look(strategy: &str) -> Setup {
+    Setup { gated: Gated::Yes(vec![CommandName::Look]), ..without_retry(strategy) }
 }

@@ -5,8 +5,10 @@ use domain::event::CommandName;
 use domain::ids::Endpoint;
 use serde::{Deserialize, Serialize};
 
+use super::{A, B};
 use crate::lesson::record::SCHEDULE;
 
+pub(super) const LOOK: NextMove = NextMove::Send(CommandName::Look);
 pub(super) const ACQUIRE: NextMove = NextMove::Send(CommandName::Acquire);
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -65,6 +67,11 @@ pub(super) fn step(replica: &str, until: Option<Milestone>) -> Action {
 
 pub(super) fn steps(replica: &str, moves: &[NextMove]) -> Vec<Move> {
     moves.iter().map(|next| Move::step(replica, *next)).collect()
+}
+
+/// A makes each of these moves, and B makes it straight afterwards.
+pub(super) fn neck_and_neck(moves: &[NextMove]) -> Vec<Move> {
+    moves.iter().flat_map(|next| [Move::step(A, *next), Move::step(B, *next)]).collect()
 }
 
 pub(super) fn strike(replica: &str, action: fn(Vec<String>) -> Action) -> Move {

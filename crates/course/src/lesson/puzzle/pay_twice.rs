@@ -11,7 +11,7 @@ use super::{A, B, Move, Play, Puzzle, Standing, Way, nightly};
 pub(super) const PUZZLE: Puzzle = Puzzle {
     id: "pay-twice",
     goal: "Make this lease pay twice",
-    situation: "Both replicas have the tick. You decide who moves next, who stops, and when the lease runs out.",
+    situation: "You decide who moves next, who stops, and when the lease runs out.",
     setup: nightly,
     opening: || vec![fire()],
     tools: &[Tool::Pause, Tool::Crash, Tool::Lease],
@@ -24,7 +24,7 @@ const PAUSE: Way = Way {
     id: "long-pause",
     title: "Long pause",
     hints: &[
-        "A checks its lease only once. What if time passed right after that?",
+        "The check only helps if the lease runs out before it. What if it ran out right after?",
         "Step A until its next move is “pay”, and pause it there.",
         "With A paused before “pay”, let the lease run out. Let B pay, then resume A and step it.",
     ],
@@ -39,7 +39,7 @@ const CRASH: Way = Way {
     id: "crash-after-paying",
     title: "Crash after paying",
     hints: &[
-        "B retries until the tick is marked as done. When does A mark it?",
+        "B retries unless A gets to its end. What if A gets only nearly there?",
         "For a moment, A has paid and nobody but the bank knows.",
         "Step A until it has paid, and crash it. Let the lease run out, and step B.",
     ],

@@ -1,7 +1,7 @@
 //! What a puzzle's judge needs to know about the tick, and the endings that all puzzles share. Undo plays the other
 //! moves again on a new tick, so only the latest tick counts.
 
-use domain::event::Fault;
+use domain::event::{CommandName, Fault};
 use domain::machine::Outcome;
 use domain::outcome::{TickNote, TickOutcome, TickResult};
 
@@ -57,6 +57,17 @@ impl<'a> Play<'a> {
             .map(|attempt| attempt.replica.as_str())
     }
 
+    /// The first replica whose lease was over before it had started the job.
+    fn too_late_to_start(&self) -> Option<&'a str> {
+        let mut holders = self.attempts.iter().copied().filter(|attempt| attempt.granted.is_some());
+        holders.find(|attempt| attempt.outcome() == Some(Outcome::Skipped)).map(|attempt| attempt.replica.as_str())
+    }
+
+    /// How many replicas have had an answer to this command.
+    pub fn answers(&self, command: CommandName) -> usize {
+        self.attempts.iter().filter(|attempt| attempt.commands(command).any(|one| one.answered.is_some())).count()
+    }
+
     pub fn double(&self) -> Option<Double<'a>> {
         let payers = self.tick.payments.iter().filter_map(|payment| self.record.attempts.get(&payment.attempt));
         let mut payers: Vec<&AttemptRecord> = payers.collect();
@@ -83,7 +94,7 @@ impl<'a> Play<'a> {
             return Standing::OtherHarm(text.to_owned());
         };
         let payer = &payment.attempt.replica;
-        Standing::DeadEnd(match self.ended_as(Outcome::Lost) {
+        Standing::DeadEnd(match self.ended_as(Outcome::Lost).or_else(|| self.too_late_to_start()) {
             Some(loser) => format!("{loser} noticed in time that its lease was over, and stopped. Only {payer} paid."),
             None => format!("{payer} paid, and no replica will run this tick again."),
         })

@@ -2,30 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use domain::event::{EffectAnswer, Fault, ProcessName};
+use domain::event::EffectAnswer;
 use domain::guard::Guard;
 use domain::ids::Slot;
 use domain::judge::{Finding, Verdict};
-use domain::log_model::{Process, SettledEffect};
+use domain::log_model::SettledEffect;
 use domain::machine::LockState;
-use domain::setup::Setup;
 
-use super::{AttemptRecord, MAX_DELAY_US, Moment, Record, SCHEDULE, Span};
+use super::{AttemptRecord, Moment, Record, SCHEDULE};
 
 impl Record {
     /// Returns the verdict on the events logged so far.
     pub fn verdict(&self) -> Verdict {
         self.judge.verdict()
-    }
-
-    /// Returns the replicas that are ready and have not been killed, including paused ones.
-    pub fn alive(&self) -> Vec<&str> {
-        let alive = self.processes.iter().filter(|(_, _, process)| process.ready.is_some() && process.gone.is_none());
-        alive.map(|(replica, _, _)| replica).collect()
-    }
-
-    pub fn is_any_stopped(&self) -> bool {
-        self.processes.iter().any(|(_, _, process)| process.gone.is_none() && process.is_stopped)
     }
 
     /// Returns the slots of the job [`SCHEDULE`] in order, each with the time of its first attempt.
@@ -50,64 +39,15 @@ impl Record {
         attempts
     }
 
-    /// Returns all attempts to run the most recent slot.
-    pub fn newest(&self) -> Vec<&AttemptRecord> {
-        self.slots().last().map(|(slot, _)| self.of_slot(slot)).unwrap_or_default()
-    }
-
-    /// Returns the set-up with which `attempts` began, or `None` if they differ in strategy or guard. Returns the
-    /// current set-up if `attempts` is empty.
-    pub fn setup_of<'a>(&'a self, attempts: impl IntoIterator<Item = &'a AttemptRecord>) -> Option<&'a Setup> {
-        let mut setups = attempts.into_iter().map(|attempt| &attempt.setup);
-        let Some(first) = setups.next() else { return Some(&self.setup) };
-        setups.all(|other| other.strategy == first.strategy && other.guard == first.guard).then_some(first)
-    }
-
-    /// Returns the payments for `slot` that the bank accepted.
-    pub fn accepted<'a>(&'a self, slot: &'a Slot) -> impl Iterator<Item = &'a SettledEffect> {
-        let effects = self.settled.iter().filter(move |effect| effect.slot == *slot);
-        effects.filter(|effect| effect.answer == EffectAnswer::Accepted)
-    }
-
     /// Returns the payments for `slot` that the bank rejected because of the check `guard`.
     pub fn rejected<'a>(&'a self, slot: &'a Slot, guard: Guard) -> impl Iterator<Item = &'a SettledEffect> {
         let effects = self.settled.iter().filter(move |effect| effect.slot == *slot);
         effects.filter(move |effect| effect.answer == EffectAnswer::Rejected(guard))
     }
 
-    /// Whether a slot's result is final. Every replica that was ready for the slot must have finished or died. Delayed
-    /// events from the bank must also have had time to arrive.
-    pub fn is_closed(&self, slot: &Slot) -> bool {
-        let attempts = self.of_slot(slot);
-        let Some(first) = attempts.first() else { return false };
-        let mut ended_us = first.due.at_us;
-        for attempt in &attempts {
-            let gone = self.processes.get(&attempt.replica, attempt.incarnation).and_then(|process| process.gone);
-            let Some(ended) = attempt.finished.map(|(_, at)| at).or(gone) else { return false };
-            ended_us = ended_us.max(ended.at_us);
-        }
-        let has_tried = |replica: &str, incarnation: u32| {
-            attempts.iter().any(|attempt| attempt.replica == replica && attempt.incarnation == incarnation)
-        };
-        // If timers fire the slots, any ready replica may still start an attempt. If a scenario step fired the slot,
-        // all attempts have already started.
-        let is_any_missing = self.setup.cron
-            && self.processes.iter().any(|(replica, incarnation, process)| {
-                was_ready(process, first.due) && process.gone.is_none() && !has_tried(replica, incarnation)
-            });
-        !is_any_missing && (self.ended || self.now_us >= ended_us.saturating_add(MAX_DELAY_US))
-    }
-
     /// Returns the overlaps of critical sections that the log proves, leaving out those that are only suspected.
     pub fn overlaps(&self) -> Vec<Finding> {
         self.verdict().overlaps.into_iter().filter(|finding| finding.certain).collect()
-    }
-
-    /// Returns the pauses of `replica` that began while it held the lock, according to the store.
-    pub fn hits(&self, replica: &str) -> impl Iterator<Item = &Span> {
-        let is_pause =
-            move |what: &Fault| matches!(what, Fault::Pause { process: ProcessName::Replica(name) } if name == replica);
-        self.faults.iter().filter(move |span| is_pause(&span.what) && self.holder_at(span.began) == Some(replica))
     }
 
     /// Whether any fault began while a replica held the lock, according to the store.
@@ -116,7 +56,7 @@ impl Record {
     }
 
     /// Returns the replica that held the lock at `at`, according to the store.
-    pub fn holder_at(&self, at: Moment) -> Option<&str> {
+    fn holder_at(&self, at: Moment) -> Option<&str> {
         let before = self.lock_readings.iter().filter(|reading| reading.at.at_us <= at.at_us);
         let last = before.max_by_key(|reading| (reading.at.at_us, reading.at.seq))?;
         if last.state != LockState::Held {
@@ -130,19 +70,6 @@ impl Record {
         }
         Some(&owner.replica)
     }
-
-    /// Finds the first reading that shows a lock in `state`, and has not ended before `since_us`.
-    pub fn first_reported(&self, state: LockState, since_us: u64) -> Option<Moment> {
-        let readings = self.lock_readings.iter().filter(|reading| reading.state == state);
-        readings.map(|reading| reading.at).filter(|at| at.until_us >= since_us).min_by_key(|at| at.at_us)
-    }
-}
-
-/// Whether the process was ready to run a slot that became due at `due`. It must have been ready for more than
-/// [`MAX_DELAY_US`] by then, or it may have missed the slot.
-fn was_ready(process: &Process, due: Moment) -> bool {
-    let ready = process.ready.is_some_and(|ready| ready.at_us.saturating_add(MAX_DELAY_US) < due.at_us);
-    ready && process.gone.is_none_or(|gone| gone.at_us > due.at_us)
 }
 
 #[cfg(test)]

@@ -7,19 +7,27 @@ use crate::lesson::Record;
 use crate::lesson::scene::{self, Scene};
 
 pub(super) const SCENES: &[Scene] = &[
-    Scene::by_hand("version", &["h"], scene::NECK_AND_NECK),
-    Scene::new("lease", &["e"]),
-    Scene::new("claim", &["e"]),
-    Scene::new("key", &["e"]),
-    Scene::new("node", &["b", "e"]).stops(node_is_back, Part::Node(3)),
-    Scene::new("race", &["f"]),
-    Scene::new("earlier", &["f"]),
-    Scene::new("calm", &["g"]),
-    Scene::new("four", &["b"]),
-    Scene::new("pause", &["c"]),
+    Scene { result: scene::entries, ..Scene::new("partition", &["i/partition"]) }
+        .stops(second_replica_has_skipped, Part::Wire),
+    Scene::new("lives", &["i/lives"]),
+    Scene::new("gone", &["i/gone"]),
+    Scene::new("lease", &["e/lease"]),
+    Scene::new("claim", &["e/claim"]),
+    Scene::new("key", &["e/key"]),
+    Scene::new("node", &["b/three", "e/node"]).stops(node_is_back, Part::Node(3)),
+    Scene::new("race", &["f/race"]),
+    Scene::new("earlier", &["f/earlier"]),
+    Scene::new("calm", &["g/calm"]),
+    Scene::new("four", &["b/four"]),
+    Scene::new("pause", &["c/holding", "c/acquiring"]),
     Scene::new("locks", &[]),
-    Scene { result: takeover, ..Scene::new("cut", &["d"]) }.stops(second_replica_waits, Part::Store),
+    Scene { result: takeover, ..Scene::new("cut", &["d/unbounded", "d/bounded"]) }
+        .stops(second_replica_waits, Part::Store),
 ];
+
+fn second_replica_has_skipped(frame: &Frame) -> bool {
+    frame.replica("B").is_some_and(|b| b.state().is_final())
+}
 
 fn node_is_back(frame: &Frame) -> bool {
     frame.change == Change::StoreBack(Endpoint::Redis(3))

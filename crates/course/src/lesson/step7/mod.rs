@@ -5,19 +5,11 @@ mod scenes;
 #[cfg(test)]
 mod tests;
 
-use domain::event::Fault;
-
 use super::trial::Trial;
 use super::{Check, DONE_ONLY, Evaluation, LessonStep, Proof, Record, ScenarioRun, Task};
 
-/// How many times the run must kill a lock holder and have another replica take over.
-const MIN_TAKEOVERS: usize = 5;
-/// The longest takeover time that passes the task.
-const MAX_TAKEOVER_MS: u64 = 4000;
-
 pub(super) const STEP: LessonStep = LessonStep {
     number: 7,
-    minutes: 4,
     text: include_str!("text.md"),
     scripts: &[
         ("pause-too-late", include_str!("pause-too-late.toml")),
@@ -43,12 +35,7 @@ const TASKS: &[Task] = &[
         check: Check::OwnRuns(same_on_command_line),
     },
     Task { id: "c", marks: DONE_ONLY, hints: &["no-chaos", "once", "differs"], check: Check::OwnRuns(same_seed_twice) },
-    Task {
-        id: "d",
-        marks: DONE_ONLY,
-        hints: &["not-fired", "no-delay", "too-few", "nobody", "too-slow", "harm"],
-        check: Check::Log(takeovers),
-    },
+    Task::of_scenes("d", DONE_ONLY),
     Task::of_scenes("e", &["green"]),
     Task {
         id: "f",
@@ -132,34 +119,4 @@ fn same_seed_twice(runs: &[ScenarioRun]) -> Evaluation {
         }
     }
     Evaluation::hint(hint)
-}
-
-/// Checks a run that kills lock holders while the network is slow. Every takeover must finish within
-/// [`MAX_TAKEOVER_MS`], and every slot must be paid exactly once.
-fn takeovers(record: &Record) -> Evaluation {
-    if record.attempts.is_empty() {
-        return Evaluation::hint("not-fired");
-    }
-    if !record.faults.iter().any(|span| matches!(span.what, Fault::Delay { .. })) {
-        return Evaluation::hint("no-delay");
-    }
-    let kills = record.faults.iter().filter(|span| matches!(&span.what, Fault::Kill { .. })).count();
-    let verdict = record.verdict();
-    // The scenario adds its delay before any replica holds the lock, so every takeover follows a kill.
-    let taken: Vec<u64> = verdict.takeover_ms.iter().flatten().copied().collect();
-    if kills < MIN_TAKEOVERS {
-        return Evaluation::hint("too-few");
-    }
-    if taken.len() < MIN_TAKEOVERS {
-        return Evaluation::hint("nobody");
-    }
-    if taken.iter().any(|ms| *ms > MAX_TAKEOVER_MS) {
-        return Evaluation::hint("too-slow");
-    }
-    let slots = record.slots();
-    let closed = slots.iter().all(|(slot, _)| record.is_closed(slot) && record.accepted(slot).count() == 1);
-    match closed && record.overlaps().is_empty() {
-        true => Evaluation::proves(super::DONE, record.seq),
-        false => Evaluation::hint("harm"),
-    }
 }

@@ -1,21 +1,16 @@
-//! The scenes of lesson step 7. Defines where each one stops and how each run is summarized.
+//! The scenes of lesson step 7. Defines how each run is summarized.
 
-use film::{Film, Frame, Part, Picture, RunResult};
+use film::{Film, Picture, RunResult};
 
 use crate::lesson::Record;
 use crate::lesson::scene::Scene;
 use crate::lesson::trial::Trial;
 
 pub(super) const SCENES: &[Scene] = &[
-    Scene { result: test_result, ..Scene::new("green", &["e"]) }.stops(verdict_is_next, Part::Replica(0)),
-    Scene { result: test_result, picture: Picture::Test, ..Scene::new("test", &["f"]) },
-    Scene { result: takeovers, ..Scene::new("kills", &["d"]) },
+    Scene { result: test_result, ..Scene::new("green", &["e/green"]) },
+    Scene { result: test_result, picture: Picture::Test, ..Scene::new("test", &["f/failed", "f/held"]) },
+    Scene { result: takeovers, ..Scene::new("kills", &["d/done"]) },
 ];
-
-/// Whether B has finished while A is still paused. The scene stops here, before it reveals the test's verdict.
-fn verdict_is_next(frame: &Frame) -> bool {
-    frame.replica("A").is_some_and(|a| a.is_paused()) && frame.replica("B").is_some_and(|b| b.state().is_final())
-}
 
 /// Summarizes the run as a test. Unless the learner has built it, the test fails on any overlap.
 fn test_result(_: &Film, record: &Record) -> RunResult {

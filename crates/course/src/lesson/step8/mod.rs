@@ -4,9 +4,7 @@ mod scenes;
 #[cfg(test)]
 mod tests;
 
-use domain::guard::Guard;
-
-use super::{Check, DONE_ONLY, Evaluation, LessonStep, MatrixAnswer, Proof, Record, Task};
+use super::{Check, DONE_ONLY, Evaluation, LessonStep, MatrixAnswer, Task};
 
 /// The number of matrix cells that must be predicted before they are measured.
 const MIN_PREDICTED: usize = 12;
@@ -17,7 +15,6 @@ const REQUIRED_FAULTS: [&str; 4] = ["crash-while-holding", "pause-past-lease", "
 
 pub(super) const STEP: LessonStep = LessonStep {
     number: 8,
-    minutes: 6,
     text: include_str!("text.md"),
     scripts: &[
         ("stale-first", include_str!("stale-first.toml")),
@@ -36,12 +33,7 @@ const TASKS: &[Task] = &[
         hints: &["nothing-said", "nothing-run", "too-few"],
         check: Check::Matrix(predicted),
     },
-    Task {
-        id: "b",
-        marks: &["none", "max-seen", "current-epoch", "unique-slot"],
-        hints: &["not-fired", "under-way", "other-order", "next"],
-        check: Check::Log(stale_effect_first),
-    },
+    Task::of_scenes("b", &["none", "max-seen", "current-epoch", "unique-slot"]),
     Task {
         id: "c",
         marks: DONE_ONLY,
@@ -65,34 +57,7 @@ fn predicted(cells: &[MatrixAnswer]) -> Evaluation {
     }
 }
 
-/// Checks that the stale payment of the former holder A reached the bank before B's payment. The task needs one such
-/// run for each [`Guard`], and one run with no guard.
-fn stale_effect_first(record: &Record) -> Evaluation {
-    let attempts = record.newest();
-    let of = |replica: &str| attempts.iter().find(|attempt| attempt.replica == replica);
-    let (Some(a), Some(b)) = (of("A"), of("B")) else { return Evaluation::hint("not-fired") };
-    let (Some(_), Some((_, end)), Some(slot)) = (a.finished, b.finished, &a.slot) else {
-        return Evaluation::hint("under-way");
-    };
-    // The task requires that A's payment reaches the bank before B's, but after B got the lock.
-    let first = record.settled.iter().filter(|settled| settled.slot == *slot).min_by_key(|settled| settled.at.at_us);
-    let granted = b.granted.as_ref().map_or(u64::MAX, |grant| grant.at.at_us);
-    let is_stale_first = first.is_some_and(|settled| settled.attempt.replica == "A" && settled.at.at_us > granted);
-    let mark = match a.setup.guard[..] {
-        _ if a.setup.guard != b.setup.guard => return Evaluation::hint("next"),
-        [] => "none",
-        [Guard::MaxSeen] => "max-seen",
-        [Guard::CurrentEpoch] => "current-epoch",
-        [Guard::UniqueSlot] => "unique-slot",
-        _ => return Evaluation::hint("next"),
-    };
-    if !is_stale_first || record.hits("A").next().is_none() {
-        return Evaluation::hint("other-order");
-    }
-    Evaluation { proved: vec![Proof::new(mark, end.seq)], hint: Some("next") }
-}
-
-/// Checks that the failure matrix has a combination of strategy and [`Guard`] that withstood all [`REQUIRED_FAULTS`].
+/// Checks that the failure matrix has a combination of strategy and guard that withstood all [`REQUIRED_FAULTS`].
 fn covers_required_faults(cells: &[MatrixAnswer]) -> Evaluation {
     let is_guarded = |cell: &&MatrixAnswer| {
         cell.guard != "none" && cell.strategy != "none" && REQUIRED_FAULTS.contains(&cell.script.as_str())

@@ -5,9 +5,9 @@ use film::{Frame, Part};
 use crate::lesson::scene::Scene;
 
 pub(super) const SCENES: &[Scene] = &[
-    Scene::new("token", &["e", "f"]),
-    Scene::new("guards", &["b"]),
-    Scene::new("crash", &["e"]).stops(late_payment_was_refused, Part::Bank),
+    Scene::new("token", &["e/token", "f/token"]),
+    Scene::new("guards", &["b/none", "b/max-seen", "b/current-epoch", "b/unique-slot"]),
+    Scene::new("crash", &["e/crash"]).stops(late_payment_was_refused, Part::Bank),
 ];
 
 fn late_payment_was_refused(frame: &Frame) -> bool {

@@ -1,5 +1,4 @@
-use crate::lesson::MatrixAnswer;
-use crate::lesson::test_log::*;
+use crate::lesson::{Check, Evaluation, MatrixAnswer, step};
 
 fn check(task: &str, cells: &[MatrixAnswer]) -> Evaluation {
     let Check::Matrix(check) = step(8).unwrap().task(task).unwrap().check else { panic!("task {task}") };
@@ -37,17 +36,4 @@ fn one_strategy_with_one_guard_must_cover_all_required_faults() {
 fn five_right_answers_pass_the_quiz() {
     let Check::Quiz(quiz) = step(8).unwrap().task("d").unwrap().check else { panic!("no quiz") };
     assert_eq!((quiz(0).hint, quiz(4).hint, quiz(5).proved.len()), (Some("unanswered"), Some("too-few"), 1));
-}
-
-#[test]
-fn a_guard_set_after_the_last_attempt_is_ignored() {
-    let mut log = Log::new("lesson/8/ladder", Setup::default());
-    log.due(10, "A.1.1", 1).due(11, "B.1.1", 1).store_reports(20, LockState::Held, Some("A.1.1"));
-    let pause = Fault::Pause { process: ProcessName::Replica("A".to_owned()) };
-    log.fault(30, 1, pause.clone(), true).granted(40, "B.1.1", &[]).fault(50, 1, pause, false);
-    log.settled(60, "A.1.1", 1, EffectAnswer::Accepted).settled(70, "B.1.1", 1, EffectAnswer::Accepted);
-    log.finished(80, "A.1.1", 1, Outcome::Executed).finished(81, "B.1.1", 1, Outcome::Executed);
-    assert_eq!(log.proved("8b"), ["none"]);
-    log.set(90, SetupChange { guard: Some(vec![Guard::MaxSeen]), ..SetupChange::default() });
-    assert_eq!(log.proved("8b"), ["none"]);
 }

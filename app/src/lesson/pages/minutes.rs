@@ -1,0 +1,89 @@
+//! Computes from a scene's text how long it takes a learner who makes no mistake. Code and labels on the stage count as
+//! part of the picture, and captions count for as long as they are shown.
+
+use course::lesson::minutes::{Effort, WORDS_PER_CONCLUSION, WORDS_PER_MOVE, words};
+use course::lesson::puzzle::{self, Puzzle};
+use course::lesson::trial::{BUGS, GAPS, PROMISES, STRIKES, Trial};
+use film::{Beat, Picture};
+
+use super::{Lesson, Text};
+use crate::lesson::scenes::data::{Activity, Question, SceneData};
+use crate::theatre::player::cut_ms;
+
+/// The words in the table of trade-offs. The server makes that table, and its test checks this number.
+pub const TRADEOFF_WORDS: usize = 300;
+/// The words on the button that leads on.
+const NEXT_WORDS: usize = 4;
+
+/// The minutes of a step without its extras, rounded.
+pub fn of_step(number: u8) -> u8 {
+    (Lesson::step(number).map_or(0.0, step_seconds) / 60.0).round() as u8
+}
+
+pub(super) fn step_seconds(text: &Text) -> f64 {
+    text.page.scenes.iter().filter(|scene| !scene.is_extra).map(|scene| scene_seconds(text, scene)).sum()
+}
+
+pub(super) fn scene_seconds(text: &Text, scene: &SceneData) -> f64 {
+    let results = scene.runs.iter().map(|run| &run.after);
+    let texts = [&scene.html, &scene.headline, &scene.after].into_iter().chain(&scene.strike).chain(results);
+    // The scenes of one tab share their picture.
+    let has_new_picture = scene.tab() == scene.id && !matches!(scene.activity, Some(Activity::Quiz(_)));
+    let mut effort = Effort {
+        words: NEXT_WORDS + texts.map(|text| words(text)).sum::<usize>(),
+        clicks: 1 + usize::from(scene.strike.is_some()),
+        pictures: usize::from(has_new_picture),
+        puzzles: 0,
+    };
+    let mut beats = text.beats.get(&scene.id).cloned().unwrap_or_default();
+    if let Some(question) = &scene.prediction {
+        effort.words += question_words(question) + question.choices.iter().map(|one| words(&one.note)).sum::<usize>();
+        effort.clicks += 1;
+    }
+    scene.key.iter().for_each(|question| add_question(&mut effort, question));
+    match &scene.activity {
+        Some(Activity::Quiz(questions)) => questions.iter().for_each(|question| add_question(&mut effort, question)),
+        Some(Activity::Puzzle(id)) => puzzle::find(id).iter().for_each(|puzzle| add_puzzle(&mut effort, puzzle)),
+        Some(Activity::Tradeoffs(_)) => effort.words += TRADEOFF_WORDS,
+        None if scene.picture == Picture::Test => {
+            add_test_form(&mut effort);
+            beats = Trial::default().beats(&[]);
+        }
+        _ => {}
+    }
+    effort.seconds() + beats.iter().map(|Beat { caption, .. }| cut_ms(caption) / 1000.0).sum::<f64>()
+}
+
+fn question_words(question: &Question) -> usize {
+    words(&question.html) + question.choices.iter().map(|choice| words(&choice.html)).sum::<usize>()
+}
+
+/// The learner answers, reads the reply, and goes on.
+fn add_question(effort: &mut Effort, question: &Question) {
+    let reply = words(&question.after) + question.right().map(|choice| words(&choice.note)).sum::<usize>();
+    effort.words += question_words(question) + reply;
+    effort.clicks += 2;
+}
+
+fn add_puzzle(effort: &mut Effort, puzzle: &Puzzle) {
+    let moves = puzzle.ways.first().and_then(|way| way.solution).map_or(0, |solution| solution().len());
+    effort.words += words(puzzle.goal) + words(puzzle.situation) + moves * WORDS_PER_MOVE + WORDS_PER_CONCLUSION;
+    effort.clicks += moves;
+    effort.puzzles += 1;
+    if let Some(remedy) = &puzzle.remedy {
+        // A move that is played back has about two captions.
+        effort.words += words(remedy.button) + words(remedy.title) + 2 * moves * WORDS_PER_MOVE + WORDS_PER_CONCLUSION;
+        effort.clicks += 1;
+    }
+}
+
+/// The learner reads all choices, moves the fault, and runs the test.
+fn add_test_form(effort: &mut Effort) {
+    effort.words += BUGS.iter().map(|pick| words(pick.text)).sum::<usize>();
+    effort.words += STRIKES.iter().map(|pick| words(pick.text)).sum::<usize>();
+    effort.words += GAPS.iter().map(|pick| words(pick.text)).sum::<usize>();
+    effort.words += PROMISES.iter().map(|pick| words(pick.text)).sum::<usize>();
+    effort.clicks += 2;
+    effort.pictures += 1;
+    effort.puzzles += 1;
+}

@@ -1,0 +1,117 @@
+//! The puzzles of step 3: a lock that looks and takes in two commands lets both replicas in, and one command does not.
+
+use domain::action::NextMove::{Pay, Release, Run};
+use domain::machine::Outcome;
+use domain::setup::Setup;
+
+use super::moves::{ACQUIRE, LOOK, fire, neck_and_neck, steps};
+use super::{A, Play, Puzzle, Standing, Way, with_look, without_retry};
+
+const TWO_COMMANDS: &str = "redis-set-nx/look-then-take";
+
+pub(super) const BOTH_INSIDE: Puzzle = Puzzle {
+    id: "both-inside",
+    goal: "Get both replicas into the critical section",
+    situation: "Both replicas are about to look at the key.",
+    setup: || with_look(TWO_COMMANDS),
+    opening: || vec![fire()],
+    tools: &[],
+    ways: &[GAP],
+    remedy: None,
+    judge: judge_both_inside,
+};
+
+const GAP: Way = Way {
+    id: "gap",
+    title: "Both look first",
+    hints: &[
+        "What does each replica have to hear before it goes on?",
+        "Let both of them look before either one writes.",
+        "Step A and B in turn, three times each.",
+    ],
+    solution: Some(|| neck_and_neck(&[LOOK, ACQUIRE, Run])),
+};
+
+fn judge_both_inside(play: &Play) -> Standing {
+    let last_entry_us = play.attempts.iter().try_fold(0, |last, attempt| Some(attempt.entered_us()?.max(last)));
+    let first_exit_us = play.attempts.iter().filter_map(|attempt| attempt.left_us()).min();
+    if play.attempts.len() == 2 && last_entry_us.is_some_and(|entry_us| entry_us < first_exit_us.unwrap_or(u64::MAX)) {
+        let text = "Both got in through the gap between `GET` and `SET`, so there’s no mutual exclusion. The gap is tiny, but both timers fire at 02:00, so they’re aiming right at it.";
+        return GAP.solved(text.to_owned());
+    }
+    if let Some(name) = play.ended_as(Outcome::Skipped) {
+        return Standing::DeadEnd(format!("{name} looked when the other token was already there, so it stays out."));
+    }
+    released_too_soon(play)
+}
+
+pub(super) const ONE_COMMAND: Puzzle = Puzzle {
+    id: "one-command",
+    goal: "Try your trick again, and let both ask",
+    situation: "Both replicas are about to ask for the lock.",
+    setup: || without_retry("redis-set-nx"),
+    opening: || vec![fire()],
+    tools: &[],
+    ways: &[REFUSAL],
+    remedy: None,
+    judge: judge_one_command,
+};
+
+const REFUSAL: Way = Way {
+    id: "refusal",
+    title: "The second is refused",
+    hints: &[
+        "A lock only matters if somebody asks while it’s held.",
+        "Let both of them ask before either one releases.",
+        "Step A once, and then B.",
+    ],
+    solution: Some(|| neck_and_neck(&[ACQUIRE])),
+};
+
+fn judge_one_command(play: &Play) -> Standing {
+    if play.ended_as(Outcome::Skipped).is_some() {
+        let text = "One command leaves no gap. Redis runs one at a time, so one of them has to come second, and gets nil. Every lock that gives you mutual exclusion has a single step like this at its heart.";
+        return REFUSAL.solved(text.to_owned());
+    }
+    released_too_soon(play)
+}
+
+fn released_too_soon(play: &Play) -> Standing {
+    match play.ended_as(Outcome::Executed) {
+        Some(name) if play.double().is_none() => {
+            Standing::DeadEnd(format!("{name} has released the lock and is done, so the two can’t meet any more."))
+        }
+        _ => play.otherwise(),
+    }
+}
+
+pub(super) const WHOLE_TICK: Puzzle = Puzzle {
+    id: "whole-tick",
+    goal: "Take A through one tick",
+    situation: "A has the tick, and nobody to compete with.",
+    setup: || Setup { replicas: vec![A.to_owned()], ..with_look(TWO_COMMANDS) },
+    opening: || vec![fire()],
+    tools: &[],
+    ways: &[ALONE],
+    remedy: None,
+    judge: judge_whole_tick,
+};
+
+const ALONE: Way = Way {
+    id: "alone",
+    title: "From tick to release",
+    hints: &[
+        "A is waiting for you.",
+        "Each press of Step runs the marked line.",
+        "Keep pressing Step until A has released the lock.",
+    ],
+    solution: Some(|| steps(A, &[LOOK, ACQUIRE, Run, Pay, Release])),
+};
+
+fn judge_whole_tick(play: &Play) -> Standing {
+    if play.ended_as(Outcome::Executed).is_none() {
+        return play.otherwise();
+    }
+    let text = "It took four trips over the network, and between any two, another replica can get its turn. The release is a script (`EVAL`), so that it deletes only A’s own token.";
+    ALONE.solved(text.to_owned())
+}

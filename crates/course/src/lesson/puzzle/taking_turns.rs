@@ -1,0 +1,41 @@
+//! The puzzle of step 2: a lock that has been released does not remember the tick.
+
+use domain::action::NextMove::{Pay, Release, Run};
+use domain::machine::Outcome;
+
+use super::moves::{ACQUIRE, fire, steps};
+use super::{A, B, Play, Puzzle, Standing, Way, without_retry};
+
+pub(super) const PUZZLE: Puzzle = Puzzle {
+    id: "taking-turns",
+    goal: "Get this tick paid twice, in spite of the lock",
+    situation: "Nothing will crash tonight. You only decide who moves next.",
+    setup: || without_retry("pg-lease"),
+    opening: || vec![fire()],
+    tools: &[],
+    ways: &[TIMER],
+    remedy: None,
+    judge,
+};
+
+const TIMER: Way = Way {
+    id: "late-timer",
+    title: "Late timer",
+    hints: &[
+        "The lock only says no while somebody holds it.",
+        "What if B’s timer fires a little late?",
+        "Step A until it has released the lock, and only then step B.",
+    ],
+    solution: Some(|| [steps(A, &[ACQUIRE, Run, Pay, Release]), steps(B, &[ACQUIRE, Run, Pay])].concat()),
+};
+
+fn judge(play: &Play) -> Standing {
+    if play.double().is_some() {
+        let text = "A released lock has forgotten the tick, so a late timer is all it takes. ShedLock’s `lockAtLeastFor` keeps the lock longer, which covers a small delay. To stop every repeat, you need a claim or a key.";
+        return TIMER.solved(text.to_owned());
+    }
+    match play.ended_as(Outcome::Skipped) {
+        Some(name) => Standing::DeadEnd(format!("{name} asked while the lock was held, so it has skipped this tick.")),
+        None => play.otherwise(),
+    }
+}

@@ -1,0 +1,79 @@
+//! Says in one sentence what came of a learner's move. A move has up to six frames, which pass too quickly to be read.
+
+use domain::event::Fault;
+use domain::ids::Endpoint;
+use domain::machine::TaskState;
+use domain::strategy::Anchor;
+
+use crate::caption::capitalized;
+use crate::{Change, Film, Frame, Verb, endpoint_title, span};
+
+impl Film {
+    /// Sums up the frames from the event `seq` on.
+    pub fn sentence_since(&self, seq: u64) -> String {
+        let first = self.first(|frame| frame.seq >= seq).unwrap_or(self.frames.len());
+        let frames = &self.frames[first..];
+        if let Some(sentence) = lost_message(frames) {
+            return sentence;
+        }
+        let Some((main, last)) = frames.iter().max_by_key(|frame| weight(frame.change)).zip(frames.last()) else {
+            return "That move changes nothing on the stage.".to_owned();
+        };
+        let name = main.who.first().map_or("", String::as_str);
+        let replica = last.replica(name).cloned().unwrap_or_default();
+        let clause = main.caption.trim_end_matches('.');
+        match main.change {
+            Change::TimeSkips(ms) => format!("The clock moves on by {}, but no lease runs out.", span(ms)),
+            Change::Starts if last.running() > 1 => format!("{name} starts the job too, so now both are running it."),
+            Change::Starts if replica.marker == Some(Anchor::Pay) => {
+                format!("{name} adds up the invoices, and is ready to pay.")
+            }
+            Change::Replied(Verb::Look | Verb::Acquire, _) if replica.plans_retry => {
+                format!("{clause}, and {name} will retry later.")
+            }
+            Change::Replied(Verb::Look | Verb::Acquire, _) if replica.state() == TaskState::Skipped => {
+                format!("{clause}, and {name} skips the tick.")
+            }
+            _ => main.caption.clone(),
+        }
+    }
+}
+
+/// How much a change says about the result of its move. Among equals, the later frame counts.
+fn weight(change: Change) -> u8 {
+    match change {
+        Change::Replied(Verb::Pay, _) => 6,
+        Change::Expired | Change::GivesUp | Change::StoreBack(_) => 5,
+        Change::Replied(Verb::Upkeep(_), _) => 2,
+        Change::Replied(..) | Change::Checked => 4,
+        Change::Ends | Change::Sent(_) | Change::Due => 1,
+        Change::TimeSkips(_) | Change::TimePasses | Change::StoreChanged => 0,
+        _ => 3,
+    }
+}
+
+/// The sentence of a move that sends a message and loses it, or its reply.
+fn lost_message(frames: &[Frame]) -> Option<String> {
+    let verb = frames.iter().find_map(|frame| match frame.change {
+        Change::Sent(verb) => Some(verb),
+        _ => None,
+    })?;
+    let last = frames.last()?;
+    match frames.first()?.news.first()? {
+        Fault::Cut { replica, endpoint } => {
+            let to = endpoint_title(*endpoint);
+            Some(format!("{replica}’s request never reaches {to}, and all that {replica} sees is a timeout."))
+        }
+        Fault::LoseReply { replica, endpoint } => {
+            let done = match verb {
+                Verb::Acquire if last.store.is_held_by(replica) => format!("gives {replica} the lock"),
+                Verb::Acquire => "says no".to_owned(),
+                _ if *endpoint == Endpoint::Bank => "gets the payment".to_owned(),
+                _ => "runs the command".to_owned(),
+            };
+            let from = capitalized(endpoint_title(*endpoint));
+            Some(format!("{from} {done}, but the reply is lost, so {replica} can’t tell."))
+        }
+        _ => None,
+    }
+}
