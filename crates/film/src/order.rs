@@ -7,6 +7,7 @@
 use std::collections::HashMap;
 use std::mem::discriminant;
 
+use domain::action::Action;
 use domain::event::{CommandName, Event, Kind, ProcessState, Source};
 use domain::machine::{LockState, TaskState};
 
@@ -33,6 +34,9 @@ pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(
         let (at_us, event) = timed[index];
         if let (true, Source::Store(store)) = (is_reading(event), &event.source) {
             let recent = timed[..index].iter().rev().take_while(|(before_us, _)| at_us - before_us <= MAX_LAG_US);
+            // What the store says after a skip of time was not true before it.
+            let recent = recent
+                .take_while(|(_, event)| !matches!(event.kind, Kind::StepBegan { action: Action::Elapse { .. }, .. }));
             let grant = confirmed_grants.get(&event.seq).copied();
             let answer = grant.or_else(|| reply_for_reading(event, recent.map(|(_, event)| *event)));
             let shown_us = next_reading_us.entry((*store, discriminant(&event.kind))).or_insert(at_us);
@@ -150,7 +154,8 @@ fn reply_for_reading<'a>(reading: &Event, mut recent: impl Iterator<Item = &'a E
             let own: Vec<&Event> = recent.filter(|event| event.replica() == Some(&owner.replica)).collect();
             let grant =
                 own.iter().find(|event| matches!(&event.kind, Kind::Granted { attempt, .. } if attempt == owner));
-            grant.copied().or_else(|| latest_reply(own.into_iter(), &[CommandName::Acquire]))
+            let renewal = latest_reply(own.iter().copied(), &[CommandName::Renew]);
+            renewal.or(grant.copied()).or_else(|| latest_reply(own.into_iter(), &[CommandName::Acquire]))
         }
         (Kind::Key { value: Some(value), .. }, Source::Store(node)) => recent.find(|event| match &event.kind {
             Kind::Granted { token, nodes, .. } => token.0 == *value && nodes.contains(node),

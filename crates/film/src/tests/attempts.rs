@@ -199,3 +199,20 @@ fn a_row_lock_that_outlives_its_replica_keeps_its_holder() {
     log.holds(10, "A.1.1", 1).strike(500, "kill", "A").store_reports(900, LockState::Held, None);
     assert!(last(&log).store.is_held_by("A"));
 }
+
+#[test]
+fn a_renewal_after_skipped_time_does_not_lengthen_the_first_lease() {
+    let mut log = under("pg-lease");
+    let has_ten_minutes = |log: &mut Log, ms| {
+        log.store_reports(ms, LockState::Held, Some("A.1.1"));
+        let Kind::StoreSays { ttl_ms, .. } = &mut log.events.last_mut().unwrap().kind else { unreachable!() };
+        *ttl_ms = Some(600_000);
+    };
+    let one_row = || Reply::Rows { affected: 1, row: Vec::new() };
+    log.due(10, "A.1.1", 1).command(15, "A.1.1", "acquire", one_row()).granted(16, "A.1.1", &[Endpoint::Postgres]);
+    has_ten_minutes(log.entered(17, "A.1.1"), 18);
+    log.step(20, json!(domain::action::Action::Elapse { ms: 200_000 })).command(30, "A.1.1", "renew", one_row());
+    has_ten_minutes(&mut log, 31);
+    let left = film(&log).frames.into_iter().filter_map(|frame| frame.store.holder()?.left_ms(frame.time_ms));
+    assert_eq!(left.map(seconds).collect::<Vec<_>>(), ["10 min", "7 min", "10 min"]);
+}
