@@ -137,10 +137,15 @@ fn code(bench: Bench) -> Vec<CodeLine> {
 
 pub fn night(bench: Bench, night: Incident, runs: &Runs, mut film: Film, steps: Vec<StepProgress>) -> NightPage {
     film.scenery.lines = listing::on_stage(runs.switches);
+    let is_midway = bench.goal != Goal::Free && bench.switches != Switches::default();
     NightPage {
         steps,
         // A link that sets the switches also frees them, which watching one's own night must not do.
-        back: if runs.switches == bench.switches { PATH.to_owned() } else { format!("{PATH}?on={}", runs.switches) },
+        back: if runs.switches == bench.switches || is_midway {
+            PATH.to_owned()
+        } else {
+            format!("{PATH}?on={}", runs.switches)
+        },
         facts: facts(runs.switches).map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
         nights: NIGHTS.map(|night| runs.line(night, None)).into(),
         shown: runs.line(night, None),
