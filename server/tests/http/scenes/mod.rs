@@ -183,7 +183,7 @@ fn a_test_counts_only_if_it_tells_the_locks_apart() {
         if choices[2] == "work" {
             let end = learned.show.reels[1].frames.last().unwrap();
             assert_eq!(end.replicas[0].state(), TaskState::Lost, "the fixed lock's check stops A");
-            let said = "With the bug A deletes B’s key, and without it A stops at its check.";
+            let said = "With the bug A deletes B’s key, and without it A leaves B’s key alone.";
             assert!(learned.show.cuts.iter().any(|cut| cut.caption == said), "{:#?}", learned.show.cuts);
         }
         let given = learned.hints.map(|hints| hints.texts[0].clone()).unwrap_or_default();

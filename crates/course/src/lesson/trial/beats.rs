@@ -2,9 +2,20 @@
 
 use domain::machine::TaskState;
 use domain::strategy::Anchor;
-use film::{Beat, Change, Film, Moment};
+use film::{Answer, Beat, Change, Film, Moment, Verb};
 
 use super::{Strike, Trial};
+
+/// What A does when it has woken up.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Deed {
+    IsTurnedAway,
+    StopsAtCheck,
+    Pays,
+    PaysAndDeletes,
+    Deletes,
+    LeavesKeyAlone,
+}
 
 impl Trial {
     /// `films` are the runs with the bug and without it, as far as they have come.
@@ -33,7 +44,9 @@ impl Trial {
         ];
         if self.strike.value == Strike::Pause {
             beats.push(beat("A", Moment::Resumed, "A wakes up.", &["resume(A);"]));
-            beats.push(beat("A", Moment::Ends, &compare(films), &["runToEnd(A);"]));
+            if self.gap.value.before.is_some() {
+                beats.push(beat("A", Moment::Ends, &compare(films), &["runToEnd(A);"]));
+            }
         }
         let end = ["runToEnd(B);", self.promise.value.assertion];
         beats.push(beat("", Moment::End, "B pays, and the test checks what must hold.", &end));
@@ -47,25 +60,46 @@ fn beat(replica: &str, moment: Moment, caption: &str, code: &[&str]) -> Beat {
 }
 
 fn compare(films: &[Film]) -> String {
-    match &films.iter().filter_map(after_the_pause).collect::<Vec<_>>()[..] {
-        [broken, sound] if broken == sound => format!("In both runs, A {broken}."),
-        [broken, sound] => format!("With the bug A {broken}, and without it A {sound}."),
-        _ => "A runs to its end.".to_owned(),
+    let [broken, mut sound] = films.iter().filter_map(Deed::of).collect::<Vec<_>>()[..] else {
+        return "A runs to its end.".to_owned();
+    };
+    if broken == sound {
+        return format!("In both runs, A {}.", broken.words());
     }
+    // Both locks have the check then, and only their releases differ.
+    if broken == Deed::Deletes {
+        sound = Deed::LeavesKeyAlone;
+    }
+    format!("With the bug A {}, and without it A {}.", broken.words(), sound.words())
 }
 
-/// What A did when it had woken up. `None` until it has finished.
-fn after_the_pause(film: &Film) -> Option<&'static str> {
-    let frames = &film.frames[film.first(|frame| frame.shows(Change::Resumed, "A"))?..];
-    let end = frames.iter().find(|frame| frame.replica("A").is_some_and(|a| a.state().is_final()))?;
-    let pays = end.bank.has_paid("A") && !frames[0].bank.has_paid("A");
-    let deletes = !end.store.is_held_by("B");
-    Some(match end.replica("A")?.state() {
-        TaskState::Skipped => "is turned away, because B has the lock",
-        _ if pays && deletes => "pays and deletes B’s key",
-        _ if pays => "pays",
-        _ if deletes => "deletes B’s key",
-        TaskState::Lost => "stops at its check",
-        _ => "leaves B’s key alone",
-    })
+impl Deed {
+    /// `None` until A has finished.
+    fn of(film: &Film) -> Option<Deed> {
+        let frames = &film.frames[film.first(|frame| frame.shows(Change::Resumed, "A"))?..];
+        let end = frames.iter().find(|frame| frame.replica("A").is_some_and(|a| a.state().is_final()))?;
+        let a = end.replica("A")?;
+        let pays = frames.last()?.bank.has_paid("A") && !frames[0].bank.has_paid("A");
+        // A's own key has expired, so a release that deletes one has hit B's.
+        let deletes = frames.iter().any(|frame| frame.shows(Change::Replied(Verb::Release, Answer::Yes), "A"));
+        Some(match a.state() {
+            TaskState::Skipped => Deed::IsTurnedAway,
+            _ if pays && deletes => Deed::PaysAndDeletes,
+            _ if pays => Deed::Pays,
+            _ if deletes => Deed::Deletes,
+            TaskState::Lost if !end.bank.has_paid("A") => Deed::StopsAtCheck,
+            _ => Deed::LeavesKeyAlone,
+        })
+    }
+
+    fn words(self) -> &'static str {
+        match self {
+            Deed::IsTurnedAway => "is turned away, because B has the lock",
+            Deed::StopsAtCheck => "stops at its check",
+            Deed::Pays => "pays",
+            Deed::PaysAndDeletes => "pays and deletes B’s key",
+            Deed::Deletes => "deletes B’s key",
+            Deed::LeavesKeyAlone => "leaves B’s key alone",
+        }
+    }
 }
