@@ -58,6 +58,6 @@ mod tests {
         assert!(link("pg-lease/store-restarts").contains("Paid once"));
         assert!(link("redis-set-nx/store-restarts").contains("Paid twice"));
         let row_lock = link("pg-row-lock/network-partition");
-        assert!(row_lock.contains("Paid late") && row_lock.contains("within its time limit"), "{row_lock}");
+        assert!(row_lock.contains("Paid late") && row_lock.contains("stuck if A dies"), "{row_lock}");
     }
 }

@@ -11,7 +11,7 @@ use crate::lesson::scenes::data::{Activity, Question, SceneData};
 use crate::theatre::player::cut_ms;
 
 /// The words in the table of trade-offs. The server makes that table, and its test checks this number.
-pub const TRADEOFF_WORDS: usize = 300;
+pub const TRADEOFF_WORDS: usize = 340;
 /// The words on the button that leads on.
 const NEXT_WORDS: usize = 4;
 

@@ -26,7 +26,8 @@ pub const INCIDENTS: [Incident; 5] = [
     Incident::StoreFailsOver,
 ];
 
-pub const CAPTION: &str = "Retry is on, and the bank checks nothing. Each outcome opens in the matrix.";
+pub const CAPTION: &str = "Retry is on, and the bank checks nothing. In the partition, A still pays. In a failover, a \
+    standby takes over that lacks the latest writes. Each outcome opens in the matrix.";
 
 pub const LOCKS: [Lock; 5] = [
     Lock {
@@ -48,7 +49,7 @@ pub const LOCKS: [Lock; 5] = [
         needs: "An open transaction",
         costs: "Each running job ties up a connection.",
         used_by: "Quartz and Airflow, but only while scheduling.",
-        caveats: &[(Incident::NetworkPartition, "within its time limit")],
+        caveats: &[(Incident::NetworkPartition, "stuck if A dies")],
     },
     Lock {
         strategy: "redis-set-nx",
@@ -63,8 +64,8 @@ pub const LOCKS: [Lock; 5] = [
         costs: "It’s the same wait, and five times the commands.",
         used_by: "Redisson, which has deprecated it.",
         caveats: &[
-            (Incident::StoreRestarts, "with a node to spare"),
-            (Incident::StoreFailsOver, "with a node to spare"),
+            (Incident::StoreRestarts, "if A had 4 or 5 nodes"),
+            (Incident::StoreFailsOver, "if A had 4 or 5 nodes"),
         ],
     },
 ];

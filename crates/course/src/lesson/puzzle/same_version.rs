@@ -31,7 +31,7 @@ const RACE: Way = Way {
 
 fn judge(play: &Play) -> Standing {
     if play.answers(CommandName::Acquire) == 2 {
-        let text = "The check is part of the `UPDATE`, so there’s no gap this time. And unlike a lock, the row stays and says how far the tick got: claimed, sending or done.";
+        let text = "The check is part of the `UPDATE`, so there’s no gap this time. The row also records how far the tick got. Its owner writes “sending” just before it pays, and “done” afterwards.";
         return RACE.solved(text.to_owned());
     }
     match play.ended_as(Outcome::Skipped) {
