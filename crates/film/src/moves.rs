@@ -6,7 +6,7 @@ use domain::machine::TaskState;
 use domain::strategy::Anchor;
 
 use crate::caption::capitalized;
-use crate::{Change, Film, Frame, Verb, endpoint_title, span};
+use crate::{Change, Film, Frame, Replica, Verb, endpoint_title, span};
 
 impl Film {
     /// Sums up the frames from the event `seq` on.
@@ -22,6 +22,14 @@ impl Film {
         let name = main.who.first().map_or("", String::as_str);
         let replica = last.replica(name).cloned().unwrap_or_default();
         let clause = main.caption.trim_end_matches('.');
+        let has_dropped_retry =
+            |other: &&Replica| other.plans_retry && last.replica(&other.name).is_some_and(|now| !now.plans_retry);
+        if let (Change::Expired, Some(other)) = (main.change, frames[0].replicas.iter().find(has_dropped_retry)) {
+            return format!(
+                "{name}’s lease runs out, but {name} has paid and finishes the job, so {} drops its retry.",
+                other.name
+            );
+        }
         match main.change {
             Change::TimeSkips(ms) => format!("The clock moves on by {}, but no lease runs out.", span(ms)),
             Change::Starts if last.running() > 1 => format!("{name} starts the job too, so now both are running it."),
@@ -59,7 +67,11 @@ fn lost_message(frames: &[Frame]) -> Option<String> {
         _ => None,
     })?;
     let last = frames.last()?;
+    let is_repeated = frames.iter().any(|frame| matches!(frame.change, Change::Replied(Verb::Release, _)));
     match frames.first()?.news.first()? {
+        Fault::Cut { replica, .. } | Fault::LoseReply { replica, .. } if is_repeated => {
+            Some(format!("{replica} gets no answer to its release, so it sends it again, and that one gets through."))
+        }
         Fault::Cut { replica, endpoint } => {
             let to = endpoint_title(*endpoint);
             Some(format!("{replica}’s request never reaches {to}, and all that {replica} sees is a timeout."))

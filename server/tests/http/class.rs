@@ -39,13 +39,18 @@ fn runs_wait_in_a_line_and_a_new_run_ends_the_previous_one() {
     open(&first, 1, "alone");
     until_some("the second run", || board(&second, Command::Look).run);
     assert_eq!(board(&third, Command::Look).wait, Some(RunStatus::InLine(1)));
-    until_some("a scripted run beside it", || (run(&first, 1).status == RunStatus::Ended).then_some(()));
+    until_some("a scripted run beside it", || {
+        board(&second, Command::Look);
+        (run(&first, 1).status == RunStatus::Ended).then_some(())
+    });
 
     // The first learner's run was replaced while it was open, and the third one's while it waited.
     open(&third, 1, "alone");
     for learner in [&first, &third] {
-        let closed = board(learner, Command::Look);
-        assert_eq!((closed.run, closed.wait), (None, None));
+        until_some("the end of the puzzle's run", || {
+            let state = board(learner, Command::Look);
+            (state.run.is_none() && state.wait.is_none()).then_some(())
+        });
     }
 }
 

@@ -116,8 +116,10 @@ fn a_useless_move_says_what_came_of_it() {
         ("pay-twice", "A", "its release changes nothing"),
         ("pay-twice", "undo", "A sees that its lease is over"),
         ("pay-twice", "again A B B", "B will retry later"),
+        ("pay-twice", "A A lease", "B drops its retry"),
         ("lost-message", "request:A", "A’s request never reaches Redis"),
         ("lost-message", "A", "it never got the lock"),
+        ("lost-message", "B B B request:B", "sends it again"),
     ] {
         let sentence = Board(&learner, id).play(moves).last_move.unwrap();
         assert!(sentence.contains(says), "{id}, {moves}: {sentence}");
@@ -171,7 +173,7 @@ fn a_lost_reply_blocks_the_tick_and_a_lost_request_does_not() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
     let board = Board(&learner, "lost-message");
-    board.ends("request:A B A B B B", Stand::DeadEnd, "A’s request never arrived");
+    board.ends("request:A B A B B", Stand::DeadEnd, "A’s request never arrived");
     board.ends("again request:A request:B A B", Stand::OtherHarm, "2 lost messages");
     assert!(!board.counts());
     board.ends("undo undo undo undo reply:B A B", Stand::Solved, "B never heard it");
@@ -212,7 +214,8 @@ fn the_late_payment_must_come_first_and_the_key_stops_the_same_moves() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
     let board = Board(&learner, "late-payment");
-    board.ends("resume:A B B A", Stand::DeadEnd, "refused A’s token 1");
+    board.ends("resume:A B B", Stand::DeadEnd, "will refuse");
+    board.ends("A", Stand::DeadEnd, "refused A’s token 1");
     let won = board.ends("undo undo A B", Stand::Solved, "token 1 and then token 2");
     let with_key = board.ends("sequel", Stand::Prevented, "ignored the second");
     assert_eq!((with_key.actions, with_key.sequel), (won.actions, None));

@@ -130,8 +130,8 @@ fn of_node(state: ViewState, node: u8) -> AnyView {
 }
 
 fn step_button(state: ViewState, name: StoredValue<String>) -> AnyView {
-    let describe = |replica: &Replica| match replica.next_move() {
-        Some(next) => (next.label().to_string(), replica.can_step()),
+    let describe = |replica: &Replica| match replica.next_label() {
+        Some(label) => (label.to_owned(), replica.can_step()),
         None if replica.process == Process::Dead => ("crashed".to_owned(), false),
         None if replica.attempts.is_empty() => ("no tick".to_owned(), false),
         None => ("finished".to_owned(), false),

@@ -9,7 +9,7 @@ use std::ops::Deref;
 use borsh::{BorshDeserialize, BorshSerialize};
 
 use domain::action::NextMove;
-use domain::event::{Event, Kind, Param, Reply, Schedule};
+use domain::event::{CommandName, Event, Kind, Param, Reply, Schedule};
 use domain::ids::{AttemptId, Gate, LockName, Slot};
 use domain::log_model::{Attempt, Moment};
 
@@ -44,6 +44,13 @@ impl Replica {
         let open = self.attempts.values().filter(|attempt| attempt.finished.is_none() || attempt.gate.is_some());
         let attempt = open.min_by_key(|attempt| (attempt.finished.is_some(), attempt.began_us))?;
         NextMove::of(attempt, attempt.gate.as_ref(), !self.retries.is_empty()).filter(|_| self.process != Process::Dead)
+    }
+
+    /// What stands beside "Step". A release without a grant only tidies up after a failed request.
+    pub fn next_label(&self) -> Option<&'static str> {
+        let next = self.next_move()?;
+        let has_grant = self.attempts.values().any(|attempt| attempt.granted.is_some() && attempt.finished.is_none());
+        Some(if next == NextMove::Send(CommandName::Release) && !has_grant { "clean up" } else { next.label() })
     }
 
     pub fn can_step(&self) -> bool {

@@ -128,7 +128,7 @@ impl Context<'_> {
                 format!("{store} overwrites {old}’s token and says OK, and {old} never hears of it.", old = old.replica)
             }
             _ if self.scenery.store == StoreKind::PlainKey => {
-                format!("{name}’s token is in the key now, so {name} believes that it has the lock.")
+                format!("{name}’s token is in the key now, so {name} believes that it may start the job.")
             }
             _ if frame.running() > 1 && self.before.store.state() == LockState::Free => {
                 format!("The lock looks free, so {name} gets it and starts, although the job is already running.")
@@ -182,6 +182,9 @@ impl Context<'_> {
             }
             _ if !self.replica.has_grant && answer == Answer::No && !self.was_holder() => {
                 format!("{name} releases just in case, but it never got the lock, so nothing changes.")
+            }
+            (_, Some(holder)) if holder.replica != *name && self.is_quorum() => {
+                format!("{name} deletes only its own keys, so {} keeps the lock.", holder.replica)
             }
             (_, Some(holder)) if holder.replica != *name => {
                 format!("The lock is {}’s now, so {name}’s release leaves it alone.", holder.replica)

@@ -64,7 +64,7 @@ async fn walk(device: InputDevice, steps: &[u8], (width, height): (u32, u32)) {
                 None => scenes::play(&learner, step, scene).await,
                 Some(Activity::Puzzle(id)) => {
                     puzzles::play(&learner, id).await;
-                    learner.reads(".scene-tab[aria-current=true]", "Solved").await;
+                    learner.reads(&format!(".scene-tab[value={}]", scene.id), "Solved").await;
                 }
                 Some(Activity::Tradeoffs(_)) => {
                     learner.sees(".playhouse table a[href^='/matrix']").await;

@@ -56,7 +56,7 @@ async fn lost_message(one: &Learner) {
     press(one, "[data-replica=A] .pz-lose + .pz-lose").await;
     one.reads("[data-ready] .lab-said", "Redis gives A the lock, but the reply is lost").await;
     one.make_moves("B", &["acquire"]).await;
-    one.make_moves("A", &["release"]).await;
+    one.make_moves("A", &["clean up"]).await;
     one.reads(".lab-said", "Never paid").await;
     press(one, ".pz-another").await;
     watch(one, ".pz-show").await;

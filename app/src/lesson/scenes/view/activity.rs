@@ -61,7 +61,8 @@ fn quiz(state: SceneState, task: String, questions: Vec<Question>) -> AnyView {
 
 /// How the finished quiz went.
 pub(super) fn score(learned: &LearnerState, questions: &[Question]) -> AnyView {
-    let text = format!("You got {} of {} right at the first try. ", first_tries(learned, questions), questions.len());
+    let answered = questions.iter().filter(|question| learned.answers.contains_key(&question.id)).count();
+    let text = format!("You got {} of {answered} right at the first try. ", first_tries(learned, questions));
     view! { <p class="dock-text">{text}{scenes_of_misses(learned, questions)}</p> }.into_any()
 }
 

@@ -47,7 +47,7 @@ pub(super) fn bar(board: Board, hooks: Hooks) -> AnyView {
     let onward = move || view! { <div class="pz-onward">{hooks.onward.map(|onward| onward.run(()))}</div> }.into_any();
     view! {
         <section class="panel pz-goal" class:won=is_won node_ref=bar tabindex="-1" aria-label="Your goal">
-            {when(move || !is_won(), move || hooks.intro.map(|intro| intro.run(())).into_any())}
+            {when(move || !is_won() && shown.read().round != Round::Remedy, move || hooks.intro.map(|intro| intro.run(())).into_any())}
             <div class="pz-aim">
                 <p class="pz-kicker" role="status">{rebuilt(is_won, icon)}{kicker}</p>
                 {when(move || !shown.read().goal.is_empty(), move || view! { <h2>{reactive(move || shown.read().goal.clone())}</h2> }.into_any())}
@@ -78,7 +78,7 @@ fn kicker(state: &PuzzleState) -> &'static str {
 fn list(ways: Vec<Way>) -> Option<AnyView> {
     let total = ways.len();
     let count = match ways.iter().filter(|way| matches!(way, Way::Found(_))).count() {
-        0 => format!("There are {total} ways to find"),
+        0 => format!("There are {total} ways to do it"),
         found => format!("You found {found} of {total} ways"),
     };
     let known = |icon, how: &'static str, title: String| {

@@ -61,7 +61,15 @@ fn judge(play: &Play) -> Standing {
             "B’s payment had shown the bank token 2, so it refused A’s token 1. In this order, the check works."
                 .to_owned(),
         )
+    } else if is_fenced_off(play) {
+        Standing::DeadEnd("B’s payment has shown the bank token 2, so it will refuse A’s token 1.".to_owned())
     } else {
         play.otherwise()
     }
+}
+
+/// Whether B has paid first, at a bank that checks fencing tokens.
+fn is_fenced_off(play: &Play) -> bool {
+    play.record.guards.contains(&Guard::MaxSeen)
+        && play.tick.payments.iter().any(|payment| payment.attempt.replica == B)
 }

@@ -63,7 +63,7 @@ fn judge(play: &Play) -> Standing {
             _ => Standing::OtherHarm(format!("Nobody paid, but it took you {} lost messages. A single one can do the same.", lost.len())),
         };
     }
-    let ([payment], true) = (&play.tick.payments[..], play.tick.is_over) else { return play.otherwise() };
+    let [payment] = &play.tick.payments[..] else { return play.otherwise() };
     let payer = &payment.attempt.replica;
     Standing::DeadEnd(match lost[..] {
         [Fault::LoseReply { endpoint: Endpoint::Bank, .. }] => {
@@ -71,7 +71,7 @@ fn judge(play: &Play) -> Standing {
                 "The bank has the money, although {payer} never heard so. If {payer} tried again, it would pay twice."
             )
         }
-        [Fault::Cut { replica, .. }] if replica != payer => {
+        [Fault::Cut { replica, endpoint: Endpoint::Redis(_) }] if replica != payer => {
             format!(
                 "{replica}’s request never arrived, so it changed nothing, and {payer} paid. What if only the reply gets lost?"
             )
@@ -81,6 +81,6 @@ fn judge(play: &Play) -> Standing {
                 "{replica} got no answer, but it had no key in Redis at the moment when {payer} asked. So {payer} paid."
             )
         }
-        _ => return play.otherwise(),
+        _ => format!("{payer} paid, and no lost message can take that back."),
     })
 }

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::ops::Deref;
 
 use domain::event::{CommandName, Event, Kind, LoggedName, Reply};
+use domain::guard::Guard;
 use domain::ids::{AttemptId, CommandId, Endpoint};
 use domain::judge::Judge;
 pub use domain::log_model::Moment;
@@ -63,6 +64,8 @@ pub struct Record {
     pub run: String,
     /// The part of the lesson that the run belongs to, such as `lesson/3/look-then-take`. Read from the first event.
     pub tag: String,
+    /// The bank's checks when the run began.
+    pub guards: Vec<Guard>,
     pub attempts: BTreeMap<AttemptId, AttemptRecord>,
     /// The payments that the bank accepted or rejected, in order of arrival.
     pub settled: Vec<SettledEffect>,
@@ -95,7 +98,8 @@ impl Record {
         self.seq = event.seq;
         let at = Moment::of(event);
         match &event.kind {
-            Kind::Began { run, tag, .. } => {
+            Kind::Began { run, tag, setup, .. } => {
+                self.guards.clone_from(&setup.guard);
                 self.run.clone_from(run);
                 self.tag = tag.clone().unwrap_or_default();
             }
