@@ -72,5 +72,6 @@ async fn own_test(learner: &Learner, name: &impl Fn(&str) -> String) {
     learner.pick("gap", "work").await;
     learner.reads(".test-code:has(details:not([open]))", "runUntilJob(A);").await;
     learner.submit("test", "run").await;
-    learner.reads(".test-code .here", "advanceClock(LEASE);").await;
+    // The marker has left the first statement.
+    learner.sees(".test-code .here:nth-child(n + 3)").await;
 }
