@@ -31,7 +31,7 @@ pub(crate) fn Controls(
     view! {
         <div class="st-controls">
             // A screen reader hears a caption when the learner steps to it, and is not interrupted during playback.
-            <p class="st-caption" aria-live=move || if is_playing(player, is_complete) && player.pace.get() != Pace::Quick { "off" } else { "polite" }>
+            <p class="st-caption" aria-live=move || if is_playing(player, is_complete) { "off" } else { "polite" }>
                 {reactive(move || player.caption())}
             </p>
             <p class="st-sketch"><span>"The code is a sketch. "</span>{reactive(commands)}</p>
