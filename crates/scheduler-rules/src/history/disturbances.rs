@@ -47,6 +47,19 @@ impl Request {
         let is_claim = command == "SETNX" || (command == "SET" && words.any(|word| word.eq_ignore_ascii_case("NX")));
         is_claim.then_some(key)
     }
+
+    /// Whether this is a Redis write that succeeds for every sender, such as a heartbeat, and so takes no lock. In
+    /// Postgres, any write may lock its row.
+    pub(crate) fn is_unconditional_write(&self) -> bool {
+        let text = self.text.to_ascii_uppercase();
+        let mut words = text.split(' ');
+        let is_plain = matches!(
+            words.next(),
+            Some("SET" | "SETEX" | "PSETEX" | "MSET" | "HSET" | "HMSET" | "ZADD" | "EXPIRE" | "PEXPIRE" | "PUBLISH")
+        );
+        let has_condition = words.skip(1).any(|word| matches!(word, "NX" | "GET" | "IFEQ"));
+        matches!(self.store, Endpoint::Redis(_)) && is_plain && !has_condition
+    }
 }
 
 /// A replica had to wait for a core in the second before `at_ms`.

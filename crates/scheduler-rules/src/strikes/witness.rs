@@ -224,7 +224,7 @@ impl Scene<'_> {
 
     /// Looks at the requests with which the winner got to its job. Each that a rival sends too must have come from that
     /// rival before the winner's next write was let go. Under a lock, the later ones cannot, so in the last try, where
-    /// all replicas wake together, one is enough if the lab has held it, because a plain read takes no lock.
+    /// all replicas wake together, one is enough if it may have taken that lock. A read or a heartbeat cannot.
     fn race(&self) -> Witness {
         let Some(winner) = self.jobs_of_tick().next() else { return Witness::Missed(Situation::BothRead) };
         if self.jobs_of_tick().any(|job| job.replica != winner.replica && job.item == winner.item) {
@@ -257,7 +257,7 @@ impl Scene<'_> {
                 let released_ms = releases_ms.iter().find(|ms| **ms >= request.at_ms);
                 let is_in_time = released_ms.is_some_and(|ms| rival_ms <= ms);
                 in_time.push(is_in_time);
-                have_met_at_write |= was_held && is_in_time;
+                have_met_at_write |= was_held && is_in_time && !request.is_unconditional_write();
             }
         }
         if in_time.is_empty() {

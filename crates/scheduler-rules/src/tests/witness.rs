@@ -104,6 +104,9 @@ fn a_late_read_is_excused_only_behind_a_lock_for_which_both_asked() {
     };
     assert_eq!(with("SET lock x NX", true), Seen(Situation::BothRead));
     assert_eq!(with("GET config", false), Missed(Situation::BothRead));
+    for heartbeat in ["SET alive 1 EX 30", "setex alive 30 1", "HSET workers pod 1", "ZADD workers 20 pod"] {
+        assert_eq!(with(heartbeat, true), Missed(Situation::BothRead), "{heartbeat}");
+    }
 }
 
 #[test]
