@@ -99,6 +99,7 @@ struct Tracked {
     attempt: Attempt,
     /// How the job named its tick, and whether it sent an idempotency key.
     called: Option<(Naming, bool)>,
+    key_number: Option<usize>,
     /// When the bank accepted an effect of this attempt.
     paid_ms: Vec<i64>,
     is_refused: bool,
@@ -129,6 +130,8 @@ pub struct Job<'a> {
     pub is_complete: bool,
     pub naming: Naming,
     pub has_idempotency_key: bool,
+    /// Equal for equal idempotency keys.
+    pub(crate) key_number: Option<usize>,
     /// The number of the event with which it began.
     pub(crate) seq: u64,
     pub(crate) attempt: &'a AttemptId,
@@ -136,6 +139,10 @@ pub struct Job<'a> {
 }
 
 impl Job<'_> {
+    pub(crate) fn shares_key_with(&self, other: &Job) -> bool {
+        self.has_idempotency_key && other.has_idempotency_key && self.key_number == other.key_number
+    }
+
     pub fn has_paid(&self) -> bool {
         !self.paid_ms.is_empty()
     }
@@ -267,8 +274,10 @@ impl History {
             &Note::SlowRestart { ref name, took_ms, planned_ms } => {
                 self.slow_restarts.push(SlowRestart { name: name.clone(), took_ms, planned_ms, at_ms });
             }
-            Note::Called { attempt, naming, has_idempotency_key } => {
-                self.attempts.entry(attempt.clone()).or_default().called = Some((*naming, *has_idempotency_key));
+            Note::Called { attempt, naming, has_idempotency_key, key_number } => {
+                let tracked = self.attempts.entry(attempt.clone()).or_default();
+                tracked.called = Some((*naming, *has_idempotency_key));
+                tracked.key_number = *key_number;
             }
             Note::Watching => self.watching_us = Some(at_us),
             Note::Healed => self.healed_ms = Some(at_ms),
@@ -332,6 +341,7 @@ impl History {
                 is_complete: tracked.has_called_end && !tracked.paid_ms.is_empty(),
                 naming,
                 has_idempotency_key,
+                key_number: tracked.key_number,
                 seq: entered.seq,
                 attempt: id,
                 slot,

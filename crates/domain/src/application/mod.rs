@@ -88,6 +88,9 @@ pub enum Note {
         attempt: AttemptId,
         naming: Naming,
         has_idempotency_key: bool,
+        /// Equal for equal idempotency keys. Older logs lack it.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        key_number: Option<usize>,
     },
     /// Every replica is up, and the job has run once. What happens from now on is judged.
     Watching,
@@ -201,7 +204,7 @@ impl std::fmt::Display for Note {
         match self {
             Note::Trial { trial } => write!(f, "this run tries the fault {}", trial.name()),
             Note::Output { text } | Note::Mishap { text, .. } => f.write_str(text),
-            Note::Called { attempt, naming, has_idempotency_key } => {
+            Note::Called { attempt, naming, has_idempotency_key, .. } => {
                 let with = match naming {
                     Naming::Slot { .. } => "its planned time",
                     Naming::Key => "an id",

@@ -138,7 +138,8 @@ impl Log {
         let lock = || schedule.clone();
         let slot = |tick_s| Slot { schedule: lock(), fire_ms: ms(tick_s) };
         let has_idempotency_key = fate == Fate::Refused;
-        let called = Note::Called { attempt: attempt.clone(), naming: (self.naming)(ms(tick_s)), has_idempotency_key };
+        let naming = (self.naming)(ms(tick_s));
+        let called = Note::Called { attempt: attempt.clone(), naming, has_idempotency_key, key_number: None };
         let begin = [
             Kind::SlotDue { attempt: attempt.clone(), slot: slot(tick_s), lock: lock(), by_timer: true },
             Kind::Application { note: called },

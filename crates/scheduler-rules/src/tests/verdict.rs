@@ -89,18 +89,20 @@ fn a_held_job_overlaps_later_ticks_but_only_a_long_job_is_blamed() {
 }
 
 #[test]
-fn a_former_holder_that_stops_in_time_passes_only_with_an_idempotency_key() {
-    let outcome = |has_key: bool| {
+fn a_former_holder_that_stops_in_time_passes_only_with_the_same_idempotency_key() {
+    let outcome = |(of_a, of_b): (Option<usize>, Option<usize>)| {
         let mut log = named(Trial::Pause, &[20.0]);
         log.job("B", 20.0, 20.0..45.0, Fate::Cancelled).job("A", 20.0, 32.0..33.0, Fate::Pays);
         for (_, _, kind) in &mut log.events {
-            if let Kind::Application { note: Note::Called { has_idempotency_key, .. } } = kind {
-                *has_idempotency_key = has_key;
+            if let Kind::Application { note: Note::Called { attempt, has_idempotency_key, key_number, .. } } = kind {
+                *key_number = if attempt.replica == "A" { of_a } else { of_b };
+                *has_idempotency_key = key_number.is_some();
             }
         }
         log.verdict().outcome.unwrap().outcome.name()
     };
-    assert_eq!([true, false].map(outcome), ["late", "overlap"]);
+    let keys = [(Some(1), Some(1)), (Some(1), Some(2)), (Some(1), None), (None, None)];
+    assert_eq!(keys.map(outcome), ["late", "overlap", "overlap", "overlap"]);
 }
 
 #[test]

@@ -242,7 +242,8 @@ impl<'a> Run<'a> {
     }
 
     /// A repeat explains an overlap within its tick. So does a transaction, which takes all work of the loser back.
-    /// Jobs with an idempotency key may overlap too: one that stops in time does no worse than one whose repeat is ignored.
+    /// Jobs with the same idempotency key may overlap too: one that stops in time does no worse than one whose repeat is
+    /// ignored.
     fn both_ran(&self) -> Vec<Finding> {
         if self.history.pays_by_rows() {
             return Vec::new();
@@ -251,7 +252,7 @@ impl<'a> Run<'a> {
         let unrepeated = self.results.iter().filter(|result| result.payments.len() < 2).map(|result| &result.slot);
         let unexplained: BTreeSet<&Slot> = unrepeated.filter(|slot| !ignored.contains(slot)).collect();
         let pairs = self.at_once().filter(|(one, other)| one.slot == other.slot && unexplained.contains(one.slot));
-        let pairs = pairs.filter(|(one, other)| !(one.has_idempotency_key && other.has_idempotency_key));
+        let pairs = pairs.filter(|(one, other)| !one.shares_key_with(other));
         let findings = pairs.map(|(one, other)| {
             let sentence = format!("{} and {} ran the {} at once.", one.replica, other.replica, tick_of(one.slot));
             Finding { word: Word::Overlap, tick_ms: one.tick, at_ms: other.began_ms, sentence }

@@ -14,6 +14,8 @@ use engine::run::log::Recorder;
 use scheduler_rules::ticks::{SlotError, Ticks};
 use tokio::sync::oneshot;
 
+use super::keys::Keys;
+
 /// The most effects and jobs, counted together, that one item may have. Calls that name none count as one item.
 const MAX_CALLS: usize = 1000;
 /// The same for all items together. This bounds the size of a run's log.
@@ -137,8 +139,7 @@ pub(super) struct Desk {
     /// The rows of the last reading, by their id. `None` until the table has had one.
     rows: Option<BTreeMap<String, (AttemptId, Slot)>>,
     effects: BTreeMap<Slot, u32>,
-    /// The tick that each idempotency key has paid for.
-    keys: BTreeMap<String, Slot>,
+    keys: Keys,
     trap: Option<Trap>,
     /// Whether a strike has ended, and the next has not begun.
     is_recovering: bool,
@@ -158,7 +159,7 @@ impl Desk {
             calls: BTreeMap::new(),
             rows: None,
             effects: BTreeMap::new(),
-            keys: BTreeMap::new(),
+            keys: Keys::default(),
             trap: None,
             is_recovering: false,
             named: BTreeSet::new(),
@@ -212,16 +213,17 @@ impl Desk {
             answer: None,
             state: JobState::Running,
         };
-        self.log_begin(&job);
+        let number = self.jobs.len();
         self.jobs.push(job);
-        Ok(self.jobs.len() - 1)
+        self.log_begin(number);
+        Ok(number)
     }
 
-    fn log_begin(&self, job: &Job) {
+    fn log_begin(&mut self, number: usize) {
+        let job = &self.jobs[number];
         let id = || job.attempt.clone();
         let lock = || job.slot.schedule.clone();
-        let has_idempotency_key = job.idempotency_key.is_some();
-        let note = Note::Called { attempt: id(), naming: job.naming, has_idempotency_key };
+        let note = job.called(job.idempotency_key.as_ref().map(|key| self.keys.number(key)));
         self.log(job, Kind::SlotDue { attempt: id(), slot: job.slot.clone(), lock: lock(), by_timer: true });
         self.log(job, Kind::Application { note });
         self.log(job, Kind::Entered { attempt: id(), lock: lock(), epoch: None });
@@ -244,7 +246,7 @@ impl Desk {
         job.answer = None;
         job.silent_since_ms = None;
         job.state = JobState::Running;
-        self.log_begin(&self.jobs[number]);
+        self.log_begin(number);
     }
 
     /// Accepts a job's effect, unless its idempotency key has been paid before.
@@ -252,11 +254,12 @@ impl Desk {
         if self.job(number)?.state == JobState::Ended {
             return Err(Refusal::Request("it called /effect after /end. Begin a new job for each run".to_owned()));
         }
-        let job = self.running(number)?;
+        self.running(number)?;
+        let job = &self.jobs[number];
         let attempt = job.attempt.clone();
         let slot = job.slot_of(call.item.as_deref())?;
-        if call.idempotency_key.is_some() && job.idempotency_key.is_none() {
-            let note = Note::Called { attempt: attempt.clone(), naming: job.naming, has_idempotency_key: true };
+        if let (Some(key), None) = (&call.idempotency_key, &job.idempotency_key) {
+            let note = job.called(Some(self.keys.number(key)));
             self.log(job, Kind::Application { note });
         }
         let key = call.idempotency_key.or_else(|| job.idempotency_key.clone());
@@ -278,18 +281,9 @@ impl Desk {
     }
 
     fn use_key(&mut self, key: String, slot: &Slot) -> EffectAnswer {
-        let Some(paid_for) = self.keys.get(&key) else {
-            self.keys.insert(key, slot.clone());
-            return EffectAnswer::Accepted;
-        };
-        if paid_for.schedule != slot.schedule {
-            let text = "Two items had the same idempotency key, so the bank refused the later one. Make the key from the \
-                        item and the planned time of the tick.";
-            self.mishap(Mishap::KeyReused, text.to_owned());
-        } else if paid_for != slot {
-            let text = "Two ticks had the same idempotency key, so the bank refused the later one. Make the key from the \
-                        planned time of the tick, and send that time as `slot`.";
-            self.mishap(Mishap::KeyReused, text.to_owned());
+        let Err(earlier) = self.keys.pay(&key, slot) else { return EffectAnswer::Accepted };
+        if let Some(warning) = earlier.warning() {
+            self.mishap(Mishap::KeyReused, warning.to_owned());
         }
         EffectAnswer::Rejected(Guard::UniqueSlot)
     }
@@ -496,6 +490,11 @@ impl Desk {
 }
 
 impl Job {
+    fn called(&self, key_number: Option<usize>) -> Note {
+        let has_idempotency_key = key_number.is_some();
+        Note::Called { attempt: self.attempt.clone(), naming: self.naming, has_idempotency_key, key_number }
+    }
+
     /// What a payment of this job is for, if it names `item`.
     fn slot_of(&self, item: Option<&str>) -> Result<Slot, Refusal> {
         match (item::of(&self.slot), item) {

@@ -6,6 +6,7 @@
 //! | `launch`, `port`, `excerpt` | start one process with the addresses of its links and a free port, and read its output |
 //! | `setup` | runs the command `setup`, and gives each run a copy of the stores that it filled |
 //! | `desk`, `bank` | the calls of the job: what they mean, and how they arrive by HTTP |
+//! | `keys` | the idempotency keys that the bank has seen |
 //! | `replicas` | starts, restarts, pauses and kills the copies |
 //! | `table` | the payments that a job inserts into Postgres |
 //! | `other_store` | runs a store that the application brings along |
@@ -21,6 +22,7 @@
 mod bank;
 mod desk;
 mod excerpt;
+mod keys;
 mod launch;
 mod load;
 mod other_store;
