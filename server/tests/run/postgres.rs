@@ -1,10 +1,15 @@
 //! Tests Postgres faults that occur while a replica holds a lock. Committed data must survive, and replicas must
 //! reconnect.
 
-use domain::event::{Fault, Kind, ProcessName, ProcessState};
-use domain::ids::Endpoint;
+use std::collections::BTreeSet;
 
-use super::{assert_held, count, run_text};
+use domain::event::{EndReason, Fault, Kind, ProcessName, ProcessState};
+use domain::ids::Endpoint;
+use domain::setup::Setup;
+use engine::run::environment::{Environment, Plan};
+use engine::run::log::new_run_id;
+
+use super::{assert_held, common, count, run_text};
 
 const HOLDING: &str = r#"
 name = "postgres"
@@ -126,4 +131,39 @@ async fn in_lockstep_an_audit_row_outlasts_its_connection() {
         strategy = "none"
         lockstep = true"#;
     assert_held(&run_text(script).await);
+}
+
+#[tokio::test]
+async fn rows_whose_notification_was_lost_are_logged_once_after_a_reconnect() {
+    const INSERTS: &str = "
+        insert into ledger (attempt, lock, schedule, fire_at, replica, accepted)
+            values ('A.1.1', 'job', 'job', now(), 'A', true);
+        insert into audit (attempt, schedule, fire_at, replica, outcome) values ('A.1.1', 'job', now(), 'A', 'executed')";
+    const LOSE_NOTICES: &str = "alter table ledger disable trigger tell; alter table audit disable trigger tell";
+    const DISCONNECT: &str = "select pg_terminate_backend(pid, 30000) from pg_stat_activity
+        where datname = current_database() and query ilike 'listen %'";
+    let data = common::data_dir();
+    let lab = common::lab(data.path()).await;
+    let plan = Plan {
+        id: new_run_id(),
+        name: "lost-notices".to_owned(),
+        title: String::new(),
+        tag: None,
+        script: String::new(),
+        setup: Setup::default(),
+        pairs: BTreeSet::new(),
+        live: false,
+    };
+    let env = Environment::open(&lab, plan).await.unwrap();
+    let pool = sqlx::PgPool::connect_with(env.arena.postgres_options()).await.unwrap();
+    for (statements, logged) in [(INSERTS, 1), (LOSE_NOTICES, 1), (INSERTS, 1), (DISCONNECT, 2)] {
+        sqlx::raw_sql(statements).execute(&pool).await.unwrap();
+        env.observer.flush_notices().await.unwrap();
+        let events = env.recorder.log().after(0);
+        assert_eq!(count(&events, |kind| matches!(kind, Kind::EffectSettled { .. })), logged, "{statements}");
+        assert_eq!(count(&events, |kind| matches!(kind, Kind::Audited { .. })), logged, "{statements}");
+    }
+    pool.close().await;
+    env.end(EndReason::Done).await;
+    lab.close().await;
 }

@@ -210,7 +210,7 @@ impl Drop for Observer {
 }
 
 /// Logs row changes as Postgres reports them, and reconnects if the connection is lost. Notifications are missed while
-/// disconnected, so the locks are read again after each reconnect, and the audit table at the next marker.
+/// disconnected, so the locks are read again after each reconnect, and `audit` and `ledger` at the next marker.
 async fn listen(
     mut listener: PgListener,
     recorder: Recorder,
@@ -231,7 +231,7 @@ async fn listen(
                     // A replica that had a row waiting may have reconnected before the listener.
                     if was_disconnected
                         && let Ok(payloads) =
-                            sqlx::query_scalar::<_, String>(rows::AUDIT_NOTICES).fetch_all(&mut listener).await
+                            sqlx::query_scalar::<_, String>(rows::EVIDENCE_NOTICES).fetch_all(&mut listener).await
                     {
                         payloads.iter().for_each(|payload| record(payload));
                         was_disconnected = false;

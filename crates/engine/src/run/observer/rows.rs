@@ -18,9 +18,12 @@ use crate::clock;
 /// exact time is unknown.
 pub(super) type NewEvent = (u64, Option<u64>, Source, Kind);
 
-/// Makes the notification of each row of `audit` once more.
-pub(super) const AUDIT_NOTICES: &str =
-    "select jsonb_build_object('table', 'audit', 'key', id::text, 'row', to_jsonb(audit))::text from audit order by id";
+/// Makes the notification of each row of `audit` and `ledger` once more.
+pub(super) const EVIDENCE_NOTICES: &str = "
+    select jsonb_build_object('table', name, 'key', id::text, 'row', content)::text
+    from (select 'audit' as name, id, at, to_jsonb(audit) as content from audit
+          union all select 'ledger', id, at, to_jsonb(ledger) from ledger) as evidence
+    order by at, id";
 
 #[derive(Deserialize)]
 struct Notice {
@@ -57,8 +60,9 @@ struct Ledger {
 pub(super) struct Rows {
     /// For each slot, how many of the job's writes the `ledger` table has accepted.
     accepted: HashMap<Slot, u32>,
-    /// The id and the attempt of each row of `audit` that is in the log. After a failover, an id can be used again.
-    audited: HashSet<(String, String)>,
+    /// The table, id and attempt of each row of `audit` and `ledger` that is in the log. After a failover, an id can be
+    /// used again.
+    logged: HashSet<(String, String, String)>,
 }
 
 impl Rows {
@@ -76,7 +80,8 @@ impl Rows {
         let mut events = Vec::new();
         if let Some(row) = &notice.row {
             let attempt = row.get("attempt").map(Value::to_string).unwrap_or_default();
-            if notice.table == "audit" && !self.audited.insert((notice.key.clone(), attempt)) {
+            let is_evidence = matches!(notice.table.as_str(), "audit" | "ledger");
+            if is_evidence && !self.logged.insert((notice.table.clone(), notice.key.clone(), attempt)) {
                 return events;
             }
             let row = Value::Object(row.clone().into_iter().collect());
@@ -139,7 +144,7 @@ mod tests {
             "rejected_by":null,"at":"2026-01-02T03:04:05.9+00:00"}}"#;
         let mut rows = Rows::default();
         for wanted in 1..=2 {
-            let kinds = kinds(&mut rows, payload);
+            let kinds = kinds(&mut rows, &payload.replace("A.1.1", &format!("A.1.{wanted}")));
             let Kind::EffectSettled { slot, nth, answer: EffectAnswer::Accepted, epoch: Some(7), .. } = &kinds[0]
             else {
                 panic!("{kinds:?}");
@@ -147,6 +152,7 @@ mod tests {
             assert_eq!((slot.fire_ms, *nth), (1_767_323_045_678, wanted));
             assert!(matches!(&kinds[1], Kind::Row { table, .. } if table == "ledger"));
         }
+        assert!(kinds(&mut rows, payload).is_empty(), "a row that is read again is no further payment");
     }
 
     #[test]
