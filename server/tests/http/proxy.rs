@@ -20,13 +20,18 @@ fn with_tls_only_those_who_log_in_get_a_lab() {
     let proxy = in_front_of(&[&lab], Access::AsShipped);
     let start = |login: &str, origin: &str| {
         let mut curl = Command::new("curl");
-        curl.args("-sS -4 --noproxy * --cacert aegis.crt -o answer -w %{http_code} -d gated=true".split(' '));
+        curl.args("-sS -4 --noproxy * --cacert aegis.crt -o answer -D head -w %{http_code} -d gated=true".split(' '));
         curl.args(["-u", login, "-H", &format!("Origin: {origin}"), &format!("{}/lab", proxy.url)]);
         output_with_status(curl.current_dir(proxy.data.path()), 0)
     };
     assert_eq!(start("class:wrong", &proxy.url), "401");
     assert_eq!(start(LOGIN, &lab.url), "403");
     assert_eq!(start(LOGIN, &proxy.url), "303");
+
+    let head = std::fs::read_to_string(proxy.data.path().join("head")).unwrap();
+    for cookie in ["aegis_learner=", "aegis_route="] {
+        assert!(head.lines().any(|line| line.contains(cookie) && line.contains("; Secure")), "{head}");
+    }
 }
 
 #[test]
