@@ -1,9 +1,12 @@
-//! Checks the Rust examples in `docs/extending` against the sources, so that a rename cannot silently break a recipe.
-//! The examples are fragments and cannot be compiled, so only their names are checked.
+//! Checks the guides in `docs/extending` against the sources, so that a rename or a move cannot silently break one.
+//! Their scenario files are parsed. Their Rust examples are fragments and cannot be compiled, so only the names in them
+//! are checked.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
+
+use scenario::Scenario;
 
 const GUIDE: &str = concat!(
     include_str!("../../docs/extending/strategy.md"),
@@ -89,5 +92,33 @@ fn examples_import_names_from_the_right_modules() {
             let missing: Vec<&str> = words(names).filter(|name| !content.contains(*name)).collect();
             assert!(missing.is_empty(), "docs/extending: the module {path} does not have {missing:?}");
         }
+    }
+}
+
+/// The paths from the repository's root that stand in backticks in this text.
+fn paths_in(text: &str) -> impl Iterator<Item = &str> {
+    let folders = ["app/", "crates/", "docs/", "server/"];
+    text.split('`').filter(move |part| folders.iter().any(|folder| part.starts_with(folder)))
+}
+
+#[test]
+fn each_file_that_a_guide_changes_exists() {
+    let created = ["redis_basic", "restart.rs", "step9", "unlock"];
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    assert!(paths_in(GUIDE).count() > 30, "the paths of the guides were not found");
+    for path in paths_in(GUIDE) {
+        let existing = created.iter().find_map(|name| path.split_once(name)).map_or(path, |(folder, _)| folder);
+        assert!(root.join(existing).exists(), "docs/extending names {path}, but {existing} does not exist");
+    }
+}
+
+#[test]
+fn the_scenario_files_of_the_guides_are_valid() {
+    let files: Vec<&str> = GUIDE.split("```toml").skip(1).map(|block| block.split("```").next().unwrap()).collect();
+    assert!(!files.is_empty());
+    for file in files {
+        // The guide itself adds the action `restart`.
+        let text = file.replace("restart =", "kill =");
+        Scenario::parse(&text).unwrap_or_else(|problems| panic!("{file}\n{problems:#?}"));
     }
 }
