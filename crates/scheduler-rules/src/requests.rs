@@ -54,6 +54,19 @@ pub fn is_plumbing(store: Endpoint, text: &str) -> bool {
     }
 }
 
+/// Whether this is a Redis write that succeeds for every sender, such as a heartbeat, and so takes no lock. In
+/// Postgres, any write may lock its row.
+pub fn is_unconditional_write(store: Endpoint, text: &str) -> bool {
+    let text = text.to_ascii_uppercase();
+    let mut words = text.split(' ');
+    let is_plain = matches!(
+        words.next(),
+        Some("SET" | "SETEX" | "PSETEX" | "MSET" | "HSET" | "HMSET" | "ZADD" | "EXPIRE" | "PEXPIRE" | "PUBLISH")
+    );
+    let has_condition = words.skip(1).any(|word| matches!(word, "NX" | "GET" | "IFEQ"));
+    matches!(store, Endpoint::Redis(_)) && is_plain && !has_condition
+}
+
 /// Parameters follow a statement as a comment.
 fn of_statements(text: &str, replica: &str) -> String {
     let statements = text.split("; ").map(|statement| {

@@ -6,7 +6,7 @@ use domain::event::Fault;
 use domain::ids::Endpoint;
 
 use super::History;
-use crate::requests::Pattern;
+use crate::requests::{self, Pattern};
 
 /// The time in which a fault was in force.
 #[derive(Clone, Debug)]
@@ -48,17 +48,8 @@ impl Request {
         is_claim.then_some(key)
     }
 
-    /// Whether this is a Redis write that succeeds for every sender, such as a heartbeat, and so takes no lock. In
-    /// Postgres, any write may lock its row.
     pub(crate) fn is_unconditional_write(&self) -> bool {
-        let text = self.text.to_ascii_uppercase();
-        let mut words = text.split(' ');
-        let is_plain = matches!(
-            words.next(),
-            Some("SET" | "SETEX" | "PSETEX" | "MSET" | "HSET" | "HMSET" | "ZADD" | "EXPIRE" | "PEXPIRE" | "PUBLISH")
-        );
-        let has_condition = words.skip(1).any(|word| matches!(word, "NX" | "GET" | "IFEQ"));
-        matches!(self.store, Endpoint::Redis(_)) && is_plain && !has_condition
+        requests::is_unconditional_write(self.store, &self.text)
     }
 }
 

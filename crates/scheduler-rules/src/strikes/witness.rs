@@ -76,7 +76,9 @@ pub(crate) fn remedy(history: &History, aimed: &Aimed, situation: Situation) -> 
         Situation::JobFinished | Situation::LockReleased => {
             "Lengthen the job's period and `period_s`, so that a tick is done within half of it."
         }
-        Situation::BothRead => "Let the replicas poll more often, and remove any delay that keeps their timers apart.",
+        Situation::BothRead => {
+            "Remove any delay that keeps the replicas' timers apart. If they poll, let them poll more often."
+        }
         Situation::RequestStruck => {
             "If that request comes only now and then, send it more often, or raise `recover_s`."
         }
@@ -247,11 +249,13 @@ impl Scene<'_> {
         let mut patterns = BTreeSet::new();
         let mut in_time = Vec::new();
         let mut have_met_at_write = false;
+        let mut has_asked = false;
         for request in &own {
             let pattern = request.pattern();
             let Some((_, rival_ms)) = others.iter().find(|(other, _)| *other == pattern) else { continue };
             // A later claim checks and writes in one step, so it does not matter when the rival sends it.
-            let is_later_claim = request.claimed().is_some() && !in_time.is_empty();
+            let is_later_claim = request.claimed().is_some() && has_asked;
+            has_asked |= !request.is_unconditional_write();
             let was_held = held.contains(&pattern);
             if !is_later_claim && patterns.insert(pattern) {
                 let released_ms = releases_ms.iter().find(|ms| **ms >= request.at_ms);
@@ -268,13 +272,26 @@ impl Scene<'_> {
         if !in_time.contains(&false) || (self.nth == Try::Last && have_met_at_write) {
             return Witness::Seen(Situation::BothRead);
         }
-        match own[..] {
-            _ if self.nth == Try::Plain => Witness::Missed(Situation::BothRead),
-            _ if releases_ms.is_empty() => Witness::RuledOut(Design::NoWrite),
-            [Request { store: Endpoint::Redis(_), .. }] if releases_ms[0] <= winner.began_ms => {
-                Witness::RuledOut(Design::OneCommand)
-            }
-            _ => Witness::Missed(Situation::BothRead),
+        if self.nth == Try::Plain {
+            Witness::Missed(Situation::BothRead)
+        } else if releases_ms.is_empty() {
+            Witness::RuledOut(Design::NoWrite)
+        } else if releases_ms[0] <= winner.began_ms && is_one_command(&own, &held) {
+            Witness::RuledOut(Design::OneCommand)
+        } else {
+            Witness::Missed(Situation::BothRead)
         }
     }
+}
+
+/// Whether the winner's requests are one Redis write, apart from heartbeats. The lab has `held` only writes.
+fn is_one_command(own: &[&Request], held: &[Pattern]) -> bool {
+    let Some(first) = own.iter().position(|request| !request.is_unconditional_write()) else { return own.len() == 1 };
+    let command = own[first];
+    let rest = &own[first + 1..];
+    if command.claimed().is_some() {
+        return rest.iter().all(|request| request.is_unconditional_write());
+    }
+    // A script may only have read what a later write changes.
+    matches!(command.store, Endpoint::Redis(_)) && held.contains(&command.pattern()) && rest.is_empty()
 }

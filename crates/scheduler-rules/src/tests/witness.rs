@@ -110,6 +110,22 @@ fn a_late_read_is_excused_only_behind_a_lock_for_which_both_asked() {
 }
 
 #[test]
+fn heartbeats_that_meet_are_no_race_for_the_tick() {
+    let with = |request: &str, is_held| {
+        let mut log = struck(Strike::AcrossTick, 21.5..22.0);
+        log.request(20.0, "A", "SET alive 1").request(20.0, "B", "SET alive 1").fault(20.0..20.2, hold("A"));
+        log.request(20.3, "A", request).request(23.0, "B", request);
+        if is_held {
+            log.fault(20.3..21.2, hold("A"));
+        }
+        log.witness(Planned::Race { first: 0 }, Try::Adapted)
+    };
+    assert_eq!(with("SET ran:20 1 NX", true), RuledOut(Design::OneCommand));
+    assert_eq!(with("INCR ran:20", true), RuledOut(Design::OneCommand));
+    assert_eq!(with("GET alive", false), Missed(Situation::BothRead));
+}
+
+#[test]
 fn a_design_that_leaves_nothing_to_strike_passes() {
     let race = |request: &str, is_held| {
         let mut log = struck(Strike::AcrossTick, 21.0..22.0);

@@ -13,7 +13,7 @@ use domain::event::Fault;
 use engine::clock::now_us;
 use engine::link::{Reply, WaitingRequest};
 use engine::run::ActError;
-use scheduler_rules::requests::is_plumbing;
+use scheduler_rules::requests::{is_plumbing, is_unconditional_write};
 use scheduler_rules::strikes::{EARLY_MS, Try};
 use tokio::time::{Instant, timeout_at};
 
@@ -74,6 +74,7 @@ impl Script {
                 round.push(request);
             }
             let have_met = self.have_met(&round, &passed, nth);
+            let may_lock = round.iter().any(|request| !is_unconditional_write(request.endpoint, &request.text));
             round.sort_by_key(|request| request.replica != first);
             for request in round {
                 let replica = request.replica.clone();
@@ -83,7 +84,8 @@ impl Script {
             }
             left = deadline.saturating_duration_since(Instant::now());
             if have_met && !has_begun() {
-                left = left.clamp(NEXT_ROUND, HOLD_LIMIT);
+                // A long hold could outlast a lease, but after a heartbeat the race is still to come.
+                left = if may_lock { left.clamp(NEXT_ROUND, HOLD_LIMIT) } else { left.max(NEXT_ROUND) };
             }
         }
     }
