@@ -98,7 +98,12 @@ impl Measured<'_> {
             (None, None) if has_excused_harm => {
                 "In these runs, no disturbed request did harm of its own, but a plain restart or kill did.".to_owned()
             }
-            (None, None) => "In these runs, every tick was paid exactly once.".to_owned(),
+            (None, None) => match self.under(&[Word::Overlap]) {
+                Some(names) => {
+                    format!("In these runs, every tick was paid exactly once, but jobs overlapped under {names}.")
+                }
+                None => "In these runs, every tick was paid exactly once.".to_owned(),
+            },
             (Some(twice), None) if has_stopped => format!("The job also repeated {twice}."),
             (Some(twice), None) => {
                 format!("In these runs, the job ran at least once: no tick went missing, but it repeated {twice}.")
@@ -161,6 +166,9 @@ impl Measured<'_> {
     fn idempotency(&self) -> Option<String> {
         if let Some(names) = self.names(|verdict| verdict.causes.contains(&Cause::OtherKey)) {
             return Some(format!("The idempotency key did not help under {names}, as the repeat had another key."));
+        }
+        if let Some(names) = self.names(|verdict| verdict.causes.contains(&Cause::KeysDiffer)) {
+            return Some(format!("The idempotency key would not have stopped a repeat under {names}."));
         }
         if let Some(names) = self.names(would_key_help) {
             return Some(format!("An idempotency key would have let the bank ignore the repeats under {names}."));

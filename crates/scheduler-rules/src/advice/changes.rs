@@ -70,7 +70,7 @@ pub(super) fn against(cause: Cause, verdict: &Verdict) -> &'static str {
             "two jobs of one period have different planned times. Let all replicas compute the same time for a tick, \
              from the schedule and not from the clock."
         }
-        Cause::OtherKey => {
+        Cause::OtherKey | Cause::KeysDiffer => {
             "make the idempotency key from the planned time of the tick, so that a repeat has the same one."
         }
         Cause::RowRepeated => {

@@ -171,6 +171,24 @@ fn a_key_is_promised_only_if_the_repeat_would_have_the_same() {
 }
 
 #[test]
+fn an_overlap_is_blamed_on_the_key_only_if_the_jobs_had_different_ones() {
+    let overlap = |has_keys: bool| {
+        let mut log = named(Trial::Pause, &[20.0]);
+        log.job("B", 20.0, 20.0..45.0, Fate::Cancelled).job("A", 20.0, 32.0..33.0, Fate::Pays);
+        for (number, (.., kind)) in log.events.iter_mut().enumerate() {
+            if let Kind::Application { note: Note::Called { has_idempotency_key, key_number, .. } } = kind {
+                *has_idempotency_key = has_keys;
+                *key_number = has_keys.then_some(number);
+            }
+        }
+        log
+    };
+    assert_advice("Make the idempotency key from", overlap);
+    let summary = summed_up(Trial::Pause, &overlap(true));
+    assert!(summary.contains("jobs overlapped under pause") && !summary.contains("did not need it"), "{summary}");
+}
+
+#[test]
 fn repeats_are_endless_only_if_they_last_to_the_end() {
     let with = |is_endless| {
         let ticks = if is_endless { &TICKS[..] } else { &TICKS[..5] };

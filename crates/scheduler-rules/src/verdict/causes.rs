@@ -56,6 +56,8 @@ pub enum Cause {
     OtherSlot,
     /// Both payments of a tick had an idempotency key.
     OtherKey,
+    /// Two jobs ran one tick at once with different idempotency keys, although only one of them paid.
+    KeysDiffer,
     /// Two rows of one tick were committed.
     RowRepeated,
     /// The store lost data between the two jobs of a tick.
@@ -94,5 +96,6 @@ pub(super) fn of(run: &Run, findings: &[Finding]) -> BTreeMap<Cause, Option<Stri
     {
         causes.entry(cause).or_insert(sentence);
     }
+    causes.extend(repeats::keys_differ(run, findings));
     causes
 }

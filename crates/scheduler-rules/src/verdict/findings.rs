@@ -235,7 +235,7 @@ impl<'a> Run<'a> {
         gaps.map(finding).collect()
     }
 
-    fn at_once(&self) -> impl Iterator<Item = (&Job<'a>, &Job<'a>)> {
+    pub fn at_once(&self) -> impl Iterator<Item = (&Job<'a>, &Job<'a>)> {
         let job_at = |seq: &u64| self.jobs.get(self.jobs.binary_search_by_key(seq, |job| job.seq).ok()?);
         let certain = self.overlaps.iter().filter(|found| found.certain);
         certain.filter_map(move |found| Some((job_at(found.events.first()?)?, job_at(found.events.last()?)?)))

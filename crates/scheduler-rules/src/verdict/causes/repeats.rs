@@ -50,6 +50,22 @@ pub(super) fn of(run: &Run, findings: &[Finding]) -> Vec<Found> {
     causes
 }
 
+/// Finds an overlap in which the bank would have accepted a repeat in spite of its idempotency key.
+pub(super) fn keys_differ(run: &Run, findings: &[Finding]) -> Option<Found> {
+    let (one, other) = run.at_once().find(|(one, other)| {
+        let is_counted = findings.iter().any(|found| found.word == Word::Overlap && found.at_ms == other.began_ms);
+        let have_keys = one.has_idempotency_key && other.has_idempotency_key;
+        is_counted && one.slot == other.slot && have_keys && !one.shares_key_with(other)
+    })?;
+    let sentence = format!(
+        "{} and {} had different idempotency keys for the {}, so the bank would have accepted both payments.",
+        one.replica,
+        other.replica,
+        tick_of(one.slot)
+    );
+    Some((Cause::KeysDiffer, Some(sentence)))
+}
+
 fn has_same_payer(repeat: &Repeat) -> bool {
     let payers: BTreeSet<&String> = repeat.all.iter().map(|payment| &payment.attempt.replica).collect();
     payers.len() < repeat.all.len()
