@@ -39,6 +39,13 @@ pub struct Verdict {
     pub ends_in_doubt: bool,
 }
 
+impl Verdict {
+    /// A renewal that answers "held" justifies later refusals, so the log cannot show whose lease it has extended.
+    pub fn may_hide_extension(&self) -> bool {
+        self.breaches.iter().any(|breach| breach.symptom == Symptom::RenewsLostLock)
+    }
+}
+
 /// The breach that explains a run best. Later ones usually follow from the first.
 pub fn first_breach(transcript: &Transcript) -> Option<Breach> {
     // An adapter that misreports every release must not hide what its library does.

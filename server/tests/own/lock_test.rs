@@ -178,3 +178,20 @@ fn matrix_tells_a_bug_from_the_gap_of_a_kind() {
     let gaps: Vec<&Value> = cells.iter().map(|cell| &cell["figures"]["advice"]["gap"]).collect();
     assert_eq!(gaps, ["only-this-lock", "every-lock-of-this-kind"]);
 }
+
+#[test]
+fn a_renewal_that_claims_a_lost_lock_does_not_pass_for_hands_off() {
+    let folder = folder();
+    let scenario = r#"name = "x"
+        title = "A renews after B has taken over"
+        setup = { strategy = "own/x" }
+        step = [
+            { call = { replica = "A", op = "acquire", lease_ms = 500 } },
+            { call = { replica = "B", op = "acquire", lease_ms = 60000, wait_ms = 20000 } },
+            { call = { replica = "A", op = "renew", lease_ms = 120000 } },
+        ]
+        expect = { promises = "hands-off" }"#;
+    fs::write(folder.0.path().join("x.toml"), scenario).unwrap();
+    folder.run(0, "run x.toml --lock x='python3 lock.py'");
+    assert!(folder.run(3, "run x.toml --lock x='python3 lock.py idle-renew'").contains("breaks `truthful`"));
+}

@@ -23,6 +23,13 @@ pub(super) fn check(promises: &[Promise], events: &[Event]) -> Vec<Checked> {
             None if verdict.ends_in_doubt && *promise == Promise::Freed => Some(
                 "a last acquire that gave up too soon to tell; give it the holder's lease_ms, and a wait_ms of three leases",
             ),
+            // If the file also expects `truthful`, that fails it.
+            None if *promise == Promise::HandsOff
+                && verdict.may_hide_extension()
+                && !promises.contains(&Promise::Truthful) =>
+            {
+                Some("a renewal that answered \"held\" for a lost lock, which breaks `truthful`; mend that first")
+            }
             _ => None,
         };
         Checked {

@@ -259,6 +259,7 @@ fn not_freed(holder: &Claim<'_>, refused: &Call) -> Breach {
     if let Some(successor) = successor_before_long_renewal(holder) {
         return Breach {
             other: successor.replica.clone(),
+            from_us: successor.end_us(),
             ..Breach::new(Symptom::ExtendsOthersLease, last_call, refused)
         };
     }

@@ -234,6 +234,15 @@ fn a_renewal_that_was_turned_down_justifies_no_long_wait() {
 }
 
 #[test]
+fn the_excerpt_of_an_extended_lease_shows_whose_it_was() {
+    let overtaken = holding(GRANTED).sleep(2100).call("B", SHORT, GRANTED).sleep(100);
+    let renewed = overtaken.call("A", Request::Renew { lease_ms: 120_000 }, r#"{"held":false}"#);
+    let transcript = renewed.sleep(2900).polls("C", WAITS, 8000, REFUSED).transcript();
+    let excerpt = crate::judge::first_breach(&transcript).unwrap().excerpt(&transcript);
+    assert!(excerpt.iter().any(|line| line.starts_with("B acquire")), "{excerpt:?}");
+}
+
+#[test]
 fn a_slow_store_justifies_a_refusal_unless_the_request_waits_for_the_lock() {
     let probe = Request::Acquire { lease_ms: 2000, wait_ms: 400, renew: false };
     let verdict = |text: &str| {
