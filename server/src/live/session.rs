@@ -193,7 +193,8 @@ impl LiveSession {
         let now = self.setup();
         let mut chosen = self.chosen.clone();
         chosen.apply(&self.first_setup.change_to(&now));
-        if now.replicas != self.first_setup.replicas && !now.replicas.is_empty() {
+        // Like a crashed replica, one that was drained or removed is back in the next run.
+        if now.replicas.len() > self.first_setup.replicas.len() {
             chosen.replicas = now.replicas;
         }
         if now.schedules != self.first_setup.schedules {

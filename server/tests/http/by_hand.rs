@@ -222,3 +222,14 @@ fn a_replica_starts_behind_a_slow_wire_and_every_move_can_be_saved() {
         assert!(file.contains(r#"heal = { replica = "B", endpoint = "bank" }"#), "{file}");
     }
 }
+
+#[test]
+fn a_new_start_brings_back_a_replica_that_has_left_and_keeps_one_that_was_added() {
+    let served = Served::start();
+    let learner = Learner::new(&served);
+    Run::start(&learner, json!({})).act(json!({ "remove": "A" }));
+    let again = Run::start(&learner, json!({}));
+    assert_eq!(again.setup().replicas, ["A", "B"]);
+    again.act(json!({ "add": "C" }));
+    assert_eq!(Run::start(&learner, json!({})).setup().replicas, ["A", "B", "C"]);
+}
