@@ -233,13 +233,14 @@ impl Results<'_> {
 
     fn show(&mut self, file: &str, finished: Finished) {
         if finished.outcome != Outcome::Interrupted {
-            if finished.outcome != Outcome::Held {
+            let label = run_report::Label::of(&finished);
+            if !matches!(label, run_report::Label::Held) {
                 // Name the strategy and guard, because the same file may run with several of them.
                 let conditions = match self.args.strategy.is_empty() && self.args.guard.is_empty() {
                     true => String::new(),
                     false => run_report::conditions(&finished.scenario),
                 };
-                self.others.push(format!("{file}{conditions} ({})", run_report::Label::of(&finished).words()));
+                self.others.push(format!("{file}{conditions} ({})", label.words()));
             }
             self.status = self.status.max(show(self.args, file, finished));
             self.shown += 1;

@@ -71,6 +71,8 @@ fn the_exit_status_shows_the_result() {
     let ran = run(data.path(), &[], without);
     assert_eq!(ran.status, Some(3), "without expectations nothing is proved: {}{}", ran.out, ran.errors);
     assert!(ran.out.starts_with("RAN ") && ran.out.contains("[expect]"), "{}", ran.out);
+    let both = run(data.path(), &[data.path().join("scenario.toml").to_str().unwrap()], without);
+    assert!(both.out.contains("0 of 2 runs held"), "{}", both.out);
 
     let nowhere = data.path().join("scenario.toml");
     let refused = run(data.path(), &["--record", nowhere.to_str().unwrap()], GOOD);
