@@ -12,7 +12,7 @@ fn a_faulty_file_or_option_is_refused_at_once() {
     let folder = Folder::example();
     assert_says(&folder.run(2, "app example ."), &["exists already"]);
     assert_says(&folder.run(2, "app example cron there"), &["choose from", "shell"]);
-    assert_says(&folder.run(2, "app check there"), &["there is no there", "aegis app example"]);
+    assert_says(&folder.run(2, "app check there"), &["there does not exist", "aegis app example"]);
     assert_says(&folder.run(2, "app test --faults paus"), &["kill-in-job, kill-after-effect, pause"]);
     folder.edit("aegis.toml", "store = \"redis\"", "store = \"rediss\"");
     assert_says(&folder.run(2, "app test"), &["aegis.toml:2:9", "did you mean `redis`?"]);

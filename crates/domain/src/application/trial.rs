@@ -60,7 +60,9 @@ impl Section {
         match self {
             Section::Lasting => "The schedule stopped, or went on repeating, after the fault was over.",
             Section::Everyday => "These happen on an ordinary day, so a bad result is a bug.",
-            Section::Design => "A job that retries repeats after a crash, and one that does not loses the tick.",
+            Section::Design => {
+                "After a crash, a job with retries may pay twice, and a job without them may lose the tick."
+            }
             Section::Store => "Weigh these by how often your store fails.",
             Section::NotTried => "These faults do not apply, or their runs prove nothing.",
         }
@@ -165,7 +167,7 @@ impl Trial {
 
     fn words(self) -> (&'static str, &'static str) {
         match self {
-            Trial::Healthy => ("healthy", "Nothing goes wrong"),
+            Trial::Healthy => ("healthy", "No fault is injected"),
             Trial::KillInJob => ("kill-in-job", "A replica is killed in the middle of the job, or across a tick"),
             Trial::KillAfterEffect => ("kill-after-effect", "A replica is killed right after the job has paid"),
             Trial::Pause => ("pause", "A replica is paused in the middle of the job, or across a tick"),

@@ -103,7 +103,7 @@ pub(super) async fn launch(
         Ok(spawned) => Ok((spawned.process, Output { reader: BufReader::new(reader), so_far: SoFar::default() })),
         Err(WardenError::Refused(why)) => Err(LaunchError::Program(format!(
             "{why}. Name a program on the PATH, or a file such as ./app in the folder of aegis.toml, made executable with \
-             `chmod +x`."
+             `chmod +x`. Each entry of `run` is a whole command, as in run = [\"python3 job.py\"]."
         ))),
         Err(error) => Err(error.into()),
     }

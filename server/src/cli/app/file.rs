@@ -18,7 +18,7 @@ pub fn read(path: &Path, replicas: u8) -> Result<Application, String> {
     let file = if path.is_dir() { path.join(manifest::FILE) } else { path.to_owned() };
     let shown = file.display().to_string();
     if !file.exists() {
-        return Err(format!("there is no {shown}; name your file, or write one with `aegis app example FOLDER`"));
+        return Err(format!("{shown} does not exist; name your file, or write one with `aegis app example FOLDER`"));
     }
     let text = read_text(&file, manifest::MAX_BYTES)?;
     let Manifest { profile, setup, run, other_store, start_s, items } =

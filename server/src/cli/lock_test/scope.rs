@@ -33,7 +33,7 @@ pub(super) fn tried(options: &Options, tested: &Tested) -> Vec<String> {
     }
     if tested.restarts > 0 {
         let restarts = counted(tested.restarts, "restart", "restarts");
-        lines.push(format!("{restarts} of a process that kept failing after a reset, which is no finding"));
+        lines.push(format!("{restarts} of an adapter that did not reconnect after a reset; a lock need not reconnect"));
     }
     lines
 }

@@ -9,8 +9,8 @@ use super::{GRANTED, LONG_MS, SHORT_MS};
 use crate::protocol::adapter::{Addresses, Program};
 
 pub(super) const LATE: &str =
-    "Client B did not get the lock right after client A's release had returned, but only at a later try.";
-const KEPT: &str = "Client B did not get the lock after client A had released it.";
+    "Replica B did not get the lock right after replica A's release had returned, but only at a later try.";
+const KEPT: &str = "Replica B did not get the lock after replica A had released it.";
 const MINIMUM: &str = "The same happened with new processes and another name. If the library keeps a lock for a \
     minimum time, as ShedLock's lockAtLeastFor does, set that time to 0 in the adapter.";
 const UNUSED_NAME: &str = "close-accounts";

@@ -29,7 +29,7 @@ const LONG_MS: u64 = 30_000;
 const SHORT_MS: u64 = 1000;
 /// How long ZooKeeper may take to end a killed holder's session. The matrix waits as long after a crash.
 const SESSION_MS: u64 = 12_000;
-const NOT_FREE: &str = "Client A could not acquire the lock again, although it was free.";
+const NOT_FREE: &str = "Replica A could not acquire the lock again, although it was free.";
 const GRANTED: &str = r#"{"granted":true}"#;
 const REFUSED: &str = r#"{"granted":false}"#;
 
@@ -83,7 +83,7 @@ impl Report {
 
         let first = a.acquire(LONG_MS, 0).await?;
         if first.success != Some(true) {
-            return Err(a.mistake("Client A did not get the lock, although it was free.", GRANTED));
+            return Err(a.mistake("Replica A did not get the lock, although it was free.", GRANTED));
         }
         self.passed.push("A acquires the free lock".to_owned());
         if let Some(mistake) = unknown_field(&a) {
@@ -96,10 +96,10 @@ impl Report {
         self.check_busy(&mut b, async || Client::start("B", program, addresses).await).await?;
 
         let renewed = a.renew(LONG_MS).await?;
-        let mistake = a.mistake("Client A could not renew its own lock.", r#"{"held":true} or {"unsupported":true}"#);
+        let mistake = a.mistake("Replica A could not renew its own lock.", r#"{"held":true} or {"unsupported":true}"#);
         self.expect(renewed.success == Some(true) || renewed.is_unsupported, "A answers renew", mistake);
         let released = a.release().await?;
-        let mistake = a.mistake("Client A could not release its own lock.", r#"{"released":true}"#);
+        let mistake = a.mistake("Replica A could not release its own lock.", r#"{"released":true}"#);
         self.expect(released.success != Some(false) && !released.is_error, "A releases the lock", mistake);
 
         let mut second = b.acquire(LONG_MS, 0).await?;
@@ -177,7 +177,7 @@ impl Report {
         restart: impl AsyncFn() -> Result<Client, Mistake>,
     ) -> Result<(), Mistake> {
         let granted = b.acquire(LONG_MS, 0).await?.success;
-        let mistake = b.mistake("Client B's acquire was not refused, although client A held the lock.", REFUSED);
+        let mistake = b.mistake("Replica B's acquire was not refused, although replica A held the lock.", REFUSED);
         self.expect(granted == Some(false), "B is refused while A holds the lock", mistake);
         if granted == Some(true) {
             return b.release().await.map(drop);
@@ -185,7 +185,7 @@ impl Report {
         let began = Instant::now();
         let waited = b.acquire(LONG_MS, SHORT_MS).await;
         if b.hangs {
-            let text = "Client B went on waiting for the busy lock long after wait_ms had passed. Pass wait_ms to the \
+            let text = "Replica B went on waiting for the busy lock long after wait_ms had passed. Pass wait_ms to the \
                 library, in its unit. If the adapter does that, the library ignores its time limit.";
             self.note(b.mistake(text, &format!("{REFUSED} after about {SHORT_MS} ms")));
             b.adapter.kill().await;
@@ -193,12 +193,12 @@ impl Report {
             return Ok(());
         }
         if waited?.success == Some(true) {
-            self.note(b.mistake("Client B got the lock by waiting, although client A still held it.", REFUSED));
+            self.note(b.mistake("Replica B got the lock by waiting, although replica A still held it.", REFUSED));
             return b.release().await.map(drop);
         }
         if began.elapsed() < Duration::from_millis(SHORT_MS / 3) {
             return Err(b.mistake(
-                "Client B gave up at once on a busy lock. The adapter must retry until wait_ms has passed.",
+                "Replica B gave up at once on a busy lock. The adapter must retry until wait_ms has passed.",
                 &format!("{REFUSED} after about {SHORT_MS} ms"),
             ));
         }
@@ -276,12 +276,12 @@ impl Report {
             return a.release().await.map(drop);
         }
         if a.renew(SHORT_MS).await?.success == Some(true) {
-            let text = "Client A renewed the lock while B held it. Renew only if the store still has your own token.";
+            let text = "Replica A renewed the lock while B held it. Renew only if the store still has your own token.";
             self.note(a.mistake(text, r#"{"held":false}"#));
         }
         a.release().await?;
         let is_kept = a.acquire(LONG_MS, 0).await?.success != Some(true);
-        let text = "After client A's lease had expired, its late release freed B's lock. Release only if the store \
+        let text = "After replica A's lease had expired, its late release freed B's lock. Release only if the store \
             still has your own token.";
         self.expect(is_kept, "A's late release leaves B's lock alone", a.mistake(text, REFUSED));
         if !is_kept {
@@ -313,7 +313,7 @@ impl Report {
             _ => " Only a lock that ends with its session, and has no lease, answers acquire with \"lease_ms\":null.",
         };
         let text = format!(
-            "Client A's lease of one second did not expire. Check that {op} sets the expiry, and in the unit that the \
+            "Replica A's lease of one second did not expire. Check that {op} sets the expiry, and in the unit that the \
              store expects. If the library chooses a longer lease, report that as \"lease_ms\".{exception}"
         );
         self.expect(has_expired, passed, b.mistake(&text, GRANTED));
@@ -331,7 +331,7 @@ impl Report {
             if b.acquire(LONG_MS, 0).await?.success == Some(true) {
                 // Report a problem only if the renewed lease is still valid. On a busy machine, it may have expired.
                 if asked.elapsed() < lease {
-                    let text = "Client B got the lock right after client A had renewed it. Renew must extend the \
+                    let text = "Replica B got the lock right after replica A had renewed it. Renew must extend the \
                         lease in the store.";
                     self.note(b.mistake(text, REFUSED));
                 }

@@ -34,24 +34,24 @@ pub(super) async fn check(a: &mut Client, b: &mut Client) -> Result<Option<Mista
 async fn hand_over(a: &mut Client, b: &mut Client, locks: &[&'static str]) -> Result<Option<Mistake>, Mistake> {
     for lock in locks {
         if a.on(lock).acquire(LONG_MS, 0).await?.success != Some(true) {
-            return Ok(Some(a.mistake("Client A did not get a free lock.", GRANTED)));
+            return Ok(Some(a.mistake("Replica A did not get a free lock.", GRANTED)));
         }
     }
     // The older lock comes first, because the second acquire may have overwritten its token.
     for lock in locks {
         if b.on(lock).acquire(LONG_MS, 0).await?.success == Some(true) {
-            return Ok(Some(b.mistake("Client B got a lock that A had not released.", REFUSED)));
+            return Ok(Some(b.mistake("Replica B got a lock that A had not released.", REFUSED)));
         }
         let renewed = a.on(lock).renew(LONG_MS).await?;
         if renewed.success != Some(true) && !renewed.is_unsupported {
-            return Ok(Some(a.mistake("Client A could not renew a lock that it held.", r#"{"held":true}"#)));
+            return Ok(Some(a.mistake("Replica A could not renew a lock that it held.", r#"{"held":true}"#)));
         }
         let released = a.release().await?;
         if released.success == Some(false) || released.is_error {
-            return Ok(Some(a.mistake("Client A could not release a lock that it held.", r#"{"released":true}"#)));
+            return Ok(Some(a.mistake("Replica A could not release a lock that it held.", r#"{"released":true}"#)));
         }
         if b.acquire(LONG_MS, 0).await?.success != Some(true) {
-            return Ok(Some(b.mistake("Client A released a lock, but B did not get it.", GRANTED)));
+            return Ok(Some(b.mistake("Replica A released a lock, but B did not get it.", GRANTED)));
         }
         b.release().await?;
     }
