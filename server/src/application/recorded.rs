@@ -52,13 +52,13 @@ impl Set {
         })
     }
 
-    /// How many bytes the run of a fault may take, or `None` if only its result is kept. All runs must fit into 2 MB,
+    /// How many bytes the run of a fault may take, or `None` if only its result is kept. All runs must fit into 3 MB,
     /// so a recipe keeps those of the finale's nights, and those in which its store loses data.
     pub fn share(self, trial: Trial) -> Option<usize> {
         let loses_data = trial.loses_data();
         match self {
-            Set::Gallery => Some(10_700),
-            Set::Recipes => (nights::is_night(trial) || loses_data).then_some(5_800),
+            Set::Gallery => Some(12_000),
+            Set::Recipes => (nights::is_night(trial) || loses_data).then_some(7_000),
         }
     }
 
@@ -131,12 +131,12 @@ mod tests {
     use app::run::data::RunPage;
     use app::run::story::{Conclusion, Poster};
     use scheduler_rules::history::History;
-    use scheduler_rules::verdict::Verdict;
+    use scheduler_rules::verdict::{Verdict, Word};
 
     use super::*;
 
     /// How much the runs of all applications may take together.
-    const MAX_BYTES: usize = 2_000_000;
+    const MAX_BYTES: usize = 3_000_000;
 
     #[test]
     fn each_application_has_a_column_and_each_result_an_application() {
@@ -184,6 +184,23 @@ mod tests {
                 };
                 assert_eq!(opened, outcome, "{name} under {trial:?}");
             }
+        }
+    }
+
+    #[test]
+    fn each_run_that_illustrates_a_cause_shows_harm() {
+        let causes = include_str!("../../../app/src/diagnose/causes.md");
+        let links: Vec<&str> = causes.split("(/systems/").skip(1).filter_map(|rest| rest.split(')').next()).collect();
+        assert!(!links.is_empty());
+        for link in links {
+            let (name, fault) = link.split_once('/').unwrap();
+            let trial = Trial::every().find(|trial| trial.name() == fault).unwrap();
+            let verdict = &find(name).unwrap().results.faults[&trial].verdict;
+            assert!(
+                verdict.is_measured() && !verdict.has(Word::Once),
+                "/diagnose links to {link}: {}",
+                verdict.label()
+            );
         }
     }
 
