@@ -64,7 +64,7 @@ fn manual_has_the_recorded_outcomes() {
     for (name, results) in &gallery {
         let outcomes = faults.map(|fault| {
             let recorded = results.get(Trial::every().find(|trial| trial.name() == fault).unwrap()).unwrap();
-            recorded.verdict.outcome.as_ref().unwrap().outcome.name()
+            recorded.verdict.outcome.as_ref().unwrap().outcome.to_string()
         });
         let row = table.lines().find(|row| row.contains(&format!("`{name}`"))).expect(name);
         assert!(row.ends_with(&format!("| {} |", outcomes.join(" | "))), "{name} has {outcomes:?}, not {row}");
