@@ -383,8 +383,11 @@ impl History {
     }
 
     /// How many ticks in a row were repeated up to now, all after the last strike. The newest may still be running.
-    /// It is 0 if the job has repeated before any strike.
+    /// It is 0 if the job has repeated before any strike, or if a single replica ran until then.
     pub(crate) fn repeats_in_a_row(&self) -> usize {
+        if self.trial == Trial::SlowStart && self.current_lives().len() <= 2 {
+            return 0;
+        }
         let (Some(first), Some(last)) = (self.strikes.first(), self.strikes.last()) else { return 0 };
         let mut paid = BTreeSet::new();
         let mut is_repeated: BTreeMap<i64, bool> = BTreeMap::new();

@@ -202,6 +202,14 @@ fn repeats_are_endless_only_if_they_last_to_the_end() {
     assert_eq!([true, false].map(|is| with(is).until(82.0).has_recovered(ms(82.0))), [false, true]);
 }
 
+#[test]
+fn repeats_that_begin_with_the_second_replica_are_not_blamed_on_its_slow_start() {
+    assert_advice("second schedule", |were_both_up| {
+        let trial = if were_both_up { Trial::KillAfterEffect } else { Trial::SlowStart };
+        named(trial, &[]).strike(20.0, Strike::InJob, "A").on_time(&TICKS).clone()
+    });
+}
+
 fn broken_off(trial: Trial) -> Log {
     named(trial, &[20.0]).job("A", 20.0, 20.0..20.5, Fate::Cancelled).strike(20.0, Strike::InJob, "A").clone()
 }
