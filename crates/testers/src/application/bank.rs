@@ -19,7 +19,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use axum::Router;
 use axum::body::Bytes;
 use axum::extract::{Query, State};
-use axum::http::{HeaderMap, Method, StatusCode, Uri};
+use axum::http::{HeaderMap, Method, StatusCode, Uri, header};
+use axum::middleware::map_response;
 use axum::response::{IntoResponse, Redirect, Response};
 use domain::application::{Mishap, Profile, Trial};
 use domain::event::{EffectAnswer, Kind};
@@ -58,7 +59,7 @@ impl Bank {
         let desk = Mutex::new(Desk::new(recorder, profile));
         let reading = tokio::sync::Mutex::default();
         let bank = Arc::new(Bank { port: listener.local_addr()?.port(), profile, trial, desk, reading });
-        let router = Router::new().fallback(handle).with_state(bank.clone());
+        let router = Router::new().fallback(handle).layer(map_response(close_connection)).with_state(bank.clone());
         let served = bank.clone();
         let serve = async move {
             tokio::select! {
@@ -205,6 +206,12 @@ fn parameters(uri: &Uri, headers: &HeaderMap) -> Result<Call, Refusal> {
     Ok(call)
 }
 
+/// The `HttpClient` of Java 17 keeps a request's timeout running after a redirect. When it expires, the client closes
+/// that request's last connection, and would fail a later job that had taken it from the pool.
+async fn close_connection(response: Response) -> impl IntoResponse {
+    ([(header::CONNECTION, "close")], response)
+}
+
 /// The body is read and ignored, because hyper notices a hang-up only after the body.
 async fn handle(State(bank): State<Arc<Bank>>, method: Method, uri: Uri, headers: HeaderMap, _: Bytes) -> Response {
     let refusal = match bank.route(&method, &uri, &headers).await {
@@ -223,4 +230,33 @@ async fn handle(State(bank): State<Arc<Bank>>, method: Method, uri: Uri, headers
             .mishap(mishap, format!("The application calls the job wrongly. The bank refused {request}: {refusal}."));
     }
     (status, format!("{refusal}\n")).into_response()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::num::NonZeroU16;
+
+    use domain::application::{Store, StoreSet};
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::TcpStream;
+    use tokio::time::timeout;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn no_answer_leaves_its_connection_open() {
+        let profile =
+            Profile { store: StoreSet::of(Store::None), period_s: NonZeroU16::MIN, is_aligned: true, recover_s: 3 };
+        let (bank, _server) = Bank::start(Recorder::default(), profile, Trial::Healthy).await.unwrap();
+        bank.desk().admit("A", 1);
+        for (path, status) in [("run", 303), ("jobs/0/effect/onward", 303), ("jobs/0/end", 200), ("wrong", 400)] {
+            let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, bank.port)).await.unwrap();
+            stream.write_all(format!("GET /A/{path} HTTP/1.1\r\nHost: bank\r\n\r\n").as_bytes()).await.unwrap();
+            let mut answer = String::new();
+            let read = timeout(millis(10_000), stream.read_to_string(&mut answer)).await;
+            read.expect("the bank closes the connection").unwrap();
+            assert!(answer.starts_with(&format!("HTTP/1.1 {status}")), "{answer}");
+            assert!(answer.contains("connection: close"), "{answer}");
+        }
+    }
 }
