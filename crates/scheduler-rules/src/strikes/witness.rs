@@ -77,7 +77,8 @@ pub(crate) fn remedy(history: &History, aimed: &Aimed, situation: Situation) -> 
             "Lengthen the job's period and `period_s`, so that a tick is done within half of it."
         }
         Situation::BothRead => {
-            "Remove any delay that keeps the replicas' timers apart. If they poll, let them poll more often."
+            "Remove any delay that keeps the replicas' timers apart. If they poll, let them poll more often. In \
+             Quartz, lower `idleWaitTime` to 2 s."
         }
         Situation::RequestStruck => {
             "If that request comes only now and then, send it more often, or raise `recover_s`."
