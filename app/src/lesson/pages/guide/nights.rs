@@ -135,8 +135,8 @@ fn after_an_outage(job: &Job) -> &'static str {
     match job.plan().recipe() {
         None => Trial::AllDown.detail(),
         Some(Recipe::Lease(..) | Recipe::Finale) => "The missed tick is caught up at the next start, however late",
-        Some(Recipe::Claim(Store::Postgres)) => "The tick is caught up at the next start, but lost after an hour",
-        Some(Recipe::Claim(Store::Redis)) => "The tick is caught up at the next start, but lost after a minute",
+        Some(Recipe::Claim(Store::Postgres)) => "Only the latest missed tick is caught up, and only within an hour",
+        Some(Recipe::Claim(Store::Redis)) => "Only the latest missed tick is caught up, and only within a minute",
     }
 }
 

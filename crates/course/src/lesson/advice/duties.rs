@@ -42,7 +42,10 @@ impl Job {
                 "Give each payment of a tick its own key, and mend a failing tick before your bank forgets its keys. \
                  Outside UTC, new zone data can move a tick, so make a daily job’s key from the local date."
             }
-            Key::No => "Each retry repeats whatever the job did before it failed, up to hundreds of times a day.",
+            Key::No => {
+                "Each retry repeats whatever the job did before it failed, up to hundreds of times a day. A long pause \
+                 or a failover can also get a tick paid twice, even if our recorded run got away with it."
+            }
         };
         let order = "Ticks that come during a run or an outage wait, and then all run in order. A failing tick is retried \
                      without end and holds up the later ones, so raise an alarm on its errors.";
