@@ -188,19 +188,28 @@ mod tests {
     }
 
     #[test]
-    fn each_run_that_illustrates_a_cause_shows_harm() {
+    fn each_run_that_illustrates_a_cause_shows_the_harm_that_is_described() {
+        let described = [
+            ("spring-scheduled/healthy", Word::Twice),
+            ("bullmq/slow-start", Word::Twice),
+            ("quartz/all-down", Word::Late),
+            ("quartz/failover", Word::Twice),
+            ("bullmq/long-job", Word::Overlap),
+            ("spring-shedlock/all-down", Word::Skipped),
+            ("db-scheduler/long-job", Word::Skipped),
+            ("bullmq/store-emptied", Word::Stopped),
+            ("spring-shedlock/kill-in-job", Word::Skipped),
+            ("quartz/all-down", Word::Late),
+            ("quartz/long-job", Word::Late),
+        ];
         let causes = include_str!("../../../app/src/diagnose/causes.md");
         let links: Vec<&str> = causes.split("(/systems/").skip(1).filter_map(|rest| rest.split(')').next()).collect();
-        assert!(!links.is_empty());
-        for link in links {
+        assert_eq!(links, described.map(|(link, _)| link));
+        for (link, harm) in described {
             let (name, fault) = link.split_once('/').unwrap();
             let trial = Trial::every().find(|trial| trial.name() == fault).unwrap();
             let verdict = &find(name).unwrap().results.faults[&trial].verdict;
-            assert!(
-                verdict.is_measured() && !verdict.has(Word::Once),
-                "/diagnose links to {link}: {}",
-                verdict.label()
-            );
+            assert!(verdict.has(harm), "/diagnose expects {harm:?} of {link}, which has: {}", verdict.label());
         }
     }
 
