@@ -46,6 +46,7 @@ impl LockLocation {
             LockAt::Hidden => match info.uses {
                 [Endpoint::Redis(_)] => LockLocation::OneNode,
                 [Endpoint::Redis(_), ..] => LockLocation::Quorum,
+                [Endpoint::Etcd] => LockLocation::Etcd,
                 [Endpoint::ZooKeeper] => LockLocation::ZooKeeper,
                 _ => LockLocation::Postgres,
             },
@@ -385,14 +386,22 @@ pub fn find(name: &str) -> Option<&'static Fault> {
 
 #[cfg(test)]
 mod tests {
-    use domain::ids::Endpoint::{Postgres, Redis, ZooKeeper};
+    use domain::ids::Endpoint::{Etcd, Postgres, Redis, ZooKeeper};
     use domain::strategy::own::Profile;
 
     use super::*;
 
     #[test]
+    fn faults_strike_the_store_that_an_own_lock_uses() {
+        for store in [Postgres, Etcd, ZooKeeper, Redis(1)] {
+            let info = Profile { uses: vec![store], ..Profile::default() }.info();
+            assert_eq!(LockLocation::of(&info).endpoint(), store.to_string());
+        }
+    }
+
+    #[test]
     fn every_script_is_valid_for_every_lock_and_named_after_its_fault() {
-        let stores = [vec![Postgres], vec![ZooKeeper], vec![Redis(1)], redlock::NODES.to_vec()];
+        let stores = [vec![Postgres], vec![Etcd], vec![ZooKeeper], vec![Redis(1)], redlock::NODES.to_vec()];
         let own = stores.map(|uses| Profile { uses, ..Profile::default() }.info());
         for fault in ALL {
             for info in domain::strategy::ALL.iter().copied().chain(&own) {
