@@ -28,6 +28,8 @@ const WATCH_SESSION: &str = "Stop working as soon as the connection to the store
     store expires the session. The adapter reports this as {\"lost\":true}.";
 const OWN_TOKEN: &str =
     "Release the lock only if it still holds your token: check and delete in one atomic command. Never reuse a token.";
+const BLOCKED: &str = "A waiting replica was blocked behind the stalled release, so its lease may have run out before it \
+    got the lock. Limit that wait to much less than the lease, in Postgres with lock_timeout.";
 const IDEMPOTENT: &str = "A lock cannot know that a crashed holder has already done the job. Let the bank accept \
     only one payment per tick, with an idempotency key (--guards unique-slot).";
 const RENEW: &str = "Renew the lease during the work (measure that with --renew), or use a lease that is longer than \
@@ -75,6 +77,8 @@ pub fn explain(fault: &str, setup: &Setup, figures: &Figures, profile: &Profile,
         |event| matches!(&event.kind, Kind::Finished { attempt, why, .. } if attempt.replica != "A" && *why == expired),
     );
     let hangs = events.iter().any(|event| matches!(event.kind, Kind::AdapterFailed { hangs: true, .. }));
+    let rival_hangs =
+        events.iter().any(|event| matches!(&event.kind, Kind::AdapterFailed { name, hangs: true, .. } if name != "A"));
     let is_only_missed = figures.missed_slots > 0 && figures.overlaps == 0;
     let add_fence = if profile.has_fence { "" } else { "make your adapter report a fencing token (`fence`), and " };
     let remedy = match fault {
@@ -88,10 +92,11 @@ pub fn explain(fault: &str, setup: &Setup, figures: &Figures, profile: &Profile,
         "crash-behind-effect" | "crash-behind-effect-ledger" | "crash-after-paying" => IDEMPOTENT.to_owned(),
         "work-longer-than-lease" if events.iter().any(|event| declines_renewal(&event.kind)) => CANNOT_RENEW.to_owned(),
         "work-longer-than-lease" => RENEW.to_owned(),
-"long-job" => OUTLAST.to_owned(),
-"late-timer" => REMEMBER.to_owned(),
+        "long-job" => OUTLAST.to_owned(),
+        "late-timer" => REMEMBER.to_owned(),
         "cut-off" | "cut-from-store-only" if !profile.has_lease => WATCH_SESSION.to_owned(),
         "cut-off" | "cut-from-store-only" | "pause-while-acquiring" | "lost-reply-to-acquire" | "lost-reply" => DEADLINE.to_owned(),
+        "lost-reply-to-release" if rival_hangs => BLOCKED.to_owned(),
         "lost-reply-to-release" => OWN_TOKEN.to_owned(),
         // The remedies below are for gaps that no lock of this kind can close.
         _ if gap == Some(Gap::OnlyThisLock) && setup.guard.is_empty() && fault != "late-effect" => FIND_THE_BUG.to_owned(),
@@ -121,4 +126,28 @@ fn cost(figures: &Figures) -> String {
     ];
     let seen: Vec<&str> = costs.iter().filter(|(is_seen, _)| *is_seen).map(|(_, text)| *text).collect();
     if seen.is_empty() { "A replica could not do its work.".to_owned() } else { seen.join(" ") }
+}
+
+#[cfg(test)]
+mod tests {
+    use domain::action::Direction;
+    use domain::event::Fault;
+    use engine::run::log::Recorder;
+
+    use super::*;
+
+    #[test]
+    fn a_release_is_not_blamed_for_its_token_if_it_blocked_the_rival() {
+        for (hanging, remedy) in [("A", OWN_TOKEN), ("B", BLOCKED)] {
+            let recorder = Recorder::default();
+            let what =
+                Fault::Hold { replica: "A".to_owned(), endpoint: Endpoint::Postgres, direction: Direction::Reply };
+            recorder.note(Kind::FaultBegan { fault: 1, what });
+            recorder.note(Kind::AdapterFailed { name: hanging.to_owned(), hangs: true, text: String::new() });
+            let figures = Figures { effects_per_slot: 2, ..Figures::default() };
+            let events = recorder.log().after(0);
+            let advice = explain("lost-reply-to-release", &Setup::default(), &figures, &Profile::default(), &events);
+            assert_eq!(advice.remedy, remedy);
+        }
+    }
 }
