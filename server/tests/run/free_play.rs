@@ -31,7 +31,7 @@ const JOB: &str = "settle-invoices";
 const MOVES: usize = 25;
 
 /// The games mostly wait for timeouts.
-const AT_A_TIME: usize = 4;
+const AT_A_TIME: usize = 6;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_few_seeds_on_postgres_and_redis() {
