@@ -56,7 +56,12 @@ fn the_chips_are_the_recorded_results_and_open_their_runs() {
     for (worse, store, key, name) in cases {
         let page = answer(&learner, &[("worse", worse), ("store", store), ("key", key), ("length", "seconds")]);
         for trial in [Trial::KillInJob, Trial::KillAfterEffect, Trial::Failover, Trial::RollingRestart] {
-            let outcome = recorded[name].faults[&trial].verdict.outcome.as_ref().unwrap().outcome;
+            let mut verdict = recorded[name].faults[&trial].verdict.clone();
+            // The finale's nights leave out what happens only because the test ticks every few seconds.
+            if matches!(trial, Trial::KillInJob | Trial::KillAfterEffect) {
+                verdict = verdict.nightly();
+            }
+            let outcome = verdict.outcome.unwrap().outcome;
             assert!(row(&page, trial.title()).contains(outcome.title()), "{name} under {trial:?}");
         }
         let run = learner.page(&run_of(&lab, row(&page, "Crash after paying")));
