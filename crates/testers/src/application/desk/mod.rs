@@ -1,5 +1,8 @@
 //! The bank's side of the contract with an application: it follows each job through begin, effect and end, refuses a
 //! repeated idempotency key, and logs all of that. Its memory is not in a store, so no fault reaches it.
+//! `rows` adds the payments that a job makes by a row in Postgres.
+
+mod rows;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,6 +18,7 @@ use scheduler_rules::ticks::{SlotError, Ticks};
 use tokio::sync::oneshot;
 
 use super::keys::Keys;
+pub(super) use rows::Row;
 
 /// The most effects and jobs, counted together, that one item may have. Calls that name none count as one item.
 const MAX_CALLS: usize = 1000;
@@ -46,13 +50,6 @@ impl Held {
         // The client may have hung up.
         _ = self.fails.send(());
     }
-}
-
-/// A row of the table `aegis.payments`.
-pub(super) struct Row {
-    pub id: String,
-    pub job: usize,
-    pub item: Option<String>,
 }
 
 struct Trap {
@@ -294,50 +291,6 @@ impl Desk {
         let lock = slot.schedule.clone();
         let settled = Kind::EffectSettled { attempt, lock, slot, epoch: None, answer, nth: *effects };
         self.recorder.record(now_us(), None, Source::Sink(sink), settled);
-    }
-
-    pub(super) fn uses_table(&self) -> bool {
-        self.rows.is_some()
-    }
-
-    /// Whether the table is worth reading. It is not if the jobs call `/effect`.
-    pub(super) fn may_get_rows(&self) -> bool {
-        let mut silent = self.jobs.iter().filter(|job| job.answer.is_none());
-        self.uses_table() || silent.any(|job| job.state == JobState::Ended || self.effects.is_empty())
-    }
-
-    /// Whether a job pays by a row, as far as its calls so far tell.
-    pub(super) fn writes_row(&self, number: usize) -> bool {
-        self.uses_table() && self.running(number).is_ok_and(|job| job.answer.is_none())
-    }
-
-    /// Takes all rows of the table. A new one is a payment, and one that is gone takes its payment back.
-    pub(super) fn settle_rows(&mut self, rows: Vec<Row>) {
-        let ids: BTreeSet<&String> = rows.iter().map(|row| &row.id).collect();
-        if let Some(known) = &mut self.rows {
-            for (_, (attempt, slot)) in known.extract_if(.., |id, _| !ids.contains(id)) {
-                self.effects.entry(slot.clone()).and_modify(|effects| *effects -= 1);
-                self.recorder.note(Kind::Application { note: Note::RowLost { attempt, slot } });
-            }
-        }
-        if let Err(refusal) = rows.into_iter().try_for_each(|row| self.settle_row(row))
-            && let Some(mishap) = refusal.mishap()
-        {
-            self.mishap(mishap, format!("The bank refused a row of aegis.payments: {refusal}."));
-        }
-    }
-
-    fn settle_row(&mut self, row: Row) -> Result<(), Refusal> {
-        if self.rows.as_ref().is_some_and(|known| known.contains_key(&row.id)) {
-            return Ok(());
-        }
-        let job = self.job(row.job)?;
-        let attempt = job.attempt.clone();
-        let slot = job.slot_of(row.item.as_deref())?;
-        self.count_call(&slot.schedule)?;
-        self.rows.get_or_insert_default().insert(row.id, (attempt.clone(), slot.clone()));
-        self.settle(SinkName::Ledger, attempt, slot, EffectAnswer::Accepted);
-        Ok(())
     }
 
     /// Logs an event of a job, unless the job is over.
