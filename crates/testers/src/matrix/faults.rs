@@ -46,9 +46,13 @@ impl LockLocation {
             LockAt::Hidden => match info.uses {
                 [Endpoint::Redis(_)] => LockLocation::OneNode,
                 [Endpoint::Redis(_), ..] => LockLocation::Quorum,
-                [Endpoint::Etcd] => LockLocation::Etcd,
-                [Endpoint::ZooKeeper] => LockLocation::ZooKeeper,
-                _ => LockLocation::Postgres,
+                [Endpoint::Etcd, ..] => LockLocation::Etcd,
+                [Endpoint::ZooKeeper, ..] => LockLocation::ZooKeeper,
+                [Endpoint::Postgres, ..] | [] => LockLocation::Postgres,
+                // An adapter cannot keep its lock in these. They are named so that a new store needs a decision here.
+                [Endpoint::RedisReplica(_) | Endpoint::PostgresReplica | Endpoint::Bank | Endpoint::Other, ..] => {
+                    LockLocation::Postgres
+                }
             },
             LockAt::SlotRow => LockLocation::Claim,
             LockAt::LocksRow | LockAt::RowLock | LockAt::Advisory | LockAt::JobRow => LockLocation::Postgres,
