@@ -12,7 +12,7 @@ PROFILE=quick
 PAGE_STAMP=$ROOT/target/site.stamp
 BINARYEN_VERSION=132.0.0
 # The limit for the wasm of the profile `quick` as it is sent, with gzip.
-MAX_WASM_BYTES=1650000
+MAX_WASM_BYTES=1450000
 
 page_settings() { printf '%s %s' "$PROFILE" "${AEGIS_WASM_TOOLCHAIN:-any}"; }
 
