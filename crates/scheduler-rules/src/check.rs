@@ -190,7 +190,7 @@ fn never_runs(history: &History) -> String {
             seconds(history.profile.period_ms())
         ),
         _ if !jobs.iter().any(Job::has_paid) => {
-            "The job begins, but never gets to its effect. /run answers with redirects, so the HTTP client must follow \
+            "The job begins, but never gets to its payment. /run answers with redirects, so the HTTP client must follow \
              them (curl -L) and have no timeout. After /begin, the job must call /effect itself, or insert \
              into aegis.payments."
                 .to_owned()

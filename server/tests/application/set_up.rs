@@ -38,7 +38,7 @@ fn an_application_that_does_not_start_gets_its_last_lines() {
 #[ignore = "scripts/test --all"]
 fn a_wrong_call_is_named() {
     assert_says(&check("slot=$1", "slot=tonight"), &["calls the job wrongly", "\"tonight\"", "ISO 8601"]);
-    assert_says(&check("curl -fsSL", "curl -fsS"), &["never gets to its effect", "curl -L"]);
+    assert_says(&check("curl -fsSL", "curl -fsS"), &["never gets to its payment", "curl -L"]);
 }
 
 #[test]
