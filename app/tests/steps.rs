@@ -31,7 +31,8 @@ fn panel_shows_the_next_step_of_each_replica() {
     let drawn = html(&RunState::of(&log.events), SETTLE, None);
     assert_eq!(drawn.matches("aria-disabled=\"true\"").count(), 3, "no replica waits at a gate");
 
-    let moves = MoveHistory { moves: 2, address: "/lab/moves?setup=&do=A".to_owned(), taken_back: "B".to_owned() };
+    let address = "/lab/moves?setup=&do=A".to_owned();
+    let moves = MoveHistory { moves: 2, address, can_replay: true, taken_back: "B".to_owned() };
     let drawn = html(&RunState::of(&log.events), SETTLE, Some(moves));
     assert!(drawn.contains("Taken back: <code>B</code>. 2 moves.") && drawn.contains("&amp;do=A"), "{drawn}");
     let drawn = html(&RunState::of(&log.events), SETTLE, Some(MoveHistory::default()));

@@ -12,6 +12,8 @@ pub struct MoveHistory {
     pub moves: usize,
     /// The URL that replays the moves.
     pub address: String,
+    /// Whether the lab accepts that URL. It refuses too many moves, for example.
+    pub can_replay: bool,
     /// The most recently undone move. A new move clears it.
     pub taken_back: String,
 }
@@ -57,14 +59,15 @@ pub fn html(run: &RunState, schedule: &str, history: Option<MoveHistory>) -> Str
             </p>
         }
     };
-    let moves = |MoveHistory { moves, address, taken_back }| {
+    let moves = |MoveHistory { moves, address, can_replay, taken_back }| {
         let count = match moves {
             0 => "No moves yet.".to_owned(),
             1 => "1 move. ".to_owned(),
             _ => format!("{moves} moves. "),
         };
         let undone = (!taken_back.is_empty()).then(|| view! { "Taken back: "<code>{taken_back}</code>". " });
-        view! { <p>{undone}{count}{(moves > 0).then(|| view! { <a href=address>"Link to these moves"</a> })}</p> }
+        let link = (moves > 0 && can_replay).then(|| view! { <a href=address>"Link to these moves"</a> });
+        view! { <p>{undone}{count}{link}</p> }
     };
     crate::ui::static_html(|| {
         (next_steps(run, schedule).into_iter().map(step).collect_view(), history.map(moves)).into_any()

@@ -50,6 +50,7 @@ pub(crate) mod listen;
 mod live;
 mod matrix;
 pub(crate) mod metrics;
+mod moves;
 mod old_fields;
 pub(crate) mod origin;
 mod pages;
@@ -155,6 +156,7 @@ pub(crate) fn router(app: App) -> Router {
         .merge(search::router())
         .merge(lab::router())
         .merge(live::starts())
+        .merge(moves::router())
         .merge(pages::starts())
         .layer(CompressionLayer::new())
         .layer(TimeoutLayer::with_status_code(StatusCode::SERVICE_UNAVAILABLE, SLOW_LIMIT));

@@ -1,6 +1,6 @@
 //! Handlers of the main pages. They load the data and choose the status. `app` renders the HTML.
 
-use app::run::data::{ComparedRun, MovesPage, QueuePage, RunPage};
+use app::run::data::{ComparedRun, QueuePage, RunPage};
 use app::run::state::RunState;
 use app::ui::problem::PageProblem;
 use app::{Page, document};
@@ -8,17 +8,13 @@ use axum::extract::{Path, Query, State};
 use axum::http::{StatusCode, header};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{MethodRouter, get, post};
-use axum::{Form, Json, Router};
-use domain::action::Action;
+use axum::{Json, Router};
 use domain::event::{Blame, Event, Kind};
-use domain::setup::Setup;
-use engine::run::decisions;
-use serde::Deserialize;
 
 use super::App;
 use super::headers::PAGE_POLICY;
 use super::learner::Learner;
-use super::live::{only_in_files, owned};
+use super::live::owned;
 use super::problem::ApiError;
 use super::runs::{is_owner, named_events, quick_compression};
 use crate::live::OpenError;
@@ -36,7 +32,7 @@ pub fn router() -> Router<App> {
 
 /// The routes that wait until a lab has started.
 pub fn starts() -> Router<App> {
-    Router::new().route("/lab/moves", get(moves).post(play_moves)).route("/runs/{id}/latest", get(latest))
+    Router::new().route("/runs/{id}/latest", get(latest))
 }
 
 /// Returns the handler that renders the 404 page.
@@ -54,59 +50,6 @@ pub(super) fn not_opened(app: &App, error: OpenError, path: &str, fields: &[(&st
 
 async fn wait_in_queue(State(app): State<App>, learner: Learner) -> Json<usize> {
     Json(app.sessions.wait_in_queue(&learner.0))
-}
-
-/// The URL parameters that describe a step-by-step session: its set-up and the learner's decisions (moves).
-#[derive(Deserialize)]
-struct Moves {
-    /// The set-up in the syntax of scenario files.
-    #[serde(default)]
-    setup: String,
-    #[serde(rename = "do", default)]
-    moves: String,
-}
-
-impl Moves {
-    fn read(&self) -> Result<(Setup, Vec<Action>), ApiError> {
-        let (setup, actions) =
-            decisions::parse_address(&self.setup, &self.moves).map_err(|error| ApiError::Bad(error.to_string()))?;
-        match actions.iter().find_map(only_in_files) {
-            Some(why) => Err(ApiError::Bad(why.to_owned())),
-            None => Ok((setup, actions)),
-        }
-    }
-}
-
-/// Asks for confirmation before replaying a step-by-step session from a URL, because that ends the current session.
-async fn moves(Query(query): Query<Moves>) -> Response {
-    match query.read() {
-        Ok((_, actions)) => {
-            let lines = actions.iter().map(decisions::short_form).collect();
-            show(Page::Moves(MovesPage { setup: query.setup, moves: query.moves, lines }))
-        }
-        Err(error) => problem(error),
-    }
-}
-
-/// Starts a new live session and replays the learner's decisions that the form lists. The learner's previous session is
-/// saved as a run.
-async fn play_moves(State(app): State<App>, learner: Learner, Form(form): Form<Moves>) -> Response {
-    let (setup, actions) = match form.read() {
-        Ok(read) => read,
-        Err(error) => return problem(error),
-    };
-    // Use a separate task, so that the replay finishes even if the client disconnects.
-    let sessions = app.sessions.clone();
-    let change = tokio::spawn(async move {
-        let live = sessions.replace(&learner.0, setup).await?;
-        tokio::spawn(async move { live.play_moves(actions).await });
-        Ok(())
-    });
-    match change.await {
-        Ok(Ok(())) => Redirect::to("/lab").into_response(),
-        Ok(Err(error)) => not_opened(&app, error, "/lab/moves", &[("setup", &form.setup), ("do", &form.moves)]),
-        Err(error) => problem(ApiError::lab(error)),
-    }
 }
 
 async fn run(State(app): State<App>, Path(id): Path<String>, learner: Learner) -> Response {

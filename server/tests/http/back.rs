@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use crate::common::learner::Learner;
+use crate::common::learner::{Learner, form};
 use crate::common::served::Served;
 use crate::common::until;
 
@@ -145,4 +145,23 @@ async fn moves_can_be_played_by_another_learner_from_their_address() {
     let wrong = theirs.learner.press("/lab/moves", "setup=&do=Z");
     assert_eq!(wrong.status, 422, "{}", wrong.body);
     assert_eq!(theirs.learner.live_run(), theirs.run);
+}
+
+#[tokio::test]
+async fn a_link_to_the_moves_is_offered_only_as_long_as_it_opens() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let moves = ["set = { work_ms = 200 }"; 200].join("; ");
+    assert_eq!(learner.press("/lab/moves", &form(&[("do", &moves)])).status, 303);
+    let run = Session { run: learner.live_run(), learner };
+    let history = || serde_json::from_str::<Value>(&run.learner.page(&format!("/api/runs/{}/moves", run.run))).unwrap();
+    until("all moves are played", || history()["moves"] == 200).await;
+    assert_eq!(history()["can_replay"], true);
+    assert_eq!(lab.get(history()["address"].as_str().unwrap()).status, 200);
+    assert!(run.panel().contains("href"));
+
+    run.act(json!({ "set": { "work_ms": 201 } }));
+    assert_eq!(history()["can_replay"], false);
+    assert_eq!(lab.get(history()["address"].as_str().unwrap()).status, 422);
+    assert!(!run.panel().contains("href"));
 }

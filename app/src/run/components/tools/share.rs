@@ -3,6 +3,7 @@
 use leptos::prelude::*;
 
 use crate::run::components::view_state::ViewState;
+use crate::run::steps::MoveHistory;
 use crate::ui::client::http::{self, Body};
 use crate::ui::icons::Icon;
 use crate::ui::{client, reactive};
@@ -36,9 +37,19 @@ pub(in super::super) fn panel(state: ViewState) -> AnyView {
         {state.owner.then(|| view! { <p>"They can also follow you to your next runs, until you press “End the run”."</p> })}
         {link_field("The run", run)}
         {link_field("This moment", event)}
-        {moves.map(|history| link_field("These moves, to play again", origin + &history.address))}
+        {moves.map(|history| link_to_moves(&origin, &history))}
         {local_note}
         <p><a class="btn" href=format!("/api/runs/{id}/export") download><Icon name="file" />"Export as a file"</a></p>
+    }
+    .into_any()
+}
+
+fn link_to_moves(origin: &str, history: &MoveHistory) -> AnyView {
+    if history.can_replay {
+        return link_field("These moves, to play again", format!("{origin}{}", history.address));
+    }
+    view! {
+        <p class="ink2">"These moves don’t fit into a link. To play them again, save the run as a regression test."</p>
     }
     .into_any()
 }

@@ -1,0 +1,81 @@
+//! `/lab/moves`: the link that plays a learner's moves again in a new live session.
+
+use app::Page;
+use app::run::data::MovesPage;
+use axum::extract::{Query, State};
+use axum::response::{IntoResponse, Redirect, Response};
+use axum::routing::get;
+use axum::{Form, Router};
+use domain::action::Action;
+use domain::setup::Setup;
+use engine::run::decisions;
+use serde::Deserialize;
+
+use super::App;
+use super::learner::Learner;
+use super::live::only_in_files;
+use super::pages::{not_opened, problem, show};
+use super::problem::ApiError;
+
+pub fn router() -> Router<App> {
+    Router::new().route("/lab/moves", get(moves).post(play_moves))
+}
+
+/// Whether this link would open. It is read exactly as a visitor's request is, so that no limit can be overlooked.
+pub(super) fn can_replay(address: &str) -> bool {
+    let Ok(uri) = address.parse() else { return false };
+    Query::<Moves>::try_from_uri(&uri).is_ok_and(|moves| moves.read().is_ok())
+}
+
+/// The URL parameters that describe a step-by-step session: its set-up and the learner's decisions (moves).
+#[derive(Deserialize)]
+struct Moves {
+    /// The set-up in the syntax of scenario files.
+    #[serde(default)]
+    setup: String,
+    #[serde(rename = "do", default)]
+    moves: String,
+}
+
+impl Moves {
+    fn read(&self) -> Result<(Setup, Vec<Action>), ApiError> {
+        let (setup, actions) =
+            decisions::parse_address(&self.setup, &self.moves).map_err(|error| ApiError::Bad(error.to_string()))?;
+        match actions.iter().find_map(only_in_files) {
+            Some(why) => Err(ApiError::Bad(why.to_owned())),
+            None => Ok((setup, actions)),
+        }
+    }
+}
+
+/// Asks for confirmation before replaying a step-by-step session from a URL, because that ends the current session.
+async fn moves(Query(query): Query<Moves>) -> Response {
+    match query.read() {
+        Ok((_, actions)) => {
+            let lines = actions.iter().map(decisions::short_form).collect();
+            show(Page::Moves(MovesPage { setup: query.setup, moves: query.moves, lines }))
+        }
+        Err(error) => problem(error),
+    }
+}
+
+/// Starts a new live session and replays the learner's decisions that the form lists. The learner's previous session is
+/// saved as a run.
+async fn play_moves(State(app): State<App>, learner: Learner, Form(form): Form<Moves>) -> Response {
+    let (setup, actions) = match form.read() {
+        Ok(read) => read,
+        Err(error) => return problem(error),
+    };
+    // Use a separate task, so that the replay finishes even if the client disconnects.
+    let sessions = app.sessions.clone();
+    let change = tokio::spawn(async move {
+        let live = sessions.replace(&learner.0, setup).await?;
+        tokio::spawn(async move { live.play_moves(actions).await });
+        Ok(())
+    });
+    match change.await {
+        Ok(Ok(())) => Redirect::to("/lab").into_response(),
+        Ok(Err(error)) => not_opened(&app, error, "/lab/moves", &[("setup", &form.setup), ("do", &form.moves)]),
+        Err(error) => problem(ApiError::lab(error)),
+    }
+}
