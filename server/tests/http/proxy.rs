@@ -36,7 +36,7 @@ fn with_tls_only_those_who_log_in_get_a_lab() {
 
 #[test]
 #[ignore = "needs nginx: scripts/test --all runs it"]
-fn single_events_and_large_files_pass() {
+fn single_events_long_links_and_large_files_pass() {
     let lab = Served::start();
     let proxy = in_front_of(&[&lab], Access::Plain);
     let learner = Learner::new(&proxy);
@@ -49,6 +49,10 @@ fn single_events_and_large_files_pass() {
     let mut changes = learner.listen("/api/matrix/events");
     learner.press("/matrix", "run=none/wake-together");
     assert!(changes.any(|line| line == "event: changed"));
+
+    let moves = [r#"fire = { schedule = "settle-invoices" }"#; 200].join("; ");
+    let link = format!("/lab/moves?{}", form(&[("do", &moves)]));
+    assert!(link.len() > 8192 && learner.page(&link).contains("settle-invoices"));
 
     let file = learner.page(&format!("/api/runs/{}/export", run.id)) + &" ".repeat(2 << 20);
     assert_eq!(learner.ask("POST", "/api/runs/import", "application/json", &file).status, 201);
