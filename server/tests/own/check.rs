@@ -28,3 +28,12 @@ fn several_locks_is_named_only_if_two_names_always_fail() {
         assert!(text.contains("B did not get it") && !text.contains("several_locks"), "{text}");
     }
 }
+
+#[test]
+fn a_finding_says_whose_request_it_quotes() {
+    for (bug, replica) in [("plain-del", "A"), ("seconds", "B")] {
+        let text = Folder::new().run(1, &format!("lock check -- python3 lock.py {bug}"));
+        let quoted = text.lines().find_map(|line| line.strip_prefix("    replica:  "));
+        assert_eq!(quoted, Some(replica), "{text}");
+    }
+}

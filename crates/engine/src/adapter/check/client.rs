@@ -19,6 +19,7 @@ const START_MS: u64 = 10_000;
 
 pub(super) struct Client {
     pub(super) adapter: Adapter,
+    replica: char,
     /// The name of the lock that the requests are for.
     lock: &'static str,
     sent: String,
@@ -30,17 +31,19 @@ pub(super) struct Client {
 }
 
 impl Client {
-    pub(super) async fn start(name: &str, program: &Program, addresses: &Addresses) -> Result<Client, Mistake> {
+    pub(super) async fn start(replica: char, program: &Program, addresses: &Addresses) -> Result<Client, Mistake> {
         let adapter = Adapter::start(program).map_err(Mistake::Start)?;
         let mut client = Client {
             adapter,
+            replica,
             lock: LOCK,
             sent: String::new(),
             received: String::new(),
             output: Vec::new(),
             hangs: false,
         };
-        match client.ask("hello", addresses.hello(name, name), START_MS).await?.success {
+        let name = replica.to_string();
+        match client.ask("hello", addresses.hello(&name, &name), START_MS).await?.success {
             Some(true) => Ok(client),
             _ => Err(client.mistake("The adapter did not accept hello.", expected("hello").1)),
         }
@@ -124,6 +127,7 @@ impl Client {
         output.dedup();
         Mistake::Answer {
             text: text.to_owned(),
+            replica: self.replica,
             sent: self.sent.clone(),
             received: shortened(&self.received, 500),
             expected: expected.to_owned(),

@@ -32,8 +32,8 @@ pub(super) async fn try_again(
 }
 
 async fn is_kept_again(program: &Program, addresses: &Addresses) -> Result<bool, Mistake> {
-    let mut a = Client::start("A", program, addresses).await?;
-    let mut b = Client::start("B", program, addresses).await?;
+    let mut a = Client::start('A', program, addresses).await?;
+    let mut b = Client::start('B', program, addresses).await?;
     if a.on(UNUSED_NAME).acquire(LONG_MS, 0).await?.success != Some(true) {
         return Ok(false);
     }

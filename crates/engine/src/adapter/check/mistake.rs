@@ -11,8 +11,11 @@ pub(super) enum Mistake {
     #[error("{0} is not running.")]
     NoStore(Endpoint),
     /// A request got a wrong answer, or none.
-    #[error("{text}\n    sent:     {sent}\n    received: {received}\n    expected: {expected}{}", quote(.output))]
-    Answer { text: String, sent: String, received: String, expected: String, output: Vec<String> },
+    #[error(
+        "{text}\n    replica:  {replica}\n    sent:     {sent}\n    received: {received}\n    expected: {expected}{}",
+        quote(.output)
+    )]
+    Answer { text: String, replica: char, sent: String, received: String, expected: String, output: Vec<String> },
 }
 
 impl Mistake {

@@ -73,12 +73,12 @@ impl Report {
         addresses: &Addresses,
         for_reading: &Addresses,
     ) -> Result<(), Mistake> {
-        let mut a = Client::start("A", program, addresses).await?;
+        let mut a = Client::start('A', program, addresses).await?;
         self.profile = profile(&a)?;
         if let Some(store) = self.coordinator().filter(|store| !for_reading.ports.contains_key(store)) {
             return Err(Mistake::NoStore(store));
         }
-        let mut b = Client::start("B", program, addresses).await?;
+        let mut b = Client::start('B', program, addresses).await?;
         self.passed.push(format!("hello: {}", self.profile.title));
 
         let first = a.acquire(LONG_MS, 0).await?;
@@ -93,7 +93,7 @@ impl Report {
         self.profile.has_deadline = first.valid_until_ms.is_some();
         self.profile.has_fence = first.fence.is_some();
         let first_token = self.stored_token(for_reading).await;
-        self.check_busy(&mut b, async || Client::start("B", program, addresses).await).await?;
+        self.check_busy(&mut b, async || Client::start('B', program, addresses).await).await?;
 
         let renewed = a.renew(LONG_MS).await?;
         let mistake = a.mistake("Replica A could not renew its own lock.", r#"{"held":true} or {"unsupported":true}"#);
@@ -122,7 +122,7 @@ impl Report {
             self.profile.key = None;
         }
         b.release().await?;
-        let restart = async || Client::start("A", program, addresses).await;
+        let restart = async || Client::start('A', program, addresses).await;
         if second.never_expires {
             self.check_session(&mut a, &mut b, restart).await?;
         } else {
