@@ -248,6 +248,12 @@ impl tester::Report for Report {
             paragraphs.push(self.recordings.how_to_open().to_owned());
         }
         paragraphs.push(summary(&matrix.cells));
+        for lock in matrix.flawed_locks() {
+            paragraphs.push(format!(
+                "{} has a bug that these results do not count. See “Found without any fault” above.",
+                lock.strategy()
+            ));
+        }
         paragraphs.join("\n\n")
     }
 

@@ -121,6 +121,15 @@ fn adapter_that_cannot_be_measured_still_leaves_a_junit_report() {
     assert!(folder.read("report.xml").contains("errors=\"1\""));
 }
 
+#[test]
+fn matrix_ends_with_a_bug_that_no_cell_shows() {
+    for (flag, has_bug) in [("plain-del", true), ("", false)] {
+        let command = format!("matrix --lock x='python3 lock.py {flag}' --strategies x --faults crash-while-holding");
+        let text = Folder::new().run(0, &command);
+        assert_eq!(text.lines().last().unwrap().starts_with("own/x has a bug"), has_bug, "{text}");
+    }
+}
+
 const DEFECTS: [(&str, &str); 5] = [
     ("hangs", "hangs"),
     ("exits", "exited by itself"),

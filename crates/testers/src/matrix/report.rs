@@ -51,10 +51,14 @@ impl Matrix {
         self.is_required(measured) && (measured.coverage == Coverage::NotCovered || is_untested)
     }
 
-    /// The user-supplied locks in this matrix that had errors in the protocol check. They always fail `--require`.
+    /// The user-supplied locks in this matrix that had errors in the protocol check.
+    pub fn flawed_locks(&self) -> impl Iterator<Item = &Arc<OwnLock>> {
+        self.own_locks.iter().filter(|lock| self.strategies.contains(&lock.strategy()) && !lock.problems.is_empty())
+    }
+
+    /// The locks that fail `--require` whatever their cells say, which are all flawed ones.
     pub fn rejected_locks(&self) -> impl Iterator<Item = &Arc<OwnLock>> {
-        let measured = self.own_locks.iter().filter(|lock| self.strategies.contains(&lock.strategy()));
-        measured.filter(|lock| !self.required.is_empty() && !lock.problems.is_empty())
+        self.flawed_locks().filter(|_| !self.required.is_empty())
     }
 
     /// Explains the result of a user-supplied lock, as lines of text.
