@@ -41,7 +41,7 @@ pub struct Args {
     /// change to a recipe outdates its results.
     #[arg(long, requires = "update")]
     resume: bool,
-    /// How many applications to test at once. Each may need 8 GB of memory.
+    /// How many applications to test at once. Each test plans its runs for the whole machine.
     #[arg(long, value_name = "NUMBER", default_value = "1")]
     jobs: NonZeroUsize,
     #[command(flatten)]
