@@ -173,7 +173,9 @@ async fn measure<'a>(
             flaws.push(measured.flaw);
             report.verdicts.insert(trial, measured.verdict);
         }
-        report.flaw = flaws.into_iter().reduce(|first, next| next.and(first)).flatten();
+        if flaws.iter().all(Option::is_some) {
+            report.flaw = flaws.into_iter().flatten().next();
+        }
     };
     tokio::join!(forecast, results);
     bar.finish_and_clear();
