@@ -1,7 +1,7 @@
 //! One live session. Each click in the browser becomes an action, which is executed at once and written to the event
 //! log, so that the session can later be saved as a scenario. Actions are executed one at a time.
 //!
-//! The module `supervisor` pauses and closes sessions that nobody uses. A closed session is stored as a run.
+//! The module `watchdog` pauses and closes sessions that nobody uses. A closed session is stored as a run.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
