@@ -194,8 +194,11 @@ impl LiveSession {
         let mut chosen = self.chosen.clone();
         chosen.apply(&self.first_setup.change_to(&now));
         // Like a crashed replica, one that was drained or removed is back in the next run.
-        if now.replicas.len() > self.first_setup.replicas.len() {
-            chosen.replicas = now.replicas;
+        for name in now.replicas {
+            let is_added = !self.first_setup.replicas.contains(&name) && !chosen.replicas.contains(&name);
+            if is_added && chosen.replicas.len() < Setup::MAX_LIVE_REPLICAS {
+                chosen.replicas.push(name);
+            }
         }
         if now.schedules != self.first_setup.schedules {
             chosen.schedules = now.schedules;

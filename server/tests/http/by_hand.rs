@@ -231,5 +231,16 @@ fn a_new_start_brings_back_a_replica_that_has_left_and_keeps_one_that_was_added(
     let again = Run::start(&learner, json!({}));
     assert_eq!(again.setup().replicas, ["A", "B"]);
     again.act(json!({ "add": "C" }));
-    assert_eq!(Run::start(&learner, json!({})).setup().replicas, ["A", "B", "C"]);
+    let three = Run::start(&learner, json!({}));
+    assert_eq!(three.setup().replicas, ["A", "B", "C"]);
+
+    three.act(json!({ "remove": "A" }));
+    three.act(json!({ "add": "D" }));
+    assert_eq!(Run::start(&learner, json!({})).setup().replicas, ["A", "B", "C", "D"]);
+
+    let full = Run::start(&learner, json!({ "replicas": Setup::MAX_LIVE_REPLICAS }));
+    let replicas = full.setup().replicas;
+    full.act(json!({ "remove": "A" }));
+    full.act(json!({ "add": "Z" }));
+    assert_eq!(Run::start(&learner, json!({})).setup().replicas, replicas);
 }
