@@ -1,7 +1,9 @@
 //! One live session. Each click in the browser becomes an action, which is executed at once and written to the event
 //! log, so that the session can later be saved as a scenario. Actions are executed one at a time.
 //!
-//! The module `watchdog` pauses and closes sessions that nobody uses. A closed session is stored as a run.
+//! The module `watchdog` pauses and closes sessions that nobody uses. `ending` stores a closed session as a run.
+
+mod ending;
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -430,91 +432,6 @@ impl LiveSession {
 
     pub(super) fn activity(&self) -> MutexGuard<'_, Activity> {
         self.activity.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    pub(super) fn continues(&self, id: &str) -> bool {
-        self.full_segments.lock().unwrap_or_else(PoisonError::into_inner).iter().any(|full| full == id)
-    }
-
-    /// Has the session ended, or is it about to end?
-    pub fn is_over(&self) -> bool {
-        self.ending.is_cancelled()
-    }
-
-    /// Returns when the session begins to end.
-    pub async fn over(&self) {
-        self.ending.cancelled().await;
-    }
-
-    /// Ends and stores the session. Returns when all its processes are gone.
-    pub async fn close(&self) {
-        self.end(EndReason::Closed).await;
-    }
-
-    /// Like [`LiveSession::close`], but remembers the set-up, so that the owner's next lab session starts with it.
-    pub async fn suspend(&self) {
-        if let Some(shared) = self.shared.upgrade().filter(|_| self.tag.is_none()) {
-            let setup = self.chosen_setup();
-            let previous = (self.id(), Setup { cron: setup.gated == Gated::No, ..setup });
-            shared.suspended().insert(self.owner.clone(), previous);
-        }
-        self.close().await;
-    }
-
-    /// Suspends the session for a new start. A run in which nothing but the opening has happened is not stored.
-    pub(super) async fn make_way(&self) {
-        self.ending.cancel();
-        let mut history = self.history.lock().await;
-        let opening = history.decisions.opening;
-        history.is_worth_storing = opening == 0 || history.step as usize > opening;
-        drop(history);
-        self.suspend().await;
-    }
-
-    pub(super) async fn end(&self, why: EndReason) {
-        self.ending.cancel();
-        // Wait for the cancelled action to release the `history` mutex.
-        let history = self.history.lock().await;
-        if self.log().is_ended() {
-            return;
-        }
-
-        // A scene is played to its end, whereas a learner may leave at any moment.
-        if self.tag.is_none() || course::lesson::puzzle::is_tag(self.tag()) {
-            self.env().recorder.note(Kind::BrokenOff);
-        }
-        self.env().end(why).await;
-        let Some(shared) = self.shared.upgrade() else { return };
-        let journal = self.journal().take();
-        if history.is_worth_storing {
-            shared.store(&self.owner, &self.log(), journal).await;
-        } else if let Some(journal) = journal {
-            journal.discard();
-        }
-        shared.open().retain(|live| !std::ptr::eq(&**live, self));
-    }
-
-    pub(super) async fn new_segment(&self) {
-        let _guard = self.history.lock().await;
-        let Some(shared) = self.shared.upgrade().filter(|_| !self.is_over()) else { return };
-        let (old, id) = (self.log(), self.id());
-        self.full_segments.lock().unwrap_or_else(PoisonError::into_inner).push(id);
-        self.env().new_segment();
-        let journal = self.journal().take();
-        self.start_journal(&shared);
-        shared.store(&self.owner, &old, journal).await;
-    }
-
-    fn start_journal(&self, shared: &Shared) {
-        match Journal::start(&shared.folder, &self.id(), &self.owner, self.log()) {
-            Ok(journal) => *self.journal() = Some(journal),
-            Err(error) => tracing::error!(%error, "cannot create the file for a live session's event log"),
-        }
-    }
-
-    /// A poisoned mutex is safe to use here, because the journal is replaced in one assignment.
-    fn journal(&self) -> MutexGuard<'_, Option<Journal>> {
-        self.journal.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -1,0 +1,97 @@
+//! Ends a session, or a full segment of its log, and stores it as a run. Until then, a journal keeps the log on disk.
+
+use std::sync::{MutexGuard, PoisonError};
+
+use domain::event::{EndReason, Kind};
+use domain::setup::{Gated, Setup};
+use engine::run::journal::Journal;
+
+use super::LiveSession;
+use crate::live::Shared;
+
+impl LiveSession {
+    pub(in crate::live) fn continues(&self, id: &str) -> bool {
+        self.full_segments.lock().unwrap_or_else(PoisonError::into_inner).iter().any(|full| full == id)
+    }
+
+    /// Has the session ended, or is it about to end?
+    pub fn is_over(&self) -> bool {
+        self.ending.is_cancelled()
+    }
+
+    /// Returns when the session begins to end.
+    pub async fn over(&self) {
+        self.ending.cancelled().await;
+    }
+
+    /// Ends and stores the session. Returns when all its processes are gone.
+    pub async fn close(&self) {
+        self.end(EndReason::Closed).await;
+    }
+
+    /// Like [`LiveSession::close`], but remembers the set-up, so that the owner's next lab session starts with it.
+    pub async fn suspend(&self) {
+        if let Some(shared) = self.shared.upgrade().filter(|_| self.tag.is_none()) {
+            let setup = self.chosen_setup();
+            let previous = (self.id(), Setup { cron: setup.gated == Gated::No, ..setup });
+            shared.suspended().insert(self.owner.clone(), previous);
+        }
+        self.close().await;
+    }
+
+    /// Suspends the session for a new start. A run in which nothing but the opening has happened is not stored.
+    pub(in crate::live) async fn make_way(&self) {
+        self.ending.cancel();
+        let mut history = self.history.lock().await;
+        let opening = history.decisions.opening;
+        history.is_worth_storing = opening == 0 || history.step as usize > opening;
+        drop(history);
+        self.suspend().await;
+    }
+
+    pub(in crate::live) async fn end(&self, why: EndReason) {
+        self.ending.cancel();
+        // Wait for the cancelled action to release the `history` mutex.
+        let history = self.history.lock().await;
+        if self.log().is_ended() {
+            return;
+        }
+
+        // A scene is played to its end, whereas a learner may leave at any moment.
+        if self.tag.is_none() || course::lesson::puzzle::is_tag(self.tag()) {
+            self.env().recorder.note(Kind::BrokenOff);
+        }
+        self.env().end(why).await;
+        let Some(shared) = self.shared.upgrade() else { return };
+        let journal = self.journal().take();
+        if history.is_worth_storing {
+            shared.store(&self.owner, &self.log(), journal).await;
+        } else if let Some(journal) = journal {
+            journal.discard();
+        }
+        shared.open().retain(|live| !std::ptr::eq(&**live, self));
+    }
+
+    pub(in crate::live) async fn new_segment(&self) {
+        let _guard = self.history.lock().await;
+        let Some(shared) = self.shared.upgrade().filter(|_| !self.is_over()) else { return };
+        let (old, id) = (self.log(), self.id());
+        self.full_segments.lock().unwrap_or_else(PoisonError::into_inner).push(id);
+        self.env().new_segment();
+        let journal = self.journal().take();
+        self.start_journal(&shared);
+        shared.store(&self.owner, &old, journal).await;
+    }
+
+    pub(super) fn start_journal(&self, shared: &Shared) {
+        match Journal::start(&shared.folder, &self.id(), &self.owner, self.log()) {
+            Ok(journal) => *self.journal() = Some(journal),
+            Err(error) => tracing::error!(%error, "cannot create the file for a live session's event log"),
+        }
+    }
+
+    /// A poisoned mutex is safe to use here, because the journal is replaced in one assignment.
+    fn journal(&self) -> MutexGuard<'_, Option<Journal>> {
+        self.journal.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
