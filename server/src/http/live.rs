@@ -74,7 +74,11 @@ async fn act(
 }
 
 pub(super) fn owned(app: &App, id: &str, learner: &Learner) -> Result<Arc<LiveSession>, ApiError> {
-    app.sessions.get(id).filter(|live| live.owner() == learner.0).ok_or(ApiError::NotFound("live session"))
+    let live = app.sessions.get(id).ok_or(ApiError::NotFound("live session"))?;
+    if live.owner() != learner.0 {
+        return Err(ApiError::NotYours);
+    }
+    Ok(live)
 }
 
 /// Like [`owned`], but refuses a puzzle's session, because its rules allow only some moves.

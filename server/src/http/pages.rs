@@ -16,7 +16,7 @@ use super::headers::PAGE_POLICY;
 use super::learner::Learner;
 use super::live::owned;
 use super::problem::ApiError;
-use super::runs::{is_owner, named_events, quick_compression};
+use super::runs::{check_owner, is_owner, named_events, quick_compression};
 use crate::live::OpenError;
 
 pub fn router() -> Router<App> {
@@ -80,9 +80,7 @@ async fn latest(State(app): State<App>, Path(id): Path<String>) -> Response {
 /// Ends the learner's live session, which makes room for another learner, and shows the stored run.
 async fn end_run(State(app): State<App>, Path(id): Path<String>, learner: Learner) -> Response {
     let ended = async {
-        if !is_owner(&app, &id, &learner).await? {
-            return Err(ApiError::NotFound("run"));
-        }
+        check_owner(&app, &id, &learner).await?;
         if let Ok(live) = owned(&app, &id, &learner) {
             if live.tag().is_none() {
                 app.sessions.dismiss_watchers(&learner.0);

@@ -19,6 +19,9 @@ pub enum ApiError {
     #[error("There is no such {0}.")]
     NotFound(&'static str),
 
+    #[error("This run belongs to another learner, so you can only watch it. Open /lab to start your own.")]
+    NotYours,
+
     /// The request is invalid.
     #[error("{0}")]
     Bad(String),
@@ -53,7 +56,7 @@ impl ApiError {
     pub fn parts(&self) -> (StatusCode, &'static str, Blame) {
         match self {
             ApiError::Forbidden(_) => (StatusCode::FORBIDDEN, "Refused", Blame::Yours),
-            ApiError::NotFound(_) => (StatusCode::NOT_FOUND, "Not found", Blame::Yours),
+            ApiError::NotFound(_) | ApiError::NotYours => (StatusCode::NOT_FOUND, "Not found", Blame::Yours),
 
             ApiError::Bad(_) => (StatusCode::UNPROCESSABLE_ENTITY, "Invalid request", Blame::Yours),
             ApiError::Conflict(_) => (StatusCode::CONFLICT, "Not possible now", Blame::Yours),

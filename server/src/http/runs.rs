@@ -72,10 +72,22 @@ pub(super) async fn named_events(app: &App, id: &str) -> Result<Vec<Arc<Event>>,
 }
 
 pub(super) async fn is_owner(app: &App, id: &str, learner: &Learner) -> Result<bool, ApiError> {
-    Ok(match app.sessions.get(id) {
-        Some(live) => live.owner() == learner.0,
-        None => app.archive.owner(id).await?.as_ref() == Some(&learner.0),
-    })
+    Ok(owner(app, id).await?.as_ref() == Some(&learner.0))
+}
+
+pub(super) async fn check_owner(app: &App, id: &str, learner: &Learner) -> Result<(), ApiError> {
+    match owner(app, id).await? {
+        Some(owner) if owner == learner.0 => Ok(()),
+        Some(_) => Err(ApiError::NotYours),
+        None => Err(ApiError::NotFound("run")),
+    }
+}
+
+async fn owner(app: &App, id: &str) -> Result<Option<String>, ApiError> {
+    match app.sessions.get(id) {
+        Some(live) => Ok(Some(live.owner().to_owned())),
+        None => Ok(app.archive.owner(id).await?),
+    }
 }
 
 async fn rename(
@@ -84,9 +96,7 @@ async fn rename(
     learner: Learner,
     name: String,
 ) -> Result<StatusCode, ApiError> {
-    if !is_owner(&app, &id, &learner).await? {
-        return Err(ApiError::NotFound("run"));
-    }
+    check_owner(&app, &id, &learner).await?;
     let name = name.trim();
     if !(1..=MAX_NAME_CHARS).contains(&name.chars().count()) || name.contains(char::is_control) {
         return Err(ApiError::Bad(format!("A name must be one line of 1 to {MAX_NAME_CHARS} characters.")));
@@ -185,7 +195,8 @@ async fn export(State(app): State<App>, Path(id): Path<String>) -> Result<impl I
 
 /// Delete a stored run. A live run must end first.
 async fn delete_run(State(app): State<App>, Path(id): Path<String>, learner: Learner) -> Result<StatusCode, ApiError> {
-    if app.sessions.get(&id).is_some_and(|live| live.owner() == learner.0) {
+    check_owner(&app, &id, &learner).await?;
+    if app.sessions.get(&id).is_some() {
         let why = "This run is still live. Press “End run” in the lab, and then delete it.";
         return Err(ApiError::Conflict(why.to_owned()));
     }

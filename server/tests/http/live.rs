@@ -128,9 +128,11 @@ fn other_learners_can_watch_a_live_session_but_not_change_it() {
     let stranger =
         Learner { cookie: "aegis_learner=0123456789abcdef0123456789abcdef".to_owned(), ..Learner::new(&lab) };
     let stranger = Learner { run: learner.run.clone(), ..stranger };
-    assert_eq!(stranger.act("{\"pause\":\"A\"}").status, 404);
+    let refused = stranger.act("{\"pause\":\"A\"}");
+    assert!(refused.status == 404 && refused.body.contains("belongs to another learner"), "{}", refused.body);
     for (method, what) in [("POST", "pause-holder"), ("POST", "fire-again"), ("POST", "back"), ("PUT", "name")] {
-        assert_eq!(stranger.ask(method, what, r#"{"schedule":"settle-invoices","seconds":1}"#).status, 404, "{what}");
+        let refused = stranger.ask(method, what, r#"{"schedule":"settle-invoices","seconds":1}"#);
+        assert!(refused.status == 404 && refused.body.contains("another learner"), "{what}: {}", refused.body);
     }
     let path = format!("/runs/{}", learner.run);
     assert_eq!(lab.ask("POST", &format!("{path}/end"), &[("Host", &learner.host)], "").status, 404);
