@@ -95,5 +95,6 @@ fn nothing_is_found_in_correct_locks_for_one_name_or_for_several() {
         let report = folder.lock_test(0, &format!("--only histories --budget 20 --seed 7 -- python3 -S {adapter}"));
         assert!(report["histories"].as_u64() > Some(0) && report["seed"] == 7, "{report:#}");
         assert_eq!(report["not_tried"].to_string().contains("two locks in one process"), takes_one_name);
+        assert!(report["not_tried"].to_string().contains("only for a lock that sends EVALSHA"), "{report:#}");
     }
 }

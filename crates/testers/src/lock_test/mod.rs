@@ -147,11 +147,13 @@ pub struct Progress {
 }
 
 impl Progress {
-    pub const START: Progress = Progress { phase: Phase::Strikes { finished: 0, known: 0 }, breaches: Vec::new() };
+    pub const START: Progress = Progress { phase: Phase::Rehearsing, breaches: Vec::new() };
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Phase {
+    /// The healthy runs are played. They decide how many strikes there are.
+    Rehearsing,
     Strikes {
         finished: u64,
         known: u64,

@@ -27,12 +27,12 @@ enum Void {
 
 /// Plays the healthy runs, and returns their transcripts.
 pub(super) async fn rehearse(tester: &Tester<'_>) -> Result<Vec<Transcript>, TestError> {
-    let results = play_all(tester, &plan::rehearsals()).await;
+    let results = play_all(tester, &plan::rehearsals(), |_, _| Phase::Rehearsing).await;
     results.into_iter().collect::<Result<_, _>>().map_err(|void| TestError::Rehearsal(void.to_string()))
 }
 
 pub(super) async fn play(tester: &Tester<'_>, trials: &[Trial]) {
-    let results = play_all(tester, trials).await;
+    let results = play_all(tester, trials, |finished, known| Phase::Strikes { finished, known }).await;
     let mut tested = tester.tested();
     for (trial, result) in trials.iter().zip(results) {
         match result {
@@ -45,7 +45,12 @@ pub(super) async fn play(tester: &Tester<'_>, trials: &[Trial]) {
     }
 }
 
-async fn play_all(tester: &Tester<'_>, trials: &[Trial]) -> Vec<Result<Transcript, Void>> {
+/// `phase` gets the numbers of finished and of known runs, and returns the progress to report.
+async fn play_all(
+    tester: &Tester<'_>,
+    trials: &[Trial],
+    phase: fn(u64, u64) -> Phase,
+) -> Vec<Result<Transcript, Void>> {
     let mut results: Vec<_> = trials.iter().map(|_| Err(Void::Unplayed)).collect();
     let mut finished = tester.tested().runs as u64;
     for round in 0..TRIES {
@@ -64,7 +69,7 @@ async fn play_all(tester: &Tester<'_>, trials: &[Trial]) -> Vec<Result<Transcrip
                 tester.count(&played.transcript);
                 results[index] = result(&trials[index], played);
                 finished += 1;
-                tester.report(Phase::Strikes { finished, known });
+                tester.report(phase(finished, known));
             }
         }
     }

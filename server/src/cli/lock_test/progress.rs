@@ -43,7 +43,7 @@ pub(super) async fn show(mut progress: watch::Receiver<Progress>) {
 
 fn describe(phase: Phase, breaches: usize) -> String {
     let doing = match phase {
-        Phase::Strikes { known: 0, .. } => "starting the scripted runs".to_owned(),
+        Phase::Rehearsing => "watching the lock's requests to plan the scripted runs".to_owned(),
         Phase::Strikes { finished, known } => format!("scripted runs: {finished} of {known}"),
         Phase::Histories { played } => format!("generated histories: {played}"),
         Phase::Confirming => "shrinking and replaying".to_owned(),

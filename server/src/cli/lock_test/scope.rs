@@ -50,7 +50,7 @@ pub(super) fn not_tried(profile: &Profile, options: &Options, tested: &Tested) -
         lines.push(format!("{} whose request the library did not send", counted(tested.missed, "strike", "strikes")));
     }
     let is_left = |kind: &FaultKind| can_strike(*kind, profile) && !tested.faults.contains_key(kind);
-    let left: Vec<_> = FaultKind::ALL.into_iter().filter(is_left).map(FaultKind::name).collect();
+    let left: Vec<_> = FaultKind::ALL.into_iter().filter(is_left).map(name_with_condition).collect();
     if !left.is_empty() {
         lines.push(format!("faults that never struck: {}", left.join(", ")));
     }
@@ -70,6 +70,13 @@ pub(super) fn not_tried(profile: &Profile, options: &Options, tested: &Tested) -
     }
     lines.extend(NEVER.map(str::to_owned));
     lines
+}
+
+fn name_with_condition(kind: FaultKind) -> String {
+    match kind {
+        FaultKind::ScriptsForgotten => format!("{} (only for a lock that sends EVALSHA)", kind.name()),
+        _ => kind.name().to_owned(),
+    }
 }
 
 fn can_strike(kind: FaultKind, profile: &Profile) -> bool {
