@@ -112,8 +112,7 @@ impl Measured<'_> {
                 "In these runs, the job ran at most once: no tick was paid twice, but it missed a tick under {missing}."
             ),
             (Some(twice), Some(missing)) => format!(
-                "The job runs neither at most once nor at least once: it repeated {twice}, and missed a tick under \
-                 {missing}."
+                "The job can both repeat and miss a tick: it repeated {twice}, and missed a tick under {missing}."
             ),
         })
     }

@@ -51,6 +51,13 @@ fn an_overlap_that_the_lab_causes_by_delaying_a_kill_does_not_count() {
 }
 
 #[test]
+fn late_timers_are_told_one_after_the_other() {
+    let late = |replica: &str, late_ms| Note::TimerLate { replica: replica.to_owned(), late_ms, is_after_job: true };
+    let verdict = without(Trial::LateTimer, &[]).note(21.2, late("A", 1200)).note(31.5, late("B", 1500)).verdict();
+    assert_tells(Trial::LateTimer, verdict, &["Aegis delayed A's timer by 1.2 s, then B's timer by 1.5 s."]);
+}
+
+#[test]
 fn a_report_says_what_was_not_tried() {
     let late = Note::TimerLate { replica: "B".to_owned(), late_ms: 1240, is_after_job: true };
     let verdict = without(Trial::LateTimer, &[]).note(21.2, late).verdict();

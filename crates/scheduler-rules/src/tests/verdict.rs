@@ -159,7 +159,7 @@ fn the_summary_names_the_guarantee_and_the_use_of_a_key_but_no_change_without_a_
         (&[(Trial::KillInJob, Word::Lost)], ["ran at most once", "under kill-in-job", "would not have changed"]),
         (
             &[(Trial::Pause, Word::Twice), (Trial::RollingRestart, Word::Lost)],
-            ["neither", "under rolling-restart", "under pause"],
+            ["both repeat and miss", "under rolling-restart", "under pause"],
         ),
         (
             &[(Trial::Healthy, Word::Once), (Trial::Cut, Word::Inconclusive)],

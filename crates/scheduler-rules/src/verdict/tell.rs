@@ -18,7 +18,7 @@ use super::{IDLE_MACHINE, Verdict, Word, causes};
 use crate::history::History;
 use crate::load;
 use crate::strikes::witness;
-use crate::words::{capitalised, clock, listed, seconds, tick_of};
+use crate::words::{capitalised, clock, seconds, tick_of};
 
 const REPEAT_AT_START: &str =
     "While the replicas started, a tick was paid more than once. That was before the fault, so it does not count here.";
@@ -203,9 +203,9 @@ fn circumstances(run: &Run, blame: &Blame, verdict: &Verdict) -> Vec<String> {
     if let Some(late_ms) = verdict.timer_late_ms {
         let timers = history.late_timers.iter().map(|timer| {
             let alone = if timer.is_after_job { "" } else { " (no other replica had finished the tick)" };
-            format!("{}'s timer was {} late{alone}", timer.replica, seconds(timer.late_ms))
+            format!("{}'s timer by {}{alone}", timer.replica, seconds(timer.late_ms))
         });
-        sentences.push(listed(timers.collect::<Vec<_>>().iter().map(String::as_str)) + ".");
+        sentences.push(format!("Aegis delayed {}.", timers.collect::<Vec<_>>().join(", then ")));
         if verdict.is_good() {
             sentences.push(format!("A delay of more than {} was not tried.", seconds(late_ms)));
         }
