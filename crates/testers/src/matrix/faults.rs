@@ -161,15 +161,10 @@ const ANY: &[LockLocation] = &[
     LockLocation::ZooKeeper,
 ];
 /// All lock locations except `Leader`. A leader keeps its lock between jobs, so the other replicas never acquire it.
-const ANY_BUT_LEADER: &[LockLocation] = &[
-    LockLocation::Nowhere,
-    LockLocation::Postgres,
-    LockLocation::Claim,
-    LockLocation::OneNode,
-    LockLocation::Quorum,
-    LockLocation::Etcd,
-    LockLocation::ZooKeeper,
-];
+const ANY_BUT_LEADER: &[LockLocation] = match ANY {
+    [LockLocation::Leader, others @ ..] => others,
+    _ => panic!("`Leader` must be the first in `ANY`"),
+};
 const COORDINATORS: &[LockLocation] = &[LockLocation::Etcd, LockLocation::Leader, LockLocation::ZooKeeper];
 
 /// The premises of a script in which B asks for the lock while A's lease lasts.
