@@ -197,7 +197,7 @@ async fn export(State(app): State<App>, Path(id): Path<String>) -> Result<impl I
 async fn delete_run(State(app): State<App>, Path(id): Path<String>, learner: Learner) -> Result<StatusCode, ApiError> {
     check_owner(&app, &id, &learner).await?;
     if app.sessions.get(&id).is_some() {
-        let why = "This run is still live. Press “End run” in the lab, and then delete it.";
+        let why = "This run is still live. Press “End the run” in the lab, and then delete it.";
         return Err(ApiError::Conflict(why.to_owned()));
     }
     app.archive.delete(&learner.0, &id).await?;

@@ -72,7 +72,7 @@ fn Filter(list: RunList) -> impl IntoView {
 #[component]
 fn NoRuns() -> impl IntoView {
     view! {
-        <p class="ink2">"No run is stored yet. To store a run, choose “End run” under “This run” in the lab."</p>
+        <p class="ink2">"No run is stored yet. To store a run, choose “End the run” under “This run” in the lab."</p>
         <p><a class="btn btn-main" href="/lab">"Open the lab"</a></p>
     }
     .into_any()
