@@ -74,13 +74,15 @@ wants() {
     return 1
 }
 
-list() { "$@" --list --format terse | sed -n 's/: test$//p'; }
+list() { "$@" --list --format terse | sed -n 's/: test$//p' || die "the test program $1 could not list its tests"; }
 
 # wanted_tests PROGRAM [ARGUMENT...]
 wanted_tests() {
-    local ignored name parts
-    ignored=$'\n'$(list "$@" --ignored)$'\n'
-    for name in $(list "$@"); do
+    local all ignored name parts
+    # `set -e` does not reach into a command substitution, where this function runs.
+    all=$(list "$@") || return
+    ignored=$'\n'$(list "$@" --ignored)$'\n' || return
+    for name in $all; do
         if [[ $ignored == *$'\n'$name$'\n'* ]]; then
             parts=$(parts_of_ignored "$name")
         else
@@ -91,14 +93,20 @@ wanted_tests() {
     done
 }
 
+# run_together PROGRAM [ARGUMENT...]: the exit status is not enough, because a test may end its process with status 0.
+run_together() {
+    within 900 "$@" | tee "$RESULTS/output" || return
+    grep -aq '^test result: ' "$RESULTS/output" || die "the test program $1 ended without a result"
+}
+
 # run_without_stores PROGRAM [ARGUMENT...]: such tests can share a process, and run on all cores.
 run_without_stores() {
     local part=short status=0
     unset RUST_TEST_THREADS
     # The model checks visit millions of states.
     if [ "$program" = model ]; then part=rest; fi
-    if wants "$part"; then within 900 "$@" --quiet || status=1; fi
-    if wants lab; then within 900 "$@" --ignored || status=1; fi
+    if wants "$part"; then run_together "$@" --quiet || status=1; fi
+    if wants lab; then run_together "$@" --ignored || status=1; fi
     return "$status"
 }
 
@@ -107,11 +115,12 @@ run_one() {
     local minutes=$1 name=$2 log=$RESULTS/$2.log
     shift 2
     if ! within $((minutes * 60)) "$@" --include-ignored --exact "$name" >"$log" 2>&1; then
-        touch "$RESULTS/$name.failed"
         printf 'FAILED %4d s  %s\n%s\n' "$SECONDS" "$name" "$(grep -av '^test result: ' "$log")"
     elif grep -aq '^test result: ok. 1 passed' "$log"; then
         touch "$RESULTS/$name.passed"
         printf 'ok     %4d s  %s\n' "$SECONDS" "$name"
+    else
+        printf 'FAILED %4d s  %s\n%s\nThe test gave no result.\n' "$SECONDS" "$name" "$(cat "$log")"
     fi
 }
 
@@ -124,8 +133,10 @@ run_group() {
     done | xargs -P "$at_a_time" -I '{}' bash -c 'run_one "$@"' run_one "$minutes" '{}' "$@"
 }
 
-count() { find "$RESULTS" -name "*.$1" | grep -c . || true; }
+count_lines() { grep -c . || true; }
 
+RESULTS=$(mktemp -d)
+trap 'rm -rf "$RESULTS"' EXIT
 program=$(basename "$1")
 program=${program%-*}
 if [ "$program" != integration ] && [ "$program" != browser ]; then
@@ -137,13 +148,13 @@ tests=$(wanted_tests "$@")
 # The longest tests start first, so that they do not run alone at the end.
 longest='^walk::steps_6_and_8::|^homework::.*::rest$'
 tests=$(grep -E "$longest" <<<"$tests" || true; grep -Ev "$longest" <<<"$tests" || true)
-RESULTS=$(mktemp -d)
-trap 'rm -rf "$RESULTS"' EXIT
 export RESULTS
 export -f within run_one
 # Sized for a small machine with two cores. Most tests wait more than they compute.
 run_group light 5 5 "$@"
 run_group heavy 2 10 "$@"
 run_group alone 1 40 "$@"
-echo "test result: $(count passed) passed; $(count failed) failed; finished in $SECONDS s"
-[ "$(count failed)" -eq 0 ]
+passed=$(find "$RESULTS" -name '*.passed' | count_lines)
+failed=$(($(count_lines <<<"$tests") - passed))
+echo "test result: $passed passed; $failed failed; finished in $SECONDS s"
+[ "$failed" -eq 0 ]

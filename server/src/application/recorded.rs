@@ -214,7 +214,6 @@ mod tests {
     }
 
     #[test]
-    #[ignore = "scripts/test --all"]
     fn no_recorded_result_is_missing_outdated_or_inconclusive() {
         for (set, command, all) in [(Set::Gallery, "gallery", &*TESTED), (Set::Recipes, "recipes", &*RECIPES)] {
             let mut open = Vec::new();
@@ -233,7 +232,6 @@ mod tests {
     }
 
     #[test]
-    #[ignore = "scripts/test --all"]
     fn no_recipe_has_changed_since_its_measurement() {
         let has_changed = |form: &Form| find(&form.name()).unwrap().results.digest != Some(digest(*form));
         let changed: Vec<_> =

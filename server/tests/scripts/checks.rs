@@ -38,11 +38,32 @@ fn job_in_the_background_fails_at_its_first_failing_command() {
     }
 }
 
+const PASS: &str = "echo 'test result: ok. 1 passed'";
+
+#[test]
+fn runner_fails_if_a_program_cannot_start_or_a_test_gives_no_result() {
+    let listing =
+        |run: &str| format!("case $* in *--ignored*) ;; *--list*) echo 'stored::a: test' ;; *) {run} ;; esac");
+    for (name, program, passes, says) in [
+        ("integration-1", listing(PASS), true, "1 passed; 0 failed"),
+        ("integration-1", "exit 101".to_owned(), false, "could not list its tests"),
+        ("integration-1", listing("exit 0"), false, "The test gave no result"),
+        ("integration-1", listing("echo 'test result: ok. 0 passed'"), false, "0 passed; 1 failed"),
+        ("domain-1", PASS.to_owned(), true, "1 passed"),
+        ("domain-1", "exit 0".to_owned(), false, "ended without a result"),
+        ("domain-1", format!("{PASS}; exit 101"), false, "1 passed"),
+    ] {
+        let runner = format!(r#"TEST_PARTS=short scripts/lib/test-runner.sh "$HOME/{name}""#);
+        let (passed, output) = System::with(&[(name, &program)]).bash(&runner);
+        assert!(passed == passes && output.contains(says), "{program}: {output}");
+    }
+}
+
 /// The tests of this very program that the runner chooses for these parts.
 fn chosen(parts: &str) -> Vec<String> {
     let program = std::env::current_exe().unwrap();
     let program = shlex::try_quote(program.to_str().unwrap()).unwrap();
-    let fake = format!(r#"case $* in *--list*) exec {program} "$@" ;; esac; echo "$3" >>"$HOME/chosen""#);
+    let fake = format!(r#"case $* in *--list*) exec {program} "$@" ;; esac; echo "$3" >>"$HOME/chosen"; {PASS}"#);
     let runner = r#"scripts/lib/test-runner.sh "$HOME/integration-1" >/dev/null; cat "$HOME/chosen""#;
     let output = System::with(&[("integration-1", &fake)]).output_of(&format!("TEST_PARTS='{parts}' {runner}"));
     output.lines().map(str::to_owned).collect()
