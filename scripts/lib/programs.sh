@@ -3,9 +3,10 @@
 # and at last leaves it to `install_missing`. An installed program is never replaced.
 # Needs say.sh, packages.sh, fetch.sh and ROOT.
 
-# Minimum versions. Keep them equal to those in crates/engine/src/stores/programs.rs.
+# Minimum versions. Keep them equal to those in the two files programs.rs below crates/engine/src/stores.
 OLDEST_POSTGRES=14
 OLDEST_REDIS=6.2
+OLDEST_ETCD=3.4
 # conda-forge has many versions of Postgres, and a new lab gets this one.
 CONDA_POSTGRES=17
 
@@ -39,9 +40,10 @@ postgres_versions() {
     done
 }
 
-redis_versions() {
+# versions_in_path PROGRAM...
+versions_in_path() {
     local found
-    { type -aP redis-server valkey-server || true; } | while read -r found; do version_of "$found"; done
+    { type -aP "$@" || true; } | while read -r found; do version_of "$found"; done
 }
 
 # fetch_postgres MAJOR: each major version has its own folder, because a cluster opens only with the one that created it.
@@ -84,7 +86,7 @@ need_postgres() {
 
 need_redis() {
     local found
-    found=$(redis_versions | newest)
+    found=$(versions_in_path redis-server valkey-server | newest)
     if is_at_least "$OLDEST_REDIS" "$found"; then return; fi
     if apt_offers redis-server "$OLDEST_REDIS"; then
         fetch_with_apt redis "redis-server redis-tools" redis-server redis-cli
@@ -136,7 +138,22 @@ need_program() {
     fi
 }
 
-need_etcd() { need_program etcd etcd-server; }
+need_etcd() {
+    local found
+    found=$(versions_in_path etcd | newest)
+    if is_at_least "$OLDEST_ETCD" "$found"; then return; fi
+    if apt_offers etcd-server "$OLDEST_ETCD"; then
+        fetch_with_apt etcd etcd-server etcd
+    elif fetch_with_conda etcd "etcd>=$OLDEST_ETCD" etcd; then
+        return
+    elif [ -n "$found" ] || apt_offers etcd-server; then
+        BY_HAND+=("the lab needs etcd $OLDEST_ETCD or newer, but this system has only ${found:-$(apt_version etcd-server)}.
+Put the program etcd from https://github.com/etcd-io/etcd/releases on your PATH. Or install micromamba, and this script
+gets etcd from conda-forge.")
+    else
+        need etcd-server
+    fi
+}
 
 # The tests make a certificate for nginx with openssl.
 need_nginx() {

@@ -137,7 +137,7 @@ fn conda_is_used_without_apt_or_if_its_redis_is_too_old() {
     for (system, conda) in [(without_redis(), "micromamba"), (without_redis(), "mamba"), (with_apt("6.0.16"), "conda")]
     {
         let system = system.and(&[(conda, create), ("new", "echo v=8.2.0"), ("redis-server", "echo v=6.0.16")]);
-        let output = system.output_of(&format!("{STORES}; redis_versions; cat \"$HOME/asked\""));
+        let output = system.output_of(&format!("{STORES}; versions_in_path redis-server; cat \"$HOME/asked\""));
         assert!(output.contains("8.2.0") && output.contains("--override-channels --channel conda-forge"), "{output}");
         assert!(!system.output_of(STORES).contains("conda"));
     }
@@ -181,6 +181,23 @@ fn etcd_and_zookeeper_are_installed_only_on_request() {
     assert!(system.error_of("scripts/run").contains("packages: redis-server\n"));
     assert!(system.error_of("scripts/run --all-stores").contains("packages: redis-server etcd-server zookeeper\n"));
     assert!(system.error_of("scripts/test").contains("packages: redis-server python3 curl procps\n"));
+}
+
+#[test]
+fn old_etcd_is_replaced_or_the_message_says_where_to_get_one() {
+    const ETCD: &str = "set_up etcd need_etcd; versions_in_path etcd";
+    let old = [("etcd", "echo 'etcd Version: 3.3.25'")];
+    let offering = |version: &str| {
+        with_apt("7.0.15").and(&[
+            ("apt-cache", &format!("echo '  Candidate: {version}-1'")),
+            ("package/usr/bin/etcd", &format!("echo 'etcd Version: {version}'")),
+        ])
+    };
+    assert!(offering("3.4.23").and(&old).output_of(ETCD).contains("3.4.23"));
+    for system in [offering("3.3.25"), offering("3.3.25").and(&old), without_redis().and(&old)] {
+        let errors = system.error_of(ETCD);
+        assert!(errors.contains("has only 3.3.25") && errors.contains("etcd/releases"), "{errors}");
+    }
 }
 
 #[test]
