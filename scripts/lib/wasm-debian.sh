@@ -23,12 +23,11 @@ is_new_enough() { is_at_least "$(minimum_rust)" "$1"; }
 
 debian_version() { debian_rustc -V 2>/dev/null | cut -d ' ' -f 2; }
 
+has_debian_toolchain() { [ -e "$DEBIAN_RUST/complete" ] && is_new_enough "$(debian_version)"; }
+
 get_debian_toolchain() {
-    if [ -e "$DEBIAN_RUST/complete" ] && is_new_enough "$(debian_version)"; then
-        return
-    fi
-    have apt-get || die "no compiler for $WASM_TARGET: \"rustup target add $WASM_TARGET\" does not work
-  here, and the fallback needs the apt of Debian or Ubuntu"
+    if has_debian_toolchain; then return; fi
+    have apt-get || die "Debian's compiler needs apt, which this system lacks. Unset AEGIS_WASM_TOOLCHAIN"
     rm -rf "$DEBIAN_RUST"
     mkdir -p "$DEBIAN_RUST"
     say "   unpacking Debian's rustc-web (115 MB to download) into $DEBIAN_RUST"

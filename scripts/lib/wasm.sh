@@ -26,7 +26,8 @@ add_target() {
     has_library "$1" && return
     have rustup || return 1
     say "   rustup target add $1"
-    if ! within 60 rustup target add "$1" >/dev/null 2>&1 </dev/null; then
+    # rustup gives up by itself when a download stalls.
+    if ! rustup target add "$1" </dev/null; then
         say "   rustup could not download the standard library for $1"
         return 1
     fi
@@ -46,16 +47,36 @@ announce_wasm_toolchain() {
     esac
 }
 
+# Ends the script with the command that installs the target on this system.
+ask_for_wasm_target() {
+    local command="rustup target add $WASM_TARGET" first="Install rustup (https://rustup.rs), and run"
+    if have rustup; then
+        first="Check the network and your proxy settings, and run"
+    elif have dnf; then
+        first=Run command="sudo dnf install rust-std-static-$WASM_TARGET"
+    elif have pacman; then
+        first=Run command="sudo pacman -S --needed rust-wasm"
+    fi
+    die "the page needs Rust's target $WASM_TARGET. $first this command, and then this script again:
+  $command"
+}
+
 get_wasm_toolchain() {
     case ${AEGIS_WASM_TOOLCHAIN:-any} in
-    any | rustup | debian) ;;
+    any)
+        has_library "$WASM_TARGET" && return
+        if ! has_debian_toolchain; then
+            add_target "$WASM_TARGET" && return
+            one_at_a_time apt_offers rustc-web "$(minimum_rust)" || ask_for_wasm_target
+        fi
+        ;;
+    rustup)
+        add_target "$WASM_TARGET" || ask_for_wasm_target
+        return
+        ;;
+    debian) ;;
     *) die "AEGIS_WASM_TOOLCHAIN is \"$AEGIS_WASM_TOOLCHAIN\"; set it to rustup or debian, or unset it" ;;
     esac
-    if [ "${AEGIS_WASM_TOOLCHAIN:-any}" != debian ]; then
-        add_target "$WASM_TARGET" && return
-        [ "${AEGIS_WASM_TOOLCHAIN:-any}" = any ] ||
-            die "\"rustup target add $WASM_TARGET\" failed; run it by hand to see why, or unset AEGIS_WASM_TOOLCHAIN"
-    fi
     say "   using Debian's compiler for the page"
     one_at_a_time get_debian_toolchain
     # In a common folder, the builds of two compilers would discard each other's results.

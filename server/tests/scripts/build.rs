@@ -33,3 +33,27 @@ fn build_fails_if_either_compiler_does() {
         assert!(!build(memory, "true", "false").0);
     }
 }
+
+const RUSTC: (&str, &str) = ("rustc", r#"echo "$HOME""#);
+
+#[test]
+fn download_of_the_wasm_target_is_shown_and_has_no_time_limit() {
+    let system = System::with(&[RUSTC, ("rustup", r#"echo downloading >&2; : >"$HOME/libstd-1.rlib""#)]);
+    // Any time limit has run out at once.
+    assert!(system.output_of("timeout() { return 124; }; get_wasm_toolchain").contains("downloading"));
+}
+
+#[test]
+fn missing_wasm_target_ends_with_the_command_for_this_system() {
+    const RUSTUP: &str = "rustup target add wasm32-unknown-unknown\n";
+    for (program, says, command) in [
+        (("rustup", "echo invalid peer certificate >&2; exit 1"), "invalid peer certificate", RUSTUP),
+        (("dnf", ""), "Run", "sudo dnf install rust-std-static-wasm32-unknown-unknown\n"),
+        (("pacman", ""), "Run", "sudo pacman -S --needed rust-wasm\n"),
+        (("brew", ""), "Install rustup", RUSTUP),
+        (("apt-get", ""), "Install rustup", RUSTUP),
+    ] {
+        let errors = System::with(&[RUSTC, program]).error_of("get_wasm_toolchain");
+        assert!(errors.contains(says) && errors.ends_with(command), "{errors}");
+    }
+}
