@@ -1,6 +1,9 @@
 //! How the scripts build the page beside the program.
 
+use std::process::Command;
+
 use super::System;
+use crate::common;
 
 /// Calls `build_page` with these commands in place of the two compilers. `memory` is what the kernel's files say.
 fn build(memory: &str, page: &str, program: &str) -> (bool, String) {
@@ -56,4 +59,17 @@ fn missing_wasm_target_ends_with_the_command_for_this_system() {
         let errors = System::with(&[RUSTC, program]).error_of("get_wasm_toolchain");
         assert!(errors.contains(says) && errors.ends_with(command), "{errors}");
     }
+}
+
+/// Users of the mold linker have such a setting.
+#[test]
+fn personal_rustflags_do_not_replace_those_of_the_repository() {
+    let system = System::with(&[]);
+    system.write("crate/.cargo/config.toml", include_str!("../../../.cargo/config.toml"));
+    system.write("crate/Cargo.toml", "[package]\nname = 'empty'\nedition = '2024'\n[workspace]");
+    system.write("crate/src/lib.rs", "const _: () = assert!(cfg!(erase_components) && cfg!(personal));");
+    system.write(".cargo/config.toml", "[target.'cfg(unix)']\nrustflags = ['--cfg', 'personal']");
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.args(["check", "--offline", "--target-dir", "target"]).current_dir(system.path("crate"));
+    common::output_with_status(cargo.env_remove("RUSTFLAGS").env_remove("CARGO_BUILD_BUILD_DIR"), 0);
 }
