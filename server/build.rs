@@ -3,6 +3,8 @@
 //! - With `AEGIS_PAGE`, the page is the content of that folder (an absolute path). The scripts set it.
 //! - Otherwise a release build compiles and packs the page itself, for example during `cargo install`.
 //! - Any other build contains no page. It serves the one in `AEGIS_SITE` or `target/site`.
+//!
+//! It also tells `src/main.rs` which kind of build this is.
 
 use std::env;
 use std::error::Error;
@@ -27,6 +29,8 @@ const SERVER_ONLY_VARIABLES: [&str; 8] = [
 ];
 
 fn main() -> ExitCode {
+    let kind = if env::var_os("OPT_LEVEL").is_some_and(|level| level == "0") { "debug" } else { "optimised" };
+    instruct_cargo("rustc-env", format_args!("BUILD_KIND={kind}"));
     match page_folder() {
         Ok(folder) => {
             instruct_cargo("rustc-env", format_args!("EMBEDDED_PAGE={}", folder.display()));

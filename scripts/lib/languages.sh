@@ -71,7 +71,7 @@ check_adapters() {
     fi
     for name in "$@"; do
         # If only the compilation fails, the lint reports that.
-        quietly within 600 "$ROOT/target/release/aegis" lock install "$name" || true
+        quietly within 600 "$ROOT/target/debug/aegis" lock install "$name" || true
         if [ ! -e "$CACHE/gallery/$name/$fetched" ]; then
             skip "$language" "the libraries of $name could not be downloaded"
             return

@@ -10,5 +10,12 @@ static PAGE: Dir<'_> = include_dir!("$EMBEDDED_PAGE");
 
 fn main() -> ExitCode {
     server::site::set_embedded(&PAGE);
-    server::cli::main()
+    server::cli::main(version().leak())
+}
+
+/// Only `scripts/package` names a commit. Asking git here would rebuild the program after each one.
+fn version() -> String {
+    let commit = option_env!("AEGIS_COMMIT").filter(|commit| !commit.is_empty());
+    let commit = commit.map(|commit| format!(", commit {commit}")).unwrap_or_default();
+    format!("{} ({} build{commit})", env!("CARGO_PKG_VERSION"), env!("BUILD_KIND"))
 }

@@ -121,3 +121,10 @@ fn lab_raises_its_soft_limit_on_open_files() {
     let files = limits.lines().find_map(|line| line.strip_prefix("Max open files")).unwrap();
     assert_eq!(files.split_whitespace().next(), Some("4096"), "{limits}");
 }
+
+#[test]
+fn version_names_the_kind_of_build() {
+    let kind = if cfg!(debug_assertions) { "debug" } else { "optimised" };
+    let version = common::output_with_status(Command::new(aegis()).arg("--version"), 0);
+    assert_eq!(version, format!("aegis {} ({kind} build)\n", env!("CARGO_PKG_VERSION")));
+}

@@ -77,9 +77,9 @@ impl Finding {
 }
 
 /// Print all findings. Fails if the lab would not start.
-pub fn main(args: Args) -> ExitCode {
+pub fn main(args: Args, version: &str) -> ExitCode {
     let findings = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
-        Ok(runtime) => runtime.block_on(check(&args)),
+        Ok(runtime) => runtime.block_on(check(&args, version)),
         Err(error) => vec![Finding::new("runtime", Err(error.to_string()))],
     };
     for Finding { what, state, text } in &findings {
@@ -113,9 +113,9 @@ impl Findings {
     }
 }
 
-async fn check(args: &Args) -> Vec<Finding> {
+async fn check(args: &Args, version: &str) -> Vec<Finding> {
     let mut all = Findings::default();
-    all.add("aegis", Ok(format!("{} ({})", env!("CARGO_PKG_VERSION"), own_path())));
+    all.add("aegis", Ok(format!("{version}, {}", own_path())));
     match (&args.lab.postgres_url, args.lab.redis_urls.as_slice()) {
         (None, []) => {
             if let Err(error) = check_environment() {

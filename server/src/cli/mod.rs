@@ -24,7 +24,7 @@ use std::io::IsTerminal;
 use std::process::ExitCode;
 
 use clap::builder::Styles;
-use clap::{CommandFactory, Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use engine::text::printable;
 use engine::{adapter, output, replica, warden};
 use tracing_subscriber::EnvFilter;
@@ -82,7 +82,7 @@ enum Command {
 }
 
 /// Run the command that the process was started with.
-pub fn main() -> ExitCode {
+pub fn main(version: &'static str) -> ExitCode {
     let levels = std::env::var("AEGIS_LOG").unwrap_or_else(|_| LOG_LEVELS.to_owned());
     let filter = match EnvFilter::try_new(log_levels::for_all_crates(&levels)) {
         Ok(filter) => filter,
@@ -102,7 +102,8 @@ pub fn main() -> ExitCode {
         if field.name() == "message" { write!(writer, "{value}") } else { write!(writer, "{field}={value}") }
     });
     log.fmt_fields(fields.delimited(" ")).map_event_format(WithoutRepeats::new).init();
-    let cli = match Cli::try_parse() {
+    let matches = Cli::command().version(version).try_get_matches();
+    let cli = match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => cli,
         Err(error) => return print_usage(&error),
     };
@@ -117,7 +118,7 @@ pub fn main() -> ExitCode {
         Command::Cases(args) => cases::main(&args),
         Command::Matrix(args) => matrix::main(args),
         Command::Grade(args) => grade::main(args),
-        Command::Doctor(args) => doctor::main(args),
+        Command::Doctor(args) => doctor::main(args, version),
         Command::Lock(command) => lock::main(command),
         Command::App(command) => app::main(command),
         Command::AdapterCheck => adapter::check::main(),

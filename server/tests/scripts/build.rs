@@ -1,5 +1,6 @@
 //! How the scripts build the page beside the program.
 
+use std::fs;
 use std::process::Command;
 
 use super::System;
@@ -72,4 +73,35 @@ fn personal_rustflags_do_not_replace_those_of_the_repository() {
     let mut cargo = Command::new(env!("CARGO"));
     cargo.args(["check", "--offline", "--target-dir", "target"]).current_dir(system.path("crate"));
     common::output_with_status(cargo.env_remove("RUSTFLAGS").env_remove("CARGO_BUILD_BUILD_DIR"), 0);
+}
+
+/// A checkout with a fresh page, whose cargo builds a program that prints its own path.
+fn checkout() -> System {
+    let system = System::with(&[
+        ("cargo", "mkdir -p target/debug; rm -f target/debug/aegis; cp built target/debug/aegis"),
+        ("built", r#"echo "ran $0""#),
+        ("cc", ""),
+    ]);
+    system.output_of(r#"cp -R scripts "$HOME"; echo 'page_is_fresh() { :; }' >>"$HOME/scripts/lib/bundle.sh""#);
+    system
+}
+
+#[test]
+fn debug_build_runs_under_its_own_name_and_never_replaces_an_optimised_one() {
+    const OLD_PATH: &str = "target/release/aegis";
+    let system = checkout();
+    let run = || assert!(system.output_of("cd; scripts/aegis --version").ends_with("/target/debug/aegis\n"));
+    let link = || fs::read_link(system.path(OLD_PATH)).ok();
+    run();
+    assert_eq!(link(), Some("../debug/aegis".into()));
+
+    fs::remove_file(system.path(OLD_PATH)).unwrap();
+    fs::hard_link(system.path("target/debug/aegis"), system.path(OLD_PATH)).unwrap();
+    run();
+    assert_eq!(link(), Some("../debug/aegis".into()), "the hard link of an earlier release would grow stale");
+
+    fs::remove_file(system.path(OLD_PATH)).unwrap();
+    system.write(OLD_PATH, "optimised");
+    run();
+    assert_eq!(fs::read_to_string(system.path(OLD_PATH)).unwrap(), "optimised");
 }
