@@ -1,5 +1,4 @@
-# The whole lab, built by the same script as on a learner's machine. With `docker run`, it starts private stores inside
-# the container. With docker-compose.yml, runs use the stores of that file, and only homework starts its own.
+# The whole lab, built by the same script as on a learner's machine. It starts private stores inside the container.
 # Python is here for own locks.
 
 FROM rust:1-bookworm AS build
