@@ -62,6 +62,44 @@ async fn cluster_runs_as_its_owner() {
 }
 
 #[tokio::test]
+async fn cluster_that_has_lost_its_owner_gets_the_command_that_mends_it() {
+    if !nix::unistd::geteuid().is_root() {
+        return;
+    }
+    let (data, cluster) = with_progress().await;
+    for restored in [cluster.clone(), cluster.join("data/global/pg_control")] {
+        common::output_with_status(Command::new("chown").args(["-R", "0:0"]).arg(restored), 0);
+        let error = has_progress(&data).await.unwrap_err();
+        let mut doctor = Command::new(common::aegis());
+        doctor.args(["doctor", "--port", "0", "--data-dir"]).arg(data.path());
+        assert!(common::output_with_status(&mut doctor, 1).contains(&error));
+        let (_, command) = error.split_once("Run: ").expect(&error);
+        common::output_with_status(Command::new("sh").args(["-c", command]), 0);
+        assert_eq!(has_progress(&data).await, Ok(true));
+    }
+}
+
+/// Runs scenarios in a new data folder with this name, under a umask that gives other users no rights.
+fn run_in(name: &str, scenarios: &[&str]) {
+    let data = data_dir();
+    let mut command = Command::new("sh");
+    command.args(["-c", r#"umask 077 && exec "$0" "$@""#]).arg(common::aegis());
+    command.args(["run", "--data-dir"]).arg(data.path().join(name)).args(scenarios);
+    common::output_with_status(command.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios")), 0);
+}
+
+#[test]
+fn new_folder_works_under_any_umask_and_with_a_comma() {
+    run_in("new/Doe, \"Jo\"", &["failover-bank-remembers.toml"]);
+}
+
+#[test]
+#[ignore = "needs etcd and ZooKeeper"]
+fn folder_may_have_any_letters_with_all_stores() {
+    run_in("jürgen\\t 锁", &["zookeeper-observed.toml", "etcd-observed.toml"]);
+}
+
+#[tokio::test]
 async fn damaged_cluster_is_left_alone() {
     let (data, cluster) = with_progress().await;
     let file = cluster.join("data/PG_VERSION");

@@ -56,12 +56,10 @@ impl DataDir {
         let root = chosen.map_or_else(default_data_dir, Path::to_owned);
         let root = std::path::absolute(&root).map_err(|error| LabError::DataDir { path: root, error })?;
         let dir = DataDir { root, has_store_user: user.is_some() };
-        // Check that the stores' OS user can reach the path, both before and after creating the folders.
-        check_reachable(&dir.root, user)?;
         for folder in [dir.root.clone(), dir.labs(), dir.templates()] {
+            check_reachable(&folder, user)?;
             dir.make(&folder)?;
         }
-        check_reachable(&dir.root, user)?;
         Ok(dir)
     }
 
@@ -92,10 +90,17 @@ impl DataDir {
 
     /// Creates a folder with mode 0700. If stores run as another user, the mode is 0755, so that they can enter it.
     pub fn make(&self, path: &Path) -> Result<(), LabError> {
-        use std::os::unix::fs::DirBuilderExt;
+        use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
+        let failed = |error| LabError::DataDir { path: path.to_owned(), error };
         let mode = if self.has_store_user { 0o755 } else { 0o700 };
-        let created = fs::DirBuilder::new().recursive(true).mode(mode).create(path);
-        created.map_err(|error| LabError::DataDir { path: path.to_owned(), error })
+        let folders: Vec<&Path> = path.ancestors().collect();
+        for folder in folders.into_iter().rev().filter(|folder| !folder.is_dir()) {
+            // With `recursive`, it is no error if another lab creates the folder at the same moment.
+            fs::DirBuilder::new().recursive(true).mode(mode).create(folder).map_err(failed)?;
+            // The umask may have removed some of the rights.
+            fs::set_permissions(folder, fs::Permissions::from_mode(mode)).map_err(failed)?;
+        }
+        Ok(())
     }
 
     /// Clean up after crashed labs, then create and lock the folder of a new lab.

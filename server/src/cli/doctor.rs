@@ -193,6 +193,7 @@ async fn check_control(config: &LabConfig, data: Option<&DataDir>) -> Result<Str
             if let Some(data) = data
                 && let Some(major) = ClusterFolder::of(data).version()?
             {
+                ClusterFolder::of(data).user(store_user()?.as_ref())?;
                 let postgres = Postgres::find_major(major)?.postgres;
                 return Ok(format!("{place}. The private Postgres is opened with {postgres}"));
             }

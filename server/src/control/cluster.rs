@@ -11,7 +11,6 @@ use engine::stores::cluster::{Cluster, DATABASE, LAB_LOGINS, PostgresLauncher, s
 use engine::stores::private_folder;
 use engine::stores::programs::Postgres;
 use engine::stores::sockets::{self, Sockets};
-use engine::stores::user::owner_of;
 use engine::warden::limits::ResourceLimits;
 use engine::warden::{Process, User, Warden};
 use sqlx::postgres::PgConnectOptions;
@@ -124,7 +123,7 @@ impl Embedded {
             files.move_aside()?;
             private_folder(&files.root, config.user)?;
         }
-        let user = config.user.map(|user| owner_of(&files.root).unwrap_or_else(|| user.clone()));
+        let user = files.user(config.user)?;
         let sockets = Sockets::for_folder(&files.root, user.as_ref())?;
         let mut cluster = Cluster {
             data: files.data(),

@@ -1,12 +1,15 @@
 //! The files of the control plane's private Postgres: its data directory `data`, and the file `password`, which a first
 //! start writes last. They may be the only copy of a learner's progress, so the data is never deleted.
 
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use engine::data_dir::DataDir;
 use engine::error::LabError;
+use engine::stores::user::{check_reachable, owner_of};
 use engine::stores::{StoreError, at, write_secret};
+use engine::warden::User;
 
 /// Postgres names a database's folder after its object id. The databases that `initdb` creates have lower ids.
 const FIRST_USER_OID: u32 = 16_384;
@@ -37,6 +40,19 @@ impl ClusterFolder {
         let version = fs::read_to_string(&file)
             .and_then(|text| text.trim().parse().map_err(|_| io::Error::other("it has no version number")));
         version.map(Some).map_err(|error| damaged(&file, error))
+    }
+
+    /// The user that the cluster runs as, if the lab runs as root. Fails unless that user owns its data.
+    pub(crate) fn user(&self, store_user: Option<&User>) -> Result<Option<User>, StoreError> {
+        let Some(store_user) = store_user else { return Ok(None) };
+        let user = owner_of(&self.root).unwrap_or_else(|| store_user.clone());
+        let foreign =
+            if is_foreign(&self.root, &user) { Some(self.root.clone()) } else { first_foreign(self.data(), &user) };
+        if let Some(file) = foreign {
+            return Err(StoreError::WrongOwner { folder: self.root.clone(), file, user: user.name });
+        }
+        check_reachable(&self.root, Some(&user))?;
+        Ok(Some(user))
     }
 
     fn has_database(&self) -> Result<bool, LabError> {
@@ -79,6 +95,18 @@ impl ClusterFolder {
         _ = fs::remove_file(&file);
         at(&file, write_secret(&file, password))
     }
+}
+
+/// Whether the file belongs to somebody else, and the user cannot read it, or cannot write to the folder.
+fn is_foreign(path: &Path, user: &User) -> bool {
+    fs::metadata(path).is_ok_and(|file| file.uid() != user.uid && (file.is_dir() || file.mode() & 0o004 == 0))
+}
+
+fn first_foreign(path: PathBuf, user: &User) -> Option<PathBuf> {
+    if is_foreign(&path, user) {
+        return Some(path);
+    }
+    fs::read_dir(path).ok()?.flatten().find_map(|entry| first_foreign(entry.path(), user))
 }
 
 fn damaged(path: &Path, error: io::Error) -> LabError {

@@ -195,8 +195,9 @@ impl Cluster {
     /// Starts Postgres. Returns when it accepts connections.
     pub async fn start(&self, launcher: &PostgresLauncher) -> Result<Process, StoreError> {
         let pid_file = self.data.join("postmaster.pid");
-        let mut args =
-            vec!["-D".to_owned(), self.data.display().to_string(), "-k".to_owned(), self.sockets.display().to_string()];
+        // `-k` takes a list of folders.
+        let sockets = format!("\"{}\"", self.sockets.display().to_string().replace('"', "\"\""));
+        let mut args = vec!["-D".to_owned(), self.data.display().to_string(), "-k".to_owned(), sockets];
         // Disable background processes that the lab does not need. Pass these settings as command-line arguments,
         // because the configuration file of an existing control plane cluster is never updated.
         args.push("--max_logical_replication_workers=0".to_owned());

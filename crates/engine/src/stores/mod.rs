@@ -74,7 +74,9 @@ pub enum StoreError {
     NoUser,
     #[error(
         "the lab runs as root, so the stores run as the user `{user}`. That user cannot access {folder}, because \
-         {barrier} denies access to other users. Choose another folder with --data-dir, such as /var/lib/aegis"
+         {barrier} denies access to other users. Choose another folder with --data-dir, such as /var/lib/aegis, or \
+         let other users enter that one: chmod o+x {}",
+        shell_word(barrier)
     )]
     Unreachable {
         folder: PathBuf,
@@ -82,6 +84,12 @@ pub enum StoreError {
         /// The ancestor folder that the user cannot enter.
         barrier: PathBuf,
     },
+    #[error(
+        "{file} does not belong to the user `{user}`, as whom Postgres runs. That happens if a backup is restored \
+         without its owner. Nothing is lost. Run: chown -R {user}: {}",
+        shell_word(folder)
+    )]
+    WrongOwner { folder: PathBuf, file: PathBuf, user: String },
     #[error(
         "the socket path {path} has {length} bytes, but the maximum is {MAX_SOCKET_PATH}. \
          Choose a shorter --data-dir, or a shorter TMPDIR"
@@ -111,6 +119,11 @@ pub enum StoreError {
     Migration(#[from] sqlx::migrate::MigrateError),
     #[error("Redis: {0}")]
     Redis(#[from] redis::RedisError),
+}
+
+fn shell_word(path: &Path) -> String {
+    // Only a NUL cannot be quoted, and no path has one.
+    shlex::try_quote(&path.to_string_lossy()).unwrap_or_default().into_owned()
 }
 
 /// Adds the path to the error of a file operation.

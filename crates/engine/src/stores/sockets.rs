@@ -1,5 +1,5 @@
-//! Folders for Unix sockets. The path of a socket is limited to about a hundred bytes. If the data folder is too deep,
-//! its sockets are put into a short folder inside the system's temporary folder.
+//! Folders for Unix sockets. The path of a socket is limited to about a hundred bytes. If the data folder is too deep
+//! or has a comma, its sockets are put into a short folder inside the system's temporary folder.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -25,7 +25,8 @@ impl Sockets {
     }
 
     fn in_either(beside: &Path, temporary: &Path, user: Option<&User>) -> Result<Sockets, StoreError> {
-        if fits(beside) {
+        // Postgres' clients read a comma as the start of another address, and have no way to quote it.
+        if fits(beside) && !beside.to_string_lossy().contains(',') {
             return Ok(Sockets { folder: beside.to_owned(), is_separate: false });
         }
         let folder = temporary.join(format!("aegis-{:08x}", rand::random::<u32>()));

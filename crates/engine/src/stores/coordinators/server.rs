@@ -88,6 +88,8 @@ impl Server {
         // Disable fsync through the environment. Older etcd versions reject the command-line option, but ignore an
         // unknown variable.
         env.push(("ETCD_UNSAFE_NO_FSYNC".to_owned(), "true".to_owned()));
+        // In the locale C, Java cannot open a file whose path is not ASCII.
+        env.push(("LC_ALL".to_owned(), "C.UTF-8".to_owned()));
         let spawn = Spawn {
             program: self.installed.program().to_owned(),
             args: match &self.installed {
@@ -141,7 +143,7 @@ impl Server {
     /// Writes ZooKeeper's configuration file, and returns the `java` arguments that start ZooKeeper.
     fn prepare_zookeeper(&self, class_path: &str, user: Option<&User>) -> Result<Vec<String>, StoreError> {
         let file = self.data.with_extension("cfg");
-        let mut settings = format!("{ZOOKEEPER_SETTINGS}dataDir={}\n", self.data.display());
+        let mut settings = format!("{ZOOKEEPER_SETTINGS}dataDir={}\n", java_property(&self.data.to_string_lossy()));
         if let Upstream::Tcp { host, port } = &self.upstream {
             settings.push_str(&format!("clientPortAddress={host}\nclientPort={port}\n"));
         }
@@ -149,6 +151,15 @@ impl Server {
         let main = ["-cp", class_path, "org.apache.zookeeper.server.ZooKeeperServerMain"];
         Ok(JAVA_OPTIONS.split(' ').chain(main).map(str::to_owned).chain([file.display().to_string()]).collect())
     }
+}
+
+/// Escapes a value for a file of Java properties, which is read as Latin-1 and gives a backslash a meaning.
+fn java_property(value: &str) -> String {
+    let escape = |unit: u16| match u8::try_from(unit) {
+        Ok(byte) if byte.is_ascii_graphic() && byte != b'\\' => char::from(byte).to_string(),
+        _ => format!("\\u{unit:04x}"),
+    };
+    value.encode_utf16().map(escape).collect()
 }
 
 fn reserve_port() -> io::Result<(SocketAddr, TcpSocket)> {
