@@ -95,7 +95,7 @@ quoted() { printf "'%s'" "$(printf '%s' "$1" | sed "s/'/'\\\\''/g")"; }
 
 # print_version PROGRAM: fails if the program does not run.
 print_version() {
-    if [ "${1##*/}" = nginx ]; then "$1" -v; else "$1" --version; fi
+    if [[ ${1##*/} =~ ^(nginx|lsof)$ ]]; then "$1" -v; else "$1" --version; fi
 }
 
 # write_wrappers FOLDER PROGRAM...: writes FOLDER/bin.

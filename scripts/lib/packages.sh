@@ -12,6 +12,8 @@ have() { command -v "$1" >/dev/null 2>&1; }
 
 is_root() { [ "$(id -u)" -eq 0 ]; }
 
+is_macos() { [[ $OSTYPE == darwin* ]]; }
+
 package_manager() {
     local manager
     for manager in apt-get dnf pacman brew; do

@@ -5,13 +5,20 @@
 
 # Minimum versions. Keep them equal to those in the two files programs.rs below crates/engine/src/stores.
 OLDEST_POSTGRES=14
+if is_macos; then OLDEST_POSTGRES=15; fi
 OLDEST_REDIS=6.2
 OLDEST_ETCD=3.4
 # conda-forge has many versions of Postgres, and a new lab gets this one.
 CONDA_POSTGRES=17
 
 # set_up LABEL COMMAND...: the step in which a script gets its programs. The command calls the `need_*` functions.
-set_up() { step "$1" one_at_a_time collect_and_install "${@:2}"; }
+set_up() {
+    if is_macos; then
+        say "Aegis has never run on a Mac, because we have none. Its code for macOS is tested only on Linux."
+        say "If anything fails, or to skip this set-up, use Docker: docker compose up --build"
+    fi
+    step "$1" one_at_a_time collect_and_install "${@:2}"
+}
 
 collect_and_install() {
     "$@"
@@ -65,6 +72,9 @@ need_store() {
         BY_HAND+=("$problem $(cat "$ROOT/crates/engine/src/stores/install/$5")"$'\n'"$conda")
     elif [ "$(package_manager)" = apt-get ]; then
         die "$problem apt does not find the package $4. Check the network and apt's sources, then run this script again"
+    elif [ "$(package_manager):$4" = brew:postgresql ]; then
+        # Homebrew installs it beside an older version.
+        need "$4"
     elif [ -n "$3" ]; then
         BY_HAND+=("$problem Install a newer version. $conda")
     else
@@ -103,7 +113,7 @@ need_stores() {
 # data_folder ARGUMENT...: the folder that `aegis` uses with these arguments (see crates/engine/src/data_dir.rs).
 data_folder() {
     local folder=${XDG_DATA_HOME:-$HOME/.local/share}/aegis
-    if [[ $OSTYPE == darwin* ]]; then folder="$HOME/Library/Application Support/aegis"; fi
+    if is_macos; then folder="$HOME/Library/Application Support/aegis"; fi
     if is_root; then folder=/var/lib/aegis; fi
     folder=${AEGIS_DATA_DIR:-$folder}
     while [ $# -gt 0 ]; do

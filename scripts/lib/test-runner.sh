@@ -16,7 +16,7 @@ group_of() {
     # look like faults.
     *:scenarios::every_* | *:matrix::every_cell_* | *:matrix::sample_* | *::thirty_*) echo alone ;;
     # With a period of 4 s, a delay of two seconds changes what these applications pay.
-    *:application::verdicts::example_* | *:application::verdicts::retries_*) echo alone ;;
+    *:application::verdicts::example_* | *:application::verdicts::retries_* | *:portable::crash_*) echo alone ;;
     # `aegis lock test` plays twenty runs at once.
     *:own::lock_test::*_found* | *:own::histories::*_found* | *:own::homework::model_answer_passes) echo alone ;;
     *:compatibility::reports::lock_*) echo alone ;;
@@ -29,6 +29,7 @@ group_of() {
     # These tests use a browser, grade two answers at a time, run endless loops, or measure several matrix cells.
     browser:* | *:install::* | *:homework::* | *:homework_choose::* | *:homework_moves::* | *:homework_shapes::*) echo heavy ;;
     *:homework_hostile::* | *:own::* | *:http::race::* | *:http::matrix::* | *:shared_connections::*) echo heavy ;;
+    *:portable::*) echo heavy ;;
     # Dozens of runs in a row, for which five minutes are too few on a slow machine.
     *:one_outcome::the_rest_* | *:finale::every_setting_* | *:scenes::extras) echo heavy ;;
     *) echo light ;;

@@ -30,6 +30,7 @@ mod matrix;
 mod model_and_redis;
 mod model_and_store;
 mod own;
+mod portable;
 mod replica;
 mod run;
 mod scenario_manual;

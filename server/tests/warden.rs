@@ -12,6 +12,7 @@ use std::time::Duration;
 use common::{aegis, data_dir, lab, processes_of, until};
 use domain::ids::Endpoint;
 use engine::warden::limits::ResourceLimits;
+use engine::warden::platform::Platform;
 use engine::warden::{Exit, Io, Spawn, Spawned, Warden, WardenError};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -46,6 +47,11 @@ async fn read_output(spawned: &mut Spawned) -> String {
 fn state(pid: u32) -> Option<char> {
     let text = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     text.rsplit_once(") ")?.1.chars().next()
+}
+
+/// Without a subreaper, it is up to `init` to reap a killed descendant.
+fn is_gone(descendant: u32) -> bool {
+    state(descendant).is_none_or(|state| state == 'Z' && Platform::current() == Platform::Portable)
 }
 
 #[tokio::test]
@@ -83,7 +89,7 @@ async fn stop_returns_when_all_descendants_are_stopped() {
     // `kill` must end the process and its child, although both are stopped and the child is in its own Unix session.
     spawned.process.stop().await.unwrap();
     spawned.process.kill().await.unwrap();
-    assert_eq!((state(spawned.process.pid()), state(child)), (None, None));
+    assert!(state(spawned.process.pid()).is_none() && is_gone(child));
     assert_eq!(spawned.process.exit(), Some(Exit::Signal(Signal::SIGKILL as i32)));
     warden.close().await.unwrap();
 }
@@ -92,10 +98,15 @@ async fn stop_returns_when_all_descendants_are_stopped() {
 async fn orphans_of_a_process_are_killed() {
     let folder = data_dir();
     let warden = Warden::start(&aegis(), &folder.path().join("processes")).await.unwrap();
-    let mut spawned = warden.spawn(shell(folder.path(), "setsid sleep 1000 >&2 & echo $!; exit 0")).await.unwrap();
-    let orphan: u32 = read_output(&mut spawned).await.parse().unwrap();
-    assert_eq!(spawned.process.exited().await, Exit::Status(0));
-    assert_eq!(state(orphan), None);
+    // The first orphan leaves its process group, and the second drops its environment.
+    for launcher in ["setsid", "env -i"] {
+        let script = format!("{launcher} sh -c 'echo $$; while :; do sleep 1000; done' & read line; exit 0");
+        let mut spawned = warden.spawn(shell(folder.path(), &script)).await.unwrap();
+        let orphan: u32 = read_output(&mut spawned).await.parse().unwrap();
+        spawned.pipes.as_mut().unwrap().0.write_all(b"\n").await.unwrap();
+        assert_eq!(spawned.process.exited().await, Exit::Status(0));
+        assert!(is_gone(orphan), "{launcher}");
+    }
     warden.close().await.unwrap();
 }
 

@@ -12,7 +12,7 @@ use std::time::Duration;
 use domain::ids::Endpoint;
 use domain::setup::NodeSetup;
 use futures_util::future::BoxFuture;
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, Semaphore};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
@@ -27,6 +27,7 @@ use crate::stores::template::{self, Template, TemplateRecipe};
 use crate::stores::user::store_user;
 use crate::stores::{cluster, private_folder};
 use crate::warden::limits::ResourceLimits;
+use crate::warden::platform::Platform;
 use crate::warden::{User, Warden, open_files};
 
 /// How long an orderly shutdown may take before every process is killed.
@@ -72,6 +73,8 @@ pub struct Lab {
     /// The next run's stores, prepared in advance so that the run starts sooner. Their files are copied, but no process
     /// is started yet.
     spare_arena: Mutex<Option<JoinHandle<Result<Arena, LabError>>>>,
+    /// A permit for each arena that may run. See [`Platform::max_arenas`].
+    running_arenas: Arc<Semaphore>,
     /// What [`Lab::close`] does before it stops the warden.
     before_close: Mutex<Vec<BoxFuture<'static, ()>>>,
     extensions: sync::Mutex<HashMap<TypeId, Arc<dyn Any + Send + Sync>>>,
@@ -139,6 +142,10 @@ impl Lab {
             }
             (None, None) => return Err(LabError::Lab("no stores were configured".to_owned())),
         };
+        let max_arenas = match stores {
+            StoreConfig::Embedded(_) => Platform::current().max_arenas(),
+            StoreConfig::Shared(_) => None,
+        };
         let lab = Lab {
             config,
             arena_config: Arc::new(ArenaConfig { warden, aegis, user, stores }),
@@ -146,6 +153,7 @@ impl Lab {
             folder,
             last_folder: AtomicU32::new(0),
             spare_arena: Mutex::new(None),
+            running_arenas: Arc::new(Semaphore::new(max_arenas.unwrap_or(Semaphore::MAX_PERMITS))),
             before_close: Mutex::default(),
             extensions: sync::Mutex::default(),
         };
@@ -169,7 +177,7 @@ impl Lab {
         if self.arena_config.warden.is_gone() {
             return Err(LabError::WardenGone);
         }
-        start(self.prepared_arena().await?, setups.clone(), nodes).await
+        self.start(self.prepared_arena().await?, setups.clone(), nodes).await
     }
 
     /// Starts an arena whose Postgres has the data that [`Arena::keep_postgres`] left in `kept`. Starts no Redis node.
@@ -180,7 +188,25 @@ impl Lab {
         };
         stores.template = stores.template.continued_in(kept);
         let arena = join(tokio::spawn(Arena::prepare(Arc::new(config), self.new_folder()))).await?;
-        start(arena, BTreeMap::new(), Vec::new()).await
+        self.start(arena, BTreeMap::new(), Vec::new()).await
+    }
+
+    async fn start(
+        &self,
+        arena: Arena,
+        setups: BTreeMap<String, NodeSetup>,
+        nodes: Vec<u8>,
+    ) -> Result<Arena, LabError> {
+        let permit = self.running_arenas.clone().acquire_owned().await.ok();
+        // A separate task finishes the start even if the caller is cancelled, so that no store is left half started.
+        join(tokio::spawn(async move {
+            if let Err(error) = arena.start(&setups, &nodes, permit).await {
+                arena.close().await;
+                return Err(error);
+            }
+            Ok(arena)
+        }))
+        .await
     }
 
     /// Returns a run's stores, not yet started. Takes the spare set if there is one, and prepares a new spare in the
@@ -321,18 +347,6 @@ impl Lab {
             tracing::warn!("the shutdown did not finish within {AFTER_KILL_LIMIT:?} after all processes were killed");
         }
     }
-}
-
-async fn start(arena: Arena, setups: BTreeMap<String, NodeSetup>, nodes: Vec<u8>) -> Result<Arena, LabError> {
-    // A separate task finishes the start even if the caller is cancelled, so that no store is left half started.
-    join(tokio::spawn(async move {
-        if let Err(error) = arena.start(&setups, &nodes).await {
-            arena.close().await;
-            return Err(error);
-        }
-        Ok(arena)
-    }))
-    .await
 }
 
 async fn join(task: JoinHandle<Result<Arena, LabError>>) -> Result<Arena, LabError> {

@@ -107,6 +107,10 @@ pub fn main(version: &'static str) -> ExitCode {
         Ok(cli) => cli,
         Err(error) => return print_usage(&error),
     };
+    if let Err(error) = warden::platform::Platform::from_environment() {
+        output::error(error);
+        return ExitCode::from(EXIT_USAGE);
+    }
     match cli.command {
         Command::Serve(args) => serve::main(args),
         Command::Run(args) => run::main(args, grader::run_scenario),
@@ -202,8 +206,9 @@ mod tests {
     #[test]
     fn manual_lists_every_environment_variable() {
         // These variables are not read by clap.
-        let mut variables =
-            BTreeSet::from(["AEGIS_LOG", "AEGIS_PROGRAMS", "AEGIS_WASM_TOOLCHAIN", "DATABASE_URL"].map(str::to_owned));
+        let mut variables = BTreeSet::from(
+            ["AEGIS_LOG", "AEGIS_PROGRAMS", "AEGIS_WARDEN", "AEGIS_WASM_TOOLCHAIN", "DATABASE_URL"].map(str::to_owned),
+        );
         for command in visible_commands() {
             // The tables of options have the variables of the visible ones.
             let names = command.get_arguments().filter(|arg| arg.is_hide_set()).filter_map(Arg::get_env);

@@ -130,6 +130,9 @@ async fn serve(args: Args, shutdown: CancellationToken) -> Result<(), ServeError
     let setup = Setup { schedules: catalog.map(|file| file.schedules).unwrap_or_default(), ..Setup::live() };
     crate::cli::schedule::warn(&setup.schedules, None);
     let limits = args.labs.map_or_else(Limits::default, |labs| Limits::with_labs(labs.into()));
+    if args.labs.is_some_and(|labs| usize::from(labs) > limits.sessions) {
+        output::error(format_args!("this system allows only {} labs at a time. For more, use Docker", limits.sessions));
+    }
     // This goes to standard error, because scripts read the address from the first line of standard output.
     output::error("setting up the stores; the first start takes a few seconds ...");
     let lab = open_lab(args.lab).await?;

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use engine::warden::platform::Platform;
+
 const LABS_PER_CORE: usize = 4;
 /// A start spends part of its time waiting for processes to end and to answer.
 const STARTS_PER_CORE: usize = 2;
@@ -38,9 +40,11 @@ impl Default for Limits {
 
 impl Limits {
     pub fn with_labs(sessions: usize) -> Limits {
+        // Labs and puzzles stay open. A third of the arenas is kept for runs that end, or those would wait for ever.
+        let most = Platform::current().max_arenas().map_or(usize::MAX, |arenas| arenas / 3);
         Limits {
-            sessions,
-            stepped: stepped_for(sessions, memory_bytes()),
+            sessions: sessions.min(most),
+            stepped: stepped_for(sessions, memory_bytes()).min(most),
             unwatched: Duration::from_secs(60),
             inactive: Duration::from_secs(10 * 60),
             abandoned: Duration::from_secs(15 * 60),

@@ -15,6 +15,15 @@ fn example_loses_the_tick_of_a_crash_and_fails_that_requirement() {
     assert_verdicts(&report, &["kill-in-job: lost"]);
 }
 
+/// If only the outer script were killed, the application would go on and pay.
+#[test]
+fn example_behind_a_shell_script_loses_the_tick_of_a_crash_too() {
+    let folder = Folder::example();
+    folder.write("start.sh", "sh app.sh &\nwait\n");
+    folder.edit("aegis.toml", "run = [\"sh app.sh", "run = [\"sh start.sh");
+    assert_verdicts(&folder.test(0, "--faults kill-in-job"), &["kill-in-job: lost"]);
+}
+
 #[test]
 fn example_runs_at_most_once() {
     let folder = Folder::example();

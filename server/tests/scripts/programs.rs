@@ -170,6 +170,16 @@ fn system_without_a_package_manager_gets_the_required_version() {
 }
 
 #[test]
+fn mac_hears_of_docker_first_and_gets_a_postgres_newer_than_14() {
+    let system = without_redis().and(&[("brew", ""), ("redis-server", "echo v=8.0.0")]);
+    let output = system.output_of(&format!(
+        "OSTYPE=darwin24; source scripts/lib/all.sh; postgres_programs() {{ type -P postgres; }}; {STORES}"
+    ));
+    let (_, later) = output.split_once("docker compose up --build").expect(&output);
+    assert!(later.contains("installing with brew: postgresql@17\n"), "{output}");
+}
+
+#[test]
 fn redis_62_is_accepted() {
     let output = without_redis().and(&[("redis-server", "echo 'Redis server v=6.2.5'")]).output_of(STORES);
     assert!(!output.contains("Redis"), "{output}");

@@ -21,8 +21,8 @@ pub mod standby;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use domain::ids::Endpoint;
@@ -30,6 +30,7 @@ use domain::setup::NodeSetup;
 use redis::aio::MultiplexedConnection;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, PgConnection};
+use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::timeout;
 
 use crate::arena::process::Store;
@@ -78,6 +79,8 @@ pub struct Arena {
     stores: Arc<Stores>,
     replicas: replica::Replicas,
     closed: AtomicBool,
+    /// Counts the arena towards the limit on running clusters, until its processes are gone.
+    permit: Mutex<Option<OwnedSemaphorePermit>>,
 }
 
 impl Arena {
@@ -89,12 +92,25 @@ impl Arena {
             StoreConfig::Shared(shared) => Stores::Shared(Box::new(Shared::open(shared, &folder).await?)),
         };
         let replicas = replica::Replicas::default();
-        Ok(Arena { folder, config, stores: Arc::new(stores), replicas, closed: AtomicBool::new(false) })
+        Ok(Arena {
+            folder,
+            config,
+            stores: Arc::new(stores),
+            replicas,
+            closed: AtomicBool::new(false),
+            permit: Mutex::default(),
+        })
     }
 
     /// Starts Postgres, and each Redis node that is in `nodes` or has settings in `setups`. A node keeps its settings
     /// when it restarts.
-    pub(crate) async fn start(&self, setups: &BTreeMap<String, NodeSetup>, nodes: &[u8]) -> Result<(), LabError> {
+    pub(crate) async fn start(
+        &self,
+        setups: &BTreeMap<String, NodeSetup>,
+        nodes: &[u8],
+        permit: Option<OwnedSemaphorePermit>,
+    ) -> Result<(), LabError> {
+        *self.permit.lock().unwrap_or_else(PoisonError::into_inner) = permit;
         match &*self.stores {
             Stores::Embedded(own) => own.start(setups, nodes).await,
             Stores::Shared(_) if setups.is_empty() => Ok(()),
@@ -311,7 +327,16 @@ impl Arena {
     /// Ends all processes and removes the folder. Only the first call has an effect.
     pub async fn close(&self) {
         if !self.closed.swap(true, Ordering::AcqRel) {
-            end(self.replicas.clone(), self.stores.clone(), self.folder.clone()).await;
+            self.end().await;
+        }
+    }
+
+    fn end(&self) -> impl Future<Output = ()> + use<> {
+        let permit = self.permit.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let ending = end(self.replicas.clone(), self.stores.clone(), self.folder.clone());
+        async move {
+            ending.await;
+            drop(permit);
         }
     }
 }
@@ -339,7 +364,7 @@ impl Drop for Arena {
         // If there is no tokio runtime, the server is exiting. The warden then kills the remaining
         // processes.
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
-            runtime.spawn(end(self.replicas.clone(), self.stores.clone(), self.folder.clone()));
+            runtime.spawn(self.end());
         }
     }
 }

@@ -9,6 +9,7 @@ use super::{ArenaConfig, log_file};
 use crate::error::LabError;
 use crate::stores::environment;
 use crate::warden::limits::ResourceLimits;
+use crate::warden::platform;
 use crate::warden::{Io, Process, Spawn};
 
 #[derive(Debug)]
@@ -35,7 +36,9 @@ impl Replicas {
         name: &str,
     ) -> Result<ReplicaProcess, LabError> {
         let mut env = environment();
-        env.extend(std::env::var("AEGIS_LOG").map(|filter| ("AEGIS_LOG".to_owned(), filter)));
+        for name in ["AEGIS_LOG", platform::VARIABLE] {
+            env.extend(std::env::var(name).map(|value| (name.to_owned(), value)));
+        }
         let spawned = config
             .warden
             .spawn(Spawn {

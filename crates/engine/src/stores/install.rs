@@ -20,6 +20,9 @@ pub(super) fn postgres() -> String {
 
 /// Instructions for a machine whose Postgres is too old.
 pub(super) fn newer_postgres() -> String {
+    if cfg!(target_os = "macos") {
+        return postgres();
+    }
     newer(&release(), NEWER_POSTGRES, "https://www.postgresql.org/download/")
 }
 

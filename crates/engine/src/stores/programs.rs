@@ -12,8 +12,8 @@ use super::{StoreError, install};
 
 /// The oldest Postgres version that runs can use. Postgres 13 lacks `client_connection_check_interval`, and its
 /// `pg_terminate_backend` cannot wait for the backend to exit. This limit does not apply to existing learner data,
-/// which is opened with the version that created it.
-pub const OLDEST_POSTGRES: (u32, u32) = (14, 0);
+/// which is opened with the version that created it. Postgres 14 supports that setting only on Linux.
+pub const OLDEST_POSTGRES: (u32, u32) = if cfg!(target_os = "linux") { (14, 0) } else { (15, 0) };
 /// The oldest Redis that is supported. Every Valkey is new enough.
 pub const OLDEST_REDIS: (u32, u32) = (6, 2);
 
@@ -205,7 +205,9 @@ mod tests {
         let old = Postgres { postgres: program((13, 13)), initdb: "/x/initdb".into() };
         let error = Postgres::newest(vec![old]).unwrap_err().to_string();
         assert!(
-            error.contains("Program 13.13") && error.contains("Postgres 14") && error.contains("nstall"),
+            error.contains("Program 13.13")
+                && error.contains(&format!("Postgres {}", OLDEST_POSTGRES.0))
+                && error.contains("nstall"),
             "{error}"
         );
         let error = newest_redis(vec![program((6, 0))]).unwrap_err().to_string();

@@ -17,6 +17,8 @@ use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
 use tokio::signal::unix::{SignalKind, signal};
 
+use super::families::{self, Family};
+use super::platform::Platform;
 use super::processes;
 use super::protocol::{self, Exit, Id, Operation, Request, User, WardenMessage};
 
@@ -43,17 +45,18 @@ fn run() -> io::Result<()> {
     processes::become_subreaper()?;
     let line = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let served = runtime.block_on(serve(line));
+    let mut processes = Processes::default();
+    let served = runtime.block_on(serve(line, &mut processes));
+    processes.kill_families(|_, _| true);
     kill_everything();
     served
 }
 
-async fn serve(line: UnixStream) -> io::Result<()> {
+async fn serve(line: UnixStream, processes: &mut Processes) -> io::Result<()> {
     let (sender, mut receiver) = protocol::open(line)?;
     let mut ended = signal(SignalKind::child())?;
     let mut check_interval = tokio::time::interval(CHECK_INTERVAL);
     check_interval.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    let mut processes = Processes::default();
     sender.send(&WardenMessage::Ready, &[]).await?;
     loop {
         tokio::select! {
@@ -132,7 +135,7 @@ impl Processes {
     fn execute(&mut self, Request { id: request, operation }: Request, descriptors: Option<[OwnedFd; 3]>) {
         let result = match operation {
             Operation::Spawn { program, args, env, folder, user } => {
-                let result = spawn(&program, &args, &env, &folder, user.as_ref(), descriptors);
+                let result = spawn(request, &program, &args, &env, &folder, user.as_ref(), descriptors);
                 match result {
                     Ok(pid) => {
                         self.managed.insert(request, ManagedProcess { pid: Pid::from_raw(pid as i32), exit: None });
@@ -164,6 +167,7 @@ impl Processes {
             }
             Operation::Kill { process } => {
                 if self.managed.contains_key(&process) {
+                    self.kill_families(|id, _| id == process);
                     // Ignore the error if the process has already exited. Delay the reply even then, because its
                     // descendants may still be running.
                     let _ = self.signal(process, Signal::SIGKILL);
@@ -193,7 +197,10 @@ impl Processes {
     /// Reaps children, kills orphans and polls pending pauses. Queues a reply for each completed request.
     fn update(&mut self) {
         if self.reap() {
-            self.kill_orphans();
+            match Platform::current() {
+                Platform::Linux => self.kill_orphans(),
+                Platform::Portable => self.kill_families(|_, managed| managed.exit.is_some()),
+            }
         }
         let stopping = std::mem::take(&mut self.stopping);
         self.stopping = stopping.into_iter().filter_map(|one| self.check_stop(one)).collect();
@@ -248,6 +255,22 @@ impl Processes {
         }
     }
 
+    /// Kills the chosen processes with all that they have started, unless a subreaper will see to that.
+    fn kill_families(&mut self, is_chosen: impl Fn(Id, &ManagedProcess) -> bool) {
+        if Platform::current() == Platform::Linux {
+            return;
+        }
+        let chosen = self.managed.iter().filter(|(id, managed)| is_chosen(**id, managed));
+        let warden = std::process::id();
+        let chosen: Vec<_> =
+            chosen.map(|(id, managed)| Family { warden, id: *id, root: managed.pid.as_raw() as u32 }).collect();
+        for pid in families::kill_all(&chosen) {
+            if chosen.iter().all(|family| family.root != pid) {
+                self.outbox.push(WardenMessage::Orphaned { pid });
+            }
+        }
+    }
+
     /// Polls a request to pause a process. Returns the request if it is still pending.
     fn check_stop(&mut self, stop: Stopping) -> Option<Stopping> {
         let request = stop.request;
@@ -260,11 +283,8 @@ impl Processes {
         };
         let root = pid.as_raw() as u32;
         // Stop the parent process first, so that it cannot start or reap children while they are being stopped.
-        if processes::all_threads_stopped(root) {
-            let running: Vec<u32> = processes::descendants_of(root)
-                .into_iter()
-                .filter(|&pid| !processes::all_threads_stopped(pid))
-                .collect();
+        if processes::running_among(vec![root]).is_empty() {
+            let running = processes::running_among(processes::descendants_of(root));
             if running.is_empty() {
                 self.outbox.push(WardenMessage::Done { request });
                 return None;
@@ -285,6 +305,7 @@ impl Processes {
 }
 
 fn spawn(
+    id: Id,
     program: &PathBuf,
     args: &[String],
     env: &[(String, String)],
@@ -301,6 +322,9 @@ fn spawn(
     command.stdin(Stdio::from(stdin)).stdout(Stdio::from(stdout)).stderr(Stdio::from(stderr));
     if let Some(user) = user {
         command.uid(user.uid).gid(user.gid);
+    }
+    if Platform::current() == Platform::Portable {
+        families::found(&mut command, id);
     }
     Ok(command.spawn()?.id())
 }

@@ -17,7 +17,9 @@ use tokio::sync::{oneshot, watch};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
+use super::families::{self, Family};
 use super::limits::ResourceLimits;
+use super::platform::Platform;
 use super::processes;
 use super::protocol::{self, Exit, Id, Operation, Receiver, Request, Sender, User, WardenMessage};
 
@@ -141,6 +143,9 @@ impl Warden {
     pub async fn start(program: &Path, record: &Path) -> Result<Warden, WardenError> {
         let failed = |why: String| WardenError::Start { program: program.to_owned(), why };
         let record = Mutex::new(File::options().create(true).append(true).open(record)?);
+        if Platform::current() == Platform::Portable && processes::stat(std::process::id()).is_none() {
+            return Err(failed("it needs the program ps, which does not work. Put it on the PATH".to_owned()));
+        }
         processes::become_subreaper()?;
         let (ours, theirs) = protocol::pair()?;
         let mut child = tokio::process::Command::new(program)
@@ -278,6 +283,7 @@ async fn handle_messages(
     killed: CancellationToken,
     gone: CancellationToken,
 ) {
+    let mut running = HashMap::new();
     // Dropping the last `Warden` handle shuts down the socket, so this loop ends even if no message arrives.
     while let Some(Ok(Some(message))) = killed.run_until_cancelled(receiver.receive::<WardenMessage>()).await {
         let Some(inner) = inner.upgrade() else { continue };
@@ -289,10 +295,14 @@ async fn handle_messages(
                 pending.orphans.truncate(MAX_ORPHANS);
                 continue;
             }
-            WardenMessage::Spawned { request, pid } => (request, Ok(pid)),
+            WardenMessage::Spawned { request, pid: root } => {
+                running.insert(request, Family { warden: pid, id: request, root });
+                (request, Ok(root))
+            }
             WardenMessage::Done { request } => (request, Ok(0)),
             WardenMessage::Failed { request, why } => (request, Err(WardenError::Refused(why))),
             WardenMessage::Exited { process, exit } => {
+                running.remove(&process);
                 if let Some(sender) = pending.exits.remove(&process) {
                     sender.send_replace(Some(exit));
                 }
@@ -320,7 +330,12 @@ async fn handle_messages(
     }
     let left = tokio::task::spawn_blocking(move || {
         processes::note_warden(pid, false);
-        processes::kill_adopted(END_LIMIT)
+        match (Platform::current(), ended) {
+            (Platform::Linux, _) => processes::kill_adopted(END_LIMIT),
+            // A warden that has exited by itself has left nothing behind.
+            (Platform::Portable, Some(Ok(Ok(status)))) if status.success() => 0,
+            (Platform::Portable, _) => families::kill_all(&Vec::from_iter(running.into_values())).len(),
+        }
     });
     match left.await {
         Ok(0) => {}

@@ -9,7 +9,9 @@ use super::processes::Stat;
 
 /// Makes the calling process adopt its orphaned descendants.
 pub fn become_subreaper() -> io::Result<()> {
-    Ok(nix::sys::prctl::set_child_subreaper(true)?)
+    #[cfg(target_os = "linux")]
+    nix::sys::prctl::set_child_subreaper(true)?;
+    Ok(())
 }
 
 /// Whether the calling process ignores `signal`. The setting can be inherited, for example from `nohup`.

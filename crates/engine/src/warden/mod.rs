@@ -18,14 +18,16 @@
 //! | `protocol` | the messages between server and warden, and how file descriptors are passed |
 //! | `processes` | finds and kills processes |
 //! | `linux`, `portable` | what `processes` needs from the operating system. Everything else runs on any Unix |
+//! | [`platform`] | chooses between those two |
+//! | `families` | kills a process with all that it has started, where there is no subreaper |
 
 pub mod child;
 pub mod client;
+mod families;
 pub mod limits;
-#[cfg(target_os = "linux")]
 mod linux;
 pub mod open_files;
-#[cfg(any(test, not(target_os = "linux")))]
+pub mod platform;
 mod portable;
 pub mod processes;
 mod protocol;

@@ -1,56 +1,48 @@
-//! Reads information about processes from `ps`, `sysctl` and `lsof`, for systems without `/proc` such as macOS. The lab
-//! is untested on those systems. Tests compare this module with `linux`.
-//!
-//! Only Linux has subreapers. Elsewhere, the children of a killed warden keep running. The next start of
-//! the lab finds them by their working directory and kills them.
-
-// The tests on Linux use only a part of this module.
-#![cfg_attr(target_os = "linux", allow(dead_code))]
+//! Reads information about processes from `ps` and `lsof`, for systems without `/proc` such as macOS. This code has run
+//! only on Linux.
 
 use std::collections::BTreeMap;
-use std::io;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use chrono::NaiveDateTime;
 
 use super::processes::Stat;
-
-/// Does nothing, because only Linux has subreapers.
-pub fn become_subreaper() -> io::Result<()> {
-    Ok(())
-}
-
-/// Always returns false, because there is no portable command that lists the signals a process ignores.
-pub fn ignores(_signal: i32) -> bool {
-    false
-}
 
 /// Information about a process. `None` if the process is gone.
 pub fn stat(pid: u32) -> Option<Stat> {
     parse_ps(&output("ps", &["-o", PS_COLUMNS, "-p", &pid.to_string()])).remove(&pid)
 }
 
-/// All visible processes.
+/// All visible processes, except for the `ps` that lists them. It would look like a child that can never be reaped.
 pub fn all_processes() -> BTreeMap<u32, Stat> {
-    parse_ps(&output("ps", &["-A", "-o", PS_COLUMNS]))
+    let Some((ps, text)) = run("ps", &["-A", "-o", PS_COLUMNS]) else { return BTreeMap::new() };
+    let mut all = parse_ps(&text);
+    all.remove(&ps);
+    all
 }
 
-/// Whether a process is stopped or gone. `ps` reports it as stopped when all of its threads are.
-pub fn all_threads_stopped(pid: u32) -> bool {
-    stat(pid).is_none_or(|stat| matches!(stat.state, 'T' | 'Z'))
+/// The processes that were started with one of these settings, each written as `NAME=value`.
+pub fn with_environment(settings: &[String]) -> Vec<u32> {
+    let text = output("ps", &["axeww", "-o", "pid=,command="]);
+    let lines = text.lines().filter(|line| line.split(' ').any(|word| settings.iter().any(|setting| setting == word)));
+    lines.filter_map(|line| line.split_whitespace().next()?.parse().ok()).collect()
 }
 
-/// When the machine was booted, in seconds since the Unix epoch.
+/// When the machine's first process started, in seconds since the Unix epoch.
 pub fn boot_time() -> Option<u64> {
-    parse_boot_time(&output("sysctl", &["-n", "kern.boottime"]))
+    stat(1).map(|init| init.started)
 }
 
 /// Returns the pid and executable of each process whose working directory is inside `folder`.
 pub fn working_in(folder: &Path) -> Vec<(u32, PathBuf)> {
-    let found = parse_lsof(&output("lsof", &["-a", "-d", "cwd", "-F", "pn"]));
-    let inside = found.into_iter().filter(|(_, cwd)| cwd.starts_with(folder)).map(|(pid, _)| pid);
-    inside.map(|pid| (pid, output("ps", &["-o", "comm=", "-p", &pid.to_string()]).trim().into())).collect()
+    // `lsof` resolves symbolic links, and /tmp is one on macOS.
+    let Ok(folder) = folder.canonicalize() else { return Vec::new() };
+    let found = parse_lsof(&output("lsof", &["-d", "cwd", "-F", "pn"]));
+    let inside = found.into_iter().filter(|(_, cwd)| cwd.starts_with(&folder));
+    // The executable comes before its libraries. `ps` would show the title that a Postgres backend has given itself.
+    let texts = |pid: u32| parse_lsof(&output("lsof", &["-a", "-p", &pid.to_string(), "-d", "txt", "-F", "pn"]));
+    inside.filter_map(|(pid, _)| texts(pid).into_iter().next()).collect()
 }
 
 /// The `ps` columns that [`parse_ps`] expects, without headings. The start time is last, because it contains spaces.
@@ -70,12 +62,7 @@ fn parse_ps(text: &str) -> BTreeMap<u32, Stat> {
     text.lines().filter_map(line).collect()
 }
 
-/// Parses `{ sec = 1700000000, usec = 0 } Tue Nov 14 ...`.
-fn parse_boot_time(text: &str) -> Option<u64> {
-    text.split_once("sec = ")?.1.split(',').next()?.trim().parse().ok()
-}
-
-/// Parses `lsof -F pn` output into pids and working directories. Each `p<pid>` line is followed by an `n<path>` line.
+/// Parses `lsof -F pn` output into pids and paths. Each `p<pid>` line is followed by an `n<path>` line.
 fn parse_lsof(text: &str) -> Vec<(u32, PathBuf)> {
     let (mut pid, mut found) = (None, Vec::new());
     for line in text.lines() {
@@ -88,10 +75,18 @@ fn parse_lsof(text: &str) -> Vec<(u32, PathBuf)> {
     found
 }
 
-/// Runs a program in the C locale and returns its standard output. Empty if the program cannot be started.
+/// The standard output of a program. Empty if it cannot be started.
 fn output(program: &str, args: &[&str]) -> String {
-    let output = Command::new(program).args(args).env("LC_ALL", "C").output();
-    output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default()
+    run(program, args).unwrap_or_default().1
+}
+
+/// Runs a program in the C locale and in UTC. Returns its pid and its standard output.
+fn run(program: &str, args: &[&str]) -> Option<(u32, String)> {
+    let mut command = Command::new(program);
+    command.args(args).envs([("LC_ALL", "C"), ("TZ", "UTC")]);
+    let child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().ok()?;
+    let pid = child.id();
+    Some((pid, String::from_utf8_lossy(&child.wait_with_output().ok()?.stdout).into_owned()))
 }
 
 #[cfg(test)]
@@ -104,7 +99,6 @@ mod tests {
             parse_ps("    1     0     1 Ss   Mon Dec  7 08:00:01 2026\n  42  1  40 T+ Mon Dec 21 16:38:10 2026\n");
         assert_eq!(processes[&1], Stat { state: 'S', parent: 0, session: 1, started: 1_796_630_401 });
         assert_eq!((processes[&42].state, processes[&42].parent), ('T', 1));
-        assert_eq!(parse_boot_time("{ sec = 1700000000, usec = 12 } Tue Nov 14 22:13:20 2023\n"), Some(1_700_000_000));
         let found = parse_lsof("p7\nfcwd\nn/tmp/a b\np8\nfcwd\nn/\n");
         assert_eq!(found, [(7, PathBuf::from("/tmp/a b")), (8, PathBuf::from("/"))]);
     }
@@ -118,6 +112,7 @@ mod tests {
         let (here, there) = (stat(me).unwrap(), linux::stat(me).unwrap());
         assert_eq!(here.parent, there.parent);
         assert_eq!(all_processes()[&me].parent, there.parent);
-        assert!(!all_threads_stopped(me) && stat(u32::MAX >> 1).is_none());
+        assert!(stat(u32::MAX >> 1).is_none());
+        assert!(boot_time().is_some_and(|booted| booted <= here.started));
     }
 }

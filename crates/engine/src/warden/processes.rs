@@ -1,6 +1,8 @@
 //! Finds and kills processes. The platform-specific code is in the modules `linux` and `portable`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
@@ -9,10 +11,8 @@ use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::{WaitPidFlag, waitpid};
 use nix::unistd::Pid;
 
-#[cfg(target_os = "linux")]
-pub use super::linux::{all_processes, all_threads_stopped, become_subreaper, boot_time, ignores, stat, working_in};
-#[cfg(not(target_os = "linux"))]
-pub use super::portable::{all_processes, all_threads_stopped, become_subreaper, boot_time, ignores, stat, working_in};
+use super::platform::Platform;
+use super::{linux, portable};
 
 /// The pids of the running wardens that the server has started. They must not be mistaken for orphans and killed.
 static WARDENS: Mutex<BTreeSet<u32>> = Mutex::new(BTreeSet::new());
@@ -27,6 +27,62 @@ pub struct Stat {
     pub(crate) session: u32,
     /// The start time, in a platform-specific unit. Distinguishes processes that had the same pid.
     pub(crate) started: u64,
+}
+
+/// Makes the calling process adopt its orphaned descendants, where that is possible.
+pub fn become_subreaper() -> io::Result<()> {
+    match Platform::current() {
+        Platform::Linux => linux::become_subreaper(),
+        Platform::Portable => Ok(()),
+    }
+}
+
+/// Whether the calling process is known to ignore `signal`. No portable command tells that.
+pub fn ignores(signal: i32) -> bool {
+    Platform::current() == Platform::Linux && linux::ignores(signal)
+}
+
+/// `None` if the process is gone.
+pub fn stat(pid: u32) -> Option<Stat> {
+    match Platform::current() {
+        Platform::Linux => linux::stat(pid),
+        Platform::Portable => portable::stat(pid),
+    }
+}
+
+fn all_processes() -> BTreeMap<u32, Stat> {
+    match Platform::current() {
+        Platform::Linux => linux::all_processes(),
+        Platform::Portable => portable::all_processes(),
+    }
+}
+
+/// Those of the processes that are neither stopped nor gone.
+pub(crate) fn running_among(mut pids: Vec<u32>) -> Vec<u32> {
+    match Platform::current() {
+        Platform::Linux => pids.retain(|pid| !linux::all_threads_stopped(*pid)),
+        Platform::Portable => {
+            let all = portable::all_processes();
+            pids.retain(|pid| all.get(pid).is_some_and(|stat| !matches!(stat.state, 'T' | 'Z')));
+        }
+    }
+    pids
+}
+
+/// In seconds since the Unix epoch.
+pub(crate) fn boot_time() -> Option<u64> {
+    match Platform::current() {
+        Platform::Linux => linux::boot_time(),
+        Platform::Portable => portable::boot_time(),
+    }
+}
+
+/// The pid and executable of each process whose working directory is inside `folder`.
+pub(crate) fn working_in(folder: &Path) -> Vec<(u32, PathBuf)> {
+    match Platform::current() {
+        Platform::Linux => linux::working_in(folder),
+        Platform::Portable => portable::working_in(folder),
+    }
 }
 
 /// Adds a warden's pid to [`WARDENS`] if `lives` is true, and removes it otherwise.
@@ -58,8 +114,13 @@ pub fn recent_descendants(root: u32, max_age: Duration) -> Vec<u32> {
     descendants_among(&newest.get_or_insert_with(|| (Instant::now(), all_processes())).1, root)
 }
 
-fn descendants_among(all: &BTreeMap<u32, Stat>, root: u32) -> Vec<u32> {
+pub(super) fn descendants_among(all: &BTreeMap<u32, Stat>, root: u32) -> Vec<u32> {
     let mut found = vec![root];
+    if Platform::current() == Platform::Portable {
+        // Those that have lost their parent are still in the process group.
+        let is_in_group = |pid: &u32| all.get(pid).is_some_and(|stat| stat.session == root);
+        found.extend(all.keys().filter(|pid| **pid != root && is_in_group(pid) && !is_in_group(&all[pid].parent)));
+    }
     let mut next = 0;
     while let Some(&parent) = found.get(next) {
         found.extend(all.iter().filter(|(_, stat)| stat.parent == parent).map(|(pid, _)| *pid));
@@ -124,7 +185,7 @@ mod tests {
     #[test]
     fn this_process_is_found_and_running() {
         let me = std::process::id();
-        assert!(!all_threads_stopped(me));
+        assert_eq!(running_among(vec![me, u32::MAX >> 1]), [me]);
         assert!(started(me).is_some());
         assert!(descendants_of(stat(me).unwrap().parent).contains(&me));
     }

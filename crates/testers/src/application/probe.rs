@@ -7,6 +7,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 use std::time::Duration;
 
+use engine::warden::platform::Platform;
 use engine::warden::processes;
 use nix::sys::signal::Signal;
 
@@ -19,6 +20,9 @@ pub(super) struct Family(Vec<u32>);
 
 /// Looks at the family of these processes, on a thread that may block.
 pub(super) async fn look<T: Default + Send + 'static>(roots: Vec<u32>, read: fn(&Family) -> T) -> T {
+    if Platform::current() == Platform::Portable {
+        return T::default();
+    }
     let task = tokio::task::spawn_blocking(move || {
         let descendants = roots.iter().flat_map(|root| processes::recent_descendants(*root, LISTING_AGE));
         read(&Family(roots.iter().copied().chain(descendants).collect()))

@@ -7,6 +7,7 @@ use domain::event::Fault;
 use domain::ids::Endpoint;
 use engine::clock::now_us;
 use engine::run::ActError;
+use engine::warden::platform::Platform;
 use futures_util::future::{join_all, try_join_all};
 use scheduler_rules::history::History;
 use scheduler_rules::strikes::{self, Absence, Try, witness};
@@ -131,7 +132,8 @@ impl Script {
         self.reachable_stores().for_each(|store| self.env.links.clear_faults(name, store));
         let is_connected = peers.iter().any(|peer| ports.values().any(|port| *port == peer.port()));
         // Other systems do not show connections. The link resets all that there are in any case.
-        let target = if is_connected || !cfg!(target_os = "linux") { Target::Struck } else { Target::Absent };
+        let target =
+            if is_connected || Platform::current() == Platform::Portable { Target::Struck } else { Target::Absent };
         self.note(Note::Target { target });
         Ok(())
     }
