@@ -31,7 +31,7 @@ group_of() {
     *:homework_hostile::* | *:own::* | *:http::race::* | *:http::matrix::* | *:shared_connections::*) echo heavy ;;
     *:portable::*) echo heavy ;;
     # Dozens of runs in a row, for which five minutes are too few on a slow machine.
-    *:one_outcome::the_rest_* | *:finale::every_setting_* | *:scenes::extras) echo heavy ;;
+    *:one_outcome::the_rest_* | *:finale::every_setting_* | *:scenes::extras | *:missing_stores::all_*) echo heavy ;;
     *) echo light ;;
     esac
 }
@@ -40,7 +40,7 @@ group_of() {
 # minutes for them, so it takes one path through each feature.
 part_of_ordinary() {
     case $1 in
-    scenarios::* | stored::* | doctor::* | scripts::* | http::pages::*) echo short ;;
+    scenarios::* | stored::* | doctor::* | scripts::* | http::pages::* | http::missing_stores::start_*) echo short ;;
     http::scenes::* | http::puzzles::the_lease_* | http::finale::a_class_* | http::by_hand::a_double_*) echo short ;;
     run::free_play::* | run::time::* | run::live::an_undo_*) echo short ;;
     homework::* | homework_moves::* | homework_choose::sample_*) echo short ;;

@@ -1,5 +1,6 @@
 //! What a matrix cell shows, and how the learner's guess compares with its result.
 
+use domain::lack::Lack;
 use domain::matrix::{Coverage, Figures, Limit};
 use domain::outcome::{Summary, TickOutcome};
 use serde::{Deserialize, Serialize};
@@ -10,6 +11,8 @@ use super::CellName;
 pub struct ShownCell {
     pub name: CellName,
     pub obstacle: Option<Obstacle>,
+    /// Why this server cannot run the cell.
+    pub lack: Option<Lack>,
     pub guess: Option<Guess>,
     /// The latest result.
     pub measured: Option<Measured>,
@@ -55,6 +58,7 @@ pub enum PendingRun {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CellState<'a> {
     Impossible(Obstacle),
+    Lacking(Lack),
     /// The cell has no result, and takes a guess.
     Open,
     Pending(PendingRun),
@@ -118,8 +122,10 @@ impl ShownCell {
         match (self.obstacle, self.pending_run, &self.measured) {
             (Some(obstacle), ..) => CellState::Impossible(obstacle),
             (None, Some(pending_run), _) => CellState::Pending(pending_run),
-            (None, None, Some(measured)) => CellState::Measured(measured),
-            (None, None, None) => CellState::Open,
+            (None, None, Some(measured)) if self.lack.is_none() || measured.summary().is_some() => {
+                CellState::Measured(measured)
+            }
+            (None, None, _) => self.lack.map_or(CellState::Open, CellState::Lacking),
         }
     }
 
@@ -135,10 +141,10 @@ impl ShownCell {
     pub fn needs_run(&self) -> bool {
         match self.state() {
             CellState::Open => true,
-            CellState::Measured(result) => {
+            CellState::Measured(result) if self.lack.is_none() => {
                 result.outdated || (result.summary().is_none() && result.coverage != Coverage::NotApplicable)
             }
-            CellState::Impossible(_) | CellState::Pending(_) => false,
+            CellState::Measured(_) | CellState::Impossible(_) | CellState::Lacking(_) | CellState::Pending(_) => false,
         }
     }
 

@@ -3,6 +3,7 @@
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use domain::event::EndReason;
+use domain::lack::Lacks;
 use domain::outcome::Summary;
 use serde::{Deserialize, Serialize};
 
@@ -26,6 +27,7 @@ pub struct RunPage {
     pub previous_run: Option<PreviousRun>,
     /// Whether a watcher can go on to the present lab of the run's owner.
     pub has_successor: bool,
+    pub lacks: Lacks,
 }
 
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
@@ -100,7 +102,17 @@ impl RunPage {
         let owner = owner && !log.first().is_some_and(is_on_board);
         let poster =
             serde_json::to_string(&super::story::Poster::of(log, &state, &heading.subject)).unwrap_or_default();
-        RunPage { id, state, live, owner, heading, poster, previous_run: None, has_successor: false }
+        RunPage {
+            id,
+            state,
+            live,
+            owner,
+            heading,
+            poster,
+            previous_run: None,
+            has_successor: false,
+            lacks: Lacks::default(),
+        }
     }
 }
 

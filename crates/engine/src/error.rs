@@ -5,6 +5,8 @@ use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use domain::lack::Lack;
+
 use crate::stores::StoreError;
 use crate::warden::WardenError;
 
@@ -57,6 +59,12 @@ pub enum LabError {
     Migration(#[from] sqlx::migrate::MigrateError),
     #[error("Redis: {0}")]
     Redis(#[from] redis::RedisError),
+}
+
+impl From<Lack> for LabError {
+    fn from(lack: Lack) -> LabError {
+        LabError::NotApplicable(lack.text())
+    }
 }
 
 impl From<WardenError> for LabError {

@@ -10,6 +10,7 @@ use std::sync::{self, Arc, PoisonError};
 use std::time::Duration;
 
 use domain::ids::Endpoint;
+use domain::lack::Lacks;
 use domain::setup::NodeSetup;
 use futures_util::future::BoxFuture;
 use tokio::sync::{Mutex, Semaphore};
@@ -21,6 +22,7 @@ use crate::arena::{self, Arena, ArenaConfig, StoreConfig};
 use crate::data_dir::{DataDir, LabFolder, PROCESSES};
 use crate::error::LabError;
 use crate::output;
+use crate::stores::coordinators::programs::Installed;
 use crate::stores::programs::{self, Postgres};
 use crate::stores::sockets::Sockets;
 use crate::stores::template::{self, Template, TemplateRecipe};
@@ -75,6 +77,8 @@ pub struct Lab {
     spare_arena: Mutex<Option<JoinHandle<Result<Arena, LabError>>>>,
     /// A permit for each arena that may run. See [`Platform::max_arenas`].
     running_arenas: Arc<Semaphore>,
+    /// Which of etcd and ZooKeeper have not been found so far.
+    unfound: sync::Mutex<Vec<Endpoint>>,
     /// What [`Lab::close`] does before it stops the warden.
     before_close: Mutex<Vec<BoxFuture<'static, ()>>>,
     extensions: sync::Mutex<HashMap<TypeId, Arc<dyn Any + Send + Sync>>>,
@@ -154,6 +158,7 @@ impl Lab {
             last_folder: AtomicU32::new(0),
             spare_arena: Mutex::new(None),
             running_arenas: Arc::new(Semaphore::new(max_arenas.unwrap_or(Semaphore::MAX_PERMITS))),
+            unfound: sync::Mutex::new(Endpoint::COORDINATORS.into()),
             before_close: Mutex::default(),
             extensions: sync::Mutex::default(),
         };
@@ -297,6 +302,17 @@ impl Lab {
     /// Whether each run starts its own Postgres and Redis. Faults can pause or kill a store only in that case.
     pub fn has_private_stores(&self) -> bool {
         matches!(self.arena_config.stores, StoreConfig::Embedded(_))
+    }
+
+    /// Looks for a missing store each time, because it may be installed while the lab runs.
+    pub fn lacks(&self) -> Lacks {
+        if let StoreConfig::Shared(shared) = &self.arena_config.stores {
+            return shared.lacks();
+        }
+        let mut unfound = self.unfound.lock().unwrap_or_else(PoisonError::into_inner);
+        let (stores, lacks) = unfound.iter().filter_map(|store| Some((*store, Installed::find(*store).err()?))).unzip();
+        *unfound = stores;
+        Lacks(lacks)
     }
 
     pub fn warden_pid(&self) -> u32 {

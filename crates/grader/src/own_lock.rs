@@ -28,6 +28,9 @@ const PROMISES_ROW: &str = "9";
 const PROMISES_TITLE: &str = "The lock’s own promises";
 
 pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded {
+    if !lab.has_private_stores() {
+        return Graded::LabFailed { why: OwnError::SharedStores.to_string() };
+    }
     let name = text.trim().to_ascii_lowercase();
     let offered = own::all(lab);
     let Some(lock) = offered.iter().find(|lock| lock.name == name.trim_start_matches("own/")) else {

@@ -223,6 +223,8 @@ impl Script {
 
 #[cfg(test)]
 mod tests {
+    use domain::lack::{Lack, Lacks};
+
     use super::*;
 
     #[test]
@@ -236,6 +238,9 @@ mod tests {
                 };
                 let text = scenario.to_toml();
                 assert_eq!(Scenario::parse(&text).expect(&text).setup, scenario.setup);
+                let shared = Lacks(vec![Lack::OwnStores]);
+                let of_script = shared.of_run(&scenario.setup, scenario.steps.iter().map(|step| &step.action));
+                assert_eq!(shared.of_incident(&scenario.setup, incident), of_script, "{text}");
             }
         }
         left_out.sort();

@@ -7,6 +7,7 @@ use std::process::ExitCode;
 
 use clap::Args as ClapArgs;
 use domain::ids::Endpoint;
+use domain::lack::Lack;
 use engine::arena::shared;
 use engine::data_dir::DataDir;
 use engine::error::LabError;
@@ -126,13 +127,13 @@ async fn check(args: &Args, version: &str) -> Vec<Finding> {
             for (what, store) in [("etcd", Endpoint::Etcd), ("zookeeper", Endpoint::ZooKeeper)] {
                 all.0.push(match Installed::find(store) {
                     Ok(found) => Finding::new(what, Ok(format!("starts on demand ({})", found.program().display()))),
-                    Err(text) => Finding { what, state: State::Warning, text: text.to_owned() },
+                    Err(lack) => Finding { what, state: State::Warning, text: lack.text().to_owned() },
                 });
             }
         }
         (Some(postgres), [_, ..]) => {
             let found = shared::SharedConfig::find(postgres, &args.lab.redis_urls).await;
-            let advice = found.as_ref().map(|config| config.advice().to_vec()).unwrap_or_default();
+            let advice = found.as_ref().map(limits_of).unwrap_or_default();
             let text = found.map(|config| {
                 let connections = config.budget().capacity();
                 format!("Postgres and five Redis nodes respond; Postgres has {connections} connections for runs")
@@ -181,6 +182,21 @@ async fn check(args: &Args, version: &str) -> Vec<Finding> {
         Some(text) => Finding { what: "page", state: State::Warning, text },
     });
     all.0
+}
+
+fn limits_of(config: &shared::SharedConfig) -> Vec<String> {
+    const OWN_STORES: &str = "failovers, own locks and own schedulers need stores that the lab starts itself. For \
+        those, unset AEGIS_POSTGRES_URL and AEGIS_REDIS_URLS";
+    let mut limits = config.advice().to_vec();
+    for lack in config.lacks().0 {
+        match lack {
+            // The advice says that, and names the nodes.
+            Lack::KeyspaceEvents => {}
+            Lack::OwnStores => limits.push(OWN_STORES.to_owned()),
+            _ => limits.push(lack.text().to_owned()),
+        }
+    }
+    limits
 }
 
 /// Checks that the control plane's database responds, or that its private Postgres can start. An existing cluster can

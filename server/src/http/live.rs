@@ -189,6 +189,7 @@ impl From<OpenError> for ApiError {
         match error {
             OpenError::Full(_) | OpenError::InLine { .. } => ApiError::Full(error.to_string()),
             OpenError::Bad(why) => ApiError::Bad(why),
+            OpenError::Lacking(why) => ApiError::Conflict(format!("{why}.")),
             OpenError::Lab(_) => ApiError::lab(error),
         }
     }

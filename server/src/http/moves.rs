@@ -46,11 +46,17 @@ impl Moves {
             None => Ok((setup, actions)),
         }
     }
+
+    fn read_for(&self, app: &App) -> Result<(Setup, Vec<Action>), ApiError> {
+        let (setup, actions) = self.read()?;
+        app.sessions.check(&setup, &actions)?;
+        Ok((setup, actions))
+    }
 }
 
 /// Asks for confirmation before replaying a step-by-step session from a URL, because that ends the current session.
-async fn moves(Query(query): Query<Moves>) -> Response {
-    match query.read() {
+async fn moves(State(app): State<App>, Query(query): Query<Moves>) -> Response {
+    match query.read_for(&app) {
         Ok((_, actions)) => {
             let lines = actions.iter().map(decisions::short_form).collect();
             show(Page::Moves(MovesPage { setup: query.setup, moves: query.moves, lines }))
@@ -62,7 +68,7 @@ async fn moves(Query(query): Query<Moves>) -> Response {
 /// Starts a new live session and replays the learner's decisions that the form lists. The learner's previous session is
 /// saved as a run.
 async fn play_moves(State(app): State<App>, learner: Learner, Form(form): Form<Moves>) -> Response {
-    let (setup, actions) = match form.read() {
+    let (setup, actions) = match form.read_for(&app) {
         Ok(read) => read,
         Err(error) => return problem(error),
     };

@@ -144,10 +144,13 @@ fn answer(status: StatusCode, page: Page) -> Response {
 pub(super) async fn run_page(app: &App, id: String, learner: &Learner) -> Result<Box<RunPage>, ApiError> {
     let (events, owner) = (named_events(app, &id).await?, is_owner(app, &id, learner).await?);
     let is_live = !events.last().is_some_and(|event| matches!(event.kind, Kind::Ended { .. }));
+    let lab = app.lab.clone();
     let page = move || {
         let log: Vec<Event> = events.iter().map(|event| Event::clone(event)).collect();
         let mut page = RunPage::new(id, &log, is_live, owner);
-        if !is_live {
+        if is_live {
+            page.lacks = lab.lacks();
+        } else {
             name_after_faults(&mut page.state);
         }
         Box::new(page)

@@ -57,9 +57,8 @@ impl Sessions {
 
         let turn = self.0.starting.acquire().await;
         let purpose = Purpose::Lab { chosen: Box::new(chosen), incident: lab.incident };
-        let live = self.begin(owner, purpose, lab.decisions.from.clone()).await?;
         let opening = opening.iter().map(|decision| decision.action.clone()).collect();
-        live.open_with(opening).await.map_err(|error| OpenError::Lab(error.to_string()))?;
+        let live = self.begin(owner, purpose, lab.decisions.from.clone(), opening, None).await?;
         drop(turn);
 
         lab.end.repeated = repeat(&live, moves).await;

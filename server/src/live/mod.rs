@@ -16,6 +16,8 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
+use domain::action::Action;
+use domain::event::Blame;
 use domain::setup::Setup;
 use futures_util::future::join_all;
 use tokio::sync::Semaphore;
@@ -28,7 +30,9 @@ pub use self::session::{DecisionSummary, LiveSession, REPORT_DELAY, WatchGuard};
 pub use self::start::{Start, Ticks};
 use crate::control::archive::RunArchive;
 use crate::turns::LearnerLocks;
+use engine::arena::budget::Room;
 use engine::lab::Lab;
+use engine::run::connections;
 use engine::run::error::ActError;
 use engine::run::journal::{self, Journal};
 use engine::run::log::{Log, RunId};
@@ -44,8 +48,22 @@ pub enum OpenError {
     /// The learner asked for something impossible.
     #[error("{0}")]
     Bad(String),
+    /// This server lacks a store that the run needs.
+    #[error("{0}")]
+    Lacking(&'static str),
     #[error("the lab could not be opened: {0}")]
     Lab(String),
+}
+
+impl From<ActError> for OpenError {
+    fn from(error: ActError) -> OpenError {
+        match error {
+            ActError::NoConnections(why) => OpenError::Full(why),
+            ActError::NotApplicable(why) => OpenError::Lacking(why),
+            _ if error.whose() == Blame::Yours => OpenError::Bad(error.to_string()),
+            _ => OpenError::Lab(error.to_string()),
+        }
+    }
 }
 
 /// All live sessions of a server. Clones share the same sessions.
@@ -134,8 +152,7 @@ impl Sessions {
         self.open_lab(owner, setup, false).await
     }
 
-    /// Closes the learner's lab session, if any, and opens a new one. No waiting learner can take the freed place in
-    /// between.
+    /// Opens a new lab session in place of the learner's present one, if they have one.
     pub async fn replace(&self, owner: &str, setup: Setup) -> Result<Arc<LiveSession>, OpenError> {
         self.open_lab(owner, setup, true).await
     }
@@ -146,15 +163,19 @@ impl Sessions {
             let Reservation { sessions, owner } = &reservation;
             let _guard = sessions.0.opening.lock(owner).await;
             let _turn = sessions.0.starting.acquire().await;
-            match sessions.find(owner) {
-                Some(live) if replaces => live.close().await,
-                Some(live) => return Ok(live),
-                None => {}
+            let old = match sessions.find(owner) {
+                Some(live) if !replaces => return Ok(live),
+                old => old,
+            };
+            let purpose = Purpose::Lab { chosen: Box::new(setup.clone()), incident: None };
+            let live = sessions.begin(owner, purpose, setup, Vec::new(), old.as_deref()).await?;
+            if let Some(old) = old {
+                old.close().await;
             }
             if replaces {
                 sessions.0.suspended().remove(owner);
             }
-            sessions.begin(owner, Purpose::Lab { chosen: Box::new(setup.clone()), incident: None }, setup).await
+            Ok(live)
         })
         .await
     }
@@ -191,15 +212,38 @@ impl Sessions {
         called: SessionLabel,
         setup: Setup,
     ) -> Result<Arc<LiveSession>, OpenError> {
-        self.begin(owner, Purpose::Page(called), setup).await
+        self.begin(owner, Purpose::Page(called), setup, Vec::new(), None).await
     }
 
-    async fn begin(&self, owner: &str, purpose: Purpose, setup: Setup) -> Result<Arc<LiveSession>, OpenError> {
-        let opened = LiveSession::open(&self.0, owner, purpose, setup).await;
-        let live = opened.map_err(|error| match error {
-            ActError::NoConnections(why) => OpenError::Full(why),
-            error => OpenError::Lab(error.to_string()),
-        })?;
+    /// Refuses a run that needs what this server lacks.
+    pub fn check(&self, setup: &Setup, actions: &[Action]) -> Result<(), OpenError> {
+        self.0.lab.lacks().of_run(setup, actions).map_or(Ok(()), |lack| Err(OpenError::Lacking(lack.text())))
+    }
+
+    /// Opens a session, and sets its scene with `opening`. The session `old` goes on if that fails, and otherwise the
+    /// caller closes it.
+    async fn begin(
+        &self,
+        owner: &str,
+        purpose: Purpose,
+        setup: Setup,
+        opening: Vec<Action>,
+        old: Option<&LiveSession>,
+    ) -> Result<Arc<LiveSession>, OpenError> {
+        self.check(&setup, &opening)?;
+        let old_env = old.map(LiveSession::env);
+        let (connections, room) =
+            connections::reserve_new(&self.0.lab, &setup, old_env.as_ref().map(|env| &env.reservation)).await?;
+        if let (Some(old), Room::Instead) = (old, room) {
+            old.suspend().await;
+        }
+        let live = LiveSession::open(&self.0, owner, purpose, setup, connections).await?;
+        if !opening.is_empty()
+            && let Err(error) = live.open_with(opening).await
+        {
+            live.discard().await;
+            return Err(error.into());
+        }
         self.0.open().push(live.clone());
         tokio::spawn(watchdog::supervise(live.clone()));
         Ok(live)

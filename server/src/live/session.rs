@@ -14,6 +14,7 @@ use domain::event::{EndReason, Kind, Problem};
 use domain::incident::Incident;
 use domain::judge::Judge;
 use domain::setup::{Gated, Setup, SetupChange};
+use engine::arena::budget::Reservation;
 use engine::clock;
 use engine::run::decisions::{self, Decision, Decisions, Position};
 use engine::run::environment::{Environment, Plan};
@@ -107,6 +108,7 @@ impl LiveSession {
         owner: &str,
         purpose: Purpose,
         setup: Setup,
+        connections: Reservation,
     ) -> Result<Arc<LiveSession>, ActError> {
         let empty = Scenario { setup: Setup { cron: false, ..setup.clone() }, ..script::of_log(&[]) };
         let script = script_hash(&empty);
@@ -134,7 +136,7 @@ impl LiveSession {
         };
         let tag = plan.tag.clone();
         let decisions = Decisions::new(plan.setup.clone());
-        let env = Environment::open(&shared.lab, plan).await?;
+        let env = Environment::open_reserved(&shared.lab, plan, connections).await?;
         let summary = Mutex::new(DecisionSummary::of(&decisions, None));
         let history =
             History { step: 0, decisions, last_action_at: Instant::now(), undo_count: 0, is_worth_storing: true };

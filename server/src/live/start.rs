@@ -82,7 +82,7 @@ impl Sessions {
         self.start_in_turn(owner, None).await
     }
 
-    /// Replaces the learner's lab session. If the request is refused, the old session goes on.
+    /// Replaces the learner's lab session. If the request is refused or fails, the old session goes on.
     pub async fn start(&self, owner: &str, start: Start) -> Result<Arc<LiveSession>, OpenError> {
         self.start_in_turn(owner, Some(start)).await
     }
@@ -114,20 +114,20 @@ impl Sessions {
     async fn start_now(&self, owner: &str, start: &Start) -> Result<Arc<LiveSession>, OpenError> {
         let chosen = start.applied_to(self.latest_choice(owner))?;
         let (setup, mut opening) = start.script(&chosen)?;
+        self.check(&setup, &opening)?;
         let tick_is_due = opening.iter().position(|action| matches!(action, Action::Fire(_))).map_or(0, |at| at + 1);
         let moves = opening.split_off(tick_is_due);
         let _turn = self.0.starting.acquire().await;
-        if let Some(old) = self.find(owner) {
-            // If the new lab cannot be opened, the next one continues from the old set-up.
+        let old = self.find(owner);
+        let purpose = Purpose::Lab { chosen: Box::new(chosen), incident: start.incident };
+        let live = self.begin(owner, purpose, setup, opening, old.as_deref()).await?;
+        if let Some(old) = old {
             if self.0.linked().contains_key(&old.id()) {
-                old.suspend().await;
+                old.close().await;
             } else {
                 old.make_way().await;
             }
         }
-        let live =
-            self.begin(owner, Purpose::Lab { chosen: Box::new(chosen), incident: start.incident }, setup).await?;
-        live.open_with(opening).await.map_err(|error| OpenError::Bad(error.to_string()))?;
         tokio::spawn(live.clone().play_singly(moves));
         Ok(live)
     }

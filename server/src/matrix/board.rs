@@ -1,7 +1,7 @@
 //! Builds the matrix page, its JSON and its export from a learner's results. Also builds the jobs that its buttons ask
 //! for, but leaves queueing them to the caller.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use app::matrix::{
@@ -9,6 +9,8 @@ use app::matrix::{
 };
 use domain::event::Event;
 use domain::guard::guard_name;
+use domain::lack::{Lack, Lacks};
+use domain::setup::Setup;
 use domain::strategy::{self, Info, LockAt};
 use engine::error::LabError;
 use engine::lab::Lab;
@@ -60,11 +62,13 @@ pub struct Board {
     queue: Arc<MatrixQueue>,
     /// Snapshots of the scenarios in recent strategy comparisons, keyed by run id. See [`Board::pin_race_scenario`].
     race_scenarios: Mutex<VecDeque<(String, Arc<Scenario>)>>,
+    /// What shared stores lack for each fault and strategy. Finding that out means parsing a script.
+    shared_lacks: Mutex<BTreeMap<(&'static str, String), Option<Lack>>>,
 }
 
 impl Board {
     pub fn new(lab: Arc<Lab>, archive: RunArchive, sessions: Arc<Sessions>, queue: Arc<MatrixQueue>) -> Board {
-        Board { lab, archive, sessions, queue, race_scenarios: Mutex::default() }
+        Board { lab, archive, sessions, queue, race_scenarios: Mutex::default(), shared_lacks: Mutex::default() }
     }
 
     pub fn fault(name: &str) -> Result<&'static Fault, BoardError> {
@@ -87,16 +91,31 @@ impl Board {
 
     fn row(&self, results: &Results, script: &Script, place: &MatrixQuery) -> Row {
         let cell = |(strategy, info): (String, Info)| {
-            let key = Job::new(script, &strategy, place).key();
+            let job = Job::new(script, &strategy, place);
+            let key = job.key();
             ShownCell {
                 name: CellName::new(&strategy, script.name()),
                 obstacle: obstacle(script, &info),
+                lack: self.lack(&results.lacks, &job),
                 guess: results.guesses.get(&key).copied(),
                 measured: results.measured.get(&key).cloned(),
                 pending_run: results.pending.get(&key).copied(),
             }
         };
         Row { heading: heading(script), cells: self.columns(place.columns).into_iter().map(cell).collect() }
+    }
+
+    fn lack(&self, lacks: &Lacks, job: &Job) -> Option<Lack> {
+        if self.lab.has_private_stores() {
+            return lacks.of_setup(&Setup { strategy: job.strategy.clone(), ..Setup::default() });
+        }
+        let of_script = || {
+            let scenario = job.trial(None).ok()??.scenario;
+            lacks.of_run(&scenario.setup, scenario.steps.iter().map(|step| &step.action))
+        };
+        let Script::Fault(fault) = job.script else { return of_script() };
+        let mut known = self.shared_lacks.lock().unwrap_or_else(PoisonError::into_inner);
+        *known.entry((fault.name, job.strategy.to_string())).or_insert_with(of_script)
     }
 
     /// The rows that `place` shows. A fault that can happen to none of its locks has no row.
@@ -149,7 +168,7 @@ impl Board {
     pub async fn race_jobs(&self, learner: &str, name: &str, place: &MatrixQuery) -> Result<Vec<Job>, BoardError> {
         let mut script = self.script(learner, name).await?;
         let mut cells = self.row(&self.results(learner).await?, &script, place).cells;
-        cells.retain(|cell| cell.obstacle.is_none());
+        cells.retain(|cell| cell.obstacle.is_none() && cell.lack.is_none());
         let lanes = cells.len();
         if cells.iter().any(ShownCell::needs_run) {
             cells.retain(ShownCell::needs_run);
@@ -272,6 +291,7 @@ impl Board {
                 "cell": cell.name.to_string(),
                 "predicted": cell.guess.map(Guess::expects_one_payment),
                 "guess": cell.guess.and_then(Guess::outcome),
+                "lack": cell.lack,
                 "under_way": cell.pending_run,
                 "outcome": summary.map(|summary| summary.outcome),
                 "notes": notes_of(summary),

@@ -7,6 +7,7 @@ use std::sync::LazyLock;
 use app::matrix::{Guess, Measured, PendingRun, Score};
 use course::lesson::scripts;
 use domain::event::RunKind;
+use domain::lack::Lacks;
 use domain::matrix::Figures;
 use engine::error::LabError;
 use engine::lab::Lab;
@@ -33,6 +34,7 @@ pub(super) struct Results {
     pub guesses: BTreeMap<CellKey, Guess>,
     pub measured: BTreeMap<CellKey, Measured>,
     pub pending: BTreeMap<CellKey, PendingRun>,
+    pub lacks: Lacks,
 }
 
 impl Results {
@@ -58,7 +60,7 @@ impl Results {
             }
             measured.insert(key, result);
         }
-        Ok(Results { guesses, measured, pending })
+        Ok(Results { guesses, measured, pending, lacks: lab.lacks() })
     }
 
     pub fn score(&self) -> Score {

@@ -22,7 +22,7 @@ pub(super) fn table_cell(state: MatrixState, position: Position) -> AnyView {
         match shown.state() {
             CellState::Impossible(_) => status(&shown),
             CellState::Open => guesses(&shown),
-            CellState::Pending(_) | CellState::Measured(_) => {
+            CellState::Lacking(_) | CellState::Pending(_) | CellState::Measured(_) => {
                 let href = move || state.place.get().with_cell(cell.get().name).href();
                 let current = move || is_selected.get().then_some("true");
                 view! { <a class="og-link" id=shown.name.id() href=href aria-current=current>{status(&shown)}</a> }
@@ -95,6 +95,7 @@ pub(super) fn chip(cell: &ShownCell) -> AnyView {
         CellState::Impossible(Obstacle::NeedsStore) => ("og-none", "needs a store"),
         CellState::Impossible(Obstacle::NeedsLock) => ("og-none", "needs a lock"),
         CellState::Impossible(Obstacle::OtherKindOfLock) => ("og-none", "not for this lock"),
+        CellState::Lacking(lack) => ("og-none", lack.label()),
         CellState::Open => ("og-none", "not run yet"),
         CellState::Pending(PendingRun::Waits) => ("mx-busy", "Waiting"),
         CellState::Pending(PendingRun::Runs) => ("mx-busy runs", "Running"),

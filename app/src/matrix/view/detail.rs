@@ -28,6 +28,7 @@ impl Detail {
             CellState::Pending(_) => {
                 waiting.as_deref().unwrap_or("Real replicas play this on a real store, which takes a few seconds.")
             }
+            CellState::Lacking(lack) => &lack.sentences(),
             CellState::Measured(_) | CellState::Impossible(_) => &page.explanation,
         };
         Some(Detail {
@@ -73,7 +74,7 @@ fn text_and_buttons(state: MatrixState, Detail { cell, text, row_needs_run, .. }
     let watch = result.and_then(|result| result.run.as_ref()).map(|run| {
         view! { <a class="btn btn-main" href=format!("/runs/{run}?play=1")><Icon name="play" />"Watch the run"</a> }
     });
-    let run = cell.pending_run.is_none().then(|| {
+    let run = (cell.pending_run.is_none() && cell.lack.is_none()).then(|| {
         let label = if result.is_some() { "Run again" } else { "Run it" };
         view! { <button class="btn btn-quiet" name="run" value=cell.name.to_string()>{label}</button> }
     });

@@ -1,5 +1,6 @@
 //! The race: one script under every lock, on small stages that advance together.
 
+use domain::lack::Lack;
 use leptos::prelude::*;
 
 use super::menu::LinkMenu;
@@ -48,7 +49,7 @@ fn lane(state: MatrixState, player: Player, reel: usize, strategy: &str) -> AnyV
         if shown.state() == CellState::Open && takes_guesses.get() {
             return cell::guesses(&shown);
         }
-        let why = shown.shown_result().and_then(|result| result.why.clone());
+        let why = shown.shown_result().and_then(|result| result.why.clone()).or(shown.lack.map(Lack::sentences));
         view! { <div id=shown.name.id() tabindex="-1">{cell::status(&shown)}<p class="oc-notes">{why}</p></div> }
             .into_any()
     };

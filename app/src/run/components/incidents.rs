@@ -1,6 +1,7 @@
 //! The row below the lab's stage: the incidents, and "How can this break?". Without scripts it is a plain form.
 
 use domain::incident::Incident;
+use domain::lack::Lack;
 use leptos::prelude::*;
 
 use super::menu::{Menu, opener, picker};
@@ -14,12 +15,14 @@ pub(super) fn incidents(state: ViewState) -> AnyView {
             event.prevent_default();
             state.start(Start::Incident(incident));
         };
+        let lack = move || state.lack_of(&Start::Incident(incident));
         view! {
             <button
                 class="btn lab-pill lab-wide"
                 name="fault"
                 value=incident.name()
-                title=incident.detail()
+                title=move || lack().map_or(incident.detail(), Lack::text)
+                aria-disabled=move || lack().is_some().then_some("true")
                 disabled=move || !state.setup.read().allows(incident)
                 aria-current=move || state.with_live(|run| run.incident == Some(incident)).then_some("true")
                 on:click=play

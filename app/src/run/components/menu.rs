@@ -155,7 +155,14 @@ fn list(state: ViewState, target: &Target) -> AnyView {
             view! { <button class="pop-row pop-back" role="menuitem" on:click=move |_| back()><Icon name="right" />{title}</button><hr /> }
         });
         Effect::new(|_| _ = visible(FOCUSABLE).first().map(HtmlElement::focus));
-        (title, entries.unwrap_or_else(|| root.get_value()).into_iter().map(|entry| item(entry, choose)).collect_view())
+        (
+            title,
+            entries
+                .unwrap_or_else(|| root.get_value())
+                .into_iter()
+                .map(|entry| item(state, entry, choose))
+                .collect_view(),
+        )
             .into_any()
     };
     let on_key = move |event: KeyboardEvent| {
@@ -169,10 +176,17 @@ fn list(state: ViewState, target: &Target) -> AnyView {
     view! { <div role="menu" aria-labelledby="pop-title" on:keydown=on_key>{rebuilt(move || path.read().len(), items)}</div> }.into_any()
 }
 
-fn item(entry: Entry, choose: Callback<Entry>) -> AnyView {
-    let Entry { label, how, kind } = entry.clone();
+/// A choice that needs a missing store can still be clicked, because the server's refusal has the whole remedy.
+fn item(state: ViewState, entry: Entry, choose: Callback<Entry>) -> AnyView {
+    let Entry { label, mut how, mut kind } = entry.clone();
     if kind == EntryKind::Divider {
         return view! { <hr /> }.into_any();
+    }
+    if let EntryKind::Start(start) = &kind
+        && let Some(lack) = untrack(|| state.lack_of(start))
+    {
+        how = format!("{}: {}", lack.label(), lack.hint());
+        kind = EntryKind::Unavailable;
     }
     let has_submenu = matches!(kind, EntryKind::Submenu(_));
     view! {

@@ -2,6 +2,7 @@
 
 use std::ops::RangeInclusive;
 
+use domain::lack::Lack;
 use domain::setup::{Gated, Handler, Setup, SetupChange};
 use domain::strategy::FIRST_VIEW;
 use film::{lock_title, strategy_title};
@@ -46,6 +47,7 @@ fn segment(
     start: Start,
     is_chosen: Signal<bool>,
 ) -> AnyView {
+    let lack = untrack(|| state.lack_of(&start));
     let choose = move |event: web_sys::MouseEvent| {
         event.prevent_default();
         if !is_chosen.get() {
@@ -53,7 +55,19 @@ fn segment(
         }
     };
     let [name, value] = field;
-    view! { <button name=name value=value aria-pressed=move || is_chosen.get().to_string() on:click=choose>{title}</button> }.into_any()
+    view! {
+        <button
+            name=name
+            value=value
+            aria-pressed=move || is_chosen.get().to_string()
+            aria-disabled=lack.is_some().then_some("true")
+            title=lack.map(Lack::text)
+            on:click=choose
+        >
+            {title}
+        </button>
+    }
+    .into_any()
 }
 
 fn locks(state: ViewState) -> AnyView {

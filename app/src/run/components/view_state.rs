@@ -11,6 +11,7 @@
 use std::collections::VecDeque;
 
 use domain::event::Event;
+use domain::lack::Lacks;
 use domain::outcome::TickResult;
 use domain::setup::Setup;
 use domain::tool::Tool;
@@ -65,6 +66,7 @@ pub(super) struct ViewState {
     /// Whether the user may send actions to the run.
     pub owner: bool,
     pub can_rename: bool,
+    pub lacks: StoredValue<Lacks>,
     pub subject: StoredValue<Subject>,
     /// The run's state after its latest event. Finished runs use this field too.
     live: RwSignal<RunState>,
@@ -135,6 +137,7 @@ impl ViewState {
             title,
             owner: page.owner && page.live,
             can_rename: page.owner,
+            lacks: StoredValue::new(page.lacks),
             subject: StoredValue::new(page.heading.subject),
             live,
             scrubbed: RwSignal::new(None),
@@ -180,6 +183,7 @@ impl ViewState {
             poster: String::new(),
             previous_run: None,
             has_successor: false,
+            lacks: Lacks::default(),
         };
         let poster = Poster { focus: Focus::Job(String::new()), show: Show::default(), ending: None };
         ViewState { rules: Some(rules), ..ViewState::new(page, poster) }

@@ -33,6 +33,9 @@ pub mod redis_set_nx;
 pub mod redlock;
 pub mod zookeeper;
 
+/// The name of the `redis-set-nx` variant that waits until the Redis replica has acknowledged the write of the lock.
+pub const WAITS_FOR_REPLICA: &str = "wait-1";
+
 /// All strategies, in the order in which pages list them.
 pub const ALL: &[&Info] = &[
     &none::INFO,

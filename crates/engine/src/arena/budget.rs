@@ -40,6 +40,14 @@ impl ConnectionBudget {
     }
 }
 
+/// Where a run finds room that replaces another one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Room {
+    Beside,
+    /// The old run must end before the new one starts.
+    Instead,
+}
+
 /// The Postgres connections that one run has reserved. Dropping the reservation frees them for other runs.
 #[derive(Debug)]
 pub struct Reservation {
@@ -66,6 +74,20 @@ impl Reservation {
             let _ = changes.changed().await;
         }
         Ok(())
+    }
+
+    /// Reserves for a run that replaces the one which holds `old`. If the free connections are too few, but enough
+    /// together with the old ones, it takes those over.
+    pub async fn succeed(&self, old: &Reservation, demand: Demand) -> Result<Room, LabError> {
+        let peak = demand.peak.min(self.budget.capacity);
+        self.grow_to(Demand { peak: peak.saturating_sub(old.held.load(Ordering::Relaxed)), ..demand }).await?;
+        if self.try_grow_to(peak) {
+            return Ok(Room::Beside);
+        }
+        self.budget
+            .free
+            .send_modify(|_| _ = self.held.fetch_add(old.held.swap(0, Ordering::Relaxed), Ordering::Relaxed));
+        Ok(Room::Instead)
     }
 
     fn try_grow_to(&self, total: usize) -> bool {
@@ -116,6 +138,19 @@ mod tests {
         small.release();
         assert!(matches!(waiting.now_or_never(), Some(Ok(()))));
         assert!(!grows_at_once(&small, 1));
+    }
+
+    #[test]
+    fn successor_takes_the_old_connections_only_if_it_needs_them_and_they_suffice() {
+        let budget = ConnectionBudget::new(10);
+        let [old, other] = [(); 2].map(|()| budget.empty_reservation());
+        assert!(grows_at_once(&old, 4) && grows_at_once(&other, 3));
+        let room = |peak| budget.empty_reservation().succeed(&old, Demand { required: 1, peak }).now_or_never();
+        assert!(matches!(room(3), Some(Ok(Room::Beside))));
+        assert!(room(8).is_none());
+        assert!(!grows_at_once(&other, 7), "the old run has kept its connections so far");
+        assert!(matches!(room(7), Some(Ok(Room::Instead))));
+        assert!(grows_at_once(&other, 10));
     }
 
     #[test]

@@ -155,7 +155,7 @@ impl Embedded {
 
     pub(super) async fn start_coordinator(&self, store: Endpoint) -> Result<(), LabError> {
         let start = || async {
-            let installed = Installed::find(store).map_err(LabError::NotApplicable)?;
+            let installed = Installed::find(store)?;
             let server = Server::new(installed, &self.folder, self.sockets.folder())?;
             Store::coordinator(server, self.redis.warden.clone(), self.redis.user.clone()).started().await
         };

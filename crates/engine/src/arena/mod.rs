@@ -256,7 +256,7 @@ impl Arena {
         match &*self.stores {
             Stores::Embedded(own) => own.start_coordinator(store).await,
             Stores::Shared(_) => {
-                self.connect_coordinator(store).await.map(drop).map_err(|_| shared::coordinators::missing(store))
+                self.connect_coordinator(store).await.map(drop).map_err(|_| shared::coordinators::missing(store).into())
             }
         }
     }

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use domain::ids::Endpoint;
+use domain::lack::{Lack, Lacks};
 use redis::aio::MultiplexedConnection;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection, PgConnection};
@@ -112,6 +113,12 @@ impl SharedConfig {
         }
         let budget = ConnectionBudget::new(free.saturating_sub(SPARE_CONNECTIONS));
         Ok(SharedConfig { postgres, redis, upstreams, advice, why_unobservable, budget })
+    }
+
+    pub fn lacks(&self) -> Lacks {
+        let unnamed = Endpoint::COORDINATORS.into_iter().filter(|store| !self.upstreams.contains_key(store));
+        let events = self.why_unobservable.is_some().then_some(Lack::KeyspaceEvents);
+        Lacks(unnamed.map(coordinators::missing).chain(events).chain([Lack::OwnStores]).collect())
     }
 
     pub fn budget(&self) -> &ConnectionBudget {

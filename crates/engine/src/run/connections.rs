@@ -12,7 +12,9 @@ use strategies::{Strategy, Visitor};
 use tokio::time::timeout;
 
 use super::error::ActError;
-use crate::arena::budget::{Demand, Reservation};
+use crate::arena::budget::{Demand, Reservation, Room};
+use crate::error::LabError;
+use crate::lab::Lab;
 
 /// The Postgres connections that every run needs: three for the observer, one for the bank, and one for `sql` steps.
 const PER_RUN: usize = 5;
@@ -34,7 +36,19 @@ pub(super) fn check_size(setup: &Setup) -> Result<(), ActError> {
 /// Grows the reservation to the number of Postgres connections that `setup` needs.
 pub(super) async fn reserve(reservation: &Reservation, setup: &Setup) -> Result<(), ActError> {
     check_size(setup)?;
-    match timeout(WAIT_LIMIT, reservation.grow_to(of_setup(setup))).await {
+    wait_for(reservation.grow_to(of_setup(setup))).await
+}
+
+/// Reserves the connections of a new run, which may replace the run that holds `old`.
+pub async fn reserve_new(lab: &Lab, setup: &Setup, old: Option<&Reservation>) -> Result<(Reservation, Room), ActError> {
+    check_size(setup)?;
+    let reservation = lab.new_reservation();
+    let room = wait_for(reservation.succeed(old.unwrap_or(&lab.new_reservation()), of_setup(setup))).await?;
+    Ok((reservation, room))
+}
+
+async fn wait_for<T>(reserved: impl Future<Output = Result<T, LabError>>) -> Result<T, ActError> {
+    match timeout(WAIT_LIMIT, reserved).await {
         Ok(reserved) => reserved.map_err(|error| ActError::NoConnections(error.to_string())),
         Err(_) => Err(ActError::NoConnections(
             "the shared Postgres has too few free connections. Try again when other runs have ended, or raise \

@@ -43,9 +43,6 @@ use crate::protocol::control::Control;
 /// How long a replica may take to set its clocks.
 const CLOCK_LIMIT: Duration = Duration::from_secs(5);
 
-/// The name of the `redis-set-nx` variant that waits until the Redis replica has acknowledged the write of the lock.
-const WAITS_FOR_REPLICA: &str = "wait-1";
-
 /// Describes the run to start.
 #[derive(Clone, Debug)]
 pub struct Plan {
@@ -87,7 +84,7 @@ pub struct EnvironmentParts {
     /// Starts, pauses and kills the replica processes.
     pub replicas: Replicas,
     /// The connections to Postgres that this run may open.
-    pub(super) reservation: Reservation,
+    pub reservation: Reservation,
     traffic: Arc<Traffic>,
     plan: Plan,
     state: Mutex<MutableState>,
@@ -164,11 +161,7 @@ impl Environment {
     }
 
     /// Like [`Environment::open`], for a run whose Postgres connections are already reserved.
-    pub(super) async fn open_reserved(
-        lab: &Lab,
-        mut plan: Plan,
-        reservation: Reservation,
-    ) -> Result<Environment, ActError> {
+    pub async fn open_reserved(lab: &Lab, mut plan: Plan, reservation: Reservation) -> Result<Environment, ActError> {
         let own_locks = crate::own::all(lab);
         plan.setup.own_locks = own_locks.iter().map(|lock| (lock.name.clone(), lock.profile.clone())).collect();
         super::adapters::check(&plan.setup)?;
@@ -507,7 +500,7 @@ fn began(id: &str, plan: &Plan, setup: &Setup, catalog: &[Schedule]) -> Kind {
 /// Returns the Redis node that needs a standby, or `None` if no strategy in `setup` waits for replication.
 pub fn replicated_node(setup: &Setup) -> Option<u8> {
     let own = setup.replica.values().filter_map(|own| own.strategy.as_ref());
-    let wants = |name: &StrategyName| name.variant.as_deref() == Some(WAITS_FOR_REPLICA);
+    let wants = |name: &StrategyName| name.variant.as_deref() == Some(strategy::WAITS_FOR_REPLICA);
     own.chain([&setup.strategy]).any(wants).then_some(1)
 }
 

@@ -35,7 +35,7 @@ pub mod adapters;
 pub mod aliases;
 pub mod backends;
 pub mod catalog;
-mod connections;
+pub mod connections;
 mod coordinators;
 pub mod correlate;
 pub mod decisions;

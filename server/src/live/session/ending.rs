@@ -39,14 +39,20 @@ impl LiveSession {
         self.close().await;
     }
 
-    /// Suspends the session for a new start. A run in which nothing but the opening has happened is not stored.
+    /// Closes the session for a new start. A run in which nothing but the opening has happened is not stored.
     pub(in crate::live) async fn make_way(&self) {
         self.ending.cancel();
         let mut history = self.history.lock().await;
         let opening = history.decisions.opening;
         history.is_worth_storing = opening == 0 || history.step as usize > opening;
         drop(history);
-        self.suspend().await;
+        self.close().await;
+    }
+
+    /// Ends a session that its owner has never seen, without storing it.
+    pub(in crate::live) async fn discard(&self) {
+        self.history.lock().await.is_worth_storing = false;
+        self.close().await;
     }
 
     pub(in crate::live) async fn end(&self, why: EndReason) {

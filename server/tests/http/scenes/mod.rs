@@ -1,4 +1,5 @@
-//! Plays every scene of the lesson on real stores, and compares what the stage shows with the log of each run.
+//! Plays every scene of the lesson on real stores, and compares what the stage shows with the log of each run. The
+//! lab finds only Postgres and Redis, as after a plain `scripts/run`.
 
 pub mod frames;
 
@@ -8,6 +9,7 @@ use app::theatre::screening::RunStatus;
 use domain::machine::TaskState;
 use film::Picture;
 
+use super::missing_stores::without_coordinators;
 use crate::common::learner::{Learner, form};
 use crate::common::served::Served;
 use crate::common::until_some;
@@ -91,9 +93,8 @@ fn build_test(learner: &Learner, [bug, strike, gap, promise]: [&str; 4]) {
 }
 
 /// Plays the scenes that finish a step, or its extras.
-fn play_step(step: u8, is_extra: bool) {
-    let lab = Served::start();
-    let learner = Learner::new(&lab);
+pub(super) fn play_step(lab: &Served, step: u8, is_extra: bool) {
+    let learner = Learner::new(lab);
     for scene in Lesson::step(step).unwrap().page.scenes.iter().filter(|scene| scene.is_extra == is_extra) {
         if let Some(id) = scene.puzzle() {
             super::puzzles::solve_move_by_move(&learner, id);
@@ -130,7 +131,7 @@ macro_rules! steps {
     ($($name:ident: $number:expr,)*) => {$(
         #[test]
         fn $name() {
-            play_step($number, false);
+            play_step(&without_coordinators(), $number, false);
         }
     )*};
 }
@@ -140,7 +141,7 @@ steps! { step_1: 1, step_2: 2, step_3: 3, step_4: 4, step_5: 5, step_6: 6, step_
 #[test]
 #[ignore = "takes two minutes: scripts/test --all runs it"]
 fn extras() {
-    course::lesson::STEPS.iter().for_each(|step| play_step(step.number, true));
+    course::lesson::STEPS.iter().for_each(|step| play_step(&without_coordinators(), step.number, true));
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 
 use domain::action::Action;
 use domain::event::Event;
+use domain::lack::Lack;
 use domain::packed::unpack_events;
 use domain::setup::Setup;
 use leptos::prelude::*;
@@ -49,6 +50,10 @@ impl ViewState {
 
     pub(crate) fn start(self, start: Start) {
         self.request(Request::Start(Box::new(start)));
+    }
+
+    pub(crate) fn lack_of(self, start: &Start) -> Option<Lack> {
+        start.lack(&self.setup.read(), &self.lacks.read_value())
     }
 
     pub(crate) fn undo(self) {

@@ -2,6 +2,7 @@
 
 use domain::guard::Guard;
 use domain::incident::Incident;
+use domain::lack::{Lack, Lacks};
 use domain::setup::{Gated, Setup, SetupChange};
 use domain::strategy;
 use film::lock_title;
@@ -36,6 +37,16 @@ impl Start {
 
     pub fn lock(name: &str) -> Start {
         Start::with(|set| set.strategy = Some(name.into()))
+    }
+
+    /// Why the server will refuse this choice.
+    pub fn lack(&self, setup: &Setup, lacks: &Lacks) -> Option<Lack> {
+        if let Start::Incident(incident) = self {
+            return lacks.of_incident(setup, *incident);
+        }
+        let mut changed = setup.clone();
+        self.preview(&mut changed);
+        lacks.of_setup(&changed)
     }
 
     /// Changes a set-up as the server will, so that the controls can show a choice at once.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use domain::ids::Endpoint;
+use domain::lack::Lack;
 
 use crate::address;
 use crate::error::LabError;
@@ -33,11 +34,8 @@ fn host_and_port(text: &str) -> Option<Upstream> {
     (!host.is_empty() && !host.contains(['@', ',', '/'])).then_some(Upstream::Tcp { host, port })
 }
 
-pub(in crate::arena) fn missing(store: Endpoint) -> LabError {
-    LabError::NotApplicable(match store {
-        Endpoint::Etcd => "cannot reach a shared etcd. Start one, and set AEGIS_ETCD_URL to its address",
-        _ => "cannot reach a shared ZooKeeper. Start one, and set AEGIS_ZOOKEEPER to its address",
-    })
+pub(in crate::arena) fn missing(store: Endpoint) -> Lack {
+    if store == Endpoint::Etcd { Lack::SharedEtcd } else { Lack::SharedZooKeeper }
 }
 
 /// Deletes an arena's keys. A store that does not answer is skipped, because most runs never use it.

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use domain::ids::Endpoint;
+use domain::lack::Lack;
 
 use crate::stores::fetched::search_path;
 use crate::stores::programs::version_of;
@@ -11,12 +12,6 @@ use crate::stores::programs::version_of;
 const OLDEST_ETCD: (u32, u32) = (3, 4);
 const DEBIAN_JAR: &str = "/usr/share/java/zookeeper.jar";
 
-const NO_ETCD: &str = "etcd 3.4 or newer was not found. Start the lab with scripts/run --all-stores, or install it: \
-    sudo apt-get install etcd-server, or brew install etcd";
-const NO_ZOOKEEPER: &str = "ZooKeeper or Java was not found. Start the lab with scripts/run --all-stores, or install \
-    both: sudo apt-get install zookeeper, or brew install zookeeper. If you unpacked a ZooKeeper release yourself, set \
-    ZOOKEEPER_HOME to its folder";
-
 #[derive(Clone, Debug)]
 pub enum Installed {
     Etcd(PathBuf),
@@ -24,14 +19,15 @@ pub enum Installed {
 }
 
 impl Installed {
-    /// Finds the installed etcd or ZooKeeper. The error message says what to install.
-    pub fn find(store: Endpoint) -> Result<Installed, &'static str> {
+    /// Finds the installed etcd or ZooKeeper.
+    pub fn find(store: Endpoint) -> Result<Installed, Lack> {
         let in_path = |name: &'static str| search_path().into_iter().map(move |folder| folder.join(name));
         if store == Endpoint::Etcd {
             let etcd = in_path("etcd").filter_map(|path| version_of(&path)).find(|etcd| etcd.version >= OLDEST_ETCD);
-            return etcd.map(|etcd| Installed::Etcd(etcd.path)).ok_or(NO_ETCD);
+            return etcd.map(|etcd| Installed::Etcd(etcd.path)).ok_or(Lack::Etcd);
         }
-        let (java, class_path) = in_path("java").find(|path| path.is_file()).zip(class_path()).ok_or(NO_ZOOKEEPER)?;
+        let (java, class_path) =
+            in_path("java").find(|path| path.is_file()).zip(class_path()).ok_or(Lack::ZooKeeper)?;
         Ok(Installed::ZooKeeper { java, class_path })
     }
 

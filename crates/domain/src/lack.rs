@@ -1,0 +1,133 @@
+//! What a server may lack, and which runs need it. Pages mark such runs before the click, and the server refuses them
+//! by the same rule.
+
+use borsh::{BorshDeserialize, BorshSerialize};
+use serde::{Deserialize, Serialize};
+
+use crate::action::{Action, NodeAction, PostgresAction};
+use crate::ids::Endpoint;
+use crate::incident::Incident;
+use crate::setup::Setup;
+use crate::strategy::{SYNC_STANDBY, WAITS_FOR_REPLICA};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Lack {
+    Etcd,
+    #[serde(rename = "zookeeper")]
+    ZooKeeper,
+    SharedEtcd,
+    #[serde(rename = "shared_zookeeper")]
+    SharedZooKeeper,
+    /// The shared Redis nodes do not report changes of keys.
+    KeyspaceEvents,
+    /// The stores are shared, so a run can neither stop them nor give them a standby.
+    OwnStores,
+}
+
+impl Lack {
+    /// A few words that fit into a cell of the matrix.
+    pub fn label(self) -> &'static str {
+        match self {
+            Lack::Etcd | Lack::SharedEtcd => "needs etcd",
+            Lack::ZooKeeper | Lack::SharedZooKeeper => "needs ZooKeeper",
+            Lack::KeyspaceEvents => "needs keyspace events",
+            Lack::OwnStores => "not on shared stores",
+        }
+    }
+
+    /// The remedy in a few words, for a menu.
+    pub fn hint(self) -> &'static str {
+        match self {
+            Lack::Etcd | Lack::ZooKeeper => "start with `scripts/run --all-stores`",
+            Lack::SharedEtcd => "set `AEGIS_ETCD_URL`",
+            Lack::SharedZooKeeper => "set `AEGIS_ZOOKEEPER`",
+            Lack::KeyspaceEvents => "set `notify-keyspace-events`",
+            Lack::OwnStores => "start the lab without them",
+        }
+    }
+
+    /// The cause and the remedy, without a final full stop.
+    pub fn text(self) -> &'static str {
+        match self {
+            Lack::Etcd => {
+                "etcd 3.4 or newer was not found. Start the lab with scripts/run --all-stores, or install it: sudo \
+                 apt-get install etcd-server, or brew install etcd"
+            }
+            Lack::ZooKeeper => {
+                "ZooKeeper or Java was not found. Start the lab with scripts/run --all-stores, or install both: sudo \
+                 apt-get install zookeeper, or brew install zookeeper. If you unpacked a ZooKeeper release yourself, \
+                 set ZOOKEEPER_HOME to its folder"
+            }
+            Lack::SharedEtcd => "The lab cannot reach a shared etcd. Start one, and set AEGIS_ETCD_URL to its address",
+            Lack::SharedZooKeeper => {
+                "The lab cannot reach a shared ZooKeeper. Start one, and set AEGIS_ZOOKEEPER to its address"
+            }
+            Lack::KeyspaceEvents => {
+                "The shared Redis nodes do not report changes of their keys. Set notify-keyspace-events to KEA on each \
+                 node, and start the lab again"
+            }
+            Lack::OwnStores => {
+                "This run needs stores of its own, but the lab uses shared ones. Start it without --postgres-url and \
+                 --redis-urls, or their variables AEGIS_POSTGRES_URL and AEGIS_REDIS_URLS"
+            }
+        }
+    }
+
+    pub fn sentences(self) -> String {
+        format!("{}.", self.text())
+    }
+
+    fn stops_setup(self, setup: &Setup) -> bool {
+        let mut stores = setup.strategy_names().filter_map(|name| setup.info(name)).flat_map(|info| info.uses);
+        let mut variants = setup.strategy_names().filter_map(|name| name.variant.as_deref());
+        match self {
+            Lack::Etcd | Lack::SharedEtcd => stores.any(|store| *store == Endpoint::Etcd),
+            Lack::ZooKeeper | Lack::SharedZooKeeper => stores.any(|store| *store == Endpoint::ZooKeeper),
+            Lack::KeyspaceEvents => stores.any(|store| matches!(store, Endpoint::Redis(_))),
+            Lack::OwnStores => {
+                !setup.node.is_empty() || variants.any(|name| [SYNC_STANDBY.name, WAITS_FOR_REPLICA].contains(&name))
+            }
+        }
+    }
+}
+
+/// All that one server lacks.
+#[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub struct Lacks(pub Vec<Lack>);
+
+impl Lacks {
+    pub fn of_setup(&self, setup: &Setup) -> Option<Lack> {
+        self.0.iter().copied().find(|lack| lack.stops_setup(setup))
+    }
+
+    pub fn of_run<'a>(&self, setup: &Setup, actions: impl IntoIterator<Item = &'a Action>) -> Option<Lack> {
+        let of_action = |action: &Action| {
+            let Action::Set(change) = action else { return self.own_stores_if(needs_own_stores(action)) };
+            let mut changed = setup.clone();
+            changed.apply(change);
+            self.of_setup(&changed)
+        };
+        self.of_setup(setup).or_else(|| actions.into_iter().find_map(of_action))
+    }
+
+    /// The same as [`Lacks::of_run`] for the incident's script, which the browser does not have.
+    pub fn of_incident(&self, setup: &Setup, incident: Incident) -> Option<Lack> {
+        let restarts_coordinator = incident == Incident::StoreRestarts && !setup.coordinators().is_empty();
+        self.of_setup(setup).or(self.own_stores_if(restarts_coordinator || incident == Incident::StoreFailsOver))
+    }
+
+    fn own_stores_if(&self, are_needed: bool) -> Option<Lack> {
+        (are_needed && self.0.contains(&Lack::OwnStores)).then_some(Lack::OwnStores)
+    }
+}
+
+fn needs_own_stores(action: &Action) -> bool {
+    match action {
+        // On shared stores, the lab imitates these.
+        Action::Postgres(PostgresAction::Restart) | Action::Node(NodeAction::ClockShift { .. }) => false,
+        Action::Node(NodeAction::Kill(store) | NodeAction::Start(store)) => store.is_coordinator(),
+        Action::Postgres(_) | Action::Node(_) | Action::Failover(_) | Action::Redis { .. } => true,
+        _ => action.links().is_some_and(|links| links.endpoint.iter().any(|store| store.primary().is_some())),
+    }
+}
