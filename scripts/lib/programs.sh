@@ -182,7 +182,7 @@ need_zookeeper() {
     need zookeeper
 }
 
-# Besides Rust, the crates need only a linker. They use no system library.
+# Besides Rust, the crates need only a linker and, for TLS, the C compiler that comes with it. They use no system library.
 need_compiler() {
     have cargo || die "Rust is missing. Install it with rustup (https://rustup.rs) and run this again."
     have cc || need build-essential

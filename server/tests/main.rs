@@ -40,5 +40,6 @@ mod scripts;
 mod shared_connections;
 mod shared_stores;
 mod stored;
+mod tls;
 mod user_input;
 mod warden;

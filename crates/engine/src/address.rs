@@ -1,7 +1,7 @@
 //! Parses the store addresses that environment variables contain. Error messages name the variable and what to do, and
 //! never contain a password.
 
-use sqlx::postgres::PgConnectOptions;
+use sqlx::postgres::{PgConnectOptions, PgSslMode};
 
 use crate::error::LabError;
 
@@ -11,6 +11,10 @@ pub fn postgres(variable: &'static str, url: &str) -> Result<PgConnectOptions, L
         return Err(wrong(variable, url, "this is not a Postgres URL", expected));
     }
     url.parse().map_err(|error: sqlx::Error| wrong(variable, url, error, expected))
+}
+
+pub fn needs_tls(options: &PgConnectOptions) -> bool {
+    matches!(options.get_ssl_mode(), PgSslMode::Require | PgSslMode::VerifyCa | PgSslMode::VerifyFull)
 }
 
 pub(crate) fn redis(variable: &'static str, url: &str) -> Result<redis::ConnectionInfo, LabError> {
@@ -28,7 +32,7 @@ pub fn no_answer(variable: &'static str, url: &str, error: impl std::fmt::Displa
     )
 }
 
-fn wrong(variable: &'static str, url: &str, error: impl std::fmt::Display, to_do: &str) -> LabError {
+pub fn wrong(variable: &'static str, url: &str, error: impl std::fmt::Display, to_do: &str) -> LabError {
     LabError::Config(unsuitable(variable, &[url], format_args!("{error}; {to_do}")))
 }
 

@@ -6,6 +6,7 @@
 //! |---|---|
 //! | [`archive`] | saves, lists and opens finished runs |
 //! | `cluster`, `cluster_folder` | the private Postgres, and its files |
+//! | `connect` | reaches the user's database, with TLS or without |
 //! | [`homework`] | drafts and submissions |
 //! | [`learners`] | learners and progress |
 //! | [`lesson`] | answers and proofs of the lesson |
@@ -29,6 +30,7 @@ macro_rules! from_row {
 pub mod archive;
 mod cluster;
 pub(crate) mod cluster_folder;
+mod connect;
 pub mod homework;
 pub mod homework_file;
 pub mod learners;
@@ -47,7 +49,7 @@ use engine::error::LabError;
 use engine::lab::Lab;
 use sqlx::migrate::Migrator;
 use sqlx::postgres::{PgConnectOptions, PgPoolOptions};
-use sqlx::{ConnectOptions, Connection, PgPool};
+use sqlx::{Connection, PgPool};
 use tokio::sync::OnceCell;
 use tokio::time::timeout;
 
@@ -93,7 +95,8 @@ impl Control {
     }
 
     async fn in_database(variable: &'static str, url: String) -> Result<Control, LabError> {
-        let options = address::postgres(variable, &url)?;
+        let (connection, options) = connect::connect(variable, &url).await?;
+        connection.close().await?;
         let pool = open(options).await.map_err(|error| address::no_answer(variable, &url, error))?;
         Ok(Control { pool, embedded: None, place: Place::Database { variable, url } })
     }
@@ -139,11 +142,6 @@ async fn open(options: PgConnectOptions) -> Result<PgPool, LabError> {
     let options = options
         .application_name("aegis")
         .options([("statement_timeout", STATEMENT_LIMIT_MS), ("idle_in_transaction_session_timeout", "30000")]);
-    // Try a single connection first, to get the real cause of a failure. A pool would retry and report only a timeout.
-    match timeout(ACQUIRE_LIMIT, options.connect()).await {
-        Ok(connection) => connection?.close().await?,
-        Err(_) => return Err(LabError::Silent { what: "the control plane".to_owned(), limit: ACQUIRE_LIMIT }),
-    }
     let pool = PgPoolOptions::new().max_connections(10).acquire_timeout(ACQUIRE_LIMIT).idle_timeout(IDLE_LIMIT);
     let pool = pool.connect_with(options).await?;
     MIGRATIONS.run(&pool).await?;

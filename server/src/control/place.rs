@@ -10,9 +10,10 @@ use engine::address;
 use engine::data_dir::default_data_dir;
 use engine::error::LabError;
 use engine::lab::LabConfig;
-use sqlx::{ConnectOptions, Connection, PgConnection};
+use sqlx::{Connection, PgConnection};
 use tokio::time::timeout;
 
+use super::connect::connect;
 use super::{ACQUIRE_LIMIT, MIGRATIONS};
 
 /// The names of the environment variables that hold the control plane's URL. Used in messages.
@@ -108,14 +109,14 @@ pub async fn check_database(variable: &'static str, url: &str) -> Result<(), Lab
     ask(variable, url, PgConnection::close).await
 }
 
-/// Connects to the database in `variable`, and hands the connection to `question`. Both together have a time limit.
+/// Connects to the database in `variable`, and hands the connection to `question`. Each has a time limit.
 async fn ask<T, F: Future<Output = sqlx::Result<T>>>(
     variable: &'static str,
     url: &str,
     question: impl FnOnce(PgConnection) -> F,
 ) -> Result<T, LabError> {
-    let options = address::postgres(variable, url)?;
-    match timeout(ACQUIRE_LIMIT, async { question(options.connect().await?).await }).await {
+    let (connection, _) = connect(variable, url).await?;
+    match timeout(ACQUIRE_LIMIT, question(connection)).await {
         Ok(answer) => answer.map_err(|error| address::no_answer(variable, url, error)),
         Err(_) => Err(LabError::Silent { what: format!("the database in {variable}"), limit: ACQUIRE_LIMIT }),
     }

@@ -13,7 +13,7 @@ use std::time::Duration;
 use domain::ids::Endpoint;
 use domain::lack::{Lack, Lacks};
 use redis::aio::MultiplexedConnection;
-use sqlx::postgres::PgConnectOptions;
+use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection, PgConnection};
 use tokio::time::timeout;
 
@@ -59,6 +59,11 @@ impl SharedConfig {
     /// Connects to all stores and checks their versions and settings.
     pub async fn find(postgres_url: &str, redis_urls: &[String]) -> Result<SharedConfig, LabError> {
         let postgres = address::postgres(POSTGRES_URL, postgres_url)?;
+        if address::needs_tls(&postgres) {
+            let why = "runs cannot use TLS, because the lab reads their messages to inject faults";
+            return Err(address::wrong(POSTGRES_URL, postgres_url, why, "write sslmode=disable"));
+        }
+        let postgres = postgres.ssl_mode(PgSslMode::Disable);
         if redis_urls.len() != usize::from(Endpoint::REDIS_NODES) {
             return Err(LabError::Config(format!(
                 "{REDIS_URLS} names {} nodes, but the lab needs {}: give one URL per node, separated by commas",

@@ -1,0 +1,47 @@
+//! The first connection to a database that the user has named.
+
+use std::io::ErrorKind;
+
+use engine::address;
+use engine::error::LabError;
+use sqlx::postgres::{PgConnectOptions, PgSslMode};
+use sqlx::{ConnectOptions, PgConnection};
+use tokio::time::timeout;
+
+use super::ACQUIRE_LIMIT;
+
+const TLS_ADVICE: &str = "check sslmode in the URL. With verify-full, the host must be a name in the server's \
+    certificate, and sslrootcert=FILE must name the certificate of its issuer unless this machine trusts that already";
+
+/// Also returns the options that have worked. Unlike a pool, which would retry and report only a timeout, this gives
+/// the real cause of a failure.
+pub(super) async fn connect(variable: &'static str, url: &str) -> Result<(PgConnection, PgConnectOptions), LabError> {
+    let mut options = address::postgres(variable, url)?;
+    let connected = async {
+        let first = options.connect().await;
+        if first.is_ok() || !matches!(options.get_ssl_mode(), PgSslMode::Prefer) {
+            return first;
+        }
+        // This is the default mode. Like `psql`, it does without TLS if the server offers it in a way that fails.
+        options = options.clone().ssl_mode(PgSslMode::Disable);
+        options.connect().await.or(first)
+    };
+    match timeout(ACQUIRE_LIMIT, connected).await {
+        Ok(Ok(connection)) => Ok((connection, options)),
+        Ok(Err(error)) if is_about_tls(&error, &options) => Err(address::wrong(variable, url, error, TLS_ADVICE)),
+        Ok(Err(error)) => Err(address::no_answer(variable, url, error)),
+        Err(_) => Err(address::no_answer(variable, url, format_args!("it did not answer within {ACQUIRE_LIMIT:?}"))),
+    }
+}
+
+fn is_about_tls(error: &sqlx::Error, options: &PgConnectOptions) -> bool {
+    match error {
+        sqlx::Error::Tls(_) => true,
+        // The handshake has failed, or a certificate's file cannot be read.
+        sqlx::Error::Io(error) => {
+            let kinds = [ErrorKind::InvalidData, ErrorKind::NotFound, ErrorKind::PermissionDenied];
+            address::needs_tls(options) && kinds.contains(&error.kind())
+        }
+        _ => false,
+    }
+}
