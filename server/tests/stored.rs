@@ -204,11 +204,20 @@ async fn data_of_the_third_release_is_complete() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn data_of_the_fourth_release_is_complete() {
-    const PUZZLE_RUN: &str = "db7621d9a13c51dc4ba6557f439818ec";
+    check_finished_lesson("stored-v4", 6, 2).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn data_of_the_fifth_release_is_complete() {
+    check_finished_lesson("stored-v5", 1, 3).await;
+}
+
+/// Checks the data of a learner who has finished the lesson, passed so many exercises, and made so many moves in a puzzle.
+async fn check_finished_lesson(folder: &str, passed: usize, moves: usize) {
     let arena = OwnArena::open().await;
-    let (served, control) = open(&arena, "stored-v4/control.sql.gz").await;
-    let learner = Learner { lab: &served, cookie: stored("stored-v4/cookie.txt").trim().to_owned() };
-    let answers = json(&stored("stored-v4/answers.json.gz"));
+    let (served, control) = open(&arena, &format!("{folder}/control.sql.gz")).await;
+    let learner = Learner { lab: &served, cookie: stored(&format!("{folder}/cookie.txt")).trim().to_owned() };
+    let answers = json(&stored(&format!("{folder}/answers.json.gz")));
     let runs = answers["/api/runs"].as_array().unwrap();
     check_runs(&learner, &control, &runs.iter().map(|run| run["id"].as_str().unwrap()).collect::<Vec<_>>()).await;
     for (route, old) in answers.as_object().unwrap() {
@@ -216,7 +225,7 @@ async fn data_of_the_fourth_release_is_complete() {
         assert!(lost.is_empty(), "{route} has lost {lost:#?}");
     }
 
-    let progress = json(&stored("stored-v4/progress.json"));
+    let progress = json(&stored(&format!("{folder}/progress.json")));
     let other = Learner::new(&served);
     assert_eq!(other.post("/api/lesson/progress", &progress).status, 204);
     for learner in [&learner, &other] {
@@ -224,17 +233,17 @@ async fn data_of_the_fourth_release_is_complete() {
         progress.as_object().unwrap().iter().for_each(|(field, old)| assert_eq!(&now[field], old, "{field}"));
         check_finished(learner, &[1, 2, 3, 4, 5, 6, 7, 8, 9], 21);
     }
-    assert!(learner.page("/homework").contains(&format!("6 of {} passed", course::homework::EXERCISES.len())));
+    assert!(learner.page("/homework").contains(&format!("{passed} of {} passed", course::homework::EXERCISES.len())));
     assert_eq!(json(&learner.page("/api/lesson/fix"))["score"], 6);
 
-    let export = format!("/api/runs/{PUZZLE_RUN}/export");
+    let export = answers.as_object().unwrap().keys().find(|route| route.ends_with("/export")).unwrap().clone();
     assert!(events(&json(&learner.page(&export))) == events(&answers[&export]), "events were changed");
     check_import(&other, &answers[&export]);
     let puzzle = common::until_some("the half-played puzzle", || {
         let state = json(&learner.post("/api/puzzles/pay-twice", &serde_json::json!(puzzle::Command::Open)).body);
         state["wait"].is_null().then_some(state)
     });
-    assert_eq!(puzzle["moves"].as_array().unwrap().len(), 2, "{puzzle}");
+    assert_eq!(puzzle["moves"].as_array().unwrap().len(), moves, "{puzzle}");
     check_results(&learner);
     drop(served);
     arena.close().await;
