@@ -15,7 +15,8 @@ const GUIDE: &str = concat!(
     include_str!("../../docs/extending/exercise.md")
 );
 
-/// The words in the source code of each module. Modules with the same name share an entry.
+/// The names that each module and each type declares: items, re-exports, fields, variants and methods. Modules and
+/// types with the same name share an entry.
 type Modules = BTreeMap<String, BTreeSet<String>>;
 
 fn words(text: &str) -> impl Iterator<Item = &str> {
@@ -27,6 +28,35 @@ fn code_only(source: &str) -> String {
     let without_strings = |line: &str| line.split('"').step_by(2).collect::<Vec<_>>().join(" ");
     let without_comment = |line: String| line.split("//").next().unwrap().to_owned();
     source.lines().map(without_strings).map(without_comment).collect::<Vec<_>>().join("\n")
+}
+
+/// Reads the declarations of formatted code, where items begin their line and their members are indented once.
+fn declare(module: &str, code: &str, modules: &mut Modules) {
+    const MODIFIERS: [&str; 8] = ["pub", "crate", "super", "async", "const", "static", "fn", "type"];
+    let mut owner = None;
+    for line in code.lines() {
+        // Generic parameters stand between angle brackets.
+        let outside = line.split(['<', '>']).step_by(2);
+        let names: Vec<&str> = outside.flat_map(words).filter(|word| !MODIFIERS.contains(word)).collect();
+        let indent = line.len() - line.trim_start().len();
+        if indent == 0 && !line.is_empty() {
+            owner = match names[..] {
+                ["struct" | "enum" | "trait", name, ..] | ["impl", name] | ["impl", .., "for", name] => Some(name),
+                // A long list of re-exports goes on in the next lines.
+                ["use", ..] if line.starts_with("pub") => Some(module),
+                _ => None,
+            };
+        }
+        let (scope, declared) = match (indent, &names[..], owner) {
+            (0, ["use", ..], _) if line.starts_with("pub") => (module, &names[1..]),
+            (0, ["struct" | "enum" | "trait" | "mod", _, ..], _) => (module, &names[1..2]),
+            (0, [_, ..], _) => (module, &names[..1]),
+            (4, _, Some(owner)) if owner == module => (module, &names[..]),
+            (4, [_, ..], Some(owner)) => (owner, &names[..1]),
+            _ => continue,
+        };
+        modules.entry(scope.to_owned()).or_default().extend(declared.iter().map(|name| (*name).to_owned()));
+    }
 }
 
 fn read_modules(folder: &Path, modules: &mut Modules) {
@@ -41,8 +71,7 @@ fn read_modules(folder: &Path, modules: &mut Modules) {
                 _ => path.file_stem(),
             };
             let code = code_only(&fs::read_to_string(&path).unwrap());
-            let module = modules.entry(name.unwrap().to_str().unwrap().to_owned()).or_default();
-            module.extend(words(&code).map(str::to_owned));
+            declare(name.unwrap().to_str().unwrap(), &code, modules);
         }
     }
 }
@@ -62,22 +91,54 @@ fn examples() -> String {
     code
 }
 
-/// Returns the identifiers that are defined within the guide's code examples.
-fn defined(code: &str) -> BTreeSet<&str> {
-    let words: Vec<&str> = words(code).collect();
-    let definitions =
-        words.windows(2).filter(|pair| ["const", "fn", "let", "mod", "struct", "type"].contains(&pair[0]));
-    // No keyword precedes the definition of an enum variant or a file.
-    definitions.map(|pair| pair[1]).chain(["Restart", "redis_basic"]).collect()
+/// Each `Scope::name` of the code, each field of a struct literal, and each function of an implemented trait.
+fn uses(code: &str) -> Vec<(&str, &str)> {
+    let mut uses = Vec::new();
+    // The type or trait of each open bracket, if it has one.
+    let mut open = Vec::new();
+    for (at, sign) in code.char_indices() {
+        let line = code[..at].rsplit('\n').next().unwrap();
+        let before: Vec<&str> = words(line).collect();
+        let owner = open.last().copied().flatten();
+        match (sign, &before[..]) {
+            ('{', ["impl", name, "for", _]) => open.push(Some(*name)),
+            // The fields of an enum's variant are not read.
+            ('{', [.., name]) if line.ends_with(&format!("::{name} ")) => open.push(None),
+            ('{', [.., name]) if !before.contains(&"fn") && !before.contains(&"struct") => open.push(Some(name)),
+            ('(', [.., "fn", name]) => {
+                uses.extend(owner.zip(Some(*name)));
+                open.push(None);
+            }
+            ('{' | '(' | '[', _) => open.push(None),
+            ('}' | ')' | ']', _) => _ = open.pop(),
+            (':', [.., scope]) if line.ends_with(scope) && code[at..].starts_with("::") => {
+                uses.extend(words(&code[at..]).next().map(|name| (*scope, name)));
+            }
+            (':', [.., field]) if line.ends_with(field) => uses.extend(owner.zip(Some(*field))),
+            _ => {}
+        }
+    }
+    uses
 }
 
 #[test]
-fn examples_use_only_names_that_exist() {
-    let (code, modules) = (examples(), modules());
-    let defined = defined(&code);
-    let exists = |word: &str| defined.contains(word) || modules.values().any(|module| module.contains(word));
-    let unknown: BTreeSet<&str> = words(&code).filter(|word| !exists(word)).collect();
-    assert!(unknown.is_empty(), "docs/extending uses names that the code does not have: {unknown:?}");
+fn examples_use_only_what_their_types_and_modules_declare() {
+    const ADDED_BY_THE_GUIDES: [&str; 3] = ["Restart", "redis_basic", "Model"];
+    const OF_THE_STANDARD_LIBRARY: [&str; 10] =
+        ["as_ref", "as_slice", "clone_from", "collect", "filter", "filter_map", "get_mut", "iter", "join", "map"];
+    let code = examples();
+    let modules = modules();
+    let mut uses = uses(&code);
+    uses.retain(|(scope, name)| modules.contains_key(*scope) && !ADDED_BY_THE_GUIDES.contains(name));
+    assert!(uses.len() > 100, "only {} names were found", uses.len());
+    uses.retain(|(scope, name)| !modules[*scope].contains(*name));
+    assert!(uses.is_empty(), "docs/extending uses what these types and modules do not declare: {uses:?}");
+
+    // The text does not tell the type of what stands before a dot.
+    let members = code.split('.').skip(1).filter_map(|rest| words(rest).next().filter(|word| rest.starts_with(word)));
+    for member in members.filter(|member| *member != "await" && !OF_THE_STANDARD_LIBRARY.contains(member)) {
+        assert!(modules.values().any(|names| names.contains(member)), "docs/extending: no type has `{member}`");
+    }
 }
 
 #[test]

@@ -11,10 +11,15 @@ fn accepting(kind: &str, learner: &Learner, method: &str, path: &str, body: &str
     learner.lab.ask(method, path, &headers, body)
 }
 
+/// A field may be null only if its name is followed by `?`.
 #[track_caller]
 fn has(object: &Value, fields: &str) {
     for field in fields.split(' ') {
-        assert!(object.get(field).is_some(), "{field} is missing from {object}");
+        let value = object.get(field.trim_end_matches('?'));
+        assert!(
+            value.is_some_and(|value| !value.is_null() || field.ends_with('?')),
+            "{field} is {value:?} in {object}"
+        );
     }
 }
 
@@ -38,14 +43,17 @@ fn checked_frames(show: &Value) -> Vec<Value> {
     let frames = list(&show["reels"][0]["frames"]);
     assert!(!frames.is_empty());
     for frame in frames {
-        has(frame, "seq time_ms change who caption replicas store messages bank audit ticks");
-        has(&frame["store"], "path tenant expired overwritten fencing_token claims nodes is_down");
+        has(frame, "seq time_ms change who? caption replicas store messages bank audit ticks");
+        has(&frame["store"], "path tenant? expired? overwritten? fencing_token? claims nodes is_down");
         has(&frame["bank"], "payments is_owed");
         for replica in list(&frame["replicas"]) {
-            has(replica, "name path tick marker port notes health has_grant is_running fencing_token next cut_from");
+            has(
+                replica,
+                "name path tick? marker? port? notes health has_grant is_running fencing_token? next? cut_from",
+            );
         }
         for node in list(&frame["store"]["nodes"]) {
-            has(node, "tenant is_down forgot has_voted_twice");
+            has(node, "tenant? is_down forgot? has_voted_twice");
         }
     }
     frames.to_vec()
@@ -81,6 +89,12 @@ fn frames_say_what_is_owed_down_and_cut() {
                 .find(|frame| frame.pointer(field) == Some(&later))
         });
     }
+    // What may be null in one frame has a value in another.
+    accepting("application/json", &learner, "POST", "/lab/tick", "strategy=pg-lease&fault=pause-at-effect");
+    let pause = frames(&learner, "/api/lab/tick", "/screening");
+    for field in "/who /store/tenant /store/expired /replicas/0/tick /replicas/0/marker /replicas/0/next".split(' ') {
+        assert!(pause.iter().any(|frame| !frame.pointer(field).unwrap().is_null()), "{field} is always null");
+    }
     checked_frames(&learner.json::<Value>("/api/lesson/steps/1")["show"]);
 }
 
@@ -90,10 +104,10 @@ fn the_guide_has_its_questions_and_advice_and_runs_what_see_names() {
     let learner = Learner::new(&lab);
     let send = |body: &str| accepting("application/json", &learner, "POST", "/lesson/guide", body);
     let page: Value = send("worse=miss&store=redis&key=no").body.parse().unwrap();
-    has(&page, "questions advice code watched");
+    has(&page, "questions advice code watched?");
     has(&page["code"], "languages job others");
     has(&page["advice"], "title why timing covers open method");
-    has(&page["advice"]["covers"], "lines others");
+    has(&page["advice"]["covers"], "lines others?");
     let store = &list(&page["questions"]).iter().find(|question| question[1]["field"] == "store").unwrap()[1];
     assert_eq!([&store["chosen"], &store["choices"][0]["value"]], ["redis", "postgres"]);
     assert!(page["advice"]["title"].as_str().unwrap().contains("Redis"));
@@ -142,9 +156,9 @@ fn the_matrix_page_has_its_rows_predictions_opened_cell_and_race() {
     let began_ms = chrono::Utc::now().timestamp_millis();
     learner.press("/matrix", "predict=none/two-at-once/covered");
     let before = page();
-    has(&before, "place strategies rows score opened race");
-    has(&before["place"], "guard cell race strategy columns");
-    has(&before["opened"], "title name cell expected timeline foreign_releases proof");
+    has(&before, "place strategies rows score opened race?");
+    has(&before["place"], "guard? cell race? strategy columns");
+    has(&before["opened"], "title name cell expected? timeline? foreign_releases? proof?");
     assert_eq!([&before["score"]["predicted"], &before["score"]["revealed"]], [1, 0]);
     assert_eq!(before["opened"]["expected"], Value::Null, "it would give the result away");
     let cell = |fault: &str| {
@@ -153,7 +167,7 @@ fn the_matrix_page_has_its_rows_predictions_opened_cell_and_race() {
         list(&row["cells"]).iter().find(|cell| cell["strategy"] == "none").unwrap()
     };
     let guessed = cell("two-at-once");
-    has(guessed, "strategy applies prediction measured pending_run");
+    has(guessed, "strategy applies prediction measured? pending_run?");
     assert_eq!([&guessed["applies"], &cell("failover")["applies"]], [true, false]);
     assert!(guessed["prediction"]["covered"] == true && guessed["prediction"]["at_ms"].as_i64() >= Some(began_ms));
 
@@ -165,7 +179,11 @@ fn the_matrix_page_has_its_rows_predictions_opened_cell_and_race() {
     assert!(opened["proof"].is_u64(), "{opened}");
 
     let race = &learner.json::<Value>("/api/matrix/page?race=two-at-once")["race"];
-    has(race, "script title setup axis lines");
+    has(race, "script title setup axis? lines");
     has(&race["lines"][0], "cell notes pictures verdict");
+    // The matrix draws no timelines any more, so docs/routes.md promises these empty values, and the frames instead.
+    assert!(opened["timeline"].is_null() && race["axis"].is_null() && race["lines"][0]["pictures"]["Err"].is_string());
+    assert_eq!(list(&race["show"]["reels"]).len(), list(&race["lines"]).len());
+    assert_eq!(list(&list(&race["show"]["reels"][0]["frames"]).last().unwrap()["bank"]["payments"]).len(), 2);
     assert_eq!([&race["script"], &race["lines"][0]["verdict"]["title"]], ["two-at-once", "Paid twice"]);
 }
