@@ -13,7 +13,7 @@ use std::time::Duration;
 use domain::action::{self, Action};
 use domain::event::{Blame, EndReason, Fault, Kind, Problem, ProcessName, ProcessState, Schedule, Source};
 use domain::ids::{AttemptId, Endpoint, LockName, Slot};
-use domain::setup::{Setup, StrategyName};
+use domain::setup::Setup;
 use domain::situation::Obstacle;
 use domain::strategy;
 use scenario::cron::timetable::parse_time;
@@ -21,21 +21,20 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 
 use super::aliases::Aliases;
+use super::catalog;
 use super::error::ActError;
 use super::faults::ActiveFaults;
 use super::log::{Log, Recorder, RunId, new_run_id};
 use super::log_writers::LogWriters;
 use super::observer::Observer;
-use super::pooler::{self, Pooler};
+use super::pooler::Pooler;
 use super::replicas::Replicas;
 use super::state_watch::StateWatch;
 use super::store_faults::Stores;
 use super::traffic::Traffic;
-use super::{catalog, connections, coordinators, postgres_pair, redis_nodes, redis_pair};
 use crate::arena::Arena;
 use crate::arena::budget::Reservation;
 use crate::bank::Bank;
-use crate::lab::Lab;
 use crate::link::{LinkError, Links};
 use crate::protocol::adapter::Program;
 use crate::protocol::control::Control;
@@ -86,7 +85,7 @@ pub struct EnvironmentParts {
     /// The connections to Postgres that this run may open.
     pub reservation: Reservation,
     traffic: Arc<Traffic>,
-    plan: Plan,
+    pub(super) plan: Plan,
     state: Mutex<MutableState>,
     log_writers: LogWriters,
 }
@@ -153,38 +152,6 @@ impl Deref for Environment {
 }
 
 impl Environment {
-    /// Starts everything that the run needs, logs the `began` event, and returns when all replicas are ready.
-    pub async fn open(lab: &Lab, plan: Plan) -> Result<Environment, ActError> {
-        let reservation = lab.new_reservation();
-        connections::reserve(&reservation, &plan.setup).await?;
-        Environment::open_reserved(lab, plan, reservation).await
-    }
-
-    /// Like [`Environment::open`], for a run whose Postgres connections are already reserved.
-    pub async fn open_reserved(lab: &Lab, mut plan: Plan, reservation: Reservation) -> Result<Environment, ActError> {
-        let own_locks = crate::own::all(lab);
-        plan.setup.own_locks = own_locks.iter().map(|lock| (lock.name.clone(), lock.profile.clone())).collect();
-        super::adapters::check(&plan.setup)?;
-        let arena = lab.arena_with_nodes(&plan.setup.node, redis_nodes::used_by(&plan.setup));
-        let arena = Arc::new(arena.await.map_err(ActError::arena)?);
-        check_observable(&arena, &plan.setup)?;
-        let programs = own_locks.iter().map(|lock| (lock.name.clone(), lock.program.clone())).collect();
-        let env = Environment::around(arena, plan, reservation, programs).await?;
-        match env.start_processes(&env.plan.setup).await {
-            Ok(()) => Ok(env),
-            Err(error) => {
-                env.end(EndReason::LabFailed).await;
-                Err(error)
-            }
-        }
-    }
-
-    /// Starts the same run once more, with stores, replicas and a log of its own.
-    pub async fn open_again(&self, lab: &Lab, setup: Setup) -> Result<Environment, ActError> {
-        let id = self.state().id.clone();
-        Box::pin(Environment::open(lab, Plan { id, setup, ..self.plan.clone() })).await
-    }
-
     /// Starts the bank, the observer and the links of a running arena, and logs `began`. Starts no replica.
     pub async fn around(
         arena: Arc<Arena>,
@@ -244,16 +211,6 @@ impl Environment {
             state,
             log_writers,
         })))
-    }
-
-    async fn start_processes(&self, setup: &Setup) -> Result<(), ActError> {
-        for node in self.plan.pairs.iter().copied().chain(replicated_node(setup)) {
-            redis_pair::ready(self, node).await?;
-        }
-        coordinators::ready_for(self, setup).await?;
-        postgres_pair::ready_for(self, setup).await?;
-        pooler::ready_for(self, setup).await?;
-        self.start_replicas(setup).await
     }
 
     /// Starts all replicas of a set-up and returns when they are ready.
@@ -494,24 +451,5 @@ fn began(id: &str, plan: &Plan, setup: &Setup, catalog: &[Schedule]) -> Kind {
         setup: Box::new(setup.clone()),
         catalog: catalog.to_vec(),
         is_live: Some(plan.live),
-    }
-}
-
-/// Returns the Redis node that needs a standby, or `None` if no strategy in `setup` waits for replication.
-pub fn replicated_node(setup: &Setup) -> Option<u8> {
-    let own = setup.replica.values().filter_map(|own| own.strategy.as_ref());
-    let wants = |name: &StrategyName| name.variant.as_deref() == Some(strategy::WAITS_FOR_REPLICA);
-    own.chain([&setup.strategy]).any(wants).then_some(1)
-}
-
-/// Refuses a Redis-based strategy if the shared Redis nodes send no keyspace notifications. Without them, the observer
-/// would miss lock changes and the verdict would be wrong.
-pub(super) fn check_observable(arena: &Arena, setup: &Setup) -> Result<(), ActError> {
-    let own = setup.replica.values().filter_map(|replica| replica.strategy.as_ref());
-    let mut infos = own.chain([&setup.strategy]).filter_map(|name| strategy::info(&name.strategy));
-    let uses_redis = infos.any(|info| info.uses.iter().any(|endpoint| matches!(endpoint, Endpoint::Redis(_))));
-    match arena.why_unobservable() {
-        Some(why) if uses_redis => Err(ActError::BadValue(why.to_owned())),
-        _ => Ok(()),
     }
 }

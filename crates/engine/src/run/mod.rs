@@ -6,6 +6,7 @@
 //! | module | responsibility |
 //! |---|---|
 //! | [`environment`] | owns everything that a run needs |
+//! | `open` | starts all that |
 //! | [`faults`] | the active faults |
 //! | [`catalog`] | the schedules |
 //! | [`actions`] | executes the steps of a scenario and the clicks in the lab, one file per action |
@@ -49,6 +50,7 @@ mod lockstep;
 pub mod log;
 mod log_writers;
 pub mod observer;
+mod open;
 pub mod outsider;
 mod pooler;
 pub mod postgres_pair;

@@ -5,6 +5,9 @@
 //! [`RunState`] applies events in arrival order, and keeps only processes and active attempts. It also numbers each
 //! stop at a gate, and remembers the work duration that was configured when each slot fired.
 
+mod adapters;
+mod callers;
+
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
 use domain::action::Action;
@@ -17,6 +20,9 @@ use domain::machine::{LockState, Outcome};
 use domain::setup::Setup;
 use domain::situation::Situation;
 use domain::strategy::LockAt;
+
+use self::adapters::{AdapterState, OpenRequest};
+pub use self::callers::Caller;
 
 /// The action `step` skips a job or a strategy's wait that takes longer than this.
 pub(super) const SHORT_WAIT_MS: u64 = 1000;
@@ -41,7 +47,7 @@ pub struct RunState {
     pub has_epochs: bool,
     /// The lock that protects the most recently fired slot.
     pub latest_lock: Option<LockName>,
-    pub adapters: super::adapters::AdapterState,
+    pub adapters: AdapterState,
     pub situation: Situation,
     /// The slot that each schedule's timers have fired last.
     pub timer_slots: BTreeMap<String, Slot>,
@@ -381,6 +387,15 @@ impl RunState {
     /// Whether the run is a live session, or repeats one move for move.
     pub fn is_played(&self) -> bool {
         self.is_live || self.setup.is_in_lockstep()
+    }
+
+    /// Returns the unanswered adapter request that a running replica is blocked on. Lease renewals sent while the
+    /// handler runs do not count.
+    pub(super) fn blocking_request(&self, replica: &str) -> Option<&OpenRequest> {
+        let attempts = self.replicas.get(replica).filter(|replica| replica.runs())?.attempts.iter();
+        attempts
+            .filter(|(_, attempt)| attempt.at.is_empty() && attempt.works_until_us.is_none())
+            .find_map(|(id, _)| self.adapters.open.get(id))
     }
 
     /// Whether a user's application runs in place of the lab's replicas.

@@ -1,6 +1,8 @@
 //! Writes replica events and network messages to the event log. Replica events are written immediately. A network
 //! message is buffered until [`Correlator`] has matched it to a command.
 
+mod adapters;
+
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -17,7 +19,7 @@ use crate::protocol::session::SessionName;
 pub struct Traffic {
     recorder: Recorder,
     correlator: Mutex<Correlator>,
-    of_adapters: Mutex<super::adapters::AdapterTraffic>,
+    of_adapters: Mutex<adapters::AdapterTraffic>,
     /// Wakes [`Traffic::run`] when a message is buffered because it matches no command yet.
     waiting: Notify,
 }

@@ -8,9 +8,10 @@ use domain::ids::CommandId;
 
 use crate::clock::now_us;
 use crate::protocol::control::Control;
-use crate::run::adapters::{Caller, log_hang};
+use crate::run::adapters::log_hang;
 use crate::run::environment::Environment;
 use crate::run::error::ActError;
+use crate::run::state::Caller;
 use crate::run::state::RunState;
 
 const ANSWER_LIMIT: Duration = Duration::from_millis(ANSWER_LIMIT_MS);

@@ -5,9 +5,9 @@ use domain::setup::{Gated, Setup, SetupChange};
 use domain::strategy;
 
 use crate::protocol::control::Control;
-use crate::run::environment::{Environment, check_observable, replicated_node};
+use crate::run::environment::Environment;
 use crate::run::error::ActError;
-use crate::run::{connections, coordinators, pooler, postgres_pair, redis_nodes, redis_pair};
+use crate::run::{connections, coordinators, open, redis_nodes};
 
 /// Checks a change, and the set-up that results from it.
 pub fn check(change: &SetupChange, setup: &Setup) -> Result<(), ActError> {
@@ -23,15 +23,10 @@ pub(super) async fn run(env: &Environment, change: &SetupChange) -> Result<(), A
     let mut setup = env.state().setup.clone();
     setup.apply(change);
     check(change, &setup)?;
-    check_observable(&env.arena, &setup)?;
+    open::check_observable(&env.arena, &setup)?;
     connections::reserve(&env.reservation, &setup).await?;
     redis_nodes::ready_for(env, &setup).await?;
-    if let Some(node) = replicated_node(&setup) {
-        redis_pair::ready(env, node).await?;
-    }
-    coordinators::ready_for(env, &setup).await?;
-    postgres_pair::ready_for(env, &setup).await?;
-    pooler::ready_for(env, &setup).await?;
+    open::ready_for(env, &setup).await?;
     if change.strategy.is_some() || change.guard.is_some() {
         coordinators::carry_epochs_over(env, &setup).await?;
     }

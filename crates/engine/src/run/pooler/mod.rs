@@ -21,16 +21,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use domain::ids::Endpoint;
-use domain::setup::Setup;
-use domain::strategy::pg_advisory::SHARED_SESSION;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::environment::Environment;
 use super::error::ActError;
-use crate::link::Upstream;
+use crate::arena::Arena;
+use crate::link::{Links, Upstream};
 use session::Pool;
 
 /// The pause after a failed `accept`. Without free file descriptors, the next one would fail at once too.
@@ -41,18 +39,14 @@ pub(super) struct Pooler {
     _task: AbortOnDropHandle<()>,
 }
 
-/// Starts the pooler if a strategy in the set-up needs it, and sends all new connections to Postgres through it.
-pub(super) async fn ready_for(env: &Environment, setup: &Setup) -> Result<(), ActError> {
-    let is_needed = setup.strategy_names().any(|name| name.variant.as_deref() == Some(SHARED_SESSION));
-    if !is_needed || env.state().pooler.is_some() {
-        return Ok(());
+impl Pooler {
+    /// Starts a pooler, and sends all new connections to Postgres through it.
+    pub(super) async fn start(arena: &Arena, links: &Links) -> Result<Pooler, ActError> {
+        let postgres = arena.upstream(Endpoint::Postgres).ok_or_else(|| ActError::lab("Postgres has no address"))?;
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(ActError::lab)?;
+        links.set_upstream(Endpoint::Postgres, listener.local_addr().map_err(ActError::lab)?.into());
+        Ok(Pooler { _task: AbortOnDropHandle::new(tokio::spawn(accept(listener, postgres))) })
     }
-    let postgres = env.arena.upstream(Endpoint::Postgres).ok_or_else(|| ActError::lab("Postgres has no address"))?;
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(ActError::lab)?;
-    env.links.set_upstream(Endpoint::Postgres, listener.local_addr().map_err(ActError::lab)?.into());
-    let task = tokio::spawn(accept(listener, postgres));
-    env.state().pooler = Some(Pooler { _task: AbortOnDropHandle::new(task) });
-    Ok(())
 }
 
 async fn accept(listener: TcpListener, postgres: Upstream) {

@@ -8,7 +8,6 @@ use domain::ids::{AttemptId, LockName};
 use domain::strategy::own::{self, Profile};
 
 use super::callers::Callers;
-use crate::run::state::RunState;
 
 #[derive(Clone, Debug, Default)]
 pub struct AdapterState {
@@ -17,7 +16,7 @@ pub struct AdapterState {
     /// Whether any adapter has exited, hung or broken the protocol.
     pub has_failed: bool,
     pub callers: Callers,
-    open: BTreeMap<AttemptId, OpenRequest>,
+    pub(super) open: BTreeMap<AttemptId, OpenRequest>,
     hanging: BTreeSet<String>,
     /// The latest attempt for each replica and lock.
     latest: BTreeMap<(String, LockName), AttemptId>,
@@ -27,10 +26,10 @@ pub struct AdapterState {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct OpenRequest {
-    pub(super) op: String,
+pub struct OpenRequest {
+    pub op: String,
     /// When the adapter's answer is due: the time at which the request's timeout (`wait_ms`) expires.
-    pub(super) due_us: u64,
+    pub due_us: u64,
 }
 
 impl AdapterState {
@@ -82,14 +81,5 @@ impl AdapterState {
     pub fn owner(&self, lock: &str, token: &str) -> Option<&AttemptId> {
         let replica = self.senders.get(token.split_whitespace().max_by_key(|word| word.len())?)?;
         self.latest.get(&(replica.clone(), lock.to_owned()))
-    }
-
-    /// Returns the unanswered adapter request that a running replica is blocked on. Lease renewals sent while the
-    /// handler runs do not count.
-    pub(super) fn blocking(&self, run: &RunState, replica: &str) -> Option<&OpenRequest> {
-        let attempts = run.replicas.get(replica).filter(|replica| replica.runs())?.attempts.iter();
-        attempts
-            .filter(|(_, attempt)| attempt.at.is_empty() && attempt.works_until_us.is_none())
-            .find_map(|(id, _)| self.open.get(id))
     }
 }

@@ -1,18 +1,11 @@
 //! Monitors adapters, the processes that wrap user-supplied locks ("own locks"), during a run.
 
-mod callers;
-mod state;
-mod traffic;
-
 use std::sync::Arc;
 use std::time::Duration;
 
 use domain::event::{Event, Kind};
 use domain::setup::Setup;
 
-pub use self::callers::Caller;
-pub use self::state::AdapterState;
-pub(super) use self::traffic::AdapterTraffic;
 use super::environment::Environment;
 use super::error::ActError;
 use super::state::RunState;
@@ -42,7 +35,7 @@ pub(super) fn check(setup: &Setup) -> Result<(), ActError> {
 
 /// Completes when the replica has waited too long for its adapter, and logs that the adapter hangs.
 pub(super) async fn wait_for_hang(env: &Environment, name: &str) -> ActError {
-    let blocking = |run: &RunState| run.adapters.blocking(run, name).cloned();
+    let blocking = |run: &RunState| run.blocking_request(name).cloned();
     loop {
         let Some(request) = env.state_watch.until(FOREVER, blocking).await else { continue };
         let limit = ANSWER_MARGIN + Duration::from_micros(request.due_us.saturating_sub(now_us()));
@@ -56,9 +49,8 @@ pub(super) async fn wait_for_hang(env: &Environment, name: &str) -> ActError {
 /// Logs the adapter requests that are still unanswered and overdue when the run ends.
 pub(super) fn log_open_requests(env: &Environment) {
     for name in env.replicas.names() {
-        let open = env
-            .state_watch
-            .look(|run| run.adapters.blocking(run, &name).filter(|_| !run.adapters.hangs(&name)).cloned());
+        let open =
+            env.state_watch.look(|run| run.blocking_request(&name).filter(|_| !run.adapters.hangs(&name)).cloned());
         if let Some(request) = open.filter(|request| request.due_us < now_us()) {
             log_hang(env, &name, &request.op);
         }

@@ -1,0 +1,93 @@
+//! Opens the environment of a run, and starts the further stores that a set-up needs.
+
+use std::sync::Arc;
+
+use domain::event::EndReason;
+use domain::ids::Endpoint;
+use domain::setup::{Setup, StrategyName};
+use domain::strategy;
+use domain::strategy::pg_advisory::SHARED_SESSION;
+
+use super::environment::{Environment, Plan};
+use super::error::ActError;
+use super::pooler::Pooler;
+use super::{connections, coordinators, postgres_pair, redis_nodes, redis_pair};
+use crate::arena::Arena;
+use crate::arena::budget::Reservation;
+use crate::lab::Lab;
+
+impl Environment {
+    /// Starts everything that the run needs, logs the `began` event, and returns when all replicas are ready.
+    pub async fn open(lab: &Lab, plan: Plan) -> Result<Environment, ActError> {
+        let reservation = lab.new_reservation();
+        connections::reserve(&reservation, &plan.setup).await?;
+        Environment::open_reserved(lab, plan, reservation).await
+    }
+
+    /// Like [`Environment::open`], for a run whose Postgres connections are already reserved.
+    pub async fn open_reserved(lab: &Lab, mut plan: Plan, reservation: Reservation) -> Result<Environment, ActError> {
+        let own_locks = crate::own::all(lab);
+        plan.setup.own_locks = own_locks.iter().map(|lock| (lock.name.clone(), lock.profile.clone())).collect();
+        super::adapters::check(&plan.setup)?;
+        let arena = lab.arena_with_nodes(&plan.setup.node, redis_nodes::used_by(&plan.setup));
+        let arena = Arc::new(arena.await.map_err(ActError::arena)?);
+        check_observable(&arena, &plan.setup)?;
+        let programs = own_locks.iter().map(|lock| (lock.name.clone(), lock.program.clone())).collect();
+        let env = Environment::around(arena, plan, reservation, programs).await?;
+        match env.start_processes(&env.plan.setup).await {
+            Ok(()) => Ok(env),
+            Err(error) => {
+                env.end(EndReason::LabFailed).await;
+                Err(error)
+            }
+        }
+    }
+
+    /// Starts the same run once more, with stores, replicas and a log of its own.
+    pub async fn open_again(&self, lab: &Lab, setup: Setup) -> Result<Environment, ActError> {
+        let id = self.state().id.clone();
+        Box::pin(Environment::open(lab, Plan { id, setup, ..self.plan.clone() })).await
+    }
+
+    async fn start_processes(&self, setup: &Setup) -> Result<(), ActError> {
+        for node in &self.plan.pairs {
+            redis_pair::ready(self, *node).await?;
+        }
+        ready_for(self, setup).await?;
+        self.start_replicas(setup).await
+    }
+}
+
+/// Starts the standbys, etcd, ZooKeeper and the pooler, as far as the set-up needs them.
+pub(super) async fn ready_for(env: &Environment, setup: &Setup) -> Result<(), ActError> {
+    if let Some(node) = replicated_node(setup) {
+        redis_pair::ready(env, node).await?;
+    }
+    coordinators::ready_for(env, setup).await?;
+    postgres_pair::ready_for(env, setup).await?;
+    let is_pooled = setup.strategy_names().any(|name| name.variant.as_deref() == Some(SHARED_SESSION));
+    if is_pooled && env.state().pooler.is_none() {
+        let pooler = Pooler::start(&env.arena, &env.links).await?;
+        env.state().pooler = Some(pooler);
+    }
+    Ok(())
+}
+
+/// Returns the Redis node that needs a standby, or `None` if no strategy in `setup` waits for replication.
+fn replicated_node(setup: &Setup) -> Option<u8> {
+    let own = setup.replica.values().filter_map(|own| own.strategy.as_ref());
+    let wants = |name: &StrategyName| name.variant.as_deref() == Some(strategy::WAITS_FOR_REPLICA);
+    own.chain([&setup.strategy]).any(wants).then_some(1)
+}
+
+/// Refuses a Redis-based strategy if the shared Redis nodes send no keyspace notifications. Without them, the observer
+/// would miss lock changes and the verdict would be wrong.
+pub(super) fn check_observable(arena: &Arena, setup: &Setup) -> Result<(), ActError> {
+    let own = setup.replica.values().filter_map(|replica| replica.strategy.as_ref());
+    let mut infos = own.chain([&setup.strategy]).filter_map(|name| strategy::info(&name.strategy));
+    let uses_redis = infos.any(|info| info.uses.iter().any(|endpoint| matches!(endpoint, Endpoint::Redis(_))));
+    match arena.why_unobservable() {
+        Some(why) if uses_redis => Err(ActError::BadValue(why.to_owned())),
+        _ => Ok(()),
+    }
+}
