@@ -22,6 +22,7 @@ use crate::arena::{self, Arena, ArenaConfig, StoreConfig};
 use crate::data_dir::{DataDir, LabFolder, PROCESSES};
 use crate::error::LabError;
 use crate::output;
+use crate::starts::Starts;
 use crate::stores::coordinators::programs::Installed;
 use crate::stores::programs::{self, Postgres};
 use crate::stores::sockets::Sockets;
@@ -63,9 +64,13 @@ pub struct LabConfig {
     /// Do not prepare the next run's stores in the background. For commands that do only one run.
     #[arg(skip)]
     pub no_spare_arena: bool,
+    /// How many sets of stores may start at once. Only a server needs that, because the other commands have `--jobs`.
+    #[arg(skip)]
+    pub starts_at_once: Option<usize>,
 }
 
 pub struct Lab {
+    pub starts: Starts,
     config: LabConfig,
     arena_config: Arc<ArenaConfig>,
     data_dir: DataDir,
@@ -151,6 +156,7 @@ impl Lab {
             StoreConfig::Shared(_) => None,
         };
         let lab = Lab {
+            starts: Starts::new(config.starts_at_once),
             config,
             arena_config: Arc::new(ArenaConfig { warden, aegis, user, stores }),
             data_dir,

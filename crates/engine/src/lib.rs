@@ -6,7 +6,7 @@
 //! | basics | [`clock`], [`output`], [`text`], [`protocol`], [`wire`], [`migrations`] |
 //! | processes and stores | [`warden`], [`bank`], [`stores`], [`error`] |
 //! | replicas and their surroundings | [`adapter`], [`replica`], [`link`], [`address`], [`arena`] |
-//! | the lab of one process | [`data_dir`], [`lab`], [`own`] |
+//! | the lab of one process | [`data_dir`], [`starts`], [`lab`], [`own`] |
 //! | runs | [`run`] |
 //!
 //! The warden and the replicas are processes of the program `aegis`, which calls their `main` functions.
@@ -26,6 +26,7 @@ pub mod own;
 pub mod protocol;
 pub mod replica;
 pub mod run;
+pub mod starts;
 pub mod stores;
 pub mod text;
 pub mod warden;

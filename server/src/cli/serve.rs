@@ -30,7 +30,7 @@ use crate::control::archive::RunArchive;
 use crate::control::cluster_folder::ClusterFolder;
 use crate::http::problem::Causes;
 use crate::http::{App, homework, listen, metrics, origin, router, sse};
-use crate::live::{Limits, Sessions};
+use crate::live::{Limits, Sessions, starts_at_once};
 use crate::matrix::board::Board;
 use crate::matrix::queue::MatrixQueue;
 use crate::shutdown::Shutdown;
@@ -135,7 +135,7 @@ async fn serve(args: Args, shutdown: CancellationToken) -> Result<(), ServeError
     }
     // This goes to standard error, because scripts read the address from the first line of standard output.
     output::error("setting up the stores; the first start takes a few seconds ...");
-    let lab = open_lab(args.lab).await?;
+    let lab = open_lab(LabConfig { starts_at_once: Some(starts_at_once()), ..args.lab }).await?;
     if let Err(error) = engine::own::load_all(&lab, &programs).await {
         lab.close().await;
         return Err(error.into());

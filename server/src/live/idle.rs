@@ -55,11 +55,9 @@ impl Sessions {
         let Some(mut lab) = lab.filter(|lab| lab.run == run && lab.end.moves > 0) else { return Ok(None) };
         let (opening, moves) = lab.decisions.made.split_at(lab.decisions.opening);
 
-        let turn = self.0.starting.acquire().await;
         let purpose = Purpose::Lab { chosen: Box::new(chosen), incident: lab.incident };
         let opening = opening.iter().map(|decision| decision.action.clone()).collect();
         let live = self.begin(owner, purpose, lab.decisions.from.clone(), opening, None).await?;
-        drop(turn);
 
         lab.end.repeated = repeat(&live, moves).await;
         self.0.idle().insert(owner.to_owned(), lab);

@@ -5,8 +5,6 @@ use std::time::Duration;
 use engine::warden::platform::Platform;
 
 const LABS_PER_CORE: usize = 4;
-/// A start spends part of its time waiting for processes to end and to answer.
-const STARTS_PER_CORE: usize = 2;
 /// The memory budget per learner, in bytes: enough for one lab session and one lesson session.
 const BYTES_PER_LAB: u64 = 384 << 20;
 /// How many lesson sessions may wait for their learner's next step, per lab session. They use memory, but no CPU time.
@@ -53,8 +51,9 @@ impl Limits {
     }
 }
 
-pub(super) fn starts_at_once() -> usize {
-    cores() * STARTS_PER_CORE
+/// One more than there are cores, because a start spends a part of its time waiting.
+pub fn starts_at_once() -> usize {
+    cores() + 1
 }
 
 fn cores() -> usize {

@@ -20,10 +20,9 @@ use domain::action::Action;
 use domain::event::Blame;
 use domain::setup::Setup;
 use futures_util::future::join_all;
-use tokio::sync::Semaphore;
 
 use self::idle::IdleLab;
-pub use self::limits::Limits;
+pub use self::limits::{Limits, starts_at_once};
 use self::queue::WaitingQueue;
 use self::session::Purpose;
 pub use self::session::{DecisionSummary, LiveSession, REPORT_DELAY, WatchGuard};
@@ -80,8 +79,6 @@ struct Shared {
     open: Mutex<Vec<Arc<LiveSession>>>,
     /// Held while a session is opened, so that two pages of one learner get the same session.
     opening: LearnerLocks,
-    /// Limits how many labs start at once. A learner waits here with their `opening` lock, and so only once.
-    starting: Semaphore,
     line: Mutex<WaitingQueue>,
     /// The run id and set-up of each learner's lab session that was closed for being idle. The entry is removed when
     /// the learner sees their next session.
@@ -108,7 +105,6 @@ impl Sessions {
             folder,
             open: Mutex::default(),
             opening: LearnerLocks::default(),
-            starting: Semaphore::new(limits::starts_at_once()),
             line: Mutex::default(),
             suspended: Mutex::default(),
             idle: Mutex::default(),
@@ -162,7 +158,6 @@ impl Sessions {
         run_detached(async move {
             let Reservation { sessions, owner } = &reservation;
             let _guard = sessions.0.opening.lock(owner).await;
-            let _turn = sessions.0.starting.acquire().await;
             let old = match sessions.find(owner) {
                 Some(live) if !replaces => return Ok(live),
                 old => old,

@@ -117,7 +117,6 @@ impl Sessions {
         self.check(&setup, &opening)?;
         let tick_is_due = opening.iter().position(|action| matches!(action, Action::Fire(_))).map_or(0, |at| at + 1);
         let moves = opening.split_off(tick_is_due);
-        let _turn = self.0.starting.acquire().await;
         let old = self.find(owner);
         let purpose = Purpose::Lab { chosen: Box::new(chosen), incident: start.incident };
         let live = self.begin(owner, purpose, setup, opening, old.as_deref()).await?;

@@ -24,8 +24,6 @@ pub(super) struct Line {
     takes: Mutex<Vec<Take>>,
     scripted: Semaphore,
     stepped: Semaphore,
-    /// Starting stores and replicas takes a whole core. More starts at once would upset the timing of other runs.
-    starting: Semaphore,
     /// A lock for each learner whose board has a request under way.
     requests: LearnerLocks,
 }
@@ -70,7 +68,6 @@ impl Line {
             requests: LearnerLocks::default(),
             scripted: Semaphore::new(limits.sessions),
             stepped: Semaphore::new(limits.stepped),
-            starting: Semaphore::new(std::thread::available_parallelism().map_or(1, usize::from)),
         }
     }
 
@@ -153,12 +150,9 @@ impl Line {
         cancel: &CancellationToken,
     ) {
         let places = if driver == Driver::Script { &self.scripted } else { &self.stepped };
-        let turn = async { (places.acquire().await, self.starting.acquire().await) };
-        let Some((_place, start)) = cancel.run_until_cancelled(turn).await else { return };
+        let Some(_place) = cancel.run_until_cancelled(places.acquire()).await else { return };
         progress.send_replace(Progress::Starting);
-        let opened = self.open(learner, &order, cancel).await;
-        drop(start);
-        let live = match opened {
+        let live = match self.open(learner, &order, cancel).await {
             Ok(live) => live,
             Err(error) => {
                 return drop(progress.send_replace(Progress::Failed(format!("The run could not start: {error}."))));

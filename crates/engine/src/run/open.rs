@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use domain::event::EndReason;
+use domain::event::{EndReason, RunKind};
 use domain::ids::Endpoint;
 use domain::setup::{Setup, StrategyName};
 use domain::strategy;
@@ -15,6 +15,7 @@ use super::{connections, coordinators, postgres_pair, redis_nodes, redis_pair};
 use crate::arena::Arena;
 use crate::arena::budget::Reservation;
 use crate::lab::Lab;
+use crate::starts::Urgency;
 
 impl Environment {
     /// Starts everything that the run needs, logs the `began` event, and returns when all replicas are ready.
@@ -29,6 +30,11 @@ impl Environment {
         let own_locks = crate::own::all(lab);
         plan.setup.own_locks = own_locks.iter().map(|lock| (lock.name.clone(), lock.profile.clone())).collect();
         super::adapters::check(&plan.setup)?;
+        let urgency = match RunKind::of(plan.tag.as_deref()) {
+            Some(RunKind::Matrix | RunKind::Race) => Urgency::Background,
+            Some(RunKind::Lesson | RunKind::Homework | RunKind::Search) | None => Urgency::Click,
+        };
+        let _turn = lab.starts.turn(urgency).await;
         let arena = lab.arena_with_nodes(&plan.setup.node, redis_nodes::used_by(&plan.setup));
         let arena = Arc::new(arena.await.map_err(ActError::arena)?);
         check_observable(&arena, &plan.setup)?;

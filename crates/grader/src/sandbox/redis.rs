@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use course::homework::lua::Response;
 use engine::error::LabError;
 use engine::lab::Lab;
+use engine::starts::Urgency;
 use engine::stores::programs::{self, Program};
 use engine::stores::redis_node::{connect, unix};
 use engine::stores::{StoreError, environment, log_file, log_tail};
@@ -85,6 +86,7 @@ pub struct Sandbox {
 
 impl Sandbox {
     pub async fn open(lab: &Lab, factory: &SandboxFactory) -> Result<Sandbox, LabError> {
+        let _turn = lab.starts.turn(Urgency::Click).await;
         let folder = Folder::new(lab)?;
         let (socket, log) = (folder.sockets.folder().join("redis.sock"), folder.path().join("redis.log"));
         let password = format!("{:032x}", rand::random::<u128>());

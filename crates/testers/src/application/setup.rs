@@ -15,6 +15,7 @@ use engine::protocol::adapter::{Program, ROLE};
 use engine::run::ActError;
 use engine::run::environment::Environment;
 use engine::run::log::Recorder;
+use engine::starts::Urgency;
 use engine::stores::template::copy_tree;
 use engine::stores::{at, private_folder};
 use sqlx::{AssertSqlSafe, ConnectOptions};
@@ -94,6 +95,7 @@ impl Stores {
     }
 
     pub(super) async fn arena(&self, lab: &Lab) -> Result<Arena, LabError> {
+        let _turn = lab.starts.turn(Urgency::Background).await;
         lab.arena_from(&self.folder).await
     }
 

@@ -18,6 +18,7 @@ use testers::matrix::trial::{CellError, Trial};
 
 use crate::control::Control;
 use crate::control::archive::RunArchiveError;
+use crate::live::starts_at_once;
 use crate::turns::Turns;
 use crate::tutor::Tutor;
 
@@ -56,8 +57,8 @@ enum NoResult {
 
 impl Nights {
     pub(super) fn new(tutor: Tutor) -> Nights {
-        // A night spends most of its time on starting processes, which takes a whole core.
-        let places = Turns::new(std::thread::available_parallelism().map_or(1, usize::from));
+        // The other nights wait here and not among the starts, so that they stay behind clicks and can be reordered.
+        let places = Turns::new(starts_at_once() - 1);
         Nights { tutor, states: Mutex::default(), places }
     }
 
