@@ -1,12 +1,19 @@
 //! Tests that a lab stays below the connection limit of a shared Postgres.
 
+use domain::action::Action;
+use domain::event::{Kind, in_force};
 use domain::ids::Endpoint;
+use engine::lab::{Lab, LabConfig};
+use engine::run::ActError;
 use serde_json::{Value, json};
+use server::control::archive::RunArchive;
+use server::live::{Limits, Sessions, Start};
 use tokio::process::Command;
 
 use crate::common::learner::Learner;
 use crate::common::served::{Served, serve};
-use crate::common::{OwnArena, aegis, data_dir};
+use crate::common::{OwnArena, aegis, config, data_dir};
+use crate::http::back::Session;
 use crate::shared_stores::{addresses, names};
 
 /// Shared stores whose Postgres has enough connections for about two runs.
@@ -92,5 +99,54 @@ async fn live_session_cannot_grow_beyond_the_limit() {
     // Replacing the learner's live session must succeed, because the old one releases its Postgres connections.
     assert_eq!(learner.press("/lab", "gated=true").status, 303);
     drop(served);
+    stores.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn undo_needs_no_further_connections() {
+    let stores = SmallStores::start().await;
+    let data = data_dir();
+    // Nothing listens on this port.
+    let mut command = serve(data.path(), 0);
+    let served = Served::spawn(command.envs(stores.variables()).env("AEGIS_ETCD_URL", "http://127.0.0.1:1"), data);
+    let [run, _other] = [(); 2].map(|()| Session::by_hand(&served, json!({})));
+    run.steps("AAA");
+    assert_eq!(run.back().0["left"], 2);
+    assert_eq!(run.payments(), 0);
+
+    let failed = run.learner.post("/api/lab/start", &json!({ "set": { "strategy": "etcd-lease" } }));
+    assert!(failed.status == 409 && failed.body.contains("AEGIS_ETCD_URL"), "{}", failed.body);
+    run.steps("A");
+    assert_eq!(run.payments(), 1);
+    assert_eq!(run.learner.post("/api/lab/start", &json!({})).status, 201);
+    assert_eq!((run.moves(), run.payments()), (Value::Null, 1), "the run has ended, and is stored");
+    drop(served);
+    stores.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn undo_that_fails_without_room_makes_all_moves_again() {
+    let stores = SmallStores::start().await;
+    let (postgres, redis_urls) = addresses(&stores.arena);
+    let data = data_dir();
+    let lab = Lab::open(LabConfig { postgres_url: Some(postgres), redis_urls, ..config(data.path()) }).await.unwrap();
+    let archive = RunArchive::new(lab.clone());
+    let sessions = Sessions::new(lab.clone(), archive.clone(), Limits::default());
+    let live = sessions.start("ann", Start { replicas: Some(4), ..Start::default() }).await.unwrap();
+    // This counts its own executions in a file, which outlasts the run's database. Only the first and third succeed.
+    let count = "copy (select) to program 'cat >>runs; [ $(wc -l <runs) -eq 1 ] || [ $(wc -l <runs) -eq 3 ]'";
+    live.act(Action::Sql(count.to_owned())).await.unwrap();
+    live.act(Action::Step { replica: "A".to_owned(), until: None }).await.unwrap();
+    let moves = live.decision_summary().await;
+
+    assert!(matches!(live.undo().await, Err(ActError::NotUndone(_))));
+    assert_eq!(live.decision_summary().await, moves);
+    let log = live.log().after(0);
+    assert!(matches!(in_force(&log)[0].kind, Kind::Undone { .. }) && !live.log().is_ended());
+    assert!(in_force(&log).iter().any(|event| matches!(event.kind, Kind::Granted { .. })));
+
+    assert_eq!(live.undo().await, Err(ActError::Ended), "this time the moves cannot be made again either");
+    assert!(sessions.count() == 0 && archive.log(&live.id()).await.unwrap().is_ended());
+    lab.close().await;
     stores.close().await;
 }

@@ -6,9 +6,10 @@ use axum::extract::{Query, State};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use axum::{Form, Router};
-use domain::action::Action;
+use domain::action::{Action, Wait};
 use domain::setup::Setup;
-use engine::run::decisions;
+use engine::run::decisions::{self, Decision};
+use engine::run::player::MAX_WAIT_MS;
 use serde::Deserialize;
 
 use super::App;
@@ -41,7 +42,9 @@ impl Moves {
     fn read(&self) -> Result<(Setup, Vec<Action>), ApiError> {
         let (setup, actions) =
             decisions::parse_address(&self.setup, &self.moves).map_err(|error| ApiError::Bad(error.to_string()))?;
-        match actions.iter().find_map(only_in_files) {
+        // Time that passed while a store was down cannot be skipped.
+        let is_short_wait = |action: &Action| matches!(action, Action::Wait(Wait::Ms(..=MAX_WAIT_MS)));
+        match actions.iter().filter(|action| !is_short_wait(action)).find_map(only_in_files) {
             Some(why) => Err(ApiError::Bad(why.to_owned())),
             None => Ok((setup, actions)),
         }
@@ -76,7 +79,7 @@ async fn play_moves(State(app): State<App>, learner: Learner, Form(form): Form<M
     let sessions = app.sessions.clone();
     let change = tokio::spawn(async move {
         let live = sessions.replace(&learner.0, setup).await?;
-        tokio::spawn(async move { live.play_moves(actions).await });
+        tokio::spawn(async move { live.play(actions.into_iter().map(Decision::listed).collect()).await });
         Ok(())
     });
     match change.await {

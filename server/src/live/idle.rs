@@ -5,19 +5,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use app::run::data::{IdleEnd, IdleReason, PreviousRun};
-use domain::action::Action;
 use domain::event::Kind;
 use domain::incident::Incident;
 use domain::setup::Gated;
-use engine::run::decisions::{Decision, Decisions, Position};
+use engine::run::decisions::Decisions;
 use engine::run::log::RunId;
 use tokio::time::Instant;
 
 use super::session::Purpose;
 use super::{LiveSession, OpenError, Sessions, Shared};
 
-/// How long the replicas may take to get to where they were before a move.
-const CATCH_UP_LIMIT: Duration = Duration::from_secs(5);
 /// No further move is repeated after this time, because the learner waits for their lab.
 const REPEAT_LIMIT: Duration = Duration::from_secs(90);
 
@@ -59,7 +56,14 @@ impl Sessions {
         let opening = opening.iter().map(|decision| decision.action.clone()).collect();
         let live = self.begin(owner, purpose, lab.decisions.from.clone(), opening, None).await?;
 
-        lab.end.repeated = repeat(&live, moves).await;
+        let began = Instant::now();
+        for decision in moves {
+            if began.elapsed() >= REPEAT_LIMIT || !live.play(vec![decision.clone()]).await {
+                break;
+            }
+        }
+        live.note_activity();
+        lab.end.repeated = live.decision_summary().await.count;
         self.0.idle().insert(owner.to_owned(), lab);
         Ok(Some(live))
     }
@@ -70,33 +74,4 @@ impl Sessions {
         let idle = self.0.idle().remove(owner).filter(|lab| lab.run == id).map(|lab| lab.end);
         Some(PreviousRun { id, idle })
     }
-}
-
-/// Returns how many moves were made. It stops at one that would meet another situation than it did the first time.
-async fn repeat(live: &LiveSession, moves: &[Decision]) -> usize {
-    let began = Instant::now();
-    let mut left_out = Duration::ZERO;
-    for (made, decision) in moves.iter().enumerate() {
-        left_out += decision.thinking_time;
-        let is_ready = began.elapsed() < REPEAT_LIMIT && catch_up(live, decision, &mut left_out).await;
-        if !is_ready || live.act(decision.action.clone()).await.is_err() {
-            return made;
-        }
-    }
-    moves.len()
-}
-
-/// Returns whether the run has got to where it was before the move. A lease may have run out while the learner was
-/// thinking, so the time that was `left_out` so far is skipped if waiting does not help.
-async fn catch_up(live: &LiveSession, decision: &Decision, left_out: &mut Duration) -> bool {
-    let is_there = |run: &_| decision.before.is_reached(&Position::of(run)).then_some(());
-    if live.env().state_watch.until(CATCH_UP_LIMIT, is_there).await.is_some() {
-        return true;
-    }
-    let rest = std::mem::take(left_out).saturating_sub(CATCH_UP_LIMIT);
-    if let Ok(ms @ 1..) = u64::try_from(rest.as_millis()) {
-        // Time cannot be skipped while a store is down, and skipping ends no timeout. The wait below covers both.
-        _ = live.act(Action::Elapse { ms }).await;
-    }
-    live.env().state_watch.until(CATCH_UP_LIMIT + rest.min(REPEAT_LIMIT / 3), is_there).await.is_some()
 }

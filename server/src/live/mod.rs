@@ -226,19 +226,24 @@ impl Sessions {
         old: Option<&LiveSession>,
     ) -> Result<Arc<LiveSession>, OpenError> {
         self.check(&setup, &opening)?;
-        let old_env = old.map(LiveSession::env);
-        let (connections, room) =
-            connections::reserve_new(&self.0.lab, &setup, old_env.as_ref().map(|env| &env.reservation)).await?;
-        if let (Some(old), Room::Instead) = (old, room) {
-            old.suspend().await;
-        }
-        let live = LiveSession::open(&self.0, owner, purpose, setup, connections).await?;
-        if !opening.is_empty()
-            && let Err(error) = live.open_with(opening).await
-        {
-            live.discard().await;
-            return Err(error.into());
-        }
+        let (connections, room) = match old {
+            Some(old) => old.reserve_successor(&setup).await?,
+            None => connections::reserve_new(&self.0.lab, &setup, None).await?,
+        };
+        let start = Box::pin(async {
+            let live = LiveSession::open(&self.0, owner, purpose, setup, connections).await?;
+            if !opening.is_empty()
+                && let Err(error) = live.open_with(opening).await
+            {
+                live.discard().await;
+                return Err(error);
+            }
+            Ok(live)
+        });
+        let live = match old {
+            Some(old) if room == Room::Instead => Box::pin(old.yield_to(start)).await?,
+            _ => start.await?,
+        };
         self.0.open().push(live.clone());
         tokio::spawn(watchdog::supervise(live.clone()));
         Ok(live)

@@ -1,28 +1,31 @@
 //! One live session. Each click in the browser becomes an action, which is executed at once and written to the event
 //! log, so that the session can later be saved as a scenario. Actions are executed one at a time.
 //!
-//! The module `watchdog` pauses and closes sessions that nobody uses. `ending` stores a closed session as a run.
+//! The module `watchdog` pauses and closes sessions that nobody uses. `undo` takes moves back, and `ending` stores a
+//! closed session as a run.
 
 mod ending;
+mod undo;
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use domain::action::{Action, Wait};
-use domain::event::{EndReason, Kind, Problem};
+use domain::event::{Kind, Problem};
 use domain::incident::Incident;
 use domain::judge::Judge;
-use domain::setup::{Gated, Setup, SetupChange};
+use domain::setup::{Setup, SetupChange};
 use engine::arena::budget::Reservation;
 use engine::clock;
-use engine::run::decisions::{self, Decision, Decisions, Position};
+use engine::run::decisions::{Cue, Decision, Decisions};
 use engine::run::environment::{Environment, Plan};
 use engine::run::error::ActError;
 use engine::run::journal::Journal;
 use engine::run::log::{Log, RunId, new_run_id};
+use engine::run::player::{self, Player};
 use engine::run::runner::script_hash;
-use engine::run::{actions, script, undo};
+use engine::run::{actions, script};
 use futures_util::future::join_all;
 use scenario::Scenario;
 use tokio::time::{Instant, sleep, timeout};
@@ -34,7 +37,7 @@ use super::{SessionLabel, Shared};
 /// How long `decision_summary` waits for a running action to finish.
 const SUMMARY_LIMIT: Duration = Duration::from_millis(100);
 
-/// How long a replay waits for the replicas to process one action before it executes the next.
+/// How long `come_to_rest` waits for the stores.
 const SETTLE_LIMIT: Duration = Duration::from_millis(500);
 
 /// How long an event from a replica, a store or the simulated bank may take to reach the event log.
@@ -56,6 +59,8 @@ pub struct LiveSession {
     tag: Option<String>,
     /// An undo replaces it.
     env: Mutex<Environment>,
+    /// Holds the log while the stores are closed to make room for others.
+    parked_log: Mutex<Option<Arc<Log>>>,
     /// The set-up that the learner chose, and the one with which the run began.
     chosen: Setup,
     first_setup: Setup,
@@ -75,14 +80,11 @@ pub struct LiveSession {
 
 /// The learner's actions in this session, kept for undo and replay.
 struct History {
-    /// The step number under which the latest action was logged.
-    step: u32,
-    decisions: Decisions,
-    /// When the latest action ended.
-    last_action_at: Instant,
-    /// The number of undos so far. `play` and `play_moves` stop when this number changes.
+    player: Player,
+    /// The number of undos so far. A script stops when this number changes.
     undo_count: u32,
     is_worth_storing: bool,
+    has_ended: bool,
 }
 
 /// What the page shows about the learner's actions so far.
@@ -135,15 +137,15 @@ impl LiveSession {
             }
         };
         let tag = plan.tag.clone();
-        let decisions = Decisions::new(plan.setup.clone());
+        let player = Player::new(plan.setup.clone(), 0);
         let env = Environment::open_reserved(&shared.lab, plan, connections).await?;
-        let summary = Mutex::new(DecisionSummary::of(&decisions, None));
-        let history =
-            History { step: 0, decisions, last_action_at: Instant::now(), undo_count: 0, is_worth_storing: true };
+        let summary = Mutex::new(DecisionSummary::of(&player.decisions, None));
+        let history = History { player, undo_count: 0, is_worth_storing: true, has_ended: false };
         let live = LiveSession {
             owner: owner.to_owned(),
             tag,
             env: Mutex::new(env),
+            parked_log: Mutex::default(),
             chosen,
             first_setup,
             history: tokio::sync::Mutex::new(history),
@@ -185,7 +187,8 @@ impl LiveSession {
     /// Returns the current log segment. When a segment ends with `EndReason::Segment`, call this again to get the next
     /// one.
     pub fn log(&self) -> Arc<Log> {
-        self.lock_env().recorder.log()
+        let parked = self.parked_log.lock().unwrap_or_else(PoisonError::into_inner);
+        parked.clone().unwrap_or_else(|| self.lock_env().recorder.log())
     }
 
     pub fn setup(&self) -> Setup {
@@ -213,14 +216,13 @@ impl LiveSession {
     /// Executes the actions that set the scene. They cannot be undone.
     pub(super) async fn open_with(&self, opening: Vec<Action>) -> Result<(), ActError> {
         for action in opening {
-            self.act(action).await?;
+            self.perform(Decision::now(action), None).await?;
         }
         let mut history = self.history.lock().await;
-        history.decisions.opening = history.decisions.made.len();
-        self.publish_summary(DecisionSummary::of(&history.decisions, None));
+        history.player.decisions.opening = history.player.decisions.made.len();
+        self.publish_summary(DecisionSummary::of(&history.player.decisions, None));
         drop(history);
-        self.env().state_watch.until(SETTLE_LIMIT, |run| run.has_all_replies().then_some(())).await;
-        Ok(())
+        player::wait_for(&self.env(), &Cue::Replies).await
     }
 
     /// Plays a new session's script as the learner would, one move at a time, so that each can be undone. Stops if a
@@ -238,11 +240,11 @@ impl LiveSession {
     async fn make_moves(&self, script: Vec<Action>) -> Result<(), ActError> {
         for action in script {
             let Action::Step { replica, until } = action else {
-                self.act_in_script(action, Some(0)).await?;
+                self.perform(Decision::now(action), Some(0)).await?;
                 continue;
             };
             while actions::has_move(&self.env(), &replica, until).await? {
-                self.act_in_script(Action::Step { replica: replica.clone(), until: None }, Some(0)).await?;
+                self.perform(Decision::now(Action::Step { replica: replica.clone(), until: None }), Some(0)).await?;
                 if until.is_none() {
                     break;
                 }
@@ -254,38 +256,26 @@ impl LiveSession {
     /// Waits for all earlier actions to end, then executes `action`. Returns the step number under which it is logged.
     pub async fn act(&self, action: Action) -> Result<u32, ActError> {
         self.note_activity();
-        self.act_in_script(action, None).await
+        self.perform(Decision::now(action), None).await
     }
 
     /// Pauses an idle lab: replicas finish their attempts, and their timers fire no more slots.
     pub(super) async fn stop_timers(&self) {
         let change = SetupChange { cron: Some(false), ..SetupChange::default() };
-        if let Err(error) = self.act_in_script(Action::Set(change), None).await {
+        if let Err(error) = self.perform(Decision::now(Action::Set(change)), None).await {
             tracing::debug!(%error, "could not stop the cron timers of all replicas in an idle session");
         }
     }
 
-    /// Replays the actions from a shared URL. After each action, waits until the replicas have handled it, so that lock
-    /// requests are answered in their original order.
-    pub async fn play_moves(&self, moves: impl IntoIterator<Item = Action>) {
+    /// Makes the moves in order. Stops if one fails, or if the learner undoes one. Returns whether all were made.
+    pub async fn play(&self, moves: Vec<Decision>) -> bool {
         let undo_count = self.history.lock().await.undo_count;
-        for action in moves {
-            if self.act_in_script(action, Some(undo_count)).await.is_err() {
-                return;
-            }
-            // Continue after a timeout: a replica that is blocked on a lock or by a network fault gets no reply.
-            self.env().state_watch.until(SETTLE_LIMIT, |run| run.has_all_replies().then_some(())).await;
-        }
-    }
-
-    /// Executes the actions in order. Stops if one fails, which is logged, or if the learner undoes an action.
-    pub async fn play(&self, script: impl IntoIterator<Item = Action>) {
-        let undo_count = self.history.lock().await.undo_count;
-        for action in script {
-            if self.act_in_script(action, Some(undo_count)).await.is_err() {
-                return;
+        for decision in moves {
+            if self.perform(decision, Some(undo_count)).await.is_err() {
+                return false;
             }
         }
+        true
     }
 
     /// Waits until the log has what replicas and stores report about the latest action.
@@ -323,82 +313,26 @@ impl LiveSession {
 
     /// Executes an action. If the action is part of a script, `script` holds the `undo_count` from when that script
     /// began, and the action is refused if the learner has used undo since then.
-    async fn act_in_script(&self, action: Action, script: Option<u32>) -> Result<u32, ActError> {
+    async fn perform(&self, decision: Decision, script: Option<u32>) -> Result<u32, ActError> {
         let mut history = self.history.lock().await;
         if self.is_over() || script.is_some_and(|undo_count| undo_count != history.undo_count) {
             return Err(ActError::Ended);
         }
-        let (before, thinking_time, began) =
-            (self.env().state_watch.look(Position::of), history.last_action_at.elapsed(), Instant::now());
-        history.step += 1;
-        let step = history.step;
-        let done = self.ending.run_until_cancelled(actions::step(&self.env(), step, &action)).await;
-        done.unwrap_or_else(|| {
-            let problem = Some(ActError::Ended.problem());
-            self.env().recorder.note(Kind::StepEnded { step, problem });
-            Err(ActError::Ended)
-        })?;
-        history.last_action_at = Instant::now();
-        let newest_fire_ms = self.env().state().newest_fire_ms;
-        match action {
-            Action::Reset => history.decisions = Decisions::new(self.setup()),
-            action => history.decisions.made.push(Decision {
-                action,
-                before,
-                thinking_time,
-                took: began.elapsed(),
-                newest_fire_ms,
-            }),
+        let env = self.env();
+        let player = &mut history.player;
+        if script.is_none() {
+            player.record_time(&env);
         }
-        self.publish_summary(DecisionSummary::of(&history.decisions, None));
-        Ok(step)
-    }
-
-    /// Undoes the latest move and returns a summary of the remaining moves.
-    pub async fn undo(&self) -> Result<DecisionSummary, ActError> {
-        self.undo_actions(1).await
-    }
-
-    /// Undoes the latest `count` actions with a single replay. If that fails, the session stays as it is.
-    pub async fn undo_actions(&self, count: usize) -> Result<DecisionSummary, ActError> {
-        self.note_activity();
-        let mut history = self.history.lock().await;
-        let history = &mut *history;
-        if self.is_over() {
-            return Err(ActError::Ended);
-        }
-        if self.setup().gated == Gated::No {
-            return Err(ActError::BadValue("on timers there are no moves to undo; choose By hand first".to_owned()));
-        }
-        if !(1..=history.decisions.undoable()).contains(&count) {
-            return Err(ActError::NothingToTakeBack);
-        }
-        let shared = self.shared.upgrade().ok_or(ActError::Ended)?;
-        let kept = history.decisions.made.len() - count;
-        let (earlier, undone) = history.decisions.made.split_at(kept);
-        let not_undone = |error: ActError| ActError::NotUndone(error.to_string());
-        let old = self.env();
-        let new = old.open_again(&shared.lab, history.decisions.from.clone()).await.map_err(not_undone)?;
-        match self.ending.run_until_cancelled(undo::replay(&new, earlier, &undone[0], history.step)).await {
-            Some(Ok(step)) => history.step = step,
-            failed => {
-                new.end(EndReason::Closed).await;
-                return Err(failed.and_then(Result::err).map_or(ActError::Ended, not_undone));
+        let step = player.step + 1;
+        let Some(played) = self.ending.run_until_cancelled(Box::pin(player.play(&env, decision))).await else {
+            if player.step == step {
+                env.recorder.note(Kind::StepEnded { step, problem: Some(ActError::Ended.problem()) });
             }
-        }
-        {
-            let mut env = self.lock_env();
-            new.recorder.take_over(&old.recorder);
-            *env = new;
-        }
-        let taken = decisions::short_form(&undone[0].action);
-        history.decisions.made.truncate(kept);
-        history.undo_count += 1;
-        history.last_action_at = Instant::now();
-        let summary = DecisionSummary::of(&history.decisions, Some(taken));
-        self.publish_summary(summary.clone());
-        old.end(EndReason::Closed).await;
-        Ok(summary)
+            return Err(ActError::Ended);
+        };
+        played?;
+        self.publish_summary(DecisionSummary::of(&player.decisions, None));
+        Ok(step)
     }
 
     /// Returns a summary of the learner's actions. If an action is running, waits briefly in order to include it.
@@ -412,8 +346,8 @@ impl LiveSession {
         *self.summary.lock().unwrap_or_else(PoisonError::into_inner) = summary;
     }
 
-    pub(super) async fn decisions(&self) -> Decisions {
-        self.history.lock().await.decisions.clone()
+    pub async fn decisions(&self) -> Decisions {
+        self.history.lock().await.player.decisions.clone()
     }
 
     /// Builds a scenario that replays the session so far.

@@ -4,6 +4,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use app::theatre::screening::RunStatus;
+use engine::run::decisions::Decision;
 use engine::run::log::RunId;
 use futures_util::future::join_all;
 use scenario::Scenario;
@@ -163,10 +164,10 @@ impl Line {
             let keep_open = live.watch();
             let actions = order.scenario.steps.into_iter().map(|step| step.action);
             if driver == Driver::Board {
-                live.play_moves(actions).await;
+                live.play(actions.map(Decision::listed).collect()).await;
                 live.come_to_rest().await;
             } else {
-                live.play(actions).await;
+                live.play(actions.map(Decision::now).collect()).await;
                 live.settle().await;
             }
             drop(keep_open);

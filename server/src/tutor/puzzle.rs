@@ -109,6 +109,8 @@ impl Turn<'_> {
             Command::Undo => self.undo(&live).await?,
             _ => {}
         }
+        let made = live.decisions().await.made.into_iter().enumerate();
+        self.game.times = made.filter(|(_, one)| !one.is_move()).map(|(place, one)| (place, one.action)).collect();
         self.judge(&live, known).await
     }
 

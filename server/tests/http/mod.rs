@@ -1,6 +1,6 @@
 //! Tests of the HTTP server with real stores.
 
-mod back;
+pub mod back;
 mod by_hand;
 mod catalog;
 mod class;
@@ -25,3 +25,4 @@ mod race;
 mod scenes;
 mod search;
 mod slow;
+mod thinking;

@@ -1,8 +1,10 @@
 //! Plays the lab at random, with the moves that its buttons and menus offer, on real stores and without a browser.
 //! `AEGIS_SEEDS=17` or `AEGIS_SEEDS=200-299` makes the long test play other seeds.
 
+use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
+use std::time::Duration;
 
 use app::run::state::menu::{Entry, EntryKind, Target};
 use app::run::state::{RunState, controls};
@@ -13,6 +15,7 @@ use domain::judge::Verdict;
 use domain::setup::SetupChange;
 use domain::strategy::{self, Info};
 use engine::lab::Lab;
+use engine::run::decisions::{Decision, parse_address};
 use engine::run::runner::{Outcome, run};
 use film::{Film, Focus, Index};
 use futures_util::{FutureExt, StreamExt, stream};
@@ -22,13 +25,19 @@ use scenario::Scenario;
 use scenario::action::{read_json, to_toml_inline};
 use server::control::archive::RunArchive;
 use server::live::{Limits, LiveSession, Sessions, Start};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use super::LIMIT;
 use super::common::{data_dir, lab};
 
 const JOB: &str = "settle-invoices";
 const MOVES: usize = 25;
+/// One game in so many has a short lease, which runs out in real time. This is prime to the number of locks.
+const SHORT_LEASE_EVERY: u64 = 5;
+/// Such a game has only a few moves before and after that, and none of them waits for a timeout. So no other lease runs
+/// out by chance, even on a busy machine.
+const SHORT_LEASE_MS: u64 = 30_000;
+const SHORT_MOVES: usize = 12;
 
 /// The games mostly wait for timeouts.
 const AT_A_TIME: usize = 6;
@@ -61,7 +70,7 @@ async fn play_all(seeds: impl Iterator<Item = u64>) {
     let sessions = Sessions::new(lab.clone(), archive.clone(), Limits { sessions: AT_A_TIME, ..Limits::default() });
     let play = async |seed: u64| {
         let mut game = Box::pin(Game::begin(&sessions, seed)).await;
-        let played = AssertUnwindSafe(Box::pin(game.play(&lab, &archive))).catch_unwind().await;
+        let played = AssertUnwindSafe(Box::pin(game.play(&lab, &archive, &sessions))).catch_unwind().await;
         game.live.close().await;
         let panic = played.err()?;
         let why = panic.downcast_ref::<String>().map_or("see above", String::as_str);
@@ -92,25 +101,43 @@ impl Game {
             guard: Some(guard.copied().into_iter().collect()),
             retry: Some(random.random_bool(0.6)),
             work_ms: Some(if random.random_bool(0.15) { 300_000 } else { 20 }),
+            lease_ms: (seed.is_multiple_of(SHORT_LEASE_EVERY) && lock_of(seed).has_lease).then_some(SHORT_LEASE_MS),
             ..SetupChange::default()
         };
         let transcript = vec![to_toml_inline(&Action::Set(set.clone()))];
         let live = sessions.start(&format!("learner-{seed}"), Start { set, ..Start::default() }).await.unwrap();
-        Game { live, random, transcript, events: Vec::new(), index: Index::default(), state: RunState::default() }
+        Game { transcript, ..Game::on(live, random) }
     }
 
-    async fn play(&mut self, lab: &Lab, archive: &RunArchive) {
+    fn on(live: Arc<LiveSession>, random: StdRng) -> Game {
+        Game {
+            live,
+            random,
+            transcript: Vec::new(),
+            events: Vec::new(),
+            index: Index::default(),
+            state: RunState::default(),
+        }
+    }
+
+    async fn play(&mut self, lab: &Lab, archive: &RunArchive, sessions: &Sessions) {
         let _watching = self.live.watch();
         self.receive();
-        let undone = [self.random.random_range(0..MOVES), MOVES - 1];
-        for number in 0..MOVES {
+        let moves = if self.has_short_lease() { SHORT_MOVES } else { MOVES };
+        let undone = [self.random.random_range(0..moves), moves - 1];
+        for number in 0..moves {
+            if self.has_short_lease() && number == undone[0] {
+                self.think().await;
+            }
             let action = self.choose();
             if undone.contains(&number) { self.make_twice(&action).await } else { self.make(&action).await }
         }
         let shown = self.picture_at_rest().await;
         let film = self.film();
         let file = self.live.scenario().to_toml();
-        self.live.close().await;
+        let link = self.live.decision_summary().await.address;
+
+        Box::pin(self.follow(sessions, &link)).await.assert_is("the link", &shown);
 
         let stored = archive.log(&self.live.id()).await.unwrap().after(0);
         let stored: Vec<Event> = stored.iter().map(|event| Event::clone(event)).collect();
@@ -127,6 +154,30 @@ impl Game {
         let replayed = Box::pin(run(lab, &scenario, None)).await;
         assert_eq!(replayed.outcome, Outcome::Held, "{file}");
         assert_same("the saved file", &shown.outcomes, &outcomes(&replayed.verdict));
+    }
+
+    fn has_short_lease(&self) -> bool {
+        self.state.setup.lease_ms == SHORT_LEASE_MS
+    }
+
+    /// Does nothing until all leases have run out. etcd looks for them twice a second.
+    async fn think(&mut self) {
+        self.transcript.push("Think".to_owned());
+        sleep(Duration::from_millis(SHORT_LEASE_MS + 2000)).await;
+        self.picture_at_rest().await;
+    }
+
+    /// Opens a link to moves, which ends this game's session.
+    async fn follow(&self, sessions: &Sessions, link: &str) -> Picture {
+        let query: BTreeMap<_, _> = url::form_urlencoded::parse(link.split_once('?').unwrap().1.as_bytes()).collect();
+        let (setup, moves) = parse_address(&query["setup"], &query["do"]).expect("the link is refused");
+        let mut other = Game::on(sessions.replace(self.live.owner(), setup).await.unwrap(), StdRng::seed_from_u64(0));
+        let _watching = other.live.watch();
+        let is_played = other.live.play(moves.into_iter().map(Decision::listed).collect()).await;
+        let picture = other.picture_at_rest().await;
+        other.live.close().await;
+        assert!(is_played, "a move of the link fails: {:?}", other.state.trouble);
+        picture
     }
 
     /// Picks a kind of control by its weight, and then one of those that are enabled.
@@ -149,7 +200,7 @@ impl Game {
             (2, on_cards(controls::crash_or_start)),
             (3, controls::pass_lease(run).into_iter().collect()),
             (5, next_tick),
-            (9, vec![from_menu(&mut self.random, entries)]),
+            (if self.has_short_lease() { 0 } else { 9 }, vec![from_menu(&mut self.random, entries)]),
         ];
         let enabled = kinds.iter().filter(|(_, actions)| !actions.is_empty());
         let lots = enabled.flat_map(|(weight, actions)| std::iter::repeat_n(actions, *weight)).collect();
@@ -171,16 +222,18 @@ impl Game {
         }
     }
 
-    /// Makes a move, undoes it, and makes it again.
+    /// Makes a move, undoes it, and makes it again. With a short lease it undoes twice, to show that no time gets lost.
     async fn make_twice(&mut self, action: &Action) {
         let before = self.picture_at_rest().await;
         self.make(action).await;
         let after = self.picture_at_rest().await;
-        self.transcript.push("Undo".to_owned());
-        timeout(LIMIT, Box::pin(self.live.undo())).await.expect("Undo hangs").expect("Undo fails");
-        self.picture_at_rest().await.assert_is("Undo", &before);
-        self.make(action).await;
-        self.picture_at_rest().await.assert_is("the same move", &after);
+        for _ in 0..if self.has_short_lease() { 2 } else { 1 } {
+            self.transcript.push("Undo".to_owned());
+            timeout(LIMIT, Box::pin(self.live.undo())).await.expect("Undo hangs").expect("Undo fails");
+            self.picture_at_rest().await.assert_is("Undo", &before);
+            self.make(action).await;
+            self.picture_at_rest().await.assert_is("the same move", &after);
+        }
     }
 
     fn receive(&mut self) {

@@ -270,6 +270,24 @@ async fn an_idle_lab_pauses_and_a_closed_one_continues_with_its_setup() {
 }
 
 #[tokio::test]
+async fn an_undo_waits_for_its_turn_to_start_stores() {
+    let data = data_dir();
+    let config = engine::lab::LabConfig { starts_at_once: Some(1), ..crate::common::config(data.path()) };
+    let began = std::time::Instant::now();
+    let lab = engine::lab::Lab::open(config).await.unwrap();
+    let (sessions, _) = sessions(&lab, Limits::default());
+    let live = sessions.open_by_hand(OWNER).await.unwrap();
+    live.act(Action::Pause(vec!["A".to_owned()])).await.unwrap();
+    let turn = lab.starts.turn(engine::starts::Urgency::Background).await;
+    let mut undo = Box::pin(live.undo());
+    assert!(tokio::time::timeout(3 * began.elapsed(), &mut undo).await.is_err());
+    drop(turn);
+    assert_eq!(undo.await.unwrap().count, 0);
+    sessions.close_all().await;
+    lab.close().await;
+}
+
+#[tokio::test]
 async fn an_undo_that_fails_changes_nothing() {
     let data = data_dir();
     let lab = lab(data.path()).await;

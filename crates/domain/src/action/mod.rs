@@ -131,6 +131,11 @@ pub enum Action {
 }
 
 impl Action {
+    /// Whether the action only lets a given time pass.
+    pub fn is_time(&self) -> bool {
+        matches!(self, Action::Elapse { .. } | Action::Wait(Wait::Ms(_)))
+    }
+
     /// The action's name in scenario files.
     pub fn name(&self) -> &'static str {
         self.describe().name

@@ -433,6 +433,10 @@ pub enum Kind {
     },
     /// The run is left as it stands. The processes that exit from here on do so only for that reason.
     BrokenOff,
+    /// A lease or a job ran out in real time before the learner's next move. A replay takes `action` in place of that time.
+    TimePassed {
+        action: Action,
+    },
 }
 
 impl Kind {

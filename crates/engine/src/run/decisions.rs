@@ -29,14 +29,44 @@ pub struct Decisions {
 #[derive(Clone, Debug)]
 pub struct Decision {
     pub action: Action,
-    /// The state of the run just before the action.
+    pub cue: Cue,
+}
+
+/// What the player waits for before it takes an action.
+#[derive(Clone, Debug)]
+pub enum Cue {
+    /// Nothing, because the action is new, or its script has waits of its own.
+    Now,
+    /// The replies to the previous action, so that requests reach the stores in their original order.
+    Replies,
+    /// The same, for an action that stands for time which passed between two moves. Undo does not stop there.
+    Time,
+    /// The run must stand as it did when the action was first taken.
+    Recorded(Recorded),
+}
+
+#[derive(Clone, Debug)]
+pub struct Recorded {
     pub before: Position,
-    /// The learner's thinking time: from the end of the previous action to the start of this one.
+    /// From the end of the previous action to the start of this one.
     pub thinking_time: Duration,
-    /// How long the action took.
-    pub took: Duration,
-    /// The fire time of the newest slot after the action. An undo gives the ticks the same times again.
+    /// The fire time of the newest slot after the action. A replay gives the ticks the same times again.
     pub newest_fire_ms: i64,
+}
+
+impl Decision {
+    pub fn now(action: Action) -> Decision {
+        Decision { action, cue: Cue::Now }
+    }
+
+    /// An action from a link or a stored puzzle, which do not say where the run stood.
+    pub fn listed(action: Action) -> Decision {
+        Decision { cue: if action.is_time() { Cue::Time } else { Cue::Replies }, action }
+    }
+
+    pub fn is_move(&self) -> bool {
+        !matches!(self.cue, Cue::Time)
+    }
 }
 
 /// The state that a replay waits for before it repeats an action. It records the gate of each waiting replica,
@@ -71,12 +101,8 @@ impl Position {
 
     /// Whether the run, whose current state is `now`, has reached this recorded state.
     pub fn is_reached(&self, now: &Position) -> bool {
-        self.lagging(now).next().is_none() && !self.awaits_expiry(now) && now.payments == self.payments
-    }
-
-    /// Whether a lease that had run out is still held in state `now`.
-    pub fn awaits_expiry(&self, now: &Position) -> bool {
-        self.lock == LockState::Expired && now.lock == LockState::Held
+        let awaits_expiry = self.lock == LockState::Expired && now.lock == LockState::Held;
+        self.lagging(now).next().is_none() && !awaits_expiry && now.payments == self.payments
     }
 
     /// The replicas that, in state `now`, are not yet stopped at their recorded gates.
@@ -92,7 +118,13 @@ impl Decisions {
     }
 
     pub fn undoable(&self) -> usize {
-        self.made.len().saturating_sub(self.opening)
+        self.made[self.opening..].iter().filter(|decision| decision.is_move()).count()
+    }
+
+    /// The move that is `count` moves back, and all that came before it.
+    pub fn before(&self, count: usize) -> Option<(&Decision, &[Decision])> {
+        let mut moves = (self.opening..self.made.len()).filter(|at| self.made[*at].is_move());
+        self.made[..=moves.nth_back(count.checked_sub(1)?)?].split_last()
     }
 
     /// Builds a relative URL that replays the learner's moves.
@@ -182,18 +214,6 @@ mod tests {
         Action::Advance(Advance { replica: vec![name.to_owned()], until: None, limit_ms: 2500 })
     }
 
-    fn made(actions: &[Action]) -> Vec<Decision> {
-        let (before, thinking_time, took) = (Position::default(), Duration::ZERO, Duration::ZERO);
-        let of = |action: &Action| Decision {
-            action: action.clone(),
-            before: before.clone(),
-            thinking_time,
-            took,
-            newest_fire_ms: 0,
-        };
-        actions.iter().map(of).collect()
-    }
-
     #[test]
     fn a_url_parses_back_to_the_same_moves() {
         let mut from = Setup { strategy: "redis-set-nx/look-then-take".into(), ..Setup::default() };
@@ -202,7 +222,8 @@ mod tests {
         from.lease_ms = 600_000;
         let fire = Action::Fire(Fire { schedule: "settle-invoices".to_owned(), to: None, again: false });
         let actions = [fire, step("A"), step("B"), Action::Pause(vec!["A".to_owned()]), Action::Elapse { ms: 600_000 }];
-        let address = Decisions { opening: 0, from: from.clone(), made: made(&actions) }.address();
+        let address =
+            Decisions { opening: 0, from: from.clone(), made: actions.clone().map(Decision::now).into() }.address();
         let text = address.replace('+', " ");
         let mut bytes = Vec::new();
         let mut rest = text.as_bytes();

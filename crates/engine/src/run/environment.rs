@@ -62,7 +62,18 @@ pub struct Plan {
 
 /// A handle to a run's stores, replicas, links and event log. Cheap to clone.
 #[derive(Clone)]
-pub struct Environment(Arc<EnvironmentParts>);
+pub struct Environment {
+    parts: Arc<EnvironmentParts>,
+    /// Set in a handle that repeats a move of an earlier run.
+    pub(super) hurry: Option<Hurry>,
+}
+
+/// Nobody wants to see a repeated move take its time.
+#[derive(Clone, Copy)]
+pub(super) struct Hurry {
+    /// The time of the slot that the move has fired, or else of the newest one before it.
+    pub fire_ms: i64,
+}
 
 /// The parts of an environment. `Environment` dereferences to this type.
 pub struct EnvironmentParts {
@@ -103,10 +114,6 @@ pub struct MutableState {
     pub fired: BTreeMap<String, Slot>,
     /// The fire time of the newest slot, in Unix milliseconds. Keeps the fire times of new slots unique.
     pub newest_fire_ms: i64,
-    /// The fire time of the next new slot, if that repeats a slot of an earlier run.
-    pub(super) repeated_fire_ms: Option<i64>,
-    /// Whether the steps are repeated for an undo, so that nobody wants to see them take their time.
-    pub(super) is_hurried: bool,
     /// For each attempt, the number of the latest gate hit from which it was told to resume.
     pub passed: BTreeMap<AttemptId, u64>,
     /// Offsets of the replicas' wall clocks in milliseconds. Replicas without an entry use the machine's time.
@@ -131,8 +138,6 @@ impl MutableState {
             fired: BTreeMap::new(),
             killed: BTreeMap::new(),
             newest_fire_ms: 0,
-            repeated_fire_ms: None,
-            is_hurried: false,
             passed: BTreeMap::new(),
             clocks: BTreeMap::new(),
             elapsed_ms: 0,
@@ -147,7 +152,7 @@ impl MutableState {
 impl Deref for Environment {
     type Target = EnvironmentParts;
     fn deref(&self) -> &EnvironmentParts {
-        &self.0
+        &self.parts
     }
 }
 
@@ -196,7 +201,7 @@ impl Environment {
             adapters,
         );
         let state = Mutex::new(MutableState::new(id, setup, catalog));
-        Ok(Environment(Arc::new(EnvironmentParts {
+        let parts = Arc::new(EnvironmentParts {
             recorder,
             state_watch,
             arena,
@@ -210,7 +215,8 @@ impl Environment {
             plan,
             state,
             log_writers,
-        })))
+        });
+        Ok(Environment { parts, hurry: None })
     }
 
     /// Starts all replicas of a set-up and returns when they are ready.
@@ -228,7 +234,7 @@ impl Environment {
 
     /// Ends a fault as soon as `is_over` turns true. The waiting does not keep the run alive.
     pub(super) fn end_fault_when(&self, what: Fault, mut is_over: watch::Receiver<bool>) {
-        let parts = Arc::downgrade(&self.0);
+        let parts = Arc::downgrade(&self.parts);
         tokio::spawn(async move {
             if is_over.wait_for(|is_over| *is_over).await.is_ok()
                 && let Some(parts) = parts.upgrade()
@@ -240,7 +246,7 @@ impl Environment {
 
     /// Returns a function that logs a fault without duration. It does not keep the run alive.
     pub(super) fn instant_fault_logger(&self, what: Fault) -> impl FnOnce() + use<> {
-        let parts = Arc::downgrade(&self.0);
+        let parts = Arc::downgrade(&self.parts);
         move || {
             if let Some(parts) = parts.upgrade() {
                 parts.begin_fault(what.clone(), crate::clock::now_us(), None);

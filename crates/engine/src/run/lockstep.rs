@@ -38,7 +38,7 @@ pub(super) async fn come_to_rest(env: &Environment) {
         tracing::warn!("a step ended before its run had come to rest");
     }
     // A payment has no timeout, so its delay decides nothing.
-    let is_hurried = env.state().is_hurried;
+    let is_hurried = env.hurry.is_some();
     env.links.lift_delays(|to| is_hurried && to == Endpoint::Bank);
 }
 
@@ -51,7 +51,7 @@ pub(super) async fn wait_for_answers(env: &Environment, names: &[String]) {
 
 async fn answers_of(env: &Environment, name: &str) {
     let setup = env.state().setup.of_replica(name);
-    let is_hurried = env.state().is_hurried;
+    let is_hurried = env.hurry.is_some();
     let needs_no_time = |run: &RunState| {
         View::of(run, name, &setup).is_none_or(|view| view.is_answered() || (is_hurried && view.can_only_time_out()))
     };

@@ -124,10 +124,13 @@ impl Recorder {
         self.record(clock::now_us(), None, Source::Runner, kind)
     }
 
-    /// Appends this log to that of `old`, with `undone` in the place of `began`, and goes on writing there. Nothing that
-    /// `old` records from now on reaches that log.
-    pub fn take_over(&self, old: &Recorder) {
-        let kept = std::mem::take(&mut *old.log.lock().unwrap_or_else(PoisonError::into_inner));
+    /// Returns the log. Nothing that is recorded from now on reaches it.
+    pub fn detach(&self) -> Arc<Log> {
+        std::mem::take(&mut *self.log.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// Appends this log to `kept`, with `undone` in the place of `began`, and goes on writing there.
+    pub fn take_over(&self, kept: Arc<Log>) {
         let mut log = self.log.lock().unwrap_or_else(PoisonError::into_inner);
         for event in log.after(0) {
             let kind = match event.kind.clone() {

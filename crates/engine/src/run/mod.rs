@@ -12,7 +12,7 @@
 //! | [`actions`] | executes the steps of a scenario and the clicks in the lab, one file per action |
 //! | [`runner`] | runs scenario files, for `aegis run` and other callers |
 //! | `promises` | checks the promises that a scenario expects of an own lock |
-//! | [`decisions`], [`undo`] | record the learner's actions, and undo the last one |
+//! | [`decisions`], [`player`] | list the learner's moves; make them, and make them again |
 //! | `lockstep` | brings a run that is played by hand to rest after each step |
 //! | [`log`] | the event log in memory |
 //! | [`state`] | the current state of a run, computed from its log |
@@ -52,6 +52,7 @@ mod log_writers;
 pub mod observer;
 mod open;
 pub mod outsider;
+pub mod player;
 mod pooler;
 pub mod postgres_pair;
 mod promises;
@@ -64,6 +65,5 @@ pub mod state;
 pub mod state_watch;
 pub mod store_faults;
 pub mod traffic;
-pub mod undo;
 
 pub use error::ActError;

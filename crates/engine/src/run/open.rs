@@ -50,9 +50,9 @@ impl Environment {
     }
 
     /// Starts the same run once more, with stores, replicas and a log of its own.
-    pub async fn open_again(&self, lab: &Lab, setup: Setup) -> Result<Environment, ActError> {
+    pub async fn open_again(&self, lab: &Lab, setup: Setup, reservation: Reservation) -> Result<Environment, ActError> {
         let id = self.state().id.clone();
-        Box::pin(Environment::open(lab, Plan { id, setup, ..self.plan.clone() })).await
+        Box::pin(Environment::open_reserved(lab, Plan { id, setup, ..self.plan.clone() }, reservation)).await
     }
 
     async fn start_processes(&self, setup: &Setup) -> Result<(), ActError> {

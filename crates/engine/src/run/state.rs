@@ -9,6 +9,7 @@ mod adapters;
 mod callers;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
+use std::ops::Range;
 
 use domain::action::Action;
 use domain::event::{
@@ -53,6 +54,10 @@ pub struct RunState {
     pub timer_slots: BTreeMap<String, Slot>,
     /// How many effects the sink has accepted.
     pub payments: usize,
+    /// When a store last answered a renewal.
+    pub renewed_us: u64,
+    /// From when to when the attempt that last reached a gate was on its way there.
+    pub last_way_us: Range<u64>,
     setup: Setup,
     is_live: bool,
     /// The number of gate stops so far. Gives each stop a unique id, because an attempt may stop at the same
@@ -122,6 +127,8 @@ pub struct AttemptState {
     /// The gates at which the attempt is stopped, oldest first, each with the stop's id. There can be two,
     /// because lease renewal runs concurrently and has its own gate.
     pub at: VecDeque<(Gate, u64)>,
+    /// When the attempt last passed a gate.
+    passed_us: Option<u64>,
     /// How long the attempt's work takes, in microseconds.
     work_us: u64,
     /// When the job is due to finish, as an event timestamp in microseconds. `None` if the job is not running.
@@ -143,6 +150,8 @@ impl AttemptState {
 #[derive(Clone, Debug, Default)]
 pub struct ObservedLock {
     pub state: LockState,
+    /// Since when the lock has been in this state.
+    pub since_us: u64,
     /// The attempt that holds the lock. `None` if there is no holder, or the holder is unknown.
     pub owner: Option<AttemptId>,
 }
@@ -237,7 +246,9 @@ impl RunState {
                 }
             }
             Kind::StoreSays { lock, state, owner, .. } => {
-                self.locks.insert(lock.clone(), ObservedLock { state: *state, owner: owner.clone() });
+                let before = self.locks.get(lock).filter(|before| before.state == *state);
+                let since_us = before.map_or(event.at_us, |before| before.since_us);
+                self.locks.insert(lock.clone(), ObservedLock { state: *state, since_us, owner: owner.clone() });
             }
             Kind::MarkedDone { slot, .. } => {
                 let plans = self.replicas.values_mut().filter_map(|replica| replica.retries.get_mut(slot));
@@ -315,6 +326,9 @@ impl RunState {
             Kind::Answered { lock, command, name, reply, .. } => {
                 replica.commands.remove(&(lock.clone(), *command));
                 let is_unanswered = matches!(reply, Reply::Unknown | Reply::NotSent);
+                if !is_unanswered && name.known() == Some(CommandName::Renew) {
+                    self.renewed_us = event.at_us;
+                }
                 replica.unanswered += u32::from(is_unanswered);
                 replica.last_unanswered = name.known().filter(|_| is_unanswered);
             }
@@ -351,8 +365,12 @@ impl RunState {
         let end_if_long =
             |ms: u64| (ms > SHORT_WAIT_MS).then(|| (event.at_us / 1000 + replica.clocks.1).saturating_add(ms));
         match &event.kind {
-            Kind::GateReached { gate, .. } => attempt.at.push_back((gate.clone(), self.gates)),
+            Kind::GateReached { gate, .. } => {
+                attempt.at.push_back((gate.clone(), self.gates));
+                self.last_way_us = attempt.passed_us.unwrap_or(event.at_us)..event.at_us;
+            }
             Kind::GatePassed { gate, .. } => {
+                attempt.passed_us = Some(event.at_us);
                 if let Some(place) = attempt.at.iter().position(|(at, _)| at == gate) {
                     attempt.at.remove(place);
                 }

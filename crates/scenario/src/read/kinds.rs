@@ -54,6 +54,7 @@ pub(super) const KINDS: &[(&str, &[&str])] = &[
     ("marked_done", &["attempt", "slot"]),
     ("undone", &["wall_ms", "setup", "catalog"]),
     ("broken_off", &[]),
+    ("time_passed", &["action"]),
 ];
 
 /// The fields of a kind of event. `None` if the kind does not exist.

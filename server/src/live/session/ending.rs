@@ -43,8 +43,8 @@ impl LiveSession {
     pub(in crate::live) async fn make_way(&self) {
         self.ending.cancel();
         let mut history = self.history.lock().await;
-        let opening = history.decisions.opening;
-        history.is_worth_storing = opening == 0 || history.step as usize > opening;
+        let opening = history.player.decisions.opening;
+        history.is_worth_storing = opening == 0 || history.player.step as usize > opening;
         drop(history);
         self.close().await;
     }
@@ -58,8 +58,8 @@ impl LiveSession {
     pub(in crate::live) async fn end(&self, why: EndReason) {
         self.ending.cancel();
         // Wait for the cancelled action to release the `history` mutex.
-        let history = self.history.lock().await;
-        if self.log().is_ended() {
+        let mut history = self.history.lock().await;
+        if std::mem::replace(&mut history.has_ended, true) {
             return;
         }
 
@@ -67,7 +67,10 @@ impl LiveSession {
         if self.tag.is_none() || course::lesson::puzzle::is_tag(self.tag()) {
             self.env().recorder.note(Kind::BrokenOff);
         }
-        self.env().end(why).await;
+        // The stores may have been closed already, to make room for others.
+        if !self.log().is_ended() {
+            self.env().end(why).await;
+        }
         let Some(shared) = self.shared.upgrade() else { return };
         let journal = self.journal().take();
         if history.is_worth_storing {

@@ -22,12 +22,15 @@ pub(super) struct Game {
     /// The run in which the moves were last played. Empty if they are new.
     pub run: String,
     pub moves: Vec<Move>,
+    /// The time that has passed between moves, each with its place among all actions of the run.
+    pub times: Vec<(usize, Action)>,
     pub round: Round,
     /// The ids of the ways that the learner has found, and of those that "Show me" has played.
     found: BTreeSet<String>,
     shown: BTreeSet<String>,
     /// The moves that last reached the goal.
     winning: Vec<Move>,
+    winning_times: Vec<(usize, Action)>,
     has_seen_remedy: bool,
 }
 
@@ -39,6 +42,7 @@ enum Sequel {
 impl Game {
     pub fn begin(&mut self, round: Round, moves: Vec<Move>) {
         self.run.clear();
+        self.times = if round == Round::Remedy { self.winning_times.clone() } else { Vec::new() };
         self.round = round;
         self.moves = moves;
     }
@@ -96,6 +100,7 @@ impl Game {
                 let ways = if self.round == Round::Own { &mut self.found } else { &mut self.shown };
                 ways.insert((*way).to_owned());
                 self.winning.clone_from(&self.moves);
+                self.winning_times.clone_from(&self.times);
             }
             Standing::Prevented(_) => self.has_seen_remedy = true,
             Standing::Open | Standing::OtherHarm(_) | Standing::DeadEnd(_) => {}
@@ -116,13 +121,19 @@ impl Game {
         if let Some(remedy) = self.remedy(puzzle) {
             setup.guard = vec![remedy.guard];
         }
-        let actions = puzzle.opening().into_iter().chain(self.actions().cloned());
+        let mut actions: Vec<Action> = puzzle.opening().into_iter().chain(self.actions().cloned()).collect();
+        for (place, time) in &self.times {
+            // After an Undo that failed, the last ones may belong to a move that is gone.
+            if *place <= actions.len() {
+                actions.insert(*place, time.clone());
+            }
+        }
         Scenario {
             name: puzzle.id.to_owned(),
             title: self.title(puzzle).to_owned(),
             timed: false,
             setup,
-            steps: actions.map(|action| Step { span: 0..0, action }).collect(),
+            steps: actions.into_iter().map(|action| Step { span: 0..0, action }).collect(),
             expect: Expect::default(),
             homework: None,
         }

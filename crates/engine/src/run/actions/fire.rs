@@ -34,7 +34,7 @@ pub(super) async fn run(env: &Environment, fire: &Fire) -> Result<(), ActError> 
 
 /// The stage names a tick by its second, so two ticks that a learner fires must not share one.
 async fn wait_for_a_new_second(env: &Environment) {
-    if env.is_live() && env.is_in_lockstep() && !env.state().is_hurried {
+    if env.is_live() && env.is_in_lockstep() && env.hurry.is_none() {
         let next_second_ms = (env.state().newest_fire_ms / 1000 + 1) * 1000;
         let left_ms = (next_second_ms - super::time::now_ms(env)).clamp(0, 1000);
         sleep(Duration::from_millis(left_ms.unsigned_abs())).await;
@@ -54,7 +54,8 @@ fn new_slot(env: &Environment, fire: &Fire) -> Result<Slot, ActError> {
         let existing = state.catalog.iter().map(|schedule| schedule.name.clone()).collect();
         return Err(ActError::NoSchedule { name: fire.schedule.clone(), known_names: existing });
     }
-    let next = state.repeated_fire_ms.take().unwrap_or(now_ms.max(state.newest_fire_ms) + 1);
+    let repeated_ms = env.hurry.map(|hurry| hurry.fire_ms).filter(|fire_ms| *fire_ms > state.newest_fire_ms);
+    let next = repeated_ms.unwrap_or(now_ms.max(state.newest_fire_ms) + 1);
     // Avoid whole seconds: timers fire at those times, so this slot could be identical to a timer's slot.
     state.newest_fire_ms = if next % 1_000 == 0 { next + 1 } else { next };
     let slot = Slot { schedule: fire.schedule.clone(), fire_ms: state.newest_fire_ms };

@@ -3,8 +3,8 @@
 //!
 //! - A fault on a replica becomes a fault on the replica with the same role, such as the lock's holder (see
 //!   `domain::role`).
-//! - If a lease expired before the next action, the scenario waits for the expiry. If work ended, it waits as long as
-//!   the work took.
+//! - Time that was recorded as a move becomes that move. Runs on timers and logs of earlier releases have no such
+//!   moves. There, the scenario waits for a lease that expired before the next action, and for work that ended.
 //! - Single-stepping becomes "advance to this gate", because the number of gates depends on the strategy.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -46,6 +46,12 @@ pub(super) fn steps(events: &[&Event], setup: &Setup, refused: &BTreeSet<u32>) -
             // Measure the first wait from when the replicas are ready, so that it excludes their start-up time.
             Kind::Ready if writer.steps.is_empty() => writer.since_us = event.at_us,
             Kind::StepBegan { step, action } if !refused.contains(step) => writer.take(nth, action),
+            Kind::TimePassed { action } => {
+                // The action stands for all that time, so nothing else must wait for it.
+                writer.since_us = event.at_us;
+                writer.steps.extend(writer.settles.then_some(Action::Wait(Wait::Ms(SETTLE_US / 1000))));
+                writer.take(nth, action);
+            }
             Kind::StepEnded { .. } => writer.since_us = event.at_us,
             Kind::SlotDue { slot, by_timer: true, .. } => {
                 // Every replica logs its own `slot_due` event. Emit a single `fire` step for all of them.

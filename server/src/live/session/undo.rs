@@ -1,0 +1,137 @@
+//! Takes moves back by making the earlier ones again on new stores. The session changes over only if that has worked.
+//!
+//! A full shared Postgres has no room for new stores beside the old ones. The old ones are then closed first, and if the
+//! new ones fail, all moves are made once more.
+
+use std::sync::PoisonError;
+
+use domain::event::{EndReason, Kind};
+use domain::setup::{Gated, Setup};
+use engine::arena::budget::{Reservation, Room};
+use engine::run::connections::reserve_new;
+use engine::run::decisions::{Cue, Decision, short_form};
+use engine::run::error::ActError;
+use engine::run::player::Player;
+
+use super::{DecisionSummary, LiveSession};
+
+impl LiveSession {
+    /// Undoes the latest move and returns a summary of the remaining moves.
+    pub async fn undo(&self) -> Result<DecisionSummary, ActError> {
+        self.undo_actions(1).await
+    }
+
+    /// Undoes the latest `count` actions with a single replay. If that fails, the session stays as it is.
+    pub async fn undo_actions(&self, count: usize) -> Result<DecisionSummary, ActError> {
+        self.note_activity();
+        let mut history = self.history.lock().await;
+        if self.is_over() {
+            return Err(ActError::Ended);
+        }
+        if self.setup().gated == Gated::No {
+            return Err(ActError::BadValue("on timers there are no moves to undo; choose By hand first".to_owned()));
+        }
+        let decisions = history.player.decisions.clone();
+        let (undone, earlier) = decisions.before(count).ok_or(ActError::NothingToTakeBack)?;
+        let not_undone = |error: ActError| ActError::NotUndone(error.to_string());
+        let (connections, room) = self.reserve_successor(&self.setup()).await.map_err(not_undone)?;
+        let present = if room == Room::Instead { Some(self.park(&mut history.player).await) } else { None };
+        if let Err(error) = self.rebuild(&mut history.player, connections, earlier, &undone.cue).await {
+            if let Some(present) = present
+                && self.restore(&mut history.player, &present).await.is_err()
+            {
+                drop(history);
+                self.suspend().await;
+            }
+            return Err(if self.is_over() { ActError::Ended } else { not_undone(error) });
+        }
+        history.undo_count += 1;
+        let summary = DecisionSummary::of(&history.player.decisions, Some(short_form(&undone.action)));
+        self.publish_summary(summary.clone());
+        Ok(summary)
+    }
+
+    /// Closes the stores for the start of another session. If that succeeds, the caller must close this one.
+    pub(in crate::live) async fn yield_to<T>(
+        &self,
+        start: impl Future<Output = Result<T, ActError>>,
+    ) -> Result<T, ActError> {
+        let mut history = self.history.lock().await;
+        if self.is_over() || self.setup().gated == Gated::No {
+            // What timers have done cannot be made again.
+            drop(history);
+            self.suspend().await;
+            return start.await;
+        }
+        let present = self.park(&mut history.player).await;
+        let started = start.await;
+        if started.is_ok() {
+            self.give_up();
+        } else if self.restore(&mut history.player, &present).await.is_err() {
+            drop(history);
+            self.suspend().await;
+        }
+        started
+    }
+
+    pub(in crate::live) async fn reserve_successor(&self, setup: &Setup) -> Result<(Reservation, Room), ActError> {
+        let shared = self.shared.upgrade().ok_or(ActError::Ended)?;
+        reserve_new(&shared.lab, setup, Some(&self.env().reservation)).await
+    }
+
+    /// Closes the stores without a trace in the log. Returns where the run stood.
+    async fn park(&self, player: &mut Player) -> Cue {
+        let env = self.env();
+        player.record_time(&env);
+        let present = Cue::Recorded(player.present(&env));
+        self.parked_log.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert_with(|| env.recorder.detach());
+        env.recorder.note(Kind::BrokenOff);
+        env.end(EndReason::Closed).await;
+        present
+    }
+
+    async fn restore(&self, player: &mut Player, present: &Cue) -> Result<(), ActError> {
+        let restored = async {
+            let (connections, _) = self.reserve_successor(&self.setup()).await?;
+            self.rebuild(player, connections, &player.decisions.made.clone(), present).await
+        };
+        restored.await.inspect_err(|_| self.give_up())
+    }
+
+    /// Lets the parked log end with the closing of its stores.
+    fn give_up(&self) {
+        self.ending.cancel();
+        if let Some(log) = self.parked_log.lock().unwrap_or_else(PoisonError::into_inner).take() {
+            self.env().recorder.take_over(log);
+        }
+    }
+
+    async fn rebuild(
+        &self,
+        player: &mut Player,
+        connections: Reservation,
+        moves: &[Decision],
+        end: &Cue,
+    ) -> Result<(), ActError> {
+        let shared = self.shared.upgrade().ok_or(ActError::Ended)?;
+        let old = self.env();
+        let new = old.open_again(&shared.lab, player.decisions.from.clone(), connections).await?;
+        let repeated = self.ending.run_until_cancelled(Box::pin(player.repeat(&new, moves, end))).await;
+        match repeated.unwrap_or(Err(ActError::Ended)) {
+            Ok(successor) => *player = successor,
+            Err(error) => {
+                new.end(EndReason::Closed).await;
+                return Err(error);
+            }
+        }
+        {
+            let mut parked = self.parked_log.lock().unwrap_or_else(PoisonError::into_inner);
+            new.recorder.take_over(parked.take().unwrap_or_else(|| old.recorder.detach()));
+            *self.lock_env() = new;
+        }
+        if !old.recorder.log().is_ended() {
+            old.end(EndReason::Closed).await;
+        }
+        Ok(())
+    }
+}
