@@ -63,6 +63,8 @@ pub struct PuzzleState {
     pub moves: Vec<(Option<String>, String)>,
     /// The actions of those moves, each as a line of a scenario file.
     pub actions: Vec<String>,
+    /// How many actions each move has.
+    pub action_counts: Vec<usize>,
     /// The events that the board does not have yet, packed.
     pub events: String,
 }

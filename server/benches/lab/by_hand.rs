@@ -21,7 +21,7 @@ const CLICK: &str = "const [button, done] = arguments, shown = new MessageChanne
     const before = caption(), began = performance.now();
     shown.port1.onmessage = () => done(performance.now() - began);
     const look = () => {
-      if (document.querySelector('.lab[data-ready]') && caption() !== before) shown.port2.postMessage(true);
+      if (caption() !== before) shown.port2.postMessage(true);
       else requestAnimationFrame(look);
     };
     document.querySelector(button).click();
@@ -46,12 +46,19 @@ pub async fn measure(data: PathBuf) -> Result<Vec<Figure>, Failure> {
     serve.end().await?;
     Ok(vec![
         figure("Step shows its first change", &steps, "200 ms", Duration::from_millis(200)),
-        figure("Undo shows the earlier picture", &undos, "1.5 s", Duration::from_millis(1500)),
+        figure("Undo shows the earlier picture", &undos, "100 ms", Duration::from_millis(100)),
     ])
 }
 
 async fn click(chrome: &Chrome, button: &str) -> Result<Duration, Failure> {
-    chrome.until(button, &format!("return hydrated() && !document.querySelector('{button}').ariaDisabled")).await;
+    chrome
+        .until(
+            button,
+            &format!(
+                "return document.querySelector('.lab[data-ready]') && !document.querySelector('{button}').ariaDisabled"
+            ),
+        )
+        .await;
     let ms = chrome.client.execute_async(CLICK, vec![button.into()]).await?;
     Ok(Duration::from_secs_f64(ms.as_f64().ok_or("the page gave no time")? / 1000.0))
 }

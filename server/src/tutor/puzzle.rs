@@ -208,6 +208,7 @@ impl Turn<'_> {
             text,
             moves: self.game.moves.iter().map(|one| (one.replica.clone(), one.label.clone())).collect(),
             actions: self.game.actions().map(short_form).collect(),
+            action_counts: self.game.moves.iter().map(|one| one.actions.len()).collect(),
             events: domain::packed::pack_text(&events),
             ..self.game.overview(self.puzzle)
         })

@@ -160,3 +160,34 @@ async fn small_windows_keep_the_state_machines_and_the_label_of_step() {
     }
     one.close().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn undo_shows_the_earlier_picture_before_the_server_answers() {
+    /// Holds each Undo back until the test calls `pass` or `refuse`.
+    const HOLD: &str = "const send = fetch;
+        window.fetch = request => !request.url.endsWith('/back') ? send(request) : new Promise(answer => {
+            window.pass = () => answer(send(request));
+            window.refuse = () => answer(Response.json({ detail: 'The stores are gone.' }, { status: 409 }));
+        })";
+    let lab = Served::start();
+    let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
+    one.to_lab(&lab).await;
+    one.script(HOLD).await;
+    one.press_by(".lab-crash").await;
+    one.reads(".lab-crash", "Start").await;
+    for (answer, crash, pause) in [("refuse()", "Start", "Pause"), ("pass()", "Crash", "Resume")] {
+        one.press_by(".lab-undo:not([aria-disabled])").await;
+        one.reads(".lab-crash", "Crash").await;
+        one.press_by(".lab-pause").await;
+        one.reads(".lab-said", "Your move waits").await;
+        one.script(answer).await;
+        one.until_ready().await;
+        one.reads(".lab-crash", crash).await;
+        one.reads(".lab-pause", pause).await;
+        if answer == "refuse()" {
+            one.reads(".notices", "The stores are gone.").await;
+        }
+    }
+    one.close().await;
+}

@@ -256,6 +256,7 @@ impl ViewState {
 
     /// Appends events to the log. Those that it has already are ignored.
     pub(super) fn extend(self, events: Vec<Event>) {
+        self.wind_to(u64::MAX);
         if events.last().is_some_and(|event| event.seq > self.last_seq()) {
             self.live.write().extend(&events);
             if self.peek(|run| run.ended.is_some()) {
@@ -263,6 +264,23 @@ impl ViewState {
             }
         }
         self.history.update_value(|history| events.into_iter().for_each(|event| history.push(event)));
+    }
+
+    /// Shows the run as it was before its latest `count` actions, while the server undoes them. 0 shows the present.
+    pub(super) fn show_before(self, count: usize) {
+        let seq = self.history.read_value().seq_before(count);
+        self.wind_to(seq.unwrap_or(u64::MAX));
+        self.follow();
+    }
+
+    fn wind_to(self, seq: u64) {
+        let history = self.history.read_value();
+        if self.log_complete.get_untracked()
+            && self.last_seq() <= history.len()
+            && self.last_seq() != seq.min(history.len())
+        {
+            self.live.set(history.at(seq));
+        }
     }
 
     /// The number of the last event of the run.

@@ -1,7 +1,7 @@
 //! An in-memory log that supports fast seeking. The run's state is checkpointed every 1,000 events. A seek replays
 //! events from the preceding checkpoint.
 
-use domain::event::Event;
+use domain::event::{Event, Kind, in_force};
 use film::Index;
 
 use super::RunState;
@@ -68,6 +68,20 @@ impl History {
         let from = run.seq as usize;
         run.extend(self.events.get(from..seq as usize).unwrap_or_default());
         run
+    }
+
+    /// The number of the last event before the latest `count` actions. Refused actions and time do not count.
+    pub fn seq_before(&self, count: usize) -> Option<u64> {
+        let mut refused = None;
+        let mut actions = in_force(&self.events).iter().rev().filter(|event| match &event.kind {
+            Kind::StepEnded { step: step @ 1.., problem: Some(_) } => {
+                refused = Some(step);
+                false
+            }
+            Kind::StepBegan { step: step @ 1.., action } => refused != Some(step) && !action.is_time(),
+            _ => false,
+        });
+        Some(actions.nth(count.checked_sub(1)?)?.seq - 1)
     }
 
     /// The number of the last event that happened at or before a time.

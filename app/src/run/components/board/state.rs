@@ -103,7 +103,16 @@ impl Board {
     pub fn undo(self) {
         if self.can_undo() {
             self.send(Command::Undo);
+            self.show_undos();
         }
+    }
+
+    /// Shows where the next Undos will lead.
+    fn show_undos(self) {
+        let commands = self.commands.get_untracked().into_iter().filter(|command| *command != Command::Look);
+        let undos = commands.take_while(|command| *command == Command::Undo).count();
+        let actions = self.latest.read_untracked().action_counts.iter().rev().take(undos).sum();
+        self.stage.show_before(actions);
     }
 
     fn pending(self) -> Option<Command> {
@@ -148,6 +157,9 @@ impl Board {
                 }
                 _ => {}
             }
+            if command == Command::Undo || untrack(|| self.pending()) == Some(Command::Undo) {
+                self.show_undos();
+            }
         }
     }
 
@@ -191,14 +203,10 @@ impl Board {
             stage.extend(events);
             stage.roll();
         }
-        match command {
-            Command::Undo => stage.follow(),
-            Command::ShowMe | Command::Sequel => {
-                stage.player.jump(stage.frame_of(answer.opening_seq).unwrap_or(0));
-                stage.player.pace.set(Pace::Reading);
-                reveal(".pz");
-            }
-            _ => {}
+        if matches!(command, Command::ShowMe | Command::Sequel) {
+            stage.player.jump(stage.frame_of(answer.opening_seq).unwrap_or(0));
+            stage.player.pace.set(Pace::Reading);
+            reveal(".pz");
         }
         if *self.latest.read() != answer {
             self.latest.set(answer);

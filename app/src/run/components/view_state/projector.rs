@@ -21,9 +21,12 @@ impl ViewState {
         let subject = self.subject.read_value();
         self.filmed_seq.set_value(run.seq);
         let history = self.history.read_value();
-        let Some(film) = Film::indexed(history.events(), history.index(), &focus, subject.ticks(&run)) else {
-            return false;
+        let film = if run.seq < history.len() {
+            Film::focused(&history.events()[..run.seq as usize], &focus, subject.ticks(&run))
+        } else {
+            Film::indexed(history.events(), history.index(), &focus, subject.ticks(&run))
         };
+        let Some(film) = film else { return false };
         self.ending.set(Ending::of(&film, &focus, &run, &subject));
         self.player.update(Show::of(film.clone()));
         self.film.set(Some(film));

@@ -1,5 +1,5 @@
 //! Loads the log, and sends the learner's moves. Loading, starting again and Undo replace what the page knows, so
-//! later clicks wait for them in order. No click is dropped, and none reaches a run that it was not meant for.
+//! later clicks wait for them in order. Only a failed Undo drops clicks, and none reaches a run that it was not meant for.
 
 use std::collections::VecDeque;
 
@@ -60,7 +60,15 @@ impl ViewState {
         if self.moves.read_untracked().moves > 0 {
             self.moves.write().moves -= 1;
             self.request(Request::Undo);
+            self.show_undos();
         }
+    }
+
+    /// Shows where the Undos at the head of the queue will lead.
+    fn show_undos(self) {
+        let count =
+            self.requests.read_untracked().iter().take_while(|request| matches!(request, Request::Undo)).count();
+        self.show_before(count);
     }
 
     /// Send an action to the run. Its results arrive on the event stream. A refusal is shown as a notice.
@@ -96,9 +104,11 @@ impl ViewState {
 
     /// What the learner is waiting for.
     pub(crate) fn busy_text(self) -> Option<&'static str> {
-        match self.requests.read().front()? {
+        let requests = self.requests.read();
+        let has_move = requests.iter().any(|request| matches!(request, Request::Move(..)));
+        match requests.front()? {
             Request::Start(_) => Some("Starting the replicas …"),
-            Request::Undo => Some("Taking that move back …"),
+            Request::Undo => has_move.then_some("Your move waits until the stores have gone back too …"),
             Request::Load | Request::Move(..) => None,
         }
     }
@@ -114,8 +124,13 @@ impl ViewState {
         if is_idle {
             spawn_local(async move {
                 while let Some(request) = self.requests.with_untracked(|requests| requests.front().cloned()) {
+                    let is_undo = matches!(request, Request::Undo);
                     self.send(request).await;
                     self.requests.write().pop_front();
+                    if is_undo {
+                        self.show_undos();
+                        self.count_moves();
+                    }
                 }
             });
         }
@@ -158,10 +173,12 @@ impl ViewState {
     }
 
     async fn take_back(self) -> Result<(), Notice> {
-        http::send("POST", &self.api("back"), Body::Empty).await?;
-        self.catch_up().await?;
-        self.follow();
-        Ok(())
+        let undone = http::send("POST", &self.api("back"), Body::Empty).await;
+        if undone.is_err() {
+            // Later clicks were meant for a position that has not come about.
+            self.requests.write().truncate(1);
+        }
+        undone.and(self.catch_up().await)
     }
 
     async fn start_again(self, start: &Start) -> Result<(), Notice> {
@@ -218,11 +235,12 @@ impl ViewState {
             return;
         }
         let moment = move || (self.id.get_untracked(), self.peek(|run| run.steps));
+        let is_undoing = move || self.requests.read_untracked().iter().any(|request| matches!(request, Request::Undo));
         let asked_at = moment();
         spawn_local(async move {
             // A failure needs no notice: the event stream reports a lost connection.
             let answer = http::json::<Option<_>>("GET", &self.api("moves"), Body::Empty).await;
-            if let Some(moves) = answer.ok().filter(|_| moment() == asked_at) {
+            if let Some(moves) = answer.ok().filter(|_| moment() == asked_at && !is_undoing()) {
                 self.moves.set(moves.unwrap_or_default());
             }
         });
