@@ -1,13 +1,17 @@
 //! Names and numbers that the event log, the strategies and the pages share. Each one prints and serialises as a short
 //! text, so that people can read a log.
 
+mod command_name;
+mod strategy_name;
+
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::event::CommandName;
+pub use command_name::{CommandName, LoggedName};
+pub use strategy_name::StrategyName;
 
 /// The error returned when an identifier fails to parse.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -34,6 +34,7 @@
 pub mod action;
 pub mod application;
 pub mod catalog;
+mod command;
 pub mod event;
 pub mod grading;
 pub mod guard;

@@ -10,14 +10,12 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde_json::{Map, Number, Value};
 
-use crate::event::Event;
-
 /// Packs a part of a log as bytes, which the browser copies into its program without decoding them as text.
-pub fn pack_events(events: &[&Event]) -> Vec<u8> {
+pub fn pack_events<E: BorshSerialize>(events: &[&E]) -> Vec<u8> {
     borsh::to_vec(events).unwrap_or_default()
 }
 
-pub fn unpack_events(bytes: &[u8]) -> Result<Vec<Event>> {
+pub fn unpack_events<E: BorshDeserialize>(bytes: &[u8]) -> Result<Vec<E>> {
     borsh::from_slice(bytes)
 }
 
@@ -128,7 +126,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::event::{Kind, Source};
+    use crate::event::{Event, Kind, Source};
     use crate::ids::Endpoint;
 
     #[test]
@@ -140,7 +138,7 @@ mod tests {
         let row = row.as_object().map(|fields| fields.clone().into_iter().collect());
         let kind = Kind::Row { table: "locks".to_owned(), key: "k".to_owned(), row };
         let event = Event { seq: 1, at_us: 2, until_us: Some(3), source: Source::Store(Endpoint::Postgres), kind };
-        assert_eq!(unpack_events(&pack_events(&[&event])).unwrap()[0], event);
+        assert_eq!(unpack_events::<Event>(&pack_events(&[&event])).unwrap()[0], event);
         let packed = pack_text(&vec![&event]);
         assert_eq!(unpack_text::<Vec<Event>>(&packed).unwrap(), [event]);
         assert!(unpack_text::<Vec<Event>>(&packed[..packed.len() - 4]).is_err(), "cut short");

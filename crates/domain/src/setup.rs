@@ -2,67 +2,20 @@
 //! that the action `set` may change while the run goes on.
 
 use borsh::{BorshDeserialize, BorshSerialize};
+mod minimum;
+
 use std::collections::BTreeMap;
-use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
 use crate::catalog::{self, CatalogError, Change, Schedule};
-use crate::event::CommandName;
 use crate::guard::Guard;
-use crate::ids::{Endpoint, Gate, SinkName};
+pub use crate::ids::StrategyName;
+use crate::ids::{CommandName, Endpoint, Gate, SinkName};
 use crate::incident::Incident;
-use crate::strategy::own::{self, Profile};
-use crate::strategy::{self, Info, LockAt};
-
-/// A strategy, with an optional variant: `pg-lease` or `pg-lease/no-owner-check`.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
-#[serde(from = "String", into = "String")]
-pub struct StrategyName {
-    pub strategy: String,
-    /// The name of the strategy's variant. Most variants are deliberately broken.
-    pub variant: Option<String>,
-}
-
-impl StrategyName {
-    /// For a user-supplied lock `own/NAME`, returns `NAME`.
-    pub fn own(&self) -> Option<&str> {
-        self.variant.as_deref().filter(|_| self.strategy == own::INFO.name)
-    }
-}
-
-impl fmt::Display for StrategyName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.variant {
-            None => f.write_str(&self.strategy),
-            Some(variant) => write!(f, "{}/{variant}", self.strategy),
-        }
-    }
-}
-
-impl From<String> for StrategyName {
-    fn from(text: String) -> Self {
-        match text.split_once('/') {
-            None => StrategyName { strategy: text, variant: None },
-            Some((strategy, variant)) => {
-                StrategyName { strategy: strategy.to_owned(), variant: Some(variant.to_owned()) }
-            }
-        }
-    }
-}
-
-impl From<&str> for StrategyName {
-    fn from(text: &str) -> Self {
-        text.to_owned().into()
-    }
-}
-
-impl From<StrategyName> for String {
-    fn from(name: StrategyName) -> String {
-        name.to_string()
-    }
-}
+use crate::strategy::own::Profile;
+use crate::strategy::{self, Info, LockAt, redlock};
+pub use minimum::MinimumError;
 
 /// How the handler reacts when it is asked to stop because the grant has expired.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default)]
@@ -528,4 +481,17 @@ pub struct SetupChange {
     pub node_timeout_ms: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub margin_ms: Option<u64>,
+}
+
+/// Returns how long a restarted Redis node must stay offline, in milliseconds. Under `redlock/delayed-restart`, this is
+/// long enough for all leases from before the restart to expire.
+pub fn restart_delay_ms(setup: &Setup) -> u64 {
+    let is_delayed = |name: &StrategyName| {
+        name.strategy == redlock::INFO.name && name.variant.as_deref() == Some(redlock::DELAYED_RESTART)
+    };
+    let delay_for = |replica: &String| {
+        let own = setup.of_replica(replica);
+        is_delayed(&own.strategy).then(|| own.lease_ms.saturating_add(own.margin_ms))
+    };
+    setup.replicas.iter().filter_map(delay_for).max().unwrap_or(0)
 }

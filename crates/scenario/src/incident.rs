@@ -6,8 +6,8 @@
 use domain::action::{Action, Fire, Links, Milestone, NodeAction, PostgresAction};
 use domain::ids::Endpoint;
 use domain::incident::Incident;
-use domain::setup::{Gated, Handler, Setup};
-use domain::strategy::{Info, LockAt, SYNC_STANDBY, restart_delay_ms};
+use domain::setup::{Gated, Handler, Setup, restart_delay_ms};
+use domain::strategy::{Info, LockAt, SYNC_STANDBY};
 
 use crate::{Expect, Scenario, Step};
 

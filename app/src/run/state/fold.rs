@@ -354,6 +354,6 @@ impl RunState {
     }
 
     fn has_epochs(&self) -> bool {
-        self.strategy().is_none_or(|info| info.has_epochs(&self.setup))
+        self.strategy().is_none_or(|info| info.has_epochs(self.setup.needs_epochs()))
     }
 }

@@ -3,7 +3,8 @@
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
-use crate::event::{CommandName, Param};
+use crate::command::Param;
+use crate::ids::CommandName;
 use crate::strategy::own::protocol;
 
 /// How long a script waits for an answer beyond the call's `wait_ms`. It then goes on without one.

@@ -5,8 +5,6 @@
 //! know. Replicas report what they believe, and stores report their contents. Sinks report the effects that they
 //! accepted, and links report the messages that they forwarded.
 
-mod command;
-mod command_name;
 mod effect;
 mod fault;
 mod kind;
@@ -20,8 +18,8 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
 pub use crate::catalog::Schedule;
-pub use command::{Binding, Param, Reply, StoreCommand};
-pub use command_name::{CommandName, LoggedName};
+pub use crate::command::{Binding, Param, Reply, StoreCommand};
+pub use crate::ids::{CommandName, LoggedName};
 pub use effect::{EffectAnswer, WorkEnd};
 pub use fault::Fault;
 pub use kind::{EndReason, Kind};

@@ -10,6 +10,7 @@
 
 mod attempt;
 mod fault;
+mod moves;
 mod process;
 mod report;
 

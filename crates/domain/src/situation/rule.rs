@@ -4,8 +4,7 @@ use super::predict::{ALIVE, RUNNING, of_replicas, of_store};
 use super::{Situation, Status};
 use crate::action::{Action, Direction, Links, NodeAction};
 use crate::ids::Endpoint;
-use crate::setup::{Gated, Setup};
-use crate::strategy::restart_delay_ms;
+use crate::setup::{Gated, Setup, restart_delay_ms};
 
 const ANY: &[Status] = &[Status::Running, Status::Paused, Status::Killed];
 

@@ -3,8 +3,7 @@
 
 use super::recipe::transitions;
 use super::{Anchor, Epochs, Info, LockAt, LockScope, Variant, epochs};
-use crate::event::CommandName;
-use crate::ids::Endpoint;
+use crate::ids::{CommandName, Endpoint};
 
 pub const OWN_KEY_UNCHECKED: &str = "own-key-unchecked";
 pub const HOST_LEASE: &str = "host-lease";

@@ -1,9 +1,8 @@
 //! Static facts about a strategy, which the web UI, the scenario parser and the lock observer need without running it.
 
 use super::listing::{self, Listing};
-use crate::event::{Binding, CommandName};
-use crate::ids::{Endpoint, LockName, Slot};
-use crate::setup::Setup;
+use crate::command::Binding;
+use crate::ids::{CommandName, Endpoint, LockName, Slot};
 
 #[derive(Clone, Copy, Debug)]
 pub struct Info {
@@ -143,12 +142,12 @@ impl Info {
         self.listings.iter().find(|(of, _)| *of == variant).map_or(listing::GENERAL, |(_, lines)| lines)
     }
 
-    /// Whether grants carry an epoch under this set-up.
-    pub fn has_epochs(&self, setup: &Setup) -> bool {
+    /// Whether grants carry an epoch. `are_needed` says whether a guard checks them.
+    pub fn has_epochs(&self, are_needed: bool) -> bool {
         match self.epochs {
             Epochs::None => false,
             Epochs::Granted => true,
-            Epochs::Minted | Epochs::Own => setup.needs_epochs(),
+            Epochs::Minted | Epochs::Own => are_needed,
         }
     }
 

@@ -6,8 +6,7 @@
 
 use super::recipe::transitions;
 use super::{Anchor, Epochs, Info, LockAt, LockScope, Variant, epochs};
-use crate::event::CommandName;
-use crate::ids::Endpoint;
+use crate::ids::{CommandName, Endpoint};
 
 pub const TRUSTS_TIMES: &str = "trusts-times";
 pub const HOST_IDENTITY: &str = "host-identity";

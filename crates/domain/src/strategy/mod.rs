@@ -2,22 +2,19 @@
 //! name, variants, transition table, commands and listing. That is all that the pages and the judge need. The state
 //! machines are in the crate `strategies`.
 
-use crate::setup::StrategyName;
+use crate::ids::StrategyName;
 
 pub mod epochs;
 mod info;
 mod labels;
 mod lease;
 pub mod listing;
-mod minimum;
 mod recipe;
 pub mod redis_keys;
 
 pub use info::{Commands, Epochs, Info, LockAt, LockScope, SYNC_STANDBY, Variant};
 pub use labels::label_in_words;
 pub use listing::{Anchor, Listing};
-pub use minimum::MinimumError;
-pub use redlock::restart_delay_ms;
 
 pub mod etcd_lease;
 pub mod k8s_lease;

@@ -3,8 +3,7 @@
 
 use super::recipe::transitions;
 use super::{Anchor, Epochs, Info, LockAt, LockScope, Variant, epochs};
-use crate::event::CommandName;
-use crate::ids::Endpoint;
+use crate::ids::{CommandName, Endpoint};
 
 pub const POOLED: &str = "pooled";
 pub const SHARED_SESSION: &str = "shared-session";

@@ -4,8 +4,7 @@
 
 use super::recipe::transitions;
 use super::{Anchor, Epochs, Info, LockAt, LockScope, Variant, epochs};
-use crate::event::CommandName;
-use crate::ids::Endpoint;
+use crate::ids::{CommandName, Endpoint};
 
 pub const LATEST_ONLY: &str = "latest-only";
 pub const BRPOP: &str = "brpop";

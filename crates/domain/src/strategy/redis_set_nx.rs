@@ -4,8 +4,7 @@
 //! A failover, a restart or a clock jump of the node can lose the key, and the lock with it.
 
 use super::{Anchor, Commands, Epochs, Info, LockAt, LockScope, Variant, epochs, redis_keys};
-use crate::event::CommandName;
-use crate::ids::Endpoint;
+use crate::ids::{CommandName, Endpoint};
 
 pub const WAIT_1: &str = "wait-1";
 pub const PLAIN_DEL: &str = "plain-del";

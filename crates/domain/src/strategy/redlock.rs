@@ -3,9 +3,7 @@
 //! the requests and the possible drift of the nodes' clocks. Otherwise it releases the key on every node.
 
 use super::{Anchor, Commands, Epochs, Info, LockAt, LockScope, Variant, epochs, redis_keys};
-use crate::event::CommandName;
-use crate::ids::Endpoint;
-use crate::setup::{Setup, StrategyName};
+use crate::ids::{CommandName, Endpoint};
 
 pub const DELAYED_RESTART: &str = "delayed-restart";
 pub const ELAPSED_UNCHECKED: &str = "elapsed-unchecked";
@@ -84,15 +82,3 @@ pub const INFO: Info = Info {
         ],
     )],
 };
-
-/// Returns how long a restarted Redis node must stay offline, in milliseconds. Under `redlock/delayed-restart`, this is
-/// long enough for all leases from before the restart to expire.
-pub fn restart_delay_ms(setup: &Setup) -> u64 {
-    let is_delayed =
-        |name: &StrategyName| name.strategy == INFO.name && name.variant.as_deref() == Some(DELAYED_RESTART);
-    let delay_for = |replica: &String| {
-        let own = setup.of_replica(replica);
-        is_delayed(&own.strategy).then(|| own.lease_ms.saturating_add(own.margin_ms))
-    };
-    setup.replicas.iter().filter_map(delay_for).max().unwrap_or(0)
-}

@@ -7,8 +7,7 @@
 
 use super::recipe::transitions;
 use super::{Anchor, Epochs, Info, LockAt, LockScope, Variant, epochs};
-use crate::event::CommandName;
-use crate::ids::Endpoint;
+use crate::ids::{CommandName, Endpoint};
 
 pub const CREATES_AGAIN: &str = "creates-again";
 pub const OLD_NODE: &str = "old-node";

@@ -226,7 +226,7 @@ impl RunState {
             Kind::Began { setup, .. } | Kind::Undone { setup, .. } | Kind::Set { setup, .. } => {
                 let info = setup.info(&setup.strategy);
                 self.lock_at = info.map_or(LockAt::Nowhere, |info| info.lock_at);
-                self.has_epochs = info.is_some_and(|info| info.has_epochs(setup));
+                self.has_epochs = info.is_some_and(|info| info.has_epochs(setup.needs_epochs()));
                 self.setup = (**setup).clone();
                 self.is_live |= matches!(event.kind, Kind::Began { is_live: Some(true), .. } | Kind::Undone { .. });
                 if matches!(event.kind, Kind::Set { .. }) {

@@ -79,8 +79,7 @@ mod tests {
     #[test]
     fn the_table_has_the_fields_of_every_kind() {
         let kinds = include_str!("../../../domain/src/event/kind.rs").split("pub enum Kind {").nth(1).unwrap();
-        let command =
-            include_str!("../../../domain/src/event/command.rs").split("pub struct StoreCommand {").nth(1).unwrap();
+        let command = include_str!("../../../domain/src/command.rs").split("pub struct StoreCommand {").nth(1).unwrap();
         let command = command.split("\n}").next().unwrap().lines();
         let of_command: Vec<&str> =
             command.filter_map(|line| line.trim().strip_prefix("pub ")?.split(':').next()).collect();

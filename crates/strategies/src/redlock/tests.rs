@@ -217,6 +217,6 @@ fn model_keeps_the_nodes_apart() {
 #[test]
 fn only_delayed_restart_delays_the_restart_of_a_node() {
     let setup = |strategy: &str| Setup { strategy: strategy.into(), ..Setup::default() };
-    assert_eq!(restart_delay_ms(&setup("redlock/delayed-restart")), 3050);
-    assert_eq!(restart_delay_ms(&setup("redlock")), 0);
+    assert_eq!(domain::setup::restart_delay_ms(&setup("redlock/delayed-restart")), 3050);
+    assert_eq!(domain::setup::restart_delay_ms(&setup("redlock")), 0);
 }

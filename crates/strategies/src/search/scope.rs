@@ -3,9 +3,9 @@
 
 use domain::guard::Guard;
 use domain::ids::Endpoint;
-use domain::setup::Setup;
+use domain::setup::{MinimumError, Setup};
 use domain::strategy::pg_row_lock::idle_limit_ms;
-use domain::strategy::{self, Info, LockAt, MinimumError, Unknown, Variant};
+use domain::strategy::{self, Info, LockAt, Unknown, Variant};
 
 pub(super) const MAX_MOVES: usize = 8;
 pub(super) const MAX_FAULTS: usize = 2;

@@ -7,8 +7,7 @@
 //! steps. It covers only 3 if the lock holder may be paused, and only 1 if the replicas share two nodes.
 
 use domain::guard::Guard;
-use domain::setup::{Handler, Setup};
-use domain::strategy::restart_delay_ms;
+use domain::setup::{Handler, Setup, restart_delay_ms};
 use strategies::Strategy;
 use strategies::redlock::Redlock;
 

@@ -7,7 +7,7 @@
 use domain::ids::Endpoint;
 use domain::incident::Incident;
 use domain::setup::{Setup, StrategyName};
-use domain::strategy::{Info, LockAt, redlock};
+use domain::strategy::{Info, LockAt};
 use scenario::{Problem, Scenario};
 
 use super::premise::Premise::{self, Holder, LeaseEnds, LeaseLasts, Rival, UnrenewedLeaseEnds};
@@ -143,7 +143,7 @@ impl Fault {
 
 fn delays_restarts(info: &Info, variant: Option<&str>) -> bool {
     let strategy = StrategyName { strategy: info.name.to_owned(), variant: variant.map(str::to_owned) };
-    redlock::restart_delay_ms(&Setup { strategy, ..Setup::default() }) > 0
+    domain::setup::restart_delay_ms(&Setup { strategy, ..Setup::default() }) > 0
 }
 
 fn read(text: &str, place: LockLocation) -> Result<Scenario, Vec<Problem>> {
@@ -408,7 +408,8 @@ mod tests {
 
     #[test]
     fn every_script_is_valid_for_every_lock_and_named_after_its_fault() {
-        let stores = [vec![Postgres], vec![Etcd], vec![ZooKeeper], vec![Redis(1)], redlock::NODES.to_vec()];
+        let stores =
+            [vec![Postgres], vec![Etcd], vec![ZooKeeper], vec![Redis(1)], domain::strategy::redlock::NODES.to_vec()];
         let own = stores.map(|uses| Profile { uses, ..Profile::default() }.info());
         for fault in ALL {
             for info in domain::strategy::ALL.iter().copied().chain(&own) {

@@ -5,8 +5,7 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
 use super::{Epochs, Info, LockAt, LockScope, epochs, redlock};
-use crate::event::CommandName;
-use crate::ids::Endpoint;
+use crate::ids::{CommandName, Endpoint};
 
 pub mod protocol;
 
@@ -72,7 +71,7 @@ impl Profile {
 
 /// The description that all user-supplied locks share. [`Profile::info`] describes a particular one.
 pub const INFO: Info = Info {
-    name: "own",
+    name: crate::ids::StrategyName::OWN,
     text: "Your own lock. Each replica asks your adapter program to acquire, renew and release it.",
     variants: &[],
     scope: LockScope::Schedule,

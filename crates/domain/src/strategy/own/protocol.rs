@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::event::Param;
+use crate::command::Param;
 
 pub const ACQUIRE: &str = r#"{"op":"acquire","lock":$1,"lease_ms":$2,"wait_ms":$3,"renew":$4}"#;
 pub const RENEW: &str = r#"{"op":"renew","lock":$1,"lease_ms":$2}"#;

@@ -10,8 +10,7 @@
 //! increments the row's version, which is also the epoch. The holder's later updates all check that version.
 
 use super::{Anchor, Commands, Epochs, Info, LockAt, LockScope, Variant};
-use crate::event::CommandName;
-use crate::ids::Endpoint;
+use crate::ids::{CommandName, Endpoint};
 
 pub mod sql;
 

@@ -2,8 +2,7 @@
 //! database's clock measures the lease.
 
 use super::{Anchor, Commands, Epochs, Info, LockAt, LockScope, Variant};
-use crate::event::CommandName;
-use crate::ids::Endpoint;
+use crate::ids::{CommandName, Endpoint};
 
 pub mod sql;
 

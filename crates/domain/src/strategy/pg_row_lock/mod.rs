@@ -6,8 +6,7 @@
 //! holder that is paused for longer loses the lock, just as it would lose a lease.
 
 use super::{Anchor, Commands, Epochs, Info, LockAt, LockScope, Variant};
-use crate::event::CommandName;
-use crate::ids::Endpoint;
+use crate::ids::{CommandName, Endpoint};
 
 pub mod sql;
 

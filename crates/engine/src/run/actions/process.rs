@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use domain::event::{Fault, ProcessName};
 use domain::ids::Endpoint;
-use domain::strategy::restart_delay_ms;
+use domain::setup::restart_delay_ms;
 use tokio::time::sleep;
 
 use crate::clock::now_us;

@@ -1,8 +1,8 @@
 //! Says which set-ups can keep a lock for a minimum time (`lock_at_least_ms`). To keep it, the holder shortens its lease
 //! instead of releasing it. That needs a lock with an expiry of its own, which outlives its holder.
 
-use super::{ALL, Info, LockAt, LockScope, own};
-use crate::setup::Setup;
+use super::Setup;
+use crate::strategy::{ALL, Info, LockAt, LockScope, own};
 
 /// Why a set-up cannot keep its lock for `lock_at_least_ms`.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -60,7 +60,7 @@ impl Setup {
             return Ok(());
         }
         for name in self.strategy_names() {
-            if let Some(why) = super::info(&name.strategy).and_then(Info::why_not_kept) {
+            if let Some(why) = crate::strategy::info(&name.strategy).and_then(Info::why_not_kept) {
                 return Err(MinimumError::Strategy { strategy: name.to_string(), why });
             }
         }

@@ -3,8 +3,7 @@
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::{CommandName, LoggedName};
-use crate::ids::{At, CommandId, Endpoint, LockName};
+use crate::ids::{At, CommandId, CommandName, Endpoint, LockName, LoggedName};
 
 /// A command as it was sent.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
@@ -34,7 +33,7 @@ pub enum Binding {
 }
 
 /// Reads a command from a log. Older logs have no `binding`, so it is recovered from the commands that they contain.
-pub(super) fn read<'de, D: Deserializer<'de>>(from: D) -> Result<StoreCommand, D::Error> {
+pub(crate) fn read<'de, D: Deserializer<'de>>(from: D) -> Result<StoreCommand, D::Error> {
     let command = <StoreCommand as Deserialize>::deserialize(from)?;
     let recovered = match (command.to, command.name.known(), command.text.as_str()) {
         (Endpoint::Postgres, Some(CommandName::Begin), _)
