@@ -45,6 +45,9 @@ pub mod run;
 pub mod theatre;
 pub mod ui;
 
+/// The header by which the server recognises a request of these pages.
+pub const PAGE_HEADER: &str = "x-aegis-page";
+
 /// Hydrate the interactive parts of this page.
 #[cfg(feature = "hydrate")]
 pub fn hydrate() {

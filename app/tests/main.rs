@@ -8,5 +8,4 @@ mod matrix;
 mod menus;
 mod refusals;
 mod state;
-mod steps;
 mod timeline;

@@ -8,11 +8,13 @@
 //! | [`matrix`] | the matrix page |
 //! | `application` | the table of `aegis serve --app` |
 //! | [`tutor`] | leads a learner through the lesson |
+//! | `compat` | what only the routes of earlier releases need |
 //! | [`site`], `http` | the files of the page, and the routes |
 //! | [`cli`] | the commands |
 
 mod application;
 pub mod cli;
+mod compat;
 pub mod control;
 mod http;
 pub mod live;

@@ -124,6 +124,19 @@ pub struct ComparedRun {
     pub outcome: Option<Summary>,
 }
 
+/// The learner's moves in step-by-step mode, for undo and replay.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MoveHistory {
+    /// The number of moves since the run began or was reset. Undone moves do not count.
+    pub moves: usize,
+    /// The URL that replays the moves.
+    pub address: String,
+    /// Whether the lab accepts that URL. It refuses too many moves, for example.
+    pub can_replay: bool,
+    /// The most recently undone move. A new move clears it.
+    pub taken_back: String,
+}
+
 /// The data of the `/lab/moves` page: the user's moves in a step-by-step run, decoded from the URL.
 #[derive(Clone, Debug)]
 pub struct MovesPage {

@@ -6,7 +6,6 @@
 //! | [`story`] | which part of a run the stage shows, and how that part has ended; pure |
 //! | [`heading`] | what kind of run it is, and the facts above its stage |
 //! | [`machine`] | a strategy's state machine as a picture, with the replicas' positions |
-//! | [`steps`] | the next step of each replica, in a run that is stepped by hand |
 //! | [`puzzle`] | the commands of a puzzle's board, and their answers |
 //! | `test_case` | a homework test case that ran in the grader's sandbox |
 //! | [`data`] | the data that the pages are rendered from |
@@ -20,6 +19,5 @@ pub mod machine;
 pub(crate) mod page;
 pub mod puzzle;
 pub mod state;
-pub mod steps;
 pub mod story;
 pub mod test_case;

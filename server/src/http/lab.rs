@@ -3,38 +3,27 @@
 //! A browser's lab opens by hand, with the tick due. Other clients get three replicas on timers, because scripts read
 //! the id of such a session from the page. So does a browser that asks for `?view=full`.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use app::theatre::screening::{RunStatus, Screening};
 use axum::extract::{Query, State};
 use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Form, Json, Router};
 use domain::incident::Incident;
-use domain::setup::{Gated, Setup, SetupChange};
-use film::{Film, LESSON_STRATEGIES, Show};
+use domain::setup::SetupChange;
 use serde::Deserialize;
-use serde_json::{Value, json};
 
+use super::App;
 use super::learner::Learner;
 use super::lesson::wants_json;
 use super::pages::{not_opened, problem, run_page, show_run};
 use super::problem::ApiError;
 use super::rate::rate_limited;
-use super::{App, old_fields};
+use crate::compat::lab::{FAULTS, set_gated, tick_json};
 use crate::live::{OpenError, Start, Ticks};
 
 const TICK_PATH: &str = "/lab/tick";
-
-/// The names that `/lab/tick` has for some incidents besides their own, each with an icon.
-const FAULTS: [(&str, &str, Incident); 4] = [
-    ("pause-at-effect", "snow", Incident::LongPause),
-    ("race-before", "power", Incident::CrashBeforePaying),
-    ("race-after", "power", Incident::CrashAfterPaying),
-    ("lost-reply", "cut", Incident::LostReply),
-];
 
 /// How long to wait for a live session to start. After that, the learner sees the waiting page instead of an error.
 const START_LIMIT: Duration = Duration::from_secs(25);
@@ -46,7 +35,10 @@ const INTERVAL_MS: u64 = 500;
 pub fn router() -> Router<App> {
     Router::new()
         .route("/lab", get(page).post(change))
-        .route("/api/lab/tick", get(async |State(app), learner| Json(tick_json(&app, &learner, None))))
+        .route(
+            "/api/lab/tick",
+            get(async |State(app): State<App>, learner: Learner| Json(tick_json(&app.sessions, &learner.0, None))),
+        )
         .merge(rate_limited(Router::new().route(TICK_PATH, post(play)), BURST, INTERVAL_MS))
 }
 
@@ -113,28 +105,10 @@ impl Choice {
 /// Starts the lab again with another lock, or by hand, or on timers. The old session is saved as a run.
 async fn change(State(app): State<App>, learner: Learner, headers: HeaderMap, Form(choice): Form<Choice>) -> Response {
     let started = match choice.gated {
-        Some(gated) if !is_browser(&headers) => set_gated(&app, &learner, gated).await,
+        Some(gated) if !is_browser(&headers) => set_gated(&app.sessions, &learner.0, gated).await,
         _ => choice.start(&app, &learner, None).await,
     };
     choice.answer(&app, "/lab", started)
-}
-
-/// Gives a script a session in which no tick has fired. It keeps the lock, the schedules, the bank and the handler.
-async fn set_gated(app: &App, learner: &Learner, gated: bool) -> Result<(), OpenError> {
-    let mut setup = app.sessions.initial_setup();
-    if let Some(live) = app.sessions.find(&learner.0) {
-        let now = live.setup();
-        if (now.gated != Gated::No) == gated {
-            return Ok(());
-        }
-        let Setup { strategy, guard, handler, sink, schedules, .. } = now;
-        setup = Setup { strategy, guard, handler, sink, schedules, ..setup };
-    }
-    if gated {
-        let Setup { gated, lease_ms, store_timeout_ms, node_timeout_ms, .. } = Setup::by_hand();
-        setup = Setup { gated, cron: false, lease_ms, store_timeout_ms, node_timeout_ms, ..setup };
-    }
-    app.sessions.replace(&learner.0, setup).await.map(drop)
 }
 
 /// Starts the lab again, and plays an incident. Without a fault, both replicas wake together.
@@ -148,32 +122,10 @@ async fn play(State(app): State<App>, learner: Learner, headers: HeaderMap, Form
     };
     match choice.start(&app, &learner, Some(incident)).await {
         started if !wants_json(&headers) => choice.answer(&app, TICK_PATH, started),
-        Ok(()) => Json(tick_json(&app, &learner, None)).into_response(),
-        Err(OpenError::InLine { position }) => Json(tick_json(&app, &learner, Some(position))).into_response(),
+        Ok(()) => Json(tick_json(&app.sessions, &learner.0, None)).into_response(),
+        Err(OpenError::InLine { position }) => {
+            Json(tick_json(&app.sessions, &learner.0, Some(position))).into_response()
+        }
         Err(error) => ApiError::from(error).into_response(),
     }
-}
-
-/// The frames of the incident with which the learner's session began, or the stage before any tick.
-fn tick_json(app: &App, learner: &Learner, position_in_line: Option<usize>) -> Value {
-    let log = app.sessions.find(&learner.0).map(|live| {
-        // Reset the session's idle timeout.
-        drop(live.watch());
-        live.log().after(0)
-    });
-    let events = log.iter().flatten().map(Arc::as_ref);
-    let run = app::run::state::RunState::of(events.clone());
-    let film = run.incident.and_then(|_| Film::of(events)).unwrap_or_else(|| Film::before(&Setup::by_hand(), 0));
-    let status = match (position_in_line, &run.trouble) {
-        (Some(position), _) => RunStatus::InLine(position),
-        (_, Some((_, problem))) => RunStatus::Failed(problem.text.clone()),
-        _ if run.incident.is_none() || run.verdict().ticks.first().is_some_and(|tick| tick.is_over) => RunStatus::Ended,
-        _ => RunStatus::Playing,
-    };
-    let fault = FAULTS.iter().find(|(.., incident)| run.incident == Some(*incident)).map_or("", |(name, ..)| name);
-    let faults = FAULTS.map(|(name, icon, incident)| json!({ "name": name, "icon": icon, "title": incident.title(), "detail": incident.detail() }));
-    let strategy = film.scenery.strategy.clone();
-    let screening = Screening { run: run.run, show: Show::of(film), status };
-    let screening = old_fields::with_show(&screening, &screening.show);
-    json!({ "strategies": LESSON_STRATEGIES, "faults": faults, "strategy": strategy, "fault": fault, "screening": screening })
 }

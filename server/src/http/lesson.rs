@@ -31,15 +31,15 @@ use course::lesson::advice::Job;
 use course::lesson::trial::Trial;
 use engine::run::log::RunId;
 use engine::text;
-use serde_json::Value;
 use tokio::time::timeout;
 
+use super::App;
 use super::homework::homework_progress;
 use super::learner::Learner;
 use super::pages::{problem, show};
 use super::problem::ApiError;
 use super::rate::rate_limited;
-use super::{App, old_fields};
+use crate::compat;
 use crate::tutor::{TutorError, progress, trial};
 
 /// The rate limit for the lesson's `POST` requests, per learner.
@@ -114,8 +114,11 @@ async fn guide(State(app): State<App>, learner: Learner) -> Response {
     }
 }
 
-async fn job(State(app): State<App>, learner: Learner) -> Result<Json<Value>, ApiError> {
-    Ok(Json(old_fields::guide(&app, &learner.0).await?))
+async fn job(State(app): State<App>, learner: Learner, headers: HeaderMap) -> Result<Response, ApiError> {
+    if compat::is_needed(&headers) {
+        return Ok(Json(compat::fields::guide(&app.tutor, &learner.0).await?).into_response());
+    }
+    Ok(Json(app.tutor.job_page(&learner.0).await?).into_response())
 }
 
 async fn press_in_guide(
@@ -127,16 +130,16 @@ async fn press_in_guide(
     let answers = serde_json::json!(Job::default());
     let is_about_job = fields.keys().any(|name| name == "see" || answers.get(name).is_some());
     let done = if is_about_job {
-        run_guide_form(&app, &learner.0, fields).await
+        run_guide_form(&app, &learner.0, &headers, fields).await
     } else {
         // Pages of earlier releases send a decision in free text. Keep accepting it.
         fields.retain(|_, text| !text.trim().is_empty());
         app.tutor.decide(&learner.0, &Decision(fields)).await.map(|()| None)
     };
     match (done, wants_json(&headers)) {
-        (Ok(_), true) if is_about_job => job(State(app), learner).await.into_response(),
+        (Ok(_), true) if is_about_job => job(State(app), learner, headers).await.into_response(),
         (Ok(_), true) => StatusCode::NO_CONTENT.into_response(),
-        (Ok(Some(run)), false) if timeout(CASE_LIMIT, app.tutor.case_played(&run)).await == Ok(true) => {
+        (Ok(Some(run)), false) if timeout(CASE_LIMIT, app.tutor.played(&run)).await == Ok(true) => {
             Redirect::to(&format!("/runs/{run}?play=1")).into_response()
         }
         (Ok(_), false) => Redirect::to("/lesson/guide").into_response(),
@@ -149,6 +152,7 @@ async fn press_in_guide(
 async fn run_guide_form(
     app: &App,
     learner: &str,
+    headers: &HeaderMap,
     mut fields: BTreeMap<String, String>,
 ) -> Result<Option<RunId>, TutorError> {
     let see = fields.remove("see").unwrap_or_default();
@@ -158,7 +162,7 @@ async fn run_guide_form(
             job.map_err(|error| TutorError::Bad(format!("The answers cannot be read: {error}. Reload the page.")))?;
         app.tutor.describe_job(learner, job).await?;
     }
-    app.tutor.see_case(learner, &see).await
+    if compat::is_needed(headers) { app.tutor.see_case(learner, &see).await } else { Ok(None) }
 }
 
 async fn step(
@@ -184,9 +188,17 @@ async fn step(
     }
 }
 
-async fn learned(State(app): State<App>, Path(step): Path<String>, learner: Learner) -> Result<Json<Value>, ApiError> {
+async fn learned(
+    State(app): State<App>,
+    Path(step): Path<String>,
+    learner: Learner,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
     let learned = app.tutor.learned(&learner.0, find_step(&step)?).await?;
-    Ok(Json(old_fields::with_show(&learned, &learned.show)))
+    if compat::is_needed(&headers) {
+        return Ok(Json(compat::fields::with_show(&learned, &learned.show)).into_response());
+    }
+    Ok(Json(learned).into_response())
 }
 
 async fn parts(State(app): State<App>, Path(step): Path<String>, learner: Learner) -> Result<Html<String>, ApiError> {
@@ -213,8 +225,8 @@ async fn press(
         return saved_file(&app, &learner.0, &fields).await.unwrap_or_else(|error| problem(error.into()));
     }
     let (wants_json, wants_parts) = (wants_json(&headers), headers.contains_key(PARTS));
-    match run_form(&app, &learner.0, &step, &fields).await {
-        Ok(()) if wants_json => learned(State(app), Path(step), learner).await.into_response(),
+    match run_form(&app, &learner.0, &step, &headers, &fields).await {
+        Ok(()) if wants_json => learned(State(app), Path(step), learner, headers).await.into_response(),
         Ok(()) if wants_parts => parts(State(app), Path(step), learner).await.into_response(),
         Ok(()) => Redirect::to(&format!("/lesson/{step}")).into_response(),
         Err(error) if wants_json || wants_parts => ApiError::from(error).into_response(),
@@ -243,7 +255,13 @@ async fn saved_file(app: &App, learner: &str, fields: &[(String, String)]) -> Re
 }
 
 /// Performs the action that a lesson form requests. It first stores the prediction or the test that comes with it.
-async fn run_form(app: &App, learner: &str, step: &str, fields: &[(String, String)]) -> Result<(), TutorError> {
+async fn run_form(
+    app: &App,
+    learner: &str,
+    step: &str,
+    headers: &HeaderMap,
+    fields: &[(String, String)],
+) -> Result<(), TutorError> {
     let (tutor, step) = (&app.tutor, find_step(step)?);
     let field = |name: &str| field(fields, name);
     if let Some(question) = field("predict") {
@@ -257,8 +275,9 @@ async fn run_form(app: &App, learner: &str, step: &str, fields: &[(String, Strin
         tutor.build_test(learner, step, picks.map(Option::unwrap_or_default)).await?;
     }
     for (name, value) in fields {
-        let (name, value) = of_first_release(step, name, value).unwrap_or((name, value));
-        if tutor.press_stepped(learner, step, name, value).await? {
+        let (name, value) = compat::forms::of_first_release(step, name, value).unwrap_or((name, value));
+        // Today's page sends `open` for a puzzle if it cannot replay the result of an earlier release.
+        if (compat::is_needed(headers) || name == "open") && tutor.press_stepped(learner, step, name, value).await? {
             return Ok(());
         }
         return match (name, field("script").zip(field("strategy"))) {
@@ -278,19 +297,6 @@ async fn run_form(app: &App, learner: &str, step: &str, fields: &[(String, Strin
     }
     (has_picks || field("predict").is_some()).then_some(()).ok_or_else(|| {
         TutorError::Bad("The server does not know this button. The page may be outdated, so reload it.".to_owned())
-    })
-}
-
-/// Pages from the first release send `do=<task>/<button number>`. Returns the button that took its place.
-fn of_first_release(step: &LessonStep, name: &str, value: &str) -> Option<(&'static str, &'static str)> {
-    Some(match value {
-        _ if name != "do" || step.number != 3 => return None,
-        "a/0" | "b/1" | "c/1" => ("step", "A"),
-        "b/2" | "c/2" => ("step", "B"),
-        "a/1" => ("open", "look-alone"),
-        "b/0" => ("open", "look-then-take"),
-        "c/0" => ("open", "look-then-take@redis-set-nx"),
-        _ => return None,
     })
 }
 

@@ -18,7 +18,7 @@
 use app::Page;
 use app::matrix::{CellName, Extent, Guess, MatrixQuery, Retry};
 use axum::extract::{Path, Query, State};
-use axum::http::{StatusCode, header};
+use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Form, Json, Router};
@@ -29,11 +29,12 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use testers::matrix::faults;
 
+use super::App;
 use super::learner::Learner;
 use super::pages::{problem, show};
 use super::problem::ApiError;
 use super::rate::rate_limited;
-use super::{App, old_fields};
+use crate::compat;
 use crate::matrix::board::{Board, BoardError, is_main};
 use crate::matrix::job::Job;
 use crate::matrix::queue::StartError;
@@ -185,10 +186,15 @@ async fn page_data(
     State(app): State<App>,
     Query(params): Query<Params>,
     learner: Learner,
-) -> Result<Json<Value>, ApiError> {
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
     let strategy = params.strategy.clone();
     let page = app.board.page(&learner.0, params.place()?).await?;
-    old_fields::matrix(&app, &learner.0, &page, strategy).await.map(Json).map_err(ApiError::lab)
+    if compat::is_needed(&headers) {
+        let answer = compat::fields::matrix(&app.lab, &app.board, &learner.0, &page, strategy).await;
+        return Ok(Json(answer.map_err(ApiError::lab)?).into_response());
+    }
+    Ok(Json(page).into_response())
 }
 
 /// An operation on the matrix, requested by a form or through the API.

@@ -1,5 +1,5 @@
 //! The HTTP server: pages, the JSON API and event streams. Handlers read the request, call the module that does the
-//! work (`run`, `matrix`, `lesson`, `homework`), and format the response. The headers `Host` and `Origin` of every
+//! work (`live`, `matrix`, `tutor`, `grader`), and format the response. The headers `Host` and `Origin` of every
 //! request are checked first.
 //!
 //! | route | purpose |
@@ -12,6 +12,7 @@
 //! | `/homework...`, `/api/homework...` | exercises, see `homework` |
 //! | `GET /lab?tab=commands`, also on `/runs/{id}` | open the drawer on a tab |
 //! | `POST /lab/tick`, `GET /api/lab/tick` | play a tick in a new live session; that tick's frames |
+//! | `POST /api/lab/start` | start the lab again, with a changed set-up or an incident |
 //! | `POST /lab` | start a new live session; with `gated=true` the learner steps through it |
 //! | `GET /lab/moves?setup=S&do=M`, `POST /lab/moves` | show a list of moves; play it in a new live session |
 //! | `/matrix`, `/api/matrix...` | the failure matrix, see `matrix` |
@@ -51,7 +52,6 @@ mod live;
 mod matrix;
 pub(crate) mod metrics;
 mod moves;
-mod old_fields;
 pub(crate) mod origin;
 mod pages;
 pub(crate) mod problem;

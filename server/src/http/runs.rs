@@ -4,8 +4,8 @@
 use std::sync::{Arc, LazyLock};
 
 use app::run::data::MAX_NAME_CHARS;
+use app::run::data::MoveHistory;
 use app::run::state::RunState;
-use app::run::steps::MoveHistory;
 use axum::Json;
 use axum::Router;
 use axum::body::Bytes;
@@ -164,7 +164,7 @@ async fn steps(
     let log = find_log(&app, &id).await?;
     let events = log.page(0, usize::try_from(position.at).unwrap_or(usize::MAX));
     let state = RunState::of(events.iter().map(Arc::as_ref));
-    Ok(Html(app::run::steps::html(&state, &position.schedule, move_history(&app, &id).await)))
+    Ok(Html(crate::compat::lab::steps_html(&state, &position.schedule, move_history(&app, &id).await)))
 }
 
 /// Returns the undo history of a live run, or `null` if the run has ended.

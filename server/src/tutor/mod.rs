@@ -11,14 +11,12 @@
 //! | [`puzzle`] | the moves that the learner makes on the stage |
 //! | [`trial`] | the test that the learner builds |
 //! | `job` | the learner's own job, on the last page |
-//! | [`cases`] | the runs that programs can start from that page |
 //! | `tasks` | checks activities, and stores proofs |
 //! | `own` | runs scenarios that the learner wrote |
 //! | `tradeoffs` | the table at the end of step 8 |
 //! | `costs` | what each strategy costs, measured in the learner's runs |
 //! | [`progress`] | the learner's progress, and its export and import as a file |
 
-pub mod cases;
 #[cfg(test)]
 mod claims;
 mod costs;
@@ -29,7 +27,7 @@ mod own;
 pub(crate) mod playback;
 pub mod progress;
 pub mod puzzle;
-mod scenes;
+pub(crate) mod scenes;
 pub mod service;
 mod tasks;
 mod tradeoffs;

@@ -9,6 +9,7 @@ use domain::event::RunKind;
 use engine::error::LabError;
 use engine::run::log::new_run_id;
 use film::Picture;
+use scenario::Scenario;
 use serde::{Deserialize, Serialize};
 
 use super::line::{Driver, Order};
@@ -29,7 +30,7 @@ struct Selection {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Take {
+pub(crate) struct Take {
     pub scene: String,
     /// Never empty, except that a test without runs shows its form.
     runs: Vec<TakenRun>,
@@ -47,22 +48,17 @@ enum TakeState {
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(super) struct TakenRun {
+pub(crate) struct TakenRun {
     pub id: String,
     #[serde(rename = "stage")]
     pub script: String,
 }
 
 impl TakenRun {
-    pub(super) fn scenario_of(script: &str) -> Option<scenario::Scenario> {
-        scripts::find(script).or_else(|| super::cases::as_incident(script))
-    }
-
-    fn order(&self, place: &str) -> Option<Order> {
-        let scenario = TakenRun::scenario_of(&self.script)?;
+    fn order(&self, place: &str, scenario: Scenario) -> Order {
         let tag = RunKind::Lesson.tag(format!("{place}/{}", self.script));
         let title = format!("Lesson {place}: {}", scenario.title);
-        Some(Order { label: SessionLabel { id: self.id.clone(), tag, title }, scenario })
+        Order { label: SessionLabel { id: self.id.clone(), tag, title }, scenario }
     }
 }
 
@@ -131,17 +127,33 @@ impl Tutor {
             .or_else(|| Trial::of_script(script).and(trial::test_scene(step).ok()))
             .ok_or_else(|| bad("This lesson step has no such scenario. Reload the page."))?;
 
-        let runs = self.start(learner, &step.number.to_string(), self.scripts(learner, scene).await?)?;
+        let with_scenario = |script: String| scripts::find(&script).map(|scenario| (script, scenario));
+        let scripts = self.scripts(learner, scene).await?.into_iter().map(with_scenario).collect::<Option<_>>();
+        let runs = self.start(learner, &step.number.to_string(), scripts.ok_or(TutorError::NoRun)?)?;
         let table = self.table(learner, step).await?;
         let has_question = scene.strike.is_some() || scene.key.as_ref().is_some_and(|key| !table.is_right(key));
         let state = if has_question { TakeState::BeforeQuestion } else { TakeState::Free };
         self.select_take(learner, step, Take { scene: scene.id.clone(), runs, state }).await
     }
 
+    /// Waits until a run has ended. Returns `false` if it could not start.
+    pub async fn played(&self, run: &str) -> bool {
+        self.0.line.played(run).await;
+        self.0.archive.log(run).await.is_ok()
+    }
+
     /// Puts a run of each scenario into the line. `place` is the step's number, or the name of another page.
-    pub(super) fn start(&self, learner: &str, place: &str, scripts: Vec<String>) -> Result<Vec<TakenRun>, TutorError> {
-        let runs: Vec<TakenRun> = scripts.into_iter().map(|script| TakenRun { id: new_run_id(), script }).collect();
-        let orders = runs.iter().map(|run| run.order(place)).collect::<Option<_>>().ok_or(TutorError::NoRun)?;
+    pub(crate) fn start(
+        &self,
+        learner: &str,
+        place: &str,
+        scripts: Vec<(String, Scenario)>,
+    ) -> Result<Vec<TakenRun>, TutorError> {
+        let take = |(script, scenario)| {
+            let run = TakenRun { id: new_run_id(), script };
+            (run.order(place, scenario), run)
+        };
+        let (orders, runs) = scripts.into_iter().map(take).unzip();
         self.0.tasks.spawn(self.0.line.join(learner, Driver::Script, orders, self.0.ending.child_token())?);
         Ok(runs)
     }
@@ -208,8 +220,13 @@ impl Tutor {
     }
 
     /// Reads a run from the line, its live session or the archive. `is_new` is false for a stored result.
-    pub(super) async fn recording(&self, learner: &str, run: &TakenRun, is_new: bool) -> Result<Recording, TutorError> {
-        let scenario = TakenRun::scenario_of(&run.script);
+    pub(crate) async fn recording(
+        &self,
+        learner: &str,
+        run: &TakenRun,
+        scenario: Option<Scenario>,
+        is_new: bool,
+    ) -> Result<Recording, TutorError> {
         let setup = scenario.as_ref().map(|scenario| scenario.setup.clone()).unwrap_or_default();
         if let Some(status) = self.0.line.status(&run.id) {
             return Ok(Recording::before(&setup, status));
@@ -240,7 +257,7 @@ impl Tutor {
         let is_new = take.state != TakeState::Replay;
         let mut playback = Playback { step, text, scene, trial: None, runs: Vec::new() };
         for run in &take.runs {
-            let mut recording = self.recording(learner, run, is_new).await?;
+            let mut recording = self.recording(learner, run, scripts::find(&run.script), is_new).await?;
             if let Some(ending) = text.endings.get(&run.script).filter(|_| is_new) {
                 recording.expect(*ending);
             }
@@ -272,7 +289,7 @@ impl Tutor {
         })
     }
 
-    pub(super) async fn selected_scene(&self, learner: &str, step: &LessonStep) -> Result<String, LabError> {
+    pub(crate) async fn selected_scene(&self, learner: &str, step: &LessonStep) -> Result<String, LabError> {
         Ok(self.selection(learner, step).await?.scene)
     }
 
@@ -295,7 +312,7 @@ impl Tutor {
     }
 
     /// Returns the selected take. Fails unless its first run is `id`, for example if another tab has started a new one.
-    pub(super) async fn selected_take(&self, learner: &str, step: &LessonStep, id: &str) -> Result<Take, TutorError> {
+    pub(crate) async fn selected_take(&self, learner: &str, step: &LessonStep, id: &str) -> Result<Take, TutorError> {
         let take =
             self.selection(learner, step).await?.take.filter(|take| take.runs.first().is_some_and(|run| run.id == id));
         take.ok_or_else(|| bad("You have opened a newer run, perhaps in another tab. Continue with that run."))

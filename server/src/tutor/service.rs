@@ -226,11 +226,11 @@ impl Tutor {
         Ok(())
     }
 
-    pub(super) async fn stored<T: DeserializeOwned + Default>(&self, learner: &str, key: &str) -> Result<T, LabError> {
+    pub(crate) async fn stored<T: DeserializeOwned + Default>(&self, learner: &str, key: &str) -> Result<T, LabError> {
         Control::of(&self.0.lab).await?.lesson_value(learner, key).await
     }
 
-    pub(super) async fn store(&self, learner: &str, key: &str, value: &impl Serialize) -> Result<(), LabError> {
+    pub(crate) async fn store(&self, learner: &str, key: &str, value: &impl Serialize) -> Result<(), LabError> {
         Control::of(&self.0.lab).await?.set_progress(learner, key, &json!(value)).await
     }
 }
@@ -269,11 +269,11 @@ impl Shared {
     }
 }
 
-pub(super) fn text(step: &LessonStep) -> Result<&'static Text, TutorError> {
+pub(crate) fn text(step: &LessonStep) -> Result<&'static Text, TutorError> {
     let invalid = |problems: &[String]| ActError::Lab(format!("the lesson's text is invalid: {}", problems.join("; ")));
     Lesson::get().map_err(invalid)?.steps.get(&step.number).ok_or(TutorError::NoStep)
 }
 
-pub(super) fn bad(reason: &str) -> TutorError {
+pub(crate) fn bad(reason: &str) -> TutorError {
     TutorError::Bad(reason.to_owned())
 }

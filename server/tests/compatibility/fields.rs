@@ -187,3 +187,17 @@ fn the_matrix_page_has_its_rows_predictions_opened_cell_and_race() {
     assert_eq!(list(&list(&race["show"]["reels"][0]["frames"]).last().unwrap()["bank"]["payments"]).len(), 2);
     assert_eq!([&race["script"], &race["lines"][0]["verdict"]["title"]], ["two-at-once", "Paid twice"]);
 }
+
+#[test]
+fn todays_pages_get_none_of_the_old_fields() {
+    let lab = Served::start();
+    for (path, field) in [
+        ("/api/matrix/page", "\"applies\""),
+        ("/api/lesson/guide", "\"watched\""),
+        ("/api/lesson/steps/1", "\"is_owed\""),
+    ] {
+        assert!(lab.get(path).body.contains(field), "{path}");
+        let answer = lab.ask("GET", path, &[("Host", "localhost"), (app::PAGE_HEADER, "1")], "");
+        assert!(answer.status == 200 && !answer.body.contains(field), "{path}");
+    }
+}

@@ -54,6 +54,21 @@ impl<'a> Session<'a> {
 const FIRE: &str = "settle-invoices";
 
 #[tokio::test]
+async fn panel_shows_the_next_step_of_each_replica() {
+    let lab = Served::start();
+    let run = Session::stepped(&lab);
+    run.act(json!({ "set": { "strategy": "pg-lease" } }));
+    run.act(json!({ "fire": { "schedule": FIRE, "to": ["A"] } }));
+    run.act(json!({ "pause": "B" }));
+    run.is_at("A", "send:acquire").await;
+    let panel = run.panel();
+    for part in ["insert into locks", "&lt;", "-- $1 = ", "stopped", "Fire the next tick", "&amp;do="] {
+        assert!(panel.contains(part), "{part} in {panel}");
+    }
+    assert_eq!(panel.matches("aria-disabled=\"true\"").count(), 2, "only A can take a step");
+}
+
+#[tokio::test]
 async fn last_step_can_be_undone_and_replaced() {
     let lab = Served::start();
     let run = Session::stepped(&lab);

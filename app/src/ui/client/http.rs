@@ -92,6 +92,7 @@ fn request(method: &str, path: &str, body: Body<'_>) -> Result<web_sys::Request,
     let (init, headers) = (web_sys::RequestInit::new(), web_sys::Headers::new()?);
     init.set_method(method);
     headers.set("accept", JSON)?;
+    headers.set(crate::PAGE_HEADER, "1")?;
     let content = match body {
         Body::Empty => None,
         Body::Json(text) => Some((JSON, JsValue::from_str(text))),

@@ -3,7 +3,7 @@
 use leptos::prelude::*;
 
 use crate::run::components::view_state::ViewState;
-use crate::run::steps::MoveHistory;
+use crate::run::data::MoveHistory;
 use crate::ui::client::http::{self, Body};
 use crate::ui::icons::Icon;
 use crate::ui::{client, reactive};

@@ -13,17 +13,17 @@ use domain::event::{EffectAnswer, Fault, Kind};
 use domain::ids::Endpoint;
 use domain::outcome::TickOutcome;
 use engine::error::LabError;
+use engine::lab::Lab;
 use engine::run::export::judged;
 use film::Show;
 use serde_json::{Value, json};
 use testers::matrix::cell::Expectation;
 
-use super::App;
+use super::cases::{CASES, trial_of};
 use crate::application::recorded;
 use crate::control::Control;
-use crate::matrix::board::as_reported;
-use crate::tutor::TutorError;
-use crate::tutor::cases::{CASES, trial_of};
+use crate::matrix::board::{Board, as_reported};
+use crate::tutor::{Tutor, TutorError};
 
 /// The elements of a JSON array, each with the value that it was made from.
 fn each<'a, T>(array: &'a mut Value, values: &'a [T]) -> impl Iterator<Item = (&'a mut Value, &'a T)> {
@@ -31,7 +31,7 @@ fn each<'a, T>(array: &'a mut Value, values: &'a [T]) -> impl Iterator<Item = (&
 }
 
 /// The JSON of something that has `show` as a field of that name.
-pub(super) fn with_show(holder: &impl serde::Serialize, show: &Show) -> Value {
+pub fn with_show(holder: &impl serde::Serialize, show: &Show) -> Value {
     let mut answer = json!(holder);
     for (json, reel) in each(&mut answer["show"]["reels"], &show.reels) {
         for (json, frame) in each(&mut json["frames"], &reel.frames) {
@@ -55,13 +55,14 @@ pub(super) fn with_show(holder: &impl serde::Serialize, show: &Show) -> Value {
 }
 
 /// `strategy` is the query's parameter of that name.
-pub(super) async fn matrix(
-    app: &App,
+pub async fn matrix(
+    lab: &Lab,
+    board: &Board,
     learner: &str,
     page: &MatrixPage,
     strategy: Option<String>,
 ) -> Result<Value, LabError> {
-    let times = BTreeMap::from_iter(Control::of(&app.lab).await?.guess_times(learner).await?);
+    let times = BTreeMap::from_iter(Control::of(lab).await?.guess_times(learner).await?);
     let mut answer = json!(page);
     answer["place"]["strategy"] = json!(strategy);
     answer["score"]["predicted"] = json!(times.len());
@@ -74,14 +75,14 @@ pub(super) async fn matrix(
         json["group"] = json!(if row.heading.kind == RowKind::Incident { "Everyday faults" } else { "More faults" });
         for (json, cell) in each(&mut json["cells"], &row.cells) {
             let prediction = cell.guess.and_then(|guess| {
-                let at = times.get(&app.board.job(&cell.name, &page.place).ok()?.key())?;
+                let at = times.get(&board.job(&cell.name, &page.place).ok()?.key())?;
                 Some(json!({ "covered": guess.expects_one_payment(), "at_ms": at.timestamp_millis() }))
             });
             json["strategy"] = json!(cell.name.strategy);
             json["applies"] = json!(cell.obstacle.is_none());
             json["prediction"] = json!(prediction);
             if page.place.cell.as_ref() == Some(&cell.name) {
-                opened = opened_cell(app, page, cell).await;
+                opened = opened_cell(board, page, cell).await;
                 opened["title"] = json!(row.heading.title);
                 opened["cell"] = json.clone();
             }
@@ -101,7 +102,7 @@ pub(super) async fn matrix(
     Ok(answer)
 }
 
-async fn opened_cell(app: &App, page: &MatrixPage, cell: &ShownCell) -> Value {
+async fn opened_cell(board: &Board, page: &MatrixPage, cell: &ShownCell) -> Value {
     let guard = page.place.guard;
     // Before the result, the expectation would give away the right guess.
     let measured = as_reported(cell, &page.place).filter(|measured| measured.coverage.is_conclusive());
@@ -111,7 +112,7 @@ async fn opened_cell(app: &App, page: &MatrixPage, cell: &ShownCell) -> Value {
         }
         Some(Expectation::Outcome(_)) | None => Value::Null,
     };
-    let events = app.board.events(cell).await;
+    let events = board.events(cell).await;
     let verdict = judged(&events);
     let finding = verdict.stale_effects.iter().chain(&verdict.overlaps).find(|finding| finding.certain);
     let double = events
@@ -135,8 +136,8 @@ fn race_line(cell: &ShownCell, json: &Value) -> Value {
     json!({ "cell": json, "notes": [], "pictures": { "Err": "The frames are in race.show." }, "verdict": verdict })
 }
 
-pub(super) async fn guide(app: &App, learner: &str) -> Result<Value, TutorError> {
-    let job = app.tutor.job(learner).await?;
+pub async fn guide(tutor: &Tutor, learner: &str) -> Result<Value, TutorError> {
+    let job = tutor.job(learner).await?;
     let chosen = json!(job);
     let questions = QUESTIONS.iter().map(|question| {
         let choices = question.choices.iter().map(|&(value, html, note)| Choice {
@@ -148,10 +149,10 @@ pub(super) async fn guide(app: &App, learner: &str) -> Result<Value, TutorError>
         let chosen = chosen[question.field].as_str().unwrap_or_default().to_owned();
         json!([question.text, Picks { field: question.field.to_owned(), choices: choices.collect(), chosen }])
     });
-    let watched = app.tutor.watched_case(learner).await?.and_then(|(stage, screening)| {
+    let watched = tutor.watched_case(learner).await?.and_then(|(stage, screening)| {
         Some([case_line(&job, trial_of(&stage)?, &stage), with_show(&screening, &screening.show)])
     });
-    let mut answer = json!(app.tutor.job_page(learner).await?);
+    let mut answer = json!(tutor.job_page(learner).await?);
     answer["questions"] = questions.collect();
     answer["watched"] = json!(watched);
     answer["advice"] = json!({

@@ -9,8 +9,8 @@ use engine::run::log::RunId;
 use film::Show;
 use scenario::Scenario;
 
-use super::scenes::TakenRun;
-use super::service::{Tutor, TutorError, bad};
+use crate::tutor::scenes::TakenRun;
+use crate::tutor::service::{Tutor, TutorError, bad};
 
 const RUN_KEY: &str = "lesson/guide/run";
 
@@ -32,11 +32,11 @@ pub fn trial_of(script: &str) -> Option<Trial> {
 }
 
 /// Two cases are no script of the lesson, and play the lab's incident.
-pub(super) fn as_incident(script: &str) -> Option<Scenario> {
+fn scenario_of(script: &str) -> Option<Scenario> {
     let incident = match trial_of(script)? {
         Trial::StoreEmptied => Incident::StoreRestarts,
         Trial::Failover => Incident::StoreFailsOver,
-        _ => return None,
+        _ => return scripts::find(script),
     };
     let (_, lock) = script.split_once('@')?;
     let mut setup = scripts::find(&format!("meet@{lock}"))?.setup;
@@ -49,19 +49,13 @@ impl Tutor {
     pub async fn see_case(&self, learner: &str, script: &str) -> Result<Option<RunId>, TutorError> {
         let mut run = None;
         if !script.is_empty() {
-            if trial_of(script).is_none() || TakenRun::scenario_of(script).is_none() {
+            let Some(scenario) = scenario_of(script) else {
                 return Err(bad("There is no such run. GET /api/lesson/guide names those of your recommendation."));
-            }
-            run = self.start(learner, "end", vec![script.to_owned()])?.pop();
+            };
+            run = self.start(learner, "end", vec![(script.to_owned(), scenario)])?.pop();
         }
         self.store(learner, RUN_KEY, &run).await?;
         Ok(run.map(|run| run.id))
-    }
-
-    /// Waits until the run of a case has ended. Returns `false` if it could not start.
-    pub async fn case_played(&self, run: &str) -> bool {
-        self.0.line.played(run).await;
-        self.0.archive.log(run).await.is_ok()
     }
 
     /// The name of the case that the learner has started last, and its run so far.
@@ -70,7 +64,7 @@ impl Tutor {
         if run.id.is_empty() {
             return Ok(None);
         }
-        let recording = self.recording(learner, &run, true).await?;
+        let recording = self.recording(learner, &run, scenario_of(&run.script), true).await?;
         Ok(Some((run.script, Screening { run: run.id, show: Show::of(recording.film), status: recording.status })))
     }
 }
