@@ -4,7 +4,7 @@
 pub mod recorded;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use app::application::{ApplicationPage, Recorded, Row};
 use app::run::data::AppResult;
@@ -13,6 +13,7 @@ use domain::event::Kind;
 use engine::lab::Lab;
 use engine::run::export::Export;
 use futures_util::future::join_all;
+use parking_lot::Mutex;
 use scheduler_rules::history::History;
 use scheduler_rules::verdict::Verdict;
 use scheduler_rules::{advice, check};
@@ -109,7 +110,7 @@ impl Table {
     pub fn start(self: &Arc<Self>, trials: &[Trial], learner: String) -> Result<(), Busy> {
         let applicable = trials.iter().copied().filter(|trial| self.application.not_applicable(*trial).is_none());
         let mut trials: BTreeSet<Trial> = applicable.collect();
-        let mut state = self.state();
+        let mut state = self.state.lock();
         if !state.running.is_empty() {
             return Err(Busy);
         }
@@ -130,7 +131,7 @@ impl Table {
                 _ = join_all(trials.iter().map(|trial| self.measure(&prepared, *trial, &learner))).await
             }
             Some(Err(error)) => {
-                let mut state = self.state();
+                let mut state = self.state.lock();
                 state.problem = Some(error.to_string());
                 state.running.clear();
             }
@@ -148,7 +149,7 @@ impl Table {
             Some(history) => with_caveats(measured.verdict, &history),
             None => measured.verdict,
         };
-        let mut state = self.state();
+        let mut state = self.state.lock();
         state.runs.remove(&trial);
         state.recorded.remove(&trial);
         match saved {
@@ -163,7 +164,7 @@ impl Table {
     }
 
     pub fn page(&self) -> ApplicationPage {
-        let state = self.state();
+        let state = self.state.lock();
         let row = |trial: Trial| Row {
             trial,
             section: state.verdicts.get(&trial).map_or(trial.section(), |verdict| verdict.section(trial)),
@@ -194,9 +195,5 @@ impl Table {
         self.closing.cancel();
         self.tasks.close();
         self.tasks.wait().await;
-    }
-
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

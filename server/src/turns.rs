@@ -4,8 +4,9 @@
 //! A queue in which each learner has at most one entry needs neither, because the order of arrival is fair there.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::sync::{OwnedMutexGuard, watch};
 
 /// A number of places that are given out in rounds. In each round, every learner may start their oldest waiting job.
@@ -56,7 +57,7 @@ impl Turns {
     }
 
     pub fn join(&self, learner: &str, needs: Needs) -> Ticket {
-        let mut queue = self.queue();
+        let mut queue = self.0.lock();
         let places = match needs {
             Needs::OnePlace => 1,
             Needs::AllPlaces => queue.places,
@@ -67,10 +68,6 @@ impl Turns {
         queue.waiting.insert(number, Waiter { learner: learner.to_owned(), places, has_turn: sender });
         queue.admit();
         Ticket { turns: self.clone(), number, places, has_turn }
-    }
-
-    fn queue(&self) -> MutexGuard<'_, Queue> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -110,7 +107,7 @@ impl Ticket {
 
     /// The job's position among those that wait, from 1. `None` once it has its place.
     pub fn position(&self) -> Option<usize> {
-        let queue = self.turns.queue();
+        let queue = self.turns.0.lock();
         let own = queue.ranks().find(|(_, number)| *number == self.number)?;
         Some(queue.ranks().filter(|rank| *rank <= own).count())
     }
@@ -118,7 +115,7 @@ impl Ticket {
 
 impl Drop for Ticket {
     fn drop(&mut self) {
-        let mut queue = self.turns.queue();
+        let mut queue = self.turns.0.lock();
         if queue.waiting.remove(&self.number).is_none() {
             queue.taken -= self.places;
         }
@@ -140,7 +137,7 @@ impl LearnerLocks {
     }
 
     fn of(&self, learner: &str) -> Arc<tokio::sync::Mutex<()>> {
-        let mut locks = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut locks = self.0.lock();
         locks.retain(|_, lock| Arc::strong_count(lock) > 1);
         locks.entry(learner.to_owned()).or_default().clone()
     }

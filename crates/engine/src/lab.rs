@@ -5,8 +5,8 @@
 use std::any::{Any, TypeId};
 use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{self, Arc, PoisonError};
 use std::time::Duration;
 
 use domain::ids::Endpoint;
@@ -83,10 +83,10 @@ pub struct Lab {
     /// A permit for each arena that may run. See [`Platform::max_arenas`].
     running_arenas: Arc<Semaphore>,
     /// Which of etcd and ZooKeeper have not been found so far.
-    unfound: sync::Mutex<Vec<Endpoint>>,
+    unfound: parking_lot::Mutex<Vec<Endpoint>>,
     /// What [`Lab::close`] does before it stops the warden.
     before_close: Mutex<Vec<BoxFuture<'static, ()>>>,
-    extensions: sync::Mutex<HashMap<TypeId, Arc<dyn Any + Send + Sync>>>,
+    extensions: parking_lot::Mutex<HashMap<TypeId, Arc<dyn Any + Send + Sync>>>,
 }
 
 /// Refuse to start if `PGOPTIONS` is set: every Postgres client would apply it, which changes how the lab's own stores
@@ -164,9 +164,9 @@ impl Lab {
             last_folder: AtomicU32::new(0),
             spare_arena: Mutex::new(None),
             running_arenas: Arc::new(Semaphore::new(max_arenas.unwrap_or(Semaphore::MAX_PERMITS))),
-            unfound: sync::Mutex::new(Endpoint::COORDINATORS.into()),
+            unfound: parking_lot::Mutex::new(Endpoint::COORDINATORS.into()),
             before_close: Mutex::default(),
-            extensions: sync::Mutex::default(),
+            extensions: parking_lot::Mutex::default(),
         };
         if !lab.config.no_spare_arena {
             *lab.spare_arena.lock().await = Some(lab.spawn_arena());
@@ -271,7 +271,7 @@ impl Lab {
     /// Returns the lab's shared instance of `T`, creating it on first use. This lets higher-level modules keep state
     /// for the lifetime of the lab.
     pub fn extension<T: Any + Default + Send + Sync>(&self) -> Arc<T> {
-        let mut extensions = self.extensions.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut extensions = self.extensions.lock();
         let value = extensions.entry(TypeId::of::<T>()).or_insert_with(|| Arc::new(T::default())).clone();
         value
             .downcast()
@@ -315,7 +315,7 @@ impl Lab {
         if let StoreConfig::Shared(shared) = &self.arena_config.stores {
             return shared.lacks();
         }
-        let mut unfound = self.unfound.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut unfound = self.unfound.lock();
         let (stores, lacks) = unfound.iter().filter_map(|store| Some((*store, Installed::find(*store).err()?))).unzip();
         *unfound = stores;
         Lacks(lacks)

@@ -3,9 +3,9 @@
 
 use std::collections::HashMap;
 use std::fmt;
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tracing::callsite::Identifier;
 use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::fmt::format::Writer;
@@ -44,7 +44,7 @@ impl<F> WithoutRepeats<F> {
     }
 
     fn number_of(&self, event: &Event<'_>) -> u64 {
-        let mut series = self.series.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut series = self.series.lock();
         series.entry(event.metadata().callsite()).or_default().add(Instant::now())
     }
 }

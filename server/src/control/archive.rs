@@ -5,7 +5,7 @@
 //! Recently read logs stay in memory, because a page loads the log that it shows in many small requests.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration as Time;
 
 use app::run::data::{RunLine, RunMetrics};
@@ -19,6 +19,7 @@ use engine::lab::Lab;
 use engine::run::journal::parse_event;
 use engine::run::log::{Log, RunId};
 use engine::run::{journal, script};
+use parking_lot::Mutex;
 use tokio::time::timeout;
 
 use crate::control::Control;
@@ -86,11 +87,6 @@ impl RunArchive {
         RunArchive { lab, cache: Arc::default(), judging: Arc::default() }
     }
 
-    /// A poisoned mutex is safe to use here, because a panic cannot leave an entry half written.
-    fn cache(&self) -> MutexGuard<'_, LogCache> {
-        self.cache.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Checks that the control plane's database replies within a timeout.
     pub async fn ping(&self) -> Result<(), RunArchiveError> {
         Ok(Control::of(&self.lab).await?.ping().await?)
@@ -116,7 +112,7 @@ impl RunArchive {
     pub async fn log(&self, id: &str) -> Result<Arc<Log>, RunArchiveError> {
         check_id(id)?;
         let deleted = {
-            let cache = self.cache();
+            let cache = self.cache.lock();
             if let Some((_, log)) = cache.logs.iter().find(|(other, _)| other == id) {
                 return Ok(log.clone());
             }
@@ -125,7 +121,7 @@ impl RunArchive {
         let text = Control::of(&self.lab).await?.load_log(id).await?.ok_or(RunArchiveError::NotFound)?;
         let events: Result<Vec<Event>, _> = text.lines().map(|line| parse_event(line.as_bytes())).collect();
         let log = Arc::new(Log::from_events(events.map_err(|error| RunArchiveError::Broken(error.to_string()))?));
-        let mut cache = self.cache();
+        let mut cache = self.cache.lock();
         if cache.deleted == deleted {
             cache.insert(id, &log);
         }
@@ -136,7 +132,7 @@ impl RunArchive {
     pub async fn delete(&self, owner: &str, id: &str) -> Result<(), RunArchiveError> {
         match Control::of(&self.lab).await?.delete_run(owner, id).await? {
             true => {
-                self.cache().remove(id);
+                self.cache.lock().remove(id);
                 Ok(())
             }
             false => Err(RunArchiveError::NotFound),

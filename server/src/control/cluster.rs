@@ -2,7 +2,7 @@
 //! crashes, it is restarted.
 
 use std::fs::File;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use engine::data_dir::{DataDir, kill_left_over, try_lock};
@@ -13,6 +13,7 @@ use engine::stores::programs::Postgres;
 use engine::stores::sockets::{self, Sockets};
 use engine::warden::limits::ResourceLimits;
 use engine::warden::{Process, User, Warden};
+use parking_lot::Mutex;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection, PgConnection};
 use tokio::sync::watch;
@@ -160,7 +161,7 @@ impl Embedded {
             tracing::warn!(%error, "the control plane's Postgres did not shut down; it recovers at the next start");
         }
         // Unlock the folder now, so that another server can open the cluster before `self` is dropped.
-        self.lock.lock().unwrap_or_else(PoisonError::into_inner).take();
+        self.lock.lock().take();
     }
 }
 

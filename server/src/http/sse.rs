@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::convert::Infallible;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
@@ -17,6 +17,7 @@ use axum::response::sse::{Event as Message, KeepAlive, Sse};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use engine::run::log::Log;
+use parking_lot::Mutex;
 use prometheus_client::metrics::gauge::Gauge;
 use serde::Deserialize;
 use tokio::sync::watch;
@@ -149,7 +150,7 @@ impl Streams {
     /// Gets a permit for a long-lived stream. At the limit, a newly opened page evicts its browser's oldest stream. A
     /// reconnecting page gets `None`, or else pages would keep evicting each other.
     fn open(&self, learner: &str, reconnects: bool, gauge: &Gauge) -> Option<StreamPermit> {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         let total: usize = all.values().map(VecDeque::len).sum();
         let own = all.get(learner).map_or(0, VecDeque::len);
         if own >= MAX_STREAMS_PER_BROWSER || total >= MAX_STREAMS {
@@ -184,7 +185,7 @@ impl Drop for StreamPermit {
         self.gauge.dec();
         // Cancel this stream's token, then remove all cancelled tokens from its browser's list.
         self.replaced.cancel();
-        let mut all = self.streams.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.streams.0.lock();
         if let Some(own) = all.get_mut(&self.learner) {
             own.retain(|token| !token.is_cancelled());
             if own.is_empty() {
@@ -266,7 +267,7 @@ mod tests {
         let back = open(true).unwrap();
         assert!(!back.replaced.is_cancelled());
         drop((first, back));
-        assert!(streams.0.lock().unwrap().is_empty());
+        assert!(streams.0.lock().is_empty());
         assert_eq!(gauge.get(), 0);
     }
 }

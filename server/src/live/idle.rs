@@ -39,7 +39,7 @@ pub(super) async fn close(live: &LiveSession, shared: &Shared, reason: IdleReaso
         _ => None,
     });
     let lab = IdleLab { run: live.id(), incident, decisions, end: IdleEnd { reason, moves, repeated: 0 } };
-    shared.idle().insert(live.owner().to_owned(), lab);
+    shared.idle.lock().insert(live.owner().to_owned(), lab);
     live.suspend().await;
 }
 
@@ -47,8 +47,8 @@ impl Sessions {
     /// Opens a lab with the moves of the learner's last one. `None` unless that one had moves, and was closed for being
     /// idle.
     pub(super) async fn reopen_idle(&self, owner: &str) -> Result<Option<Arc<LiveSession>>, OpenError> {
-        let Some((run, chosen)) = self.0.suspended().get(owner).cloned() else { return Ok(None) };
-        let lab = self.0.idle().get(owner).cloned();
+        let Some((run, chosen)) = self.0.suspended.lock().get(owner).cloned() else { return Ok(None) };
+        let lab = self.0.idle.lock().get(owner).cloned();
         let Some(mut lab) = lab.filter(|lab| lab.run == run && lab.end.moves > 0) else { return Ok(None) };
         let (opening, moves) = lab.decisions.made.split_at(lab.decisions.opening);
 
@@ -64,14 +64,14 @@ impl Sessions {
         }
         live.note_activity();
         lab.end.repeated = live.decision_summary().await.count;
-        self.0.idle().insert(owner.to_owned(), lab);
+        self.0.idle.lock().insert(owner.to_owned(), lab);
         Ok(Some(live))
     }
 
     /// Says what became of the learner's previous lab, if the present one has taken over from it. It says so only once.
     pub fn take_previous(&self, owner: &str) -> Option<PreviousRun> {
-        let (id, _) = self.0.suspended().remove(owner)?;
-        let idle = self.0.idle().remove(owner).filter(|lab| lab.run == id).map(|lab| lab.end);
+        let (id, _) = self.0.suspended.lock().remove(owner)?;
+        let idle = self.0.idle.lock().remove(owner).filter(|lab| lab.run == id).map(|lab| lab.end);
         Some(PreviousRun { id, idle })
     }
 }

@@ -13,13 +13,14 @@ mod watchers;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Instant;
 
 use domain::action::Action;
 use domain::event::Blame;
 use domain::setup::Setup;
 use futures_util::future::join_all;
+use parking_lot::{Mutex, MutexGuard};
 
 use self::idle::IdleLab;
 pub use self::limits::{Limits, starts_at_once};
@@ -135,7 +136,7 @@ impl Sessions {
 
     /// The learner's lab session. If there is none, opens one with the previous lab's set-up, or the default.
     pub async fn open(&self, owner: &str) -> Result<Arc<LiveSession>, OpenError> {
-        let previous = self.0.suspended().get(owner).map(|(_, setup)| setup.clone());
+        let previous = self.0.suspended.lock().get(owner).map(|(_, setup)| setup.clone());
         self.open_with(owner, previous.unwrap_or_else(|| self.initial_setup())).await
     }
 
@@ -168,7 +169,7 @@ impl Sessions {
                 old.close().await;
             }
             if replaces {
-                sessions.0.suspended().remove(owner);
+                sessions.0.suspended.lock().remove(owner);
             }
             Ok(live)
         })
@@ -244,34 +245,34 @@ impl Sessions {
             Some(old) if room == Room::Instead => Box::pin(old.yield_to(start)).await?,
             _ => start.await?,
         };
-        self.0.open().push(live.clone());
+        self.0.open.lock().push(live.clone());
         tokio::spawn(watchdog::supervise(live.clone()));
         Ok(live)
     }
 
     /// Finds the learner's lab session.
     pub fn find(&self, owner: &str) -> Option<Arc<LiveSession>> {
-        self.0.open().iter().find(|live| live.owner() == owner && live.tag().is_none() && !live.is_over()).cloned()
+        self.0.open.lock().iter().find(|live| live.owner() == owner && live.tag().is_none() && !live.is_over()).cloned()
     }
 
     /// Finds the live session that continues run `id`, which is one of the session's earlier log segments.
     pub fn continuing(&self, id: &str) -> Option<Arc<LiveSession>> {
-        self.0.open().iter().find(|live| live.continues(id)).cloned()
+        self.0.open.lock().iter().find(|live| live.continues(id)).cloned()
     }
 
     /// The session whose current log segment has this id.
     pub fn get(&self, id: &str) -> Option<Arc<LiveSession>> {
-        self.0.open().iter().find(|live| live.id() == id).cloned()
+        self.0.open.lock().iter().find(|live| live.id() == id).cloned()
     }
 
     /// The number of open sessions.
     pub fn count(&self) -> usize {
-        self.0.open().len()
+        self.0.open.lock().len()
     }
 
     /// Closes and stores all sessions, before the server ends.
     pub async fn close_all(&self) {
-        let all = self.0.open().clone();
+        let all = self.0.open.lock().clone();
         join_all(all.iter().map(|live| live.close())).await;
     }
 }
@@ -299,33 +300,16 @@ async fn run_detached(
 impl Shared {
     /// Locks the waiting queue. To avoid a deadlock, never call this while holding the `open` mutex.
     fn line(&self) -> MutexGuard<'_, WaitingQueue> {
-        self.line.lock().unwrap_or_else(PoisonError::into_inner)
+        self.line.lock()
     }
 
     fn lab_owners(&self) -> Vec<String> {
-        self.open()
+        self.open
+            .lock()
             .iter()
             .filter(|live| live.tag().is_none() && !live.is_over())
             .map(|live| live.owner().to_owned())
             .collect()
-    }
-
-    /// A poisoned mutex is safe to use here, because a panic cannot leave a session half added or removed.
-    fn open(&self) -> MutexGuard<'_, Vec<Arc<LiveSession>>> {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// A poisoned mutex is safe to use here, because a panic cannot leave an entry half written.
-    fn suspended(&self) -> MutexGuard<'_, BTreeMap<String, (RunId, Setup)>> {
-        self.suspended.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn idle(&self) -> MutexGuard<'_, BTreeMap<String, IdleLab>> {
-        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn linked(&self) -> MutexGuard<'_, BTreeMap<RunId, String>> {
-        self.linked.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Saves a finished log segment to the database, then deletes its journal file.

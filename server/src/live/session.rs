@@ -8,7 +8,7 @@ mod ending;
 mod undo;
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use domain::action::{Action, Wait};
@@ -27,6 +27,7 @@ use engine::run::player::{self, Player};
 use engine::run::runner::script_hash;
 use engine::run::{actions, script};
 use futures_util::future::join_all;
+use parking_lot::Mutex;
 use scenario::Scenario;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -68,7 +69,7 @@ pub struct LiveSession {
     history: tokio::sync::Mutex<History>,
     /// A summary of `history` that can be read while a running action holds the `history` mutex.
     summary: Mutex<DecisionSummary>,
-    activity: Mutex<Activity>,
+    pub(super) activity: Mutex<Activity>,
     /// The ids of the earlier log segments.
     full_segments: Mutex<Vec<RunId>>,
     /// Cancelled when the session is closed. The running action is aborted, and new ones are refused.
@@ -161,12 +162,7 @@ impl LiveSession {
     }
 
     pub(super) fn env(&self) -> Environment {
-        self.lock_env().clone()
-    }
-
-    /// A poisoned mutex is safe to use here, because the environment is replaced in one assignment.
-    fn lock_env(&self) -> MutexGuard<'_, Environment> {
-        self.env.lock().unwrap_or_else(PoisonError::into_inner)
+        self.env.lock().clone()
     }
 
     /// The learner who may control the session.
@@ -187,8 +183,8 @@ impl LiveSession {
     /// Returns the current log segment. When a segment ends with `EndReason::Segment`, call this again to get the next
     /// one.
     pub fn log(&self) -> Arc<Log> {
-        let parked = self.parked_log.lock().unwrap_or_else(PoisonError::into_inner);
-        parked.clone().unwrap_or_else(|| self.lock_env().recorder.log())
+        let parked = self.parked_log.lock();
+        parked.clone().unwrap_or_else(|| self.env.lock().recorder.log())
     }
 
     pub fn setup(&self) -> Setup {
@@ -338,12 +334,11 @@ impl LiveSession {
     /// Returns a summary of the learner's actions. If an action is running, waits briefly in order to include it.
     pub async fn decision_summary(&self) -> DecisionSummary {
         drop(timeout(SUMMARY_LIMIT, self.history.lock()).await);
-        self.summary.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.summary.lock().clone()
     }
 
-    /// A poisoned mutex is safe to use here, because the summary is replaced in one assignment.
     fn publish_summary(&self, summary: DecisionSummary) {
-        *self.summary.lock().unwrap_or_else(PoisonError::into_inner) = summary;
+        *self.summary.lock() = summary;
     }
 
     pub async fn decisions(&self) -> Decisions {
@@ -357,17 +352,13 @@ impl LiveSession {
 
     /// Keeps the session open until the returned guard is dropped.
     pub fn watch(self: &Arc<Self>) -> WatchGuard {
-        self.activity().pages += 1;
+        self.activity.lock().pages += 1;
         WatchGuard(self.clone())
     }
 
     /// Records user activity, which restarts the idle timeout.
     pub(super) fn note_activity(&self) {
-        self.activity().acted_at = Instant::now();
-    }
-
-    pub(super) fn activity(&self) -> MutexGuard<'_, Activity> {
-        self.activity.lock().unwrap_or_else(PoisonError::into_inner)
+        self.activity.lock().acted_at = Instant::now();
     }
 }
 
@@ -376,7 +367,7 @@ pub struct WatchGuard(Arc<LiveSession>);
 
 impl Drop for WatchGuard {
     fn drop(&mut self) {
-        let mut activity = self.0.activity();
+        let mut activity = self.0.activity.lock();
         activity.pages -= 1;
         activity.watched_at = Instant::now();
     }

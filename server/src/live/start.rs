@@ -103,7 +103,7 @@ impl Sessions {
                 },
                 (Some(start), _) => {
                     let live = sessions.start_now(owner, &start).await?;
-                    sessions.0.suspended().remove(owner);
+                    sessions.0.suspended.lock().remove(owner);
                     Ok(live)
                 }
             }
@@ -121,7 +121,7 @@ impl Sessions {
         let purpose = Purpose::Lab { chosen: Box::new(chosen), incident: start.incident };
         let live = self.begin(owner, purpose, setup, opening, old.as_deref()).await?;
         if let Some(old) = old {
-            if self.0.linked().contains_key(&old.id()) {
+            if self.0.linked.lock().contains_key(&old.id()) {
                 old.close().await;
             } else {
                 old.make_way().await;
@@ -132,7 +132,7 @@ impl Sessions {
     }
 
     fn latest_choice(&self, owner: &str) -> Setup {
-        let suspended = || self.0.suspended().get(owner).map(|(_, setup)| setup.clone());
+        let suspended = || self.0.suspended.lock().get(owner).map(|(_, setup)| setup.clone());
         let latest = self.find(owner).map(|live| live.chosen_setup()).or_else(suspended);
         let mut setup = latest.unwrap_or_else(|| match self.initial_setup().schedules {
             schedules if schedules.is_empty() => Setup::by_hand(),

@@ -60,7 +60,7 @@ async fn keep_within_limits(live: &LiveSession) {
 }
 
 async fn pause_or_close_if_idle(live: &LiveSession, shared: &Shared) {
-    let Activity { pages, watched_at, acted_at } = *live.activity();
+    let Activity { pages, watched_at, acted_at } = *live.activity.lock();
     let (limits, is_lab) = (shared.limits, live.tag().is_none());
     let unwatched = if pages == 0 { watched_at.max(acted_at).elapsed() } else { Duration::ZERO };
     let is_idle = unwatched >= limits.unwatched || (is_lab && acted_at.elapsed() >= limits.inactive);

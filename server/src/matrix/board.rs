@@ -2,7 +2,7 @@
 //! for, but leaves queueing them to the caller.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use app::matrix::{
     CellName, Extent, Guess, Heading, MatrixPage, MatrixQuery, Measured, Obstacle, Race, Retry, Row, RowKind, ShownCell,
@@ -16,6 +16,7 @@ use engine::error::LabError;
 use engine::lab::Lab;
 use engine::own;
 use engine::run::script;
+use parking_lot::Mutex;
 use scenario::Scenario;
 use serde_json::{Value, json};
 use testers::matrix::cell::{self, Cell};
@@ -114,7 +115,7 @@ impl Board {
             lacks.of_run(&scenario.setup, scenario.steps.iter().map(|step| &step.action))
         };
         let Script::Fault(fault) = job.script else { return of_script() };
-        let mut known = self.shared_lacks.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.shared_lacks.lock();
         *known.entry((fault.name, job.strategy.to_string())).or_insert_with(of_script)
     }
 
@@ -182,8 +183,7 @@ impl Board {
     /// Saves a snapshot of the scenario for a strategy comparison. All strategies then run the same steps, even if the
     /// live session continues. `restart` takes a new snapshot.
     fn pin_race_scenario(&self, id: &str, scenario: &mut Arc<Scenario>, restart: bool) {
-        // Ignore mutex poisoning: a panic cannot leave an entry half written.
-        let mut race_scenarios = self.race_scenarios.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut race_scenarios = self.race_scenarios.lock();
         match race_scenarios.iter().position(|(run, _)| run == id) {
             Some(at) if !restart => return scenario.clone_from(&race_scenarios[at].1),
             Some(at) => drop(race_scenarios.remove(at)),

@@ -1,9 +1,10 @@
 //! Detects stored results that are outdated, because the cell's script has changed since they were measured.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, LazyLock, Mutex, PoisonError};
+use std::sync::{Arc, LazyLock};
 
 use engine::own::OwnLock;
+use parking_lot::Mutex;
 use testers::matrix::cell::Cell;
 use testers::matrix::faults;
 
@@ -25,8 +26,7 @@ fn hash_of(cell: &Cell) -> Option<String> {
 /// change.
 pub fn is_current(key: &CellKey, hash: Option<&str>) -> bool {
     let Some(cell) = cell_of(key) else { return true };
-    // A poisoned mutex is safe to use here, because a panic cannot leave an entry half written.
-    let mut hashes = HASHES.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut hashes = HASHES.lock();
     hash.is_some() && hashes.entry(key.clone()).or_insert_with(|| hash_of(&cell)).as_deref() == hash
 }
 

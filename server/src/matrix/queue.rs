@@ -4,13 +4,14 @@
 
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use app::matrix::PendingRun;
 use domain::matrix::Coverage;
 use engine::error::LabError;
 use engine::lab::Lab;
 use engine::own;
+use parking_lot::Mutex;
 use testers::matrix::hits::Hits;
 use testers::matrix::trial::{CellError, Trial, TrialResult};
 use tokio::sync::watch;
@@ -91,7 +92,7 @@ impl MatrixQueue {
         if shared.closing.is_cancelled() {
             return Err(StartError::Closed);
         }
-        let mut pending = shared.pending();
+        let mut pending = shared.pending.lock();
         let keyed = jobs.into_iter().map(|job| (Key { learner: learner.to_owned(), cell: job.key() }, job));
         let mut new_jobs: Vec<(Key, Job)> = keyed.filter(|(key, _)| !pending.contains_key(key)).collect();
         if pending.keys().filter(|key| key.learner == learner).count() + new_jobs.len() > MAX_JOBS {
@@ -115,21 +116,21 @@ impl MatrixQueue {
 
     /// Cancels all of a learner's jobs without waiting for them to stop. Returns how many were cancelled.
     pub fn cancel(&self, learner: &str) -> usize {
-        let pending = self.0.pending();
+        let pending = self.0.pending.lock();
         let own = pending.iter().filter(|(key, _)| key.learner == learner);
         own.inspect(|(_, pending)| pending.cancel.cancel()).count()
     }
 
     /// The waiting and running jobs of a learner.
     pub fn pending_runs(&self, learner: &str) -> BTreeMap<CellKey, PendingRun> {
-        let pending = self.0.pending();
+        let pending = self.0.pending.lock();
         let own = pending.iter().filter(|(key, _)| key.learner == learner);
         own.map(|(key, pending)| (key.cell.clone(), pending.pending_run)).collect()
     }
 
     /// The position of a learner's job among all that wait, from 1.
     pub fn position(&self, learner: &str, cell: CellKey) -> Option<usize> {
-        self.0.pending().get(&Key { learner: learner.to_owned(), cell })?.ticket.position()
+        self.0.pending.lock().get(&Key { learner: learner.to_owned(), cell })?.ticket.position()
     }
 
     /// Notifies whenever a job is added, starts or ends.
@@ -146,18 +147,13 @@ impl MatrixQueue {
 }
 
 impl Shared {
-    /// Ignores mutex poisoning: a panic cannot leave an entry half written.
-    fn pending(&self) -> MutexGuard<'_, BTreeMap<Key, Pending>> {
-        self.pending.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn changed(&self) {
         self.changed.send_modify(|n| *n += 1);
     }
 
     async fn run_job(self: Arc<Self>, key: Key, job: Job, ticket: Arc<Ticket>, cancel: CancellationToken) {
         if cancel.run_until_cancelled(ticket.turn()).await.is_some() && !cancel.is_cancelled() {
-            if let Some(pending) = self.pending().get_mut(&key) {
+            if let Some(pending) = self.pending.lock().get_mut(&key) {
                 pending.pending_run = PendingRun::Runs;
             }
             self.changed();
@@ -166,7 +162,7 @@ impl Shared {
             }
         }
         drop(ticket);
-        self.pending().remove(&key);
+        self.pending.lock().remove(&key);
         self.changed();
     }
 

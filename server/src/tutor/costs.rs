@@ -1,8 +1,6 @@
 //! Computes each strategy's costs (acquire latency, commands per slot, takeover time) from the learner's runs in the
 //! failure matrix.
 
-use std::sync::PoisonError;
-
 use course::lesson::{Record, cost_of};
 use domain::strategy;
 use engine::error::LabError;
@@ -40,7 +38,7 @@ impl Tutor {
     }
 
     async fn cost_of(&self, run: &str, script: &str) -> Cost {
-        if let Some(cost) = self.0.costs.lock().unwrap_or_else(PoisonError::into_inner).get(run) {
+        if let Some(cost) = self.0.costs.lock().get(run) {
             return *cost;
         }
         let cost = match self.0.archive.log(run).await {
@@ -54,7 +52,7 @@ impl Tutor {
         };
         // A fault distorts the number of store commands, so take that number only from the fault-free run.
         let cost = if script == MEASURED_FAULTS[0] { cost } else { Cost { commands: None, ..cost } };
-        let mut costs = self.0.costs.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut costs = self.0.costs.lock();
         if costs.len() >= MAX_CACHED {
             costs.clear();
         }

@@ -1,12 +1,13 @@
 //! Plays the lesson's runs. A whole class may start a scene at once, so runs wait in one line, and only a few play at
 //! a time. A learner has one *take* at a time: the runs that one click has started. A new take ends the previous one.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use app::theatre::screening::RunStatus;
 use engine::run::decisions::Decision;
 use engine::run::log::RunId;
 use futures_util::future::join_all;
+use parking_lot::Mutex;
 use scenario::Scenario;
 use tokio::sync::{OwnedMutexGuard, Semaphore, watch};
 use tokio_util::sync::CancellationToken;
@@ -80,7 +81,7 @@ impl Line {
         orders: Vec<Order>,
         cancel: CancellationToken,
     ) -> Result<impl Future<Output = ()> + use<>, OpenError> {
-        let mut takes = self.takes();
+        let mut takes = self.takes.lock();
         takes.extract_if(.., |take| take.learner == learner).for_each(|take| take.cancel.cancel());
         if takes.len() >= MAX_TAKES {
             takes.retain(|take| !take.cancel.is_cancelled());
@@ -97,13 +98,13 @@ impl Line {
             join_all(orders.map(|(order, (_, progress))| line.play(&learner, driver, order, progress, &cancel))).await;
             cancel.cancel();
             let has_failed = runs.iter().any(|(_, progress)| matches!(*progress.borrow(), Progress::Failed(_)));
-            line.takes().retain(|take| has_failed || take.runs.iter().all(|(id, _)| *id != runs[0].0));
+            line.takes.lock().retain(|take| has_failed || take.runs.iter().all(|(id, _)| *id != runs[0].0));
         })
     }
 
     /// The status of a run that has no log yet. `None` if it has one, or if the line does not know it.
     pub(super) fn status(&self, run: &str) -> Option<RunStatus> {
-        let takes = self.takes();
+        let takes = self.takes.lock();
         let progress = |take: &Take| Some(take.runs.iter().find(|(id, _)| id == run)?.1.borrow().clone());
         let (index, progress) = takes.iter().enumerate().find_map(|(index, take)| Some((index, progress(take)?)))?;
         let is_ahead = |take: &&Take| {
@@ -122,7 +123,8 @@ impl Line {
     }
 
     pub(super) fn is_playing(&self, run: &str) -> bool {
-        self.takes()
+        self.takes
+            .lock()
             .iter()
             .flat_map(|take| &take.runs)
             .any(|(id, progress)| id == run && *progress.borrow() == Progress::Playing)
@@ -136,7 +138,7 @@ impl Line {
     /// Returns when the run's script has ended, or when it cannot be played.
     pub(super) async fn played(&self, run: &str) {
         let found =
-            self.takes().iter().flat_map(|take| &take.runs).find(|(id, _)| id == run).map(|run| run.1.subscribe());
+            self.takes.lock().iter().flat_map(|take| &take.runs).find(|(id, _)| id == run).map(|run| run.1.subscribe());
         if let Some(mut progress) = found {
             _ = progress.wait_for(|progress| matches!(progress, Progress::Played | Progress::Failed(_))).await;
         }
@@ -197,10 +199,5 @@ impl Line {
             }
         }
         open().await
-    }
-
-    /// A poisoned mutex is safe to use here, because a panic cannot leave a take half added or removed.
-    fn takes(&self) -> MutexGuard<'_, Vec<Take>> {
-        self.takes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -72,19 +72,19 @@ impl Tutor {
 
     /// Stops the learner's current run. Returns whether there was one.
     fn stop_own(&self, learner: &str) -> bool {
-        let stop = self.0.stops().get(learner).cloned();
+        let stop = self.0.stops.lock().get(learner).cloned();
         stop.inspect(CancellationToken::cancel).is_some()
     }
 
     /// Replaces the learner's scenario. Fails if the previous scenario is still running.
     fn set_own(&self, learner: &str, run: Option<OwnRun>) -> Result<(), TutorError> {
-        let mut own = self.0.own();
+        let mut own = self.0.own.lock();
         if own.get(learner).is_some_and(|own| own.state == OwnState::Runs) {
             let text = "Your last scenario is still running. Wait for it to finish, or press “Stop the run”.";
             return Err(TutorError::Bad(text.to_owned()));
         }
         if run.as_ref().is_some_and(|run| run.state == OwnState::Runs) {
-            self.0.stops().insert(learner.to_owned(), self.0.ending.child_token());
+            self.0.stops.lock().insert(learner.to_owned(), self.0.ending.child_token());
         }
         match run {
             Some(run) => drop(own.insert(learner.to_owned(), run)),
@@ -101,7 +101,7 @@ impl Tutor {
     }
 
     async fn run_to_end(&self, learner: &str, run: OwnRun, scenario: Scenario) {
-        let stop = self.0.stops().get(learner).cloned().unwrap_or_else(|| self.0.ending.child_token());
+        let stop = self.0.stops.lock().get(learner).cloned().unwrap_or_else(|| self.0.ending.child_token());
         // Acquiring cannot fail, because the semaphore is never closed. If the run is stopped while it waits for a
         // permit, `run_scenario` below returns immediately.
         let _permit = stop.run_until_cancelled(self.0.permits.acquire()).await;
@@ -114,7 +114,7 @@ impl Tutor {
             std::future::pending().await
         };
         let finished = tokio::select! { finished = in_time => finished, finished = late => finished };
-        self.0.stops().remove(learner);
+        self.0.stops.lock().remove(learner);
         let (exit, mut outcome) = self::exit(&finished.outcome);
         if matches!(finished.outcome, Outcome::Interrupted) && !self.0.ending.is_cancelled() {
             outcome = match began.elapsed() >= RUN_LIMIT {
@@ -175,7 +175,7 @@ impl Tutor {
 
     /// The scenario that the learner ran last.
     pub(super) async fn own(&self, learner: &str) -> Result<Option<OwnRun>, LabError> {
-        if let Some(own) = self.0.own().get(learner) {
+        if let Some(own) = self.0.own.lock().get(learner) {
             return Ok(Some(own.clone()));
         }
         let kept: Value = self.stored(learner, OWN_SCENARIO_KEY).await?;

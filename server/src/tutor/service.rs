@@ -1,7 +1,7 @@
 //! Loads the data of the lesson's pages. Stores the learner's answers.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use app::homework::HomeworkProgress;
 use app::lesson::pages::certificate::CertificateData;
@@ -13,6 +13,7 @@ use engine::error::LabError;
 use engine::lab::Lab;
 use engine::run::ActError;
 use film::Cost;
+use parking_lot::Mutex;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::json;
@@ -62,9 +63,9 @@ pub(super) struct Shared {
     /// Incremented whenever any learner's lesson page needs a refresh.
     changed: signal::Sender<u64>,
     /// The scenario that each learner last submitted in the editor.
-    own: Mutex<BTreeMap<String, OwnRun>>,
+    pub(super) own: Mutex<BTreeMap<String, OwnRun>>,
     /// The cancellation token of each learner's running scenario.
-    stops: Mutex<BTreeMap<String, CancellationToken>>,
+    pub(super) stops: Mutex<BTreeMap<String, CancellationToken>>,
     /// Caches the latencies and command counts measured in each run, keyed by run id.
     pub(super) costs: Mutex<BTreeMap<String, Cost>>,
     /// Serializes read-modify-write updates of the stored run results.
@@ -254,18 +255,8 @@ impl Shared {
     }
 
     pub(super) fn note_own(&self, learner: &str, run: OwnRun) {
-        self.own().insert(learner.to_owned(), run);
+        self.own.lock().insert(learner.to_owned(), run);
         self.changed();
-    }
-
-    /// Locks the map of submitted scenarios. A panic cannot leave the map half updated, so poisoning is ignored.
-    pub(super) fn own(&self) -> MutexGuard<'_, BTreeMap<String, OwnRun>> {
-        self.own.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Locks the map of cancellation tokens. A panic cannot leave the map half updated, so poisoning is ignored.
-    pub(super) fn stops(&self) -> MutexGuard<'_, BTreeMap<String, CancellationToken>> {
-        self.stops.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -21,12 +21,13 @@ pub mod standby;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use domain::ids::Endpoint;
 use domain::setup::NodeSetup;
+use parking_lot::Mutex;
 use redis::aio::MultiplexedConnection;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, PgConnection};
@@ -110,7 +111,7 @@ impl Arena {
         nodes: &[u8],
         permit: Option<OwnedSemaphorePermit>,
     ) -> Result<(), LabError> {
-        *self.permit.lock().unwrap_or_else(PoisonError::into_inner) = permit;
+        *self.permit.lock() = permit;
         match &*self.stores {
             Stores::Embedded(own) => own.start(setups, nodes).await,
             Stores::Shared(_) if setups.is_empty() => Ok(()),
@@ -332,7 +333,7 @@ impl Arena {
     }
 
     fn end(&self) -> impl Future<Output = ()> + use<> {
-        let permit = self.permit.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let permit = self.permit.lock().take();
         let ending = end(self.replicas.clone(), self.stores.clone(), self.folder.clone());
         async move {
             ending.await;

@@ -1,8 +1,6 @@
 //! The process of one store. Faults pause, continue, kill, start and restart it. Each method returns only when the new
 //! state is reached: all threads are stopped, all processes are gone, or connections are accepted.
 
-use std::sync::PoisonError;
-
 use tokio::sync::Mutex;
 
 use crate::error::LabError;
@@ -19,13 +17,13 @@ pub struct Store {
     running: Mutex<Option<Process>>,
     /// The store's latest pid and its start count. They are not part of `running`, because that mutex stays locked
     /// while the store starts.
-    last_started: std::sync::Mutex<(u32, u32)>,
+    last_started: parking_lot::Mutex<(u32, u32)>,
 }
 
 #[derive(Debug)]
 enum Program {
     Postgres(Cluster, cluster::PostgresLauncher),
-    Redis(std::sync::Mutex<Node>, redis_node::RedisLauncher),
+    Redis(parking_lot::Mutex<Node>, redis_node::RedisLauncher),
     Coordinator(Server, Warden, Option<User>),
 }
 
@@ -35,7 +33,7 @@ impl Store {
     }
 
     pub(super) fn redis(node: Node, launcher: redis_node::RedisLauncher) -> Store {
-        Store::new(Program::Redis(std::sync::Mutex::new(node), launcher))
+        Store::new(Program::Redis(parking_lot::Mutex::new(node), launcher))
     }
 
     pub(super) fn coordinator(server: Server, warden: Warden, user: Option<User>) -> Store {
@@ -44,7 +42,7 @@ impl Store {
 
     /// Creates the store without starting its process.
     fn new(program: Program) -> Store {
-        Store { program, running: Mutex::new(None), last_started: std::sync::Mutex::new((0, 0)) }
+        Store { program, running: Mutex::new(None), last_started: parking_lot::Mutex::new((0, 0)) }
     }
 
     pub(super) async fn started(self) -> Result<Store, LabError> {
@@ -54,12 +52,12 @@ impl Store {
 
     /// The pid of the process that was started last. For Postgres this is the postmaster.
     pub fn pid(&self) -> u32 {
-        self.last_started.lock().unwrap_or_else(PoisonError::into_inner).0
+        self.last_started.lock().0
     }
 
     /// How many times the store has been started.
     pub fn incarnation(&self) -> u32 {
-        self.last_started.lock().unwrap_or_else(PoisonError::into_inner).1
+        self.last_started.lock().1
     }
 
     /// Returns the store's running or paused process, or `None` if it has exited.
@@ -97,11 +95,11 @@ impl Store {
             Program::Postgres(cluster, launcher) => cluster.start(launcher).await?,
             Program::Coordinator(server, warden, user) => server.start(warden, user.as_ref()).await?,
             Program::Redis(node, launcher) => {
-                let node = node.lock().unwrap_or_else(PoisonError::into_inner).clone();
+                let node = node.lock().clone();
                 node.start(launcher).await?
             }
         };
-        let mut last = self.last_started.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last = self.last_started.lock();
         *last = (process.pid(), last.1 + 1);
         drop(last);
         *running = Some(process);
@@ -158,14 +156,14 @@ impl Store {
         match &self.program {
             Program::Postgres(cluster, _) => cluster.socket(),
             Program::Coordinator(..) => std::path::PathBuf::new(),
-            Program::Redis(node, _) => node.lock().unwrap_or_else(PoisonError::into_inner).socket(),
+            Program::Redis(node, _) => node.lock().socket(),
         }
     }
 
     /// The settings with which a Redis node is started.
     pub(super) fn node_setup(&self) -> domain::setup::NodeSetup {
         match &self.program {
-            Program::Redis(node, _) => node.lock().unwrap_or_else(PoisonError::into_inner).setup.clone(),
+            Program::Redis(node, _) => node.lock().setup.clone(),
             Program::Postgres(..) | Program::Coordinator(..) => domain::setup::NodeSetup::default(),
         }
     }
@@ -173,7 +171,7 @@ impl Store {
     /// Changes the settings with which a Redis node is started.
     pub(super) fn set_node(&self, setup: &domain::setup::NodeSetup) {
         if let Program::Redis(node, _) = &self.program {
-            node.lock().unwrap_or_else(PoisonError::into_inner).setup = setup.clone();
+            node.lock().setup = setup.clone();
         }
     }
 }

@@ -1,8 +1,9 @@
 //! The replica processes of one run. The arena starts and ends them, and the run communicates with them through pipes.
 
 use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::net::unix::pipe;
 
 use super::{ArenaConfig, log_file};
@@ -54,7 +55,7 @@ impl Replicas {
             .await?;
         let process = spawned.process;
         {
-            let mut processes = self.processes.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut processes = self.processes.lock();
             processes.retain(|process| process.exit().is_none());
             processes.push(process.clone());
         }
@@ -64,7 +65,7 @@ impl Replicas {
     }
 
     pub(super) async fn kill(&self) {
-        let processes = std::mem::take(&mut *self.processes.lock().unwrap_or_else(PoisonError::into_inner));
+        let processes = std::mem::take(&mut *self.processes.lock());
         for process in processes.iter().filter(|process| process.exit().is_none()) {
             if let Err(error) = process.kill().await {
                 tracing::warn!(pid = process.pid(), %error, "a replica could not be killed");

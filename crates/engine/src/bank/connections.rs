@@ -3,8 +3,8 @@
 //! might block on it.
 
 use std::ops::{Deref, DerefMut};
-use std::sync::{Mutex, PoisonError};
 
+use parking_lot::Mutex;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, Connection, PgConnection};
 
@@ -28,15 +28,15 @@ impl Connections {
 
     /// Makes all new database connections use `options`.
     pub(super) fn move_to(&self, options: PgConnectOptions) {
-        *self.options.lock().unwrap_or_else(PoisonError::into_inner) = options;
+        *self.options.lock() = options;
     }
 
     /// Returns an idle connection that still works, or a new one.
     pub(super) async fn get(&self) -> sqlx::Result<BorrowedConnection<'_>> {
         loop {
-            let idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner).pop();
+            let idle = self.idle.lock().pop();
             let Some(mut connection) = idle else {
-                let options = self.options.lock().unwrap_or_else(PoisonError::into_inner).clone();
+                let options = self.options.lock().clone();
                 return Ok(BorrowedConnection { pool: self, connection: options.connect().await? });
             };
             // Postgres may have been restarted since the connection was last used.
@@ -49,7 +49,7 @@ impl Connections {
 
 impl BorrowedConnection<'_> {
     pub(super) fn return_to_pool(self) {
-        self.pool.idle.lock().unwrap_or_else(PoisonError::into_inner).push(self.connection);
+        self.pool.idle.lock().push(self.connection);
     }
 }
 

@@ -1,10 +1,10 @@
 //! Handles one payment request (settlement): locks the database rows that the guards read, checks the guards, then
 //! commits and reports the result. A settlement that has begun always completes, even if the client hangs up.
 
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use domain::guard::{self, Guard, SinkState};
+use parking_lot::Mutex;
 use sqlx::postgres::PgConnectOptions;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
@@ -49,11 +49,11 @@ impl Settler {
     }
 
     pub(super) fn set_guards(&self, guards: &[Guard]) {
-        *self.guards.lock().unwrap_or_else(PoisonError::into_inner) = guards.to_vec();
+        *self.guards.lock() = guards.to_vec();
     }
 
     fn guards(&self) -> Vec<Guard> {
-        self.guards.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.guards.lock().clone()
     }
 
     pub(super) async fn settle(&self, settlement: &Settlement) -> Result<BankReply, BankError> {

@@ -32,10 +32,11 @@ mod thread;
 use std::collections::BTreeMap;
 use std::io;
 use std::net::{Ipv4Addr, TcpListener};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use domain::action::Direction;
 use domain::ids::Endpoint;
+use parking_lot::Mutex;
 use tokio::sync::{mpsc, watch};
 
 pub use checkpoint::{Checkpoint, Reply, WaitingRequest};
@@ -131,7 +132,7 @@ impl Links {
     /// Opens a replica's links, one per endpoint, and returns their ports on 127.0.0.1. Existing links are reused,
     /// so their faults stay in force when a replica restarts.
     pub fn add(&self, replica: &str) -> Result<BTreeMap<Endpoint, u16>, LinkError> {
-        let mut links = self.lock();
+        let mut links = self.links.lock();
         let mut ports = BTreeMap::new();
         for endpoint in Endpoint::of_replicas().chain(Endpoint::COORDINATORS).chain([Endpoint::Other]) {
             let id = LinkId { replica: replica.to_owned(), endpoint };
@@ -154,7 +155,7 @@ impl Links {
     pub fn add_adapter_ports(&self, replica: &str) -> Result<BTreeMap<Endpoint, u16>, LinkError> {
         let mut ports = BTreeMap::new();
         for (id, link) in
-            self.lock().iter_mut().filter(|(id, _)| id.replica == replica && id.endpoint != Endpoint::Bank)
+            self.links.lock().iter_mut().filter(|(id, _)| id.replica == replica && id.endpoint != Endpoint::Bank)
         {
             if link.adapter_port.is_none() {
                 let counter = Some(link.adapter_requests.clone());
@@ -197,7 +198,7 @@ impl Links {
     /// fault blocks requests. A `delay` fault prolongs the wait, so the caller should apply a timeout.
     pub async fn wait_until_delivered(&self, replica: &str) {
         let links: Vec<_> = {
-            let links = self.lock();
+            let links = self.links.lock();
             let of_replica = links.iter().filter(|(id, _)| id.replica == replica);
             of_replica.map(|(_, link)| (link.rules.subscribe(), link.requesting.clone())).collect()
         };
@@ -212,7 +213,7 @@ impl Links {
 
     /// Closes the links of a replica and resets its connections.
     pub fn remove(&self, replica: &str) {
-        self.lock().retain(|id, link| {
+        self.links.lock().retain(|id, link| {
             let stays = id.replica != replica;
             if !stays {
                 link.rules.send_modify(|rules| rules.closed = true);
@@ -245,7 +246,7 @@ impl Links {
 
     /// Lifts the delays of the links to some endpoints, and puts those of the others back in force.
     pub fn lift_delays(&self, is_lifted: impl Fn(Endpoint) -> bool) {
-        for (id, link) in self.lock().iter() {
+        for (id, link) in self.links.lock().iter() {
             link.rules.send_modify(|rules| rules.is_delay_lifted = is_lifted(id.endpoint));
         }
     }
@@ -264,7 +265,7 @@ impl Links {
         nth: u64,
     ) -> Result<(), LinkError> {
         let id = LinkId { replica: replica.to_owned(), endpoint };
-        let so_far = self.lock().get(&id).map_or(0, |link| link.adapter_requests.so_far());
+        let so_far = self.links.lock().get(&id).map_or(0, |link| link.adapter_requests.so_far());
         self.change(replica, endpoint, |rules| {
             rules.hold.set(direction, true);
             rules.first_held = Some(so_far + nth);
@@ -284,7 +285,7 @@ impl Links {
     /// Stops each request on the adapter ports of these replicas, until the returned value is dropped.
     pub fn checkpoint(&self, replicas: &[String]) -> Checkpoint {
         let (entrance, checkpoint) = Checkpoint::open();
-        for (_, link) in self.lock().iter().filter(|(id, _)| replicas.contains(&id.replica)) {
+        for (_, link) in self.links.lock().iter().filter(|(id, _)| replicas.contains(&id.replica)) {
             link.rules.send_modify(|rules| rules.checkpoint = Some(entrance.clone()));
         }
         checkpoint
@@ -311,7 +312,7 @@ impl Links {
 
     /// Resets every replica's connections to `endpoint`. Faults stay in force.
     pub fn reset(&self, endpoint: Endpoint) {
-        for (_, link) in self.lock().iter().filter(|(id, _)| id.endpoint == endpoint) {
+        for (_, link) in self.links.lock().iter().filter(|(id, _)| id.endpoint == endpoint) {
             link.rules.send_modify(|rules| rules.resets += 1);
         }
     }
@@ -319,20 +320,20 @@ impl Links {
     /// Removes all faults from a link and resets its connections. Does nothing if there is no such link.
     pub fn clear_faults(&self, replica: &str, endpoint: Endpoint) {
         let id = LinkId { replica: replica.to_owned(), endpoint };
-        if let Some(link) = self.lock().get(&id) {
+        if let Some(link) = self.links.lock().get(&id) {
             link.rules.send_modify(|rules| *rules = Rules { resets: rules.resets + 1, ..Rules::default() });
         }
     }
 
     /// Sets the address that new connections to `endpoint` are forwarded to.
     pub fn set_upstream(&self, endpoint: Endpoint, upstream: Upstream) {
-        self.upstreams.lock().unwrap_or_else(PoisonError::into_inner).insert(endpoint, upstream);
+        self.upstreams.lock().insert(endpoint, upstream);
     }
 
     /// The faults in force between `replica` and `endpoint`. `None` if there is no link between them.
     pub fn rules(&self, replica: &str, endpoint: Endpoint) -> Option<Rules> {
         let id = LinkId { replica: replica.to_owned(), endpoint };
-        self.lock().get(&id).map(|link| link.rules.borrow().clone())
+        self.links.lock().get(&id).map(|link| link.rules.borrow().clone())
     }
 
     /// Whether bytes get through in both directions, possibly with a delay.
@@ -346,7 +347,7 @@ impl Links {
     pub fn add_replication(&self, endpoint: Endpoint, primary: Upstream) -> Result<u16, LinkError> {
         let id = LinkId { replica: endpoint.primary().unwrap_or(endpoint).to_string(), endpoint };
         self.set_upstream(endpoint, primary);
-        let mut links = self.lock();
+        let mut links = self.links.lock();
         if let Some(link) = links.get(&id) {
             return Ok(link.port);
         }
@@ -358,20 +359,16 @@ impl Links {
 
     /// Refuses new connections to an endpoint, as if nothing listened there.
     pub fn unset_upstream(&self, endpoint: Endpoint) {
-        self.upstreams.lock().unwrap_or_else(PoisonError::into_inner).remove(&endpoint);
+        self.upstreams.lock().remove(&endpoint);
     }
 
     fn change(&self, replica: &str, endpoint: Endpoint, change: impl FnOnce(&mut Rules)) -> Result<(), LinkError> {
         let id = LinkId { replica: replica.to_owned(), endpoint };
-        match self.lock().get(&id) {
+        match self.links.lock().get(&id) {
             // This blocks only briefly, because connection tasks never await while they hold the lock on the rules.
             Some(link) => link.rules.send_modify(change),
             None => return Err(LinkError::Unknown { replica: id.replica, endpoint }),
         }
         Ok(())
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<LinkId, Link>> {
-        self.links.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

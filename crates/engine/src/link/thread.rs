@@ -5,10 +5,11 @@ use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::net::TcpListener;
 use std::rc::Rc;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use domain::ids::Endpoint;
+use parking_lot::Mutex;
 use tokio::sync::{mpsc, watch};
 use tokio::task::{LocalSet, spawn_local};
 use tokio::time::sleep;
@@ -70,7 +71,7 @@ async fn accept(link: NewLink, upstreams: Upstreams, reporter: Reporter, accepte
     };
     let upstream = {
         let (upstreams, endpoint) = (upstreams, id.endpoint);
-        Rc::new(move || upstreams.lock().unwrap_or_else(PoisonError::into_inner).get(&endpoint).cloned())
+        Rc::new(move || upstreams.lock().get(&endpoint).cloned())
     };
     let served = rules.clone();
     let accepting = async {

@@ -5,10 +5,11 @@ pub mod probe;
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use domain::setup::StrategyName;
 use domain::strategy::own::Profile;
+use parking_lot::Mutex;
 
 use crate::error::LabError;
 use crate::lab::Lab;
@@ -61,7 +62,7 @@ pub async fn load(lab: &Lab, name: &str, program: &Program) -> Result<Arc<OwnLoc
         problems: report.problems,
         checked_version,
     });
-    lab.extension::<Registry>().lock().unwrap_or_else(PoisonError::into_inner).insert(lock.name.clone(), lock.clone());
+    lab.extension::<Registry>().lock().insert(lock.name.clone(), lock.clone());
     Ok(lock)
 }
 
@@ -80,7 +81,7 @@ pub async fn refreshed(lab: &Lab, lock: &Arc<OwnLock>) -> Result<Arc<OwnLock>, O
 }
 
 pub fn all(lab: &Lab) -> Vec<Arc<OwnLock>> {
-    lab.extension::<Registry>().lock().unwrap_or_else(PoisonError::into_inner).values().cloned().collect()
+    lab.extension::<Registry>().lock().values().cloned().collect()
 }
 
 pub fn find(lab: &Lab, strategy: &StrategyName) -> Option<Arc<OwnLock>> {

@@ -2,11 +2,11 @@
 //! stops early when asked to. A `blocking` handler waits on the replica's main thread instead.
 
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
-use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use domain::event::WorkEnd;
 use domain::setup::Handler;
+use parking_lot::{Condvar, Mutex};
 
 /// A running handler. Dropping it asks the handler to stop.
 pub(super) struct RunningHandler {
@@ -55,17 +55,16 @@ static TOLD_TO_END: Condvar = Condvar::new();
 
 /// Call this before the log says that a blocking handler begins.
 pub(super) fn prepare_blocking() {
-    *IS_TOLD_TO_END.lock().unwrap_or_else(PoisonError::into_inner) = false;
+    *IS_TOLD_TO_END.lock() = false;
 }
 
 /// Blocks this thread for the time of the work, or until [`end_blocking`].
 pub(super) fn block(work: Duration) {
-    let is_told = IS_TOLD_TO_END.lock().unwrap_or_else(PoisonError::into_inner);
-    drop(TOLD_TO_END.wait_timeout_while(is_told, work, |is_told| !*is_told));
+    TOLD_TO_END.wait_while_for(&mut IS_TOLD_TO_END.lock(), |is_told| !*is_told, work);
 }
 
 pub(super) fn end_blocking() {
-    *IS_TOLD_TO_END.lock().unwrap_or_else(PoisonError::into_inner) = true;
+    *IS_TOLD_TO_END.lock() = true;
     TOLD_TO_END.notify_all();
 }
 

@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use domain::action::{self, Action};
@@ -16,6 +16,7 @@ use domain::ids::{AttemptId, Endpoint, LockName, Slot};
 use domain::setup::Setup;
 use domain::situation::Obstacle;
 use domain::strategy;
+use parking_lot::{Mutex, MutexGuard};
 use scenario::cron::timetable::parse_time;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
@@ -282,7 +283,7 @@ impl Environment {
 impl EnvironmentParts {
     /// Locks the mutable state. Do not hold the guard across an await.
     pub fn state(&self) -> MutexGuard<'_, MutableState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     /// Whether the run is a live session rather than a scenario file.

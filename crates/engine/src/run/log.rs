@@ -2,9 +2,10 @@
 //! never change, and `ended` is always the last one. Readers ask for the events after a number, so that a slow reader
 //! never misses one. Everything that happens in a run is written here through a [`Recorder`].
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use domain::event::{EndReason, Event, Kind, Source};
+use parking_lot::Mutex;
 use rand::RngExt;
 use tokio::sync::watch;
 
@@ -54,7 +55,7 @@ impl Log {
 
     /// Returns up to `limit` events that follow sequence number `seq`.
     pub fn page(&self, seq: u64, limit: usize) -> Vec<Arc<Event>> {
-        let events = self.lock();
+        let events = self.events.lock();
         let from = usize::try_from(seq).unwrap_or(usize::MAX).min(events.len());
         events[from..].iter().take(limit).cloned().collect()
     }
@@ -71,16 +72,11 @@ impl Log {
     }
 
     pub fn is_ended(&self) -> bool {
-        self.lock().last().is_some_and(|event| matches!(event.kind, Kind::Ended { .. }))
-    }
-
-    /// A poisoned lock is safe to use here, because a panic cannot leave an event half appended.
-    fn lock(&self) -> MutexGuard<'_, Vec<Arc<Event>>> {
-        self.events.lock().unwrap_or_else(PoisonError::into_inner)
+        self.events.lock().last().is_some_and(|event| matches!(event.kind, Kind::Ended { .. }))
     }
 
     fn push(&self, at_us: u64, until_us: Option<u64>, source: Source, kind: Kind) -> Option<u64> {
-        let mut events = self.lock();
+        let mut events = self.events.lock();
         if events.last().is_some_and(|event| matches!(event.kind, Kind::Ended { .. })) {
             tracing::debug!(%source, ?kind, "ignored an event that came after the end of the run");
             return None;
@@ -109,13 +105,13 @@ impl Default for Recorder {
 impl Recorder {
     /// Returns the current log segment.
     pub fn log(&self) -> Arc<Log> {
-        self.log.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.log.lock().clone()
     }
 
     /// Appends an event and returns its number, or `None` if the run has ended.
     pub fn record(&self, at_us: u64, until_us: Option<u64>, source: Source, kind: Kind) -> Option<u64> {
         // Hold this lock while writing, so that no event is written to a segment that has just ended.
-        let log = self.log.lock().unwrap_or_else(PoisonError::into_inner);
+        let log = self.log.lock();
         log.push(at_us, until_us, source, kind)
     }
 
@@ -126,12 +122,12 @@ impl Recorder {
 
     /// Returns the log. Nothing that is recorded from now on reaches it.
     pub fn detach(&self) -> Arc<Log> {
-        std::mem::take(&mut *self.log.lock().unwrap_or_else(PoisonError::into_inner))
+        std::mem::take(&mut *self.log.lock())
     }
 
     /// Appends this log to `kept`, with `undone` in the place of `began`, and goes on writing there.
     pub fn take_over(&self, kept: Arc<Log>) {
-        let mut log = self.log.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut log = self.log.lock();
         for event in log.after(0) {
             let kind = match event.kind.clone() {
                 Kind::Began { wall_ms, setup, catalog, .. } => Kind::Undone { wall_ms, setup, catalog },
@@ -144,7 +140,7 @@ impl Recorder {
 
     /// Ends the current log segment with the event `last`, and starts a new segment with the events in `first`.
     pub fn new_segment(&self, last: Kind, first: Vec<Kind>) -> Arc<Log> {
-        let mut log = self.log.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut log = self.log.lock();
         let now = clock::now_us();
         log.push(now, None, Source::Runner, last);
         let next = Arc::new(Log::default());

@@ -15,13 +15,14 @@ mod rows;
 mod statements;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use domain::event::{Blame, Kind, Problem};
 use domain::ids::{Endpoint, LockName};
 use domain::strategy::LockAt;
+use parking_lot::Mutex;
 use sqlx::postgres::{PgConnectOptions, PgListener, PgPool, PgPoolOptions};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
@@ -114,7 +115,7 @@ impl Observer {
     /// Starts recording key changes on these Redis nodes in the event log. Call this once for each node.
     pub(super) async fn watch_keys(&self, arena: &Arc<Arena>, recorder: &Recorder, nodes: &[u8]) {
         let (subscribing, mut all_subscribed) = mpsc::channel::<()>(1);
-        self.tasks.lock().unwrap_or_else(PoisonError::into_inner).extend(nodes.iter().map(|&node| {
+        self.tasks.lock().extend(nodes.iter().map(|&node| {
             let (expired, requests) = (self.expired.clone(), self.requests.clone());
             let on_change = move |key: &str, event: &str| {
                 expired.update(node, key, event);
@@ -199,7 +200,7 @@ impl Observer {
     }
 
     fn stop(&self) {
-        self.tasks.lock().unwrap_or_else(PoisonError::into_inner).iter().for_each(JoinHandle::abort);
+        self.tasks.lock().iter().for_each(JoinHandle::abort);
     }
 }
 

@@ -3,14 +3,15 @@
 //! its end, also after a kill. Only an incomplete last line is dropped. Faults never affect these pipes.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use domain::event::{Blame, Kind, Line, Problem, ProcessName, ProcessState, Source};
 use domain::setup::Setup;
 use domain::situation::Obstacle;
 use futures_util::future::join_all;
+use parking_lot::Mutex;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::unix::pipe;
 use tokio::sync::{mpsc, watch};
@@ -119,7 +120,7 @@ impl Replicas {
             listener.listen(spawned.stdout).await;
             ended.send_replace(true);
         });
-        self.lock().insert(
+        self.handles.lock().insert(
             name.to_owned(),
             Handle { incarnation, process: spawned.process, control, ending, over, open_flushes },
         );
@@ -137,7 +138,7 @@ impl Replicas {
     }
 
     fn next_incarnation(&self, name: &str) -> u32 {
-        let mut all = self.incarnations.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.incarnations.lock();
         let incarnation = all.entry(name.to_owned()).or_default();
         *incarnation += 1;
         *incarnation
@@ -178,7 +179,7 @@ impl Replicas {
 
     /// Whether the replica exited because it rejected its set-up. If so, the replica has already logged the reason.
     fn has_refused(&self, name: &str) -> bool {
-        let exit = self.lock().get(name).and_then(|handle| handle.process.exit());
+        let exit = self.handles.lock().get(name).and_then(|handle| handle.process.exit());
         exit == Some(Exit::Status(i32::from(EXIT_REFUSED)))
     }
 
@@ -206,7 +207,7 @@ impl Replicas {
 
     /// Sends a control message to all running replicas.
     pub fn send_to_all(&self, control: &Control) {
-        for handle in self.lock().values() {
+        for handle in self.handles.lock().values() {
             // Ignore a failure: the replica is gone, and its next process starts with the current set-up.
             let _ = handle.control.send(control.clone());
         }
@@ -259,7 +260,7 @@ impl Replicas {
         self.wait_drained(name, handle).await?;
         self.wait_delivered(&[name.to_owned()]).await;
         self.links.remove(name);
-        self.lock().remove(name);
+        self.handles.lock().remove(name);
         Ok(())
     }
 
@@ -286,13 +287,13 @@ impl Replicas {
             self.kill(name).await?;
         }
         self.links.remove(name);
-        self.lock().remove(name);
+        self.handles.lock().remove(name);
         Ok(())
     }
 
     /// Kills all replicas, and waits until their output is in the log and their last messages have arrived.
     pub async fn end(&self) {
-        let all: Vec<_> = self.lock().iter().map(|(name, handle)| (name.clone(), handle.clone())).collect();
+        let all: Vec<_> = self.handles.lock().iter().map(|(name, handle)| (name.clone(), handle.clone())).collect();
         for (name, handle) in all {
             handle.ending.store(true, Ordering::Release);
             if handle.process.exit().is_none()
@@ -309,12 +310,12 @@ impl Replicas {
 
     /// The names of all replicas that were not removed. Their processes may be gone.
     pub fn names(&self) -> Vec<String> {
-        self.lock().keys().cloned().collect()
+        self.handles.lock().keys().cloned().collect()
     }
 
     /// Returns the name, pid and incarnation (start count) of each replica whose process has not exited.
     pub fn alive(&self) -> Vec<(String, u32, u32)> {
-        let all = self.lock();
+        let all = self.handles.lock();
         let alive = all.iter().filter(|(_, handle)| handle.process.exit().is_none());
         alive.map(|(name, handle)| (name.clone(), handle.process.pid(), handle.incarnation)).collect()
     }
@@ -337,14 +338,9 @@ impl Replicas {
     }
 
     fn handle(&self, name: &str) -> Result<Handle, ActError> {
-        let all = self.lock();
+        let all = self.handles.lock();
         let known_names = || all.keys().cloned().collect();
         all.get(name).cloned().ok_or_else(|| Obstacle::NoReplica { name: name.to_owned(), known: known_names() }.into())
-    }
-
-    /// A poisoned mutex is safe to use here, because a panic cannot leave an entry half written.
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Handle>> {
-        self.handles.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -1,9 +1,10 @@
 //! Waits for conditions on the state of a run. All waiters share one [`RunState`], which catches up with the event log
 //! on each read. Each new event wakes the waiters, and every wait has a timeout.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::{Instant, timeout_at};
 
 use super::log::{Log, Recorder};
@@ -52,7 +53,7 @@ impl StateWatch {
 
     /// Applies all new events, then calls `read` with the run's state.
     pub fn look<T>(&self, read: impl FnOnce(&RunState) -> T) -> T {
-        let mut current = self.current.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut current = self.current.lock();
         current.catch_up(&self.recorder.log());
         read(&current.state)
     }

@@ -3,13 +3,14 @@
 //! processes of shared stores, so it refuses process faults for them.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use domain::event::{Blame, Kind, Problem, ProcessName, ProcessState, Source};
 use domain::ids::Endpoint;
 use domain::situation::{Obstacle, Status};
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -75,7 +76,7 @@ impl Stores {
             return;
         };
         let exit_expected = Arc::new(AtomicBool::new(false));
-        let previous = self.lock().insert(endpoint, exit_expected.clone());
+        let previous = self.exit_expected.lock().insert(endpoint, exit_expected.clone());
         // Do not report the exit of the store's previous process as a crash.
         previous.inspect(|previous| previous.store(true, Ordering::Release));
         let (recorder, crashed, ending) = (self.recorder.clone(), self.crashed.clone(), self.ending.clone());
@@ -253,7 +254,7 @@ impl Stores {
 
     /// Marks the store's next exit as deliberate, so that it is not reported as a crash.
     fn expect_exit(&self, endpoint: Endpoint) {
-        self.lock().get(&endpoint).inspect(|expected| expected.store(true, Ordering::Release));
+        self.exit_expected.lock().get(&endpoint).inspect(|expected| expected.store(true, Ordering::Release));
     }
 
     fn note(&self, endpoint: Endpoint, state: ProcessState, at: (u64, Option<u64>)) {
@@ -266,10 +267,5 @@ impl Stores {
         let store = self.arena.store(endpoint)?;
         let (pid, incarnation) = (store.pid(), store.incarnation());
         Some(Kind::Process { process: ProcessName::Store(endpoint), pid, incarnation, state })
-    }
-
-    /// A poisoned mutex is safe to use here, because a panic cannot leave an entry half written.
-    fn lock(&self) -> std::sync::MutexGuard<'_, BTreeMap<Endpoint, Arc<AtomicBool>>> {
-        self.exit_expected.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

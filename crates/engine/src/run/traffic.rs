@@ -3,10 +3,10 @@
 
 mod adapters;
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use domain::event::{Kind, Line, Source};
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::sleep;
 
@@ -31,7 +31,7 @@ impl Traffic {
 
     /// Records an event that a replica has reported.
     pub fn record_line(&self, name: &str, incarnation: u32, line: Line) {
-        let mut correlator = self.lock();
+        let mut correlator = self.correlator.lock();
         correlator.add_event(name, incarnation, line.at_us, &line.kind);
         let source = Source::Replica { name: name.to_owned(), incarnation };
         self.recorder.record(line.at_us, None, source, line.kind);
@@ -42,13 +42,9 @@ impl Traffic {
     /// replica's command that it belongs to.
     pub fn record_passed(&self, mut passed: Passed) {
         if let Some(decoded) = passed.decoded.take() {
-            return self.of_adapters.lock().unwrap_or_else(PoisonError::into_inner).record(
-                &self.recorder,
-                passed,
-                decoded,
-            );
+            return self.of_adapters.lock().record(&self.recorder, passed, decoded);
         }
-        let mut correlator = self.lock();
+        let mut correlator = self.correlator.lock();
         let now_us = clock::now_us();
         correlator.add_message(now_us, to_link_message(passed));
         self.record(correlator.take_ready(now_us));
@@ -59,16 +55,16 @@ impl Traffic {
 
     /// Forgets a replica process. Call this when the process is gone and all its output is read.
     pub fn remove_process(&self, name: &str, incarnation: u32) {
-        self.lock().remove_process(name, incarnation);
+        self.correlator.lock().remove_process(name, incarnation);
     }
 
     /// Logs buffered messages that could not be matched to a command in time. Runs until the future is dropped.
     pub async fn run(&self) {
         loop {
             self.waiting.notified().await;
-            while self.lock().is_waiting() {
+            while self.correlator.lock().is_waiting() {
                 sleep(Duration::from_micros(MATCH_TIMEOUT_US / 2)).await;
-                let mut correlator = self.lock();
+                let mut correlator = self.correlator.lock();
                 self.record(correlator.take_ready(clock::now_us()));
             }
         }
@@ -76,7 +72,7 @@ impl Traffic {
 
     /// Logs all buffered messages. Call this at the end of the run.
     pub fn flush(&self) {
-        let mut correlator = self.lock();
+        let mut correlator = self.correlator.lock();
         self.record(correlator.take_ready(u64::MAX));
     }
 
@@ -97,11 +93,6 @@ impl Traffic {
             let source = Source::Link { replica: message.replica, endpoint: message.endpoint };
             self.recorder.record(message.at_us, None, source, kind);
         }
-    }
-
-    /// A poisoned mutex is safe to use here, because no call leaves the correlator half changed.
-    fn lock(&self) -> MutexGuard<'_, Correlator> {
-        self.correlator.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -9,9 +9,10 @@ use std::os::fd::{AsFd, OwnedFd};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::net::unix::pipe;
 use tokio::sync::{oneshot, watch};
 use tokio::time::timeout;
@@ -123,16 +124,12 @@ struct Pending {
 }
 
 impl Inner {
-    fn pending(&self) -> MutexGuard<'_, Pending> {
-        self.pending.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
-    }
-
     /// Writes the pid to disk, so that after a crash the next lab can kill the process. Does nothing if the process has
     /// already exited.
     fn record(&self, pid: u32, program: &Path) -> io::Result<()> {
         let Some(started) = processes::started(pid) else { return Ok(()) };
         let line = format!("{pid} {started} {}\n", program.display());
-        self.record.lock().unwrap_or_else(|poisoned| poisoned.into_inner()).write_all(line.as_bytes())
+        self.record.lock().write_all(line.as_bytes())
     }
 }
 
@@ -189,7 +186,7 @@ impl Warden {
 
     /// Whether this process was recently killed because it had outlived its parent.
     pub fn was_orphaned(&self, pid: u32) -> bool {
-        self.inner.pending().orphans.contains(&pid)
+        self.inner.pending.lock().orphans.contains(&pid)
     }
 
     pub fn is_gone(&self) -> bool {
@@ -218,7 +215,7 @@ impl Warden {
         let (sender, exit) = watch::channel(None);
         let operation = Operation::Spawn { program: command, args, env, folder, user };
         // Register for the exit before sending the request, because the process may exit before the reply is read.
-        self.inner.pending().exits.insert(id, sender);
+        self.inner.pending.lock().exits.insert(id, sender);
         let spawned = match io {
             Io::Pipes => {
                 let (child_in, ours_in) = std::io::pipe()?;
@@ -243,7 +240,7 @@ impl Warden {
                 Ok(Spawned { process: Process { id, pid, exit, warden: self.clone() }, pipes })
             }
             Err(error) => {
-                self.inner.pending().exits.remove(&id);
+                self.inner.pending.lock().exits.remove(&id);
                 Err(error)
             }
         }
@@ -261,7 +258,7 @@ impl Warden {
         descriptors: &[std::os::fd::BorrowedFd<'_>],
     ) -> Result<u32, WardenError> {
         let (sender, answer) = oneshot::channel();
-        self.inner.pending().answers.insert(id, sender);
+        self.inner.pending.lock().answers.insert(id, sender);
         let asked = async {
             if self.is_gone() || self.inner.channel.send(&Request { id, operation }, descriptors).await.is_err() {
                 return Err(WardenError::Gone);
@@ -269,7 +266,7 @@ impl Warden {
             answer.await.unwrap_or(Err(WardenError::Gone))
         };
         let result = timeout(ANSWER_LIMIT, asked).await.unwrap_or(Err(WardenError::Silent(ANSWER_LIMIT)));
-        self.inner.pending().answers.remove(&id);
+        self.inner.pending.lock().answers.remove(&id);
         result
     }
 }
@@ -287,7 +284,7 @@ async fn handle_messages(
     // Dropping the last `Warden` handle shuts down the socket, so this loop ends even if no message arrives.
     while let Some(Ok(Some(message))) = killed.run_until_cancelled(receiver.receive::<WardenMessage>()).await {
         let Some(inner) = inner.upgrade() else { continue };
-        let mut pending = inner.pending();
+        let mut pending = inner.pending.lock();
         let (request, answer) = match message {
             WardenMessage::Ready => continue,
             WardenMessage::Orphaned { pid } => {
@@ -348,7 +345,7 @@ async fn handle_messages(
     }
     gone.cancel();
     if let Some(inner) = inner.upgrade() {
-        let mut pending = inner.pending();
+        let mut pending = inner.pending.lock();
         pending.answers.clear();
         for (_, sender) in pending.exits.drain() {
             sender.send_replace(Some(Exit::Unknown));

@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::{WaitPidFlag, waitpid};
 use nix::unistd::Pid;
+use parking_lot::Mutex;
 
 use super::platform::Platform;
 use super::{linux, portable};
@@ -87,7 +87,7 @@ pub(crate) fn working_in(folder: &Path) -> Vec<(u32, PathBuf)> {
 
 /// Adds a warden's pid to [`WARDENS`] if `lives` is true, and removes it otherwise.
 pub(crate) fn note_warden(pid: u32, lives: bool) {
-    let mut wardens = WARDENS.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
+    let mut wardens = WARDENS.lock();
     if lives {
         wardens.insert(pid)
     } else {
@@ -109,7 +109,7 @@ pub(crate) fn descendants_of(root: u32) -> Vec<u32> {
 pub fn recent_descendants(root: u32, max_age: Duration) -> Vec<u32> {
     type Listing = (Instant, BTreeMap<u32, Stat>);
     static NEWEST: Mutex<Option<Listing>> = Mutex::new(None);
-    let mut newest = NEWEST.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
+    let mut newest = NEWEST.lock();
     newest.take_if(|(made, _)| made.elapsed() > max_age);
     descendants_among(&newest.get_or_insert_with(|| (Instant::now(), all_processes())).1, root)
 }
@@ -138,7 +138,7 @@ pub(crate) fn kill_adopted(limit: Duration) -> usize {
     let until = Instant::now() + limit;
     let mut killed = BTreeSet::new();
     loop {
-        let wardens = WARDENS.lock().unwrap_or_else(|poisoned| poisoned.into_inner()).clone();
+        let wardens = WARDENS.lock().clone();
         let adopted: Vec<u32> = all_processes()
             .into_iter()
             .filter(|(pid, stat)| stat.parent == me && stat.session != my_session && !wardens.contains(pid))

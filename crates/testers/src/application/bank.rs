@@ -14,7 +14,7 @@
 use std::convert::Infallible;
 use std::io;
 use std::net::Ipv4Addr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use axum::Router;
 use axum::body::Bytes;
@@ -27,6 +27,7 @@ use domain::event::{EffectAnswer, Kind};
 use engine::clock::now_us;
 use engine::run::log::Recorder;
 use engine::text::shortened;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::net::TcpListener;
 use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
@@ -83,7 +84,7 @@ impl Bank {
     }
 
     pub(super) fn desk(&self) -> MutexGuard<'_, Desk> {
-        self.desk.lock().unwrap_or_else(PoisonError::into_inner)
+        self.desk.lock()
     }
 
     async fn route(&self, method: &Method, uri: &Uri, headers: &HeaderMap) -> Result<Response, Refusal> {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::os::fd::OwnedFd;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use domain::ids::Endpoint;
@@ -14,6 +14,7 @@ use engine::protocol::adapter::{Addresses, Program, ROLE};
 use engine::text::shortened;
 use engine::warden::limits::ResourceLimits;
 use engine::warden::{Io, Process, Spawn, Warden, WardenError};
+use parking_lot::Mutex;
 use scheduler_rules::manifest::{STORE_FOLDER, STORE_PORT};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 use tokio::net::unix::pipe;
@@ -121,7 +122,7 @@ pub(super) struct SoFar(Arc<Mutex<Excerpt>>);
 
 impl SoFar {
     pub(super) fn text(&self) -> String {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).text()
+        self.0.lock().text()
     }
 }
 
@@ -135,7 +136,7 @@ impl Output {
                 break;
             }
             let line = shortened(String::from_utf8_lossy(&bytes).trim_end(), MAX_SHOWN_CHARS);
-            self.so_far.0.lock().unwrap_or_else(PoisonError::into_inner).push(&line);
+            self.so_far.0.lock().push(&line);
             each(line);
             if count % LINES_PER_PAUSE == 0 {
                 sleep(PAUSE).await;

@@ -3,7 +3,6 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use domain::event::{Blame, Kind, Problem, ProcessName, ProcessState};
@@ -14,6 +13,7 @@ use engine::run::ActError;
 use engine::run::log::Recorder;
 use engine::warden::{Exit, Process, Warden};
 use nix::sys::signal::Signal;
+use parking_lot::Mutex;
 use scheduler_rules::manifest::{STORE_FOLDER, STORE_PORT};
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
@@ -70,7 +70,7 @@ impl OtherStore {
     }
 
     pub(super) fn pid(&self) -> Option<u32> {
-        self.life().process.as_ref().map(Process::pid)
+        self.life.lock().process.as_ref().map(Process::pid)
     }
 
     /// The environment of the store's own commands.
@@ -94,7 +94,7 @@ impl OtherStore {
     /// Starts the store, and waits until it accepts connections.
     pub(super) async fn launch(&self) -> Result<(), LaunchError> {
         let (process, output) = launch::launch(&self.warden, &self.program, &self.variables()).await?;
-        self.life().process = Some(process.clone());
+        self.life.lock().process = Some(process.clone());
         let reader = tokio::spawn(output.read(drop));
         let listens = async {
             while TcpStream::connect(self.address()).await.is_err() {
@@ -114,7 +114,7 @@ impl OtherStore {
                 reader.await.unwrap_or_default()
             )));
         }
-        self.life().incarnation += 1;
+        self.life.lock().incarnation += 1;
         self.record(&process, ProcessState::Started);
         let recorder = self.recorder.clone();
         let guard = tokio::spawn(async move {
@@ -123,7 +123,7 @@ impl OtherStore {
             let text = format!("The application's store ended by itself, with {exit}. {lines}");
             recorder.note(Kind::Trouble { problem: Problem { whose: Blame::Yours, text } });
         });
-        self.life().guard = Some(AbortOnDropHandle::new(guard));
+        self.life.lock().guard = Some(AbortOnDropHandle::new(guard));
         Ok(())
     }
 
@@ -158,22 +158,18 @@ impl OtherStore {
     }
 
     fn give_up(&self) -> Option<Process> {
-        let mut life = self.life();
+        let mut life = self.life.lock();
         life.guard = None;
         life.process.clone()
     }
 
     fn record(&self, process: &Process, state: ProcessState) {
-        let incarnation = self.life().incarnation;
+        let incarnation = self.life.lock().incarnation;
         self.recorder.note(Kind::Process {
             process: ProcessName::Store(Endpoint::Other),
             pid: process.pid(),
             incarnation,
             state,
         });
-    }
-
-    fn life(&self) -> MutexGuard<'_, Life> {
-        self.life.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

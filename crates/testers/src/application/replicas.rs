@@ -2,8 +2,8 @@
 //! together. Like an orchestrator, this module starts a process again that has exited by itself.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use domain::application::{Mishap, Note, Profile};
@@ -15,6 +15,7 @@ use engine::run::environment::Environment;
 use engine::warden::{Exit, Process, Warden, processes};
 use futures_util::future::{join_all, try_join_all};
 use nix::sys::signal::Signal;
+use parking_lot::Mutex;
 use scheduler_rules::start::Starts;
 use tokio::time::{sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
@@ -129,7 +130,7 @@ impl Replicas {
         let cpu_ms = self.queue.pace().map_or(0, |pace| pace.needs.cpu_ms);
         let Some((name, why)) = self.startup.await_first(cpu_ms).await else { return Ok(None) };
         let outputs: Vec<String> =
-            self.lock().entry(name.clone()).or_default().outputs.values().map(SoFar::text).collect();
+            self.replicas.lock().entry(name.clone()).or_default().outputs.values().map(SoFar::text).collect();
         Ok(Some((name, format!("{why} {}", outputs.join("\n")))))
     }
 
@@ -138,13 +139,13 @@ impl Replicas {
         for command in 0..self.application.run.len() {
             let Some(started) = self.launch(name, command).await? else { return Ok(()) };
             let keeper = tokio::spawn(self.clone().keep(name.to_owned(), command, started));
-            self.lock().entry(name.to_owned()).or_default().keepers.push(AbortOnDropHandle::new(keeper));
+            self.replicas.lock().entry(name.to_owned()).or_default().keepers.push(AbortOnDropHandle::new(keeper));
         }
         Ok(())
     }
 
     fn begin_life(&self, name: &str) {
-        let mut replicas = self.lock();
+        let mut replicas = self.replicas.lock();
         let replica = replicas.entry(name.to_owned()).or_default();
         replica.incarnation += 1;
         replica.processes.clear();
@@ -156,7 +157,7 @@ impl Replicas {
     fn variables(&self, name: &str) -> Result<Vec<(String, String)>, ActError> {
         self.env.links.add(name).map_err(ActError::lab)?;
         let ports = self.env.links.add_adapter_ports(name).map_err(ActError::lab)?;
-        let mut replicas = self.lock();
+        let mut replicas = self.replicas.lock();
         let replica = replicas.entry(name.to_owned()).or_default();
         let own = replica.port.take().map_or_else(Port::free, Ok).map_err(ActError::lab)?;
         Ok(launch::variables(name, ports, &self.bank.url(name), replica.port.insert(own)))
@@ -175,7 +176,7 @@ impl Replicas {
             }
         };
         let (incarnation, is_first) = {
-            let mut replicas = self.lock();
+            let mut replicas = self.replicas.lock();
             let replica = replicas.entry(name.to_owned()).or_default();
             let is_first = replica.processes.is_empty();
             replica.processes.insert(command, process.clone());
@@ -259,12 +260,12 @@ impl Replicas {
 
     /// Stops restarting a replica's processes, and returns them.
     fn give_up(&self, name: &str) -> Vec<Process> {
-        self.lock().get_mut(name).into_iter().for_each(|replica| replica.keepers.clear());
+        self.replicas.lock().get_mut(name).into_iter().for_each(|replica| replica.keepers.clear());
         self.processes(name)
     }
 
     fn processes(&self, name: &str) -> Vec<Process> {
-        let replicas = self.lock();
+        let replicas = self.replicas.lock();
         let processes = replicas.get(name).into_iter().flat_map(|replica| replica.processes.values());
         processes.filter(|process| process.exit().is_none()).cloned().collect()
     }
@@ -314,7 +315,7 @@ impl Replicas {
     }
 
     fn program_of(&self, name: &str, process: &Process) -> Option<&Program> {
-        let replicas = self.lock();
+        let replicas = self.replicas.lock();
         let (command, _) = replicas.get(name)?.processes.iter().find(|(_, own)| own.pid() == process.pid())?;
         self.application.run.get(*command)
     }
@@ -357,15 +358,11 @@ impl Replicas {
     }
 
     fn record(&self, name: &str, state: ProcessState, at_us: u64) {
-        let replicas = self.lock();
+        let replicas = self.replicas.lock();
         let Some(replica) = replicas.get(name) else { return };
         let pid = replica.processes.values().next().map_or(0, Process::pid);
         let process = ProcessName::Replica(name.to_owned());
         let kind = Kind::Process { process, pid, incarnation: replica.incarnation, state };
         self.env.recorder.record(at_us, None, Source::Runner, kind);
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Replica>> {
-        self.replicas.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

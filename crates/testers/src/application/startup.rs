@@ -3,11 +3,12 @@
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use engine::clock::now_us;
 use engine::run::log::Log;
+use parking_lot::Mutex;
 use scheduler_rules::start::Starts;
 use tokio::time::sleep;
 
@@ -40,7 +41,7 @@ impl Startup {
     }
 
     pub(super) fn look<T>(&self, read: impl FnOnce(&mut Starts) -> T) -> T {
-        let mut state = self.read.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = self.read.lock();
         let (starts, seq) = &mut *state;
         for event in self.log.after(*seq) {
             starts.push(&event);
@@ -52,7 +53,7 @@ impl Startup {
     /// Waits until the replicas are up for the first time. Else returns one that is overdue, and what to tell the user.
     /// Passes the turn on as soon as they rest, but not before they can have used `cpu_ms`.
     pub(super) async fn await_first(&self, cpu_ms: i64) -> Option<(String, String)> {
-        let mut turn = self.turn.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let mut turn = self.turn.lock().take();
         let since_ms = monotonic_ms();
         while !self.look(|starts| starts.down().is_empty()) {
             let now_ms = monotonic_ms();

@@ -1,6 +1,6 @@
 //! Follows the log of an application's run: waits for conditions on it, and logs what only time can tell.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use domain::application::{Profile, SCHEDULE};
@@ -8,6 +8,7 @@ use domain::event::Kind;
 use domain::ids::Slot;
 use engine::run::ActError;
 use engine::run::log::{Log, Recorder};
+use parking_lot::Mutex;
 use scheduler_rules::history::History;
 use scheduler_rules::ticks;
 use tokio::time::{Instant, sleep, timeout};
@@ -35,7 +36,7 @@ impl Watch {
     }
 
     pub(super) fn look<T>(&self, read: impl FnOnce(&History) -> T) -> T {
-        let mut state = self.read.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = self.read.lock();
         let (history, seq) = &mut *state;
         for event in self.log.after(*seq) {
             history.push(&event);

@@ -61,7 +61,7 @@ impl Replayed {
 impl Confirmer {
     /// The causes that are due for a turn.
     fn open(&self, tester: &Tester<'_>) -> BTreeMap<Cause, Vec<Sighting>> {
-        let mut open = tester.sightings().clone();
+        let mut open = tester.sightings.lock().clone();
         open.retain(|cause, alike| {
             !self.replayed.get(cause).is_some_and(Replayed::has_repeated) && self.turns.get(cause) != Some(&alike.len())
         });
@@ -96,8 +96,8 @@ impl Confirmer {
     }
 
     pub fn conclude(mut self, tester: &Tester<'_>) -> Tested {
-        let sightings = std::mem::take(&mut *tester.sightings());
-        let mut tested = std::mem::take(&mut *tester.tested());
+        let sightings = std::mem::take(&mut *tester.sightings.lock());
+        let mut tested = std::mem::take(&mut *tester.tested.lock());
         for (cause, alike) in sightings {
             let untried = alike.into_iter().map(|sighting| Replayed { sighting, replays: Replays::default() });
             let Some(best) = strongest(self.replayed.remove(&cause).into_iter().chain(untried)) else { continue };

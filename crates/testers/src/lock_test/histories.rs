@@ -44,7 +44,7 @@ pub(super) async fn play(tester: &Tester<'_>, survey: &Survey) {
     let search = Search { tester, survey, began: Instant::now(), sessions: AtomicU64::new(0) };
     let lanes = join_all((0..tester.jobs).map(|_| search.lane())).await;
     if let Some(why) = lanes.into_iter().find_map(Result::err) {
-        tester.tested().inconclusive.push(format!("Some generated histories could not be played: {why}"));
+        tester.tested.lock().inconclusive.push(format!("Some generated histories could not be played: {why}"));
     }
 }
 
@@ -104,7 +104,7 @@ impl Search<'_> {
         let mut next = Some(first);
         while let Some(steps) = next {
             play_steps(env, &steps, &mut step_count).await?;
-            self.tester.tested().histories += 1;
+            self.tester.tested.lock().histories += 1;
             self.report();
             if self.began.elapsed() >= self.tester.options.budget || env.recorder.log().newest() > MAX_EVENTS {
                 break;
@@ -112,7 +112,7 @@ impl Search<'_> {
             let Some(failing) = review(env).await? else { break };
             for replica in failing {
                 play_steps(env, &session.restart(replica), &mut step_count).await?;
-                self.tester.tested().restarts += 1;
+                self.tester.tested.lock().restarts += 1;
             }
             next = session.next_history();
         }
@@ -120,7 +120,7 @@ impl Search<'_> {
     }
 
     fn report(&self) {
-        let played = self.tester.tested().histories as u64;
+        let played = self.tester.tested.lock().histories as u64;
         self.tester.report(Phase::Histories { played });
     }
 }

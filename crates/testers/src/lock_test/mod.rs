@@ -178,8 +178,8 @@ pub async fn test(
     match search(&tester, &mut confirmer).await {
         Ok(()) => {}
         Err(_) if cancel.is_cancelled() => {}
-        Err(error) if tester.sightings().is_empty() => return Err(error),
-        Err(error) => tester.tested().inconclusive.push(error.to_string()),
+        Err(error) if tester.sightings.lock().is_empty() => return Err(error),
+        Err(error) => tester.tested.lock().inconclusive.push(error.to_string()),
     }
     confirmer.catch_up(&tester).await;
     Ok(confirmer.conclude(&tester))

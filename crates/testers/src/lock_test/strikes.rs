@@ -33,7 +33,7 @@ pub(super) async fn rehearse(tester: &Tester<'_>) -> Result<Vec<Transcript>, Tes
 
 pub(super) async fn play(tester: &Tester<'_>, trials: &[Trial]) {
     let results = play_all(tester, trials, |finished, known| Phase::Strikes { finished, known }).await;
-    let mut tested = tester.tested();
+    let mut tested = tester.tested.lock();
     for (trial, result) in trials.iter().zip(results) {
         match result {
             Err(Void::Unplayed) => continue,
@@ -52,7 +52,7 @@ async fn play_all(
     phase: fn(u64, u64) -> Phase,
 ) -> Vec<Result<Transcript, Void>> {
     let mut results: Vec<_> = trials.iter().map(|_| Err(Void::Unplayed)).collect();
-    let mut finished = tester.tested().runs as u64;
+    let mut finished = tester.tested.lock().runs as u64;
     for round in 0..TRIES {
         let is_open = |index: &usize| match results[*index] {
             Ok(_) => false,
@@ -73,7 +73,7 @@ async fn play_all(
             }
         }
     }
-    tester.tested().runs += results.iter().filter(|result| !matches!(result, Err(Void::Unplayed))).count();
+    tester.tested.lock().runs += results.iter().filter(|result| !matches!(result, Err(Void::Unplayed))).count();
     results
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::mem::discriminant;
 use std::num::NonZeroUsize;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use domain::event::Event;
 use engine::lab::Lab;
@@ -13,6 +13,7 @@ use lock_rules::history;
 use lock_rules::judge;
 use lock_rules::transcript::Transcript;
 use lock_rules::warning;
+use parking_lot::Mutex;
 use scenario::Scenario;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
@@ -39,8 +40,9 @@ pub(super) struct Tester<'a> {
     progress: &'a (dyn Fn(Progress) + Sync),
     /// The latest progress that was reported.
     shown: Mutex<Progress>,
-    tested: Mutex<Tested>,
-    sightings: Mutex<BTreeMap<Cause, Vec<Sighting>>>,
+    pub tested: Mutex<Tested>,
+    /// The runs that have shown each cause, the most telling first.
+    pub sightings: Mutex<BTreeMap<Cause, Vec<Sighting>>>,
 }
 
 pub(super) struct Played {
@@ -74,21 +76,12 @@ impl<'a> Tester<'a> {
         }
     }
 
-    pub fn tested(&self) -> MutexGuard<'_, Tested> {
-        self.tested.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// The runs that have shown each cause, the most telling first.
-    pub fn sightings(&self) -> MutexGuard<'_, BTreeMap<Cause, Vec<Sighting>>> {
-        self.sightings.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub fn report(&self, phase: Phase) {
         self.show(|progress| progress.phase = phase);
     }
 
     fn show(&self, change: impl FnOnce(&mut Progress)) {
-        let mut shown = self.shown.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut shown = self.shown.lock();
         change(&mut shown);
         (self.progress)(shown.clone());
     }
@@ -116,7 +109,7 @@ impl<'a> Tester<'a> {
         self.keep_warnings(&origin, transcript, &events);
         let sighting = Sighting { breach: judge::first_breach(transcript)?, origin, events };
         tracing::debug!(source = ?sighting.source(), breach = ?sighting.breach, "{}", sighting.breach.sentence(transcript));
-        let mut sightings = self.sightings();
+        let mut sightings = self.sightings.lock();
         let alike = sightings.entry(sighting.breach.cause()).or_default();
         if alike.is_empty() {
             let promise = sighting.breach.symptom.promise().name();
@@ -137,7 +130,7 @@ impl<'a> Tester<'a> {
 
     fn keep_warnings(&self, origin: &Origin, transcript: &Transcript, events: &[Arc<Event>]) {
         for warning in warning::all(transcript) {
-            let kept = &mut self.tested().warnings;
+            let kept = &mut self.tested.lock().warnings;
             let is_new = kept.iter().all(|old| old.warning.topic != warning.topic);
             let alike = kept.iter().filter(|old| discriminant(&old.warning.topic) == discriminant(&warning.topic));
             if is_new && alike.count() < WARNINGS {
@@ -150,7 +143,7 @@ impl<'a> Tester<'a> {
 
     /// Adds a run to what the report says was tried.
     pub fn count(&self, transcript: &Transcript) {
-        let mut tested = self.tested();
+        let mut tested = self.tested.lock();
         tested.calls += transcript.call_count();
         tested.names = tested.names.max(history::name_count(transcript));
         for fault in transcript.landed() {

@@ -3,13 +3,14 @@
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use app::homework::data::Grading;
 use course::homework::Exercise;
 use engine::error::LabError;
 use engine::lab::Lab;
 use grader::Progress;
+use parking_lot::Mutex;
 use tokio::task::JoinHandle;
 
 use crate::control::Control;
@@ -39,7 +40,7 @@ struct GradingGuard(Arc<Submissions>, String);
 
 impl Drop for GradingGuard {
     fn drop(&mut self) {
-        self.0.grading.lock().unwrap_or_else(PoisonError::into_inner).remove(&self.1);
+        self.0.grading.lock().remove(&self.1);
     }
 }
 
@@ -54,7 +55,7 @@ impl Submissions {
 
     /// Returns `None` unless the learner's submission to this exercise is being graded.
     pub fn progress(&self, learner: &str, exercise: &Exercise) -> Option<Grading> {
-        let grading = self.grading.lock().unwrap_or_else(PoisonError::into_inner);
+        let grading = self.grading.lock();
         grading.get(learner).filter(|(graded, _)| graded.slug == exercise.slug).map(|(_, progress)| progress.get())
     }
 
@@ -70,7 +71,7 @@ impl Submissions {
         // Save the draft first, so that the text is not lost if another submission is still being graded.
         self.control().await?.save_draft(learner, exercise.slug, &text).await?;
         let progress = Progress::default();
-        match self.grading.lock().unwrap_or_else(PoisonError::into_inner).entry(learner.to_owned()) {
+        match self.grading.lock().entry(learner.to_owned()) {
             Entry::Occupied(other) => return Err(SubmitError::UnderWay(other.get().0.title)),
             Entry::Vacant(place) => _ = place.insert((exercise, progress.clone())),
         }

@@ -1,7 +1,5 @@
 //! Ends a session, or a full segment of its log, and stores it as a run. Until then, a journal keeps the log on disk.
 
-use std::sync::{MutexGuard, PoisonError};
-
 use domain::event::{EndReason, Kind};
 use domain::setup::{Gated, Setup};
 use engine::run::journal::Journal;
@@ -11,7 +9,7 @@ use crate::live::Shared;
 
 impl LiveSession {
     pub(in crate::live) fn continues(&self, id: &str) -> bool {
-        self.full_segments.lock().unwrap_or_else(PoisonError::into_inner).iter().any(|full| full == id)
+        self.full_segments.lock().iter().any(|full| full == id)
     }
 
     /// Has the session ended, or is it about to end?
@@ -34,7 +32,7 @@ impl LiveSession {
         if let Some(shared) = self.shared.upgrade().filter(|_| self.tag.is_none()) {
             let setup = self.chosen_setup();
             let previous = (self.id(), Setup { cron: setup.gated == Gated::No, ..setup });
-            shared.suspended().insert(self.owner.clone(), previous);
+            shared.suspended.lock().insert(self.owner.clone(), previous);
         }
         self.close().await;
     }
@@ -72,35 +70,30 @@ impl LiveSession {
             self.env().end(why).await;
         }
         let Some(shared) = self.shared.upgrade() else { return };
-        let journal = self.journal().take();
+        let journal = self.journal.lock().take();
         if history.is_worth_storing {
             shared.store(&self.owner, &self.log(), journal).await;
         } else if let Some(journal) = journal {
             journal.discard();
         }
-        shared.open().retain(|live| !std::ptr::eq(&**live, self));
+        shared.open.lock().retain(|live| !std::ptr::eq(&**live, self));
     }
 
     pub(in crate::live) async fn new_segment(&self) {
         let _guard = self.history.lock().await;
         let Some(shared) = self.shared.upgrade().filter(|_| !self.is_over()) else { return };
         let (old, id) = (self.log(), self.id());
-        self.full_segments.lock().unwrap_or_else(PoisonError::into_inner).push(id);
+        self.full_segments.lock().push(id);
         self.env().new_segment();
-        let journal = self.journal().take();
+        let journal = self.journal.lock().take();
         self.start_journal(&shared);
         shared.store(&self.owner, &old, journal).await;
     }
 
     pub(super) fn start_journal(&self, shared: &Shared) {
         match Journal::start(&shared.folder, &self.id(), &self.owner, self.log()) {
-            Ok(journal) => *self.journal() = Some(journal),
+            Ok(journal) => *self.journal.lock() = Some(journal),
             Err(error) => tracing::error!(%error, "cannot create the file for a live session's event log"),
         }
-    }
-
-    /// A poisoned mutex is safe to use here, because the journal is replaced in one assignment.
-    fn journal(&self) -> MutexGuard<'_, Option<Journal>> {
-        self.journal.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

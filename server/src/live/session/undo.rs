@@ -3,8 +3,6 @@
 //! A full shared Postgres has no room for new stores beside the old ones. The old ones are then closed first, and if the
 //! new ones fail, all moves are made once more.
 
-use std::sync::PoisonError;
-
 use domain::event::{EndReason, Kind};
 use domain::setup::{Gated, Setup};
 use engine::arena::budget::{Reservation, Room};
@@ -84,7 +82,7 @@ impl LiveSession {
         let env = self.env();
         player.record_time(&env);
         let present = Cue::Recorded(player.present(&env));
-        self.parked_log.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert_with(|| env.recorder.detach());
+        self.parked_log.lock().get_or_insert_with(|| env.recorder.detach());
         env.recorder.note(Kind::BrokenOff);
         env.end(EndReason::Closed).await;
         present
@@ -101,7 +99,7 @@ impl LiveSession {
     /// Lets the parked log end with the closing of its stores.
     fn give_up(&self) {
         self.ending.cancel();
-        if let Some(log) = self.parked_log.lock().unwrap_or_else(PoisonError::into_inner).take() {
+        if let Some(log) = self.parked_log.lock().take() {
             self.env().recorder.take_over(log);
         }
     }
@@ -125,9 +123,9 @@ impl LiveSession {
             }
         }
         {
-            let mut parked = self.parked_log.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut parked = self.parked_log.lock();
             new.recorder.take_over(parked.take().unwrap_or_else(|| old.recorder.detach()));
-            *self.lock_env() = new;
+            *self.env.lock() = new;
         }
         if !old.recorder.log().is_ended() {
             old.end(EndReason::Closed).await;

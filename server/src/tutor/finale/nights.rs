@@ -3,7 +3,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Instant;
 
 use app::lesson::finale::compose::Runs;
@@ -14,6 +14,7 @@ use domain::incident::Incident;
 use domain::matrix::Coverage;
 use engine::run::export::judged;
 use engine::run::runner::script_hash;
+use parking_lot::Mutex;
 use testers::matrix::trial::{CellError, Trial};
 
 use crate::control::Control;
@@ -66,11 +67,11 @@ impl Nights {
     pub(super) async fn order(self: &Arc<Self>, learner: &str, switches: Switches) -> Result<Origin, RunArchiveError> {
         let mut found = Vec::new();
         for key in NIGHTS.map(|night| (switches, night)) {
-            let is_known = self.states().contains_key(&key);
+            let is_known = self.states.lock().contains_key(&key);
             found.push((key, if is_known { None } else { self.stored(key).await? }));
         }
         let now = Instant::now();
-        let mut states = self.states();
+        let mut states = self.states.lock();
         let mut started = 0;
         for (key, stored) in found {
             let state = states.entry(key).or_insert(stored.map_or(State::Waiting(BTreeMap::new()), State::Begun));
@@ -86,7 +87,7 @@ impl Nights {
     }
 
     pub(super) fn runs(&self, switches: Switches) -> Runs {
-        let states = self.states();
+        let states = self.states.lock();
         let nights = NIGHTS.map(|night| match states.get(&(switches, night)) {
             Some(State::Begun(status)) => (night, status.clone()),
             Some(State::Waiting(_)) | None => (night, NightStatus::Running),
@@ -95,7 +96,8 @@ impl Nights {
     }
 
     pub(super) fn forget_inconclusive(&self, switches: Switches) {
-        self.states()
+        self.states
+            .lock()
             .retain(|key, state| key.0 != switches || !matches!(state, State::Begun(NightStatus::Inconclusive(_))));
     }
 
@@ -111,12 +113,12 @@ impl Nights {
         let Some(_place) = self.tutor.0.ending.run_until_cancelled(self.places.take(&learner)).await else { return };
         let Some(key) = self.begin_next(&learner) else { return };
         let status = self.play(key).await.unwrap_or_else(|error| NightStatus::Inconclusive(error.to_string()));
-        self.states().insert(key, State::Begun(status));
+        self.states.lock().insert(key, State::Begun(status));
     }
 
     /// `None` if the turns of others have already begun all that this learner waits for.
     fn begin_next(&self, learner: &str) -> Option<Key> {
-        let mut states = self.states();
+        let mut states = self.states.lock();
         let waiting = states.iter().filter_map(|(key, state)| match state {
             State::Waiting(asked) => Some((Reverse(*asked.get(learner)?), *key)),
             State::Begun(_) => None,
@@ -133,11 +135,6 @@ impl Nights {
             return Err(result.why.map_or(NoResult::Undecided, NoResult::Disturbed));
         }
         measured(shared.archive.save(None, &result.events).await?, &result.events).ok_or(NoResult::Undecided)
-    }
-
-    /// A panic cannot leave an entry half written, so poisoning is ignored.
-    fn states(&self) -> MutexGuard<'_, BTreeMap<Key, State>> {
-        self.states.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

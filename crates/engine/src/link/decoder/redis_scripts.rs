@@ -2,7 +2,8 @@
 //! one connection and run it on another, and a hash means the same everywhere, so all links share what they have seen.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use parking_lot::{Mutex, MutexGuard};
 
 use super::one_line;
 
@@ -27,7 +28,7 @@ struct Script {
 
 fn scripts() -> MutexGuard<'static, BTreeMap<String, Script>> {
     static BY_HASH: Mutex<BTreeMap<String, Script>> = Mutex::new(BTreeMap::new());
-    BY_HASH.lock().unwrap_or_else(PoisonError::into_inner)
+    BY_HASH.lock()
 }
 
 fn is_write(command: &str) -> bool {

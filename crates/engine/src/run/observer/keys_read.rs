@@ -3,12 +3,13 @@
 //! node, the last known value of the key is used until that key expires.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use domain::event::Param;
 use domain::ids::{Endpoint, LockName};
 use domain::machine::LockState;
+use parking_lot::Mutex;
 use redis::aio::MultiplexedConnection;
 use sqlx::{PgPool, Row};
 use tokio::task::JoinSet;
@@ -32,7 +33,7 @@ pub(super) struct Expired(Mutex<BTreeSet<(u8, String)>>);
 impl Expired {
     /// Updates the set from a keyspace notification.
     pub(super) fn update(&self, node: u8, key: &str, event: &str) {
-        let mut keys = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut keys = self.0.lock();
         if event == "expired" {
             keys.insert((node, key.to_owned()));
         } else {
@@ -41,7 +42,7 @@ impl Expired {
     }
 
     fn contains(&self, node: u8, key: &str) -> bool {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).contains(&(node, key.to_owned()))
+        self.0.lock().contains(&(node, key.to_owned()))
     }
 }
 

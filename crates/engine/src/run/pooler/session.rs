@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Mutex, PoisonError};
 
+use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 
 use super::stream::{READY, Stream, TERMINATE};
@@ -39,7 +39,7 @@ impl Pool {
     /// Returns the session for `key`. If there is none, `connection` becomes that session. Otherwise it is closed.
     pub async fn join(&self, key: PoolKey, mut connection: Stream) -> SharedSession {
         let turns = {
-            let mut sessions = self.sessions.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut sessions = self.sessions.lock();
             match sessions.get(&key).and_then(|turns| turns.upgrade()).filter(|turns| !turns.is_closed()) {
                 Some(turns) => turns,
                 None => {

@@ -78,7 +78,7 @@ impl Script {
                 latest_ms = tick_ms + longest_ms;
             }
         }
-        let awaits_release = self.progress().witness == Some(Witness::Missed(Situation::LockReleased));
+        let awaits_release = self.progress.lock().witness == Some(Witness::Missed(Situation::LockReleased));
         let done = |history: &History| {
             let (ended_ms, replica) = witness::finished(history, tick_ms)?;
             if awaits_release { witness::released_ms(history, replica, tick_ms, ended_ms) } else { Some(ended_ms) }

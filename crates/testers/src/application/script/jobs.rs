@@ -90,7 +90,7 @@ impl Script {
     /// Whether a struck job has named its tick, and was retried within the same period. Only then can a later retry show
     /// something new, and be told from the job of the next tick.
     pub(super) fn retries_promptly(&self) -> bool {
-        let struck = self.progress().ticks.clone();
+        let struck = self.progress.lock().ticks.clone();
         self.watch.look(|history| {
             let mut jobs = history.jobs();
             jobs.retain(|job| struck.contains(&job.tick) && job.naming != Naming::Arrival);

@@ -22,7 +22,7 @@ mod requests;
 mod restarts;
 mod stores;
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use domain::application::{Mishap, Note, Profile, Strike, Trial, Untried, Witness};
@@ -31,6 +31,7 @@ use domain::ids::Endpoint;
 use engine::run::ActError;
 use engine::run::environment::Environment;
 use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
 use scheduler_rules::load;
 use scheduler_rules::strikes::{self, Planned, Try, witness};
 
@@ -165,7 +166,8 @@ impl Script {
         play: impl Fn(Try) -> BoxFuture<'a, Result<(), ActError>>,
     ) -> Result<(), ActError> {
         // What has kept the replicas apart in one race would do so in the next.
-        let mut nth = if matches!(planned, Planned::Race { .. }) { self.progress().newest_try } else { Try::Plain };
+        let mut nth =
+            if matches!(planned, Planned::Race { .. }) { self.progress.lock().newest_try } else { Try::Plain };
         loop {
             play(nth).await?;
             self.end_strike();
@@ -176,8 +178,8 @@ impl Script {
                 _ => None,
             };
             self.note(Note::Witnessed { witness, is_tried_again: next.is_some() });
-            self.progress().newest_try = nth;
-            self.progress().witness = Some(witness);
+            self.progress.lock().newest_try = nth;
+            self.progress.lock().witness = Some(witness);
             let Some(next) = next else { return Ok(()) };
             nth = next;
         }
@@ -211,19 +213,15 @@ impl Script {
 
     fn begin_strike(&self, strike: Strike, replica: Option<&str>, tick_ms: i64) {
         self.note(Note::Strike { strike, replica: replica.map(str::to_owned), tick_ms });
-        self.progress().begin(tick_ms);
+        self.progress.lock().begin(tick_ms);
         self.bank.desk().begin_strike();
     }
 
     fn end_strike(&self) {
-        if self.progress().end(now_ms()) {
+        if self.progress.lock().end(now_ms()) {
             self.bank.desk().end_strike();
             self.note(Note::Healed);
         }
-    }
-
-    fn progress(&self) -> MutexGuard<'_, Progress> {
-        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn leave_out(&self, strikes: usize, why: Untried) {

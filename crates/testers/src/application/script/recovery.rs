@@ -44,7 +44,7 @@ impl Progress {
 impl Script {
     /// Waits for retries that may still come, and for an undisturbed tick. Returns whether another strike may follow.
     pub(super) async fn recover(&self) -> bool {
-        let Some((tick_ms, healed_ms)) = self.progress().newest() else { return true };
+        let Some((tick_ms, healed_ms)) = self.progress.lock().newest() else { return true };
         let expired_ms = healed_ms + self.profile.recover_ms();
         self.watch.until(time_until(expired_ms), |history| owes_nothing(history, tick_ms).then_some(())).await;
         let is_normal =
@@ -59,7 +59,7 @@ impl Script {
     /// Waits until every lock of the last strike has expired, and the job runs steadily. If the limit runs out, the
     /// verdict says what has not recovered.
     pub(super) async fn recover_finally(&self) {
-        let newest = self.progress().newest();
+        let newest = self.progress.lock().newest();
         let expired_ms = newest.map_or(now_ms(), |(_, healed_ms)| healed_ms + self.profile.recover_ms());
         sleep_until_ms(expired_ms).await;
         let limit = self.period() * self.watch.look(History::ticks_to_see) as u32 + self.patience();

@@ -73,7 +73,7 @@ impl Script {
         // The first start is often the slowest, because all replicas share the CPU in it.
         let first_ms = self.replicas.start_took().as_millis() as i64;
         let start_ms = match moment {
-            BeforeTick::ComesUp => self.progress().restart_ms.map_or(first_ms, |ms| ms.min(first_ms)),
+            BeforeTick::ComesUp => self.progress.lock().restart_ms.map_or(first_ms, |ms| ms.min(first_ms)),
             BeforeTick::IsLaunched => 0,
         };
         let lead_ms = start_ms + self.profile.period_ms() / 10;
@@ -133,7 +133,7 @@ impl Script {
         self.env.end_faults(|open| open.replica() == Some(name));
         let is_up = self.all_up(self.replicas.start_limit()).await;
         let took_ms = now_ms() - since_ms;
-        self.progress().restart_ms = Some(took_ms);
+        self.progress.lock().restart_ms = Some(took_ms);
         let usual = self.replicas.startup().look(|starts| starts.measured());
         let overrun = self.watch.look(|history| {
             Restart { took_ms, waited_ms: history.waited_ms(name, since_ms), is_up }.overrun(usual?, history)

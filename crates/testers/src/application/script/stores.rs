@@ -80,7 +80,7 @@ impl Script {
     pub(super) async fn fail_over(&self, store: Endpoint) -> Result<(), ActError> {
         let standby = if store == REDIS { Endpoint::RedisReplica(1) } else { Endpoint::PostgresReplica };
         let replication = action::Links { replica: Vec::new(), endpoint: vec![standby] };
-        let steps_before = 2 * self.progress().ticks.len() as u32;
+        let steps_before = 2 * self.progress.lock().ticks.len() as u32;
         self.between_ticks().await?;
         Box::pin(actions::step(&self.env, steps_before + 1, &Action::Cut(replication))).await?;
         let (_held, until) = self.strike_store(Strike::InJob).await?;
