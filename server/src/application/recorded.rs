@@ -86,7 +86,7 @@ pub fn find(name: &str) -> Option<&'static Tested> {
 /// The SHA-256 of the paths and texts of a recipe's files.
 pub fn digest(form: Form) -> String {
     let parts: Vec<String> = form.files().into_iter().flat_map(|file| [file.path.to_owned(), file.text]).collect();
-    Sha256::digest(parts.join("\0")).iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(Sha256::digest(parts.join("\0")))
 }
 
 /// Where the run is that belongs to a result in the file `results`.

@@ -30,7 +30,7 @@ fn imported_crontab_fires_like_cronsim_for_a_year() {
         let timetable = Timetable::new(&schedule.cron, &schedule.time_zone).unwrap();
         let seconds: Vec<String> =
             timetable.times_after(start_ms).take_while(|ms| *ms < end_ms).map(|ms| (ms / 1000).to_string()).collect();
-        let hash: String = Sha256::digest(seconds.join(" ")).iter().map(|byte| format!("{byte:02x}")).collect();
+        let hash: String = hex::encode(Sha256::digest(seconds.join(" ")));
         format!("{} {hash}", seconds.len())
     });
     assert_eq!(summaries.collect::<Vec<_>>(), include_str!("fire_times.txt").lines().collect::<Vec<_>>());

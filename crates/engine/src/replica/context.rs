@@ -140,7 +140,7 @@ impl Context {
     /// A new token of 160 random bits.
     pub(super) fn new_token(&self) -> Token {
         let bits: [u8; 20] = self.random.borrow_mut().random();
-        Token(bits.iter().map(|byte| format!("{byte:02x}")).collect())
+        Token(hex::encode(bits))
     }
 
     pub(super) fn random_jitter(&self) -> u16 {

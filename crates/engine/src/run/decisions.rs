@@ -132,7 +132,8 @@ impl Decisions {
         let setup = scenario(self.from.clone(), Vec::new()).to_toml();
         let setup = setup.split_once("[setup]\n").map_or("", |(_, setup)| setup).trim_end();
         let moves: Vec<String> = self.made.iter().map(|decision| short_form(&decision.action)).collect();
-        format!("/lab/moves?setup={}&do={}", url_encode(setup), url_encode(&moves.join("; ")))
+        let mut query = form_urlencoded::Serializer::new(String::new());
+        format!("/lab/moves?{}", query.append_pair("setup", setup).append_pair("do", &moves.join("; ")).finish())
     }
 }
 
@@ -193,16 +194,6 @@ fn scenario(setup: Setup, steps: Vec<Step>) -> Scenario {
     Scenario { name, title, timed: false, setup, steps, expect: Expect::default(), homework: None }
 }
 
-/// Percent-encodes text for a URL query string.
-fn url_encode(text: &str) -> String {
-    let byte = |byte: u8| match byte {
-        b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'.' | b'_' => char::from(byte).to_string(),
-        b' ' => "+".to_owned(),
-        byte => format!("%{byte:02X}"),
-    };
-    text.bytes().map(byte).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use domain::action::Fire;
@@ -224,23 +215,9 @@ mod tests {
         let actions = [fire, step("A"), step("B"), Action::Pause(vec!["A".to_owned()]), Action::Elapse { ms: 600_000 }];
         let address =
             Decisions { opening: 0, from: from.clone(), made: actions.clone().map(Decision::now).into() }.address();
-        let text = address.replace('+', " ");
-        let mut bytes = Vec::new();
-        let mut rest = text.as_bytes();
-        while let Some((first, after)) = rest.split_first() {
-            rest = match first {
-                b'%' => {
-                    bytes.push(u8::from_str_radix(std::str::from_utf8(&after[..2]).unwrap(), 16).unwrap());
-                    &after[2..]
-                }
-                _ => {
-                    bytes.push(*first);
-                    after
-                }
-            };
-        }
-        let text = String::from_utf8(bytes).unwrap();
-        let (setup, moves) = text.strip_prefix("/lab/moves?setup=").unwrap().split_once("&do=").unwrap();
+        let query: BTreeMap<_, _> =
+            form_urlencoded::parse(address.strip_prefix("/lab/moves?").unwrap().as_bytes()).collect();
+        let [setup, moves] = ["setup", "do"].map(|name| &query[name]);
         assert!(moves.contains("; A; B; pause = \"A\"; "), "{moves}");
         let (read_setup, read_actions) = parse_address(setup, moves).unwrap();
         assert_eq!(read_setup, from);

@@ -65,7 +65,7 @@ pub type RunScenario =
 /// Returns the SHA-256 of the scenario's canonical TOML, in hexadecimal. The hash identifies the scenario.
 pub fn script_hash(scenario: &Scenario) -> String {
     let digest = Sha256::digest(scenario.to_toml());
-    digest.iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(digest)
 }
 
 /// Runs a scenario to its end.

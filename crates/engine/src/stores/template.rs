@@ -240,9 +240,7 @@ fn key(recipe: &TemplateRecipe, version: &str) -> String {
     hash.update(recipe.logins);
     hash.update(recipe.format);
     recipe.sources.iter().for_each(|source| hash.update(source));
-    let hash = hash.finalize();
-    let digits: String = hash.iter().take(8).map(|byte| format!("{byte:02x}")).collect();
-    format!("{}-{digits}", recipe.kind)
+    format!("{}-{}", recipe.kind, hex::encode(&hash.finalize()[..8]))
 }
 
 pub fn copy_tree(from: &Path, to: &Path, user: Option<&User>) -> io::Result<()> {

@@ -50,7 +50,7 @@ pub(super) fn read(body: &mut Cursor, formats: &[i64], types: &[i64]) -> String 
             _ => printable(bytes),
         };
         shown.push(value.unwrap_or_else(|| match length {
-            ..=MAX_HEX_BYTES => format!("\\x{}", hex(bytes)),
+            ..=MAX_HEX_BYTES => format!("\\x{}", hex::encode(bytes)),
             _ => format!("({length} bytes)"),
         }));
     }
@@ -69,7 +69,7 @@ fn binary(type_id: i64, bytes: &[u8]) -> Option<String> {
         (TIMESTAMP, 8) => after_epoch(TimeDelta::microseconds(int()?))?.to_string(),
         (TIMESTAMPTZ, 8) => format!("{}+00", after_epoch(TimeDelta::microseconds(int()?))?),
         (INTERVAL, 16) => interval(&mut Cursor(bytes)).ok()?,
-        (UUID, 16) => [0..4, 4..6, 6..8, 8..10, 10..16].map(|part| hex(&bytes[part])).join("-"),
+        (UUID, 16) => [0..4, 4..6, 6..8, 8..10, 10..16].map(|part| hex::encode(&bytes[part])).join("-"),
         (NAME | TEXT | JSON | BPCHAR | VARCHAR | VOID, _) => printable(bytes)?,
         // The first byte is the version of the format.
         (JSONB, 1..) => printable(&bytes[1..])?,
@@ -94,8 +94,4 @@ fn interval(value: &mut Cursor) -> Result<String, Unreadable> {
 fn printable(bytes: &[u8]) -> Option<String> {
     let text = str::from_utf8(bytes).ok()?;
     (!text.contains(|c: char| c.is_control() && !c.is_whitespace())).then(|| one_line(text))
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
