@@ -2,7 +2,6 @@
 //! are pure functions: the sink passes in its state, and stores accepted effects itself.
 
 use borsh::{BorshDeserialize, BorshSerialize};
-use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
@@ -11,9 +10,10 @@ use crate::ids::{InvalidName, as_text};
 
 /// A check that decides whether a sink accepts a job's side effect. Guards can be combined, because each catches
 /// different mistakes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, strum::Display)]
 #[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(try_from = "String", into = "String")]
+#[strum(serialize_all = "kebab-case")]
 pub enum Guard {
     /// Rejects a write whose epoch (fencing token) is lower than the highest one accepted so far for the lock.
     MaxSeen,
@@ -30,16 +30,6 @@ impl Guard {
 
     pub fn needs_epoch(self) -> bool {
         matches!(self, Guard::MaxSeen | Guard::CurrentEpoch)
-    }
-}
-
-impl fmt::Display for Guard {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Guard::MaxSeen => "max-seen",
-            Guard::CurrentEpoch => "current-epoch",
-            Guard::UniqueSlot => "unique-slot",
-        })
     }
 }
 

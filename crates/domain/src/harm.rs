@@ -1,7 +1,8 @@
 //! The kinds of harm that the search "How can this break?" looks for.
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "kebab-case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum Harm {
     /// Two payments are accepted for the same slot.
     Double,
@@ -16,11 +17,7 @@ impl Harm {
     pub const ALL: [Harm; 3] = [Harm::Double, Harm::TwoHolders, Harm::Lost];
 
     pub fn name(self) -> &'static str {
-        match self {
-            Harm::Double => "double",
-            Harm::TwoHolders => "two-holders",
-            Harm::Lost => "lost",
-        }
+        self.into()
     }
 
     pub fn title(self) -> &'static str {

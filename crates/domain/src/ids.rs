@@ -218,24 +218,16 @@ impl FromStr for Endpoint {
 as_text!(Endpoint);
 
 /// Selects the receiver of a job's side effects (its payments).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Default, strum::Display)]
 #[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum SinkName {
     /// The simulated bank: an HTTP service with its own store.
     #[default]
     Bank,
     /// A table in the run's Postgres database.
     Ledger,
-}
-
-impl fmt::Display for SinkName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            SinkName::Bank => "bank",
-            SinkName::Ledger => "ledger",
-        })
-    }
 }
 
 /// A time on a replica's monotonic clock, in milliseconds. Model tests use small numbers: 0, 1, 2 and so on.

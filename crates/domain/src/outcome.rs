@@ -12,9 +12,10 @@ use serde::{Deserialize, Serialize};
 use crate::ids::{AttemptId, Slot};
 
 /// How a tick was paid. Ordered from best to worst.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, strum::IntoStaticStr)]
 #[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum TickOutcome {
     Once,
     Late,
@@ -57,15 +58,7 @@ impl TickOutcome {
 
     /// The name in JSON, forms and style sheets.
     pub fn name(self) -> &'static str {
-        match self {
-            TickOutcome::Once => "once",
-            TickOutcome::Late => "late",
-            TickOutcome::Overlap => "overlap",
-            TickOutcome::Gone => "gone",
-            TickOutcome::Never => "never",
-            TickOutcome::Twice => "twice",
-            TickOutcome::Stopped => "stopped",
-        }
+        self.into()
     }
 
     pub fn title(self) -> &'static str {

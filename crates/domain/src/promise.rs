@@ -2,10 +2,12 @@
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
+use strum::VariantArray;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr, VariantArray)]
 #[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "kebab-case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum Promise {
     OneHolder,
     HandsOff,
@@ -17,27 +19,11 @@ pub enum Promise {
 }
 
 impl Promise {
-    pub const ALL: [Promise; 7] = [
-        Promise::OneHolder,
-        Promise::HandsOff,
-        Promise::Truthful,
-        Promise::Freed,
-        Promise::Quiet,
-        Promise::WakesUp,
-        Promise::Recovers,
-    ];
+    pub const ALL: [Promise; Self::VARIANTS.len()] = *Self::VARIANTS.first_chunk().unwrap();
 
     /// The name in scenario files and reports.
     pub fn name(self) -> &'static str {
-        match self {
-            Promise::OneHolder => "one-holder",
-            Promise::HandsOff => "hands-off",
-            Promise::Truthful => "truthful",
-            Promise::Freed => "freed",
-            Promise::Quiet => "quiet",
-            Promise::WakesUp => "wakes-up",
-            Promise::Recovers => "recovers",
-        }
+        self.into()
     }
 
     pub fn title(self) -> &'static str {

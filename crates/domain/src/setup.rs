@@ -18,9 +18,10 @@ use crate::strategy::{self, Info, LockAt, redlock};
 pub use minimum::MinimumError;
 
 /// How the handler reacts when it is asked to stop because the grant has expired.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default, strum::IntoStaticStr)]
 #[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum Handler {
     #[default]
     Cooperative,
@@ -40,12 +41,7 @@ impl Handler {
 
     /// The handler's name in scenario files.
     pub fn name(self) -> &'static str {
-        match self {
-            Handler::Cooperative => "cooperative",
-            Handler::Stubborn => "stubborn",
-            Handler::Blocking => "blocking",
-            Handler::BlockingStubborn => "blocking-stubborn",
-        }
+        self.into()
     }
 
     /// Whether the work runs on the thread that renews the lock.
@@ -60,9 +56,10 @@ impl Handler {
 }
 
 /// The clock that measures a lease.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default, strum::IntoStaticStr)]
 #[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum Clock {
     /// The store's clock, read inside the statement.
     #[default]

@@ -208,8 +208,9 @@ pub struct Claim {
 }
 
 /// The column `state` of the table `slot_claims`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum ClaimState {
     #[default]
     Due,
@@ -416,14 +417,7 @@ impl Claim {
 
 impl ClaimState {
     pub fn name(self) -> &'static str {
-        match self {
-            ClaimState::Due => "due",
-            ClaimState::Claimed => "claimed",
-            ClaimState::Sending => "sending",
-            ClaimState::Done => "done",
-            ClaimState::Doubtful => "doubtful",
-            ClaimState::Failed => "failed",
-        }
+        self.into()
     }
 }
 

@@ -3,12 +3,14 @@
 
 use domain::action::StoreError;
 use domain::ids::Endpoint;
+use strum::VariantArray;
 
 use crate::claim;
 use crate::plan::{Play, Trial};
 use crate::transcript::{FaultKind, Transcript};
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr, VariantArray)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Condition {
     LongHold,
     SlowLink,
@@ -20,27 +22,11 @@ pub enum Condition {
 }
 
 impl Condition {
-    pub const ALL: [Condition; 7] = [
-        Condition::LongHold,
-        Condition::SlowLink,
-        Condition::LongCut,
-        Condition::ErrorsWhileHolding,
-        Condition::ErrorsWhileWaiting,
-        Condition::OneSilentNode,
-        Condition::TwoSilentNodes,
-    ];
+    pub const ALL: [Condition; Self::VARIANTS.len()] = *Self::VARIANTS.first_chunk().unwrap();
 
     /// The name in reports.
     pub fn name(self) -> &'static str {
-        match self {
-            Condition::LongHold => "long-hold",
-            Condition::SlowLink => "slow-link",
-            Condition::LongCut => "long-cut",
-            Condition::ErrorsWhileHolding => "errors-while-holding",
-            Condition::ErrorsWhileWaiting => "errors-while-waiting",
-            Condition::OneSilentNode => "one-silent-node",
-            Condition::TwoSilentNodes => "two-silent-nodes",
-        }
+        self.into()
     }
 
     pub(crate) fn story(self) -> &'static str {

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use domain::action::{Direction, Request};
 use domain::ids::Endpoint;
 use domain::strategy::own::protocol::AdapterReply;
+use strum::VariantArray;
 
 pub(crate) use self::spans::Spans;
 
@@ -152,7 +153,8 @@ pub(crate) struct Hit {
     pub message: Option<usize>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr, VariantArray)]
+#[strum(serialize_all = "kebab-case")]
 pub enum FaultKind {
     Kill,
     Cut,
@@ -166,31 +168,11 @@ pub enum FaultKind {
 }
 
 impl FaultKind {
-    pub const ALL: [FaultKind; 9] = [
-        FaultKind::Kill,
-        FaultKind::Cut,
-        FaultKind::LateRequest,
-        FaultKind::SlowReply,
-        FaultKind::Reset,
-        FaultKind::ErrorReply,
-        FaultKind::ScriptsForgotten,
-        FaultKind::Cancel,
-        FaultKind::SlowLink,
-    ];
+    pub const ALL: [FaultKind; Self::VARIANTS.len()] = *Self::VARIANTS.first_chunk().unwrap();
 
     /// The name in reports.
     pub fn name(self) -> &'static str {
-        match self {
-            FaultKind::Kill => "kill",
-            FaultKind::Cut => "cut",
-            FaultKind::LateRequest => "late-request",
-            FaultKind::SlowReply => "slow-reply",
-            FaultKind::Reset => "reset",
-            FaultKind::ErrorReply => "error-reply",
-            FaultKind::ScriptsForgotten => "scripts-forgotten",
-            FaultKind::Cancel => "cancel",
-            FaultKind::SlowLink => "slow-link",
-        }
+        self.into()
     }
 }
 

@@ -1,7 +1,6 @@
 //! Describes events in sentences, for the report of a failed expectation.
 
 use chrono::DateTime;
-use domain::action::Direction;
 use domain::event::{EffectAnswer, Event, Kind, LoggedWhy, Param, ProcessState, Reply, Source, WorkEnd};
 use domain::ids::Slot;
 
@@ -97,9 +96,9 @@ fn clause(event: &Event) -> String {
         }
         Kind::LinkPassed { direction, name, .. } => {
             let of = name.as_ref().map_or(String::new(), |name| format!(" of `{name}`"));
-            format!("{who} passed on a {}{of}", message(*direction))
+            format!("{who} passed on a {}{of}", <&str>::from(direction))
         }
-        Kind::AdapterTraffic { direction, text, .. } => format!("{who} saw the {} `{text}`", message(*direction)),
+        Kind::AdapterTraffic { direction, text, .. } => format!("{who} saw the {} `{text}`", <&str>::from(direction)),
         Kind::Application { note } => format!("{who} noted: {note}"),
         Kind::RetryPlanned { slot, .. } => format!("{who} planned to retry the tick {slot}"),
         Kind::RetryDropped { slot, .. } => format!("{who} stopped retrying the tick {slot}"),
@@ -141,13 +140,6 @@ fn process_change(state: ProcessState) -> &'static str {
         ProcessState::Stopped => "was paused",
         ProcessState::Continued => "continued",
         ProcessState::Gone => "ended",
-    }
-}
-
-fn message(direction: Direction) -> &'static str {
-    match direction {
-        Direction::Request => "request",
-        Direction::Reply => "reply",
     }
 }
 

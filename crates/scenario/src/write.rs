@@ -4,7 +4,7 @@
 use domain::action::EventPattern;
 use domain::catalog::{Edit, Schedule};
 use domain::guard::Guard;
-use domain::setup::{Clock, Gated, Handler, ReplicaSetup, Setup, SetupChange};
+use domain::setup::{Gated, Handler, ReplicaSetup, Setup, SetupChange};
 
 use super::toml_text::{TomlTable, block, json, key, list, one_or_more, quoted};
 use super::{AtOnce, Bound, Expect, Homework, Scenario};
@@ -98,7 +98,7 @@ fn setup(setup: &Setup) -> TomlTable {
     table.add_some("retry", flag(setup.retry, default.retry));
     table.add_some("guard", (setup.guard != default.guard).then(|| guard(&setup.guard)));
     table.add_some("sink", (setup.sink != default.sink).then(|| quoted(&setup.sink.to_string())));
-    table.add_some("clock", (setup.clock != default.clock).then(|| clock(setup.clock)));
+    table.add_some("clock", (setup.clock != default.clock).then(|| quoted(setup.clock.into())));
     table.add_some("cron", flag(setup.cron, default.cron));
     table.add_some("every_s", number(setup.every_s, default.every_s));
     table.add_some(
@@ -148,7 +148,7 @@ pub(crate) fn setup_change(change: &SetupChange) -> TomlTable {
     table.add_some("retry", change.retry.map(|retry| retry.to_string()));
     table.add_some("guard", change.guard.as_deref().map(guard));
     table.add_some("sink", change.sink.map(|sink| quoted(&sink.to_string())));
-    table.add_some("clock", change.clock.map(clock));
+    table.add_some("clock", change.clock.map(|clock| quoted(clock.into())));
     table.add_some("cron", change.cron.map(|cron| cron.to_string()));
     table.add_some("every_s", change.every_s.map(|seconds| seconds.to_string()));
     table.add_some("store_timeout_ms", change.store_timeout_ms.map(|ms| ms.to_string()));
@@ -201,13 +201,6 @@ pub(crate) fn event_pattern(event: &EventPattern) -> TomlTable {
 
 fn handler(handler: Handler) -> String {
     quoted(handler.name())
-}
-
-fn clock(clock: Clock) -> String {
-    quoted(match clock {
-        Clock::Store => "store",
-        Clock::Replica => "replica",
-    })
 }
 
 fn guard(guards: &[Guard]) -> String {

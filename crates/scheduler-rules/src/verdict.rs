@@ -38,8 +38,9 @@ const OUTDATED: &str = "This result is outdated, because an earlier release made
 const IDLE_MACHINE: &str = "Test on a machine that is otherwise idle.";
 
 /// One word of a verdict. The worst come first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum Word {
     Stopped,
     Twice,
@@ -52,6 +53,7 @@ pub enum Word {
     Late,
     Once,
     Inconclusive,
+    #[strum(serialize = "not applicable")]
     NotApplicable,
 }
 
@@ -79,19 +81,7 @@ impl Word {
     }
 
     pub fn name(self) -> &'static str {
-        match self {
-            Word::Stopped => "stopped",
-            Word::Twice => "twice",
-            Word::Lost => "lost",
-            Word::Skipped => "skipped",
-            Word::Gap => "gap",
-            Word::Gone => "gone",
-            Word::Overlap => "overlap",
-            Word::Late => "late",
-            Word::Once => "once",
-            Word::Inconclusive => "inconclusive",
-            Word::NotApplicable => "not applicable",
-        }
+        self.into()
     }
 }
 

@@ -104,7 +104,8 @@ pub struct Wire {
 }
 
 /// An event that the driver reports to a strategy.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, strum::IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
 pub enum Input {
     /// A scheduled job is due, so a new attempt starts.
     Due {
@@ -129,14 +130,19 @@ pub enum Input {
     /// The attempt has entered its critical section, and the handler is working.
     Entered { attempt: AttemptId },
     /// The attempt did not enter its critical section, because the grant had already expired (`not_after`).
+    #[strum(serialize = "enter refused")]
     EnterRefused { attempt: AttemptId },
     /// The handler ended.
+    #[strum(serialize = "work ended")]
     WorkEnded { attempt: AttemptId, how: WorkEnd },
     /// The job's side effect has passed the gate `effect` and is being sent.
+    #[strum(serialize = "effect sent")]
     EffectSent { attempt: AttemptId },
     /// The side effect was not sent, because the grant had already expired (`not_after`).
+    #[strum(serialize = "effect refused")]
     EffectRefused { attempt: AttemptId },
     /// The sink of the side effect answered, or the request timed out.
+    #[strum(serialize = "effect answered")]
     EffectAnswered { attempt: AttemptId, answer: EffectAnswer },
     /// The attempt has left its critical section.
     Left { attempt: AttemptId },
@@ -146,6 +152,7 @@ pub enum Input {
     /// `Reply::NotSent`, `Enter` with `EnterRefused`, and `Effect` with `EffectRefused`.
     Cancel { attempt: AttemptId },
     /// A session lost its connection. The driver reconnects, and answers the command in flight with `Reply::Unknown`.
+    #[strum(serialize = "session lost")]
     SessionLost { session: Session },
     /// The replica is shutting down. This has the same effect as `Cancel` for the current attempt.
     Shutdown,

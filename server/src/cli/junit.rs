@@ -22,8 +22,10 @@ pub(super) struct Case {
     pub lines: Vec<String>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
 pub(super) enum Verdict {
+    #[strum(serialize = "system-out")]
     Passed,
     Failure,
     Error,
@@ -44,12 +46,7 @@ pub(super) fn suite(cases: &[Case]) -> String {
         r#"<testsuite name="aegis" tests="{tests}" failures="{failures}" errors="{errors}" skipped="{skipped}">"#
     );
     for Case { class, name, verdict, lines } in cases {
-        let element = match verdict {
-            Verdict::Passed => "system-out",
-            Verdict::Failure => "failure",
-            Verdict::Error => "error",
-            Verdict::Skipped => "skipped",
-        };
+        let element: &str = verdict.into();
         let [class, name] = [class, name].map(|text| xml_text(text));
         let lines: Vec<String> = lines.iter().map(|line| xml_text(line)).collect();
         let first = lines.first().filter(|_| *verdict != Verdict::Passed);

@@ -119,7 +119,8 @@ pub fn sum(runs: usize, held: usize, others: &[String]) -> String {
 }
 
 /// The result of a run, as the reports name it.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Label {
     Ran,
     Held,
@@ -157,15 +158,7 @@ impl Label {
 
     /// The value of the field `outcome`. Programs rely on it, so it stays the same if the words change.
     fn in_json(self) -> &'static str {
-        match self {
-            Label::Ran => "ran",
-            Label::Held => "held",
-            Label::Failed => "failed",
-            Label::BadScenario => "bad_scenario",
-            Label::Inconclusive => "inconclusive",
-            Label::LabFailed => "lab_failed",
-            Label::Interrupted => "interrupted",
-        }
+        self.into()
     }
 }
 

@@ -3,5 +3,6 @@
 
 mod commands;
 mod fields;
+mod names;
 mod reports;
 mod routes;

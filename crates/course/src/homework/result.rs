@@ -6,8 +6,9 @@ use domain::event::Event;
 use serde::{Deserialize, Serialize};
 
 /// The result of one submission. It is stored as JSON.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(tag = "result", rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum Graded {
     /// The submission passed every check.
     Passed {
@@ -181,12 +182,7 @@ impl Graded {
 
     /// The name of the result in the database.
     pub fn name(&self) -> &'static str {
-        match self {
-            Graded::Passed { .. } => "passed",
-            Graded::Failed(_) => "failed",
-            Graded::YourError(_) => "your_error",
-            Graded::LabFailed { .. } => "lab_failed",
-        }
+        self.into()
     }
 
     /// Replaces the embedded event log with the id of the stored run that contains it.

@@ -126,9 +126,10 @@ pub enum Wait {
 }
 
 /// What a replica is doing with a lock.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, strum::IntoStaticStr)]
 #[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum Role {
     /// The replica's current attempt got the lock, or entered the critical section under a strategy without a lock.
     Holder,
@@ -143,11 +144,7 @@ impl Role {
 
     /// The role's keyword in scenario files.
     pub fn name(self) -> &'static str {
-        match self {
-            Role::Holder => "holder",
-            Role::Waiter => "waiter",
-            Role::Idle => "idle",
-        }
+        self.into()
     }
 }
 

@@ -45,8 +45,20 @@ impl NextMove {
 }
 
 /// Where a `step` of several moves ends. Except for `Work`, these are the gates of the same names.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    PartialEq,
+    Eq,
+    Serialize,
+    Deserialize,
+    BorshSerialize,
+    BorshDeserialize,
+    strum::IntoStaticStr
+)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum Milestone {
     Send,
     /// The job has begun.
@@ -62,12 +74,6 @@ impl Milestone {
 
     /// The keyword in scenario files.
     pub fn name(self) -> &'static str {
-        match self {
-            Milestone::Send => "send",
-            Milestone::Work => "work",
-            Milestone::Effect => "effect",
-            Milestone::Leave => "leave",
-            Milestone::Done => "done",
-        }
+        self.into()
     }
 }

@@ -8,9 +8,10 @@ use serde::{Deserialize, Serialize};
 use crate::ids::Endpoint;
 
 /// An error that leaves the connection open, and means that the request had no effect.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, strum::IntoStaticStr)]
 #[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "lowercase")]
 pub enum StoreError {
     /// Redis is running somebody's long script.
     Busy,
@@ -34,11 +35,7 @@ impl StoreError {
 
     /// The name in scenario files and logs.
     pub fn name(self) -> &'static str {
-        match self {
-            StoreError::Busy => "busy",
-            StoreError::ReadOnly => "readonly",
-            StoreError::Serialization => "serialization",
-        }
+        self.into()
     }
 }
 

@@ -6,8 +6,20 @@ use serde::{Deserialize, Serialize};
 use crate::ids::Endpoint;
 
 /// The store through which an application's replicas agree on who runs the job.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    PartialEq,
+    Eq,
+    Serialize,
+    Deserialize,
+    BorshSerialize,
+    BorshDeserialize,
+    strum::IntoStaticStr
+)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum Store {
     Postgres,
     Redis,
@@ -21,12 +33,7 @@ impl Store {
 
     /// The store's name in `aegis.toml`.
     pub fn name(self) -> &'static str {
-        match self {
-            Store::Postgres => "postgres",
-            Store::Redis => "redis",
-            Store::None => "none",
-            Store::Other => "other",
-        }
+        self.into()
     }
 
     pub fn endpoint(self) -> Option<Endpoint> {

@@ -2,11 +2,12 @@
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
+use strum::VariantArray;
 
 use crate::incident::Incident;
 
 /// The fault that one run of an application tries.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, VariantArray)]
 #[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Trial {
@@ -71,28 +72,10 @@ impl Section {
 
 impl Trial {
     /// The faults of a usual test.
-    pub const ALL: [Trial; 17] = [
-        Trial::Healthy,
-        Trial::KillInJob,
-        Trial::KillAfterEffect,
-        Trial::Pause,
-        Trial::Cut,
-        Trial::StoreRestart,
-        Trial::StoreEmptied,
-        Trial::RollingRestart,
-        Trial::LongJob,
-        Trial::SlowStart,
-        Trial::Failover,
-        Trial::LateTimer,
-        Trial::Race,
-        Trial::BankError,
-        Trial::BankErrorAfterPaying,
-        Trial::AllDown,
-        Trial::ConnectionReset,
-    ];
+    pub const ALL: [Trial; Self::VARIANTS.len() - 2] = *Self::VARIANTS.first_chunk().unwrap();
 
-    /// The faults that `--thorough` adds.
-    pub const THOROUGH: [Trial; 2] = [Trial::RequestFails, Trial::RequestStalls];
+    /// The faults that `--thorough` adds. They are the last variants.
+    pub const THOROUGH: [Trial; 2] = *Self::VARIANTS.last_chunk().unwrap();
 
     pub fn every() -> impl Iterator<Item = Trial> {
         Trial::ALL.into_iter().chain(Trial::THOROUGH)

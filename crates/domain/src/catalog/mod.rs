@@ -96,9 +96,10 @@ pub fn defaults() -> Vec<Schedule> {
 }
 
 /// The scheduler by whose rules an expression is read.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, strum::IntoStaticStr)]
 #[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum Dialect {
     /// None was chosen: the rules of `Cron`, with a warning where another dialect would fire at other times.
     #[default]
@@ -114,12 +115,7 @@ impl Dialect {
 
     /// The dialect's keyword in scenario files.
     pub fn name(self) -> &'static str {
-        match self {
-            Dialect::Default => "default",
-            Dialect::Cron => "cron",
-            Dialect::Spring => "spring",
-            Dialect::Quartz => "quartz",
-        }
+        self.into()
     }
 
     pub fn scheduler(self) -> &'static str {
@@ -136,9 +132,10 @@ impl Dialect {
 }
 
 /// What a replica does with slots that became due while it was stopped.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, strum::IntoStaticStr)]
 #[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum Misfire {
     #[default]
     First,
@@ -152,12 +149,7 @@ impl Misfire {
 
     /// The policy's keyword in scenario files.
     pub fn name(self) -> &'static str {
-        match self {
-            Misfire::First => "first",
-            Misfire::Latest => "latest",
-            Misfire::All => "all",
-            Misfire::Skip => "skip",
-        }
+        self.into()
     }
 
     pub fn description(self) -> &'static str {

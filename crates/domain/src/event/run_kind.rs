@@ -8,7 +8,8 @@ pub fn is_lab_run(name: &str, tag: Option<&str>, is_live: Option<bool>) -> bool 
 }
 
 /// The part of the product that started a run. Runs of the lab, of scenario files and of applications have no tag.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum RunKind {
     Lesson,
     Homework,
@@ -36,12 +37,6 @@ impl RunKind {
     }
 
     fn name(self) -> &'static str {
-        match self {
-            RunKind::Lesson => "lesson",
-            RunKind::Homework => "homework",
-            RunKind::Matrix => "matrix",
-            RunKind::Race => "race",
-            RunKind::Search => "search",
-        }
+        self.into()
     }
 }

@@ -4,11 +4,26 @@ use std::fmt;
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
+use strum::VariantArray;
 
 /// What a command is for, whatever its store and its text.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    Default,
+    PartialEq,
+    Eq,
+    Hash,
+    PartialOrd,
+    Ord,
+    strum::IntoStaticStr,
+    VariantArray,
+    strum::Display
+)]
 #[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum CommandName {
     /// Asks for the lock.
     #[default]
@@ -51,46 +66,14 @@ pub enum CommandName {
 
 impl CommandName {
     /// The commands that can have a gate come first.
-    pub const ALL: [CommandName; 19] = {
-        use CommandName::*;
-        [
-            Acquire, Renew, Release, Mint, Publish, Complete, Rescue, Look, Key, Ensure, Begin, Rollback, Expire,
-            Confirm, Reap, Wait, Cancel, Audit, Effect,
-        ]
-    };
+    pub const ALL: [CommandName; Self::VARIANTS.len()] = *Self::VARIANTS.first_chunk().unwrap();
 
     pub fn named(text: &str) -> Option<CommandName> {
         CommandName::ALL.into_iter().find(|name| name.as_str() == text)
     }
 
     pub fn as_str(self) -> &'static str {
-        match self {
-            CommandName::Acquire => "acquire",
-            CommandName::Renew => "renew",
-            CommandName::Release => "release",
-            CommandName::Mint => "mint",
-            CommandName::Publish => "publish",
-            CommandName::Complete => "complete",
-            CommandName::Rescue => "rescue",
-            CommandName::Look => "look",
-            CommandName::Key => "key",
-            CommandName::Ensure => "ensure",
-            CommandName::Begin => "begin",
-            CommandName::Rollback => "rollback",
-            CommandName::Expire => "expire",
-            CommandName::Confirm => "confirm",
-            CommandName::Reap => "reap",
-            CommandName::Wait => "wait",
-            CommandName::Cancel => "cancel",
-            CommandName::Audit => "audit",
-            CommandName::Effect => "effect",
-        }
-    }
-}
-
-impl fmt::Display for CommandName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(self.as_str())
+        self.into()
     }
 }
 

@@ -3,7 +3,7 @@
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Default, strum::IntoStaticStr)]
 #[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum LockState {
@@ -19,10 +19,6 @@ pub enum LockState {
 impl LockState {
     /// The state's name in the web UI.
     pub fn name(self) -> &'static str {
-        match self {
-            LockState::Free => "Free",
-            LockState::Held => "Held",
-            LockState::Expired => "Expired",
-        }
+        self.into()
     }
 }

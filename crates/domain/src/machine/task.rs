@@ -3,7 +3,7 @@
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Default, strum::IntoStaticStr)]
 #[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum TaskState {
@@ -30,9 +30,10 @@ pub enum TaskState {
 }
 
 /// How an attempt ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, strum::IntoStaticStr)]
 #[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum Outcome {
     /// The sink accepted the job's write.
     Executed,
@@ -51,13 +52,7 @@ impl Outcome {
 
     /// The name in scenario files and event logs.
     pub fn name(self) -> &'static str {
-        match self {
-            Outcome::Executed => "executed",
-            Outcome::Skipped => "skipped",
-            Outcome::Lost => "lost",
-            Outcome::Failed => "failed",
-            Outcome::Open => "open",
-        }
+        self.into()
     }
 
     /// Returns the task's final state, or `None` if the attempt never finished.
@@ -75,17 +70,7 @@ impl Outcome {
 impl TaskState {
     /// The state's name in the web UI.
     pub fn name(self) -> &'static str {
-        match self {
-            TaskState::Scheduled => "Scheduled",
-            TaskState::Due => "Due",
-            TaskState::Acquiring => "Acquiring",
-            TaskState::Running => "Running",
-            TaskState::Releasing => "Releasing",
-            TaskState::Executed => "Executed",
-            TaskState::Skipped => "Skipped",
-            TaskState::Lost => "Lost",
-            TaskState::Failed => "Failed",
-        }
+        self.into()
     }
 
     pub fn is_final(self) -> bool {

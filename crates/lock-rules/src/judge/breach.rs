@@ -55,7 +55,8 @@ pub enum Symptom {
 }
 
 /// The part of a lock that has the bug. Renewals by the library itself count as `Renew`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Part {
     Acquire,
     Renew,
@@ -118,11 +119,7 @@ impl Symptom {
 
 impl Part {
     pub fn name(self) -> &'static str {
-        match self {
-            Part::Acquire => "acquire",
-            Part::Renew => "renew",
-            Part::Release => "release",
-        }
+        self.into()
     }
 
     pub(crate) fn of(call: &Call) -> Part {

@@ -18,13 +18,6 @@ fn write(links: &Links) -> TomlTable {
     table
 }
 
-fn write_direction(direction: Direction) -> String {
-    quoted(match direction {
-        Direction::Request => "request",
-        Direction::Reply => "reply",
-    })
-}
-
 const DIRECTIONS: &[(&str, Direction)] = &[("request", Direction::Request), ("reply", Direction::Reply)];
 
 /// Parses the links, then calls `rest` to parse the action's other keys. `rest` runs even if the links are invalid, so
@@ -84,7 +77,7 @@ pub(super) fn read_delay(node: &Node, problems: &mut Problems) -> Option<Action>
 
 pub(super) fn write_hold(links: &Links, what: Direction, nth: Option<u64>) -> String {
     let mut table = write(links);
-    table.add("what", write_direction(what));
+    table.add("what", quoted(what.into()));
     table.add_some("nth", nth.map(|nth| nth.to_string()));
     table.inline()
 }
@@ -100,7 +93,7 @@ pub(super) fn read_hold(node: &Node, problems: &mut Problems) -> Option<Action> 
 
 pub(super) fn write_let_go(links: &Links, what: Option<Direction>) -> String {
     let mut table = write(links);
-    table.add_some("what", what.map(write_direction));
+    table.add_some("what", what.map(|what| quoted(what.into())));
     table.inline()
 }
 

@@ -15,7 +15,8 @@ use crate::contract::{Input, Output, Reply, Session};
 use crate::critical_section::{AttemptEnd, SESSION_LOST};
 use crate::epochs::{EpochStatement, minted_epoch};
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, strum::IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
 pub(super) enum Acquisition {
     /// Waiting until this time to retry the acquisition.
     Waiting(At),
@@ -26,6 +27,7 @@ pub(super) enum Acquisition {
     Acquiring(CommandId),
     Confirming(CommandId),
     Publishing(CommandId),
+    #[strum(serialize = "rolling back")]
     RollingBack {
         command: CommandId,
         /// The attempt's outcome after the rollback, or `None` to retry the acquisition.
@@ -37,16 +39,7 @@ pub(super) enum Acquisition {
 
 impl Acquisition {
     pub fn state(&self) -> &'static str {
-        match self {
-            Acquisition::Waiting(_) => "waiting",
-            Acquisition::Minting(_) => "minting",
-            Acquisition::Ensuring(_) => "ensuring",
-            Acquisition::Beginning(_) => "beginning",
-            Acquisition::Acquiring(_) => "acquiring",
-            Acquisition::Confirming(_) => "confirming",
-            Acquisition::Publishing(_) => "publishing",
-            Acquisition::RollingBack { .. } => "rolling back",
-        }
+        self.into()
     }
 
     fn command(&self) -> Option<CommandId> {

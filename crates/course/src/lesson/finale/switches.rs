@@ -5,7 +5,8 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Switch {
     Lock,
     AtLeast,
@@ -31,13 +32,7 @@ impl Switch {
 
     /// The identifier in forms and addresses.
     pub fn name(self) -> &'static str {
-        match self {
-            Switch::Lock => "lock",
-            Switch::AtLeast => "at-least",
-            Switch::Retry => "retry",
-            Switch::Renew => "renew",
-            Switch::Key => "key",
-        }
+        self.into()
     }
 
     /// The number that ties the switch to its lines in the listing.

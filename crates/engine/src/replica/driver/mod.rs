@@ -269,7 +269,7 @@ impl Driver {
 
     fn step_strategy(&mut self, input: Input) -> Vec<Output<AnyOp>> {
         let from = self.strategy.state();
-        let name = input_name(&input);
+        let name = <&str>::from(&input);
         let now = now();
         self.strategy.set_wall_clock(self.context.wall_us());
         let outputs = self.strategy.on(now, input);
@@ -329,24 +329,5 @@ impl Driver {
 
     fn emit_passed(&self, waiting: &Waiting<AnyOp>) {
         self.context.emit(Kind::GatePassed { attempt: waiting.attempt.clone(), gate: waiting.gate.clone() });
-    }
-}
-
-/// The input's name in the event log.
-fn input_name(input: &Input) -> &'static str {
-    match input {
-        Input::Due { .. } => "due",
-        Input::Reply { .. } => "reply",
-        Input::Tick => "tick",
-        Input::Entered { .. } => "entered",
-        Input::EnterRefused { .. } => "enter refused",
-        Input::WorkEnded { .. } => "work ended",
-        Input::EffectSent { .. } => "effect sent",
-        Input::EffectRefused { .. } => "effect refused",
-        Input::EffectAnswered { .. } => "effect answered",
-        Input::Left { .. } => "left",
-        Input::Cancel { .. } => "cancel",
-        Input::SessionLost { .. } => "session lost",
-        Input::Shutdown => "shutdown",
     }
 }
