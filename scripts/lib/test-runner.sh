@@ -27,8 +27,9 @@ group_of() {
     # Twenty clients reach the bank at once, and it gives its database only three seconds for each.
     *:bank::disconnects::*) echo alone ;;
     # These tests use a browser, grade two answers at a time, run endless loops, or measure several matrix cells.
-    browser:* | *:install::* | *:homework::* | *:homework_choose::* | *:homework_moves::* | *:homework_shapes::*) echo heavy ;;
-    *:homework_hostile::* | *:own::* | *:http::race::* | *:http::matrix::* | *:shared_connections::*) echo heavy ;;
+    browser:* | *:install::* | *:http::homework::* | *:homework::answers::*) echo heavy ;;
+    *:homework::choose::* | *:homework::moves::* | *:homework::shapes::*) echo heavy ;;
+    *:homework::hostile::* | *:own::* | *:http::race::* | *:http::matrix::* | *:shared_connections::*) echo heavy ;;
     *:portable::*) echo heavy ;;
     # Dozens of runs in a row, for which five minutes are too few on a slow machine.
     *:one_outcome::the_rest_* | *:finale::every_setting_* | *:scenes::extras | *:missing_stores::all_*) echo heavy ;;
@@ -40,11 +41,13 @@ group_of() {
 # minutes for them, so it takes one path through each feature.
 part_of_ordinary() {
     case $1 in
-    scenarios::* | stored::* | doctor::* | scripts::* | http::pages::* | http::missing_stores::start_*) echo short ;;
+    commands::scenarios::* | data::stored::* | project::doctor::* | project::scripts::*) echo short ;;
+    http::pages::* | http::missing_stores::start_*) echo short ;;
     http::scenes::* | http::puzzles::the_lease_* | http::finale::a_class_* | http::by_hand::a_double_*) echo short ;;
     run::free_play::* | run::time::* | run::live::an_undo_*) echo short ;;
-    homework::* | homework_moves::* | homework_choose::sample_*) echo short ;;
-    matrix::retry_changes_* | own::histories::generated_* | application::verdicts::example_loses_*) echo short ;;
+    homework::answers::* | homework::moves::* | homework::choose::sample_*) echo short ;;
+    testers::matrix::retry_changes_* | testers::own::histories::generated_*) echo short ;;
+    testers::application::verdicts::example_loses_*) echo short ;;
     *) echo rest ;;
     esac
 }
@@ -53,7 +56,7 @@ part_of_ordinary() {
 parts_of_ignored() {
     case $program:$1 in
     # Another test, a script or a person starts these.
-    *:shots::every_page* | *:recording::* | *:homework_twenty::* | *:warden::server_to_kill) ;;
+    *:shots::every_page* | *:recording::* | *:homework::twenty::* | *:warden::server_to_kill) ;;
     *:install::*) echo installation ;;
     *_with_all_stores) echo rest ;;
     browser:*::by_mouse*) echo rest browser ;;
@@ -147,7 +150,7 @@ fi
 
 tests=$(wanted_tests "$@")
 # The longest tests start first, so that they do not run alone at the end.
-longest='^walk::steps_6_and_8::|^homework::.*::rest$'
+longest='^walk::steps_6_and_8::|^homework::answers::.*::rest$'
 tests=$(grep -E "$longest" <<<"$tests" || true; grep -Ev "$longest" <<<"$tests" || true)
 export RESULTS
 export -f within run_one

@@ -7,7 +7,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::common;
-use crate::stored::{json, stored};
+use crate::data::stored::{json, stored};
 
 /// Fields with sentences or measurements. Only their type is fixed.
 const FREE: [&str; 8] = ["advice", "because", "commands", "remedy", "runs", "sentence", "sentences", "takeover_ms"];

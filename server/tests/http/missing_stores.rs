@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 use crate::common::learner::{Learner, form};
 use crate::common::served::{Answer, Served, serve};
 use crate::common::{OwnArena, data_dir, until_some};
-use crate::shared_stores::addresses;
+use crate::stores::shared_stores::addresses;
 
 /// A lab whose `PATH` is the folder `bin` in its data folder, with only Postgres and Redis.
 pub(super) fn without_coordinators() -> Served {

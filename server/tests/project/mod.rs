@@ -1,0 +1,6 @@
+//! Getting, building and extending Aegis.
+
+mod contributing;
+mod doctor;
+mod install;
+mod scripts;

@@ -1,0 +1,107 @@
+//! How the scripts build the page beside the program.
+
+use std::fs;
+use std::process::Command;
+
+use super::System;
+use crate::common;
+
+/// Calls `build_page` with these commands in place of the two compilers. `memory` is what the kernel's files say.
+fn build(memory: &str, page: &str, program: &str) -> (bool, String) {
+    let system = System::with(&[]);
+    let (passed, output) = system.bash(&format!(
+        r#"cd; ROOT=$HOME PAGE_STAMP=stamp; mkfifo gate
+        cat() {{ echo '{memory}'; }}; compile_frontend() {{ {page}; }}; program() {{ {program}; }}; pack_page() {{ :; }}
+        build_page program || exit"#
+    ));
+    assert_eq!(system.path("stamp").exists(), passed, "only a complete build counts as fresh: {output}");
+    (passed, output)
+}
+
+const PLENTY: &str = "MemAvailable: 16000000 kB\nmax";
+const LITTLE: [&str; 2] = ["MemAvailable: 3000000 kB\nmax", "MemAvailable: 16000000 kB\n4000000000"];
+
+#[test]
+fn page_and_program_are_built_side_by_side_only_with_enough_memory() {
+    // Each waits at the gate for the other.
+    assert!(build(PLENTY, "timeout 60 head gate", "timeout 60 tee gate").0);
+    for memory in LITTLE {
+        assert_eq!(build(memory, "page=built", "echo $page"), (true, "built\n".to_owned()));
+    }
+}
+
+#[test]
+fn build_fails_if_either_compiler_does() {
+    for memory in [PLENTY, LITTLE[0]] {
+        assert!(!build(memory, "false", "true").0);
+        assert!(!build(memory, "true", "false").0);
+    }
+}
+
+const RUSTC: (&str, &str) = ("rustc", r#"echo "$HOME""#);
+
+#[test]
+fn download_of_the_wasm_target_is_shown_and_has_no_time_limit() {
+    let system = System::with(&[RUSTC, ("rustup", r#"echo downloading >&2; : >"$HOME/libstd-1.rlib""#)]);
+    // Any time limit has run out at once.
+    assert!(system.output_of("timeout() { return 124; }; get_wasm_toolchain").contains("downloading"));
+}
+
+#[test]
+fn missing_wasm_target_ends_with_the_command_for_this_system() {
+    const RUSTUP: &str = "rustup target add wasm32-unknown-unknown\n";
+    for (program, says, command) in [
+        (("rustup", "echo invalid peer certificate >&2; exit 1"), "invalid peer certificate", RUSTUP),
+        (("dnf", ""), "Run", "sudo dnf install rust-std-static-wasm32-unknown-unknown\n"),
+        (("pacman", ""), "Run", "sudo pacman -S --needed rust-wasm\n"),
+        (("brew", ""), "Install rustup", RUSTUP),
+        (("apt-get", ""), "Install rustup", RUSTUP),
+    ] {
+        let errors = System::with(&[RUSTC, program]).error_of("get_wasm_toolchain");
+        assert!(errors.contains(says) && errors.ends_with(command), "{errors}");
+    }
+}
+
+/// Users of the mold linker have such a setting.
+#[test]
+fn personal_rustflags_do_not_replace_those_of_the_repository() {
+    let system = System::with(&[]);
+    system.write("crate/.cargo/config.toml", include_str!("../../../../.cargo/config.toml"));
+    system.write("crate/Cargo.toml", "[package]\nname = 'empty'\nedition = '2024'\n[workspace]");
+    system.write("crate/src/lib.rs", "const _: () = assert!(cfg!(erase_components) && cfg!(personal));");
+    system.write(".cargo/config.toml", "[target.'cfg(unix)']\nrustflags = ['--cfg', 'personal']");
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.args(["check", "--offline", "--target-dir", "target"]).current_dir(system.path("crate"));
+    common::output_with_status(cargo.env_remove("RUSTFLAGS").env_remove("CARGO_BUILD_BUILD_DIR"), 0);
+}
+
+/// A checkout with a fresh page, whose cargo builds a program that prints its own path.
+fn checkout() -> System {
+    let system = System::with(&[
+        ("cargo", "mkdir -p target/debug; rm -f target/debug/aegis; cp built target/debug/aegis"),
+        ("built", r#"echo "ran $0""#),
+        ("cc", ""),
+    ]);
+    system.output_of(r#"cp -R scripts "$HOME"; echo 'page_is_fresh() { :; }' >>"$HOME/scripts/lib/bundle.sh""#);
+    system
+}
+
+#[test]
+fn debug_build_runs_under_its_own_name_and_never_replaces_an_optimised_one() {
+    const OLD_PATH: &str = "target/release/aegis";
+    let system = checkout();
+    let run = || assert!(system.output_of("cd; scripts/aegis --version").ends_with("/target/debug/aegis\n"));
+    let link = || fs::read_link(system.path(OLD_PATH)).ok();
+    run();
+    assert_eq!(link(), Some("../debug/aegis".into()));
+
+    fs::remove_file(system.path(OLD_PATH)).unwrap();
+    fs::hard_link(system.path("target/debug/aegis"), system.path(OLD_PATH)).unwrap();
+    run();
+    assert_eq!(link(), Some("../debug/aegis".into()), "the hard link of an earlier release would grow stale");
+
+    fs::remove_file(system.path(OLD_PATH)).unwrap();
+    system.write(OLD_PATH, "optimised");
+    run();
+    assert_eq!(fs::read_to_string(system.path(OLD_PATH)).unwrap(), "optimised");
+}

@@ -1,0 +1,92 @@
+//! How `scripts/test` runs and reports its checks.
+
+use std::process::Command;
+
+use super::System;
+
+/// Runs only the check for macOS of `scripts/test`. Returns whether it passed, and its summary.
+fn macos_check(programs: &[(&str, &str)]) -> (bool, String) {
+    checks("check_macos", programs)
+}
+
+fn checks(commands: &str, programs: &[(&str, &str)]) -> (bool, String) {
+    System::with(programs).bash(&format!(
+        "for part in checks macos; do source scripts/lib/$part.sh; done\n\
+        TESTS_FOLDER=$HOME CHECKS_LOG=$HOME/log CHECKS_BEGAN=$(now_ms); {commands}; end_checks"
+    ))
+}
+
+#[test]
+fn macos_check_adds_its_target_or_says_that_it_was_skipped() {
+    let rustc = ("rustc", "echo \"$HOME\"");
+    let cargo = ("cargo", "echo \"cargo $*\"; exit 9");
+    let (passed, text) = macos_check(&[rustc, cargo, ("rustup", ": >\"$HOME/libstd-1.rlib\"")]);
+    assert!(!passed && text.contains("cargo check --locked -p server --target aarch64-apple-darwin"), "{text}");
+    for programs in [&[rustc, cargo, ("rustup", "exit 1")][..], &[rustc, cargo]] {
+        let (passed, text) = macos_check(programs);
+        let skipped = text.lines().find(|line| line.starts_with("skipped"));
+        assert!(passed && skipped.is_some_and(|line| line.contains("rustup target add")), "{text}");
+    }
+}
+
+#[test]
+fn job_in_the_background_fails_at_its_first_failing_command() {
+    for (command, passes) in [("true", true), ("false", false)] {
+        let job = format!("job() {{ echo began; {command}; echo ended; }}");
+        let (passed, output) = checks(&format!("{job}; start_job job; check Other true; check_job Job job"), &[]);
+        assert_eq!((passed, output.contains("began"), output.contains("ended")), (passes, true, passes), "{output}");
+    }
+}
+
+const PASS: &str = "echo 'test result: ok. 1 passed'";
+
+#[test]
+fn runner_fails_if_a_program_cannot_start_or_a_test_gives_no_result() {
+    let listing =
+        |run: &str| format!("case $* in *--ignored*) ;; *--list*) echo 'data::stored::a: test' ;; *) {run} ;; esac");
+    for (name, program, passes, says) in [
+        ("integration-1", listing(PASS), true, "1 passed; 0 failed"),
+        ("integration-1", "exit 101".to_owned(), false, "could not list its tests"),
+        ("integration-1", listing("exit 0"), false, "The test gave no result"),
+        ("integration-1", listing("echo 'test result: ok. 0 passed'"), false, "0 passed; 1 failed"),
+        ("domain-1", PASS.to_owned(), true, "1 passed"),
+        ("domain-1", "exit 0".to_owned(), false, "ended without a result"),
+        ("domain-1", format!("{PASS}; exit 101"), false, "1 passed"),
+    ] {
+        let runner = format!(r#"TEST_PARTS=short scripts/lib/test-runner.sh "$HOME/{name}""#);
+        let (passed, output) = System::with(&[(name, &program)]).bash(&runner);
+        assert!(passed == passes && output.contains(says), "{program}: {output}");
+    }
+}
+
+/// The tests of this very program that the runner chooses for these parts.
+fn chosen(parts: &str) -> Vec<String> {
+    let program = std::env::current_exe().unwrap();
+    let program = shlex::try_quote(program.to_str().unwrap()).unwrap();
+    let fake = format!(r#"case $* in *--list*) exec {program} "$@" ;; esac; echo "$3" >>"$HOME/chosen"; {PASS}"#);
+    let runner = r#"scripts/lib/test-runner.sh "$HOME/integration-1" >/dev/null; cat "$HOME/chosen""#;
+    let output = System::with(&[("integration-1", &fake)]).output_of(&format!("TEST_PARTS='{parts}' {runner}"));
+    output.lines().map(str::to_owned).collect()
+}
+
+#[test]
+fn continuous_integration_runs_every_ordinary_test_once() {
+    let list = |options: &[&str]| {
+        let output = Command::new(std::env::current_exe().unwrap()).args(options).output().unwrap();
+        String::from_utf8(output.stdout).unwrap()
+    };
+    let ignored = list(&["--list", "--ignored"]);
+    let short = chosen("short");
+    let rest = chosen("rest");
+    for name in list(&["--list"]).lines().filter_map(|line| line.strip_suffix(": test")) {
+        let is_long = ignored.contains(&format!("{name}: test")) && !name.ends_with("_with_all_stores");
+        let runs = short.iter().chain(&rest).filter(|chosen| *chosen == name).count();
+        assert_eq!(runs, usize::from(!is_long), "{name}");
+    }
+    // The runner chooses these by name, so a rename could take a feature out of the short part.
+    let features = "commands::scenarios:: data::stored:: http::scenes:: http::puzzles:: http::finale:: http::by_hand:: \
+        homework::answers:: homework::moves:: homework::choose:: testers::matrix:: testers::own:: testers::application::";
+    for feature in features.split_whitespace() {
+        assert!(short.iter().any(|name| name.starts_with(feature)), "the short part has no test in {feature}");
+    }
+}
