@@ -31,6 +31,7 @@ use parking_lot::Mutex;
 use scenario::Scenario;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
 
 use super::watchdog::Activity;
 use super::{SessionLabel, Shared};
@@ -62,6 +63,8 @@ pub struct LiveSession {
     env: Mutex<Environment>,
     /// Holds the log while the stores are closed to make room for others.
     parked_log: Mutex<Option<Arc<Log>>>,
+    /// An undo does not wait for its old stores to close.
+    closing_stores: TaskTracker,
     /// The set-up that the learner chose, and the one with which the run began.
     chosen: Setup,
     first_setup: Setup,
@@ -147,6 +150,7 @@ impl LiveSession {
             tag,
             env: Mutex::new(env),
             parked_log: Mutex::default(),
+            closing_stores: TaskTracker::new(),
             chosen,
             first_setup,
             history: tokio::sync::Mutex::new(history),

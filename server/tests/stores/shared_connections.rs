@@ -127,15 +127,14 @@ async fn undo_needs_no_further_connections() {
 #[tokio::test(flavor = "multi_thread")]
 async fn undo_that_fails_without_room_makes_all_moves_again() {
     let stores = SmallStores::start().await;
+    let deciding = tokio::spawn(decide(stores.arena.connect_postgres().await.unwrap(), [1, 0, 1, 0, 0]));
     let (postgres, redis_urls) = addresses(&stores.arena);
     let data = data_dir();
     let lab = Lab::open(LabConfig { postgres_url: Some(postgres), redis_urls, ..config(data.path()) }).await.unwrap();
     let archive = RunArchive::new(lab.clone());
     let sessions = Sessions::new(lab.clone(), archive.clone(), Limits::default());
     let live = sessions.start("ann", Start { replicas: Some(4), ..Start::default() }).await.unwrap();
-    // This counts its own executions in a file, which outlasts the run's database. Only the first and third succeed.
-    let count = "copy (select) to program 'cat >>runs; [ $(wc -l <runs) -eq 1 ] || [ $(wc -l <runs) -eq 3 ]'";
-    live.act(Action::Sql(count.to_owned())).await.unwrap();
+    live.act(Action::Sql(DIVIDE.to_owned())).await.unwrap();
     live.act(Action::Step { replica: "A".to_owned(), until: None }).await.unwrap();
     let moves = live.decision_summary().await;
 
@@ -147,6 +146,28 @@ async fn undo_that_fails_without_room_makes_all_moves_again() {
 
     assert_eq!(live.undo().await, Err(ActError::Ended), "this time the moves cannot be made again either");
     assert!(sessions.count() == 0 && archive.log(&live.id()).await.unwrap().is_ended());
+    deciding.await.unwrap();
     lab.close().await;
     stores.close().await;
+}
+
+/// A move whose success the test decides. It waits until its database has a comment, and divides by it.
+const DIVIDE: &str = "do $$ declare divisor int; begin while divisor is null loop \
+    select shobj_description(oid, 'pg_database') into divisor from pg_database where datname = current_database(); \
+    perform pg_sleep(0.01); end loop; perform 1 / divisor; end $$";
+
+/// Gives each execution of [`DIVIDE`] the next of `divisors`.
+async fn decide(mut admin: sqlx::PgConnection, divisors: [u8; 5]) {
+    let waiting = "select datname::text from pg_stat_activity \
+        where application_name = 'outsider' and shobj_description(datid, 'pg_database') is null";
+    let mut poll = tokio::time::interval(std::time::Duration::from_millis(10));
+    for divisor in divisors {
+        let mut database: Option<String> = None;
+        while database.is_none() {
+            poll.tick().await;
+            database = sqlx::query_scalar(waiting).fetch_optional(&mut admin).await.unwrap();
+        }
+        let comment = format!("comment on database \"{}\" is '{divisor}'", database.unwrap());
+        sqlx::raw_sql(sqlx::AssertSqlSafe(comment)).execute(&mut admin).await.unwrap();
+    }
 }

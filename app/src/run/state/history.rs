@@ -79,6 +79,7 @@ impl History {
                 false
             }
             Kind::StepBegan { step: step @ 1.., action } => refused != Some(step) && !action.is_time(),
+            Kind::TimePassed { action } => !action.is_time(),
             _ => false,
         });
         Some(actions.nth(count.checked_sub(1)?)?.seq - 1)

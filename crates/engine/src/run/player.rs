@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use domain::action::{Action, Advance, NodeAction, Wait};
+use domain::action::{Action, Advance, Milestone, NodeAction, Wait};
 use domain::event::Kind;
 use domain::ids::{Endpoint, Gate};
 use domain::machine::LockState;
@@ -16,7 +16,7 @@ use super::actions;
 use super::decisions::{Cue, Decision, Decisions, Position, Recorded};
 use super::environment::{Environment, Hurry};
 use super::error::ActError;
-use super::state::RunState;
+use super::state::{AttemptState, RunState};
 use crate::clock::now_us;
 use crate::protocol::control::Control;
 
@@ -50,24 +50,49 @@ impl Player {
     /// Records the time since the latest action, if it has changed the run. Call this before a learner's move.
     pub fn record_time(&mut self, env: &Environment) {
         let setup = env.state().setup.clone();
-        let Some(needed_ms) = env.state_watch.look(|run| self.time_needed_ms(run, &setup)) else { return };
+        let mut finishers = Vec::new();
+        if setup.is_in_lockstep() && env.can_skip_time() {
+            finishers = env.state_watch.look(|run| self.finishers(run));
+        }
+        let needed_ms = env.state_watch.look(|run| self.time_needed_ms(run, &setup, &finishers));
+        // `elapse` ends no job and renews no lease, but the move "finish the job" does both.
+        for replica in finishers {
+            self.record(env, Action::Step { replica, until: Some(Milestone::Effect) });
+        }
+        let Some(needed_ms) = needed_ms else { return };
         // The timers of a user's library do not follow skipped time.
         let has_own_lock = setup.strategy_names().any(|name| name.own().is_some());
-        let action = if needed_ms <= MAX_WAIT_MS && (has_own_lock || !env.can_skip_time()) {
-            Action::Wait(Wait::Ms(needed_ms))
+        if needed_ms <= MAX_WAIT_MS && (has_own_lock || !env.can_skip_time()) {
+            self.record(env, Action::Wait(Wait::Ms(needed_ms)));
         } else if env.can_skip_time() {
-            Action::Elapse { ms: needed_ms.max(ms_since(self.rested_us)).min(Setup::MAX_DURATION_MS) }
-        } else {
-            return;
-        };
+            self.record(
+                env,
+                Action::Elapse { ms: needed_ms.max(ms_since(self.rested_us)).min(Setup::MAX_DURATION_MS) },
+            );
+        }
+    }
+
+    fn record(&mut self, env: &Environment, action: Action) {
         env.recorder.note(Kind::TimePassed { action: action.clone() });
-        self.decisions.made.push(Decision { action, cue: Cue::Time });
+        self.decisions.made.push(Decision::listed(action));
         self.rested_us = now_us();
         self.covered_us = self.rested_us;
     }
 
+    /// The replicas whose only job has ended by itself since the latest action.
+    fn finishers(&self, run: &RunState) -> Vec<String> {
+        let has_finished = |one: &AttemptState| {
+            one.way_us.end > self.rested_us && one.at.iter().any(|(gate, _)| *gate == Gate::Effect)
+        };
+        let finishers = run
+            .replicas
+            .iter()
+            .filter(|(_, replica)| replica.attempts.len() == 1 && replica.attempts.values().all(has_finished));
+        finishers.map(|(name, _)| name.clone()).collect()
+    }
+
     /// How much time a replay must let pass to get to where the run has got by itself.
-    fn time_needed_ms(&self, run: &RunState, setup: &Setup) -> Option<u64> {
+    fn time_needed_ms(&self, run: &RunState, setup: &Setup, finishers: &[String]) -> Option<u64> {
         if setup.gated == Gated::No || run.latest_lock.is_none() {
             return None;
         }
@@ -82,13 +107,14 @@ impl Player {
         let reply_us = if setup.is_in_lockstep() { 0 } else { REPLY_LIMIT.as_micros() as u64 };
         if has_lease && (was_seen || is_certain) {
             // The lease may have run out over several moves. etcd and Kubernetes count it in whole seconds.
-            Some(lease_ms.next_multiple_of(1000).min(ms_since(self.began_us)))
-        } else if !is_renewed && run.last_way_us.end > self.rested_us + reply_us {
-            // A job has ended, or a request has timed out.
-            Some((run.last_way_us.end.saturating_sub(run.last_way_us.start) / 1000).max(1))
-        } else {
-            None
+            return Some(lease_ms.next_multiple_of(1000).min(ms_since(self.began_us)));
         }
+        // A wait has ended, or a request has timed out.
+        let others = run.replicas.iter().filter(|(name, _)| !is_renewed && !finishers.contains(name));
+        let ways = others.flat_map(|(_, replica)| replica.attempts.values()).map(|attempt| &attempt.way_us);
+        ways.filter(|way| way.start > 0 && way.end > self.rested_us + reply_us)
+            .map(|way| way.end.saturating_sub(way.start) / 1000 + 1)
+            .max()
     }
 
     /// Where the run stands now.
@@ -187,9 +213,10 @@ async fn hurry(env: &Environment, step: u32, action: &Action, fire_ms: i64) -> R
         _ => &[],
     };
     env.links.lift_delays(|to| is_in_lockstep && to == Endpoint::Bank);
+    let interval = if past_their_job.is_empty() { LIMIT } else { POLL_INTERVAL };
     let mut taking = Box::pin(actions::step(&env, step, action));
     loop {
-        if let Ok(result) = timeout(POLL_INTERVAL, &mut taking).await {
+        if let Ok(result) = timeout(interval, &mut taking).await {
             env.links.lift_delays(|_| false);
             return result;
         }

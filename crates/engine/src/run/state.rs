@@ -56,8 +56,6 @@ pub struct RunState {
     pub payments: usize,
     /// When a store last answered a renewal.
     pub renewed_us: u64,
-    /// From when to when the attempt that last reached a gate was on its way there.
-    pub last_way_us: Range<u64>,
     setup: Setup,
     is_live: bool,
     /// The number of gate stops so far. Gives each stop a unique id, because an attempt may stop at the same
@@ -127,8 +125,8 @@ pub struct AttemptState {
     /// The gates at which the attempt is stopped, oldest first, each with the stop's id. There can be two,
     /// because lease renewal runs concurrently and has its own gate.
     pub at: VecDeque<(Gate, u64)>,
-    /// When the attempt last passed a gate.
-    passed_us: Option<u64>,
+    /// When the attempt last passed a gate, and when it last reached one.
+    pub way_us: Range<u64>,
     /// How long the attempt's work takes, in microseconds.
     work_us: u64,
     /// When the job is due to finish, as an event timestamp in microseconds. `None` if the job is not running.
@@ -367,10 +365,10 @@ impl RunState {
         match &event.kind {
             Kind::GateReached { gate, .. } => {
                 attempt.at.push_back((gate.clone(), self.gates));
-                self.last_way_us = attempt.passed_us.unwrap_or(event.at_us)..event.at_us;
+                attempt.way_us.end = event.at_us;
             }
             Kind::GatePassed { gate, .. } => {
-                attempt.passed_us = Some(event.at_us);
+                attempt.way_us.start = event.at_us;
                 if let Some(place) = attempt.at.iter().position(|(at, _)| at == gate) {
                     attempt.at.remove(place);
                 }

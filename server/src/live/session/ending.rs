@@ -69,6 +69,8 @@ impl LiveSession {
         if !self.log().is_ended() {
             self.env().end(why).await;
         }
+        self.closing_stores.close();
+        self.closing_stores.wait().await;
         let Some(shared) = self.shared.upgrade() else { return };
         let journal = self.journal.lock().take();
         if history.is_worth_storing {

@@ -128,7 +128,7 @@ impl LiveSession {
             *self.env.lock() = new;
         }
         if !old.recorder.log().is_ended() {
-            old.end(EndReason::Closed).await;
+            self.closing_stores.spawn(async move { old.end(EndReason::Closed).await });
         }
         Ok(())
     }
