@@ -139,11 +139,6 @@ impl Film {
         own.or_else(|| self.frames.iter().rposition(|frame| time_us(frame.seq) <= Some(then_us))).unwrap_or(0)
     }
 
-    /// The index of the frame in which the tick with this planned time fires.
-    pub fn frame_of_tick(&self, fire_ms: i64) -> Option<usize> {
-        self.first(|frame| frame.ticks.contains(&fire_ms))
-    }
-
     /// What the stage's clock reads at a time of the log.
     pub fn time_ms(&self, at_us: u64) -> i64 {
         self.clock.ms(at_us)

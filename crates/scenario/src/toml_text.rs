@@ -1,4 +1,4 @@
-//! Formats values as TOML. Needs no TOML library, so that the web UI can use it to display scenario actions.
+//! Formats values as TOML. Stored runs hold hashes of this text, so a library's formatting cannot replace it.
 
 use domain::action::Action;
 use serde_json::Value;

@@ -44,8 +44,7 @@ impl<F> WithoutRepeats<F> {
     }
 
     fn number_of(&self, event: &Event<'_>) -> u64 {
-        let mut series = self.series.lock();
-        series.entry(event.metadata().callsite()).or_default().add(Instant::now())
+        self.series.lock().entry(event.metadata().callsite()).or_default().add(Instant::now())
     }
 }
 

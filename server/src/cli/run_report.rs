@@ -144,19 +144,11 @@ impl Label {
         }
     }
 
-    pub fn words(self) -> &'static str {
-        match self {
-            Label::Ran => "ran",
-            Label::Held => "held",
-            Label::Failed => "failed",
-            Label::BadScenario => "bad scenario",
-            Label::Inconclusive => "inconclusive",
-            Label::LabFailed => "lab failed",
-            Label::Interrupted => "interrupted",
-        }
+    pub fn words(self) -> String {
+        self.in_json().replace('_', " ")
     }
 
-    /// The value of the field `outcome`. Programs rely on it, so it stays the same if the words change.
+    /// The value of the field `outcome`. Programs rely on it.
     fn in_json(self) -> &'static str {
         self.into()
     }

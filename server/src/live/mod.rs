@@ -20,7 +20,7 @@ use domain::action::Action;
 use domain::event::Blame;
 use domain::setup::Setup;
 use futures_util::future::join_all;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 
 use self::idle::IdleLab;
 pub use self::limits::{Limits, starts_at_once};
@@ -80,6 +80,7 @@ struct Shared {
     open: Mutex<Vec<Arc<LiveSession>>>,
     /// Held while a session is opened, so that two pages of one learner get the same session.
     opening: LearnerLocks,
+    /// To avoid a deadlock, never lock this while holding `open`.
     line: Mutex<WaitingQueue>,
     /// The run id and set-up of each learner's lab session that was closed for being idle. The entry is removed when
     /// the learner sees their next session.
@@ -177,7 +178,7 @@ impl Sessions {
     }
 
     fn reserve(&self, owner: &str) -> Result<Reservation, OpenError> {
-        let mut line = self.0.line();
+        let mut line = self.0.line.lock();
         match line.position(owner, self.labs(), &self.0.lab_owners(), Instant::now()) {
             0 => line.reserve(owner),
             position => return Err(OpenError::InLine { position }),
@@ -188,7 +189,7 @@ impl Sessions {
     /// Adds the learner to the waiting queue if needed, and returns their position. 0 means that they can open a lab
     /// session now.
     pub fn wait_in_queue(&self, owner: &str) -> usize {
-        self.0.line().position(owner, self.labs(), &self.0.lab_owners(), Instant::now())
+        self.0.line.lock().position(owner, self.labs(), &self.0.lab_owners(), Instant::now())
     }
 
     /// The maximum number of concurrent sessions on the lab page.
@@ -286,7 +287,7 @@ struct Reservation {
 
 impl Drop for Reservation {
     fn drop(&mut self) {
-        self.sessions.0.line().release(&self.owner);
+        self.sessions.0.line.lock().release(&self.owner);
     }
 }
 
@@ -298,11 +299,6 @@ async fn run_detached(
 }
 
 impl Shared {
-    /// Locks the waiting queue. To avoid a deadlock, never call this while holding the `open` mutex.
-    fn line(&self) -> MutexGuard<'_, WaitingQueue> {
-        self.line.lock()
-    }
-
     fn lab_owners(&self) -> Vec<String> {
         self.open
             .lock()

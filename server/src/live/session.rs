@@ -142,7 +142,7 @@ impl LiveSession {
         };
         let tag = plan.tag.clone();
         let player = Player::new(plan.setup.clone(), 0);
-        let env = Environment::open_reserved(&shared.lab, plan, connections).await?;
+        let env = Environment::open(&shared.lab, plan, connections).await?;
         let summary = Mutex::new(DecisionSummary::of(&player.decisions, None));
         let history = History { player, undo_count: 0, is_worth_storing: true, has_ended: false };
         let live = LiveSession {

@@ -72,7 +72,7 @@ async fn pause_or_close_if_idle(live: &LiveSession, shared: &Shared) {
     }
     // A learner who waits for a start is not idle.
     let Some(_guard) = shared.opening.try_lock(live.owner()).filter(|_| !live.is_over()) else { return };
-    let is_needed = shared.line().needs_a_lab(limits.sessions, &shared.lab_owners(), Instant::now().into_std());
+    let is_needed = shared.line.lock().needs_a_lab(limits.sessions, &shared.lab_owners(), Instant::now().into_std());
     if is_needed {
         idle::close(live, shared, IdleReason::PlaceNeeded).await;
     } else if unwatched >= limits.abandoned {

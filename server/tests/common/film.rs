@@ -19,8 +19,9 @@ pub fn check(log: &[Event]) -> Result<(), String> {
     }
     for job in results.iter().map(|result| &result.slot.schedule).collect::<BTreeSet<_>>() {
         let film = film(&Focus::Job(job.clone()))?;
-        let is_shown =
-            |result: &&TickResult| result.slot.schedule == *job && film.frame_of_tick(result.slot.fire_ms).is_some();
+        let is_shown = |result: &&TickResult| {
+            result.slot.schedule == *job && film.frames.iter().any(|frame| frame.ticks.contains(&result.slot.fire_ms))
+        };
         compare(&film, &results.iter().filter(is_shown).collect::<Vec<_>>())?;
     }
     let job = Focus::Job(Focus::opening(log, &results).job().to_owned());

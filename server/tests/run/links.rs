@@ -108,7 +108,7 @@ async fn changes_of_redis_keys_are_logged() {
         setup: Setup { strategy: "redlock".into(), ..Setup::default() },
         live: false,
     };
-    let env = Environment::open(&lab, plan).await.unwrap();
+    let env = Environment::open(&lab, plan, lab.new_reservation()).await.unwrap();
     let mut node = env.arena.connect_redis(2).await.unwrap();
     let wait_for = |field: &str, value| {
         let fields = [("key".to_owned(), json!("lock:x")), (field.to_owned(), value)].into();

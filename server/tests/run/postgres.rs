@@ -154,7 +154,7 @@ async fn rows_whose_notification_was_lost_are_logged_once_after_a_reconnect() {
         pairs: BTreeSet::new(),
         live: false,
     };
-    let env = Environment::open(&lab, plan).await.unwrap();
+    let env = Environment::open(&lab, plan, lab.new_reservation()).await.unwrap();
     let pool = sqlx::PgPool::connect_with(env.arena.postgres_options()).await.unwrap();
     for (statements, logged) in [(INSERTS, 1), (LOSE_NOTICES, 1), (INSERTS, 1), (DISCONNECT, 2)] {
         sqlx::raw_sql(statements).execute(&pool).await.unwrap();

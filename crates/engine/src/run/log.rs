@@ -111,8 +111,7 @@ impl Recorder {
     /// Appends an event and returns its number, or `None` if the run has ended.
     pub fn record(&self, at_us: u64, until_us: Option<u64>, source: Source, kind: Kind) -> Option<u64> {
         // Hold this lock while writing, so that no event is written to a segment that has just ended.
-        let log = self.log.lock();
-        log.push(at_us, until_us, source, kind)
+        self.log.lock().push(at_us, until_us, source, kind)
     }
 
     /// Appends an event with `Source::Runner` and the current time.

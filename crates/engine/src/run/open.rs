@@ -11,7 +11,7 @@ use domain::strategy::pg_advisory::SHARED_SESSION;
 use super::environment::{Environment, Plan};
 use super::error::ActError;
 use super::pooler::Pooler;
-use super::{connections, coordinators, postgres_pair, redis_nodes, redis_pair};
+use super::{coordinators, postgres_pair, redis_nodes, redis_pair};
 use crate::arena::Arena;
 use crate::arena::budget::Reservation;
 use crate::lab::Lab;
@@ -19,14 +19,7 @@ use crate::starts::Urgency;
 
 impl Environment {
     /// Starts everything that the run needs, logs the `began` event, and returns when all replicas are ready.
-    pub async fn open(lab: &Lab, plan: Plan) -> Result<Environment, ActError> {
-        let reservation = lab.new_reservation();
-        connections::reserve(&reservation, &plan.setup).await?;
-        Environment::open_reserved(lab, plan, reservation).await
-    }
-
-    /// Like [`Environment::open`], for a run whose Postgres connections are already reserved.
-    pub async fn open_reserved(lab: &Lab, mut plan: Plan, reservation: Reservation) -> Result<Environment, ActError> {
+    pub async fn open(lab: &Lab, mut plan: Plan, reservation: Reservation) -> Result<Environment, ActError> {
         let own_locks = crate::own::all(lab);
         plan.setup.own_locks = own_locks.iter().map(|lock| (lock.name.clone(), lock.profile.clone())).collect();
         super::adapters::check(&plan.setup)?;
@@ -52,7 +45,7 @@ impl Environment {
     /// Starts the same run once more, with stores, replicas and a log of its own.
     pub async fn open_again(&self, lab: &Lab, setup: Setup, reservation: Reservation) -> Result<Environment, ActError> {
         let id = self.state().id.clone();
-        Box::pin(Environment::open_reserved(lab, Plan { id, setup, ..self.plan.clone() }, reservation)).await
+        Box::pin(Environment::open(lab, Plan { id, setup, ..self.plan.clone() }, reservation)).await
     }
 
     async fn start_processes(&self, setup: &Setup) -> Result<(), ActError> {

@@ -164,7 +164,7 @@ pub async fn open(
         Some(Err(error)) => return Err(Outcome::LabFailed(error.to_string())),
         None => return Err(Outcome::Interrupted),
     }
-    Environment::open_reserved(lab, plan, reservation).await.map_err(|error| match error {
+    Environment::open(lab, plan, reservation).await.map_err(|error| match error {
         ActError::NotApplicable(_) => Outcome::NotApplicable(error.to_string()),
         ActError::NoOwnLock(_) => Outcome::BadScenario(error.to_string()),
         _ => Outcome::LabFailed(error.to_string()),

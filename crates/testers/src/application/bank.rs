@@ -27,7 +27,7 @@ use domain::event::{EffectAnswer, Kind};
 use engine::clock::now_us;
 use engine::run::log::Recorder;
 use engine::text::shortened;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
@@ -44,7 +44,7 @@ pub(super) struct Bank {
     port: u16,
     profile: Profile,
     trial: Trial,
-    desk: Mutex<Desk>,
+    pub(super) desk: Mutex<Desk>,
     /// Held while the table is read.
     pub(super) reading: tokio::sync::Mutex<()>,
 }
@@ -74,17 +74,13 @@ impl Bank {
     async fn end_silent_jobs(&self) -> Infallible {
         loop {
             sleep(millis(self.profile.work_ms())).await;
-            self.desk().end_silent_jobs(now_ms());
+            self.desk.lock().end_silent_jobs(now_ms());
         }
     }
 
     /// The value of `AEGIS_JOB_URL`.
     pub(super) fn url(&self, replica: &str) -> String {
         format!("http://127.0.0.1:{}/{replica}", self.port)
-    }
-
-    pub(super) fn desk(&self) -> MutexGuard<'_, Desk> {
-        self.desk.lock()
     }
 
     async fn route(&self, method: &Method, uri: &Uri, headers: &HeaderMap) -> Result<Response, Refusal> {
@@ -97,40 +93,40 @@ impl Bank {
         let unknown = || Refusal::Request("the path must be $AEGIS_JOB_URL with /run, /begin or /ready".to_owned());
         let number = |text: &str| text.parse::<usize>().map_err(|_| unknown());
         Ok(match segments[..] {
-            [replica, "ready"] => self.desk().ready(replica).map(|_| "ready\n")?.into_response(),
+            [replica, "ready"] => self.desk.lock().ready(replica).map(|_| "ready\n")?.into_response(),
             [replica, "begin"] => {
                 let job = self.begin(replica, call).await?;
                 self.hold_row_job(job, HoldAt::Payment).await?;
-                self.desk().await_call(job, now_ms());
+                self.desk.lock().await_call(job, now_ms());
                 job_url(replica, job).into_response()
             }
             [replica, "run"] => {
                 let job = self.begin(replica, call).await?;
-                self.desk().redirect(job);
+                self.desk.lock().redirect(job);
                 Redirect::to(&format!("{}/effect/{ONWARD}", job_url(replica, job))).into_response()
             }
             [_, "jobs", job, "effect"] => {
                 let text = self.effect(number(job)?, call).await?;
-                self.desk().await_call(number(job)?, now_ms());
+                self.desk.lock().await_call(number(job)?, now_ms());
                 text.into_response()
             }
             [replica, "jobs", job, "effect", ONWARD] => {
-                self.desk().follow_redirect(number(job)?);
+                self.desk.lock().follow_redirect(number(job)?);
                 self.effect(number(job)?, call).await?;
-                self.desk().redirect(number(job)?);
+                self.desk.lock().redirect(number(job)?);
                 Redirect::to(&format!("{}/end", job_url(replica, number(job)?))).into_response()
             }
             [_, "jobs", job, "end"] => {
                 self.hold_row_job(number(job)?, HoldAt::Effect).await?;
-                self.desk().end(number(job)?).map(|()| "done\n")?.into_response()
+                self.desk.lock().end(number(job)?).map(|()| "done\n")?.into_response()
             }
             _ => return Err(unknown()),
         })
     }
 
     async fn begin(&self, replica: &str, call: Call) -> Result<usize, Refusal> {
-        let job = self.desk().begin(replica, call, now_ms())?;
-        let work_ms = self.profile.work_ms_under(self.trial) - self.desk().worked_ms(job);
+        let job = self.desk.lock().begin(replica, call, now_ms())?;
+        let work_ms = self.profile.work_ms_under(self.trial) - self.desk.lock().worked_ms(job);
         let waiting = Waiting { bank: self, job };
         let (held, ()) = tokio::join!(self.hold(job, HoldAt::Begin), sleep(millis(work_ms)));
         waiting.end();
@@ -140,29 +136,29 @@ impl Bank {
     /// A refused repeat is answered with success too, as by real payment services. Otherwise the job would be retried.
     async fn effect(&self, job: usize, call: Call) -> Result<&'static str, Refusal> {
         let sent_us = now_us();
-        self.desk().resume(job);
+        self.desk.lock().resume(job);
         self.hold(job, HoldAt::Payment).await?;
-        let answer = self.desk().effect(job, call)?;
+        let answer = self.desk.lock().effect(job, call)?;
         let text = if answer == EffectAnswer::Accepted { "paid\n" } else { "paid before\n" };
         self.hold(job, HoldAt::Effect).await?;
-        self.desk().report(job, |attempt| Kind::EffectAnswered { attempt, answer, took_us: now_us() - sent_us });
+        self.desk.lock().report(job, |attempt| Kind::EffectAnswered { attempt, answer, took_us: now_us() - sent_us });
         Ok(text)
     }
 
     async fn hold_row_job(&self, job: usize, at: HoldAt) -> Result<(), Refusal> {
-        let writes_row = self.desk().writes_row(job);
+        let writes_row = self.desk.lock().writes_row(job);
         if writes_row { self.hold(job, at).await } else { Ok(()) }
     }
 
     async fn hold(&self, job: usize, at: HoldAt) -> Result<(), Refusal> {
-        let Some(released) = self.desk().catch(job, at) else { return Ok(()) };
+        let Some(released) = self.desk.lock().catch(job, at) else { return Ok(()) };
         let waiting = Waiting { bank: self, job };
         // The job is released by dropping the sender.
         let must_fail = released.await.is_ok();
         waiting.end();
-        self.desk().report(job, |attempt| Kind::GatePassed { attempt, gate: at.gate() });
+        self.desk.lock().report(job, |attempt| Kind::GatePassed { attempt, gate: at.gate() });
         if must_fail {
-            self.desk().fail(job, at);
+            self.desk.lock().fail(job, at);
             return Err(Refusal::Failed);
         }
         Ok(())
@@ -183,7 +179,7 @@ impl Waiting<'_> {
 
 impl Drop for Waiting<'_> {
     fn drop(&mut self) {
-        let mut desk = self.bank.desk();
+        let mut desk = self.bank.desk.lock();
         // In a rolling restart, hanging up is how an application reacts to SIGTERM.
         if let Some(replica) = desk.hang_up(self.job).filter(|_| self.bank.trial != Trial::RollingRestart) {
             let text = format!(
@@ -227,7 +223,8 @@ async fn handle(State(bank): State<Arc<Bank>>, method: Method, uri: Uri, headers
     };
     if let Some(mishap) = refusal.mishap() {
         let request = shortened(&format!("{method} {}", uri.path()), 100);
-        bank.desk()
+        bank.desk
+            .lock()
             .mishap(mishap, format!("The application calls the job wrongly. The bank refused {request}: {refusal}."));
     }
     (status, format!("{refusal}\n")).into_response()
@@ -249,7 +246,7 @@ mod tests {
         let profile =
             Profile { store: StoreSet::of(Store::None), period_s: NonZeroU16::MIN, is_aligned: true, recover_s: 3 };
         let (bank, _server) = Bank::start(Recorder::default(), profile, Trial::Healthy).await.unwrap();
-        bank.desk().admit("A", 1);
+        bank.desk.lock().admit("A", 1);
         for (path, status) in [("run", 303), ("jobs/0/effect/onward", 303), ("jobs/0/end", 200), ("wrong", 400)] {
             let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, bank.port)).await.unwrap();
             stream.write_all(format!("GET /A/{path} HTTP/1.1\r\nHost: bank\r\n\r\n").as_bytes()).await.unwrap();

@@ -151,7 +151,7 @@ impl Replicas {
         replica.processes.clear();
         // Closed connections of the former process may block its port for a while.
         replica.port = None;
-        self.bank.desk().admit(name, replica.incarnation);
+        self.bank.desk.lock().admit(name, replica.incarnation);
     }
 
     fn variables(&self, name: &str) -> Result<Vec<(String, String)>, ActError> {
@@ -171,7 +171,7 @@ impl Replicas {
             Ok(launched) => launched,
             Err(LaunchError::Warden(error)) => return Err(ActError::lab(error)),
             Err(error) => {
-                self.bank.desk().mishap(Mishap::CannotStart, format!("The application {error}"));
+                self.bank.desk.lock().mishap(Mishap::CannotStart, format!("The application {error}"));
                 return Ok(None);
             }
         };
@@ -204,7 +204,7 @@ impl Replicas {
                 "The application floods its output. The log keeps {MAX_LINES} lines of a process, and \
                  {MAX_LINES_OF_RUN} of a run."
             );
-            self.bank.desk().mishap(Mishap::FloodsOutput, text);
+            self.bank.desk.lock().mishap(Mishap::FloodsOutput, text);
         }
     }
 
@@ -247,14 +247,14 @@ impl Replicas {
                 tokio::task::spawn_blocking(move || processes::recent_descendants(pid, COUNT_INTERVAL / 2).len());
             if count.await.unwrap_or(0) > MAX_DESCENDANTS {
                 let text = format!("{name} forked more than {MAX_DESCENDANTS} processes, so the lab killed it.");
-                self.bank.desk().mishap(Mishap::Forks, text);
+                self.bank.desk.lock().mishap(Mishap::Forks, text);
                 _ = process.kill().await;
             }
         }
     }
 
     fn end_life(&self, name: &str) {
-        self.bank.desk().forget(name);
+        self.bank.desk.lock().forget(name);
         self.record(name, ProcessState::Gone, now_us());
     }
 
@@ -276,7 +276,7 @@ impl Replicas {
 
     pub(super) async fn kill(&self, name: &str) -> Result<(), ActError> {
         let processes = self.give_up(name);
-        self.bank.desk().forget(name);
+        self.bank.desk.lock().forget(name);
         // Stop them all first, so that none can react to the death of another.
         join_all(processes.iter().map(Process::stop)).await;
         for process in &processes {
@@ -300,7 +300,7 @@ impl Replicas {
         let exit = process.end(Signal::SIGTERM, GRACE).await.map_err(ActError::lab)?;
         if exit == Exit::Signal(Signal::SIGKILL as i32) {
             let text = format!("{name} was still running {} s after SIGTERM, and was killed.", GRACE.as_secs());
-            self.bank.desk().mishap(Mishap::IgnoredSigterm, text);
+            self.bank.desk.lock().mishap(Mishap::IgnoredSigterm, text);
         } else if let Some((_, child)) = awaiting.iter().find(|(pid, _)| self.warden.was_orphaned(*pid))
             && let Some(Program { command: launcher, .. }) = self.program_of(name, process)
         {
@@ -309,7 +309,7 @@ impl Replicas {
                  `{child}` was killed, as it would be in a container. Start `{child}` directly, or with `exec` in a \
                  script, both in `run` and in production."
             );
-            self.bank.desk().mishap(Mishap::SigtermNotPassedOn, text);
+            self.bank.desk.lock().mishap(Mishap::SigtermNotPassedOn, text);
         }
         Ok(())
     }
@@ -343,7 +343,7 @@ impl Replicas {
     /// Kills all processes without an event, as the run is over.
     pub(super) async fn end(&self) {
         let names = self.application.replica_names();
-        names.iter().for_each(|name| self.bank.desk().forget(name));
+        names.iter().for_each(|name| self.bank.desk.lock().forget(name));
         let processes: Vec<Process> = names.iter().flat_map(|name| self.give_up(name)).collect();
         for process in processes {
             if let Err(error) = process.kill().await {

@@ -74,7 +74,7 @@ impl Startup {
                 sleep(BEAT).await;
                 for name in self.look(|starts| starts.admit_by_traffic(monotonic_ms())) {
                     // The replica may have been killed meanwhile.
-                    _ = bank.desk().ready(&name);
+                    _ = bank.desk.lock().ready(&name);
                 }
             }
             for name in self.look(|starts| starts.down()) {

@@ -69,7 +69,8 @@ impl Survey<'_> {
             self.seen.shares_state = true;
             let has_seen_enough = monotonic_ms() - watching_ms > self.application.profile.period_ms() * 3 / 2;
             if has_seen_enough {
-                self.bank.desk().mishap(Mishap::SharesSomething, check::shares_something(&self.application.profile));
+                let text = check::shares_something(&self.application.profile);
+                self.bank.desk.lock().mishap(Mishap::SharesSomething, text);
             }
         }
         if self.queue.pace().is_none() {
@@ -88,7 +89,7 @@ impl Survey<'_> {
                     has_session = true;
                 } else if !job_url.port_u16().is_some_and(is_at) {
                     self.seen.shares_state |= !WEB_PORTS.contains(&peer.port());
-                    self.bank.desk().mishap(Mishap::OutsideConnection, check::outside_connection(&name, peer));
+                    self.bank.desk.lock().mishap(Mishap::OutsideConnection, check::outside_connection(&name, peer));
                 }
             }
         }

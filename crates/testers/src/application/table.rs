@@ -38,7 +38,7 @@ impl Bank {
         let mut connection = None;
         loop {
             sleep(INTERVAL).await;
-            let is_wanted = self.desk().may_get_rows();
+            let is_wanted = self.desk.lock().may_get_rows();
             if !is_wanted || self.read_table(env, &mut connection).await.is_err() {
                 connection = None;
             }
@@ -47,7 +47,7 @@ impl Bank {
 
     /// Makes the log agree with the rows on the final primary.
     pub(super) async fn read_table_finally(&self, env: &Environment) -> Result<(), ActError> {
-        let is_used = self.desk().uses_table();
+        let is_used = self.desk.lock().uses_table();
         if is_used { self.read_table(env, &mut None).await } else { Ok(()) }
     }
 
@@ -56,7 +56,7 @@ impl Bank {
         let _reading = self.reading.lock().await;
         let silent = |_| ActError::Inconclusive("Postgres did not answer when the lab read aegis.payments.".to_owned());
         let rows = timeout(READ_LIMIT, select(env, connection)).await.map_err(silent)?.map_err(ActError::lab)?;
-        self.desk().settle_rows(rows);
+        self.desk.lock().settle_rows(rows);
         Ok(())
     }
 }

@@ -51,7 +51,7 @@ pub enum Key {
     No,
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
 pub enum Language {
     #[default]
@@ -65,12 +65,7 @@ impl Language {
     pub const ALL: [Language; 4] = [Language::Java, Language::Python, Language::Node, Language::Go];
 
     pub fn title(self) -> &'static str {
-        match self {
-            Language::Java => "Java",
-            Language::Python => "Python",
-            Language::Node => "Node",
-            Language::Go => "Go",
-        }
+        self.into()
     }
 
     pub fn name(self) -> String {

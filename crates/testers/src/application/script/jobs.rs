@@ -82,7 +82,7 @@ impl Script {
             jobs.map(|job| job.paid_ms.len() + usize::from(job.is_refused)).sum()
         };
         let before = self.watch.look(answers);
-        let _next_job = self.bank.desk().set_trap(HoldAt::Begin, tick_ms);
+        let _next_job = self.bank.desk.lock().set_trap(HoldAt::Begin, tick_ms);
         let limit = time_until(tick_ms + self.profile.period_ms() * 3 / 2);
         self.watch.until(limit, |history| (answers(history) > before).then_some(())).await;
     }

@@ -120,7 +120,7 @@ impl Script {
                     waited_ms / 1000
                 )));
             }
-            self.bank.desk().mishap(Mishap::NotStarted, why);
+            self.bank.desk.lock().mishap(Mishap::NotStarted, why);
             return Ok(false);
         }
         place.await_calm().await;
@@ -214,12 +214,12 @@ impl Script {
     fn begin_strike(&self, strike: Strike, replica: Option<&str>, tick_ms: i64) {
         self.note(Note::Strike { strike, replica: replica.map(str::to_owned), tick_ms });
         self.progress.lock().begin(tick_ms);
-        self.bank.desk().begin_strike();
+        self.bank.desk.lock().begin_strike();
     }
 
     fn end_strike(&self) {
         if self.progress.lock().end(now_ms()) {
-            self.bank.desk().end_strike();
+            self.bank.desk.lock().end_strike();
             self.note(Note::Healed);
         }
     }

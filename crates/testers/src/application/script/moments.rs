@@ -17,9 +17,9 @@ impl Script {
     /// Waits for the job of a new tick, and holds it. A schedule that `setup` has stored may still be catching up.
     pub(super) async fn hold(&self, at: HoldAt) -> Result<Held, ActError> {
         let newest_ms = self.newest_tick();
-        let caught = self.bank.desk().set_trap(at, newest_ms);
+        let caught = self.bank.desk.lock().set_trap(at, newest_ms);
         let held = timeout(self.patience(), caught).await.ok().and_then(Result::ok);
-        let held = held.filter(|held| self.bank.desk().is_running(held.job));
+        let held = held.filter(|held| self.bank.desk.lock().is_running(held.job));
         held.ok_or_else(|| missed_moment("no job was running that it could hit"))
     }
 
