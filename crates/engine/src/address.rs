@@ -10,7 +10,27 @@ pub fn postgres(variable: &'static str, url: &str) -> Result<PgConnectOptions, L
     if !["postgres://", "postgresql://"].iter().any(|scheme| url.starts_with(scheme)) {
         return Err(wrong(variable, url, "this is not a Postgres URL", expected));
     }
+    for (name, mode) in parameters(url) {
+        if ["sslmode", "ssl-mode"].contains(&&*name) && mode.parse::<PgSslMode>().is_err() {
+            let modes = "choose disable, allow, prefer, require, verify-ca or verify-full";
+            return Err(wrong(variable, url, format_args!("there is no {name} {mode:?}"), modes));
+        }
+    }
     url.parse().map_err(|error: sqlx::Error| wrong(variable, url, error, expected))
+}
+
+fn parameters(url: &str) -> form_urlencoded::Parse<'_> {
+    form_urlencoded::parse(url.split(['?', '#']).nth(1).unwrap_or_default().as_bytes())
+}
+
+/// Finds a parameter such as JDBC's `ssl=true`, which seems to ask for TLS in a URL that allows plain text. Earlier
+/// releases accepted such a URL, so it is no error.
+pub fn ineffective_tls_parameter(url: &str) -> Option<String> {
+    let mut names = parameters(url).map(|(name, _)| name.into_owned());
+    if names.clone().any(|name| name == "sslmode" || name == "ssl-mode") || needs_tls(&url.parse().ok()?) {
+        return None;
+    }
+    names.find(|name| ["ssl", "tls"].iter().any(|word| name.to_ascii_lowercase().contains(word)))
 }
 
 pub fn needs_tls(options: &PgConnectOptions) -> bool {

@@ -82,7 +82,16 @@ impl fmt::Display for Place {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("progress and runs are stored in ")?;
         match self {
-            Place::Database { variable, url } => write!(f, "{} ({variable})", address::without_password(url)),
+            Place::Database { variable, url } => {
+                write!(f, "{} ({variable})", address::without_password(url))?;
+                if let Some(name) = address::ineffective_tls_parameter(url) {
+                    write!(
+                        f,
+                        ". Warning: the parameter {name:?} does not enforce TLS; add sslmode=verify-full for that"
+                    )?;
+                }
+                Ok(())
+            }
             Place::Private { folder, ignored } => {
                 write!(f, "a private Postgres in {}", folder.display())?;
                 ignored.iter().try_for_each(|ignored| write!(f, ". {COMMON_VARIABLE} is ignored, because {ignored}"))

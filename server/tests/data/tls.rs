@@ -56,6 +56,7 @@ async fn database_that_demands_tls_is_used_and_its_certificate_is_checked() {
     }
     for (url, cause, advice) in [
         (format!("{url}?sslmode=disable"), "no encryption", "accepts this login"),
+        (format!("{url}?sslmode=verify_full"), "there is no sslmode", "verify-ca or verify-full"),
         (format!("{url}?sslmode=verify-full"), "UnknownIssuer", "sslrootcert=FILE"),
         (verified.replace("localhost", "127.0.0.1"), "not valid for name", "the host must be"),
         (verified.replace("ca.crt", "absent.crt"), "No such file", "sslrootcert=FILE"),
@@ -75,5 +76,9 @@ async fn only_a_url_that_does_not_ask_for_tls_falls_back_to_plain_text() {
     let url = listen(&arena, "hostnossl").await;
     assert_serves(&url);
     doctor(&["--database-url", &format!("{url}?sslmode=require")], 1);
+    for (query, is_warned) in [("ssl=true", true), ("sslmod=verify-full", true), ("sslmode=disable", false)] {
+        let report = doctor(&["--database-url", &format!("{url}?{query}")], 0);
+        assert_eq!(report.contains("does not enforce TLS"), is_warned, "{report}");
+    }
     arena.close().await;
 }
