@@ -1,6 +1,5 @@
 //! The race: one script under every lock, on small stages that advance together.
 
-use domain::lack::Lack;
 use leptos::prelude::*;
 
 use super::menu::LinkMenu;
@@ -49,7 +48,8 @@ fn lane(state: MatrixState, player: Player, reel: usize, strategy: &str) -> AnyV
         if shown.state() == CellState::Open && takes_guesses.get() {
             return cell::guesses(&shown);
         }
-        let why = shown.shown_result().and_then(|result| result.why.clone()).or(shown.lack.map(Lack::sentences));
+        let why = shown.shown_result().and_then(|result| result.why.clone());
+        let why = why.or(shown.lack.map(|lack| lack.hint().replace('`', "")));
         view! { <div id=shown.name.id() tabindex="-1">{cell::status(&shown)}<p class="oc-notes">{why}</p></div> }
             .into_any()
     };
