@@ -2,6 +2,7 @@
 //! Exit codes are those of `aegis run`: 0 all as expected, 1 a difference, 2 wrong usage, 3 inconclusive or the lab
 //! failed.
 
+use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -247,6 +248,8 @@ impl tester::Report for Report {
         if matrix.cells.iter().any(|measured| !matrix.explanation(measured).is_empty()) {
             paragraphs.push(self.recordings.how_to_open().to_owned());
         }
+        let reasons: BTreeSet<_> = matrix.cells.iter().filter_map(why_untested).collect();
+        paragraphs.extend(reasons.iter().map(|why| format!("Some cells were not tested: {why}.")));
         paragraphs.push(summary(&matrix.cells));
         for lock in matrix.flawed_locks() {
             paragraphs.push(format!(
@@ -273,10 +276,17 @@ impl tester::Report for Report {
     }
 }
 
+/// Why a cell with an expected result could not run here, for example because its store is missing.
+fn why_untested(measured: &Measured) -> Option<&str> {
+    let was_tried = measured.figures.is_some() && measured.cell.expected().is_some();
+    if was_tried && measured.coverage == Coverage::NotApplicable { measured.why.as_deref() } else { None }
+}
+
 /// Counts the measured cells whose result was as expected. If no measured cell has an expected result, counts the
 /// results themselves.
 fn summary(cells: &[Measured]) -> String {
-    let compared = || cells.iter().filter(|measured| measured.figures.is_some() && measured.cell.expected().is_some());
+    let tested = || cells.iter().filter(|measured| measured.figures.is_some() && why_untested(measured).is_none());
+    let compared = || tested().filter(|measured| measured.cell.expected().is_some());
     let (total, good) = (compared().count(), compared().filter(|measured| status_of(measured) == EXIT_OK).count());
     if total > 0 {
         return format!(

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
+use std::path::{Path, PathBuf};
 
 use app::lesson::pages::Lesson;
 use app::matrix::MatrixPage;
@@ -19,15 +20,19 @@ use crate::common::served::{Answer, Served, serve};
 use crate::common::{OwnArena, data_dir, until_some};
 use crate::stores::shared_stores::addresses;
 
-/// A lab whose `PATH` is the folder `bin` in its data folder, with only Postgres and Redis.
-pub(super) fn without_coordinators() -> Served {
-    let data = data_dir();
-    let bin = data.path().join("bin");
+/// Variables that make the `PATH` the folder `bin` in `data`, with only Postgres and Redis.
+pub(crate) fn hide_coordinators(data: &Path) -> [(&'static str, PathBuf); 2] {
+    let bin = data.join("bin");
     fs::create_dir(&bin).unwrap();
     for program in [Postgres::find().unwrap().postgres.path, find_redis().unwrap().path] {
         symlink(&program, bin.join(program.file_name().unwrap())).unwrap();
     }
-    Served::spawn(serve(data.path(), 0).envs([("PATH", &bin), ("AEGIS_PROGRAMS", &bin)]), data)
+    [("PATH", bin.clone()), ("AEGIS_PROGRAMS", bin)]
+}
+
+pub(super) fn without_coordinators() -> Served {
+    let data = data_dir();
+    Served::spawn(serve(data.path(), 0).envs(hide_coordinators(data.path())), data)
 }
 
 fn on_shared(stores: &OwnArena) -> Served {

@@ -14,7 +14,7 @@ mod lab;
 mod lesson;
 mod live;
 mod matrix;
-mod missing_stores;
+pub(crate) mod missing_stores;
 mod one_outcome;
 mod origin;
 mod pages;

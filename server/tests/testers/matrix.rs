@@ -195,6 +195,16 @@ fn report_ends_with_the_number_of_expected_results() {
 }
 
 #[test]
+fn report_names_a_missing_store_and_does_not_count_its_cells() {
+    let data = common::data_dir();
+    let mut command = matrix(data.path(), "--strategies none,zookeeper --faults two-at-once");
+    let report =
+        common::output_with_status(command.envs(crate::http::missing_stores::hide_coordinators(data.path())), 0);
+    assert!(report.contains("ZooKeeper or Java was not found"), "{report}");
+    assert!(report.contains("1 of 1 results were as expected"), "{report}");
+}
+
+#[test]
 fn report_counts_the_results_if_none_is_expected() {
     let options = "--strategies pg-lease/replica-clock --faults two-at-once,node-memory-loss";
     let report = common::output_with_status(matrix(common::data_dir().path(), options).env("AEGIS_LOG", "off"), 0);
