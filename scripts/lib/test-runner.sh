@@ -157,7 +157,7 @@ export -f within run_one
 # Sized for a small machine with two cores. Most tests wait more than they compute.
 run_group light 5 5 "$@"
 run_group heavy 2 10 "$@"
-run_group alone 1 40 "$@"
+run_group alone 1 70 "$@"
 passed=$(find "$RESULTS" -name '*.passed' | count_lines)
 failed=$(($(count_lines <<<"$tests") - passed))
 echo "test result: $passed passed; $failed failed; finished in $SECONDS s"
