@@ -1,7 +1,7 @@
 //! A lease or a job runs out in real time while the learner thinks. Undo, links and saved files must repeat that.
 
 use app::run::state::RunState;
-use domain::event::{Event, Kind};
+use domain::event::{Event, Kind, Param, Reply};
 use domain::machine::LockState;
 use serde_json::{Value, json};
 
@@ -108,5 +108,19 @@ fn link_repeats_the_end_of_a_job_even_while_a_store_is_down() {
         run.think_until(|kind| matches!(kind, Kind::GateReached { gate: domain::ids::Gate::Effect, .. }));
         run.steps("A");
         assert_eq!([run.payments(), run.shared().payments()], [1, 1]);
+    }
+}
+
+#[test]
+#[ignore = "needs etcd and ZooKeeper: scripts/test --full runs it"]
+fn skipped_time_ends_the_session_of_a_replica_that_has_no_lock_yet_with_all_stores() {
+    let lab = Served::start();
+    for (strategy, answer) in [("etcd-lease", "no lease"), ("zookeeper", "expired")] {
+        let run = Session::by_hand(&lab, json!({ "strategy": strategy }));
+        run.act(json!({ "elapse": { "ms": 600_000 } }));
+        run.steps("A");
+        let refusal = Reply::Rows { affected: 0, row: vec![Param::Text(answer.to_owned())] };
+        let is_refusal = |event: &Event| matches!(&event.kind, Kind::Answered { reply, .. } if *reply == refusal);
+        assert!(run.events().iter().any(is_refusal), "{strategy}");
     }
 }

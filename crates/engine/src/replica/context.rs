@@ -173,7 +173,7 @@ static NAME: OnceLock<String> = OnceLock::new();
 
 /// How far the lease clock is ahead of the machine's monotonic clock, in milliseconds. While time is being skipped, this
 /// blocks the thread on purpose.
-fn elapsed_ms() -> u64 {
+pub(super) fn elapsed_ms() -> u64 {
     loop {
         // A replica runs in the folder of its arena.
         let skipped = SkippedTime::read(Path::new(".")).expect("a replica cannot work without its lease clock");

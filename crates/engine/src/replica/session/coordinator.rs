@@ -9,7 +9,7 @@ use tokio::sync::Mutex;
 use super::postgres::Call;
 use super::{Client, ConnectionError, with_limit};
 use crate::link::Upstream;
-use crate::replica::context::Context;
+use crate::replica::context::{Context, elapsed_ms};
 use crate::stores::coordinators::etcd::Etcd;
 use crate::stores::coordinators::zookeeper::ZooKeeper;
 
@@ -49,7 +49,11 @@ impl Client for Coordinator {
 
     async fn call(&self, conn: &mut Option<Etcd>, Call { text, params }: Call) -> Result<Reply, ConnectionError> {
         let reply = match (self, conn) {
-            (Coordinator::ZooKeeper(client), _) => client.lock().await.execute(text, &params).await,
+            (Coordinator::ZooKeeper(client), _) => {
+                let mut client = client.lock().await;
+                client.catch_up(elapsed_ms()).await?;
+                client.execute(text, &params).await
+            }
             (_, Some(etcd)) => etcd.execute(text, &params).await,
             (_, None) => Ok(Reply::NotSent),
         };

@@ -75,6 +75,13 @@ impl Admin {
                 for key in keys_under(etcd, "/locks/").await?.iter().rev() {
                     etcd.request("lease/revoke", json!({ "ID": key.lease })).await?;
                 }
+                // On a shared etcd, a lease without a key may be another run's.
+                if etcd.prefix.is_empty() {
+                    let answer = etcd.request("lease/leases", json!({})).await?;
+                    for lease in answer["leases"].as_array().into_iter().flatten() {
+                        etcd.request("lease/revoke", lease.clone()).await?;
+                    }
+                }
             }
             Admin::ZooKeeper(client) => {
                 for lock in children(client, "/locks").await? {

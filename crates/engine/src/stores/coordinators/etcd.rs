@@ -33,7 +33,7 @@ pub struct Etcd {
     requests: SendRequest<Full<Bytes>>,
     io: JoinHandle<hyper::Result<()>>,
     session: String,
-    prefix: String,
+    pub(super) prefix: String,
 }
 
 impl Drop for Etcd {

@@ -53,6 +53,8 @@ pub struct ZooKeeper {
     session: Option<Session>,
     /// The connection. A running command takes ownership of it, so that cancelling the command closes the connection.
     stream: Option<Stream>,
+    /// How much time the run had skipped at the latest command.
+    skipped_ms: u64,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -65,7 +67,16 @@ struct Session {
 impl ZooKeeper {
     pub fn new(address: (String, u16), name: &str, prefix: &str) -> ZooKeeper {
         let root = if prefix.is_empty() { String::new() } else { format!("/{prefix}") };
-        ZooKeeper { address, name: name.to_owned(), root, session: None, stream: None }
+        ZooKeeper { address, name: name.to_owned(), root, session: None, stream: None, skipped_ms: 0 }
+    }
+
+    /// Ends a session that skipped time has outlasted. The lab cannot do that, because it lacks the session's password.
+    pub async fn catch_up(&mut self, skipped_ms: u64) -> io::Result<()> {
+        if self.session.is_some_and(|session| skipped_ms >= self.skipped_ms + session.timeout_ms as u64) {
+            self.execute("close", &[]).await?;
+        }
+        self.skipped_ms = skipped_ms;
+        Ok(())
     }
 
     pub async fn execute(&mut self, text: &str, params: &[Param]) -> io::Result<Reply> {
