@@ -57,7 +57,7 @@ pub fn run<I, F: Future<Output = u8>>(
             return ExitCode::from(EXIT_USAGE);
         }
     };
-    let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
+    let runtime = match runtime() {
         Ok(runtime) => runtime,
         Err(error) => {
             output::error(error);
@@ -72,4 +72,9 @@ pub fn run<I, F: Future<Output = u8>>(
         Some(work(input, lab, cancel).await)
     });
     ExitCode::from(status.unwrap_or(EXIT_INCONCLUSIVE))
+}
+
+/// In a debug build, the nested futures of a run can overflow the usual stack of 2 MB.
+pub(super) fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
+    tokio::runtime::Builder::new_multi_thread().thread_stack_size(8 * 1024 * 1024).enable_all().build()
 }

@@ -98,7 +98,7 @@ enum ServeError {
 }
 
 pub fn main(args: Args) -> ExitCode {
-    let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
+    let runtime = match super::command::runtime() {
         Ok(runtime) => runtime,
         Err(error) => {
             output::error(format_args!("cannot start threads: {error}"));
