@@ -15,12 +15,14 @@ const ALL: &[(&str, Type)] = &[
     ("quorum", Type::Number),
     ("validity", Type::Number),
 ];
+/// The variables that the timeout and the jitter may use.
+const SETTINGS: &[(&str, Type)] = &[("n", Type::Number), ("lease", Type::Number)];
 const REQUIRED_FORMULAS: &[RequiredFormula] = &[
     RequiredFormula { name: "quorum", value_type: Type::Number, variables: &[("n", Type::Number)] },
     RequiredFormula { name: "validity", value_type: Type::Number, variables: NUMBERS },
     RequiredFormula { name: "acquired", value_type: Type::Bool, variables: ALL },
-    RequiredFormula { name: "node_timeout_ms", value_type: Type::Number, variables: &[] },
-    RequiredFormula { name: "retry_jitter_ms", value_type: Type::Number, variables: &[] },
+    RequiredFormula { name: "node_timeout_ms", value_type: Type::Number, variables: SETTINGS },
+    RequiredFormula { name: "retry_jitter_ms", value_type: Type::Number, variables: SETTINGS },
 ];
 
 const NODES: std::ops::RangeInclusive<i64> = 3..=9;
@@ -66,8 +68,9 @@ impl Formulas {
             Err(_) => return Err(Mistake { message: "the answer could not be read".to_owned(), ..Mistake::default() }),
         };
         let [quorum, validity, acquired, timeout, jitter] = read;
-        let (node_timeout_ms, retry_jitter_ms) =
-            (timeout.value(&|_| None)?.number(), jitter.value(&|_| None)?.number());
+        let settings = |name: &str| Some(Value::Number(if name == "n" { 5 } else { LEASE_MS }));
+        let node_timeout_ms = timeout.value(&settings)?.number();
+        let retry_jitter_ms = jitter.value(&settings)?.number();
         Ok(Formulas { quorum, validity, acquired, node_timeout_ms, retry_jitter_ms })
     }
 

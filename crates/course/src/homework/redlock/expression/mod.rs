@@ -8,10 +8,12 @@
 //! | module | what it holds |
 //! |---|---|
 //! | `token` | splits a line into tokens |
+//! | `own_names` | replaces the names that the learner has added by their expressions |
 //! | `parse` | builds the syntax tree, and checks types |
 //! | `eval` | computes the value |
 
 mod eval;
+mod own_names;
 mod parse;
 #[cfg(test)]
 mod tests;
@@ -76,8 +78,12 @@ impl Expression {
 /// Parses a submission, and returns its expressions in the order of `wanted`. Each name must be defined exactly once.
 pub fn read(text: &str, wanted: &[RequiredFormula]) -> Result<Vec<Expression>, Mistake> {
     let mut found: Vec<Option<Expression>> = vec![None; wanted.len()];
+    let mut own_names = own_names::OwnNames::default();
     for (line, number) in text.lines().zip(1..) {
-        let tokens = token::tokens(line, number)?;
+        let tokens = own_names.expand(token::tokens(line, number)?)?;
+        if own_names.define(&tokens, wanted)? {
+            continue;
+        }
         let Some(definition) = parse::definition(&tokens, number, wanted)? else { continue };
         let at = &mut found[definition.index];
         if at.is_some() {

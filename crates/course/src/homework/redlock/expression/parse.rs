@@ -67,12 +67,7 @@ pub(super) fn definition(
     let index = index.ok_or_else(|| {
         first.place.mistake(format!("`{}` cannot be defined (allowed: {})", first.word.text(), names()))
     })?;
-    let mut parser = Parser { tokens, at: 1, line, variables: wanted[index].variables, depth: 0 };
-    parser.expect("=")?;
-    let (tree, is) = parser.expression()?;
-    if let Some(token) = parser.tokens.get(parser.at) {
-        return Err(token.place.mistake(format!("unexpected `{}` after the end of the expression", token.word.text())));
-    }
+    let (tree, is) = right_side(tokens, line, wanted[index].variables)?;
     let of = wanted[index].value_type;
     if is != of {
         let what = format!("`{}` must be {}, but this is {}", wanted[index].name, of.words(), is.words());
@@ -81,11 +76,22 @@ pub(super) fn definition(
     Ok(Some(Definition { index, place: first.place, tree }))
 }
 
+/// Parses what follows the name at the start of a line.
+pub(super) fn right_side(tokens: &[Token], line: u32, variables: &[(&'static str, Type)]) -> Parsed {
+    let mut parser = Parser { tokens, at: 1, line, variables, depth: 0 };
+    parser.expect("=")?;
+    let (tree, is) = parser.expression()?;
+    if let Some(token) = parser.tokens.get(parser.at) {
+        return Err(token.place.mistake(format!("unexpected `{}` after the end of the expression", token.word.text())));
+    }
+    Ok((tree, is))
+}
+
 struct Parser<'a> {
     tokens: &'a [Token],
     at: usize,
     line: u32,
-    variables: &'static [(&'static str, Type)],
+    variables: &'a [(&'static str, Type)],
     depth: u8,
 }
 

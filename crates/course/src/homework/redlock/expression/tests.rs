@@ -70,7 +70,7 @@ fn invalid_expressions_are_refused_with_their_position() {
         ("x = n - 0.5", 1, 9, "can only be used to multiply or divide"),
         ("x = 0.5 * 0.5", 1, 5, "can only be used to multiply or divide"),
         ("x = ü", 1, 5, "is not allowed"),
-        ("# ü\ny = 1", 2, 1, "cannot be defined (allowed: `x`, `ok`)"),
+        ("# ü\nn = 1", 2, 1, "cannot be defined (allowed: `x`, `ok`)"),
         ("x = 1\nx = 2", 2, 1, "twice"),
         ("x = 1\n", 1, 1, "`ok` is not defined"),
         ("x = true + 1", 1, 5, "takes a number"),
@@ -105,4 +105,14 @@ fn nesting_and_length_are_limited() {
     assert_eq!(x(&("1".to_owned() + &" + 1".repeat(400))), 401);
     let why = read(&format!("x = 1{}\nok = true", " + 1".repeat(3000)), REQUIRED_FORMULAS).unwrap_err();
     assert!(why.message.contains("more than 1000 names"), "{}", why.message);
+}
+
+#[test]
+fn an_own_name_stands_for_its_expression_in_brackets() {
+    let formulas = read("half = 0.5\nsum = n + 3\nx = sum * half\nok = true", REQUIRED_FORMULAS).unwrap();
+    assert_eq!(formulas[0].value(&|_| Some(Value::Number(7))), Ok(Value::Number(5)));
+    let doubling: String = (1..60).map(|n| format!("a{n} = a{0} + a{0}\n", n - 1)).collect();
+    for (text, says) in [("a = 1\na = 2", "twice"), ("a = a", "not known"), (&format!("a0 = 1\n{doubling}"), "1000")] {
+        assert!(read(text, REQUIRED_FORMULAS).unwrap_err().message.contains(says), "{text}");
+    }
 }

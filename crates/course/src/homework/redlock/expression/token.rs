@@ -45,7 +45,7 @@ impl TokenKind {
 const SYMBOLS: [&str; 16] = ["<=", ">=", "==", "!=", "<", ">", "=", "+", "-", "*", "/", "(", ")", ",", "≤", "≥"];
 
 /// The maximum number of tokens in a line. It also limits the depth of the syntax tree.
-const MAX_TOKENS: usize = 1000;
+pub(super) const MAX_TOKENS: usize = 1000;
 
 pub(super) fn tokens(line: &str, number: u32) -> Result<Vec<Token>, Mistake> {
     let mut tokens = Vec::new();
