@@ -9,6 +9,7 @@ use course::homework::choose::stories::{STORIES, Story};
 use course::homework::{Failure, Graded, Mistake};
 use domain::event::{CommandName, Event, Kind, RunKind};
 use domain::ids::Endpoint;
+use domain::machine::LockState;
 use domain::strategy;
 use engine::lab::Lab;
 use engine::run::runner::{Finished, Outcome, run};
@@ -19,6 +20,7 @@ use super::Progress;
 use super::graded::last_move;
 
 const MISSED: &str = "missed";
+const LOST: &str = "lost the lock";
 const TAKEOVER: &str = "takeover";
 
 /// The number of scenarios of one submission that run at the same time.
@@ -78,7 +80,8 @@ async fn play_story(
         let play = || Box::pin(run(lab, &scenario, Some(RunKind::Homework.tag(format!("choose/{number}")))));
         let mut finished = play().await;
         // A stalled machine can make a good lock look stuck or slow, so confirm the result with a second run.
-        let is_late = broken_limit(story, &finished).is_some_and(|found| matches!(found.reason, MISSED | TAKEOVER));
+        let is_late =
+            broken_limit(story, &finished).is_some_and(|found| matches!(found.reason, MISSED | TAKEOVER | LOST));
         if is_late || matches!(finished.outcome, Outcome::Inconclusive(_)) {
             finished = play().await;
         }
@@ -170,6 +173,13 @@ fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
         let why = "Two replicas ran the job at the same time.";
         return violation("overlap", why, "Only one replica runs the job at a time.", overlap.text.clone(), at);
     }
+    if story.forbids_lost_locks
+        && let Some((at, after_ms)) = lost_at_work(events)
+    {
+        let why = "The store took the lock from A while A was still working, so B can start beside it.";
+        let observed = format!("A lost the lock {} into its job.", film::span(after_ms));
+        return violation(LOST, why, "A holds the lock until its job ends.", observed, at);
+    }
     if story.forbids_duplicates
         && let Some(stale) = verdict.stale_effects.iter().find(|found| found.certain)
     {
@@ -212,7 +222,15 @@ fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
                 Some(ms) => format!("The takeover took {ms} ms."),
                 None => "Replica B waited for the lock, but never got it.".to_owned(),
             };
-            return violation(TAKEOVER, "The takeover took too long.", &limit, observed, end);
+            let why = if takeover.is_none()
+                && finished.scenario.setup.strategy.strategy == strategy::pg_claim::INFO.name
+            {
+                "A had marked its claim as being sent when it stopped. Nobody knows whether that payment has arrived, \
+                 so the optimistic claim never gives this tick to another replica, however short the lease is."
+            } else {
+                "The takeover took too long."
+            };
+            return violation(TAKEOVER, why, &limit, observed, end);
         }
     }
     if let Some(max) = story.max_redis_commands {
@@ -224,6 +242,26 @@ fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
         }
     }
     None
+}
+
+/// The first event that shows the store without the lock of the first holder, while that one still works, and how many
+/// milliseconds it has worked by then.
+fn lost_at_work(events: &[Arc<Event>]) -> Option<(u64, u64)> {
+    let (began_us, holder) = events.iter().find_map(|event| match &event.kind {
+        Kind::Entered { attempt, .. } => Some((event.at_us, attempt)),
+        _ => None,
+    })?;
+    let ended =
+        events.iter().find(|event| matches!(&event.kind, Kind::WorkEnded { attempt, .. } if attempt == holder))?;
+    let mut during =
+        events.iter().filter(|event| event.at_us > began_us && event.until_us.unwrap_or(event.at_us) < ended.at_us);
+    let lost = during.find(|event| match &event.kind {
+        Kind::StoreSays { state, owner, .. } => {
+            *state != LockState::Held || owner.as_ref().is_some_and(|owner| owner != holder)
+        }
+        _ => false,
+    })?;
+    Some((lost.seq, (lost.at_us - began_us) / 1000))
 }
 
 /// Counts the commands that replica A sent to Redis for a complete attempt. Returns 0 if a fault kept A from releasing

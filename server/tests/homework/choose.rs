@@ -44,6 +44,7 @@ async fn check_choices(part: Part) {
         (2, "pg-lease", "max-seen", 1500, false, "stale effect"),
         (3, "pg-lease", "current-epoch", 1500, false, "two effects"),
         (4, "pg-lease", "none", 1500, false, "overlap"),
+        (4, "pg-row-lock", "none", 500, false, "lost the lock"),
         (5, "pg-lease", "unique-slot", 1500, false, "too slow"),
         (6, "redis-set-nx", "none", 5000, false, "overlap"),
         (6, "redlock", "current-epoch", 5000, false, "not there"),

@@ -17,6 +17,8 @@ pub struct Story {
     pub max_redis_commands: Option<usize>,
     /// Whether critical sections must not overlap.
     pub forbids_overlaps: bool,
+    /// Whether a holder must keep the lock while it works, whenever a rival happens to ask.
+    pub forbids_lost_locks: bool,
     /// Whether the use case forbids duplicate and stale effects. An effect is stale if it comes from a former lock
     /// holder.
     pub forbids_duplicates: bool,
@@ -36,6 +38,7 @@ const DEFAULT: Story = Story {
     max_takeover_ms: None,
     max_redis_commands: None,
     forbids_overlaps: false,
+    forbids_lost_locks: false,
     forbids_duplicates: false,
     needs_concurrent_slots: false,
     needs_every_slot: false,
@@ -92,6 +95,7 @@ pub const STORIES: [Story; 6] = [
         scenarios: &[LONG_WORK, HOLDER_DIES],
         max_takeover_ms: Some(3000),
         forbids_overlaps: true,
+        forbids_lost_locks: true,
         ..DEFAULT
     },
     Story {
