@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use course::homework::reason::{BrokenRule, Reason, Violation};
+use course::homework::reason::{Reason, Violation};
 use course::homework::schedule::Schedule;
 use course::homework::{Failure, Graded, Mistake};
 use domain::event::{Event, Kind};
@@ -31,21 +31,23 @@ impl Stopwatch {
 
 /// Converts the outcome of one test case to a grading result. `Ok(None)` means that it passed. If the store crashed,
 /// the test case is returned as `Err`.
-pub fn result_of(
-    played: Result<(), Stop>,
-    schedule: Schedule,
-    evidence: Evidence,
-    reason: fn(&BrokenRule) -> Reason,
-) -> Result<Option<Graded>, Schedule> {
+pub fn result_of(played: Result<(), Stop>, schedule: Schedule, evidence: Evidence) -> Result<Option<Graded>, Schedule> {
     match played {
         Ok(()) => Ok(None),
         Err(Stop::Violated(violation)) => {
-            let broken = BrokenRule { schedule: &schedule.name, rule: violation.rule, answer: evidence.answer() };
-            let reason = reason(&broken);
+            let reason = violation.rule.reason(schedule.condition, evidence.answer());
             Ok(Some(failed(schedule, reason, violation, evidence)))
         }
         Err(Stop::Mistake(mistake)) => {
             Ok(Some(Graded::YourError(Mistake { schedule: Some(schedule.name), ..mistake })))
+        }
+        Err(Stop::Late) => {
+            let why = format!(
+                "the machine is too busy, or your code too slow: test case {} depends on fractions of a second, and \
+                 was late each time",
+                schedule.name
+            );
+            Ok(Some(Graded::LabFailed { why }))
         }
         Err(Stop::Crashed) => Err(schedule),
         Err(Stop::Lab(why)) => Ok(Some(Graded::LabFailed { why })),

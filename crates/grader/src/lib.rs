@@ -43,12 +43,12 @@ use std::sync::Arc;
 
 use course::homework::lua::LuaExercise;
 use course::homework::sql::SqlExercise;
-use course::homework::{Exercise, Graded, LUA_EXERCISES, Language, Mistake, SQL_EXERCISES, lua_error};
+use course::homework::{Exercise, Graded, LUA_EXERCISES, Language, Mistake, SQL_EXERCISES};
 use engine::error::LabError;
 use engine::lab::Lab;
 pub use graded::commented;
 pub use progress::Progress;
-pub use replay::run_scenario;
+pub use replay::{play_case, run_scenario};
 use sandbox::{postgres, redis};
 use tokio::sync::{OnceCell, Semaphore};
 
@@ -87,9 +87,6 @@ pub async fn grade_with_progress(
         Err(mistake) => return Graded::YourError(mistake),
     };
     match grade_text(lab, exercise, text, progress).await {
-        Graded::YourError(mistake) if exercise.language == Language::Lua => {
-            Graded::YourError(lua_error::explain(mistake, text).explain_typography(text))
-        }
         Graded::YourError(mistake) => Graded::YourError(mistake.explain_typography(text)),
         graded => graded,
     }
@@ -180,6 +177,7 @@ fn decode<'a>(exercise: &Exercise, submission: &'a [u8]) -> Result<&'a str, Mist
 
 #[cfg(test)]
 mod tests {
+    use course::homework::lua::MAX_SCRIPTS;
     use course::homework::schedule::{ExerciseSettings, Schedule};
     use course::homework::trace::without_note;
     use course::homework::{Exercise, LUA_EXERCISES, SQL_EXERCISES, release};
@@ -189,7 +187,6 @@ mod tests {
     use super::evidence::Evidence;
     use super::from_file::{self, ExerciseSteps};
     use super::graded::Stopwatch;
-    use super::play_lua::Scripts;
 
     /// Files of earlier releases have no notes.
     fn remove_note(action: &mut Action) {
@@ -226,7 +223,7 @@ mod tests {
             check(task.exercise, (task.schedules)(), &task.environment);
         }
         for task in LUA_EXERCISES {
-            check(task.exercise, (task.schedules)(Scripts::MAX), &task.environment);
+            check(task.exercise, (task.schedules)(MAX_SCRIPTS), &task.environment);
         }
         assert!(count > 300, "{count}");
     }
@@ -241,7 +238,7 @@ mod tests {
         for task in SQL_EXERCISES {
             let (slug, rights) = (task.exercise.slug, task.tables.rights);
             let text = row(task.exercise, "may use");
-            assert!(text.contains(rights) && text.contains(super::play_sql::FUNCTIONS), "{slug}: {text}");
+            assert!(text.contains(rights) && text.contains(task.tables.functions), "{slug}: {text}");
         }
         for task in LUA_EXERCISES {
             let (text, commands) = (row(task.exercise, "may use"), super::redis::commands());

@@ -12,7 +12,7 @@ use super::evidence::Evidence;
 use super::graded::{Stopwatch, result_of, within_limit};
 use super::play_lua::{Scripts, play};
 use super::sandbox::redis::{Sandbox, SandboxFactory};
-use super::series::{Played, Player, play_all};
+use super::series::{Played, Player, play_all, play_promptly};
 use super::stop::Stop;
 
 /// Runs the learner's scripts through all test schedules.
@@ -30,7 +30,7 @@ pub(super) async fn grade(
     let watch = Stopwatch::default();
     let mut sandbox = Sandbox::open(lab, factory).await?;
     let mut player = LuaPlayer { sandbox: &mut sandbox, task, text, watch: &watch };
-    let graded = within_limit(&watch, play_all(&mut player, schedules, task.reason, progress)).await;
+    let graded = within_limit(&watch, play_all(&mut player, schedules, progress)).await;
     sandbox.close().await;
     match graded {
         Ok(graded) => Ok(graded),
@@ -47,12 +47,13 @@ pub(super) async fn grade_schedule(
     schedule: Schedule,
 ) -> Result<(Graded, Vec<Event>), LabError> {
     let mut sandbox = Sandbox::open(lab, factory).await?;
-    let (played, evidence) = play_once(&mut sandbox, task, text, &schedule, &Stopwatch::default()).await;
+    let mut player = LuaPlayer { sandbox: &mut sandbox, task, text, watch: &Stopwatch::default() };
+    let (played, evidence) = play_promptly(&mut player, &schedule).await;
     sandbox.close().await;
     if played.is_ok() {
         return Ok((Graded::passed(1), evidence.finish()));
     }
-    Ok(match result_of(played, schedule, evidence, task.reason) {
+    Ok(match result_of(played, schedule, evidence) {
         Ok(graded) => (graded.unwrap_or(Graded::passed(1)), Vec::new()),
         Err(schedule) => (blame_for_crash(lab, factory, task, &schedule).await?, Vec::new()),
     })
@@ -84,7 +85,7 @@ async fn play_once(
 ) -> Played {
     let mut evidence = Evidence::new(task.exercise, schedule, &task.environment, text, watch);
     let played = match Scripts::of(task, text) {
-        Ok(scripts) => play(sandbox, task, &scripts, &schedule.steps, &mut *(task.judge)(), &mut evidence).await,
+        Ok(scripts) => play(sandbox, task, &scripts, schedule, &mut *(task.judge)(), &mut evidence).await,
         Err(mistake) => Err(Stop::Mistake(mistake)),
     };
     (played, evidence)
@@ -102,7 +103,7 @@ async fn blame_for_crash(
     let (played, _) = play_once(&mut sandbox, task, task.exercise.model, schedule, &Stopwatch::default()).await;
     sandbox.close().await;
     Ok(match played {
-        Ok(()) => Graded::YourError(Mistake {
+        Ok(()) | Err(Stop::Late) => Graded::YourError(Mistake {
             message: "your script crashed the Redis server".to_owned(),
             schedule: Some(schedule.name.clone()),
             ..Mistake::default()

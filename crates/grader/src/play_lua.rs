@@ -6,12 +6,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use course::homework::Mistake;
-use course::homework::lua::{Keys, LuaExercise, LuaJudge, Observation, Response};
+use course::homework::conditions::Condition;
+use course::homework::lua::{Keys, LuaExercise, LuaJudge, MAX_SCRIPTS, Observation, Response, split};
 use course::homework::reason::truncated;
-use course::homework::schedule::{Arg, CaseStep, Replica, command_line, escape};
+use course::homework::schedule::{Arg, CaseStep, Replica, Schedule, command_line, escape};
+use course::homework::{Mistake, lua_error};
 use domain::event::{Param, Reply};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::cpu_time::{CpuTime, starvation};
 use super::evidence::Evidence;
@@ -25,6 +26,10 @@ const SCRIPT_LIMIT: Duration = Duration::from_secs(2);
 /// How long to wait for Redis to exit after a connection error. An exit within this time counts as a crash.
 const END_LIMIT: Duration = Duration::from_millis(500);
 
+/// How long a test case with uneven times may take. After that, a key may have expired by itself, and a rounded time
+/// may look right.
+const PROMPT_LIMIT: Duration = Duration::from_millis(150);
+
 /// The scripts of a submission, each with the line on which it begins.
 #[derive(Clone, Debug)]
 pub struct Scripts {
@@ -32,20 +37,11 @@ pub struct Scripts {
 }
 
 impl Scripts {
-    /// The maximum number of scripts in one submission.
-    pub const MAX: usize = 4;
-
     /// Splits a submission into its scripts, at lines with `---`.
     fn read(text: &str) -> Result<Scripts, Mistake> {
-        let mut parts = vec![(String::new(), 1)];
-        for (line, number) in text.split_inclusive('\n').zip(1..) {
-            match parts.last_mut() {
-                Some((part, _)) if line.trim_end() != "---" => part.push_str(line),
-                _ => parts.push((String::new(), number + 1)),
-            }
-        }
-        if parts.len() > Scripts::MAX {
-            let message = format!("at most {} scripts are allowed, but your answer has {}", Scripts::MAX, parts.len());
+        let parts = split(text);
+        if parts.len() > MAX_SCRIPTS {
+            let message = format!("at most {} scripts are allowed, but your answer has {}", MAX_SCRIPTS, parts.len());
             return Err(Mistake { message, ..Mistake::default() });
         }
         Ok(Scripts { parts })
@@ -87,7 +83,7 @@ pub async fn play(
     sandbox: &mut Sandbox,
     lua: &LuaExercise,
     scripts: &Scripts,
-    steps: &[CaseStep],
+    schedule: &Schedule,
     judge: &mut dyn LuaJudge,
     evidence: &mut Evidence,
 ) -> Result<(), Stop> {
@@ -98,10 +94,17 @@ pub async fn play(
         play.admin(&parts).await?;
     }
     play.expired = play.count_expired().await?;
-    for step in steps {
+    for (script, first_line) in &scripts.parts {
+        play.compile(script, *first_line).await?;
+    }
+    let began = Instant::now();
+    for step in &schedule.steps {
         play.evidence.step_began(step.action());
         let seen = play.step(step).await;
         play.evidence.step_ended();
+        if schedule.condition == Condition::UnevenTimes && began.elapsed() > PROMPT_LIMIT && seen.is_ok() {
+            return Err(Stop::Late);
+        }
         judge.check(step, &seen?)?;
     }
     Ok(())
@@ -134,6 +137,17 @@ impl Play<'_> {
         let expired = self.count_expired().await?;
         let before = std::mem::replace(&mut self.expired, expired);
         Ok(Observation { answer, keys: self.keys.clone(), has_expired: self.expired > before, began_ms, ended_ms })
+    }
+
+    /// Compiles the script as the learner wrote it, without running it.
+    async fn compile(&mut self, script: &str, first_line: u32) -> Result<(), Stop> {
+        let compiled = self.sandbox.compile(script).await;
+        match self.checked(compiled).await? {
+            Some(words) => {
+                Err(Stop::Mistake(lua_error::of_compiler(mistake(&words, first_line), self.evidence.answer())))
+            }
+            None => Ok(()),
+        }
     }
 
     /// The number of expired keys, as the server counts them.
@@ -183,9 +197,12 @@ impl Play<'_> {
         }
         let params = args.iter().map(|arg| Param::Text(escape(arg))).collect();
         self.evidence.command_sent(by, &name, text, params, SCRIPT_LIMIT.as_millis() as u64);
-        let parts = [vec![&b"EVAL"[..], text.as_bytes(), b"1"], args].concat();
+        let mut calls = Vec::new();
         let cpu_time = CpuTime::of(self.sandbox.pid());
-        let response = timeout(SCRIPT_LIMIT, learner.request(&parts)).await;
+        let response = timeout(SCRIPT_LIMIT, learner.run(text, &args, &mut calls)).await;
+        for (call, reply) in &calls {
+            self.evidence.outsider(Some(by), &escape(call), &escape(reply));
+        }
         let reply = match &response {
             Ok(response) => reply(response),
             Err(_) => Reply::Unknown,
@@ -200,15 +217,18 @@ impl Play<'_> {
                 }
                 Err(Stop::Mistake(Mistake {
                     message: format!(
-                        "your script did not end within {} s, and its server was killed, because Redis cannot stop a \
-                         script that has written data",
+                        "your script did not end within {} s, so look for an endless loop: a script can never wait \
+                         for another replica, because Redis serves nobody else while it runs",
                         SCRIPT_LIMIT.as_secs()
                     ),
                     still_running: Some(format!("script {} of {by}'s {slug}", pending.next + 1)),
                     ..Mistake::default()
                 }))
             }
-            Ok(Response::Error(words)) => Err(Stop::Mistake(mistake(&words, *first_line))),
+            Ok(Response::Error(words)) => {
+                let earlier: String = scripts.parts[..pending.next].iter().map(|(script, _)| script.as_str()).collect();
+                Err(Stop::Mistake(lua_error::of_run(mistake(&words, *first_line), &earlier)))
+            }
             Ok(Response::Closed | Response::TooLong) => {
                 if self.sandbox.ends_within(END_LIMIT).await {
                     return Err(Stop::Crashed);
@@ -320,15 +340,18 @@ fn value_and_expiry(answers: &[redis::Value]) -> Option<(Vec<u8>, Option<i64>)> 
 /// Converts a Redis error to a message for the learner. Strips Redis internals, and maps the script's line number to a
 /// line of the submission.
 fn mistake(words: &str, first_line: u32) -> Mistake {
-    let line = words.split("user_script:").nth(1).and_then(|rest| {
-        let digits: String = rest.chars().take_while(char::is_ascii_digit).collect();
-        digits.parse::<u32>().ok()
-    });
     // Before Redis 7, the message begins with the script's internal name and repeats the line number.
     let old = words.split_once(" Error running script (call to ").and_then(|(code, rest)| {
         let (_, message) = rest.split_once(": @user_script:")?.1.split_once(": ")?;
         Some(format!("{code} {message}"))
     });
+    let line =
+        old.iter().map(String::as_str).chain([words]).find_map(|words| words.split("user_script:").nth(1)).and_then(
+            |rest| {
+                let digits: String = rest.chars().take_while(char::is_ascii_digit).collect();
+                digits.parse::<u32>().ok()
+            },
+        );
     let message = without_place(old.as_deref().unwrap_or(words));
     let is_refused =
         ["can't run this command", "no permissions to run"].iter().any(|refused| message.contains(refused));

@@ -9,9 +9,10 @@ use std::time::Duration;
 
 use course::homework::Mistake;
 use course::homework::aim::Aim;
-use course::homework::reason::truncated;
+use course::homework::reason::{Violation, truncated};
 use course::homework::schedule::{Arg, CaseStep, Session, grader, learner};
 use course::homework::sql::{Change, Observation, QueryResult, RowMap, SqlJudge, Tables, plain_text};
+use course::homework::sql_error::{self, RaceError};
 use domain::event::Param;
 use engine::wire::postgres::ServerError;
 use sqlx::{AssertSqlSafe, Row};
@@ -31,12 +32,6 @@ const DEADLINE: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
 /// A copy of the sandbox's `statement_timeout`, for the event log. Changing this constant does not change the timeout.
 const STATEMENT_LIMIT_MS: u64 = 2000;
-
-/// SQLSTATE `insufficient_privilege`.
-const NOT_ALLOWED: &str = "42501";
-/// Describes the SQL functions that the learner may call. Shown in permission errors.
-pub const FUNCTIONS: &str = "every function except those that wait, lock, notify, return random values, \
-    change settings, run SQL, or access files or other sessions";
 
 /// SQLSTATEs of statements that timed out, or were ended because of a timeout.
 const TIMED_OUT: [&str; 4] = ["57014", "55P03", "57P01", "25P03"];
@@ -68,7 +63,7 @@ struct Play<'a> {
     waited: Duration,
 }
 
-/// Runs a test schedule, stopping at the first step that fails. The result tells whether its aim was missed.
+/// Runs a test schedule, stopping at the first step that fails.
 pub async fn play(
     sandbox: &mut Sandbox,
     tables: &Tables,
@@ -76,7 +71,7 @@ pub async fn play(
     steps: &[CaseStep],
     judge: &mut dyn SqlJudge,
     evidence: &mut Evidence,
-) -> Result<Aim, Stop> {
+) -> Result<(), Stop> {
     let (sessions, logged) = (BTreeMap::new(), BTreeMap::new());
     let mut play = Play { sandbox, tables, submission, evidence, sessions, logged, waited: Duration::ZERO };
     play.admin(tables.clear).await?;
@@ -102,7 +97,7 @@ pub async fn play(
         checked?;
         play.check_sessions()?;
     }
-    Ok(aim)
+    if aim.is_missed() { Err(Stop::Late) } else { Ok(()) }
 }
 
 impl Play<'_> {
@@ -126,7 +121,7 @@ impl Play<'_> {
             }
             CaseStep::Submit(by, args) => {
                 self.send(learner(by), args, None).await?;
-                seen.answer = Some(self.answer(learner(by)).await?);
+                seen.answer = Some(self.answer(learner(by), false).await?);
             }
             CaseStep::Send(by, args, gate) => self.send(learner(by), args, *gate).await?,
             CaseStep::SendOwn(by, sql) => {
@@ -137,7 +132,7 @@ impl Play<'_> {
             }
             CaseStep::Settle(by) => seen.is_blocked = self.settle(*by).await?,
             CaseStep::Answer(by) => {
-                seen.answer = Some(self.answer(*by).await?);
+                seen.answer = Some(self.answer(*by, true).await?);
                 is_changed_by_grader = by.is_grader;
             }
             CaseStep::Pass(by) => self.pass(learner(by)).await?,
@@ -251,7 +246,8 @@ impl Play<'_> {
             return Ok(());
         }
         let pid = open.wire.pid();
-        self.admin(&format!("delete from gate.closed where pid = {pid}; select pg_advisory_unlock({pid})")).await
+        self.admin(&format!("delete from gate.closed where pid = {pid}; select pg_advisory_unlock({pid})")).await?;
+        self.settle(session).await.map(drop)
     }
 
     /// Waits until the session's statement completes or blocks on a lock. Returns `true` if it is blocked.
@@ -263,11 +259,10 @@ impl Play<'_> {
             if timeout(POLL_INTERVAL, open.wire.ready()).await.is_ok() {
                 return Ok(false);
             }
-            let waits = sqlx::query_scalar::<_, bool>(
-                "select exists (select from pg_stat_activity where pid = $1 and wait_event_type = 'Lock')",
-            );
+            let waits = sqlx::query_scalar::<_, bool>("select cardinality(pg_blocking_pids($1)) > 0");
             let waits = waits.bind(pid as i32).fetch_one(self.sandbox.admin()).await;
             if waits.map_err(|error| self.lost(error.to_string()))? {
+                self.evidence.outsider(Some(session.replica), "pg_blocking_pids", "waits for a lock");
                 return Ok(true);
             }
             if Instant::now() > until {
@@ -276,7 +271,8 @@ impl Play<'_> {
         }
     }
 
-    async fn answer(&mut self, session: Session) -> Result<QueryResult, Stop> {
+    /// `has_rival` says whether other steps came between the statement and its reply.
+    async fn answer(&mut self, session: Session, has_rival: bool) -> Result<QueryResult, Stop> {
         let reading_us = now_us();
         let response = self.response(session).await?;
         let answered_us = now_us();
@@ -284,13 +280,24 @@ impl Play<'_> {
         self.evidence.command_answered(session.replica, name(session), logged_reply(&response));
         let mistake = |message: &str| Mistake { message: message.to_owned(), ..Mistake::default() };
         match response {
-            Response::Rows { rows, .. } => Ok(QueryResult { rows, sent_us, answered_us }),
+            Response::Rows { rows, tree, .. } => Ok(QueryResult { rows, sent_us, answered_us, tree }),
             Response::Error(error) if session.is_grader => {
                 Err(Stop::Lab(format!("the grader's statement: {}", error.message)))
             }
             Response::Error(error) => {
                 let passed = Duration::from_micros((reading_us - sent_us).unsigned_abs());
-                Err(self.lab_timeout(&error, session, passed).unwrap_or_else(|| self.mistake(error, session)))
+                if let Some(busy) = self.lab_timeout(&error, session, passed) {
+                    return Err(busy);
+                }
+                let Some(race) = RaceError::of(&error.code, has_rival) else {
+                    return Err(self.mistake(error, session));
+                };
+                Err(Violation::new(
+                    race,
+                    format!("{} ends without an error", running(session)),
+                    truncated(&error.message),
+                )
+                .into())
             }
             Response::Copy => {
                 Err(Stop::Mistake(mistake("the grader does not support COPY FROM STDIN or COPY TO STDOUT")))
@@ -340,10 +347,7 @@ impl Play<'_> {
     fn mistake(&self, error: ServerError, session: Session) -> Stop {
         let place = error.position.map(|position| line_and_column(self.submission, position));
         let timed_out = TIMED_OUT.contains(&error.code.as_str());
-        let message = match error.code.as_str() {
-            NOT_ALLOWED => format!("{} (allowed: {}; {FUNCTIONS})", truncated(&error.message), self.tables.rights),
-            _ => truncated(&error.message),
-        };
+        let message = sql_error::explain(&error.code, &truncated(&error.message), self.submission, self.tables);
         Stop::Mistake(Mistake {
             message,
             line: place.map(|(line, _)| line),

@@ -3,8 +3,9 @@
 
 use std::sync::Arc;
 
+use course::homework::lua::MAX_SCRIPTS;
 use course::homework::schedule::Schedule;
-use course::homework::{Exercise, Graded, exercise};
+use course::homework::{Exercise, Graded, Mistake, exercise};
 use domain::event::Event;
 use engine::error::LabError;
 use engine::lab::Lab;
@@ -15,7 +16,6 @@ use scenario::{Checked, Scenario};
 use tokio_util::sync::CancellationToken;
 
 use super::from_file::{self, ExerciseSteps};
-use super::play_lua::Scripts;
 use super::{Homework, decode, lua, lua_task, sql, sql_task};
 
 /// Runs any scenario. Homework scenarios run in a grading sandbox, and all others on the lab's regular stores.
@@ -53,11 +53,31 @@ fn read_schedule(scenario: &Scenario, homework: &scenario::Homework) -> Result<(
         Some(task) => (&task.environment, (task.schedules)()),
         None => {
             let lua = lua_task(exercise).map_err(|error| error.to_string())?;
-            (&lua.environment, (lua.schedules)(Scripts::MAX))
+            (&lua.environment, (lua.schedules)(MAX_SCRIPTS))
         }
     };
     let steps = from_file::steps(scenario, &ExerciseSteps { environment, schedules: &schedules })?;
-    Ok((exercise, Schedule { name: homework.schedule.clone(), title: scenario.title.clone(), steps }))
+    let condition = schedules.iter().find(|known| known.name == homework.schedule).map(|known| known.condition);
+    Ok((exercise, Schedule::new(&homework.schedule, &scenario.title, steps).under(condition.unwrap_or_default())))
+}
+
+/// Runs an answer through one test case. Returns the event log, or why the answer did not run.
+pub async fn play_case(
+    lab: &Lab,
+    exercise: &'static Exercise,
+    answer: &str,
+    case: Schedule,
+) -> Result<Result<Vec<Event>, Mistake>, LabError> {
+    let answer = match decode(exercise, answer.as_bytes()) {
+        Ok(answer) => answer,
+        Err(mistake) => return Ok(Err(mistake)),
+    };
+    match grade(lab, exercise, answer, case).await? {
+        (Graded::Passed { .. }, log) => Ok(Ok(log)),
+        (Graded::Failed(failure), _) => Ok(Ok(failure.evidence)),
+        (Graded::YourError(mistake), _) => Ok(Err(mistake)),
+        (Graded::LabFailed { why }, _) => Err(LabError::Lab(why)),
+    }
 }
 
 /// Grades a submission on one test schedule. Returns the grade and, if the submission passes, the event log.

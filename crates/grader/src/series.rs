@@ -1,11 +1,11 @@
-//! Runs an exercise's test schedules in order until one fails. Reduces a failed random schedule to the steps that cause
+//! Runs an exercise's test schedules in order until one fails. Reduces a failed series to the steps that cause
 //! the failure.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use course::homework::Graded;
-use course::homework::reason::{BrokenRule, Reason};
+use course::homework::reason::Reason;
 use course::homework::schedule::{CaseStep, Schedule};
 use tokio::time::Instant;
 
@@ -17,6 +17,12 @@ use super::stop::Stop;
 
 /// The time limit for shrinking a failing test schedule. After that, the shortest one found so far is reported.
 const REDUCE_LIMIT: Duration = Duration::from_secs(20);
+
+/// A named test case with no more steps than this is shown whole.
+const SHORT_STEPS: usize = 10;
+
+/// How often a test case is run to meet the moment that it aims at. Each try takes up to a second.
+const MAX_TRIES: u32 = 20;
 
 pub(super) type Played = (Result<(), Stop>, Evidence);
 
@@ -30,32 +36,45 @@ pub(super) trait Player: Send {
 pub(super) async fn play_all(
     player: &mut impl Player,
     schedules: Vec<Schedule>,
-    reason: fn(&BrokenRule) -> Reason,
+
     progress: &Progress,
 ) -> Result<Graded, Schedule> {
     let count = schedules.len();
     progress.set_total(count);
     for mut schedule in schedules {
-        let mut played = progress.track(&schedule.name, &schedule.title, player.play_submission(&schedule)).await;
+        let mut played = progress.track(&schedule.name, &schedule.title, play_promptly(player, &schedule)).await;
         if let (Err(Stop::Violated(violation)), evidence) = &played
-            && schedule.is_random()
+            && schedule.condition.is_series()
+            && (schedule.is_random() || evidence.steps_begun() > SHORT_STEPS)
         {
+            let reason = violation.rule.reason(schedule.condition, evidence.answer());
             progress.start_reducing();
             schedule.steps.truncate(evidence.steps_begun());
-            if let Some(reduced) = reduce(player, &schedule, violation.rule).await {
+            if let Some(reduced) = reduce(player, &schedule, reason).await {
                 (schedule, played) = reduced;
             }
         }
-        if let Some(graded) = result_of(played.0, schedule, played.1, reason)? {
+        if let Some(graded) = result_of(played.0, schedule, played.1)? {
             return Ok(graded);
         }
     }
     Ok(Graded::passed(count as u32))
 }
 
-/// Shrinks a failing test schedule: removes steps as long as the submission still violates `rule`. Returns `None` if no
+/// Runs a test schedule, and repeats it while it is too late to give a verdict.
+pub(super) async fn play_promptly(player: &mut impl Player, schedule: &Schedule) -> Played {
+    for _ in 1..MAX_TRIES {
+        let played = player.play_submission(schedule).await;
+        if !matches!(played.0, Err(Stop::Late)) {
+            return played;
+        }
+    }
+    player.play_submission(schedule).await
+}
+
+/// Shrinks a failing test schedule: removes steps as long as the submission fails for this `reason`. Returns `None` if no
 /// step can be removed.
-async fn reduce(player: &mut impl Player, original: &Schedule, rule: &str) -> Option<(Schedule, Played)> {
+async fn reduce(player: &mut impl Player, original: &Schedule, reason: Reason) -> Option<(Schedule, Played)> {
     let deadline = Instant::now() + REDUCE_LIMIT;
     let (mut steps, mut shortest) = (original.steps.clone(), None);
     // Cycle through the steps repeatedly, because removing one step can make another step unnecessary.
@@ -65,10 +84,12 @@ async fn reduce(player: &mut impl Player, original: &Schedule, rule: &str) -> Op
         tries_left -= 1;
         let Some(fewer) = without(&steps, index) else { continue };
         let title = format!("{}, reduced from {} steps to {}", original.title, original.steps.len(), fewer.len());
-        let candidate = Schedule::new(original.name.clone(), title, fewer);
+        let candidate = Schedule::new(original.name.clone(), title, fewer).under(original.condition);
         let played = player.play_submission(&candidate).await;
         match &played.0 {
-            Err(Stop::Violated(violation)) if violation.rule == rule => {
+            Err(Stop::Violated(violation))
+                if violation.rule.reason(original.condition, played.1.answer()) == reason =>
+            {
                 steps.clone_from(&candidate.steps);
                 tries_left = steps.len();
                 shortest = Some((candidate, played));

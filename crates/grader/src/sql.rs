@@ -1,6 +1,5 @@
 //! Grades the learner's SQL statement. Runs the exercise's test schedules in order until one fails.
 
-use course::homework::aim::Aim;
 use course::homework::schedule::Schedule;
 use course::homework::sql::SqlExercise;
 use course::homework::{Graded, Mistake};
@@ -13,11 +12,8 @@ use super::evidence::Evidence;
 use super::graded::{Stopwatch, result_of, within_limit};
 use super::play_sql::play;
 use super::sandbox::postgres::{Sandbox, SandboxFactory};
-use super::series::{Played, Player, play_all};
+use super::series::{Played, Player, play_all, play_promptly};
 use super::stop::Stop;
-
-/// How often a test case is run to meet the moment that it aims at. Each try takes about a second.
-const MAX_TRIES: u32 = 20;
 
 /// Runs the learner's statement through all test schedules of the exercise.
 pub async fn grade(
@@ -30,7 +26,7 @@ pub async fn grade(
     let watch = Stopwatch::default();
     let mut sandbox = Sandbox::open(lab, factory, task.tables.schema).await?;
     let mut player = SqlPlayer { sandbox: &mut sandbox, task, text, watch: &watch };
-    let graded = within_limit(&watch, play_all(&mut player, (task.schedules)(), task.reason, progress)).await;
+    let graded = within_limit(&watch, play_all(&mut player, (task.schedules)(), progress)).await;
     sandbox.close().await;
     match graded {
         Ok(graded) => Ok(graded),
@@ -47,12 +43,13 @@ pub async fn grade_schedule(
     schedule: Schedule,
 ) -> Result<(Graded, Vec<Event>), LabError> {
     let mut sandbox = Sandbox::open(lab, factory, task.tables.schema).await?;
-    let (played, evidence) = play_promptly(&mut sandbox, task, text, &schedule, &Stopwatch::default()).await;
+    let mut player = SqlPlayer { sandbox: &mut sandbox, task, text, watch: &Stopwatch::default() };
+    let (played, evidence) = play_promptly(&mut player, &schedule).await;
     sandbox.close().await;
     if played.is_ok() {
         return Ok((Graded::passed(1), evidence.finish()));
     }
-    Ok(match result_of(played, schedule, evidence, task.reason) {
+    Ok(match result_of(played, schedule, evidence) {
         Ok(graded) => (graded.unwrap_or(Graded::passed(1)), Vec::new()),
         Err(schedule) => (blame_for_crash(lab, factory, task, &schedule).await?, Vec::new()),
     })
@@ -67,41 +64,24 @@ struct SqlPlayer<'a> {
 
 impl Player for SqlPlayer<'_> {
     async fn play_submission(&mut self, schedule: &Schedule) -> Played {
-        play_promptly(self.sandbox, self.task, self.text, schedule, self.watch).await
+        play_once(self.sandbox, self.task, self.text, schedule, self.watch).await
     }
 
     async fn play_model_answer(&mut self, schedule: &Schedule) -> Played {
-        play_promptly(self.sandbox, self.task, self.task.exercise.model, schedule, &Stopwatch::default()).await
+        play_once(self.sandbox, self.task, self.task.exercise.model, schedule, &Stopwatch::default()).await
     }
 }
 
-/// Runs a test schedule. Repeats it if the statement passed, but not at the moment that the schedule aims at. If that
-/// moment is never met, there is no verdict.
-async fn play_promptly(
+async fn play_once(
     sandbox: &mut Sandbox,
     task: &SqlExercise,
     text: &str,
     schedule: &Schedule,
     watch: &Stopwatch,
 ) -> Played {
-    let mut tries = 1;
-    loop {
-        let mut evidence = Evidence::new(task.exercise, schedule, &task.environment, text, watch);
-        let mut model = (task.judge)();
-        let played = play(sandbox, &task.tables, text, &schedule.steps, &mut *model, &mut evidence).await;
-        if !played.as_ref().is_ok_and(Aim::is_missed) {
-            return (played.map(drop), evidence);
-        }
-        if tries == MAX_TRIES {
-            let why = format!(
-                "the machine is too busy, or your statement too slow: test case {} must run within 0.3 s, and was late \
-                 {MAX_TRIES} times",
-                schedule.name
-            );
-            return (Err(Stop::Lab(why)), evidence);
-        }
-        tries += 1;
-    }
+    let mut evidence = Evidence::new(task.exercise, schedule, &task.environment, text, watch);
+    let played = play(sandbox, &task.tables, text, &schedule.steps, &mut *(task.judge)(), &mut evidence).await;
+    (played, evidence)
 }
 
 /// Decides whether the learner's statement crashed Postgres or closed its sessions. The statement is blamed if the
@@ -113,10 +93,10 @@ async fn blame_for_crash(
     schedule: &Schedule,
 ) -> Result<Graded, LabError> {
     let mut sandbox = Sandbox::open(lab, factory, task.tables.schema).await?;
-    let (played, _) = play_promptly(&mut sandbox, task, task.exercise.model, schedule, &Stopwatch::default()).await;
+    let (played, _) = play_once(&mut sandbox, task, task.exercise.model, schedule, &Stopwatch::default()).await;
     sandbox.close().await;
     Ok(match played {
-        Ok(()) => Graded::YourError(Mistake {
+        Ok(()) | Err(Stop::Late) => Graded::YourError(Mistake {
             message: "your statement closed its connection or crashed Postgres".to_owned(),
             schedule: Some(schedule.name.clone()),
             ..Mistake::default()

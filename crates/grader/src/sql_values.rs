@@ -43,7 +43,7 @@ pub(super) fn time_zone(name: &str) -> String {
 /// Converts a response to the form that the event log stores, with only the first row.
 pub(super) fn logged_reply(response: &Response) -> Reply {
     match response {
-        Response::Rows { rows, tag } => {
+        Response::Rows { rows, tag, .. } => {
             let count = tag.rsplit(' ').next().and_then(|count| count.parse().ok()).unwrap_or(0);
             let value =
                 |value: &Option<String>| value.as_deref().map_or(Param::Null, |text| Param::Text(truncated(text)));

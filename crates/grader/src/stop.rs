@@ -11,6 +11,8 @@ pub enum Stop {
     Mistake(Mistake),
     /// The store crashed while the submitted code was running.
     Crashed,
+    /// The steps took too long for a test case that depends on their time, so it has no verdict.
+    Late,
     /// An internal error of the lab, with its message.
     Lab(String),
 }

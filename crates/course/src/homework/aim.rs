@@ -87,7 +87,8 @@ mod tests {
             let mut aim = Aim::of(&[align_to_tenth(), submit(), submit()]);
             aim.note(0, aligned_ms * 1000, None);
             for (index, (sent_ms, answered_ms)) in (1..).zip(statements_ms) {
-                let answer = QueryResult { rows: Vec::new(), sent_us: sent_ms * 1000, answered_us: answered_ms * 1000 };
+                let answer =
+                    QueryResult { sent_us: sent_ms * 1000, answered_us: answered_ms * 1000, ..QueryResult::default() };
                 aim.note(index, answer.answered_us, Some(&answer));
             }
             assert_eq!(aim.is_missed(), is_missed, "{aligned_ms}, {statements_ms:?}");

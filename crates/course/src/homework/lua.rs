@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use super::conditions::look_alike_names;
 use super::definition::Exercise;
-use super::reason::{BrokenRule, Reason, Violation};
+use super::reason::Violation;
 use super::schedule::{CaseStep, ExerciseSettings, Replica, Schedule, escape};
 
 /// An exercise in which the learner submits Redis scripts. When a test calls a script, its first parameter becomes
@@ -18,7 +19,32 @@ pub struct LuaExercise {
     pub schedules: fn(usize) -> Vec<Schedule>,
     /// Creates a fresh judge for one test case.
     pub judge: fn() -> Box<dyn LuaJudge>,
-    pub reason: fn(&BrokenRule) -> Reason,
+}
+
+/// The maximum number of scripts in one submission.
+pub const MAX_SCRIPTS: usize = 4;
+
+/// Splits a submission at lines with `---`. Each script comes with the line on which it begins.
+pub fn split(text: &str) -> Vec<(String, u32)> {
+    let mut parts = vec![(String::new(), 1)];
+    for (line, number) in text.split_inclusive('\n').zip(1..) {
+        match parts.last_mut() {
+            Some((part, _)) if line.trim_end() != "---" => part.push_str(line),
+            _ => parts.push((String::new(), number + 1)),
+        }
+    }
+    parts
+}
+
+/// Tokens that equal the reply for a missing key, if a script turns that reply into a string.
+pub(super) const TOKENS_LIKE_NO_KEY: [&str; 3] = ["false", "nil", "0"];
+
+/// The tolerance for times in Redis, in milliseconds.
+pub(super) const ROUNDING_MS: i64 = 5;
+
+/// The keys of different locks that become equal if a script folds, trims or shortens them.
+pub(super) fn look_alike_keys() -> Vec<String> {
+    look_alike_names().iter().map(|name| format!("lock:{name}")).collect()
 }
 
 /// Builds a test step in which the grader itself takes a lock with `SET NX`. Without `lease_ms`, the lock never
@@ -85,6 +111,26 @@ pub struct Observation {
 pub trait LuaJudge: Send {
     /// Checks one step against the exercise's rules. Called after each step, in order.
     fn check(&mut self, step: &CaseStep, seen: &Observation) -> Result<(), Violation>;
+}
+
+/// A key with its value and its remaining time, for a message to the learner.
+pub(super) fn describe(keys: &Keys, key: &[u8], seen: &Observation) -> String {
+    let name = escape(key);
+    match keys.get(key) {
+        None => format!("{name} does not exist"),
+        Some((value, None)) => format!("{name} = {}, without expiry", escape(value)),
+        Some((value, Some(at))) => format!("{name} = {}, expires in {} ms", escape(value), at - seen.ended_ms),
+    }
+}
+
+/// Whether a step has changed a key. A script that sets the remaining time again moves the expiry by as long as it runs.
+pub(super) fn is_changed(before: &Keys, key: &[u8], seen: &Observation) -> bool {
+    match (before.get(key), seen.keys.get(key)) {
+        (Some((old, Some(from))), Some((new, Some(to)))) => {
+            old != new || (to - from).abs() > seen.ended_ms - seen.began_ms + ROUNDING_MS
+        }
+        (old, new) => old != new,
+    }
 }
 
 /// Formats a script's reply for a message to the learner.

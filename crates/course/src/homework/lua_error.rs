@@ -1,35 +1,135 @@
-//! Explains Lua's errors to somebody who usually writes Java.
+//! Explains Lua's errors in one sentence to somebody who usually writes Java.
+//!
+//! Lua has no error codes, so its messages select the explanation. They never decide a verdict.
 
 use super::Mistake;
+use super::lua::split;
 
-/// What Java has, and what Lua has instead. The first match counts.
-const HABITS: [(&str, &str); 8] = [
+/// What is never valid in Lua, and what Lua has instead. The first match counts.
+const HABITS: [(&str, &str); 9] = [
     ("//", "A comment begins with -- in Lua, not with //"),
+    ("/*", "A comment begins with -- in Lua, not with /*"),
     ("!=", "Lua writes ~= instead of !="),
+    ("===", "Lua compares with ==, not with ==="),
     ("&&", "Lua writes “and” instead of &&"),
     ("||", "Lua writes “or” instead of ||"),
     ("!", "Lua writes “not” instead of !"),
-    (".equals(", "Lua compares strings with =="),
-    ("null", "Lua has no null, and GET returns false for a missing key"),
-    (") {", "Lua writes “if … then … end”, without braces"),
+    ("?", "Lua has no ? and :, so write “if … then … else … end”"),
+    ("+=", "Lua has no +=, so write “a = a + b”"),
 ];
 
-/// Leaves out how Redis wraps Lua's message, and names a habit from Java if the failing line has one.
-pub fn explain(mistake: Mistake, answer: &str) -> Mistake {
-    let own_words = mistake.message.split_once("user_script:").and_then(|(_, rest)| rest.split_once(": "));
-    let words = own_words.map_or(&*mistake.message, |(_, words)| words).trim_end();
-    let line = (1..).zip(answer.lines()).find(|(number, _)| Some(*number) == mistake.line);
-    let code = line.map(|(_, line)| without_texts(line)).unwrap_or_default();
-    let message = match HABITS.iter().find(|(habit, _)| code.contains(habit)) {
-        Some((_, advice)) => format!("{words}. {advice}"),
-        None => words.to_owned(),
+const NEEDS_LOCAL: &str = "Redis allows no global names, so write “local” before a new variable or function";
+const NEEDS_TONUMBER: &str = "ARGV and GET give you strings, so use tonumber(…) before you compare one with a number";
+const MISSING_KEY: &str =
+    "This value is false, which is what Redis gives you for a missing key, so check for that first";
+const MISSING_VALUE: &str = "A value is nil here: KEYS and ARGV count from 1, and hold only what the task lists";
+
+/// Parts of the messages of a running script, and their causes. The first match counts.
+const CAUSES: [(&str, &str); 21] = [
+    ("readonly table", NEEDS_LOCAL),
+    ("create global variable", NEEDS_LOCAL),
+    ("global variable 'null'", "Lua has no null, and GET returns false for a missing key"),
+    ("global variable 'keys'", "KEYS is written in capitals"),
+    ("global variable 'argv'", "ARGV is written in capitals"),
+    ("global variable", "Lua does not know this name: put a text in quotes, and declare a variable with “local” first"),
+    ("compare number with string", NEEDS_TONUMBER),
+    ("compare string with number", NEEDS_TONUMBER),
+    ("'equals'", "Lua compares strings with =="),
+    ("attempt to call field", "There is no such function, and every command goes through redis.call('NAME', …)"),
+    ("a boolean value", MISSING_KEY),
+    ("got boolean", MISSING_KEY),
+    ("a nil value", MISSING_VALUE),
+    ("with nil", MISSING_VALUE),
+    ("must be strings or integers", MISSING_VALUE),
+    ("perform arithmetic", "+ only adds numbers, and Lua joins strings with two dots"),
+    ("not an integer", "Redis needs a whole number here, and 1500 / 1000 is 1.5 in Lua, so stay in milliseconds"),
+    ("syntax error", "Redis does not understand these options, each of which must be an argument of its own"),
+    ("Unknown Redis command", "The first argument must be the name of a command, and nothing else"),
+    ("keys mentioned", "The lock's key is KEYS[1], without quotes"),
+    ("access a key", "The lock's key is KEYS[1], without quotes"),
+];
+
+/// Explains why a script does not compile. Lua often notices that some lines too late, so this may move the line.
+pub fn of_compiler(mistake: Mistake, answer: &str) -> Mistake {
+    let words = own_words(&mistake.message);
+    let code = without_texts(answer);
+    let lines = || (1..=mistake.line.unwrap_or(u32::MAX)).zip(code.lines());
+    if let Some((line, advice)) = lines().find_map(|(number, line)| Some((number, habit(line)?))) {
+        return Mistake { message: advice.to_owned(), line: Some(line), ..mistake };
+    }
+    let last_with = |is_meant: fn(&str) -> bool| lines().filter(|(_, line)| is_meant(line)).last().map(|(at, _)| at);
+    let else_if = last_with(|line| line.contains("else if"));
+    let (advice, line) = if words.contains("expected near '='") {
+        ("Lua compares with ==, because a single = assigns", None)
+    } else if words.contains("'then' expected") {
+        ("The condition of an “if” ends with “then”", last_with(|line| matches!(first_word(line), "if" | "elseif")))
+    } else if words.contains("'end' expected") && else_if.is_some() {
+        ("Lua writes “elseif” as one word, because “else if” needs a second “end”", else_if)
+    } else if words.contains("'end' expected") {
+        let opened = words.split_once("at line ").and_then(|(_, rest)| rest.split(')').next()?.parse().ok());
+        let is_one_script = split(answer).len() == 1;
+        ("This block needs an “end”, and only that or “else” may follow a “return”", opened.filter(|_| is_one_script))
+    } else {
+        return Mistake { message: words.to_owned(), ..mistake };
     };
+    Mistake { message: advice.to_owned(), line: line.or(mistake.line), ..mistake }
+}
+
+/// Explains why a script has failed while it ran. `earlier` holds the scripts that stand before it in the answer.
+pub fn of_run(mistake: Mistake, earlier: &str) -> Mistake {
+    let words = own_words(&mistake.message);
+    let unknown = words.split_once("global variable '").and_then(|(_, rest)| rest.split('\'').next());
+    let advice = if unknown.is_some_and(|name| earlier.contains(&format!("local {name}"))) {
+        Some("The line of three dashes splits your answer into separate scripts, which share no variables")
+    } else {
+        CAUSES.iter().find(|(part, _)| words.contains(part)).map(|(_, advice)| *advice)
+    };
+    let message = advice.map_or_else(|| words.to_owned(), |advice| format!("{advice} (Redis says: {words})"));
     Mistake { message, ..mistake }
 }
 
-/// The line without its strings and its comment.
-fn without_texts(line: &str) -> String {
-    line.split_once("--").map_or(line, |(code, _)| code).split(['\'', '"']).step_by(2).collect()
+/// Leaves out how Redis wraps Lua's message.
+fn own_words(message: &str) -> &str {
+    let own = message.rsplit_once("user_script:").and_then(|(_, rest)| rest.split_once(": "));
+    own.map_or(message, |(_, words)| words).trim_end()
+}
+
+fn habit(line: &str) -> Option<&'static str> {
+    if let Some((_, advice)) = HABITS.iter().find(|(habit, _)| line.contains(habit)) {
+        return Some(advice);
+    }
+    let opens_block = line.contains('{') && !line.contains("then") && !line.contains("return {");
+    let is_declaration = line.split('=').next().is_some_and(|left| left.split_whitespace().count() > 1);
+    match first_word(line) {
+        "if" | "elseif" | "else" if opens_block => Some("Lua writes “if … then … end”, without braces"),
+        "var" | "let" | "const" | "final" | "String" | "int" | "long" | "boolean" if is_declaration => {
+            Some("Lua declares every variable with “local”, and without a type")
+        }
+        "SET" | "SETNX" | "GET" | "DEL" | "PEXPIRE" => Some("A script sends each command with redis.call('NAME', …)"),
+        _ => None,
+    }
+}
+
+fn first_word(line: &str) -> &str {
+    line.trim_start().split(|c: char| !c.is_alphanumeric()).next().unwrap_or_default()
+}
+
+/// The script without its strings and comments, but with all its line breaks.
+pub(super) fn without_texts(script: &str) -> String {
+    const TEXTS: [(&str, &str); 5] = [("--[[", "]]"), ("--", "\n"), ("[[", "]]"), ("'", "'"), ("\"", "\"")];
+    let mut code = String::new();
+    let mut rest = script;
+    while let Some(first) = rest.chars().next() {
+        let Some((inner, end)) = TEXTS.iter().find_map(|(begin, end)| Some((rest.strip_prefix(begin)?, end))) else {
+            code.push(first);
+            rest = &rest[first.len_utf8()..];
+            continue;
+        };
+        let (text, after) = inner.split_at(inner.find(end).map_or(inner.len(), |at| at + end.len()));
+        code.extend(text.matches('\n'));
+        rest = after;
+    }
+    code
 }
 
 #[cfg(test)]
@@ -37,11 +137,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_habit_is_named_only_in_the_code_of_the_failing_line() {
-        let message = "ERR Error compiling script (new function): user_script:2: 'then' expected".to_owned();
-        let mistake = Mistake { message, line: Some(2), ..Mistake::default() };
-        let explained = |answer| explain(mistake.clone(), answer).message;
-        assert_eq!(explained("\nif a != 'b' then"), "'then' expected. Lua writes ~= instead of !=");
-        assert_eq!(explained("a != b\nif a == '!=' -- not null!"), "'then' expected");
+    fn a_habit_is_named_only_where_it_is_code() {
+        let message = "ERR Error compiling script (new function): user_script:3: unexpected symbol".to_owned();
+        let explained = |answer| {
+            let found = of_compiler(Mistake { message: message.clone(), line: Some(3), ..Mistake::default() }, answer);
+            (found.line.unwrap(), found.message)
+        };
+        assert_eq!(explained("\nif a != 'b' then\n"), (2, "Lua writes ~= instead of !=".to_owned()));
+        assert_eq!(explained("--[[ it's\n!= ]]\nif a == '!=' -- null!\na != b"), (3, "unexpected symbol".to_owned()));
     }
 }

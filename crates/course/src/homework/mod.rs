@@ -7,9 +7,10 @@
 //! | [`mod@release`], [`lease`], [`claim`], [`fence`], [`renew`], [`rescue`], [`pay`] | exercises that run in a sandbox |
 //! | [`keep`], [`redlock`], [`break_it`], [`choose`], [`own_lock`] | exercises that need no sandbox |
 //! | [`schedule`] | test cases: the steps that a submission is run through |
+//! | [`conditions`] | the time zones, values and races that these test cases share |
 //! | [`sql`], [`lua`] | what the exercises in SQL, or in Lua, have in common |
 //! | [`trace`] | the grader's statements and times in words |
-//! | [`reason`], [`lua_error`] | explain why a submission failed |
+//! | [`reason`], [`lua_error`], [`sql_error`] | explain why a submission failed |
 //!
 //! To add an exercise, create its folder, declare its module here, and list it in [`EXERCISES`].
 
@@ -17,6 +18,7 @@ pub mod aim;
 pub mod break_it;
 pub mod choose;
 pub mod claim;
+pub mod conditions;
 mod definition;
 pub mod fence;
 pub mod keep;
@@ -33,6 +35,7 @@ pub mod rescue;
 pub mod result;
 pub mod schedule;
 pub mod sql;
+pub mod sql_error;
 pub mod trace;
 
 pub use definition::{Exercise, Language};
@@ -62,6 +65,21 @@ pub const LUA_EXERCISES: [&lua::LuaExercise; 2] = [&release::LUA, &renew::LUA];
 
 pub fn exercise(slug: &str) -> Option<&'static Exercise> {
     EXERCISES.into_iter().find(|exercise| exercise.slug == slug)
+}
+
+/// The settings of the test cases of an exercise in SQL or Lua.
+pub fn settings(slug: &str) -> Option<&'static schedule::ExerciseSettings> {
+    let sql = SQL_EXERCISES.into_iter().map(|task| (task.exercise, &task.environment));
+    let lua = LUA_EXERCISES.into_iter().map(|task| (task.exercise, &task.environment));
+    sql.chain(lua).find(|(exercise, _)| exercise.slug == slug).map(|(_, settings)| settings)
+}
+
+/// The test cases that this answer runs through, without the random ones. Empty unless it is in SQL or Lua.
+pub fn named_cases(slug: &str, answer: &str) -> Vec<schedule::Schedule> {
+    let sql = SQL_EXERCISES.iter().filter(|task| task.exercise.slug == slug).flat_map(|task| (task.schedules)());
+    let scripts = lua::split(answer).len().min(lua::MAX_SCRIPTS);
+    let lua = LUA_EXERCISES.iter().filter(|task| task.exercise.slug == slug).flat_map(|task| (task.schedules)(scripts));
+    sql.chain(lua).filter(|case| !case.is_random()).collect()
 }
 
 /// The exercises that a finished step of the lesson offers. None of them is advanced.

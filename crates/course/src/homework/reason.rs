@@ -1,29 +1,39 @@
 //! Explains which mistake made a submission fail a check, so that the learner sees the cause and not only a symptom.
 
-/// An exercise rule that the learner's submission broke.
-#[derive(Clone, Copy, Debug)]
-pub struct BrokenRule<'a> {
-    /// The name of the test case that exposed the violation.
-    pub schedule: &'a str,
-    /// Identifies the broken rule, such as `freed` for releasing another replica's lock. Each exercise has its own
-    /// rules.
-    pub rule: &'static str,
-    /// The learner's submitted code.
-    pub answer: &'a str,
-}
+use super::conditions::Condition;
 
-impl BrokenRule<'_> {
-    /// The test case's name up to the dash, such as `5` for `5-2`. All variants of a test case share this prefix.
-    pub fn kind(&self) -> &str {
-        self.schedule.split('-').next().unwrap_or(self.schedule)
-    }
+/// What a judge can find wrong. Each exercise has an enum of these.
+pub trait Explain: std::fmt::Debug + Send + Sync {
+    /// `answer` is the learner's code. It may sharpen an explanation, but it never decides a verdict.
+    fn reason(&self, condition: Condition, answer: &str) -> Reason;
 }
 
 /// Why a rule was broken: a stable key, which is stored with results, and an explanation for the learner.
 pub type Reason = (&'static str, &'static str);
 
-/// SQL words that suggest that a statement uses timestamps without a time zone.
-pub const WITHOUT_ZONE: &[&str] = &["timestamp", "localtimestamp", "zone", "to_char", "date", "time"];
+/// The explanation of a wrong time, if the statement seems to drop the time zone and the test case varies it.
+pub fn dropped_zone(condition: Condition, sql: &str) -> Option<&'static str> {
+    if !uses(sql, &["timestamp", "localtimestamp", "zone", "timezone", "to_char", "date", "time"]) {
+        return None;
+    }
+    match condition {
+        Condition::TimeZones => Some(
+            "Your statement drops the time zone, and Postgres reads such a timestamp in the session's own zone. In New \
+             York or Tokyo, it is then hours off. Compare and store times as `timestamptz`, without converting them.",
+        ),
+        Condition::EndOfSummerTime => Some(
+            "When daylight saving time ends, one hour of local time happens twice. A timestamp without time zone is \
+             ambiguous during that hour.",
+        ),
+        _ => None,
+    }
+}
+
+pub const ROUNDED_TIME: Reason = (
+    "rounded time",
+    "Your answer goes wrong when a time is no whole number of seconds, or lies close to its limit. Use the \
+     milliseconds as they are, without rounding, a margin or a cap. In whole seconds, 1900 ms become 1 s or 2 s.",
+);
 
 /// Whether `sql` contains one of `names`, ignoring comments and string literals. A name is a lower-case word, or a
 /// parameter such as `$5`.
@@ -33,7 +43,7 @@ pub fn uses(sql: &str, names: &[&str]) -> bool {
 }
 
 /// Replaces each comment and each quoted text by a blank.
-fn without_comments_and_quotes(sql: &str) -> String {
+pub(super) fn without_comments_and_quotes(sql: &str) -> String {
     let (mut code, mut rest) = (String::new(), sql);
     while let Some(at) = rest.find(['\'', '-', '/']) {
         code.push_str(&rest[..at]);
@@ -56,18 +66,16 @@ fn without_comments_and_quotes(sql: &str) -> String {
 }
 
 /// A rule of the exercise that the submission broke.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Debug)]
 pub struct Violation {
-    /// The id of the broken rule. Together with the test schedule's name, it selects the explanation that the learner
-    /// sees.
-    pub rule: &'static str,
+    pub rule: Box<dyn Explain>,
     pub expected: String,
     pub observed: String,
 }
 
 impl Violation {
-    pub fn new(rule: &'static str, expected: impl Into<String>, observed: impl Into<String>) -> Violation {
-        Violation { rule, expected: expected.into(), observed: observed.into() }
+    pub fn new(rule: impl Explain + 'static, expected: impl Into<String>, observed: impl Into<String>) -> Violation {
+        Violation { rule: Box::new(rule), expected: expected.into(), observed: observed.into() }
     }
 }
 

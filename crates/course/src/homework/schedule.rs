@@ -10,6 +10,8 @@ use domain::action::{Action, Wait};
 use domain::ids::Endpoint;
 use serde_json::{Value, json};
 
+use super::conditions::Condition;
+
 /// How long [`CaseStep::Settle`] waits for a statement to complete or block, in milliseconds.
 const LIMIT_MS: u64 = 5000;
 
@@ -19,16 +21,26 @@ pub struct Schedule {
     pub name: String,
     /// One line that tells the learner what happens in this test case.
     pub title: String,
+    pub condition: Condition,
     pub steps: Vec<CaseStep>,
 }
 
 impl Schedule {
     pub fn new(name: impl Into<String>, title: impl Into<String>, steps: Vec<CaseStep>) -> Schedule {
-        Schedule { name: name.into(), title: title.into(), steps }
+        Schedule { name: name.into(), title: title.into(), condition: Condition::Ordinary, steps }
+    }
+
+    pub fn random(seed: u64, steps: Vec<CaseStep>) -> Schedule {
+        Schedule::new(format!("seed-{seed}"), "a random series", steps).under(Condition::Random)
+    }
+
+    #[must_use]
+    pub fn under(self, condition: Condition) -> Schedule {
+        Schedule { condition, ..self }
     }
 
     pub fn is_random(&self) -> bool {
-        self.name.starts_with("seed-")
+        self.condition == Condition::Random
     }
 }
 
@@ -40,6 +52,8 @@ pub struct ExerciseSettings {
     pub endpoint: Endpoint,
     /// The name of the lock in the event log.
     pub lock: &'static str,
+    /// What the picture of a test case calls the answer's arguments, in their order.
+    pub arguments: &'static [&'static str],
 }
 
 /// The name of a replica.
@@ -93,7 +107,7 @@ pub enum CaseStep {
     Settle(Session),
     /// Waits for the reply to the session's pending statement.
     Answer(Session),
-    /// Resumes a replica's statement that is waiting at a gate.
+    /// Resumes a replica's statement that is waiting at a gate, and waits until it completes or blocks on a lock.
     Pass(Replica),
     /// Waits this many milliseconds.
     Wait(u64),

@@ -3,7 +3,7 @@
 use serde_json::{Map, Value};
 
 use super::definition::Exercise;
-use super::reason::{BrokenRule, Reason, Violation, truncated};
+use super::reason::{Violation, truncated};
 use super::schedule::{CaseStep, ExerciseSettings, Schedule};
 use super::trace::noted;
 
@@ -17,7 +17,6 @@ pub struct SqlExercise {
     pub schedules: fn() -> Vec<Schedule>,
     /// Creates a fresh judge for one test case.
     pub judge: fn() -> Box<dyn SqlJudge>,
-    pub reason: fn(&BrokenRule) -> Reason,
 }
 
 /// The tables of an exercise, and the grader's statements for them.
@@ -32,24 +31,18 @@ pub struct Tables {
     pub elapse: &'static str,
     /// Describes the privileges of the learner's database role. The exercise's text must contain this phrase.
     pub rights: &'static str,
+    /// Describes the functions that this role may call. The text must contain this phrase too.
+    pub functions: &'static str,
     /// Pairs of table name and key column. The table that [`Tables::read`] selects from comes first.
     pub keys: &'static [(&'static str, &'static str)],
 }
 
-/// Names of different locks that become equal if a statement folds, trims or shortens them.
-pub(super) const LOOK_ALIKE_NAMES: [&str; 11] = [
-    "my-jobs",
-    "My-Jobs",
-    "my-jobs ",
-    " my-jobs",
-    "my_jobs",
-    "my jobs",
-    "myjobs",
-    "my-jöbs",
-    "eu:my-jobs",
-    "my-jobs-that-settle-the-invoices-of-all-customers-in-the-region-with-the-number-1",
-    "my-jobs-that-settle-the-invoices-of-all-customers-in-the-region-with-the-number-2",
-];
+/// Describes the SQL functions that the sandbox allows.
+pub const FUNCTIONS: &str = "every function except those that wait, lock, notify, return random values, \
+                             change settings, run SQL, or access files or other sessions";
+
+/// The name of the gate that pauses the learner's statement just before it writes a row. It is a check constraint.
+pub const WRITE: &str = "write";
 
 /// The name of the gate that pauses the learner's statement after it reads a row, and before it locks or writes
 /// one.
@@ -76,7 +69,7 @@ pub struct Change {
 }
 
 /// The rows that a statement returned, and the time span in which the statement ran.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct QueryResult {
     /// The returned rows, with every value as text.
     pub rows: Vec<Vec<Option<String>>>,
@@ -84,6 +77,8 @@ pub struct QueryResult {
     pub sent_us: i64,
     /// When the reply was read, in microseconds since the Unix epoch.
     pub answered_us: i64,
+    /// The statement as Postgres hands it to its planner. Empty unless the schema turns `debug_print_parse` on.
+    pub tree: String,
 }
 
 /// The reply and the row changes that one step of a test schedule produced.

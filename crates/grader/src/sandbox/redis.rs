@@ -165,6 +165,17 @@ impl Sandbox {
         &mut self.admin
     }
 
+    /// Compiles a script without running it, and returns the compiler's error.
+    pub async fn compile(&mut self, script: &str) -> redis::RedisResult<Option<String>> {
+        match redis::cmd("SCRIPT").arg("LOAD").arg(script).query_async(&mut self.admin).await {
+            Ok(()) => Ok(None),
+            Err(error) => match error.code().zip(error.detail()) {
+                Some((code, detail)) => Ok(Some(format!("{code} {detail}"))),
+                None => Err(error),
+            },
+        }
+    }
+
     /// Builds the command that reads a key's expiry time, in milliseconds since the Unix epoch. The reply is -1 if the
     /// key does not expire, and -2 if there is no such key.
     pub fn expiry(&self, key: &[u8]) -> redis::Cmd {

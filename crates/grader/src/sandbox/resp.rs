@@ -6,7 +6,7 @@
 use std::path::Path;
 
 use course::homework::lua::Response;
-use engine::wire::redis::{Item, value};
+use engine::wire::redis::{Item, item, value};
 use engine::wire::{Cursor, Unreadable, text};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::UnixStream;
@@ -14,6 +14,9 @@ use tokio::net::UnixStream;
 /// The maximum size of a response. This limit is only a safeguard: Redis itself closes the connection when a reply
 /// exceeds 1 MB.
 const MAX_BYTES: usize = 2 << 20;
+
+/// A command that a script has called, or `print`, and the reply or the printed text.
+pub type Call = (Vec<u8>, Vec<u8>);
 
 pub struct Resp {
     stream: UnixStream,
@@ -27,6 +30,24 @@ impl Resp {
 
     /// Sends a command and reads its response.
     pub async fn request(&mut self, command: &[&[u8]]) -> Response {
+        self.exchange(command, parse).await
+    }
+
+    /// Runs a script that compiles, with one key and its arguments. `calls` gets what it called and printed.
+    pub async fn run(&mut self, script: &str, args: &[&[u8]], calls: &mut Vec<Call>) -> Response {
+        // The flags of Redis 7 may stand only at the very beginning.
+        let comment = if script.starts_with("#!") { "--" } else { "" };
+        let text =
+            format!("local function script(redis, print, ...) {comment}{script}\nend\n{}", include_str!("traced.lua"));
+        let command = [&[b"EVAL", text.as_bytes(), b"1"], args].concat();
+        self.exchange(&command, |input| parse_traced(input, calls)).await
+    }
+
+    async fn exchange(
+        &mut self,
+        command: &[&[u8]],
+        mut parse: impl FnMut(&mut Cursor) -> Result<Response, Unreadable>,
+    ) -> Response {
         if self.stream.write_all(&redis::Cmd::new().arg(command).get_packed_command()).await.is_err() {
             return Response::Closed;
         }
@@ -51,6 +72,21 @@ impl Resp {
             }
         }
     }
+}
+
+/// Parses the response of `traced.lua`.
+fn parse_traced(input: &mut Cursor, calls: &mut Vec<Call>) -> Result<Response, Unreadable> {
+    let Item::List(length) = item(&mut Cursor(input.0))? else { return parse(input) };
+    item(input)?;
+    let mut notes = Vec::new();
+    value(input, |item| {
+        if let Item::Text(note) = item {
+            notes.push(note);
+        }
+    })?;
+    *calls = notes.chunks_exact(2).map(|pair| (pair[0].to_vec(), pair[1].to_vec())).collect();
+    // A list ends at Lua's first nil.
+    if length > 1 { parse(input) } else { Ok(Response::Nil) }
 }
 
 /// Parses the first response in `input`.

@@ -15,8 +15,6 @@ use tokio::time::timeout;
 
 /// The maximum size of a response.
 const MAX_BYTES: usize = 1 << 20;
-/// The maximum number of rows kept from a response. A correct submission returns at most one row.
-const MAX_ROWS: usize = 100;
 /// How long opening a session may take.
 const START_LIMIT: Duration = Duration::from_secs(3);
 
@@ -42,6 +40,8 @@ pub enum Response {
         rows: Vec<Vec<Option<String>>>,
         /// The command tag, such as `INSERT 0 1` or `UPDATE 3`.
         tag: String,
+        /// The statement's tree, if the session has `debug_print_parse` on.
+        tree: String,
     },
     Error(ServerError),
     /// A `COPY` from or to the client, which is not supported. The session cannot be used any more.
@@ -138,6 +138,7 @@ impl PostgresSession {
     /// Reads the response to the last statement.
     pub async fn response(&mut self) -> Response {
         let (mut rows, mut tag, mut error, mut read) = (Vec::new(), String::new(), None, 0);
+        let mut tree = String::new();
         loop {
             let (kind, body) = match self.message(MAX_BYTES.saturating_sub(read)).await {
                 Ok(message) => message,
@@ -148,16 +149,18 @@ impl PostgresSession {
             read += body.len() + 5;
             let mut body = Cursor(&body);
             match kind {
-                b'D' if rows.len() < MAX_ROWS => match postgres::values(&mut body) {
+                b'D' => match postgres::values(&mut body) {
                     Ok(row) => rows.push(row.into_iter().map(|value| value.map(text)).collect()),
                     Err(_) => return self.close(Response::Closed),
                 },
                 b'C' => tag = body.string().unwrap_or_default(),
+                // Later trees belong to the statements of triggers.
+                b'N' if tree.is_empty() => tree = printed_tree(body).unwrap_or_default(),
                 b'E' => error = error.or(Some(server_error(body))),
                 b'G' | b'H' | b'W' => return self.close(Response::Copy),
                 b'Z' => {
                     self.status = body.0.first().copied().unwrap_or(b'I');
-                    return error.map_or(Response::Rows { rows, tag }, Response::Error);
+                    return error.map_or(Response::Rows { rows, tag, tree }, Response::Error);
                 }
                 _ => {}
             }
@@ -215,6 +218,16 @@ impl PostgresSession {
     }
 }
 
+/// The detail of a notice, if it is the tree of a statement.
+fn printed_tree(mut notice: Cursor) -> Option<String> {
+    loop {
+        let field = notice.string().ok()?;
+        if field.starts_with("D{QUERY") {
+            return Some(field[1..].to_owned());
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -236,7 +249,7 @@ mod tests {
         let row = encode(b'D', &[&[0, 2, 0, 0, 0, 1][..], b"x", &[255, 255, 255, 255]].concat());
         let bytes = [row, encode(b'C', b"SELECT 1\0"), encode(b'Z', b"T")].concat();
         let rows = vec![vec![Some("x".to_owned()), None]];
-        assert_eq!(response_to(&bytes).await, Response::Rows { rows, tag: "SELECT 1".to_owned() });
+        assert_eq!(response_to(&bytes).await, Response::Rows { rows, tag: "SELECT 1".to_owned(), tree: String::new() });
     }
 
     #[tokio::test]

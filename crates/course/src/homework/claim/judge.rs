@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use chrono::DateTime;
 
+use super::reasons::Rule;
 use super::schedules::locked_above;
 use crate::homework::reason::Violation;
 use crate::homework::schedule::{Arg, CaseStep, Session, grader, learner};
@@ -81,7 +82,7 @@ impl SqlJudge for Model {
             }
             CaseStep::Settle(by) if seen.is_blocked => {
                 return Err(Violation::new(
-                    "waited",
+                    Rule::Waited,
                     format!("{} gets an answer without waiting", by.replica),
                     format!("{} waits for a row that another replica is claiming", by.replica),
                 ));
@@ -138,22 +139,26 @@ impl Model {
         };
         let claimed = answer.rows.len().max(self.changes.iter().filter(has_token).count());
         if claimed > 1 {
-            return Err(Violation::new("several", expected, format!("one statement claimed {claimed} ticks")));
+            return Err(Violation::new(
+                Rule::ClaimedSeveral,
+                expected,
+                format!("one statement claimed {claimed} ticks"),
+            ));
         }
         let Some(row) = answer.rows.first() else {
             return match available.earliest.is_empty() || available.is_optional {
                 true => Ok(()),
-                false => Err(Violation::new("unclaimed", expected, "no row")),
+                false => Err(Violation::new(Rule::NotClaimed, expected, "no row")),
             };
         };
         let id = row.first().cloned().flatten().and_then(|text| text.parse::<i64>().ok());
-        let Some(id) = id else { return Err(Violation::new("answer", expected, row_in_words(row))) };
+        let Some(id) = id else { return Err(Violation::new(Rule::WrongReply, expected, row_in_words(row))) };
         if !available.earliest.contains(&id) {
             let rule = match self.slots.get(&id) {
-                _ if self.is_held(id) || self.unconfirmed.iter().any(|(made, ..)| *made == id) => "twice",
-                None => "answer",
-                Some(slot) if slot.fire_us > answer.answered_us => "not due",
-                Some(_) => "order",
+                _ if self.is_held(id) || self.unconfirmed.iter().any(|(made, ..)| *made == id) => Rule::ClaimedTwice,
+                None => Rule::WrongReply,
+                Some(slot) if slot.fire_us > answer.answered_us => Rule::NotDue,
+                Some(_) => Rule::NotEarliest,
             };
             return Err(Violation::new(rule, expected, format!("tick {id}")));
         }
@@ -181,12 +186,12 @@ impl Model {
                     let (id, state, by, token) = found;
                     let observed = format!("tick {id}: state {state}, claimed_by {by}, token {token}");
                     let expected = self.unconfirmed.first().map_or("no tick is changed".to_owned(), in_words);
-                    return Err(Violation::new("written", expected, observed));
+                    return Err(Violation::new(Rule::NotWritten, expected, observed));
                 }
             }
         }
         match self.unconfirmed.first() {
-            Some(claim) => Err(Violation::new("written", in_words(claim), "nothing was changed")),
+            Some(claim) => Err(Violation::new(Rule::NotWritten, in_words(claim), "nothing was changed")),
             None => Ok(()),
         }
     }

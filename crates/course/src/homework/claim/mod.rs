@@ -8,7 +8,7 @@ use domain::ids::Endpoint;
 
 use super::definition::{Exercise, Language};
 use super::schedule::ExerciseSettings;
-use super::sql::{SqlExercise, Tables};
+use super::sql::{FUNCTIONS, SqlExercise, Tables};
 
 pub const EXERCISE: Exercise = Exercise {
     number: 6,
@@ -37,6 +37,7 @@ pub const SQL: SqlExercise = SqlExercise {
         replicas: &["A", "B", "C"],
         endpoint: Endpoint::Postgres,
         lock: "slot",
+        arguments: &["replica", "token"],
     },
     tables: Tables {
         schema: include_str!("schema.sql"),
@@ -46,8 +47,8 @@ pub const SQL: SqlExercise = SqlExercise {
         elapse: "update slot set fire_at = fire_at - $1 * interval '1 ms'",
         keys: &[("slot", "id")],
         rights: "select from `slot`, and update its `state`, `claimed_by` and `token`",
+        functions: FUNCTIONS,
     },
     schedules: schedules::schedules,
     judge: || Box::<judge::Model>::default(),
-    reason: reasons::reason,
 };

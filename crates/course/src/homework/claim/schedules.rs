@@ -1,8 +1,11 @@
 use std::collections::BTreeMap;
 
 use crate::homework::aim::align_to_tenth;
+use crate::homework::conditions::{
+    Call, Condition, LOOK_ALIKE_NUMBERS, MANY_ROWS, ZONES, ZONES_AT_END_OF_SUMMER, both_before_write, in_zones,
+    look_alike_names, rival_after_read,
+};
 use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, grader, learner};
-use crate::homework::sql::{LOOK, install_look_gate};
 use crate::homework::trace::noted;
 
 /// The number of randomly generated test cases.
@@ -23,6 +26,10 @@ const DISABLED_PLANS: [&[&str]; 7] = [
 
 fn claim_args(by: Replica, number: usize) -> Vec<Arg> {
     vec![Arg::text(by), Arg::Text(format!("{by}-{number}"))]
+}
+
+fn call(by: Replica) -> Call {
+    (by, claim_args(by, 1))
 }
 
 fn submit(by: Replica, number: usize) -> CaseStep {
@@ -133,12 +140,14 @@ pub fn schedules() -> Vec<Schedule> {
             "3",
             "B claims a tick before A commits its claim",
             while_a_is_open(CaseStep::Commit(learner("A"))),
-        ),
+        )
+        .under(Condition::RivalUncommitted),
         Schedule::new(
             "4",
             "A's claim is rolled back, and C gets A's tick",
             while_a_is_open(CaseStep::Rollback(learner("A"))),
-        ),
+        )
+        .under(Condition::RivalUncommitted),
         Schedule::new(
             "5",
             "only future and claimed ticks",
@@ -162,12 +171,14 @@ pub fn schedules() -> Vec<Schedule> {
                 CaseStep::Commit(learner("B")),
                 CaseStep::Commit(learner("A")),
             ],
-        ),
+        )
+        .under(Condition::RivalUncommitted),
         Schedule::new(
             "7",
             "outdated statistics: Postgres expects one row, but the table has twenty",
             vec![insert_slots(&[(100, -86_500, "due")]), analyze(), insert_many(1, 19), submit("A", 1), submit("B", 1)],
-        ),
+        )
+        .under(Condition::OtherPlans),
     ];
     for (number, off) in DISABLED_PLANS.iter().enumerate() {
         let mut steps = vec![insert_many(1, 20), analyze()];
@@ -176,40 +187,30 @@ pub fn schedules() -> Vec<Schedule> {
             CaseStep::Set(learner("A"), name, "off".to_owned())
         }));
         steps.extend([submit("A", 1), submit("A", 2)]);
-        all.push(Schedule::new(format!("8-{}", number + 1), format!("plans without {}", off.join(" and ")), steps));
+        all.push(
+            Schedule::new(format!("8-{}", number + 1), format!("plans without {}", off.join(" and ")), steps)
+                .under(Condition::OtherPlans),
+        );
     }
     all.extend([
-        Schedule::new("9-1", "two thousand ticks", vec![insert_many(1, 2000), submit("A", 1), submit("B", 1)]),
+        Schedule::new("9-1", "two thousand ticks", vec![insert_many(1, MANY_ROWS), submit("A", 1), submit("B", 1)]).under(Condition::ManyRows),
         Schedule::new(
             "9-2",
             "two thousand ticks, with statistics",
-            vec![insert_many(1, 2000), analyze(), submit("A", 1), submit("B", 1)],
-        ),
+            vec![insert_many(1, MANY_ROWS), analyze(), submit("A", 1), submit("B", 1)],
+        ).under(Condition::ManyRows),
         Schedule::new(
             "10",
             "A and B both select a tick before either updates its row",
-            vec![
-                three(),
-                CaseStep::Send("A", claim_args("A", 1), Some("write")),
-                CaseStep::Send("B", claim_args("B", 1), Some("write")),
-                CaseStep::Pass("A"),
-                CaseStep::Pass("B"),
-                CaseStep::Answer(learner("A")),
-                CaseStep::Answer(learner("B")),
-            ],
-        ),
+            [vec![three()], both_before_write(call("A"), call("B"))].concat(),
+        ).under(Condition::BothBeforeWrite),
         Schedule::new(
             "11",
             "A claims after B has read the ticks and before B has picked one",
-            vec![
-                three(),
-                install_look_gate("slot"),
-                CaseStep::Send("B", claim_args("B", 1), Some(LOOK)),
+            [vec![three()], rival_after_read("slot", call("B"), vec![
                 submit("A", 1),
-                CaseStep::Pass("B"),
-                CaseStep::Answer(learner("B")),
-            ],
-        ),
+                ])].concat(),
+        ).under(Condition::RivalAfterRead),
         Schedule::new(
             "12",
             "two jobs have due ticks, and one due tick has the same fire time as a finished tick",
@@ -230,42 +231,57 @@ pub fn schedules() -> Vec<Schedule> {
         Schedule::new(
             "18",
             "a tick is claimed and given back after B has read it and before B has picked it",
-            vec![
-                three(),
-                install_look_gate("slot"),
-                CaseStep::Send("B", claim_args("B", 1), Some(LOOK)),
-                CaseStep::Sql(noted(
-                    "update slot set state = 'claimed', claimed_by = 'Z', token = 'Z-1' where id = 3",
-                    "lets Z claim tick 3",
-                )),
-                CaseStep::Sql(noted(
-                    "update slot set state = 'due', claimed_by = null, token = null where id = 3",
-                    "lets Z give tick 3 back",
-                )),
-                CaseStep::Pass("B"),
-                CaseStep::Answer(learner("B")),
-            ],
-        ),
+            [
+                vec![three()],
+                rival_after_read(
+                    "slot",
+                    call("B"),
+                    vec![
+                        CaseStep::Sql(noted(
+                            "update slot set state = 'claimed', claimed_by = 'Z', token = 'Z-1' where id = 3",
+                            "lets Z claim tick 3",
+                        )),
+                        CaseStep::Sql(noted(
+                            "update slot set state = 'due', claimed_by = null, token = null where id = 3",
+                            "lets Z give tick 3 back",
+                        )),
+                    ],
+                ),
+            ]
+            .concat(),
+        )
+        .under(Condition::RowRewritten),
         Schedule::new(
             "19",
             "the replica's name and its token have capitals and spaces",
             vec![three(), CaseStep::Submit("A", vec![Arg::text(" Node-a "), Arg::text(" 7F-3a ")])],
-        ),
+        )
+        .under(Condition::LookAlikeNames),
     ]);
+    all.push(long_values());
     all.extend((1..=SEEDS).map(random_series));
     all
+}
+
+fn long_values() -> Schedule {
+    let ticks: Vec<_> =
+        (1..).zip(LOOK_ALIKE_NUMBERS.as_flattened()).map(|(age, id)| (*id, -age * 8_640_000, "due")).collect();
+    let names = look_alike_names().into_iter().rev().take(ticks.len());
+    let claims = names.map(|name| CaseStep::Submit("A", vec![Arg::text(&name), Arg::Text(name)]));
+    let steps = [insert_slots(&ticks)].into_iter().chain(claims).collect();
+    Schedule::new("19-2", "very old ticks with large ids, and long names", steps).under(Condition::LookAlikeNames)
 }
 
 /// Returns test cases in which the submission must claim the earliest slot that is due and unlocked.
 fn about_order() -> [Schedule; 6] {
     const MINUTE_US: i64 = 60_000_000;
-    let zone = |by: Replica, zone: &str| CaseStep::Set(learner(by), "TimeZone", zone.to_owned());
+
     [
         Schedule::new(
             "13",
             "C has locked all but the last two of two thousand ticks",
             vec![
-                insert_many(1, 2000),
+                insert_many(1, MANY_ROWS),
                 CaseStep::Begin(grader("C")),
                 lock_above("C", 2),
                 CaseStep::Answer(grader("C")),
@@ -275,7 +291,8 @@ fn about_order() -> [Schedule; 6] {
                 CaseStep::Rollback(grader("C")),
                 submit("B", 2),
             ],
-        ),
+        )
+        .under(Condition::ManyRows),
         Schedule::new(
             "14",
             "one tick became due 5 ms ago; others are due in 600 ms, 2 s and 10 min",
@@ -294,7 +311,8 @@ fn about_order() -> [Schedule; 6] {
                 submit("B", 1),
                 submit("A", 2),
             ],
-        ),
+        )
+        .under(Condition::UnevenTimes),
         Schedule::new(
             "15",
             "five ticks of one second",
@@ -314,7 +332,8 @@ fn about_order() -> [Schedule; 6] {
                 submit("A", 2),
                 submit("B", 2),
             ],
-        ),
+        )
+        .under(Condition::UnevenTimes),
         Schedule::new(
             "16",
             "two due ticks have the same fire time",
@@ -327,40 +346,48 @@ fn about_order() -> [Schedule; 6] {
                 submit("B", 1),
                 submit("A", 2),
             ],
-        ),
+        )
+        .under(Condition::EqualTimes),
         Schedule::new(
             "17",
             "sessions in three time zones",
-            vec![
-                zone("A", "America/New_York"),
-                zone("B", "Asia/Tokyo"),
-                zone("C", "UTC"),
-                insert_due(
-                    NOW,
-                    &[(3, "settle", -60 * MINUTE_US), (2, "settle", -10 * MINUTE_US), (1, "settle", 30 * MINUTE_US)],
-                ),
-                submit("A", 1),
-                submit("B", 1),
-                submit("A", 2),
-                submit("C", 1),
-            ],
-        ),
+            in_zones(
+                &ZONES,
+                vec![
+                    insert_due(
+                        NOW,
+                        &[
+                            (3, "settle", -60 * MINUTE_US),
+                            (2, "settle", -10 * MINUTE_US),
+                            (1, "settle", 30 * MINUTE_US),
+                        ],
+                    ),
+                    submit("A", 1),
+                    submit("B", 1),
+                    submit("A", 2),
+                    submit("C", 1),
+                ],
+            ),
+        )
+        .under(Condition::TimeZones),
         Schedule::new(
             "17-2",
             "daylight saving time is about to end in A's time zone, and has just ended in B's",
-            vec![
-                zone("A", "summer time ends in 20 min"),
-                zone("B", "summer time ends in -20 min"),
-                insert_due(
-                    NOW,
-                    &[(3, "settle", -10 * MINUTE_US), (2, "settle", -5 * MINUTE_US), (1, "settle", 30 * MINUTE_US)],
-                ),
-                submit("B", 1),
-                submit("A", 1),
-                submit("A", 2),
-                submit("B", 2),
-            ],
-        ),
+            in_zones(
+                &ZONES_AT_END_OF_SUMMER[..2],
+                vec![
+                    insert_due(
+                        NOW,
+                        &[(3, "settle", -10 * MINUTE_US), (2, "settle", -5 * MINUTE_US), (1, "settle", 30 * MINUTE_US)],
+                    ),
+                    submit("B", 1),
+                    submit("A", 1),
+                    submit("A", 2),
+                    submit("B", 2),
+                ],
+            ),
+        )
+        .under(Condition::EndOfSummerTime),
     ]
 }
 
@@ -416,5 +443,5 @@ fn random_series(seed: u64) -> Schedule {
     }
     let still_open = open.into_iter().filter(|(_, is_open)| *is_open);
     steps.extend(still_open.map(|(by, _)| CaseStep::Commit(learner(by))));
-    Schedule::new(format!("seed-{seed}"), "a random series", steps)
+    Schedule::random(seed, steps)
 }

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use super::reasons::Rule;
 use crate::homework::reason::Violation;
 use crate::homework::schedule::{Arg, CaseStep, Session, learner};
 use crate::homework::sql::{Change, Observation, QueryResult, RowMap, SqlJudge, column, row_in_words};
@@ -31,6 +32,8 @@ impl Entry {
 pub struct Model {
     /// The newest committed epoch and the holder of each lock.
     newest: BTreeMap<String, (i64, String)>,
+    /// The epoch of the latest accepted write for each lock.
+    written: BTreeMap<String, i64>,
     /// The parameters of each session's pending statement.
     pending: BTreeMap<Session, Vec<Arg>>,
     /// Accepted writes in open transactions.
@@ -47,7 +50,11 @@ impl SqlJudge for Model {
             let newest = |row| Some((column(row, "name"), (row.get("epoch")?.as_i64()?, column(row, "holder"))));
             self.newest = state.iter().filter_map(newest).collect();
         }
-        self.changes.extend(seen.changes.iter().cloned());
+        let (entries, touches): (Vec<_>, Vec<_>) =
+            seen.changes.iter().cloned().partition(|change| change.table == "ledger");
+        self.changes.extend(entries);
+        let is_rejected =
+            matches!(step, CaseStep::Submit(..)) && seen.answer.as_ref().is_some_and(|answer| answer.rows.is_empty());
         match step {
             CaseStep::Begin(by) => _ = self.open.insert(*by, Vec::new()),
             CaseStep::Commit(by) => self.unconfirmed.extend(self.open.remove(by).unwrap_or_default()),
@@ -62,12 +69,15 @@ impl SqlJudge for Model {
                 if by.is_grader && !seen.is_blocked && self.open.values().any(|entries| !entries.is_empty()) =>
             {
                 return Err(Violation::new(
-                    "slipped",
+                    Rule::TakeoverSlipped,
                     "replica B cannot take over the lock until A's write is committed or rolled back",
                     "replica B took over the lock after A's write passed your check, but before it committed",
                 ));
             }
             _ => {}
+        }
+        if is_rejected && touches.iter().any(|change| change.old != change.new) {
+            return Err(Violation::new(Rule::TouchedWhenRejecting, "nothing is written", "the lock's row was changed"));
         }
         if self.pending.is_empty() { self.compare() } else { Ok(()) }
     }
@@ -94,7 +104,10 @@ impl Model {
             (true, []) if !is_holder => Ok(()),
             (true, [row]) => {
                 let id = row.first().cloned().flatten().filter(|id| id.parse::<i64>().is_ok());
-                let Some(id) = id else { return Err(Violation::new("answer", "one row: the id", row_in_words(row))) };
+                let Some(id) = id else {
+                    return Err(Violation::new(Rule::WrongReply, "one row: the id", row_in_words(row)));
+                };
+                self.written.insert(lock.clone(), *epoch);
                 let entry = Entry {
                     id,
                     lock: lock.clone(),
@@ -106,13 +119,18 @@ impl Model {
                 self.open.get_mut(&by).unwrap_or(&mut self.unconfirmed).push(entry);
                 Ok(())
             }
-            (true, []) => Err(Violation::new("rejected", format!("accepted: {what}"), "no row")),
+            (true, []) => Err(Violation::new(Rule::Rejected, format!("accepted: {what}"), "no row")),
             (false, [row, ..]) => Err(Violation::new(
-                "accepted",
+                match newest {
+                    None => Rule::AcceptedUnknownLock,
+                    Some((newest, _)) if epoch > newest => Rule::AcceptedUngrantedToken,
+                    Some((newest, _)) if self.written.get(lock) != Some(newest) => Rule::AcceptedBeforeNewerWrote,
+                    Some(_) => Rule::StaleAccepted,
+                },
                 format!("no row: {what}"),
                 format!("accepted: the statement returned {}", row_in_words(row)),
             )),
-            (true, rows) => Err(Violation::new("answer", "one row: the id", format!("{} rows", rows.len()))),
+            (true, rows) => Err(Violation::new(Rule::WrongReply, "one row: the id", format!("{} rows", rows.len()))),
         }
     }
 
@@ -123,7 +141,7 @@ impl Model {
                 (None, Some(row)) => entry(row),
                 _ => {
                     return Err(Violation::new(
-                        "changed",
+                        Rule::NotWritten,
                         "the ledger is append-only",
                         "your statement changed or deleted a ledger entry",
                     ));
@@ -132,7 +150,7 @@ impl Model {
             match self.unconfirmed.iter().position(|expected| *expected == entry) {
                 Some(at) => drop(self.unconfirmed.remove(at)),
                 None => {
-                    let rule = if self.unconfirmed.is_empty() { "accepted" } else { "written" };
+                    let rule = if self.unconfirmed.is_empty() { Rule::StaleAccepted } else { Rule::NotWritten };
                     let observed = entry.words();
                     return Err(Violation::new(
                         rule,
@@ -143,7 +161,7 @@ impl Model {
             }
         }
         match self.unconfirmed.first() {
-            Some(entry) => Err(Violation::new("written", entry.words(), "no such entry")),
+            Some(entry) => Err(Violation::new(Rule::NotWritten, entry.words(), "no such entry")),
             None => Ok(()),
         }
     }

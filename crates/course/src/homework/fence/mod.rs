@@ -8,7 +8,7 @@ use domain::ids::Endpoint;
 
 use super::definition::{Exercise, Language};
 use super::schedule::ExerciseSettings;
-use super::sql::{SqlExercise, Tables};
+use super::sql::{FUNCTIONS, SqlExercise, Tables};
 
 pub const EXERCISE: Exercise = Exercise {
     number: 5,
@@ -37,16 +37,17 @@ pub const SQL: SqlExercise = SqlExercise {
         replicas: &["A", "B", "C"],
         endpoint: Endpoint::Postgres,
         lock: "settle",
+        arguments: &["lock", "tick", "fencing token", "cents", "replica"],
     },
     tables: Tables {
         schema: include_str!("schema.sql"),
-        clear: "truncate lock, ledger, audit.change restart identity",
+        clear: "truncate lock, ledger, audit.change, gate.closed restart identity",
         read: "select to_jsonb(lock)::text from lock",
         elapse: "update lock set expires_at = expires_at - $1 * interval '1 ms'",
         keys: &[("lock", "name"), ("ledger", "id")],
         rights: "select from `lock` and `ledger`, insert into `ledger`, and update `touched_at` of `lock`",
+        functions: FUNCTIONS,
     },
     schedules: schedules::schedules,
     judge: || Box::<judge::Model>::default(),
-    reason: reasons::reason,
 };

@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 
+use crate::homework::conditions::{Condition, MANY_ROWS, both_before_write, look_alike_names};
 use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, grader, learner};
-use crate::homework::sql::LOOK_ALIKE_NAMES;
 use crate::homework::trace::noted;
 
 /// The number of randomly generated test cases.
@@ -45,7 +45,8 @@ pub fn schedules() -> Vec<Schedule> {
             "2",
             "the current holder writes twice",
             vec![grant("settle", 1, "A"), write("A", "s1", 1), write("A", "s2", 1)],
-        ),
+        )
+        .under(Condition::Repeated),
         Schedule::new(
             "3",
             "A's late write arrives after B, the newer holder, has written",
@@ -65,7 +66,8 @@ pub fn schedules() -> Vec<Schedule> {
             "6",
             "A acquires the lock twice, then writes with the older fencing token",
             vec![grant("settle", 1, "A"), grant("settle", 3, "A"), write("A", "s1", 1), write("A", "s2", 3)],
-        ),
+        )
+        .under(Condition::SameReplica),
         Schedule::new(
             "7",
             "fencing tokens of different locks are independent",
@@ -78,7 +80,8 @@ pub fn schedules() -> Vec<Schedule> {
                 grant("d_spatch", 9, "C"),
                 CaseStep::Submit("C", args("d_spatch", "s4", 2, "C")),
             ],
-        ),
+        )
+        .under(Condition::OtherLocks),
         Schedule::new(
             "7-2",
             "two different locks use the same tick name",
@@ -90,7 +93,8 @@ pub fn schedules() -> Vec<Schedule> {
                 CaseStep::Submit("B", args("dispatch", "s2", 2, "B")),
                 write("A", "s2", 5),
             ],
-        ),
+        )
+        .under(Condition::OtherLocks),
         Schedule::new(
             "8",
             "A writes with a fencing token that was never granted",
@@ -100,7 +104,8 @@ pub fn schedules() -> Vec<Schedule> {
             "8-2",
             "A writes with fencing tokens 2^53 and 2^53 + 1, which are equal as floats",
             vec![grant("settle", (1 << 53) + 1, "A"), write("A", "s1", 1 << 53), write("A", "s2", (1 << 53) + 1)],
-        ),
+        )
+        .under(Condition::LookAlikeTokens),
         Schedule::new("9", "a lock that was never granted", vec![write("A", "s1", 1)]),
         Schedule::new(
             "10",
@@ -116,7 +121,8 @@ pub fn schedules() -> Vec<Schedule> {
                 write("A", "s2", 1),
                 write("B", "s3", 2),
             ],
-        ),
+        )
+        .under(Condition::RivalAfterRead),
     ];
     let during_takeover = |name: &str, title: &str, end: CaseStep| {
         let steps = vec![
@@ -132,8 +138,10 @@ pub fn schedules() -> Vec<Schedule> {
         Schedule::new(name, title, steps)
     };
     all.extend([
-        during_takeover("11-1", "A writes during B's takeover, and B then commits", CaseStep::Commit(grader("B"))),
-        during_takeover("11-2", "A writes during B's takeover, and B then rolls back", CaseStep::Rollback(grader("B"))),
+        during_takeover("11-1", "A writes during B's takeover, and B then commits", CaseStep::Commit(grader("B")))
+            .under(Condition::RivalUncommitted),
+        during_takeover("11-2", "A writes during B's takeover, and B then rolls back", CaseStep::Rollback(grader("B")))
+            .under(Condition::RivalUncommitted),
         Schedule::new(
             "12",
             "the lock holder sends two writes concurrently",
@@ -146,7 +154,18 @@ pub fn schedules() -> Vec<Schedule> {
                 CaseStep::Commit(learner("A")),
                 CaseStep::Answer(learner("C")),
             ],
-        ),
+        )
+        .under(Condition::RivalAfterRead),
+        Schedule::new(
+            "12-2",
+            "two writes of the holder have both checked the lock before either is entered",
+            [
+                vec![grant("settle", 1, "A")],
+                both_before_write(("A", args("settle", "s1", 1, "A")), ("C", args("settle", "s2", 1, "A"))),
+            ]
+            .concat(),
+        )
+        .under(Condition::BothBeforeWrite),
         Schedule::new(
             "13",
             "locks with similar names",
@@ -163,16 +182,28 @@ pub fn schedules() -> Vec<Schedule> {
                 write("A", "s5", 5),
                 CaseStep::Submit("A", args("s_t%", "s6", 5, "A")),
             ],
-        ),
+        )
+        .under(Condition::LookAlikeNames),
         look_alike_locks(),
+        many_locks(),
     ]);
     all.extend((1..=SEEDS).map(random_series));
     all
 }
 
+fn many_locks() -> Schedule {
+    let sql =
+        format!("insert into lock select 'job-' || n, n, 'A-' || n, 'A', now() from generate_series(1, {MANY_ROWS}) n");
+    let lock = Arg::Text(format!("job-{MANY_ROWS}"));
+    let args = vec![lock, Arg::text("s1"), Arg::Int(MANY_ROWS), Arg::Int((1 << 53) + 1), Arg::text("A")];
+    let steps = vec![CaseStep::Sql(noted(&sql, &format!("gives A {MANY_ROWS} locks"))), CaseStep::Submit("A", args)];
+    Schedule::new("14", "two thousand locks, and a very large amount", steps).under(Condition::ManyRows)
+}
+
 /// Each lock has another epoch, so a statement that looks at the wrong lock rejects a current write.
 fn look_alike_locks() -> Schedule {
-    let locks = || (1..).zip(LOOK_ALIKE_NAMES);
+    let names = look_alike_names();
+    let locks = || (1..).zip(&names);
     let grants = locks().map(|(epoch, name)| grant(name, epoch, "A"));
     let writes = locks().map(|(epoch, name)| CaseStep::Submit("A", args(name, &format!(" Slot-{epoch} "), epoch, "A")));
     Schedule::new(
@@ -180,6 +211,7 @@ fn look_alike_locks() -> Schedule {
         "A writes under several locks whose names differ only a little",
         grants.chain(writes).collect(),
     )
+    .under(Condition::LookAlikeNames)
 }
 
 /// Generates random grants and writes on three locks. Some writes carry a stale epoch, or one that was never granted. A
@@ -203,5 +235,5 @@ fn random_series(seed: u64) -> Schedule {
         *slot += 1;
         CaseStep::Submit(writer, args(lock, &format!("slot-{slot}"), used_epoch, writer))
     });
-    Schedule::new(format!("seed-{seed}"), "a random series", steps.collect())
+    Schedule::random(seed, steps.collect())
 }

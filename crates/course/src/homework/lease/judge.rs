@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use chrono::DateTime;
 
+use super::reasons::Rule;
 use crate::homework::reason::Violation;
 use crate::homework::schedule::{Arg, CaseStep, Session, learner};
 use crate::homework::sql::{Change, Observation, QueryResult, RowMap, SqlJudge, plain_text, row_in_words};
@@ -110,20 +111,28 @@ impl Model {
             format!("the statement returns one row with the columns `token` and `epoch`, in this order ({state})");
         match answer.rows.as_slice() {
             [] if is_expired => {
-                let rule = if expiry.is_none() { "no row" } else { "expired" };
+                let rule = if expiry.is_none() { Rule::NotInserted } else { Rule::ExpiredNotTaken };
                 Err(Violation::new(rule, granted, "no row"))
             }
             [] => Ok(()),
             [row] => {
                 let epoch = row.get(1).cloned().flatten().and_then(|text| text.parse::<i64>().ok());
                 let (Some(Some(returned)), Some(epoch)) = (row.first(), epoch) else {
-                    return Err(Violation::new("answer", granted, row_in_words(row)));
+                    return Err(Violation::new(Rule::WrongReply, granted, row_in_words(row)));
                 };
                 if is_live {
                     // Distinguish two mistakes: the statement overwrote an unexpired lease, or it changed nothing but
                     // returned a row.
                     let has_written = self.open.contains_key(&by) || !self.changes.is_empty();
-                    let rule = if has_written { "taken" } else { "answer" };
+                    let was_own =
+                        |change: &Change| change.old.as_ref().is_some_and(|row| text(row, "holder") == *holder);
+                    let rule = if own.is_some() || self.changes.iter().any(was_own) {
+                        Rule::TakenAgain
+                    } else if has_written {
+                        Rule::TakenWhileLive
+                    } else {
+                        Rule::WrongReply
+                    };
                     let observed = format!("a row for {holder}: token {returned}, fencing token {epoch}");
                     return Err(Violation::new(
                         rule,
@@ -132,13 +141,17 @@ impl Model {
                     ));
                 }
                 if returned != token {
-                    return Err(Violation::new("answer", granted, format!("the token {returned}, not {token}")));
+                    return Err(Violation::new(
+                        Rule::WrongReply,
+                        granted,
+                        format!("the token {returned}, not {token}"),
+                    ));
                 }
                 // Epochs must increase. A lock's first grant has no earlier epoch, so it may use any number.
                 let newest = self.epochs.get(lock).copied().max(own.map(|grant| grant.epoch));
                 if let Some(newest) = newest.filter(|newest| epoch <= *newest) {
                     let expected = format!("a fencing token above {newest}");
-                    return Err(Violation::new("epoch", expected, format!("fencing token {epoch}")));
+                    return Err(Violation::new(Rule::EpochNotIncreased, expected, format!("fencing token {epoch}")));
                 }
                 let expires_us = (
                     answer.sent_us + lease_ms * 1000 - ROUNDING_US,
@@ -151,7 +164,7 @@ impl Model {
             }
             rows => {
                 let is_other = |change: &Change| change.new.as_ref().is_some_and(|row| text(row, "name") != *lock);
-                let rule = if self.changes.iter().any(is_other) { "other" } else { "answer" };
+                let rule = if self.changes.iter().any(is_other) { Rule::OtherRowChanged } else { Rule::WrongReply };
                 Err(Violation::new(rule, granted, format!("{} rows", rows.len())))
             }
         }
@@ -163,7 +176,7 @@ impl Model {
         let mut unmatched = Vec::new();
         for change in std::mem::take(&mut self.changes) {
             let Some(row) = &change.new else {
-                return Err(Violation::new("other", "rows are never deleted", "a row was deleted"));
+                return Err(Violation::new(Rule::OtherRowChanged, "rows are never deleted", "a row was deleted"));
             };
             let Some((name, expires_us, epoch)) = read(row) else { continue };
             let of = |column: &str| text(row, column);
@@ -177,7 +190,7 @@ impl Model {
             if held != (grant.holder.clone(), grant.epoch) {
                 let expected = format!("holder {}, fencing token {}", grant.holder, grant.epoch);
                 return Err(Violation::new(
-                    "written",
+                    Rule::NotWritten,
                     expected,
                     format!("holder {}, fencing token {}", held.0, held.1),
                 ));
@@ -186,8 +199,9 @@ impl Model {
             if !(earliest..=latest).contains(&expires_us) {
                 let off = if expires_us < earliest { expires_us - earliest } else { expires_us - latest };
                 let expected = "expires_at must be the time of the statement plus the lease duration";
-                let observed = format!("expires_at is {} ms off", off as f64 / 1000.0);
-                return Err(Violation::new("length", expected, observed));
+                let side = if off < 0 { "early" } else { "late" };
+                let observed = format!("expires_at is {} too {side}", film::span(off.unsigned_abs().div_ceil(1000)));
+                return Err(Violation::new(Rule::WrongLength, expected, observed));
             }
             self.rows.insert(name.clone(), expires_us);
             let newest = self.epochs.entry(name).or_insert(epoch);
@@ -199,7 +213,11 @@ impl Model {
         }
         if let Some(row) = unmatched.first().and_then(|change| change.new.as_ref()) {
             let name = text(row, "name");
-            let rule = if self.unconfirmed.iter().any(|grant| grant.lock == name) { "written" } else { "other" };
+            let rule = if self.unconfirmed.iter().any(|grant| grant.lock == name) {
+                Rule::NotWritten
+            } else {
+                Rule::OtherRowChanged
+            };
             let observed = format!("the row of {name} was changed");
             return Err(Violation::new(rule, "a lock's row must change only when the lock is acquired", observed));
         }
@@ -207,7 +225,7 @@ impl Model {
             Some(grant) => {
                 let expected =
                     format!("the row of {} has holder {} and token {}", grant.lock, grant.holder, grant.token);
-                Err(Violation::new("written", expected, "no such change"))
+                Err(Violation::new(Rule::NotWritten, expected, "no such change"))
             }
             None => Ok(()),
         }

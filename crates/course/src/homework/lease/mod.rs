@@ -9,7 +9,7 @@ use domain::ids::Endpoint;
 
 use super::definition::{Exercise, Language};
 use super::schedule::ExerciseSettings;
-use super::sql::{SqlExercise, Tables};
+use super::sql::{FUNCTIONS, SqlExercise, Tables};
 
 pub const EXERCISE: Exercise = Exercise {
     number: 3,
@@ -37,6 +37,7 @@ pub const SQL: SqlExercise = SqlExercise {
         replicas: &["A", "B", "C"],
         endpoint: Endpoint::Postgres,
         lock: "settle",
+        arguments: &["lock", "holder", "token", "lease in ms", "clock"],
     },
     tables: Tables {
         schema: include_str!("schema.sql"),
@@ -45,8 +46,8 @@ pub const SQL: SqlExercise = SqlExercise {
         elapse: "update lease set expires_at = expires_at - $1 * interval '1 ms'",
         keys: &[("lease", "name")],
         rights: "select from `lease`, insert into it, and update its `holder`, `token`, `epoch` and `expires_at`",
+        functions: FUNCTIONS,
     },
     schedules: schedules::schedules,
     judge: || Box::<judge::Model>::default(),
-    reason: reasons::reason,
 };

@@ -1,6 +1,10 @@
 use crate::homework::aim::align_to_tenth;
+use crate::homework::conditions::{
+    Call, Condition, MANY_ROWS, NEAR_LIMIT_MS, UNEVEN_MS, ZONES, ZONES_AT_END_OF_SUMMER, both_before_write, in_zones,
+    look_alike_names, rival_uncommitted,
+};
 use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, learner};
-use crate::homework::sql::{LOOK, LOOK_ALIKE_NAMES, install_look_gate};
+use crate::homework::sql::{LOOK, install_look_gate};
 use crate::homework::trace::noted;
 
 /// The number of randomly generated test cases.
@@ -13,6 +17,10 @@ const LEASE_MS: i64 = 30_000;
 fn args(lock: &str, holder: &str, number: usize, lease_ms: i64, clock_ms: i64) -> Vec<Arg> {
     let token = format!("{:08x}", (number as u64 + 1).wrapping_mul(2_654_435_761) as u32);
     vec![Arg::text(lock), Arg::text(holder), Arg::Text(token), Arg::Int(lease_ms), Arg::Clock(clock_ms)]
+}
+
+fn call(by: Replica, number: usize) -> Call {
+    (by, args("settle", by, number, LEASE_MS, 0))
 }
 
 /// The replica asks for the lock `settle` and waits for the answer.
@@ -51,6 +59,12 @@ pub fn schedules() -> Vec<Schedule> {
             ],
         ),
         Schedule::new(
+            "2-2",
+            "B asks shortly before the lease ends",
+            vec![align_to_tenth(), insert_lease("settle", 7, NEAR_LIMIT_MS), take("B", 1, LEASE_MS)],
+        )
+        .under(Condition::UnevenTimes),
+        Schedule::new(
             "2b",
             "leases of 500, 1500, 90 000 and 1 ms",
             [500, 1500, 90_000, 1]
@@ -58,7 +72,8 @@ pub fn schedules() -> Vec<Schedule> {
                 .enumerate()
                 .map(|(number, ms)| CaseStep::Submit("A", args(&format!("lock-{number}"), "A", number, ms, 0)))
                 .collect(),
-        ),
+        )
+        .under(Condition::UnevenTimes),
         Schedule::new(
             "3",
             "A takes over two expired leases with fencing token 7: one expired 1 s ago, the other 1 ms ago",
@@ -79,17 +94,20 @@ pub fn schedules() -> Vec<Schedule> {
             "5",
             "A holds the lock, and B's clock is ahead by more than the lease",
             vec![take("A", 1, LEASE_MS), CaseStep::Submit("B", args("settle", "B", 2, LEASE_MS, LEASE_MS + 1500))],
-        ),
+        )
+        .under(Condition::WrongClock),
         Schedule::new(
             "6",
             "A's clock is an hour behind",
             vec![CaseStep::Submit("A", args("settle", "A", 1, LEASE_MS, -3_600_000)), take("B", 2, LEASE_MS)],
-        ),
+        )
+        .under(Condition::WrongClock),
         Schedule::new(
             "7",
             "A acquires a lease long after A's transaction began",
             vec![CaseStep::Begin(learner("A")), CaseStep::Wait(150), take("A", 1, 100), CaseStep::Commit(learner("A"))],
-        ),
+        )
+        .under(Condition::OldTransaction),
         Schedule::new(
             "8",
             "the previous lease expires after A's transaction began",
@@ -102,24 +120,18 @@ pub fn schedules() -> Vec<Schedule> {
                 take("A", 1, LEASE_MS),
                 CaseStep::Commit(learner("A")),
             ],
-        ),
-        zones("9", "sessions in three time zones", ["America/New_York", "Asia/Tokyo", "UTC"]),
+        )
+        .under(Condition::OldTransaction),
+        zones("9", "sessions in three time zones", ZONES).under(Condition::TimeZones),
         zones(
             "10",
             "daylight saving time is about to end in A's time zone, and has just ended in B's",
-            ["summer time ends in 20 min", "summer time ends in -20 min", "UTC"],
-        ),
+            ZONES_AT_END_OF_SUMMER,
+        )
+        .under(Condition::EndOfSummerTime),
     ];
     let during_take = |name: &str, title: &str, begin: Option<CaseStep>, end: CaseStep| {
-        let steps = [
-            CaseStep::Begin(learner("A")),
-            take("A", 1, LEASE_MS),
-            send_take("B", 2),
-            CaseStep::Settle(learner("B")),
-            end,
-            CaseStep::Answer(learner("B")),
-            take("C", 3, LEASE_MS),
-        ];
+        let steps = [rival_uncommitted(call("A", 1), call("B", 2), end), vec![take("C", 3, LEASE_MS)]].concat();
         Schedule::new(name, title, begin.into_iter().chain(steps).collect())
     };
     let (commit, rollback) = (CaseStep::Commit(learner("A")), CaseStep::Rollback(learner("A")));
@@ -129,20 +141,24 @@ pub fn schedules() -> Vec<Schedule> {
             "A takes a lock that has no row yet, and B asks for it before A commits",
             None,
             commit.clone(),
-        ),
-        during_take("11-2", "A takes a new lock, B asks for it, and A rolls back", None, rollback.clone()),
+        )
+        .under(Condition::RivalUncommitted),
+        during_take("11-2", "A takes a new lock, B asks for it, and A rolls back", None, rollback.clone())
+            .under(Condition::RivalUncommitted),
         during_take(
             "12-1",
             "A takes over an expired lease, and B asks for it before A commits",
             Some(insert_lease("settle", 7, -1000)),
             commit,
-        ),
+        )
+        .under(Condition::RivalUncommitted),
         during_take(
             "12-2",
             "A takes over an expired lease, B tries to acquire it, and A rolls back",
             Some(insert_lease("settle", 7, -1000)),
             rollback,
-        ),
+        )
+        .under(Condition::RivalUncommitted),
         Schedule::new(
             "13",
             "B waits for A's transaction, and A's lease expires before A commits",
@@ -157,7 +173,8 @@ pub fn schedules() -> Vec<Schedule> {
                 CaseStep::Answer(learner("B")),
                 take("C", 3, LEASE_MS),
             ],
-        ),
+        )
+        .under(Condition::RivalUncommitted),
         Schedule::new(
             "14",
             "two replicas with the same name ask for the lock",
@@ -201,7 +218,8 @@ pub fn schedules() -> Vec<Schedule> {
                 CaseStep::Submit("B", args("dispatch", "B", 2, LEASE_MS, 0)),
                 CaseStep::Submit("B", args("digest", "B", 3, LEASE_MS, 0)),
             ],
-        ),
+        )
+        .under(Condition::OtherLocks),
         Schedule::new(
             "15-2",
             "locks with similar names",
@@ -212,15 +230,17 @@ pub fn schedules() -> Vec<Schedule> {
                 take("A", 1, LEASE_MS),
                 CaseStep::Submit("B", args("s_t%", "B", 2, LEASE_MS, 0)),
             ],
-        ),
+        )
+        .under(Condition::OtherLocks),
         Schedule::new(
             "15-3",
             "A takes several locks whose names differ only a little",
             (1..)
-                .zip(LOOK_ALIKE_NAMES)
+                .zip(&look_alike_names())
                 .map(|(n, name)| CaseStep::Submit("A", args(name, "A", n, LEASE_MS, 0)))
                 .collect(),
-        ),
+        )
+        .under(Condition::LookAlikeNames),
         Schedule::new(
             "16",
             "B reads an expired lease, and A asks for the lock before B updates the row",
@@ -236,21 +256,38 @@ pub fn schedules() -> Vec<Schedule> {
                 CaseStep::Answer(learner("B")),
                 take("C", 3, LEASE_MS),
             ],
-        ),
+        )
+        .under(Condition::RivalAfterRead),
     ]);
+    all.extend(under_shared_conditions());
     all.extend((1..=SEEDS).map(random_series));
     all
+}
+
+fn under_shared_conditions() -> [Schedule; 3] {
+    let both = [vec![insert_lease("settle", 7, -1000)], both_before_write(call("A", 1), call("B", 2))];
+    let uneven = (1..).zip(UNEVEN_MS).flat_map(|(number, ms)| [take("A", number, ms), CaseStep::Elapse(ms + 2)]);
+    let sql = format!(
+        "insert into lease select 'job-' || n, 'Z', 'before', n, now() - interval '1 s' from generate_series(1, {MANY_ROWS}) n"
+    );
+    let many = vec![
+        CaseStep::Sql(noted(&sql, &format!("adds {MANY_ROWS} expired leases"))),
+        CaseStep::Submit("A", args(&format!("job-{MANY_ROWS}"), "A", 1, LEASE_MS, 0)),
+    ];
+    [
+        Schedule::new("16-2", "A and B have both read an expired lease before either writes", both.concat())
+            .under(Condition::BothBeforeWrite),
+        Schedule::new("17", "A takes its own expired lease again, for up to a month", uneven.collect())
+            .under(Condition::UnevenTimes),
+        Schedule::new("18", "two thousand locks", many).under(Condition::ManyRows),
+    ]
 }
 
 /// Builds a test case in which three replicas in different time zones take the lock in turn. In each round, a second
 /// replica asks for the lock while the lease is valid, and again after it has expired.
 fn zones(name: &str, title: &str, zones: [&str; 3]) -> Schedule {
     const REPLICAS: [Replica; 3] = ["A", "B", "C"];
-    let mut steps: Vec<CaseStep> = REPLICAS
-        .into_iter()
-        .zip(zones)
-        .map(|(by, zone)| CaseStep::Set(learner(by), "TimeZone", zone.to_owned()))
-        .collect();
+    let mut steps = in_zones(&zones, Vec::new());
     let mut number = 0;
     let mut take_next = |steps: &mut Vec<CaseStep>, by: Replica| {
         number += 1;
@@ -298,5 +335,5 @@ fn random_series(seed: u64) -> Schedule {
             steps.push(CaseStep::Elapse(random.between(1, 400)));
         }
     }
-    Schedule::new(format!("seed-{seed}"), "a random series", steps)
+    Schedule::random(seed, steps)
 }

@@ -3,7 +3,8 @@ create table lease (
     holder     text not null,
     token      text not null,
     epoch      bigint not null,
-    expires_at timestamptz not null
+    expires_at timestamptz not null,
+    constraint gate_write check (gate.pass())
 );
 -- This policy implements the gate `look`, which pauses a statement after it has read a lease. It applies only in the
 -- one test schedule that enables row-level security.

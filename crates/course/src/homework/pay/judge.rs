@@ -4,6 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::clock_in_key::reads_clock;
+use super::reasons::Rule;
 use crate::homework::reason::{Violation, truncated};
 use crate::homework::schedule::{Arg, CaseStep, Session, learner};
 use crate::homework::sql::{Observation, QueryResult, RowMap, SqlJudge, column, row_in_words};
@@ -23,6 +25,8 @@ pub struct Model {
     changed: BTreeSet<String>,
     /// What the bank did in the latest step.
     payment: Option<String>,
+    /// Whether the sessions are in time zones with different dates.
+    has_other_dates: bool,
 }
 
 #[derive(Default)]
@@ -42,6 +46,7 @@ impl SqlJudge for Model {
         let changes = seen.changes.iter().filter(|change| change.old != change.new);
         self.changed.extend(changes.filter_map(|change| change.new.as_ref()).map(invoice_of));
         match (step, &seen.answer) {
+            (CaseStep::Set(..), _) => self.has_other_dates = true,
             (CaseStep::Begin(by), _) => _ = self.transactions.entry(*by).or_default(),
             (CaseStep::Commit(by), _) => self.committed.extend(self.transactions.remove(by).unwrap_or_default()),
             (CaseStep::Rollback(by), _) => _ = self.transactions.remove(by),
@@ -76,24 +81,24 @@ impl Model {
             return answer
                 .rows
                 .first()
-                .map_or(Ok(()), |row| Err(Violation::new("not open", expected, row_in_words(row))));
+                .map_or(Ok(()), |row| Err(Violation::new(Rule::NotOpen, expected, row_in_words(row))));
         };
         let expected = format!("one row for {invoice}: a key, and {cents}");
         let key = match answer.rows.as_slice() {
             [] if may_skip => return Ok(()),
-            [] => return Err(Violation::new("skipped", expected, "no row")),
+            [] => return Err(Violation::new(Rule::NotPaid, expected, "no row")),
             [row] => match row.as_slice() {
                 [Some(key), Some(amount)] if !key.is_empty() && amount == cents => truncated(key),
-                _ => return Err(Violation::new("answer", expected, row_in_words(row))),
+                _ => return Err(Violation::new(Rule::WrongReply, expected, row_in_words(row))),
             },
-            rows => return Err(Violation::new("answer", expected, format!("{} rows", rows.len()))),
+            rows => return Err(Violation::new(Rule::WrongReply, expected, format!("{} rows", rows.len()))),
         };
-        self.pay(&invoice, key)?;
+        self.pay(&invoice, key, &answer.tree)?;
         self.transactions.get_mut(&by).unwrap_or(&mut self.committed).insert(invoice);
         Ok(())
     }
 
-    fn pay(&mut self, invoice: &str, key: String) -> Result<(), Violation> {
+    fn pay(&mut self, invoice: &str, key: String, tree: &str) -> Result<(), Violation> {
         self.payment = Some(if self.bank.values().any(|used| *used == key) {
             format!("The bank has seen the key {key}, and ignores the payment.")
         } else {
@@ -103,12 +108,19 @@ impl Model {
         let expected = format!("the bank pays {invoice} once");
         if let Some(first) = self.bank.get(invoice).filter(|first| **first != key) {
             let observed = format!("the bank paid the invoice twice: with the key `{first}`, and with the key `{key}`");
-            return Err(Violation::new("new key", expected, observed));
+            let rule = if reads_clock(tree) { Rule::ClockInKey } else { Rule::NewKey };
+            return Err(Violation::new(rule, expected, observed));
+        }
+        // Another date is as far as the sandbox can move time. A key that changes less often shows only in the tree.
+        if self.has_other_dates && self.bank.contains_key(invoice) && reads_clock(tree) {
+            let observed =
+                format!("the key `{key}` stayed the same this time, but Postgres computes it from the clock");
+            return Err(Violation::new(Rule::ClockInKey, "a key that is the same whenever the retry comes", observed));
         }
         if let Some((other, _)) = self.bank.iter().find(|(other, used)| *other != invoice && **used == key) {
             let observed =
                 format!("the bank ignored the payment, because the key `{key}` was already used for {other}");
-            return Err(Violation::new("shared key", expected, observed));
+            return Err(Violation::new(Rule::SharedKey, expected, observed));
         }
         self.bank.insert(invoice.to_owned(), key);
         Ok(())
@@ -118,10 +130,12 @@ impl Model {
     fn check_changes(&mut self) -> Result<(), Violation> {
         let (committed, changed) = (std::mem::take(&mut self.committed), std::mem::take(&mut self.changed));
         if let Some(invoice) = committed.difference(&changed).next() {
-            return Err(Violation::new("written", format!("{invoice} is marked as paid"), "it is still open"));
+            return Err(Violation::new(Rule::NotWritten, format!("{invoice} is marked as paid"), "it is still open"));
         }
         match changed.difference(&committed).next() {
-            Some(invoice) => Err(Violation::new("written", format!("{invoice} is not changed"), "`paid` was changed")),
+            Some(invoice) => {
+                Err(Violation::new(Rule::NotWritten, format!("{invoice} is not changed"), "`paid` was changed"))
+            }
             None => Ok(()),
         }
     }

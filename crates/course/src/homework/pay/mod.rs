@@ -1,12 +1,14 @@
 //! The exercise about idempotency keys: an invoice must be paid only once, even if its transaction is retried.
 
+mod clock_in_key;
 mod judge;
+mod query_tree;
+mod reasons;
 mod schedules;
 
 use domain::ids::Endpoint;
 
 use super::definition::{Exercise, Language};
-use super::reason::{BrokenRule, Reason};
 use super::schedule::ExerciseSettings;
 use super::sql::{SqlExercise, Tables};
 
@@ -36,53 +38,18 @@ pub const SQL: SqlExercise = SqlExercise {
         replicas: &["A", "B"],
         endpoint: Endpoint::Postgres,
         lock: "invoice",
+        arguments: &["customer", "number", "token"],
     },
     tables: Tables {
         schema: include_str!("schema.sql"),
-        clear: "truncate invoice, audit.change restart identity",
+        clear: "truncate invoice, audit.change, gate.closed restart identity",
         read: "select to_jsonb(invoice)::text from invoice order by id",
         elapse: "", // Nothing in this table expires.
         keys: &[("invoice", "id")],
         rights: "select from `invoice`, and update its `paid`",
+        functions: "every function except those that wait, lock, notify, change settings, run SQL, or access files or \
+                    other sessions",
     },
     schedules: schedules::schedules,
     judge: || Box::<judge::Model>::default(),
-    reason,
 };
-
-fn reason(broken: &BrokenRule) -> Reason {
-    match (broken.kind(), broken.rule) {
-        ("4", "new key") => (
-            "key changes with the row",
-            "The invoice was imported again after the crash, with a new id and amount. Your key changed with the \
-             row, so the bank paid the same invoice twice.",
-        ),
-        (_, "new key") => (
-            "paid twice",
-            "The bank had paid before the crash, and the rollback did not undo that. The next attempt used another \
-             key, so the bank paid again.",
-        ),
-        (_, "shared key") => (
-            "two invoices, one key",
-            "Two different invoices got the same key. The bank treated the second invoice as a retry, and never paid \
-             it.",
-        ),
-        ("7", "not open") => (
-            "checked before it waited",
-            "A paid the invoice while B's statement waited for the row, and then B paid it again. Check `paid` in the \
-             update itself, or in a select that locks the row.",
-        ),
-        (_, "not open") => (
-            "paid without an open invoice",
-            "Your statement returned an invoice that is already paid or does not exist. Check `paid`: the bank forgets \
-             idempotency keys after a day, so the key alone does not prevent a second payment.",
-        ),
-        (_, "skipped") => {
-            ("not paid", "The invoice is open and no other replica is paying it, but your statement returned no row.")
-        }
-        (_, "written") => {
-            ("not written", "Your statement must mark the invoice that it returns as paid, and no other invoice.")
-        }
-        _ => ("answer", "Return one row with two columns: a key that is not empty, and the invoice's amount in cents."),
-    }
-}

@@ -1,11 +1,14 @@
 //! The test cases of the exercise `pay`. The bank pays as soon as the learner's statement returns a row. A rollback
 //! after the payment simulates a crash.
 
+use crate::homework::conditions::{
+    Condition, LOOK_ALIKE_NUMBERS, MANY_ROWS, ZONES_WITH_OTHER_DATES, both_before_write, in_zones, look_alike_names,
+};
 use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, learner};
 use crate::homework::trace::noted;
 
 /// An invoice's customer and number.
-type Invoice = (&'static str, i64);
+type Invoice<'a> = (&'a str, i64);
 
 const INVOICE: Invoice = ("acme", 7);
 const RANDOM_SCHEDULES: u64 = 10;
@@ -61,24 +64,52 @@ fn pay_all(invoices: &[Invoice]) -> Steps {
 pub(super) fn schedules() -> Vec<Schedule> {
     let crashed = || Steps::with(&[INVOICE]).crash("A", INVOICE);
     let import = CaseStep::Sql(noted("update invoice set id = default, cents = 1250", "imports the invoice again"));
+    let case = |name: &str, title: &str, steps: Steps| Schedule::new(name, title, steps.0);
+    let next_day = Steps(in_zones(&ZONES_WITH_OTHER_DATES, crashed().pay("B", INVOICE).0));
+    let mut both = Steps::with(&[INVOICE]);
+    both.0.extend(both_before_write(("A", both.args("A", INVOICE)), ("B", both.args("B", INVOICE))));
+    let names = look_alike_names();
+    let names: Vec<Invoice> = names.iter().map(|name| (name.as_str(), 7)).collect();
+    let numbers: Vec<Invoice> = LOOK_ALIKE_NUMBERS.as_flattened().iter().map(|number| ("acme", *number)).collect();
     let fixed = [
-        ("1", "A pays and commits", pay_all(&[INVOICE])),
-        ("2", "B tries to pay an invoice that is already paid", pay_all(&[INVOICE]).pay("B", INVOICE)),
-        ("2-2", "A tries to pay an invoice that does not exist", Steps::default().pay("A", INVOICE)),
-        ("3", "A pays and crashes, so its transaction rolls back; B tries again", crashed().pay("B", INVOICE)),
-        ("4", "the invoice is imported again after A's crash", crashed().then(import).pay("B", INVOICE)),
-        (
+        case("1", "A pays and commits", pay_all(&[INVOICE])),
+        case("2", "B tries to pay an invoice that is already paid", pay_all(&[INVOICE]).pay("B", INVOICE)),
+        case("2-2", "A tries to pay an invoice that does not exist", Steps::default().pay("A", INVOICE)),
+        case("3", "A pays and crashes, so its transaction rolls back; B tries again", crashed().pay("B", INVOICE)),
+        case("3-2", "A pays and crashes, and B tries again where it is already tomorrow", next_day)
+            .under(Condition::TimeZones),
+        case("4", "the invoice is imported again after A's crash", crashed().then(import).pay("B", INVOICE))
+            .under(Condition::RowRewritten),
+        case(
             "5",
             "different invoices share a customer or an invoice number",
             pay_all(&[INVOICE, ("acme", 8), ("zeta", 7)]),
         ),
-        ("6", "A pays invoices of customers whose names end with digits", pay_all(&[("shop1", 12), ("shop11", 2)])),
-        ("6-2", "A pays invoices of customers whose names begin with digits", pay_all(&[("24shop", 1), ("4shop", 12)])),
-        ("7", "A and B pay at the same time, and A commits", race(CaseStep::Commit(learner("A")))),
-        ("7-2", "A and B pay at the same time, and A crashes", race(CaseStep::Rollback(learner("A")))),
+        case("5-2", "A pays such invoices in the opposite order", pay_all(&[("zeta", 7), ("acme", 8), INVOICE])),
+        case("6", "A pays invoices of customers whose names end with digits", pay_all(&[("shop1", 12), ("shop11", 2)])),
+        case(
+            "6-2",
+            "A pays invoices of customers whose names begin with digits",
+            pay_all(&[("24shop", 1), ("4shop", 12)]),
+        ),
+        case("7", "A and B pay at the same time, and A commits", race(CaseStep::Commit(learner("A"))))
+            .under(Condition::RivalUncommitted),
+        case("7-2", "A and B pay at the same time, and A crashes", race(CaseStep::Rollback(learner("A"))))
+            .under(Condition::RivalUncommitted),
+        case("7-3", "A and B have both read the invoice before either writes", both).under(Condition::BothBeforeWrite),
+        case("8", "customers whose names differ only a little", pay_all(&names)).under(Condition::LookAlikeNames),
+        case("8-2", "invoice numbers that differ only at one end", pay_all(&numbers)).under(Condition::LookAlikeNames),
+        case("9", "two thousand invoices, with very large amounts", many_invoices()).under(Condition::ManyRows),
     ];
-    let fixed = fixed.into_iter().map(|(name, title, steps)| Schedule::new(name, title, steps.0));
-    fixed.chain((1..=RANDOM_SCHEDULES).map(random_series)).collect()
+    fixed.into_iter().chain((1..=RANDOM_SCHEDULES).map(random_series)).collect()
+}
+
+fn many_invoices() -> Steps {
+    let sql = format!(
+        "insert into invoice select n, 'acme', n, 5000000000 + n, false from generate_series(1, {MANY_ROWS}) n"
+    );
+    let insert = CaseStep::Sql(noted(&sql, &format!("adds {MANY_ROWS} invoices of “acme”")));
+    Steps::default().then(insert).pay("A", ("acme", MANY_ROWS))
 }
 
 fn random_series(seed: u64) -> Schedule {
@@ -88,5 +119,5 @@ fn random_series(seed: u64) -> Schedule {
         let (by, invoice) = (random.choose(&["A", "B"]), random.choose(&INVOICES));
         if random.percent(50) { steps.crash(by, invoice) } else { steps.pay(by, invoice) }
     });
-    Schedule::new(format!("seed-{seed}"), "a random series", steps.0)
+    Schedule::random(seed, steps.0)
 }

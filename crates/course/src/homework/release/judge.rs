@@ -1,6 +1,7 @@
 //! Judges submissions to exercise `release`. The model knows all keys with their tokens and expiries. A release must
 //! delete its own key and change nothing else.
 
+use super::reasons::Rule;
 use crate::homework::lua::{Keys, LuaJudge, Observation, Response, reply_in_words};
 use crate::homework::reason::Violation;
 use crate::homework::schedule::{Arg, CaseStep, escape};
@@ -46,7 +47,11 @@ impl Model {
         if is_own && !seen.keys.contains_key(key) {
             if seen.has_expired {
                 let observed = "the script set a short expiry on the key instead of deleting it";
-                return Err(Violation::new("not freed", "the script deletes the lock's key and returns 1", observed));
+                return Err(Violation::new(
+                    Rule::NotFreed,
+                    "the script deletes the lock's key and returns 1",
+                    observed,
+                ));
             }
             self.keys.remove(key);
             *freed = true;
@@ -59,7 +64,7 @@ impl Model {
         }
         if self.keys.get(&key).is_some_and(|(value, _)| *value == token) {
             return Err(Violation::new(
-                "not freed",
+                Rule::NotFreed,
                 "the script deletes the lock's key and returns 1",
                 self.describe(seen, &key),
             ));
@@ -67,7 +72,12 @@ impl Model {
         let expected = i64::from(freed);
         match &seen.answer {
             Some(Response::Int(answer)) if *answer == expected => Ok(()),
-            answer => Err(Violation::new("answer", format!("the integer {expected}"), reply_in_words(answer.as_ref()))),
+            Some(Response::Int(1)) => Err(Violation::new(Rule::FalseSuccess, "the integer 0", "the integer 1")),
+            answer => Err(Violation::new(
+                Rule::WrongReply,
+                format!("the integer {expected}"),
+                reply_in_words(answer.as_ref()),
+            )),
         }
     }
 
@@ -81,28 +91,30 @@ impl Model {
                 // The key has expired, so the script must have shortened its lease. Reading the key before it expired
                 // would have reported a `lease` violation. Report the same one here, so that the result does not depend
                 // on timing.
-                None if seen.has_expired => return Err(Violation::new("lease", unchanged, "the key expired")),
-                None => return Err(Violation::new("freed", unchanged, observed())),
+                None if seen.has_expired => {
+                    return Err(Violation::new(Rule::ChangedOtherLease, unchanged, "the key expired"));
+                }
+                None => return Err(Violation::new(Rule::FreedOther, unchanged, observed())),
                 Some((now, _)) if now != value && is_own => {
                     return Err(Violation::new(
-                        "not freed",
+                        Rule::NotFreed,
                         "the script deletes the lock's key and returns 1",
                         observed(),
                     ));
                 }
-                Some((now, _)) if now != value => return Err(Violation::new("freed", unchanged, observed())),
+                Some((now, _)) if now != value => return Err(Violation::new(Rule::FreedOther, unchanged, observed())),
                 // A release may shorten its own lease, but not extend it. If the replica crashed after extending the
                 // lease, the other replicas would wait longer for the lock.
                 Some((_, now)) if is_own && lasts_longer(*now, *expires) => {
                     let observed =
                         now.map_or("the key never expires".to_owned(), |_| "the key expires later".to_owned());
-                    return Err(Violation::new("extended", "A's lease does not become longer", observed));
+                    return Err(Violation::new(Rule::Extended, "A's lease does not become longer", observed));
                 }
                 Some((_, now)) if now != expires && !is_own => {
                     let at =
                         |at: &Option<i64>| at.map_or("never".to_owned(), |at| format!("in {} ms", at - seen.ended_ms));
                     let expected = format!("{} still expires {}", escape(name), at(expires));
-                    return Err(Violation::new("lease", expected, format!("it expires {}", at(now))));
+                    return Err(Violation::new(Rule::ChangedOtherLease, expected, format!("it expires {}", at(now))));
                 }
                 Some(_) => {}
             }
@@ -110,7 +122,7 @@ impl Model {
         match seen.keys.keys().find(|name| !self.keys.contains_key(*name)) {
             Some(name) => {
                 let expected = format!("no key {}", escape(name));
-                Err(Violation::new("made", expected, self.describe(seen, name)))
+                Err(Violation::new(Rule::CreatedKey, expected, self.describe(seen, name)))
             }
             None => Ok(()),
         }

@@ -36,9 +36,9 @@ pub const LUA: LuaExercise = LuaExercise {
         replicas: &["A", "B", "C"],
         endpoint: Endpoint::Redis(1),
         lock: "settle",
+        arguments: &["key", "token"],
     },
     allows_several_scripts: true,
     schedules: schedules::schedules,
     judge: || Box::<judge::Model>::default(),
-    reason: reasons::reason,
 };

@@ -1,3 +1,4 @@
+use crate::homework::conditions::{Condition, NEAR_LIMIT_MS};
 use crate::homework::lua::{self, look_alike_tokens, token_of_all_marks};
 use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, learner};
 
@@ -60,17 +61,20 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
     ];
     for step in 2..=scripts {
         let gate = ["", "", "release-2", "release-3", "release-4"].get(step).copied().unwrap_or("release-2");
-        all.push(Schedule::new(
-            format!("5-{step}"),
-            format!("A's lease expires and B acquires the lock before A runs script {step} of its release"),
-            vec![
-                acquire("A", KEY, A, Some(LEASE_MS)),
-                CaseStep::Send("A", args(KEY, A), Some(gate)),
-                CaseStep::Elapse(LEASE_MS as i64 + 1),
-                acquire("B", KEY, B, Some(UNUSUAL_LEASE_MS)),
-                CaseStep::Answer(learner("A")),
-            ],
-        ));
+        all.push(
+            Schedule::new(
+                format!("5-{step}"),
+                format!("A's lease expires and B acquires the lock before A runs script {step} of its release"),
+                vec![
+                    acquire("A", KEY, A, Some(LEASE_MS)),
+                    CaseStep::Send("A", args(KEY, A), Some(gate)),
+                    CaseStep::Elapse(LEASE_MS as i64 + 1),
+                    acquire("B", KEY, B, Some(UNUSUAL_LEASE_MS)),
+                    CaseStep::Answer(learner("A")),
+                ],
+            )
+            .under(Condition::RivalAfterRead),
+        );
     }
     let both = |name: &str, title: &str, a: &[u8], b: &[u8]| {
         Schedule::new(
@@ -78,6 +82,7 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
             title,
             [late_release(a, b), vec![CaseStep::Elapse(LEASE_MS as i64 * 2)], late_release(b, a)].concat(),
         )
+        .under(Condition::LookAlikeTokens)
     };
     all.extend([
         both("6", "one token is a prefix of the other", b"7f3a", b"7f3a9c"),
@@ -94,7 +99,8 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
                 acquire("B", "lock:settle", B, Some(UNUSUAL_LEASE_MS)),
                 release("A", "lock:dispatch", A),
             ],
-        ),
+        )
+        .under(Condition::OtherLocks),
         Schedule::new(
             "10-2",
             "A holds two locks with the same token",
@@ -104,7 +110,8 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
                 release("A", "lock:dispatch", A),
                 release("A", "lock:dispatch", A),
             ],
-        ),
+        )
+        .under(Condition::OtherLocks),
         both("11", "tokens that look like patterns", b"a.c", b"abc"),
     ]);
     for (number, token) in [&b"a-1.c%w*[x]"[..], b"\0\xff", b" ", b"0"].into_iter().enumerate() {
@@ -116,12 +123,14 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
         all.push(Schedule::new(format!("11-{}", number + 1), "a token of any bytes", steps.concat()));
     }
     all.extend([
-        both("12", "a replica releases the lock with the token of its earlier grant", b"replica-A:1", b"replica-A:2"),
+        both("12", "a replica releases the lock with the token of its earlier grant", b"replica-A:1", b"replica-A:2")
+            .under(Condition::SameReplica),
         Schedule::new(
             "12-2",
             "a lock without expiry",
             vec![acquire("A", KEY, A, None), release("B", KEY, B), release("A", KEY, A)],
-        ),
+        )
+        .under(Condition::NoExpiry),
         both("13", "tokens that differ in a trailing line break", b"7f3a", b"7f3a\n"),
         both("13-2", "tokens that differ in a leading space", b"7f3a", b" 7f3a"),
         both("13-3", "two tokens differ only by a space in the middle", b"7f 3a", b"7f3a"),
@@ -132,7 +141,7 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
     for (number, tokens) in (1..).zip(look_alike_tokens()) {
         let mut steps = vec![acquire("B", KEY, tokens.held.as_bytes(), Some(UNUSUAL_LEASE_MS))];
         steps.extend(tokens.others.iter().map(|token| release("A", KEY, token.as_bytes())));
-        all.push(Schedule::new(format!("16-{number}"), tokens.title, steps));
+        all.push(Schedule::new(format!("16-{number}"), tokens.title, steps).under(Condition::LookAlikeTokens));
     }
     let marks = token_of_all_marks().into_bytes();
     all.extend([
@@ -142,6 +151,11 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
             vec![acquire("A", KEY, &marks, Some(LEASE_MS)), release("A", KEY, &marks)],
         ),
         Schedule::new(
+            "16-6",
+            "tokens that look like a missing key",
+            lua::TOKENS_LIKE_NO_KEY.map(|token| release("A", KEY, token.as_bytes())).into(),
+        ),
+        Schedule::new(
             "17",
             "A holds two locks whose keys differ only in case",
             vec![
@@ -149,8 +163,23 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
                 acquire("A", "lock:Settle", A, Some(LEASE_MS)),
                 release("A", "lock:Settle", A),
             ],
-        ),
+        )
+        .under(Condition::OtherLocks),
     ]);
+    let keys = lua::look_alike_keys();
+    let takes = keys.iter().map(|key| acquire("A", key, A, Some(LEASE_MS)));
+    let steps = takes.chain(keys.iter().map(|key| release("A", key, A))).collect();
+    all.push(
+        Schedule::new("17-2", "A holds several locks whose keys differ only a little", steps)
+            .under(Condition::LookAlikeNames),
+    );
+    let steps = vec![
+        acquire("A", KEY, A, Some(LEASE_MS)),
+        CaseStep::Elapse(LEASE_MS as i64 - NEAR_LIMIT_MS),
+        release("B", KEY, B),
+        release("A", KEY, A),
+    ];
+    all.push(Schedule::new("18", "B and A release shortly before A's lease ends", steps).under(Condition::UnevenTimes));
     all.extend((1..=SEEDS).map(random_series));
     all
 }
@@ -171,5 +200,5 @@ fn random_series(seed: u64) -> Schedule {
         }
     });
     let steps = steps.collect();
-    Schedule::new(format!("seed-{seed}"), "a random series", steps)
+    Schedule::random(seed, steps)
 }

@@ -1,5 +1,6 @@
-//! The test cases of the exercise `renew`. Leases last whole minutes, so no key expires by itself during a test.
+//! The test cases of the exercise `renew`.
 
+use crate::homework::conditions::{Condition, NEAR_LIMIT_MS, UNEVEN_MS};
 use crate::homework::lua;
 use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule};
 
@@ -33,7 +34,8 @@ pub(super) fn schedules(_scripts: usize) -> Vec<Schedule> {
             "2",
             "the reply is late, so A sends its request again",
             vec![a_acquires(), elapse(2), a_renews(), elapse(1), a_renews()],
-        ),
+        )
+        .under(Condition::Repeated),
         Schedule::new(
             "3",
             "A's request arrives after B got the lock",
@@ -63,7 +65,7 @@ pub(super) fn schedules(_scripts: usize) -> Vec<Schedule> {
     for (number, tokens) in (1..).zip(lua::look_alike_tokens()) {
         let mut steps = vec![acquire("B", KEY, &tokens.held, 2)];
         steps.extend(tokens.others.iter().map(|token| renew("A", KEY, token, 4, 0)));
-        all.push(Schedule::new(format!("8-{number}"), tokens.title, steps));
+        all.push(Schedule::new(format!("8-{number}"), tokens.title, steps).under(Condition::LookAlikeTokens));
     }
     let marks = lua::token_of_all_marks();
     all.extend([
@@ -73,6 +75,11 @@ pub(super) fn schedules(_scripts: usize) -> Vec<Schedule> {
             vec![acquire("A", KEY, &marks, 2), renew("A", KEY, &marks, 4, 0)],
         ),
         Schedule::new(
+            "8-6",
+            "tokens that look like a missing key",
+            lua::TOKENS_LIKE_NO_KEY.map(|token| renew("A", KEY, token, 4, 0)).into(),
+        ),
+        Schedule::new(
             "9",
             "A holds two locks whose keys differ only in case",
             vec![
@@ -80,10 +87,40 @@ pub(super) fn schedules(_scripts: usize) -> Vec<Schedule> {
                 acquire("A", "lock:Settle", "A:1", 2),
                 renew("A", "lock:Settle", "A:1", 4, 0),
             ],
-        ),
+        )
+        .under(Condition::LookAlikeNames),
     ]);
+    let keys = lua::look_alike_keys();
+    let takes = keys.iter().map(|key| acquire("A", key, "A:1", 2));
+    let steps = takes.chain(keys.iter().map(|key| renew("A", key, "A:1", 4, 0))).collect();
+    all.push(
+        Schedule::new("9-2", "A holds several locks whose keys differ only a little", steps)
+            .under(Condition::LookAlikeNames),
+    );
+    all.extend(uneven());
     all.extend((1..=RANDOM_SCHEDULES).map(random_series));
     all
+}
+
+fn uneven() -> impl Iterator<Item = Schedule> {
+    /// A replica whose clock counts from 1970.
+    const SENT_MS: i64 = 1_790_000_000_123;
+    let from_little = UNEVEN_MS.map(|lease_ms| (9_000, lease_ms));
+    let close = [
+        (62_000 - NEAR_LIMIT_MS, 62_000),
+        (61_050 + NEAR_LIMIT_MS, 61_050),
+        (NEAR_LIMIT_MS, 900),
+        (61_990, 62_000),
+        (62_000 - NEAR_LIMIT_MS, 61_050),
+    ];
+    (1..).zip(from_little.into_iter().chain(close)).map(|(number, (left_ms, lease_ms))| {
+        let steps = vec![
+            lua::acquire(Some("A"), KEY, b"A:1", Some(left_ms.unsigned_abs())),
+            CaseStep::Submit("A", vec![Arg::text(KEY), Arg::text("A:1"), Arg::Int(lease_ms), Arg::Int(SENT_MS)]),
+        ];
+        let title = format!("A has {left_ms} ms left, and asks for {lease_ms} ms");
+        Schedule::new(format!("10-{number}"), title, steps).under(Condition::UnevenTimes)
+    })
 }
 
 /// Generates random renewals. Each lease ends in a different minute, so that millisecond timing cannot change the
@@ -103,5 +140,5 @@ fn random_series(seed: u64) -> Schedule {
             _ => renew(by, key, token, minutes + step, random.between(0, now_min)),
         }
     });
-    Schedule::new(format!("seed-{seed}"), "a random series", steps.collect())
+    Schedule::random(seed, steps.collect())
 }

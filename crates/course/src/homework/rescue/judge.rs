@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::DateTime;
 
+use super::reasons::Rule;
 use crate::homework::reason::Violation;
 use crate::homework::schedule::{Arg, CaseStep, Session, learner};
 use crate::homework::sql::{Observation, QueryResult, RowMap, SqlJudge, column, row_in_words};
@@ -48,7 +49,7 @@ impl SqlJudge for Model {
             }
             (CaseStep::Settle(by), _) if seen.is_blocked => {
                 let observed = format!("{} waits for a row that another transaction has locked", by.replica);
-                return Err(Violation::new("waited", "a reply without waiting", observed));
+                return Err(Violation::new(Rule::Waited, "a reply without waiting", observed));
             }
             _ => {}
         }
@@ -59,13 +60,13 @@ impl SqlJudge for Model {
 impl Model {
     fn check_reply(&mut self, by: Session, args: &[Arg], answer: &QueryResult) -> Result<(), Violation> {
         let [Arg::Int(limit_ms), _] = args else { return Ok(()) };
-        let is_locked = |id: &String| self.locked.values().any(|ids| ids.contains(id));
+        let is_locked = |id: &String| self.rescued.contains(id) || self.locked.values().any(|ids| ids.contains(id));
         let mut returned = BTreeSet::new();
         for row in &answer.rows {
             let id = row.first().cloned().flatten().filter(|id| self.slots.contains_key(id) && !is_locked(id));
             if !id.is_some_and(|id| returned.insert(id)) {
                 return Err(Violation::new(
-                    "answer",
+                    Rule::WrongReply,
                     "the statement returns the id of each tick that it freed, one row per tick",
                     row_in_words(row),
                 ));
@@ -73,17 +74,20 @@ impl Model {
         }
         for (id, slot) in self.slots.iter().filter(|(id, _)| !is_locked(id)) {
             let heartbeat = DateTime::parse_from_rfc3339(&column(slot, "heartbeat_at"));
-            let silent_ms = heartbeat.map_or(0, |at| answer.answered_us / 1000 - at.timestamp_millis());
-            let silence = format!(
-                "the tick's last heartbeat is {} s old, and the limit is {} s",
-                silent_ms / 1000,
-                limit_ms / 1000
-            );
+            let silent_at = |now_us: i64| heartbeat.map_or(0, |at| now_us / 1000 - at.timestamp_millis());
+            let silent_ms = silent_at(answer.answered_us);
+            // A claim that died while the statement ran may be rescued or left.
+            let is_dead = if returned.contains(id) {
+                silent_ms + 1 >= *limit_ms
+            } else {
+                silent_at(answer.sent_us) - 1 > *limit_ms
+            };
+            let silence = format!("the tick's last heartbeat is {silent_ms} ms old, and the limit is {limit_ms} ms");
             let state = column(slot, "state");
-            let (rule, expected, observed) = match (returned.contains(id), state == "claimed", silent_ms > *limit_ms) {
-                (true, false, _) => ("unclaimed", format!("is left alone: it is {state}"), "was rescued"),
-                (true, true, false) => ("alive", format!("stays claimed: {silence}"), "was rescued"),
-                (false, true, true) => ("missed", format!("is rescued: {silence}"), "was not returned"),
+            let (rule, expected, observed) = match (returned.contains(id), state == "claimed", is_dead) {
+                (true, false, _) => (Rule::RescuedUnclaimed, format!("is left alone: it is {state}"), "was rescued"),
+                (true, true, false) => (Rule::RescuedLive, format!("stays claimed: {silence}"), "was rescued"),
+                (false, true, true) => (Rule::DeadLeft, format!("is rescued: {silence}"), "was not returned"),
                 _ => continue,
             };
             return Err(Violation::new(rule, format!("tick {id} {expected}"), format!("tick {id} {observed}")));
@@ -99,11 +103,13 @@ impl Model {
             let expected = format!("tick {id}: state due, claimed_by null, token null");
             let observed = self.slots.get(&id).map(describe).unwrap_or_default();
             if observed != expected {
-                return Err(Violation::new("written", expected, observed));
+                return Err(Violation::new(Rule::NotWritten, expected, observed));
             }
         }
         match self.changed.first_key_value() {
-            Some((id, row)) => Err(Violation::new("written", format!("tick {id} is not changed"), describe(row))),
+            Some((id, row)) => {
+                Err(Violation::new(Rule::NotWritten, format!("tick {id} is not changed"), describe(row)))
+            }
             None => Ok(()),
         }
     }

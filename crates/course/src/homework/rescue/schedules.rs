@@ -1,8 +1,11 @@
-//! The test cases of the exercise `rescue`. The age of every heartbeat differs from the timeout by at least a minute.
-//! So no claim expires merely because real time passes during a test.
+//! The test cases of the exercise `rescue`.
 
+use crate::homework::aim::align_to_tenth;
+use crate::homework::conditions::{
+    Condition, LOOK_ALIKE_NUMBERS, MANY_ROWS, NEAR_LIMIT_MS, UNEVEN_MS, ZONES, ZONES_AT_END_OF_SUMMER,
+    both_before_write, in_zones, rival_after_read,
+};
 use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, grader, learner};
-use crate::homework::sql::{LOOK, install_look_gate};
 use crate::homework::trace::noted;
 
 const MINUTE_MS: i64 = 60_000;
@@ -55,48 +58,96 @@ pub(super) fn schedules() -> Vec<Schedule> {
         rescue_without_waiting("C"),
         vec![CaseStep::Commit(learner("A"))],
     ];
+    let call = |by| (by, args(LIMIT_MIN, 0));
     let after_read = |sql, note| {
-        vec![
-            dead(1),
-            install_look_gate("slot"),
-            CaseStep::Send("A", args(LIMIT_MIN, 0), Some(LOOK)),
-            CaseStep::Sql(noted(sql, note)),
-            CaseStep::Pass("A"),
-            CaseStep::Answer(learner("A")),
-        ]
+        [vec![dead(1)], rival_after_read("slot", call("A"), vec![CaseStep::Sql(noted(sql, note))])].concat()
     };
+    let rescue_in = |zones: &[&str]| {
+        in_zones(zones, vec![dead(1), alive(2), rescue(), dead(3), CaseStep::Submit("B", args(LIMIT_MIN, 0))])
+    };
+    let large_ids = LOOK_ALIKE_NUMBERS.into_iter().flat_map(|[first, second]| [dead(first), alive(second)]);
     let mut all = vec![
         Schedule::new("1", "a worker has died", vec![dead(1), rescue()]),
         Schedule::new("2", "a worker is slow, but sends heartbeats", vec![alive(1), rescue()]),
         Schedule::new("3", "a tick was finished long ago", vec![slot(1, "done", 31), rescue()]),
         Schedule::new("4", "several dead claims, rescued twice", vec![dead(1), alive(2), dead(3), rescue(), rescue()]),
-        Schedule::new("5", "the replica that runs your statement has a clock that is 10 minutes ahead", with_clock(10)),
+        Schedule::new("5", "the replica that runs your statement has a clock that is 10 minutes ahead", with_clock(10))
+            .under(Condition::WrongClock),
         Schedule::new(
             "5-2",
             "the replica that runs your statement has a clock that is 10 minutes behind",
             with_clock(-10),
-        ),
-        Schedule::new("6", "a heartbeat is not committed yet", open_heartbeat(CaseStep::Commit(worker))),
-        Schedule::new("6-2", "a worker dies during a heartbeat", open_heartbeat(CaseStep::Rollback(worker))),
-        Schedule::new("7", "two replicas rescue abandoned ticks at the same time", two_rescuers.concat()),
+        )
+        .under(Condition::WrongClock),
+        Schedule::new("6", "a heartbeat is not committed yet", open_heartbeat(CaseStep::Commit(worker)))
+            .under(Condition::RivalUncommitted),
+        Schedule::new("6-2", "a worker dies during a heartbeat", open_heartbeat(CaseStep::Rollback(worker)))
+            .under(Condition::RivalUncommitted),
+        Schedule::new("7", "two replicas rescue abandoned ticks at the same time", two_rescuers.concat())
+            .under(Condition::RivalUncommitted),
+        Schedule::new(
+            "7-2",
+            "two replicas have both picked the dead claim before either writes",
+            [vec![dead(1)], both_before_write(call("A"), call("C"))].concat(),
+        )
+        .under(Condition::BothBeforeWrite),
         Schedule::new(
             "8",
             "a heartbeat arrives while your statement runs",
             after_read(HEARTBEAT, "sends a heartbeat for tick 1"),
-        ),
+        )
+        .under(Condition::RivalAfterRead),
         Schedule::new(
             "8-2",
             "the worker finishes while your statement runs",
             after_read(FINISH, "marks tick 1 as done"),
-        ),
+        )
+        .under(Condition::RivalAfterRead),
         Schedule::new(
             "9",
             "a dead claim's row is edited while your statement runs",
             after_read(EDIT, "renames the worker of tick 1"),
-        ),
+        )
+        .under(Condition::RowRewritten),
+        Schedule::new("10", "sessions in New York and Tokyo", rescue_in(&ZONES[..2])).under(Condition::TimeZones),
+        Schedule::new(
+            "10-2",
+            "daylight saving time is about to end for A, and has just ended for B",
+            rescue_in(&ZONES_AT_END_OF_SUMMER[..2]),
+        )
+        .under(Condition::EndOfSummerTime),
     ];
+    all.extend((1..).zip(UNEVEN_MS).map(near_limit));
+    all.push(many_dead());
+    let steps = large_ids.chain([rescue()]).collect();
+    all.push(Schedule::new("12-2", "large ids that differ only at one end", steps).under(Condition::LookAlikeNames));
     all.extend((1..=RANDOM_SCHEDULES).map(random_series));
     all
+}
+
+fn near_limit((number, limit_ms): (u8, i64)) -> Schedule {
+    let dead_ms = limit_ms + 5;
+    let alive_ms = limit_ms - NEAR_LIMIT_MS;
+    let sql = format!(
+        "insert into slot select id, 'claimed', 'B', 'token-' || id, now() - interval '1 year', \
+         clock_timestamp() - ms * interval '1 ms' from (values (1, {dead_ms}), (2, {alive_ms})) as silent (id, ms)"
+    );
+    let steps = vec![
+        align_to_tenth(),
+        CaseStep::Sql(noted(&sql, &format!("adds tick 1, silent for {dead_ms} ms, and tick 2, for {alive_ms} ms"))),
+        CaseStep::Submit("A", vec![Arg::Int(limit_ms), Arg::Clock(0)]),
+    ];
+    let title = format!("heartbeats close to each side of a limit of {limit_ms} ms");
+    Schedule::new(format!("11-{number}"), title, steps).under(Condition::UnevenTimes)
+}
+
+fn many_dead() -> Schedule {
+    let sql = format!(
+        "insert into slot select n, 'claimed', 'B', 'token-' || n, now() - interval '1 year', \
+         now() - n * interval '1 hour' from generate_series(1, {MANY_ROWS}) n; analyze slot"
+    );
+    let steps = vec![CaseStep::Sql(noted(&sql, &format!("adds {MANY_ROWS} dead claims"))), rescue()];
+    Schedule::new("12", "two thousand dead claims", steps).under(Condition::ManyRows)
 }
 
 fn random_series(seed: u64) -> Schedule {
@@ -109,5 +160,5 @@ fn random_series(seed: u64) -> Schedule {
             _ => CaseStep::Submit("A", args(minutes, 0)),
         }
     });
-    Schedule::new(format!("seed-{seed}"), "a random series", steps.collect())
+    Schedule::random(seed, steps.collect())
 }

@@ -4,7 +4,8 @@ create table slot (
   claimed_by   text,
   token        text,
   claimed_at   timestamptz,
-  heartbeat_at timestamptz
+  heartbeat_at timestamptz,
+    constraint gate_write check (gate.pass())
 );
 -- This policy implements the gate `look`, which pauses a statement after it has read a slot. It applies only in test
 -- schedules that enable row-level security.

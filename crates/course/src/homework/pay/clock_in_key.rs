@@ -1,0 +1,101 @@
+//! Finds out whether the first column of a statement's result is computed from the clock.
+//!
+//! It follows that column through the tree that the planner gets. `EXPLAIN` would not do: it has already folded
+//! `extract(year from date 'today')` into a number, and does not say which column of a `with` query is which.
+
+use std::collections::BTreeSet;
+
+use super::query_tree::{Id, Tree};
+
+/// The object ids of `date`, `time`, `timestamp`, `timestamptz` and `timetz`.
+const TIME_TYPES: [usize; 5] = [1082, 1083, 1114, 1184, 1266];
+
+/// The object ids of the functions that read the clock although they have an argument, or return a text: both forms
+/// of `age`, and `timeofday`.
+const OTHER_CLOCKS: [usize; 3] = [1386, 2059, 274];
+
+pub fn reads_clock(tree: &str) -> bool {
+    let Some(tree) = Tree::read(tree) else { return false };
+    let mut open = column(&tree, 0, 1);
+    let mut seen = BTreeSet::new();
+    while let Some(id) = open.pop() {
+        if is_clock(&tree, id) {
+            return true;
+        }
+        if seen.insert(id) {
+            open.extend(sources(&tree, id).unwrap_or_default());
+        }
+    }
+    false
+}
+
+fn is_clock(tree: &Tree, id: Id) -> bool {
+    let is_time = |field| tree.number(id, field).is_some_and(|oid| TIME_TYPES.contains(&oid));
+    match tree.kind(id) {
+        // Such as `current_date`.
+        "SQLVALUEFUNCTION" => is_time("type"),
+        "FUNCEXPR" if tree.number(id, "funcid").is_some_and(|oid| OTHER_CLOCKS.contains(&oid)) => true,
+        // Such as `now()`.
+        "FUNCEXPR" => is_time("funcresulttype") && tree.list(id, "args").is_empty(),
+        // Postgres has read the clock for `date 'today'` before it prints the tree. An invoice has no date, so no
+        // other date has a reason to be in its key.
+        "CONST" => is_time("consttype"),
+        "COERCEVIAIO" => is_time("resulttype"),
+        _ => false,
+    }
+}
+
+/// The nodes from which this one gets its value.
+fn sources(tree: &Tree, id: Id) -> Option<Vec<Id>> {
+    match tree.kind(id) {
+        "QUERY" => Some(column(tree, id, 0)),
+        "VAR" => {
+            let query = tree.query_around(id, tree.number(id, "varlevelsup")?)?;
+            let table = *tree.list(query, "rtable").get(tree.number(id, "varno")?.checked_sub(1)?)?;
+            table_column(tree, table, tree.number(id, "varattno")?)
+        }
+        _ => Some(tree.children(id)),
+    }
+}
+
+/// The expressions of a query's column, counted from 1. Column 0 is the whole row.
+fn column(tree: &Tree, query: Id, number: usize) -> Vec<Id> {
+    let mut found = Vec::new();
+    let mut queries = vec![query];
+    while let Some(query) = queries.pop() {
+        if tree.child(query, "setOperations").is_some() {
+            queries.extend(tree.list(query, "rtable").iter().filter_map(|part| tree.child(*part, "subquery")));
+        }
+        let field = if tree.child(query, "returningList").is_some() { "returningList" } else { "targetList" };
+        let columns = tree.list(query, field);
+        found.extend(pick(&columns, number, columns.len()));
+    }
+    found
+}
+
+/// The same for an entry of a `from` clause.
+fn table_column(tree: &Tree, table: Id, number: usize) -> Option<Vec<Id>> {
+    if let Some(query) = tree.child(table, "subquery") {
+        return Some(column(tree, query, number));
+    }
+    if let Some(levels) = tree.number(table, "ctelevelsup") {
+        let all = tree.list(tree.query_around(table, levels)?, "cteList");
+        let named = all.into_iter().find(|one| tree.words(*one, "ctename").eq(tree.words(table, "ctename")))?;
+        return Some(column(tree, tree.child(named, "ctequery")?, number));
+    }
+    if tree.child(table, "values_lists").is_some() {
+        // A list of types begins with the letter `o`.
+        let width = tree.words(table, "coltypes").skip(1).count();
+        return Some(pick(&tree.list(table, "values_lists"), number, width));
+    }
+    let columns = [tree.list(table, "joinaliasvars"), tree.list(table, "groupexprs")].concat();
+    Some(if columns.is_empty() { tree.children(table) } else { pick(&columns, number, columns.len()) })
+}
+
+/// One column of rows that are `width` wide, or all of them for 0.
+fn pick(cells: &[Id], number: usize, width: usize) -> Vec<Id> {
+    match number {
+        0 => cells.to_vec(),
+        _ => cells.iter().copied().skip(number - 1).step_by(width.max(1)).collect(),
+    }
+}
