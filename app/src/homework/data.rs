@@ -83,7 +83,7 @@ pub(super) fn belongs_to(schedule: &str, key: &str) -> bool {
 pub struct Results {
     pub exercises: Vec<ExerciseLink>,
     pub shown: Option<Report>,
-    /// The model solution. `None` until the learner has passed.
+    /// The model solution. `None` until the learner has passed, or has failed three times.
     pub solution: Option<Solution>,
     /// The learner's submissions, newest first.
     pub attempts: Vec<AttemptLine>,
@@ -104,6 +104,8 @@ pub struct Solution {
     /// The same answer, for an exercise with a form.
     pub sheet: Sheet,
     pub discussion_html: String,
+    /// Whether the learner has passed. If not, the solution stays folded until they ask for it.
+    pub is_earned: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -141,6 +143,8 @@ pub struct Report {
     pub notes: Vec<String>,
     pub error_line: Option<usize>,
     pub counterexample: Option<Counterexample>,
+    /// The name and title of each test case that can be looked at after a pass.
+    pub cases: Vec<(String, String)>,
     /// The buttons below the result, as `(address, label)`.
     pub links: Vec<(String, String)>,
 }
@@ -151,6 +155,8 @@ pub struct Counterexample {
     pub check: Option<usize>,
     /// The later checks that failed too. `None` if they were not run.
     pub later: Option<Vec<usize>>,
+    /// The kind of mistake, in a few words.
+    pub mistake: String,
     pub expected: String,
     pub observed: String,
     pub evidence: Evidence,

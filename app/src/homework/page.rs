@@ -12,6 +12,8 @@ use super::{forms, result};
 use crate::run::test_case::StepLine;
 use crate::ui::{static_html, words};
 
+const ATTEMPTS_BEFORE_SOLUTION: u32 = 3;
+
 #[derive(Clone, Debug)]
 pub struct ExercisePage {
     pub exercise: &'static Exercise,
@@ -55,7 +57,10 @@ impl ExercisePage {
             date: words::date(attempt.at_ms),
             summary: result::summary_line(&attempt.graded),
         });
-        let solution = Text::of(self.exercise.slug).filter(|_| is_passed(self.exercise)).map(|text| Solution {
+        let is_earned = is_passed(self.exercise);
+        let is_offered = is_earned || self.progress.of(self.exercise).attempts >= ATTEMPTS_BEFORE_SOLUTION;
+        let solution = Text::of(self.exercise.slug).filter(|_| is_offered).map(|text| Solution {
+            is_earned,
             code: self.exercise.model.to_owned(),
             sheet: forms::sheet(self.exercise, self.exercise.model).unwrap_or_default(),
             discussion_html: text.discussion.clone(),

@@ -1,6 +1,6 @@
 //! Builds the text of the report on a graded submission.
 
-use course::homework::{EXERCISES, Failure, Graded, Language, Mistake};
+use course::homework::{EXERCISES, Failure, Graded, Language, Mistake, named_cases};
 
 use super::data::{Counterexample, Evidence, Report, ResultKind, belongs_to};
 use super::page::ExercisePage;
@@ -26,7 +26,11 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
             // The details of `choose` only repeat its form.
             let details = details.clone().filter(|_| page.exercise.language != Language::Choice);
             let notes = score.into_iter().chain(details).collect();
-            Report { kind: ResultKind::Passed, headline, notes, links: vec![next_link(page)], ..base }
+            let cases = named_cases(page.exercise.slug, &attempt.text)
+                .into_iter()
+                .map(|case| (case.name, case.title))
+                .collect();
+            Report { kind: ResultKind::Passed, headline, notes, cases, links: vec![next_link(page)], ..base }
         }
         Graded::Failed(failure) => Report {
             kind: ResultKind::Failed,
@@ -105,7 +109,14 @@ fn counterexample(page: &ExercisePage, attempt: &SubmissionView, failure: &Failu
         None if page.steps.is_empty() => Evidence::Text(failure.steps.clone()),
         None => Evidence::Steps(page.steps.clone()),
     };
-    Counterexample { check, later, expected: failure.expected.clone(), observed: failure.observed.clone(), evidence }
+    Counterexample {
+        check,
+        later,
+        mistake: format!("The mistake: {}.", failure.headline()),
+        expected: failure.expected.clone(),
+        observed: failure.observed.clone(),
+        evidence,
+    }
 }
 
 fn run_links(page: &ExercisePage, failure: &Failure) -> Vec<(String, String)> {

@@ -6,6 +6,7 @@ use wasm_bindgen::{JsCast, JsValue};
 
 use super::data::{ExerciseData, Grading, Results, Task};
 use super::sheet::Sheet;
+use crate::run::test_case::StepLine;
 use crate::ui::client::http::Notice;
 use crate::ui::client::http::{self, Body};
 use crate::ui::client::{reveal, sleep};
@@ -67,6 +68,16 @@ impl Session {
 
     fn api(self, name: &str) -> String {
         format!("/api{}/{name}", self.path())
+    }
+
+    /// The server refuses a huge text before it knows the exercise, and would name another limit.
+    async fn send(self, method: &'static str, route: &str, text: &str) -> Result<(), Notice> {
+        let max = self.task.read_value().max_bytes;
+        if text.len() > max {
+            let detail = format!("It has {} bytes, and this exercise allows {max}.", text.len());
+            return Err(Notice { title: "The text is too long".to_owned(), detail });
+        }
+        http::send(method, &self.api(route), Body::Text(text)).await.map(drop)
     }
 
     fn storage_key(self) -> String {
@@ -133,7 +144,7 @@ impl Session {
         let response = loop {
             sleep(SAVE_DELAY_MS).await;
             let text = self.text.get_untracked();
-            let response = http::send("PUT", &self.api("draft"), Body::Text(&text)).await;
+            let response = self.send("PUT", "draft", &text).await;
             if text == *self.text.read_untracked() {
                 break response;
             }
@@ -153,7 +164,7 @@ impl Session {
         self.grading.set(Some(Grading::default()));
         self.grading_error.set(None);
         spawn_local(async move {
-            match http::send("POST", &self.api("grading"), Body::Text(&self.text.get_untracked())).await {
+            match self.send("POST", "grading", &self.text.get_untracked()).await {
                 Ok(_) => {
                     self.clear_query();
                     self.save_error.set(None);
@@ -166,6 +177,11 @@ impl Session {
                 }
             }
         });
+    }
+
+    pub async fn play_case(self, name: &str, answer: &str) -> Result<Vec<StepLine>, String> {
+        let steps = http::json("POST", &self.api(&format!("cases/{name}")), Body::Text(answer)).await;
+        steps.map_err(|why| explain("The test case did not run", &why))
     }
 
     /// Shows the progress until the grading ends, and then the result.

@@ -13,7 +13,7 @@ fn shown(slug: &str, text: &str, graded: Option<Graded>) -> ExercisePage {
     let passed = graded.as_ref().is_some_and(Graded::is_passed);
     let shown =
         graded.map(|graded| SubmissionView { number: 4, counted: Some(3), at_ms: 0, graded, text: text.to_owned() });
-    let exercise_progress = ExerciseProgress { attempts: 3, passed: passed.then(Passed::default) };
+    let exercise_progress = ExerciseProgress { attempts: 2, passed: passed.then(Passed::default) };
     ExercisePage {
         exercise,
         progress: HomeworkProgress { exercises: [(slug.to_owned(), exercise_progress)].into() },
@@ -89,7 +89,7 @@ fn each_result_is_shown_with_its_own_words() {
     assert!(failed.contains("class=\"fail\"") && failed.contains("not run"), "{failed}");
     let mistake = Mistake { message: "')' expected".to_owned(), line: Some(4), ..Mistake::default() };
     let error = render(&shown("release", "a\nb\nc\nd", Some(Graded::YourError(mistake))));
-    assert!(error.contains("Line 4.") && error.contains("ln mark\">4<"), "{error}");
+    assert!(error.contains("Line 4.") && error.contains("ln mark\">d<"), "{error}");
     let lab = page(Graded::LabFailed { why: "redis-server did not start".to_owned() });
     assert!(lab.contains("The attempt is not counted"), "{lab}");
     // The result is named twice: in its label and in the screen reader announcement.
@@ -201,4 +201,12 @@ fn the_texts_call_the_banks_checks_as_the_pages_do() {
             assert!(!text.contains(&guard.to_string()), "{slug}: {guard}");
         }
     }
+}
+
+#[test]
+fn the_solution_is_offered_folded_after_three_failed_attempts() {
+    let mut page = shown("release", "return 1", Some(failed_in("3")));
+    assert_eq!(page.results().solution, None);
+    page.progress.exercises.entry("release".to_owned()).or_default().attempts = 3;
+    assert!(!page.results().solution.unwrap().is_earned);
 }

@@ -23,7 +23,7 @@ pub(super) fn html(submission: &str) -> Option<String> {
     let table = Table::read(submission).ok()?;
     let search::Outcome::Violation(_, trace) = search(&table) else { return None };
     let lines = trace_lines(&trace, &table);
-    let label = "Diagram of the moves that lead to the violation. It scrolls sideways.";
+
     Some(static_html(|| {
         view! {
             <div class="tl tr-p">
@@ -32,7 +32,7 @@ pub(super) fn html(submission: &str) -> Option<String> {
                     {["A", "B"].map(|name| view! { <div class="ln-rep"><Badge name=name.to_owned() /></div> })}
                     <div class="ln-rep"><span class="nm">"store"</span></div>
                 </div>
-                <div class="tl-scroll" tabindex="0" role="group" aria-label=label inner_html=picture(&trace, &lines)></div>
+                <div class="tl-scroll" inner_html=picture(&trace, &lines)></div>
             </div>
             {moves(&lines)}
         }
@@ -56,9 +56,7 @@ fn moves(lines: &[TraceLine]) -> AnyView {
     });
     let heads = ["move", "second", "what happens", "A", "store's row", "B"].map(|head| view! { <th>{head}</th> });
     view! {
-        <div class="scroll-x" tabindex="0" role="group" aria-label="The moves">
-            <table class="rows tr-t" id="h-moves"><thead><tr>{heads}</tr></thead><tbody>{rows.collect_view()}</tbody></table>
-        </div>
+        <table class="rows tr-t" id="h-moves"><thead><tr>{heads}</tr></thead><tbody>{rows.collect_view()}</tbody></table>
     }
     .into_any()
 }
@@ -82,7 +80,7 @@ fn picture(trace: &Trace, lines: &[TraceLine]) -> String {
     let summary = lines.last().map_or("", |line| line.what.as_str());
     _ = write!(
         svg,
-        r#"<svg width="{wide}" height="{high}" viewBox="0 0 {wide} {high}" role="img" aria-label="{} moves; the last: {}">"#,
+        r#"<svg width="{wide}" height="{high}" viewBox="0 0 {wide} {high}" preserveAspectRatio="none" role="img" aria-label="{} moves; the last: {}">"#,
         trace.len(),
         escaped(summary)
     );

@@ -1,78 +1,76 @@
-//! The steps of a homework test case that ran in the grader's sandbox. Values are never shortened, because a failure
-//! often depends on one character of a token.
+//! The steps of a homework test case that ran in the grader's sandbox, ready to be drawn. Values are never shortened,
+//! because a failure often depends on one character of a token.
+//!
+//! | module | what it holds |
+//! |---|---|
+//! | `read` | finds the steps in the log |
+//! | `store` | follows the rows or keys from step to step |
+//! | `words` | says what a step does, and what the reply was |
+
+#[cfg(feature = "ssr")]
+mod read;
+#[cfg(feature = "ssr")]
+mod store;
+#[cfg(feature = "ssr")]
+mod words;
 
 use borsh::{BorshDeserialize, BorshSerialize};
 #[cfg(feature = "ssr")]
-use domain::event::{Event, Kind, Param, Reply};
+pub use read::steps;
 use serde::{Deserialize, Serialize};
 
-#[cfg(feature = "ssr")]
-use super::state::view::sessions;
-
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct StepLine {
     /// The sequence number of the step's last event.
     pub seq: u64,
     /// The replica that performed this step. `None` if the grader performed it.
     pub replica: Option<String>,
+    pub kind: StepKind,
     pub action: String,
+    /// The name and value of each argument of the learner's code.
+    pub arguments: Vec<(String, String)>,
+    /// Each Redis command with its reply, and each printed line.
+    pub calls: Vec<String>,
     pub replies: Vec<String>,
+    /// Why the statement does not go on.
+    pub waits: Option<String>,
+    /// The changes and the payment as plain lines, for readers of the JSON.
     pub changes: Vec<String>,
+    pub store: StoreLane,
+    /// What the bank did.
+    pub payment: Option<String>,
     /// The rule that this step broke.
     pub violation: Option<String>,
 }
 
-/// Extracts the steps of a homework test case from its events. Returns `None` for any other kind of run.
-#[cfg(feature = "ssr")]
-pub fn steps<'a>(events: impl Iterator<Item = &'a Event> + Clone) -> Option<Vec<StepLine>> {
-    let steps = sessions::steps(events.clone())?;
-    let mut events = events.filter(|event| !matches!(event.kind, Kind::Ended { .. })).peekable();
-    let lines =
-        steps.into_iter().map(|sessions::SessionStep { mut seq, session, action, changes, violation, .. }| {
-            let (began, mut command, mut replies) = (seq, "", Vec::new());
-            while let Some(event) =
-                events.next_if(|event| event.seq <= began || !matches!(event.kind, Kind::StepBegan { .. }))
-            {
-                seq = event.seq;
-                match &event.kind {
-                    Kind::Sent { command: sent, .. } => command = &sent.text,
-                    Kind::Answered { reply, .. } => replies.push(reply_text(command, reply)),
-                    Kind::Outsider { to, answer, .. } if *to != domain::ids::Endpoint::Bank => {
-                        replies.push(answer.clone())
-                    }
-                    _ => {}
-                }
-            }
-            StepLine { seq, replica: session, action, replies, changes, violation }
-        });
-    Some(lines.collect())
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+pub enum StepKind {
+    /// Something goes to the store.
+    #[default]
+    Request,
+    /// The reply to an earlier request arrives.
+    Reply,
+    /// A replica prepares its session, which changes no data.
+    Session,
+    Time,
+    Crash,
 }
 
-#[cfg(feature = "ssr")]
-fn reply_text(command: &str, reply: &Reply) -> String {
-    let values = |row: &[Param]| row.iter().map(value).collect::<Vec<_>>().join(", ");
-    match reply {
-        Reply::Rows { .. } if matches!(command, "begin" | "commit" | "rollback") || command.starts_with("set ") => {
-            "done".to_owned()
-        }
-        Reply::Rows { affected: 0, row } if row.is_empty() => "no row".to_owned(),
-        Reply::Rows { affected, row } if row.is_empty() => format!("no row ({affected} written)"),
-        Reply::Rows { affected: 0 | 1, row } => format!("row ({})", values(row)),
-        Reply::Rows { affected, row } => format!("{affected} rows, first ({})", values(row)),
-        Reply::Redis(Param::Null) => "nil".to_owned(),
-        Reply::Redis(Param::Text(text)) => format!("'{text}'"),
-        Reply::Redis(param) => value(param),
-        Reply::Refused { code, message } => format!("{code}: {message}"),
-        _ => "no reply".to_owned(),
-    }
+/// What the store holds after a step.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+pub struct StoreLane {
+    pub name: String,
+    pub records: Vec<Record>,
+    /// Such as how many more rows there are, or whose change is not committed.
+    pub notes: Vec<String>,
 }
 
-/// Formats a parameter value. The grader's sandbox logs only strings, integers and nulls.
-#[cfg(feature = "ssr")]
-fn value(param: &Param) -> String {
-    match param {
-        Param::Text(text) => text.clone(),
-        Param::Int(number) => number.to_string(),
-        _ => "null".to_owned(),
-    }
+/// A row or a key.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+pub struct Record {
+    pub name: String,
+    pub fields: Vec<(String, String)>,
+    /// The replica to which it belongs.
+    pub owner: Option<String>,
+    pub is_changed: bool,
 }

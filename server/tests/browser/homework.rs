@@ -41,6 +41,7 @@ async fn table_exercise_fails_then_passes() {
     chrome.until("the picture", "return document.querySelector('#h-result svg text') !== null").await;
     chrome.until("the focus on the result", "return document.activeElement.id === 'h-result'").await;
     chrome.save_screenshot("homework-keep-failed").await;
+    check_no_box_scrolls(&chrome).await;
     for (name, width, height) in [("phone", 390, 844), ("desk", 1440, 900)] {
         chrome.resize(width, height).await;
         for scheme in ["light", "dark"] {
@@ -77,7 +78,7 @@ async fn table_exercise_fails_then_passes() {
             "return document.querySelector('#h-result b')?.textContent === 'Line 12, column 8.'",
         )
         .await;
-    chrome.until("the marked line", "return document.querySelector('.lns .mark')?.textContent === '12'").await;
+    chrome.until("the marked line", "return document.querySelector('.paint .mark:nth-child(12)') !== null").await;
     chrome.save_screenshot("homework-keep-error").await;
 
     chrome.write(keep::EXERCISE.model).await;
@@ -171,10 +172,10 @@ async fn exercise_on_a_real_store_fails_then_passes() {
     chrome
         .until("the third schedule failed", "return document.querySelector('.sched .fail .n')?.textContent === '3'")
         .await;
-    chrome.until("the failing step", "return document.querySelector('#h-result #sessions .fail') !== null").await;
+    chrome.until("the failing step", "return document.querySelector('#h-result .seq .fail') !== null").await;
     chrome.save_screenshot("homework-release-failed").await;
 
-    assert_eq!(chrome.script(WHO).await, "A,grader,B,A");
+    assert_eq!(chrome.script(WHO).await, "A,,B,A");
 
     chrome.write(release::EXERCISE.model).await;
     chrome.until("the result is marked as old", "return document.querySelector('.res-old') !== null").await;
@@ -190,6 +191,13 @@ async fn exercise_on_a_real_store_fails_then_passes() {
     let all = format!("return document.querySelectorAll('.sched .r').length === {}", listed.unwrap());
     chrome.until("all schedules are listed", &all).await;
     chrome.save_screenshot("homework-release-passed").await;
+    chrome.press("Show it").await;
+    chrome
+        .until(
+            "the first test case",
+            "return document.querySelector('.seq')?.textContent.includes('DEL lock:settle → 1')",
+        )
+        .await;
     chrome.press("Next exercise").await;
     chrome.until("the next exercise", "return location.pathname === '/homework/pay'").await;
     chrome.close().await;
@@ -212,7 +220,7 @@ async fn all_other_exercises_fail_then_pass() {
         let there = format!("return document.querySelector('.sched .fail .n')?.textContent === '{fails_in}'");
         chrome.until(&format!("{slug} failed in {fails_in}"), &there).await;
         chrome.save_screenshot(&format!("homework-{slug}-failed")).await;
-        check_all_is_in_view(&chrome).await;
+        check_no_box_scrolls(&chrome).await;
         if slug == "lease" {
             check_run_of_sessions(&chrome).await;
         }
@@ -234,10 +242,10 @@ async fn check_run_of_sessions(chrome: &Chrome) {
         "location.href = '/runs/' + document.querySelector('#h-result a[href$=scenario]').pathname.split('/')[3]";
     chrome.script(open).await;
     chrome.until("the run", SESSIONS).await;
-    let broken = "return document.querySelector('#sessions tr.fail .viol')?.textContent.includes('which may be ahead')";
+    let broken = "return document.querySelector('.seq .fail .viol')?.textContent.includes('which may be ahead')";
     chrome.until("the step that broke the rule", broken).await;
     assert_eq!(chrome.script(WHO).await, "A,B", "the session of each step");
-    assert_eq!(chrome.script("return document.querySelector('main button') === null").await, true, "only the table");
+    assert_eq!(chrome.script("return document.querySelector('main button') === null").await, true, "only the picture");
     assert_eq!(chrome.overflow(1440).await, 0, "wider than the screen");
     chrome.save_screenshot("homework-run-of-sessions").await;
     chrome.press("Back to the exercise").await;
@@ -330,6 +338,18 @@ async fn grade_form(one: &Learner, expected: &str) {
     assert_eq!(one.script("return document.querySelector('main :is(textarea, pre)') === null").await, true, "no TOML");
 }
 
+async fn check_no_box_scrolls(chrome: &Chrome) {
+    let scrolling = "return [...document.querySelectorAll('main *:not(.sr, select)')]
+        .filter(box => box instanceof HTMLElement && getComputedStyle(box).overflow !== 'visible')
+        .filter(box => box.scrollHeight > box.clientHeight + 1 || box.scrollWidth > box.clientWidth + 1)
+        .map(box => box.className || box.id)";
+    for (width, height) in [(390, 844), (1366, 657), (1440, 900)] {
+        chrome.resize(width, height).await;
+        assert_eq!(chrome.script(scrolling).await, json!([]), "at {width}");
+        assert_eq!(chrome.overflow(width).await, 0, "at {width}");
+    }
+}
+
 /// Checks that the task, the answer, the longest hint and the result fit a window of 1440×900 together.
 async fn check_all_is_in_view(chrome: &Chrome) {
     let below = "document.querySelector('.hw-hints label:last-of-type').click();
@@ -340,10 +360,10 @@ async fn check_all_is_in_view(chrome: &Chrome) {
 
 /// A script that returns who made each step of a test case.
 const WHO: &str =
-    "return [...document.querySelectorAll('#sessions tbody tr')].map(row => row.cells[1].textContent).join()";
+    "return [...document.querySelectorAll('.seq li')].map(step => step.querySelector('.rep')?.textContent).join()";
 
 /// A script that returns true once a run page lists the run's database sessions.
-const SESSIONS: &str = "return location.pathname.startsWith('/runs/') && document.getElementById('sessions') !== null";
+const SESSIONS: &str = "return location.pathname.startsWith('/runs/') && document.querySelector('.seq') !== null";
 
 /// A script that returns true once the editor is hydrated.
 const LIVE: &str = "return document.querySelector('.editor.live .paint .ln') !== null";

@@ -188,7 +188,7 @@ async fn a_wrong_answer_does_not_pass_by_running_late() {
 async fn a_failed_random_series_is_reduced_to_the_steps_that_matter() {
     let folder = data_dir();
     let lab = lab(folder.path()).await;
-    // These bugs pass the hand-written test cases. Only the randomly generated ones detect them.
+    // These bugs pass the short test cases. Only a long series detects them.
     for (slug, right, wrong) in [
         ("renew", "'PEXPIRE', KEYS[1]", "'PEXPIRE', (KEYS[1]:gsub('dispatch', 'settle'))"),
         ("pay", "returning customer", "returning lower(customer)"),

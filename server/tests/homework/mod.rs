@@ -5,6 +5,8 @@ mod choose;
 mod files;
 mod hostile;
 mod kept;
+mod messages;
 mod moves;
+mod mutations;
 mod shapes;
 mod twenty;

@@ -2,7 +2,7 @@
 //! coloured copy behind it.
 
 use leptos::ev::{KeyboardEvent, MouseEvent};
-use leptos::html::{Pre, Textarea};
+use leptos::html::Textarea;
 use leptos::prelude::*;
 use wasm_bindgen::prelude::wasm_bindgen;
 use web_sys::HtmlTextAreaElement;
@@ -57,7 +57,8 @@ pub(super) fn Editor(session: Session) -> impl IntoView {
 
 #[component]
 fn CodeArea(session: Session, area: NodeRef<Textarea>) -> impl IntoView {
-    let (copy, is_hydrated, tab_leaves) = (NodeRef::<Pre>::new(), RwSignal::new(false), StoredValue::new(false));
+    let is_hydrated = RwSignal::new(false);
+    let tab_leaves = StoredValue::new(false);
     area.on_load(move |area| {
         // The learner may have typed before the page was hydrated.
         if area.value() != *session.text.read_untracked() {
@@ -68,13 +69,7 @@ fn CodeArea(session: Session, area: NodeRef<Textarea>) -> impl IntoView {
         }
         is_hydrated.set(true);
     });
-    let scroll = move |_| {
-        if let Some((area, copy)) = area.get_untracked().zip(copy.get_untracked()) {
-            copy.set_scroll_left(area.scroll_left());
-        }
-    };
     let line_count = move || session.text.read().split('\n').count();
-    let numbers = move || lines_html(session, (1..=line_count()).map(|number| number.to_string()));
     let code = move || {
         let html = highlight::html(&session.task.read_value().extension, &session.text.read());
         lines_html(session, html.split('\n').map(str::to_owned))
@@ -83,8 +78,7 @@ fn CodeArea(session: Session, area: NodeRef<Textarea>) -> impl IntoView {
     let initial = format!("\n{}", escaped(&session.text.read_untracked()));
     view! {
         <div class="editor" class:live=is_hydrated>
-            <div class="lns" aria-hidden="true" inner_html=numbers></div>
-            <pre class="paint" aria-hidden="true" node_ref=copy inner_html=code></pre>
+            <pre class="paint" aria-hidden="true" inner_html=code></pre>
             <textarea
                 id="h-text"
                 name="text"
@@ -92,12 +86,10 @@ fn CodeArea(session: Session, area: NodeRef<Textarea>) -> impl IntoView {
                 spellcheck="false"
                 autocomplete="off"
                 autocapitalize="off"
-                wrap="off"
                 aria-describedby="h-keys"
                 node_ref=area
                 on:input=move |event| session.edit(event_target_value(&event))
                 on:keydown=move |event| handle_key(session, tab_leaves, &event)
-                on:scroll=scroll
                 inner_html=initial
             ></textarea>
         </div>

@@ -9,6 +9,7 @@ use crate::ui::root::Root;
 use crate::ui::{highlight, reactive};
 
 mod answer;
+mod cases;
 mod checks;
 mod editor;
 mod result;
@@ -119,12 +120,17 @@ fn model_answer(session: Session, solution: Solution) -> AnyView {
         Input::Stories(stories) => stories::table(stories, &solution.sheet),
         Input::Stage { parts, question } => stage::summary(parts, question, &solution.sheet),
     });
+    let title = if solution.is_earned {
+        "Model answer and discussion"
+    } else {
+        "Stuck? See the model answer and its discussion"
+    };
     view! {
-        <section class="panel hw-a" aria-labelledby="h-after-h">
-            <header class="panel-h"><h2 id="h-after-h">"Model answer and discussion"</h2></header>
+        <details class="panel hw-l hw-a" open=solution.is_earned>
+            <summary><h2 class="grow">{title}</h2><Icon name="down" /></summary>
             {answer}
             <div class="prose" inner_html=solution.discussion_html></div>
-        </section>
+        </details>
     }
     .into_any()
 }
@@ -154,6 +160,5 @@ fn attempts(session: Session) -> Option<AnyView> {
 
 fn code_block(label: &'static str, extension: &str, code: &str) -> AnyView {
     let html = highlight::html(extension, code);
-    view! { <pre class="code" tabindex="0" role="group" aria-label=label><code inner_html=html></code></pre> }
-        .into_any()
+    view! { <pre class="code" role="group" aria-label=label><code inner_html=html></code></pre> }.into_any()
 }

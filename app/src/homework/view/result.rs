@@ -5,8 +5,7 @@ use leptos::prelude::*;
 use super::code_block;
 use crate::homework::data::{Counterexample, Evidence, Grading, Report, ResultKind};
 use crate::homework::session::Session;
-use crate::run::components::step_table::StepTable;
-use crate::ui::agreement::{Agreement, AgreementSign};
+use crate::run::components::sequence::Sequence;
 use crate::ui::icons::Icon;
 use crate::ui::{reactive, with_code};
 
@@ -61,7 +60,7 @@ fn progress(Grading { running, done, total, is_reducing }: Grading) -> AnyView {
 }
 
 fn report(session: Session, report: Report) -> AnyView {
-    let Report { kind, name, headline, context, message, notes, counterexample, links, .. } = report;
+    let Report { kind, name, headline, context, message, notes, counterexample, links, cases, text, .. } = report;
     let (class, icon, kind_name) = label(kind);
     let warning = "This result is for an earlier version of your answer. Grade again to check your changes.";
     let outdated =
@@ -80,14 +79,15 @@ fn report(session: Session, report: Report) -> AnyView {
             {counterexample.map(failure)}
             <div class="res-m">{message.map(|message| view! { <samp>{message}</samp> })}{notes}</div>
             <footer class="res-f">{links}</footer>
+            {super::cases::viewer(session, text, cases)}
         </section>
     }
     .into_any()
 }
 
-fn failure(Counterexample { expected, observed, evidence, .. }: Counterexample) -> AnyView {
+fn failure(Counterexample { mistake, expected, observed, evidence, .. }: Counterexample) -> AnyView {
     let evidence = match evidence {
-        Evidence::Steps(steps) => view! { <StepTable steps names_rule=false /> }.into_any(),
+        Evidence::Steps(steps) => view! { <Sequence steps mistake /> }.into_any(),
         Evidence::Trace(html) => view! { <div inner_html=html></div> }.into_any(),
         Evidence::Text(text) if text.is_empty() => ().into_any(),
         Evidence::Text(text) => {
@@ -99,11 +99,7 @@ fn failure(Counterexample { expected, observed, evidence, .. }: Counterexample) 
             <div class="res-w">{evidence}</div>
             <div class="res-x">
                 <div class="xo"><h3>"expected"</h3><p>{with_code(&expected)}</p></div>
-                <div class="xo">
-                    <AgreementSign agreement=Agreement::Differs is_harm=true />
-                    <h3>"observed"</h3>
-                    <p>{with_code(&observed)}</p>
-                </div>
+                <div class="xo"><h3>"observed"</h3><p>{with_code(&observed)}</p></div>
             </div>
         </div>
     }

@@ -70,11 +70,13 @@ fn play(session: Session, open: RwSignal<usize>, part: &StagePart) -> AnyView {
         let next = move |_| go_to(open, open.get_untracked() + 1);
         view! { <button class="btn btn-main" on:click=next>"Continue"</button> }.into_any()
     });
+    let task = session.task.read_value().description_html.clone();
     view! {
         <div class="hw-board">
             <p class="bad" role="alert">{reactive(move || session.save_error.get())}</p>
             {board(&part.puzzle, Hooks { intro: None, on_solved: Some(on_solved), onward: Some(onward) })}
         </div>
+        <article class="hw-t hw-below" inner_html=task></article>
     }
     .into_any()
 }

@@ -80,9 +80,7 @@ pub(super) fn table(stories: &[StoryForm], sheet: &Sheet) -> AnyView {
     };
     let rows = stories.iter().map(row).collect_view();
     view! {
-        <div class="scroll-x" tabindex="0" role="group" aria-label="Model answer">
-            <table class="rows"><thead><tr><th>"Story"</th>{heads}</tr></thead><tbody>{rows}</tbody></table>
-        </div>
+        <table class="rows"><thead><tr><th>"Story"</th>{heads}</tr></thead><tbody>{rows}</tbody></table>
     }
     .into_any()
 }

@@ -17,11 +17,11 @@ const ROOT: &str = "run";
 /// Render a run to HTML, followed by the serialized data that the browser needs for hydration.
 #[cfg(feature = "ssr")]
 pub(crate) fn render(page: RunPage) -> String {
-    use super::step_table::StepTable;
+    use super::sequence::Sequence;
     if let crate::run::heading::Subject::Steps(steps) = page.heading.subject.clone() {
         let title = heading::title(&page.heading, page.state.title.into_any());
-        let table = view! { <div class="panel run-steps"><StepTable steps names_rule=true /></div> };
-        return view! { <main id="main" class="plain">{title}{table}</main> }.to_html();
+        let picture = view! { <div class="panel"><Sequence steps /></div> };
+        return view! { <main id="main" class="plain">{title}{picture}</main> }.to_html();
     }
     let data = crate::run::data::embed(&page);
     format!("<main id=\"main\"><div id=\"{ROOT}\">{}</div>{data}</main>", run_view(page).to_html())

@@ -10,6 +10,7 @@
 //! | `POST /api/homework/{exercise}/grading` | start grading the body (UTF-8 text) |
 //! | `GET /api/homework/{exercise}/grading` | the progress of the grading, or `null` when it has ended |
 //! | `GET /api/homework/{exercise}/results` | the latest result and the list of attempts |
+//! | `POST /api/homework/{exercise}/cases/{case}` | the steps of one test case, run with the body (UTF-8 text) |
 //! | `POST /api/homework/{exercise}/sheet` | the form, filled in from the body (UTF-8 text) |
 //! | `GET /api/homework/break/played/{part}/{run}` | the form, with the moves of a run as that part |
 
@@ -30,7 +31,7 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{get, post, put};
 use axum::{Json, Router};
-use course::homework::{Exercise, Graded, exercise};
+use course::homework::{Exercise, Graded, exercise, named_cases};
 use engine::error::LabError;
 use serde::Deserialize;
 
@@ -58,7 +59,8 @@ const PARTS: &str = "x-parts";
 pub fn router() -> Router<App> {
     let submissions = Router::new()
         .route("/homework/{exercise}", post(press))
-        .route("/api/homework/{exercise}/grading", post(start_grading));
+        .route("/api/homework/{exercise}/grading", post(start_grading))
+        .route("/api/homework/{exercise}/cases/{case}", post(play_case));
     let submissions = rate_limited(submissions, SUBMISSIONS, SUBMISSION_MS);
     let drafts = Router::new()
         .route("/api/homework/{exercise}/draft", put(save_draft))
@@ -174,6 +176,22 @@ async fn start_grading(
     let text = form::submission(&body, exercise).map_err(ApiError::Bad)?;
     app.homework.submit(app.archive.clone(), &learner.0, exercise, text).await?;
     Ok(StatusCode::ACCEPTED)
+}
+
+async fn play_case(
+    State(app): State<App>,
+    Path((name, case)): Path<(String, String)>,
+    body: Bytes,
+) -> Result<Json<Vec<test_case::StepLine>>, ApiError> {
+    let exercise = find_exercise(&name)?;
+    let text = form::submission(&body, exercise).map_err(ApiError::Bad)?;
+    let case = named_cases(&name, &text)
+        .into_iter()
+        .find(|known| known.name == case)
+        .ok_or(ApiError::NotFound("test case"))?;
+    let played = grader::play_case(app.homework.lab(), exercise, &text, case).await.map_err(ApiError::lab)?;
+    let log = played.map_err(|mistake| ApiError::Bad(mistake.message))?;
+    Ok(Json(test_case::steps(log.iter()).unwrap_or_default()))
 }
 
 async fn grading(

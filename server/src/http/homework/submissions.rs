@@ -49,6 +49,10 @@ impl Submissions {
         Submissions { lab, grading: Mutex::default() }
     }
 
+    pub fn lab(&self) -> &Lab {
+        &self.lab
+    }
+
     pub async fn control(&self) -> Result<Arc<Control>, LabError> {
         Control::of(&self.lab).await
     }

@@ -6,13 +6,10 @@
 //! | [`figures`] | the counters that summarise the verdict |
 //! | [`timeline`] | lanes and marks, as a picture and as a table |
 //! | [`rows`] | the contents of the drawer |
-//! | [`sessions`] | the steps of a homework run |
 
 pub mod catalog;
 pub mod figures;
 pub mod rows;
-#[cfg(feature = "ssr")]
-pub mod sessions;
 pub mod timeline;
 
 /// Format an epoch for appending to a label, such as `" fencing token 7"`. Returns an empty string for `None`.

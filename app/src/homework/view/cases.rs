@@ -1,0 +1,60 @@
+//! Lets a learner who has passed run one test case again with their own code, and look at its picture.
+
+use leptos::prelude::*;
+use leptos::task::spawn_local;
+
+use crate::homework::session::Session;
+use crate::run::components::sequence::Sequence;
+use crate::run::test_case::StepLine;
+use crate::ui::reactive;
+
+#[derive(Clone)]
+enum Shown {
+    Nothing,
+    Running,
+    Steps(Vec<StepLine>),
+    Problem(String),
+}
+
+pub(super) fn viewer(session: Session, answer: String, cases: Vec<(String, String)>) -> Option<AnyView> {
+    let chosen = RwSignal::new(cases.first()?.0.clone());
+    let shown = RwSignal::new(Shown::Nothing);
+    let show = move |_| {
+        if matches!(*shown.read_untracked(), Shown::Running) {
+            return;
+        }
+        shown.set(Shown::Running);
+        let answer = answer.clone();
+        let name = chosen.get_untracked();
+        spawn_local(async move {
+            _ = shown.try_set(session.play_case(&name, &answer).await.map_or_else(Shown::Problem, Shown::Steps))
+        });
+    };
+    let status = move || match shown.get() {
+        Shown::Nothing => String::new(),
+        Shown::Running => "Running …".to_owned(),
+        Shown::Steps(_) => "This is how your code ran:".to_owned(),
+        Shown::Problem(why) => why,
+    };
+    let picture = move || match shown.get() {
+        Shown::Steps(steps) => Some(view! { <Sequence steps /> }),
+        _ => None,
+    };
+    let option = |(name, title)| {
+        let label = format!("{name}: {title}");
+        view! { <option value=name>{label}</option> }
+    };
+    let options = cases.into_iter().map(option).collect_view();
+    let viewer = view! {
+        <div class="res-f res-cases with-scripts">
+            <label for="h-case">"Look at a test case"</label>
+            <select class="pick" id="h-case" on:change=move |event| chosen.set(event_target_value(&event))>
+                {options}
+            </select>
+            <button class="btn" on:click=show>"Show it"</button>
+            <span class="ink2" role="status">{reactive(status)}</span>
+        </div>
+        {reactive(picture)}
+    };
+    Some(viewer.into_any())
+}

@@ -1,0 +1,103 @@
+//! Draws a homework test case as a sequence diagram. It is an ordered list, which the style sheet lays out in lanes: the
+//! first replica, the store, the other replicas, and the bank.
+
+use std::collections::BTreeSet;
+
+use leptos::prelude::*;
+
+use crate::run::test_case::{Record, StepKind, StepLine, StoreLane};
+use crate::ui::badge::Badge;
+use crate::ui::icons::Icon;
+use crate::ui::{hue, with_code};
+
+#[component]
+pub(crate) fn Sequence(
+    steps: Vec<StepLine>,
+    /// Marks the failing step in a few words. Without it, that step has the whole explanation.
+    #[prop(optional)]
+    mistake: Option<String>,
+) -> impl IntoView {
+    let mut replicas = Vec::from_iter(steps.iter().filter_map(|step| step.replica.clone()).collect::<BTreeSet<_>>());
+    replicas.truncate(3);
+    let head =
+        |icon, name: String| view! { <div class="seq-thing"><span><Icon name=icon />{name}</span></div> }.into_any();
+    let mut heads: Vec<AnyView> = replicas.iter().cloned().map(replica_head).collect();
+    heads.insert(heads.len().min(1), head("db", steps.first().map(|step| step.store.name.clone()).unwrap_or_default()));
+    if steps.iter().any(|step| step.payment.is_some()) {
+        heads.push(head("bank", "Bank".to_owned()));
+    }
+    let class = format!("seq seq-{}", heads.len());
+    let rows = (1..).zip(steps).map(|(number, step)| row(number, step, &replicas, mistake.as_deref())).collect_view();
+    view! {
+        <div class=class>
+            <div class="seq-lanes" aria-hidden="true">{heads}</div>
+            <ol role="list" aria-label="The steps of the test case">{rows}</ol>
+        </div>
+    }
+    .into_any()
+}
+
+fn replica_head(name: String) -> AnyView {
+    let class = format!("seq-{}", hue(&name));
+    view! { <div class=class><Badge name /></div> }.into_any()
+}
+
+fn row(number: usize, step: StepLine, replicas: &[String], mistake: Option<&str>) -> AnyView {
+    let lane = replicas.iter().position(|name| step.replica.as_ref() == Some(name));
+    let place =
+        lane.map_or_else(|| "seq-outside".to_owned(), |lane| format!("seq-lane-{lane} seq-{}", hue(&replicas[lane])));
+    let class = format!("{place}{}", if step.violation.is_some() { " fail" } else { "" });
+    let action = action(&step);
+    let store = (step.kind != StepKind::Session).then(|| store(step.store));
+    let payment = step.payment.map(|text| {
+        view! { <div class="seq-pay"><i class="seq-arrow"></i><p><Icon name="bank" />{text}</p></div> }.into_any()
+    });
+    let violation = step.violation.map(|why| {
+        view! { <p class="viol"><Icon name="oct" /><span>{with_code(mistake.unwrap_or(&why))}</span></p> }.into_any()
+    });
+    view! { <li class=class><span class="seq-n num" aria-hidden="true">{number}</span>{action}{store}{payment}{violation}</li> }.into_any()
+}
+
+fn action(step: &StepLine) -> AnyView {
+    let (class, icon) = match step.kind {
+        StepKind::Time => ("seq-time", Some("clock")),
+        StepKind::Crash => ("seq-crash", Some("power")),
+        StepKind::Request | StepKind::Reply | StepKind::Session => ("", None),
+    };
+    let who = match step.replica.clone() {
+        Some(name) => view! { <Badge name /> }.into_any(),
+        None => (step.kind != StepKind::Time).then_some("The grader").into_any(),
+    };
+    let arrow = (step.kind == StepKind::Request && step.replica.is_some()).then(|| view! { <i class="seq-arrow"></i> });
+    let calls = step.calls.iter().cloned().map(|call| view! { <p class="seq-call">{call}</p> }).collect_view();
+    let waits = step.waits.clone().map(|why| view! { <p class="seq-waits"><Icon name="pause" small=true />{why}</p> });
+    let reply = |text: &String| view! { <div>{fields(&[("reply".to_owned(), text.clone())])}<i class="seq-arrow seq-back"></i></div> };
+    view! {
+        <div class="seq-act">
+            <p class=class>{who}{icon.map(|name| view! { <Icon name /> })}{format!(" {}", step.action)}</p>
+            {fields(&step.arguments)}{arrow}{calls}{waits}{step.replies.iter().map(reply).collect_view()}
+        </div>
+    }
+    .into_any()
+}
+
+fn store(StoreLane { name, records, notes }: StoreLane) -> AnyView {
+    let notes = notes.into_iter().map(|note| view! { <p class="seq-note">{note}</p> }).collect_view();
+    let records = records.into_iter().map(record).collect_view();
+    view! { <div class="seq-store"><span class="sr">{format!("{name} then holds:")}</span>{records}{notes}</div> }
+        .into_any()
+}
+
+fn record(record: Record) -> AnyView {
+    let owner = record.owner.map(|name| format!(" seq-{}", hue(&name))).unwrap_or_default();
+    let class = format!("seq-record{owner}{}", if record.is_changed { " changed" } else { "" });
+    let name = if record.fields.is_empty() { format!("{} is gone", record.name) } else { record.name };
+    let changed = record.is_changed.then(|| view! { <span class="sr">" (changed)"</span> });
+    view! { <div class=class><b>{name}{changed}</b>{fields(&record.fields)}</div> }.into_any()
+}
+
+fn fields(all: &[(String, String)]) -> AnyView {
+    let field =
+        |(name, value): &(String, String)| view! { <span>{format!(" {name} ")}<code>{value.clone()}</code></span> };
+    view! { <p class="seq-fields">{all.iter().map(field).collect_view()}</p> }.into_any()
+}

@@ -1,0 +1,94 @@
+//! Finds the steps of a test case in its log.
+
+use std::collections::BTreeSet;
+
+use course::homework::schedule::ExerciseSettings;
+use domain::action::{Action, Wait};
+use domain::event::{Event, Kind, Reply, RunKind, Source};
+use domain::ids::Endpoint;
+
+use super::StepLine;
+use super::store::Store;
+use super::words::{self, Verb};
+
+/// Extracts the steps of a homework test case from its events. Returns `None` for any other kind of run.
+pub fn steps<'a>(mut events: impl Iterator<Item = &'a Event>) -> Option<Vec<StepLine>> {
+    let first = events.next()?;
+    let Kind::Began { tag, wall_ms, .. } = &first.kind else { return None };
+    let settings = course::homework::settings(RunKind::Homework.subject(tag.as_deref())?.split('/').next()?)?;
+    let mut reader = Reader {
+        settings,
+        store: Store::new(settings),
+        clock_offset_ms: wall_ms.saturating_sub((first.at_us / 1000).cast_signed()),
+        in_transaction: BTreeSet::new(),
+        uncommitted: BTreeSet::new(),
+    };
+    // What the grader finds while it waits belongs to the statement that it waits for.
+    let begins_step = |event: &Event| matches!(&event.kind, Kind::StepBegan { action, .. } if !matches!(action, Action::Wait(Wait::Blocked { .. })));
+    let events: Vec<&Event> = events.filter(|event| !matches!(event.kind, Kind::Ended { .. })).collect();
+    let steps: Vec<_> = events.chunk_by(|_, next| !begins_step(next)).filter_map(|step| reader.step(step)).collect();
+    (!steps.is_empty()).then_some(steps)
+}
+
+struct Reader {
+    settings: &'static ExerciseSettings,
+    store: Store,
+    /// How far the wall clock is ahead of the log's.
+    clock_offset_ms: i64,
+    in_transaction: BTreeSet<String>,
+    /// The replicas that have changed or locked a row in their open transaction.
+    uncommitted: BTreeSet<String>,
+}
+
+impl Reader {
+    fn step(&mut self, events: &[&Event]) -> Option<StepLine> {
+        let Kind::StepBegan { action, .. } = &events.first()?.kind else { return None };
+        let (verb, mut step) = words::step(action, self.settings);
+        let replica = step.replica.clone().unwrap_or_default();
+        if verb == Verb::Begin {
+            self.in_transaction.insert(replica);
+        } else if verb == Verb::End {
+            self.in_transaction.remove(&replica);
+            self.uncommitted.remove(&replica);
+        }
+        for event in events {
+            step.seq = event.seq;
+            self.add(&mut step, verb, event);
+        }
+        self.store.end_step(&mut step, self.wall_ms(events.last()?));
+        step.store.notes.extend(self.uncommitted.iter().map(|name| format!("{name} has not committed yet")));
+        step.changes.extend(step.payment.clone());
+        Some(step)
+    }
+
+    fn wall_ms(&self, event: &Event) -> i64 {
+        (event.at_us / 1000).cast_signed().saturating_add(self.clock_offset_ms)
+    }
+
+    fn add(&mut self, step: &mut StepLine, verb: Verb, event: &Event) {
+        match &event.kind {
+            Kind::Answered { reply: Reply::Rows { .. }, .. } if matches!(verb, Verb::Begin | Verb::End | Verb::Set) => {
+            }
+            Kind::Answered { reply, .. } => {
+                step.replies.push(words::reply(reply));
+                if matches!(reply, Reply::Rows { affected: 1.., .. }) {
+                    self.uncommitted.extend(step.replica.clone().filter(|name| self.in_transaction.contains(name)));
+                }
+            }
+            Kind::Outsider { to: Endpoint::Bank, answer, .. } => step.payment = Some(answer.clone()),
+            Kind::Outsider { to: Endpoint::Postgres, .. } => step.waits = verb.waiting().map(str::to_owned),
+            Kind::Outsider { text, answer, .. } => {
+                step.calls.push(format!("{text} → {answer}"));
+                if let Source::Replica { name, .. } = &event.source {
+                    step.replica = Some(name.clone());
+                }
+            }
+            Kind::Row { table, key, row } => self.store.set_row(table, key, row.as_ref()),
+            Kind::Key { key, value, pttl_ms } => {
+                self.store.set_key(key, value.as_deref(), *pttl_ms, step.replica.as_deref())
+            }
+            Kind::Trouble { problem } => step.violation = Some(problem.text.clone()),
+            _ => {}
+        }
+    }
+}

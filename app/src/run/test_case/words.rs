@@ -1,0 +1,116 @@
+//! Says what a step of a test case does, and what the reply was.
+
+use std::collections::BTreeMap;
+
+use course::homework::schedule::ExerciseSettings;
+use course::homework::sql::{LOOK, WRITE, plain_text};
+use course::homework::trace;
+use domain::action::{Action, Wait};
+use domain::event::{Param, Reply};
+use domain::ids::Endpoint;
+use serde_json::Value;
+
+use super::{StepKind, StepLine};
+
+/// What a step does, as far as that decides how its events are read.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Verb {
+    Begin,
+    End,
+    Set,
+    Run,
+    RunUntilRead,
+    RunUntilWrite,
+    /// A step of the grader itself.
+    Outside,
+}
+
+impl Verb {
+    /// What it means that the grader has found the statement blocked.
+    pub fn waiting(self) -> Option<&'static str> {
+        match self {
+            Verb::Run => Some("waits for a row that the other replica has locked"),
+            Verb::RunUntilRead => Some("is held up in the middle of the statement"),
+            Verb::RunUntilWrite => Some("is held up before it writes"),
+            Verb::Begin | Verb::End | Verb::Set | Verb::Outside => None,
+        }
+    }
+}
+
+pub(super) fn step(action: &Action, settings: &ExerciseSettings) -> (Verb, StepLine) {
+    let (kind, action) = match action {
+        Action::Session(fields) => return in_session(fields, settings),
+        Action::Wait(Wait::Ms(ms)) | Action::Elapse { ms } => (StepKind::Time, format!("{} pass", film::span(*ms))),
+        Action::Sql(sql) => (StepKind::Request, trace::note(sql).unwrap_or(sql).to_owned()),
+        Action::Redis { command, .. } if command.starts_with("DEL") => {
+            (StepKind::Request, "releases the lock".to_owned())
+        }
+        Action::Redis { .. } => (StepKind::Request, "asks for the lock".to_owned()),
+        other => (StepKind::Request, scenario::action::to_toml_inline(other)),
+    };
+    (Verb::Outside, StepLine { kind, action, ..StepLine::default() })
+}
+
+fn in_session(fields: &BTreeMap<String, Value>, settings: &ExerciseSettings) -> (Verb, StepLine) {
+    let text = |name: &str| fields.get(name).and_then(Value::as_str).unwrap_or_default();
+    let is_sql = settings.endpoint == Endpoint::Postgres;
+    let runs = if is_sql { "runs your statement" } else { "runs your script" };
+    let setting = fields.get("set").and_then(Value::as_object).and_then(|set| set.iter().next());
+    let sets = setting.map(|(name, value)| format!("sets {name} to {}", argument(value))).unwrap_or_default();
+    let (verb, kind, action) = match (text("do"), text("until")) {
+        ("begin", _) => (Verb::Begin, StepKind::Session, "begins a transaction"),
+        ("commit", _) => (Verb::End, StepKind::Request, "commits"),
+        ("rollback", _) => (Verb::End, StepKind::Crash, "crashes, and its transaction rolls back"),
+        ("answer", _) if is_sql => (Verb::Run, StepKind::Reply, "gets its reply"),
+        ("answer", _) => (Verb::Run, StepKind::Request, "runs the rest of your scripts"),
+        ("pass", _) => (Verb::Run, StepKind::Request, "goes on"),
+        ("send", _) if fields.contains_key("own") => {
+            (Verb::Run, StepKind::Request, trace::note(text("sql")).unwrap_or(text("sql")))
+        }
+        ("send", LOOK) => (Verb::RunUntilRead, StepKind::Request, runs),
+        ("send", WRITE) => (Verb::RunUntilWrite, StepKind::Request, runs),
+        ("send" | "submit", _) => (Verb::Run, StepKind::Request, runs),
+        _ => (Verb::Set, StepKind::Session, sets.as_str()),
+    };
+    let values = fields.get("with").and_then(Value::as_array).into_iter().flatten().map(argument);
+    let arguments = settings.arguments.iter().map(|name| (*name).to_owned()).zip(values).collect();
+    let replica = Some(text("replica").to_owned());
+    (verb, StepLine { replica, kind, action: action.to_owned(), arguments, ..StepLine::default() })
+}
+
+fn argument(value: &Value) -> String {
+    match value.get("clock_ms").and_then(Value::as_i64) {
+        Some(0) => "on time".to_owned(),
+        Some(ms) => format!("{} {}", film::span(ms.unsigned_abs()), if ms > 0 { "ahead" } else { "behind" }),
+        None => quoted(&plain_text(value)),
+    }
+}
+
+/// Adds quotes if it would otherwise be hard to see where the text begins and ends.
+pub(super) fn quoted(text: &str) -> String {
+    if text.is_empty() || text.contains(' ') { format!("'{text}'") } else { text.to_owned() }
+}
+
+pub(super) fn reply(reply: &Reply) -> String {
+    let values = |row: &[Param]| row.iter().map(value).collect::<Vec<_>>().join(", ");
+    match reply {
+        Reply::Rows { affected: 0, row } if row.is_empty() => "no row".to_owned(),
+        Reply::Rows { affected, row } if row.is_empty() => format!("no values ({affected} affected)"),
+        Reply::Rows { affected: 0 | 1, row } => format!("row ({})", values(row)),
+        Reply::Rows { affected, row } => format!("{affected} rows, first ({})", values(row)),
+        Reply::Redis(Param::Null) => "nil".to_owned(),
+        Reply::Redis(Param::Text(text)) => format!("'{text}'"),
+        Reply::Redis(param) => value(param),
+        Reply::Refused { code, message } => format!("error {code}: {message}"),
+        _ => "no reply".to_owned(),
+    }
+}
+
+/// Formats a parameter value. The grader's sandbox logs only strings, integers and nulls.
+fn value(param: &Param) -> String {
+    match param {
+        Param::Text(text) => text.clone(),
+        Param::Int(number) => number.to_string(),
+        _ => "null".to_owned(),
+    }
+}

@@ -1,0 +1,88 @@
+//! A mistake is named, at its line or in the picture of its test case.
+
+use app::run::test_case::{StepKind, StepLine, steps};
+use course::homework::{Graded, exercise};
+
+use crate::common::{data_dir, grade, lab};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_beginners_error_in_lua_is_explained_at_its_line() {
+    let data = data_dir();
+    let lab = lab(data.path()).await;
+    for (script, line, says) in [
+        ("\nif (ARGV[1] == 'a') {\n  return 1\n}", 2, "without braces"),
+        ("\nif ARGV[1] == 'a'\n  return 1\nend", 2, "ends with “then”"),
+        ("if ARGV[1] = 'a' then return 1 end", 1, "compares with =="),
+        ("\nif ARGV[1] then\n  print(1)\n\nreturn 0", 2, "needs an “end”"),
+        ("if a then\nelse if b then\nend", 2, "“elseif”"),
+        ("String held = 'a'", 1, "without a type"),
+        ("\nheld = 1", 2, "write “local”"),
+        ("\n\nreturn 5 < ARGV[1]", 3, "tonumber"),
+        ("\n\nreturn redis.call('GET', KEYS[0])", 3, "count from 1"),
+        ("\nreturn redis.call('EXPIRE', KEYS[1], 1.5)", 2, "whole number"),
+        ("return redis.get(KEYS[1])", 1, "redis.call"),
+        ("local mine = 1\n---\nreturn mine", 3, "three dashes"),
+        ("return 1 end local function other()", 1, "expected"),
+    ] {
+        let graded = grade(&lab, exercise("release").unwrap(), script.as_bytes()).await;
+        let Graded::YourError(mistake) = graded else { panic!("{script}: {}", graded.name()) };
+        assert!(mistake.line == Some(line) && mistake.message.contains(says), "{script}: {mistake:?}");
+    }
+    lab.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_picture_has_calls_waits_crashes_and_payments() {
+    let data = data_dir();
+    let lab = lab(data.path()).await;
+    let picture = async |slug, right, wrong| -> Vec<StepLine> {
+        let exercise = exercise(slug).unwrap();
+        let graded = grade(&lab, exercise, exercise.model.replace(right, wrong).as_bytes()).await;
+        let Graded::Failed(failure) = graded else { panic!("{graded:?}") };
+        steps(failure.evidence.iter()).unwrap()
+    };
+
+    let release = picture("release", " == ARGV[1] then", " then print('mine?', 1)").await;
+    assert_eq!(release[1].action, "60 s pass, and the key expires");
+    assert_eq!(release[2].store.records[0].owner.as_deref(), Some("B"));
+    assert_eq!(release[3].arguments[1], ("token".to_owned(), "7f3a9c21 (A’s)".to_owned()));
+    assert_eq!(release[3].calls, ["GET lock:settle → 'e05d44b8'", "print → mine? 1", "DEL lock:settle → 1"]);
+    assert!(release[3].violation.is_some() && release[3].store.records[0].fields.is_empty());
+
+    let pay = picture("pay", "customer || '/' || number", "gen_random_uuid()").await;
+    assert_eq!(pay.iter().filter(|step| step.payment.is_some()).count(), 2);
+    assert!(pay.iter().any(|step| step.kind == StepKind::Crash));
+
+    let rescue = picture("rescue", "for update", "for share").await;
+    assert!(rescue.iter().any(|step| step.waits.as_ref().is_some_and(|why| why.contains("locked"))), "{rescue:?}");
+    assert!(rescue.last().unwrap().replies[0].contains("deadlock"), "{rescue:?}");
+    lab.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_the_clock_in_the_key_fails_however_rarely_it_changes() {
+    let data = data_dir();
+    let lab = lab(data.path()).await;
+    let pay = exercise("pay").unwrap();
+    let case = course::homework::named_cases("pay", "").into_iter().find(|case| case.name == "3-2").unwrap();
+    for (suffix, from, is_wrong) in [
+        ("century", "", true),
+        ("extract(century from date 'today')", "", true),
+        ("(select left(current_date::text, 2))", "", true),
+        ("length(timeofday()) / 100", "", true),
+        ("b", ", (values (1, date_part('century', clock_timestamp()))) v (a, b)", true),
+        ("a", ", (values (1, date_part('century', clock_timestamp()))) v (a, b)", false),
+        ("b", ", lateral (select 1 as b where false union select century) v", true),
+        ("'now()'", "where now() is not null", false),
+    ] {
+        let text = format!(
+            "with done as (update invoice set paid = true where customer = $1 and number = $2 and not paid
+             returning extract(century from now()) as century, customer || '/' || number as key, cents)
+             select key || '/' || {suffix}, cents from done {from}"
+        );
+        let log = grader::play_case(&lab, pay, &text, case.clone()).await.unwrap().unwrap();
+        let why = steps(log.iter()).unwrap().pop().unwrap().violation;
+        assert_eq!(why.map(|why| why.contains("from the clock")), is_wrong.then_some(true), "{text}");
+    }
+    lab.close().await;
+}
