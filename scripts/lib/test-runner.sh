@@ -28,7 +28,7 @@ group_of() {
     *:bank::disconnects::*) echo alone ;;
     # These tests use a browser, grade two answers at a time, run endless loops, or measure several matrix cells.
     browser:* | *:install::* | *:http::homework::* | *:homework::answers::*) echo heavy ;;
-    *:homework::choose::* | *:homework::moves::* | *:homework::shapes::*) echo heavy ;;
+    *:homework::choose::* | *:homework::moves::* | *:homework::shapes::* | *:homework::your_lock::*) echo heavy ;;
     *:homework::hostile::* | *:own::* | *:http::race::* | *:http::matrix::* | *:shared_connections::*) echo heavy ;;
     *:portable::*) echo heavy ;;
     # Dozens of runs in a row, for which five minutes are too few on a slow machine.

@@ -24,7 +24,7 @@ pub struct Text {
     pub plain: String,
     /// The description of what the learner must do, as HTML.
     pub task: String,
-    /// What the learner needs to know beyond the lesson, as HTML. Only an advanced exercise may leave it empty.
+    /// What the learner needs to know beyond the lesson, as HTML. Only an extra may leave it empty.
     pub primer: String,
     /// The definitions of the tables, as HTML. May be empty.
     pub tables: String,
@@ -104,7 +104,7 @@ pub(super) fn read(slug: &str, source: &str) -> (Text, Vec<String>) {
     for (what, missing) in [
         ("question", text.question.is_empty()),
         ("task", text.task.is_empty()),
-        ("primer", text.primer.is_empty() && exercise.is_some_and(|exercise| !exercise.is_advanced())),
+        ("primer", text.primer.is_empty() && exercise.is_some_and(|exercise| !exercise.is_extra())),
         ("contract", text.contract.is_empty() && exercise.is_some_and(|exercise| !exercise.language.has_form())),
         ("list of test cases", text.schedules.is_empty()),
         ("discussion", text.discussion.is_empty()),

@@ -1,6 +1,7 @@
 //! The data of an exercise's page, ready for display. In its texts, backticks mark code.
 
-pub use domain::grading::{Grading, RunningSchedule};
+pub use domain::grading::{Grading, Night, NightResult, RunningSchedule};
+use domain::strategy::your_lock::Script;
 use serde::{Deserialize, Serialize};
 
 use super::sheet::Sheet;
@@ -46,7 +47,12 @@ pub struct Task {
 pub enum Input {
     Code,
     Stories(Vec<StoryForm>),
-    Stage { parts: Vec<StagePart>, question: Field },
+    /// Three scripts, and these settings.
+    Lock(Vec<Field>),
+    Stage {
+        parts: Vec<StagePart>,
+        question: Field,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -142,6 +148,11 @@ pub struct Report {
     pub message: Option<String>,
     pub notes: Vec<String>,
     pub error_line: Option<usize>,
+    /// The script that has this line, if the answer has several.
+    pub error_script: Option<Script>,
+    pub nights: Vec<NightResult>,
+    /// What a lock that has passed covers, as HTML.
+    pub proved_html: Option<String>,
     pub counterexample: Option<Counterexample>,
     /// The name and title of each test case that can be looked at after a pass.
     pub cases: Vec<(String, String)>,

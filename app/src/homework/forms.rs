@@ -1,11 +1,13 @@
-//! The forms of `choose` and `break`, and how a stored answer fills them in.
+//! The forms of `choose`, `break` and `your-lock`, and how a stored answer fills them in.
 
 use course::homework::break_it::moves::{self, PARTS, Part, REASONS};
 use course::homework::break_it::played;
 use course::homework::choose::choices::{LEASES_MS, STRATEGIES};
 use course::homework::choose::stories::{STORIES, Story};
+use course::homework::your_lock::answer;
 use course::homework::{Exercise, Language};
 use domain::guard::{Guard, guard_name};
+use domain::strategy::your_lock::Script;
 use scenario::read::node::{Node, Value};
 use scenario::read::problems::Problems;
 use serde_json::json;
@@ -42,6 +44,10 @@ pub(super) fn input(exercise: &Exercise, answer: &str) -> Input {
             };
             Input::Stage { parts: parts.collect(), question }
         }
+        Language::Lock => Input::Lock(vec![
+            setting("lease_ms", "Lease", answer::LEASES_MS),
+            setting("wait_ms", "Acquire may wait", answer::WAITS_MS),
+        ]),
         _ => Input::Code,
     }
 }
@@ -49,6 +55,19 @@ pub(super) fn input(exercise: &Exercise, answer: &str) -> Input {
 /// JSON writes strings, numbers and booleans as TOML does.
 fn option(value: impl serde::Serialize, label: &str) -> (String, String) {
     (json!(value).to_string(), label.to_owned())
+}
+
+fn setting(key: &str, label: &str, values_ms: [u64; 3]) -> Field {
+    let in_words = |ms| match ms {
+        0 => "not at all".to_owned(),
+        1..60_000 => film::span(ms),
+        _ => format!("{} min", ms / 60_000),
+    };
+    Field {
+        name: format!("settings.{key}"),
+        label: label.to_owned(),
+        options: values_ms.map(|ms| option(ms, &in_words(ms))).into(),
+    }
 }
 
 fn story(story: &Story) -> StoryForm {
@@ -73,6 +92,7 @@ fn story(story: &Story) -> StoryForm {
 pub fn sheet(exercise: &Exercise, text: &str) -> Option<Sheet> {
     let (fields, parts) = match input(exercise, text) {
         Input::Code => return None,
+        Input::Lock(settings) => (settings, &[][..]),
         Input::Stories(stories) => (stories.into_iter().flat_map(|story| story.fields).collect(), &[][..]),
         Input::Stage { question, .. } => (vec![question], &PARTS[..]),
     };
@@ -81,6 +101,12 @@ pub fn sheet(exercise: &Exercise, text: &str) -> Option<Sheet> {
     let mut sheet = Sheet::default();
     for Field { name, options, .. } in fields {
         sheet.fields.extend(entry(name).filter(|(_, value)| options.iter().any(|(offered, _)| offered == value)));
+    }
+    if exercise.language == Language::Lock {
+        for name in Script::ALL.map(Script::name) {
+            let script = find(&root, &format!("scripts.{name}")).and_then(Node::to_json).unwrap_or_default();
+            sheet.scripts.insert(name.to_owned(), script.as_str().unwrap_or_default().replace("\r\n", "\n"));
+        }
     }
     for part in parts {
         let mut problems = Problems::default();

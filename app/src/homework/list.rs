@@ -1,6 +1,6 @@
 //! The list of exercises with the learner's progress (`/homework`).
 
-use course::homework::{EXERCISES, Exercise, Language};
+use course::homework::{EXERCISES, Exercise, Language, counted};
 use leptos::prelude::*;
 
 use super::content::Text;
@@ -14,22 +14,21 @@ pub(crate) fn main(progress: &HomeworkProgress) -> AnyView {
         let label = if has_begun { format!("Continue with exercise {}", next.number) } else { "Begin".to_owned() };
         view! { <a class="btn btn-main btn-l" href=format!("/homework/{}", next.slug)>{label}</a> }
     });
-    let (advanced, core): (Vec<_>, Vec<_>) = EXERCISES.into_iter().partition(|exercise| exercise.is_advanced());
+    let parts =
+        EXERCISES.chunk_by(|one, next| one.part() == next.part()).map(|part| rows(part, progress)).collect_view();
     view! {
         <main class="plain agenda" id="main">
             <h1>"Homework"</h1>
             <p class="ink2">
-                "Write the parts of a lock, and have them tested under forced races on real Postgres and Redis. The \
-                 exercises go from easy to hard. For the first eight, you need only the lesson and their own pages."
+                "Build a lock, run it in real replicas, and find out which failures it covers. Real Postgres and Redis \
+                 test your code under forced races. The first three parts need only the lesson and your browser."
             </p>
             <p class="row">
                 {next}
                 <a class="btn" href="/lesson/certificate">"What you proved"</a>
-                <span class="muted num">{format!("{} of {} passed", progress.passed(), EXERCISES.len())}</span>
+                <span class="muted num">{format!("{} of {} passed", progress.passed(), counted().count())}</span>
             </p>
-            {rows(&core, progress)}
-            <h2 class="hw-level">"Advanced"</h2>
-            {rows(&advanced, progress)}
+            {parts}
             <p class="ink2">"To continue in another browser, export your homework and lesson progress as one file."</p>
             {PROGRESS.render(())}
         </main>
@@ -39,7 +38,10 @@ pub(crate) fn main(progress: &HomeworkProgress) -> AnyView {
 
 fn rows(exercises: &[&Exercise], progress: &HomeworkProgress) -> AnyView {
     let rows = exercises.iter().map(|exercise| row(exercise, &progress.of(exercise))).collect_view();
-    view! { <ol class="agenda-l">{rows}</ol> }.into_any()
+    let note = exercises[0]
+        .is_extra()
+        .then(|| view! { <p class="ink2">"These go further, and the count above leaves them out."</p> });
+    view! { <h2 class="hw-level">{exercises[0].part().title()}</h2>{note}<ol class="agenda-l">{rows}</ol> }.into_any()
 }
 
 pub(super) fn step_link(exercise: &Exercise) -> Option<AnyView> {
@@ -52,7 +54,7 @@ fn row(exercise: &Exercise, exercise_progress: &ExerciseProgress) -> AnyView {
         <li class="panel">
             {number_mark(exercise.number, exercise_progress.passed.is_some())}
             <div class="grow">
-                <h2><a href=format!("/homework/{}", exercise.slug)>{exercise.title}</a></h2>
+                <h3><a href=format!("/homework/{}", exercise.slug)>{exercise.title}</a></h3>
                 <p class="ink2">{Text::of(exercise.slug).map(|text| text.plain.as_str())}</p>
             </div>
             <span class="hw-s num">
@@ -87,7 +89,8 @@ fn written_in(language: Language) -> &'static str {
         Language::Sql => "SQL on Postgres",
         Language::Toml => "a state machine",
         Language::Expression => "formulas",
-        Language::Program => "a program, in any language",
+        Language::Program => "a program, needs a terminal",
+        Language::Lock => "your scripts in real replicas",
         Language::Moves => "on the stage",
         Language::Choice => "a form",
     }

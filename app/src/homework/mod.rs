@@ -7,11 +7,12 @@
 //! | `state` | the learner's submissions and progress; server only |
 //! | `list` | the list of exercises; server only |
 //! | `page`, `result`, `trace` | prepare [`data`] from an exercise and its submissions; server only |
+//! | `proved` | what the learner's lock covers; server only |
 //! | [`data`] | what the page of an exercise shows |
 //! | `view` | the components of that page |
 //! | `session` | that page's state in the browser, and its requests |
 //! | `indent` | the editor's text functions |
-//! | `forms`, [`sheet`] | the forms of `choose` and `break` (server only), and what is filled into them |
+//! | `forms`, [`sheet`] | the forms of `choose`, `break` and `your-lock` (server only), and what is filled into them |
 
 #[cfg(feature = "ssr")]
 pub mod content;
@@ -23,6 +24,8 @@ mod indent;
 pub(crate) mod list;
 #[cfg(feature = "ssr")]
 pub mod page;
+#[cfg(feature = "ssr")]
+pub(crate) mod proved;
 #[cfg(feature = "ssr")]
 mod result;
 mod session;
@@ -37,8 +40,6 @@ pub(crate) mod view;
 
 #[cfg(feature = "ssr")]
 pub use page::ExercisePage;
-#[cfg(feature = "ssr")]
-pub(crate) use result::passed_summary_line;
 #[cfg(feature = "ssr")]
 pub use state::{ExerciseProgress, HomeworkProgress, Passed, SubmissionView};
 

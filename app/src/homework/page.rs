@@ -49,7 +49,7 @@ impl ExercisePage {
             slug: exercise.slug.to_owned(),
             title: exercise.title.to_owned(),
             is_passed: is_passed(exercise),
-            is_advanced: exercise.is_advanced(),
+            is_advanced: exercise.is_extra(),
         });
         let attempts = self.attempts.iter().map(|attempt| AttemptLine {
             number: attempt.number,
@@ -106,7 +106,7 @@ fn task(exercise: &Exercise, text: &Text, answer: &str) -> Task {
 }
 
 fn heading(exercise: &Exercise) -> AnyView {
-    let level = if exercise.is_advanced() { "Advanced exercise" } else { "Exercise" };
+    let level = if exercise.is_extra() { "Extra exercise" } else { "Exercise" };
     let position = format!("{level} {} · {} min · ", exercise.number, exercise.minutes);
     view! { <p class="eyebrow">{position}{step_link(exercise)}</p><h1>{exercise.title}</h1> }.into_any()
 }

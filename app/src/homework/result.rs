@@ -5,18 +5,26 @@ use course::homework::{EXERCISES, Failure, Graded, Language, Mistake, named_case
 use super::data::{Counterexample, Evidence, Report, ResultKind, belongs_to};
 use super::page::ExercisePage;
 use super::state::SubmissionView;
-use super::{forms, trace};
-use crate::ui::words;
+use super::{forms, proved, trace};
+use crate::ui::{static_html, words};
 
 pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
     let base = Report {
         number: attempt.number,
         name: attempt.name(),
         text: forms::as_shown(page.exercise, &attempt.text),
+        nights: attempt.graded.nights().to_vec(),
         ..Report::default()
     };
     match &attempt.graded {
-        Graded::Passed { schedules, score, details } => {
+        Graded::Passed { .. } if page.exercise.language == Language::Lock => Report {
+            kind: ResultKind::Passed,
+            headline: "Your lock got through all six nights, and your scripts pass their test cases.".to_owned(),
+            proved_html: Some(static_html(|| proved::view(Some(attempt.number)))),
+            links: vec![next_link(page)],
+            ..base
+        },
+        Graded::Passed { schedules, score, details, .. } => {
             let headline = match (page.exercise.slug, page.exercise.language) {
                 (_, Language::Moves) => "Your moves reached the goal in every part of the exercise.".to_owned(),
                 ("keep", _) => format!("No violation in {} states.", words::grouped(u64::from(*schedules))),
@@ -50,6 +58,7 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
             context: during(mistake),
             message: Some(mistake.message.clone()),
             notes: mistake.specific_code().iter().map(|code| format!("The store's error code: `{code}`")).collect(),
+            error_script: mistake.script,
             error_line: mistake.line.map(|line| line as usize),
             ..base
         },
@@ -65,7 +74,10 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
 
 /// Links to the next exercise that is not passed, or to the certificate if there is none.
 fn next_link(page: &ExercisePage) -> (String, String) {
-    let mut later = EXERCISES.into_iter().skip(page.exercise.number.into());
+    let mut later = EXERCISES
+        .into_iter()
+        .skip(page.exercise.number.into())
+        .filter(|later| later.is_extra() == page.exercise.is_extra());
     match later.find(|exercise| page.progress.of(exercise).passed.is_none()).or_else(|| page.progress.next()) {
         Some(next) => (format!("/homework/{}", next.slug), format!("Next exercise: {}", next.title)),
         None => ("/lesson/certificate".to_owned(), "All passed: see what you proved".to_owned()),
@@ -148,7 +160,7 @@ pub(super) fn summary_line(graded: &Graded) -> String {
 }
 
 /// Summarizes a passing submission in one line, with the number of test cases or of moves.
-pub(crate) fn passed_summary_line(schedules: u32, score: Option<u32>) -> String {
+fn passed_summary_line(schedules: u32, score: Option<u32>) -> String {
     match score {
         None => format!("passed: {}", no_violation(schedules).to_lowercase()),
         Some(score) => format!("passed in {score} moves"),
@@ -163,6 +175,10 @@ fn no_violation(schedules: u32) -> String {
 }
 
 fn place(mistake: &Mistake) -> String {
+    if let Some(script) = mistake.script {
+        let line = mistake.line.map(|line| format!(", line {line}")).unwrap_or_default();
+        return format!("Your `{}`{line}.", script.name());
+    }
     match (mistake.line, mistake.column) {
         (Some(line), Some(column)) => format!("Line {line}, column {column}."),
         (Some(line), None) => format!("Line {line}."),

@@ -12,6 +12,9 @@ pub struct Sheet {
     pub fields: BTreeMap<String, String>,
     /// The moves in words, for each part of `break` that has some.
     pub moves: BTreeMap<String, Vec<String>>,
+    /// The scripts of `your-lock`, by name.
+    #[serde(default)]
+    pub scripts: BTreeMap<String, String>,
 }
 
 impl Sheet {
@@ -26,7 +29,21 @@ impl Sheet {
             }
             text.push_str(&format!("{key} = {value}\n"));
         }
+        if !self.scripts.is_empty() {
+            text.push_str("[scripts]\n");
+        }
+        for (name, script) in &self.scripts {
+            text.push_str(&format!("{name} = {}\n", literal(script)));
+        }
         text
+    }
+
+    /// Takes a field of the HTML form.
+    pub fn set(&mut self, name: String, value: String) {
+        match name.strip_prefix("scripts.") {
+            Some(script) => self.scripts.insert(script.to_owned(), value),
+            None => self.fields.insert(name, value),
+        };
     }
 
     pub fn has(&self, field: &str, value: &str) -> bool {
@@ -44,4 +61,12 @@ impl Sheet {
         self.fields.extend(other.fields);
         self.moves.extend(other.moves);
     }
+}
+
+/// A script as a TOML string that keeps its lines, if it can. JSON's escapes are also TOML's.
+fn literal(script: &str) -> String {
+    if script.contains("'''") || script.contains(|c: char| c.is_control() && !matches!(c, '\n' | '\t')) {
+        return serde_json::json!(script).to_string().replace('\x7f', "\\u007f");
+    }
+    format!("'''\n{script}'''")
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use course::homework::{EXERCISES, Exercise, Graded};
+use course::homework::{Exercise, Graded, counted};
 
 /// The learner's progress with one exercise.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -37,14 +37,14 @@ impl HomeworkProgress {
         self.exercises.get(exercise.slug).cloned().unwrap_or_default()
     }
 
-    /// The number of passed exercises.
+    /// The number of passed exercises, without the extras.
     pub fn passed(&self) -> usize {
-        EXERCISES.into_iter().filter(|exercise| self.of(exercise).passed.is_some()).count()
+        counted().filter(|exercise| self.of(exercise).passed.is_some()).count()
     }
 
-    /// The first exercise that is not passed.
+    /// The first exercise that is not passed, and no extra.
     pub fn next(&self) -> Option<&'static Exercise> {
-        EXERCISES.into_iter().find(|exercise| self.of(exercise).passed.is_none())
+        counted().find(|exercise| self.of(exercise).passed.is_none())
     }
 }
 

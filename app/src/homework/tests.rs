@@ -42,7 +42,7 @@ fn failure() -> Failure {
         evidence: Vec::new(),
         at: 57,
         run: Some("d90a".to_owned()),
-        later: None,
+        ..Failure::default()
     }
 }
 
@@ -119,8 +119,8 @@ fn a_violation_of_keep_is_shown_as_picture_and_table() {
 fn the_list_shows_the_progress() {
     let mut progress = HomeworkProgress::default();
     let html = static_html(|| super::list::main(&progress));
-    assert!(html.contains(">Begin<") && html.contains(&format!("0 of {} passed", EXERCISES.len())), "{html}");
-    progress.exercises.insert("release".to_owned(), ExerciseProgress { attempts: 2, passed: Some(Passed::default()) });
+    assert!(html.contains(">Begin<") && html.contains("0 of 10 passed"), "{html}");
+    progress.exercises.insert("acquire".to_owned(), ExerciseProgress { attempts: 2, passed: Some(Passed::default()) });
     let passed = Some(Passed { score: Some(9), ..Passed::default() });
     progress.exercises.insert("break".to_owned(), ExerciseProgress { attempts: 1, passed });
     let html = static_html(|| super::list::main(&progress));
@@ -138,7 +138,7 @@ fn a_result_says_when_it_is_for_another_text() {
 #[test]
 fn progress_replaces_the_previous_result() {
     let running = vec![RunningSchedule { name: "10-2".to_owned(), title: "two locks".to_owned() }];
-    let grading = Some(Grading { running, done: 11, total: 225, is_reducing: false });
+    let grading = Some(Grading { running, done: 11, total: 225, ..Grading::default() });
     let html = render(&ExercisePage { grading, ..shown("release", "return 1", Some(Graded::passed(1))) });
     assert!(html.contains("Running: two locks") && html.contains("214 of 225 left"), "{html}");
     assert_eq!((html.matches(">running<").count(), html.matches("chip-solid").count()), (1, 0));
@@ -155,7 +155,7 @@ fn a_pass_links_to_the_next_open_exercise() {
     };
     assert_eq!(next_after_lease(&["release", "fence"]), "/homework/fence");
     assert_eq!(next_after_lease(&["release"]), "/homework/release");
-    assert_eq!(next_after_lease(&[]), "/lesson/certificate");
+    assert_eq!(next_after_lease(&["claim"]), "/lesson/certificate");
 }
 
 #[test]
@@ -209,4 +209,17 @@ fn the_solution_is_offered_folded_after_three_failed_attempts() {
     assert_eq!(page.results().solution, None);
     page.progress.exercises.entry("release".to_owned()).or_default().attempts = 3;
     assert!(!page.results().solution.unwrap().is_earned);
+}
+
+#[test]
+fn any_script_comes_back_from_the_file_of_a_lock_as_it_was() {
+    let lock = exercise("your-lock").unwrap();
+    let mut sheet = super::forms::sheet(lock, lock.model).unwrap();
+    assert_eq!(sheet.text(), lock.model);
+    for seed in 0..300 {
+        let mut random = course::homework::schedule::Random::from_seed(seed);
+        let parts = ["'", "'", "\"", "\\", "\n", "\t", "\x7f", "\x01", "ü", "[settings]", "#", "a"];
+        sheet.set("scripts.release".to_owned(), (0..seed % 7).map(|_| random.choose(&parts)).collect());
+        assert_eq!(super::forms::sheet(lock, &sheet.text()).as_ref(), Some(&sheet));
+    }
 }

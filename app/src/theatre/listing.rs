@@ -23,6 +23,7 @@ pub(super) fn listing(scene: Scene, names: Vec<String>) -> AnyView {
         <div class="st-listing">
             {lines.collect_view()}
             <div class="st-line brace"><span class="st-gutter"></span><code>"}"</code></div>
+            {super::script::script(scene, names)}
         </div>
     }
     .into_any()

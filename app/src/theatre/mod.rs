@@ -27,6 +27,7 @@ pub(crate) mod player;
 pub(crate) mod remote;
 mod replica;
 pub mod screening;
+mod script;
 pub(crate) mod stage;
 mod store;
 mod wires;

@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::event::Event;
+
 /// The progress of a submission that is being graded.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Grading {
@@ -11,10 +13,77 @@ pub struct Grading {
     pub total: usize,
     /// Whether a randomly generated test case has failed, and the grader is shrinking it.
     pub is_reducing: bool,
+    /// The place in the queue, from 1. `None` once the grading has begun.
+    pub place: Option<usize>,
+    /// The nights of `your-lock` that are over.
+    pub nights: Vec<NightResult>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct RunningSchedule {
     pub name: String,
     pub title: String,
+}
+
+/// A run of the exercise `your-lock`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Night {
+    WakeTogether,
+    Crash,
+    LongJob,
+    LateRenewal,
+    LateRelease,
+    BusyLock,
+    /// Follows a pass, and is not graded.
+    LongPause,
+}
+
+impl Night {
+    pub const GRADED: [Night; 6] =
+        [Night::WakeTogether, Night::Crash, Night::LongJob, Night::LateRenewal, Night::LateRelease, Night::BusyLock];
+
+    pub fn number(self) -> u8 {
+        self as u8 + 1
+    }
+
+    pub fn title(self) -> &'static str {
+        match self {
+            Night::WakeTogether => "Both wake together",
+            Night::Crash => "The holder crashes",
+            Night::LongJob => "A job of 1.5 leases",
+            Night::LateRenewal => "A’s renewal is held up until B has taken over",
+            Night::LateRelease => "A’s release arrives while B holds the lock for the next tick",
+            Night::BusyLock => "An earlier tick keeps the lock for 10 s, and later for 5 minutes",
+            Night::LongPause => "A long pause, just before the payment",
+        }
+    }
+
+    pub fn rule(self) -> &'static str {
+        match self {
+            Night::WakeTogether => "Exactly one of them must get in.",
+            Night::Crash => "Somebody must take over within 10 minutes.",
+            Night::LongJob => "The lock must not be lost meanwhile.",
+            Night::LateRenewal => "B’s key and its expiry must not change, and A must be told no.",
+            Night::LateRelease => "C must not get in while B works.",
+            Night::BusyLock => "B must not skip the first time, and must give up within a minute the second.",
+            Night::LongPause => "The tick should be paid once.",
+        }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct NightResult {
+    pub night: Night,
+    pub is_passed: bool,
+    /// What happened. Backticks mark code.
+    pub finding: String,
+    /// The highest number of payments for one tick.
+    pub payments: usize,
+    /// The id of the stored run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub run: Option<String>,
+    /// The run's log, until it is stored.
+    #[serde(skip)]
+    pub log: Vec<Event>,
 }

@@ -306,6 +306,11 @@ impl Setup {
         self.lockstep && self.gated != Gated::No && self.strategy_names().all(|name| name.own().is_none())
     }
 
+    /// Whether a replica needs the scripts of the homework's lock.
+    pub fn needs_scripts(&self) -> bool {
+        self.strategy_names().any(|name| name.strategy == strategy::your_lock::INFO.name)
+    }
+
     /// Which of etcd and ZooKeeper the strategies use.
     pub fn coordinators(&self) -> Vec<Endpoint> {
         let is_used = |store: &Endpoint| {

@@ -139,16 +139,7 @@ impl Lab {
         let warden = Warden::start(&aegis, &folder.path().join(PROCESSES)).await?;
         let stores = match (shared, programs) {
             (Some(shared), _) => StoreConfig::Shared(Box::new(shared)),
-            (None, Some((postgres, redis))) => {
-                let launcher = cluster::PostgresLauncher {
-                    warden: warden.clone(),
-                    postgres: postgres.clone(),
-                    user: user.clone(),
-                    limits: ResourceLimits::default(),
-                };
-                let template = template(&template::arena(), &data_dir, &folder, &launcher).await?;
-                StoreConfig::Embedded(arena::embedded::EmbeddedConfig { postgres, redis, template })
-            }
+            (None, Some(programs)) => private_stores(programs, &warden, user.as_ref(), &data_dir, &folder).await?,
             (None, None) => return Err(LabError::Lab("no stores were configured".to_owned())),
         };
         let max_arenas = match stores {
@@ -158,7 +149,7 @@ impl Lab {
         let lab = Lab {
             starts: Starts::new(config.starts_at_once),
             config,
-            arena_config: Arc::new(ArenaConfig { warden, aegis, user, stores }),
+            arena_config: Arc::new(ArenaConfig { warden, aegis, user, stores, sandbox: None }),
             data_dir,
             folder,
             last_folder: AtomicU32::new(0),
@@ -200,6 +191,18 @@ impl Lab {
         stores.template = stores.template.continued_in(kept);
         let arena = join(tokio::spawn(Arena::prepare(Arc::new(config), self.new_folder()))).await?;
         self.start(arena, BTreeMap::new(), Vec::new()).await
+    }
+
+    /// Starts stores for a learner's scripts. They are private even if the lab's other runs share theirs.
+    pub async fn sandbox_arena(&self, sandbox: arena::Sandbox) -> Result<Arena, LabError> {
+        let mut config = ArenaConfig { sandbox: Some(sandbox), ..ArenaConfig::clone(&self.arena_config) };
+        if !self.has_private_stores() {
+            let programs = (Postgres::find()?, programs::find_redis()?);
+            config.stores =
+                private_stores(programs, self.warden(), self.store_user(), &self.data_dir, &self.folder).await?;
+        }
+        let arena = join(tokio::spawn(Arena::prepare(Arc::new(config), self.new_folder()))).await?;
+        self.start(arena, BTreeMap::new(), vec![1]).await
     }
 
     async fn start(
@@ -369,6 +372,23 @@ impl Lab {
             tracing::warn!("the shutdown did not finish within {AFTER_KILL_LIMIT:?} after all processes were killed");
         }
     }
+}
+
+async fn private_stores(
+    (postgres, redis): (Postgres, programs::Program),
+    warden: &Warden,
+    user: Option<&User>,
+    data_dir: &DataDir,
+    folder: &LabFolder,
+) -> Result<StoreConfig, LabError> {
+    let launcher = cluster::PostgresLauncher {
+        warden: warden.clone(),
+        postgres: postgres.clone(),
+        user: user.cloned(),
+        limits: ResourceLimits::default(),
+    };
+    let template = template(&template::arena(), data_dir, folder, &launcher).await?;
+    Ok(StoreConfig::Embedded(arena::embedded::EmbeddedConfig { postgres, redis, template }))
 }
 
 async fn join(task: JoinHandle<Result<Arena, LabError>>) -> Result<Arena, LabError> {

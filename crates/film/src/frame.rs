@@ -153,6 +153,17 @@ pub struct Replica {
     pub is_draining: bool,
     #[serde(default, skip_serializing_if = "Journal::is_empty")]
     pub journal: Journal,
+    /// The latest call of a script that the learner has written.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub script: Option<ScriptCall>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ScriptCall {
+    /// Such as `your renew`.
+    pub name: String,
+    pub text: String,
+    pub reply: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -52,8 +52,8 @@ use domain::setup::Setup;
 use excerpt::Excerpt;
 pub use focus::Focus;
 pub use frame::{
-    Answer, AuditRow, Bank, Change, Claim, ClaimState, Frame, Health, Message, Node, Payment, Refusal, Replica, Store,
-    Tenant, Verb,
+    Answer, AuditRow, Bank, Change, Claim, ClaimState, Frame, Health, Message, Node, Payment, Refusal, Replica,
+    ScriptCall, Store, Tenant, Verb,
 };
 pub use index::Index;
 pub use journal::{Entry, EntryKind, Journal, Tail};

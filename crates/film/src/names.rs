@@ -33,6 +33,7 @@ pub fn lock_title(name: &StrategyName) -> String {
     match (strategy_title(&name.strategy), &name.variant) {
         (Some(title), None) => title.to_owned(),
         (Some(title), Some(variant)) => format!("{title} ({variant})"),
+        _ if name.strategy == domain::strategy::your_lock::INFO.name => "Your lock".to_owned(),
         _ if name.strategy == domain::application::STRATEGY => "Your application’s".to_owned(),
         _ => name.own().map_or_else(|| name.to_string(), |own| format!("Your lock “{own}”")),
     }

@@ -41,7 +41,12 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
         details.push(format!("{} in {moves} moves (the fewest known: {})", lock_title(part), part.fewest_moves));
     }
     details.push(format!("under the database lease, {}", because.explanation));
-    Graded::Passed { schedules: count as u32, score: u32::try_from(score).ok(), details: Some(details.join("; ")) }
+    Graded::Passed {
+        schedules: count as u32,
+        score: u32::try_from(score).ok(),
+        details: Some(details.join("; ")),
+        nights: Vec::new(),
+    }
 }
 
 /// Returns `None` if the bank rejected the former holder for the reason that the learner chose.
@@ -71,8 +76,7 @@ fn wrong_reason(reason: Reason, guarded: &Scenario, finished: Finished) -> Optio
         steps: guarded.to_toml(),
         at: last_rejected_effect(&events),
         evidence: cloned(&events),
-        run: None,
-        later: None,
+        ..Failure::default()
     })))
 }
 
@@ -97,8 +101,7 @@ fn missed_goal(part: &Part, scenario: &Scenario, finished: Finished) -> Option<G
             steps: scenario.to_toml(),
             at: last_move(&events),
             evidence: cloned(&events),
-            run: None,
-            later: None,
+            ..Failure::default()
         }))
     };
     match outcome {

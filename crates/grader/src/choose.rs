@@ -59,7 +59,12 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
         return graded;
     }
     let details = choices.iter().zip(1..).map(|(choice, n)| format!("{n}: {}", choice.words()));
-    Graded::Passed { schedules: played, score: None, details: Some(details.collect::<Vec<_>>().join("; ")) }
+    Graded::Passed {
+        schedules: played,
+        score: None,
+        details: Some(details.collect::<Vec<_>>().join("; ")),
+        nights: Vec::new(),
+    }
 }
 
 /// Runs the scenarios of one use case and returns how many ran. An `Err` says why it did not pass.
@@ -298,7 +303,6 @@ fn failed(
         steps,
         evidence: events.iter().map(|event| (**event).clone()).collect(),
         at,
-        run: None,
-        later: None,
+        ..Failure::default()
     })))
 }

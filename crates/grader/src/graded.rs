@@ -67,8 +67,7 @@ fn failed(schedule: Schedule, (reason, why): Reason, violation: Violation, evide
         steps,
         evidence,
         at,
-        run: None,
-        later: None,
+        ..Failure::default()
     }))
 }
 

@@ -10,6 +10,8 @@
 //! | module | what it holds |
 //! |---|---|
 //! | `keep`, `redlock`, `break_it`, `choose`, `own_lock` | grading of the exercise of the same name |
+//! | `your_lock`, `night` | grading of the learner's whole lock, and one of its runs |
+//! | `queue` | lets submissions take turns |
 //! | `sql`, `lua` | grading of SQL statements and Redis scripts |
 //! | `series`, `progress` | plays all schedules, reduces a random one that failed, and reports progress |
 //! | `play_sql`, `play_lua` | plays one schedule in a store |
@@ -27,10 +29,12 @@ mod from_file;
 mod graded;
 mod keep;
 mod lua;
+mod night;
 pub mod own_lock;
 mod play_lua;
 mod play_sql;
 mod progress;
+mod queue;
 mod redlock;
 mod replay;
 mod sandbox;
@@ -38,6 +42,7 @@ mod series;
 mod sql;
 mod sql_values;
 mod stop;
+mod your_lock;
 
 use std::sync::Arc;
 
@@ -50,26 +55,14 @@ pub use graded::commented;
 pub use progress::Progress;
 pub use replay::{play_case, run_scenario};
 use sandbox::{postgres, redis};
-use tokio::sync::{OnceCell, Semaphore};
-
-/// The maximum number of submissions that are graded at the same time.
-const MAX_GRADING: usize = 2;
-/// The maximum number of submissions that are being graded or waiting. A learner has one at a time.
-const MAX_QUEUED: usize = 500;
+use tokio::sync::OnceCell;
 
 /// The grader's shared state: the submission queue, the Postgres and Redis binaries, and the Postgres template cluster.
+#[derive(Default)]
 pub struct Homework {
-    grading: Semaphore,
-    queue: Semaphore,
+    queue: queue::Queue,
     postgres: OnceCell<postgres::SandboxFactory>,
     redis: OnceCell<redis::SandboxFactory>,
-}
-
-impl Default for Homework {
-    fn default() -> Self {
-        let (grading, queue) = (Semaphore::new(MAX_GRADING), Semaphore::new(MAX_QUEUED));
-        Homework { grading, queue, postgres: OnceCell::new(), redis: OnceCell::new() }
-    }
 }
 
 pub async fn grade(lab: &Arc<Lab>, exercise: &'static Exercise, submission: &[u8]) -> Graded {
@@ -87,7 +80,7 @@ pub async fn grade_with_progress(
         Err(mistake) => return Graded::YourError(mistake),
     };
     match grade_text(lab, exercise, text, progress).await {
-        Graded::YourError(mistake) => Graded::YourError(mistake.explain_typography(text)),
+        Graded::YourError(mistake) if mistake.script.is_none() => Graded::YourError(mistake.explain_typography(text)),
         graded => graded,
     }
 }
@@ -103,10 +96,10 @@ async fn grade_text(lab: &Arc<Lab>, exercise: &'static Exercise, text: &str, pro
     }
     let failed = |why: String| Graded::LabFailed { why };
     let homework = lab.extension::<Homework>();
-    let Ok(_place) = homework.queue.try_acquire() else {
-        return failed(format!("{MAX_QUEUED} submissions are already being graded or waiting. Try again shortly"));
+    let _turn = match homework.queue.turn(progress).await {
+        Ok(turn) => turn,
+        Err(error) => return failed(error.to_string()),
     };
-    let Ok(_permit) = homework.grading.acquire().await else { return failed("the lab is shutting down".to_owned()) };
     if exercise.language == Language::Program {
         return Box::pin(own_lock::grade(lab, text, progress)).await;
     }
@@ -136,6 +129,9 @@ async fn grade_in_sandbox(
     progress: &Progress,
 ) -> Result<Graded, LabError> {
     let homework = lab.extension::<Homework>();
+    if exercise.language == Language::Lock {
+        return Box::pin(your_lock::grade(lab, homework.redis().await?, text, progress)).await;
+    }
     match sql_task(exercise) {
         Some(task) => sql::grade(lab, homework.postgres(lab).await?, task, text, progress).await,
         None => lua::grade(lab, homework.redis().await?, lua_task(exercise)?, text, progress).await,
@@ -241,7 +237,7 @@ mod tests {
             assert!(text.contains(rights) && text.contains(task.tables.functions), "{slug}: {text}");
         }
         for task in LUA_EXERCISES {
-            let (text, commands) = (row(task.exercise, "may use"), super::redis::commands());
+            let (text, commands) = (row(task.exercise, "may use"), engine::stores::redis_sandbox::commands());
             assert!(text.ends_with(&commands), "{text}: {commands}");
         }
     }

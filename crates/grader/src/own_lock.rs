@@ -102,8 +102,7 @@ fn broken_promise(finding: Finding) -> Failure {
         steps: finding.scenario.to_toml(),
         evidence: finding.events.iter().map(|event| (**event).clone()).collect(),
         at: finding.at,
-        run: None,
-        later: None,
+        ..Failure::default()
     }
 }
 
@@ -118,8 +117,7 @@ fn failed_check(problems: &[String]) -> Failure {
         steps: problems.join("\n"),
         evidence: Vec::new(),
         at: 0,
-        run: None,
-        later: None,
+        ..Failure::default()
     }
 }
 
@@ -157,7 +155,6 @@ fn failure(fault: &faults::Fault, number: u32, TrialResult { figures, scenario, 
         steps: scenario.to_toml(),
         evidence: events.iter().map(|event| (**event).clone()).collect(),
         at: finding.and_then(|finding| finding.events.last().copied()).unwrap_or(0),
-        run: None,
-        later: None,
+        ..Failure::default()
     }
 }

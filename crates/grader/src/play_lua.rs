@@ -12,11 +12,12 @@ use course::homework::reason::truncated;
 use course::homework::schedule::{Arg, CaseStep, Replica, Schedule, command_line, escape};
 use course::homework::{Mistake, lua_error};
 use domain::event::{Param, Reply};
+use engine::stores::redis_sandbox::commands;
 use tokio::time::{Instant, timeout};
 
 use super::cpu_time::{CpuTime, starvation};
 use super::evidence::Evidence;
-use super::sandbox::redis::{Sandbox, commands};
+use super::sandbox::redis::Sandbox;
 use super::sandbox::resp::Resp;
 use super::stop::Stop;
 
@@ -292,9 +293,11 @@ impl Play<'_> {
         all.arg("*");
         let mut keys = Keys::new();
         let mut names = self.query::<Vec<Vec<u8>>>(all).await?;
-        // Also read previously seen keys that the `KEYS` command no longer lists. Redis expires keys lazily, and may
+        // Also read previously seen or named keys that the `KEYS` command no longer lists. Redis expires keys lazily, and may
         // not count a key in `expired_keys` until it is accessed.
         names.extend(self.keys.keys().filter(|name| !names.contains(name)).cloned().collect::<Vec<_>>());
+        let asked = self.pending.values().filter_map(|call| call.args.first());
+        names.extend(asked.filter(|name| !names.contains(name)).cloned().collect::<Vec<_>>());
         if !names.is_empty() {
             let mut read = redis::pipe();
             for name in &names {
@@ -339,7 +342,7 @@ fn value_and_expiry(answers: &[redis::Value]) -> Option<(Vec<u8>, Option<i64>)> 
 
 /// Converts a Redis error to a message for the learner. Strips Redis internals, and maps the script's line number to a
 /// line of the submission.
-fn mistake(words: &str, first_line: u32) -> Mistake {
+pub(super) fn mistake(words: &str, first_line: u32) -> Mistake {
     // Before Redis 7, the message begins with the script's internal name and repeats the line number.
     let old = words.split_once(" Error running script (call to ").and_then(|(code, rest)| {
         let (_, message) = rest.split_once(": @user_script:")?.1.split_once(": ")?;

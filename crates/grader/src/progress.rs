@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use domain::grading::{Grading, RunningSchedule};
+use domain::grading::{Grading, NightResult, RunningSchedule};
 use parking_lot::Mutex;
 
 /// A shared handle to the grading progress. The grader writes the progress, and request handlers read it.
@@ -16,6 +16,18 @@ impl Progress {
 
     pub(super) fn set_total(&self, schedules: usize) {
         self.0.lock().total = schedules;
+    }
+
+    pub(super) fn set_place(&self, place: Option<usize>) {
+        self.0.lock().place = place;
+    }
+
+    pub(super) fn is(&self, other: &Progress) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
+    }
+
+    pub(super) fn add_night(&self, night: NightResult) {
+        self.0.lock().nights.push(night);
     }
 
     pub(super) fn start_reducing(&self) {

@@ -37,10 +37,10 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
 async fn confirm(lab: &Lab, graded: Graded, answer: &Formulas) -> Graded {
     match graded {
         Graded::Failed(failure) => Graded::Failed(Box::new(with_run(lab, *failure, answer).await)),
-        Graded::Passed { schedules, score, details } => match check_against_pause(lab, answer).await {
+        Graded::Passed { schedules, score, details, .. } => match check_against_pause(lab, answer).await {
             Ok(more) => {
                 let details = details.map(|details| format!("{details} {more}"));
-                Graded::Passed { schedules: schedules + 1, score, details }
+                Graded::Passed { schedules: schedules + 1, score, details, nights: Vec::new() }
             }
             Err(failure) => Graded::Failed(failure),
         },
@@ -128,8 +128,7 @@ async fn check_against_pause(lab: &Lab, answer: &Formulas) -> Result<String, Box
             steps: scenario.to_toml(),
             at: last_move(&finished.events),
             evidence: finished.events.iter().map(Arc::as_ref).cloned().collect(),
-            run: None,
-            later: None,
+            ..Failure::default()
         }));
     }
     Ok(format!("{numbers}. Your answer correctly treats the lock as not acquired."))

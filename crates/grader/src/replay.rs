@@ -16,7 +16,7 @@ use scenario::{Checked, Scenario};
 use tokio_util::sync::CancellationToken;
 
 use super::from_file::{self, ExerciseSteps};
-use super::{Homework, decode, lua, lua_task, sql, sql_task};
+use super::{Homework, Progress, decode, lua, lua_task, sql, sql_task};
 
 /// Runs any scenario. Homework scenarios run in a grading sandbox, and all others on the lab's regular stores.
 pub fn run_scenario<'a>(
@@ -88,8 +88,7 @@ async fn grade(
     schedule: Schedule,
 ) -> Result<(Graded, Vec<Event>), LabError> {
     let homework = lab.extension::<Homework>();
-    // Acquiring cannot fail, because the semaphore is never closed.
-    let _permit = homework.grading.acquire().await;
+    let _turn = homework.queue.turn(&Progress::default()).await?;
     match sql_task(exercise) {
         Some(task) => sql::grade_schedule(lab, homework.postgres(lab).await?, task, answer, schedule).await,
         None => lua::grade_schedule(lab, homework.redis().await?, lua_task(exercise)?, answer, schedule).await,

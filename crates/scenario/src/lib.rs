@@ -75,7 +75,8 @@ pub struct Homework {
 
 impl Homework {
     /// The exercises whose answers run in a store. Only their test cases can be written as scenario files.
-    pub const EXERCISES: [&str; 7] = ["release", "lease", "claim", "fence", "renew", "rescue", "pay"];
+    pub const EXERCISES: [&str; 9] =
+        ["release", "lease", "claim", "fence", "renew", "rescue", "pay", "acquire", "optimistic"];
 }
 
 impl Scenario {

@@ -59,6 +59,7 @@ pub mod pg_skip_locked;
 pub mod redis_queue;
 pub mod redis_set_nx;
 pub mod redlock;
+mod your_lock;
 pub mod zookeeper;
 
 pub use contract::{

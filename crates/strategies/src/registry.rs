@@ -33,6 +33,9 @@ macro_rules! registry {
             $(if info.name == strategy::$module::INFO.name {
                 return Ok(visitor.visit::<crate::$module::$machine>(variant));
             })*
+            if info.name == strategy::your_lock::INFO.name {
+                return Ok(visitor.visit::<crate::your_lock::YourLock>(None));
+            }
             Ok(visitor.visit::<own::OwnLock>(None))
         }
 

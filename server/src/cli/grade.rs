@@ -8,6 +8,8 @@ use std::sync::Arc;
 
 use clap::Args as ClapArgs;
 use course::homework::{EXERCISES, Exercise, Failure, Graded, Language, exercise};
+use domain::grading::{Night, NightResult};
+use domain::strategy::your_lock::Script;
 use engine::lab::{Lab, LabConfig};
 use engine::protocol::adapter::Program;
 use engine::run::export::Export;
@@ -63,7 +65,7 @@ struct Request {
 pub fn main(args: Args) -> ExitCode {
     if args.list {
         for exercise in EXERCISES {
-            output::line(format_args!("{:8}  {}", exercise.slug, exercise.title));
+            output::line(format_args!("{:10}  {}", exercise.slug, exercise.title));
         }
         return ExitCode::SUCCESS;
     }
@@ -158,15 +160,16 @@ fn show(request: &Request, graded: &Graded) -> u8 {
 /// Formats the grading result. For failures that `aegis run` can replay, the output is also a valid scenario file.
 fn text(exercise: &Exercise, graded: &Graded) -> String {
     let title = exercise.title;
+    let nights: String = graded.nights().iter().map(night_line).collect();
     match graded {
-        Graded::Passed { schedules, score, details } => {
+        Graded::Passed { schedules, score, details, .. } => {
             let score = score.map_or(String::new(), |score| format!(", in {score} moves"));
             let details = details.as_ref().map_or(String::new(), |details| format!("\n{details}"));
-            format!("passed: {title}: no violation in {schedules} test cases{score}{details}")
+            format!("passed: {title}: no violation in {schedules} test cases{score}{details}{nights}")
         }
         Graded::Failed(failure) => {
             let all = [&**failure].into_iter().chain(failure.later.iter().flatten());
-            let summary = all.map(|failure| failure_text(title, failure)).collect::<Vec<_>>().join("\n\n");
+            let summary = all.map(|failure| failure_text(title, failure)).collect::<Vec<_>>().join("\n\n") + &nights;
             match failure.steps.contains("[[step]]") {
                 true => format!("{}\n{}", commented(&summary), failure.steps),
                 false => format!("{summary}\n\n{}", failure.steps),
@@ -182,10 +185,20 @@ fn text(exercise: &Exercise, graded: &Graded) -> String {
             let schedule = mistake.schedule.as_ref().map_or(String::new(), |name| format!("\nin test case {name}"));
             let running = mistake.still_running.as_ref();
             let running = running.map_or(String::new(), |what| format!("\nstill running: {what}"));
-            format!("error in your code{place}: {}{code}{schedule}{running}", mistake.message)
+            let what = mistake.script.map_or("code", Script::name);
+            format!("error in your {what}{place}: {}{code}{schedule}{running}", mistake.message)
         }
         Graded::LabFailed { why } => format!("the lab failed: {why}\nYour answer was not graded. Try again."),
     }
+}
+
+fn night_line(result: &NightResult) -> String {
+    let word = match result.night {
+        Night::LongPause => "not graded",
+        _ if result.is_passed => "passed",
+        _ => "failed",
+    };
+    format!("\nnight {}, {word}: {}. {}", result.night.number(), result.night.title(), result.finding)
 }
 
 fn failure_text(title: &str, failure: &Failure) -> String {

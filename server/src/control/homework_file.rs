@@ -53,10 +53,22 @@ impl Control {
         );
         let submissions = submissions.bind(learner).bind(MAX_SUBMISSIONS as i64).fetch_all(self.pool()).await?;
         for (exercise, text, Json(graded), submitted_at) in submissions {
-            homework.entry(exercise).or_default().submissions.push(SavedSubmission { text, graded, submitted_at });
+            homework.entry(exercise).or_default().submissions.push(SavedSubmission {
+                text,
+                graded: without_runs(graded),
+                submitted_at,
+            });
         }
         Ok(homework)
     }
+}
+
+/// A progress file holds no runs, so it must not name any.
+fn without_runs(mut graded: Graded) -> Graded {
+    for night in graded.nights_mut() {
+        night.run = None;
+    }
+    graded
 }
 
 /// Adds the drafts and submissions that the learner does not have yet.
@@ -83,7 +95,7 @@ pub(super) async fn import(
             .bind(submitted_at)
             .bind(text)
             .bind(graded.name())
-            .bind(storable_result(graded.clone())?)
+            .bind(storable_result(without_runs(graded.clone()))?)
             .bind(score(graded))
             .execute(&mut *transaction)
             .await?;

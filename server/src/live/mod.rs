@@ -214,6 +214,9 @@ impl Sessions {
 
     /// Refuses a run that needs what this server lacks.
     pub fn check(&self, setup: &Setup, actions: &[Action]) -> Result<(), OpenError> {
+        if setup.needs_scripts() {
+            return Err(OpenError::Lacking(domain::strategy::your_lock::ONLY_IN_HOMEWORK));
+        }
         self.0.lab.lacks().of_run(setup, actions).map_or(Ok(()), |lack| Err(OpenError::Lacking(lack.text())))
     }
 

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use course::homework::{keep, redlock, release};
+use course::homework::{acquire, keep, redlock, release, renew};
 use fantoccini::Locator;
 use serde_json::json;
 
@@ -159,7 +159,7 @@ async fn exercise_on_a_real_store_fails_then_passes() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;
     chrome.client.goto(&format!("{}/homework", lab.url)).await.unwrap();
-    chrome.press("Begin").await;
+    chrome.press("Release only if it is yours").await;
     chrome.until("the editor", LIVE).await;
     chrome.press("Grade").await;
     chrome
@@ -199,12 +199,20 @@ async fn exercise_on_a_real_store_fails_then_passes() {
         )
         .await;
     chrome.press("Next exercise").await;
-    chrome.until("the next exercise", "return location.pathname === '/homework/pay'").await;
+    chrome.until("the next exercise", "return location.pathname === '/homework/renew'").await;
     chrome.close().await;
 }
 
 /// The remaining exercises, each with the number of the test case that its starter code fails.
-const OTHERS: [(&str, &str); 5] = [("lease", "5"), ("claim", "3"), ("fence", "3"), ("pay", "3"), ("rescue", "2")];
+const OTHERS: [(&str, &str); 7] = [
+    ("acquire", "1"),
+    ("optimistic", "1"),
+    ("lease", "5"),
+    ("claim", "3"),
+    ("fence", "3"),
+    ("pay", "3"),
+    ("rescue", "2"),
+];
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
@@ -326,7 +334,44 @@ async fn choose_is_a_form() {
     one.close().await;
 }
 
-async fn grade_form(one: &Learner, expected: &str) {
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn own_scripts_pay_twice_on_the_stage_and_then_pass() {
+    let lab = Served::start();
+    let one = Learner::open(InputDevice::Mouse, 1366, 657).await;
+    one.client.goto(&format!("{}/homework/your-lock", lab.url)).await.unwrap();
+    one.until("the editors", LIVE).await;
+    one.write_in("h-acquire", acquire::EXERCISE.model).await;
+    one.write_in("h-renew", "\nreturn 1 != 2").await;
+    grade(&one, "Error in your code").await;
+    one.reads(".editor:has(#h-renew) .mark", "!=").await;
+    one.write_in("h-renew", renew::EXERCISE.model).await;
+    grade(&one, "Failed").await;
+    one.reads(".nights", "Paid twice").await;
+    check_no_box_scrolls(&one).await;
+    one.press_by("[aria-label='Watch night 5']").await;
+    one.sees(".lab[data-ready]").await;
+    let step_to_reply = "const card = document.querySelector('.st-script')?.textContent ?? '';
+        if (card.includes('The reply of your release: 1') && card.includes('EXISTS')) return true;
+        document.body.dispatchEvent(new KeyboardEvent('keydown', { key: 'ArrowRight', bubbles: true }))";
+    one.until("the script and its reply", step_to_reply).await;
+    one.press("Back to the exercise").await;
+    one.until("the editors", LIVE).await;
+
+    one.write_in("h-release", release::EXERCISE.model).await;
+    for (name, label) in [("lease_ms", "1 min"), ("wait_ms", "30 s")] {
+        let select = one.client.find(Locator::Css(&format!("[name='settings.{name}']"))).await.unwrap();
+        select.select_by_label(label).await.unwrap();
+    }
+    grade(&one, "Passed").await;
+    let is_told = "return document.querySelector('main').innerText.includes('Paid twice')";
+    assert_eq!(one.script(is_told).await, false, "the seventh night waits for the guess");
+    one.press_by("[name=guess]").await;
+    one.until("the seventh night", is_told).await;
+    one.close().await;
+}
+
+async fn grade(one: &Learner, expected: &str) {
     let before = one.script("return document.querySelectorAll('#h-attempts li').length").await;
     one.press_by("#h-grade").await;
     let result = format!(
@@ -335,6 +380,10 @@ async fn grade_form(one: &Learner, expected: &str) {
     );
     let result = one.value_within(GRADING_LIMIT, "the result", &result).await;
     assert!(result.as_str().unwrap().starts_with(expected), "{result}");
+}
+
+async fn grade_form(one: &Learner, expected: &str) {
+    grade(one, expected).await;
     assert_eq!(one.script("return document.querySelector('main :is(textarea, pre)') === null").await, true, "no TOML");
 }
 
@@ -371,8 +420,12 @@ const LIVE: &str = "return document.querySelector('.editor.live .paint .ln') !==
 impl Chrome {
     /// Replace the content of the editor, as by pasting.
     async fn write(&self, text: &str) {
-        let script = "const area = document.getElementById('h-text'); area.focus(); area.select();
+        self.write_in("h-text", text).await;
+    }
+
+    async fn write_in(&self, id: &str, text: &str) {
+        let script = "const area = document.getElementById(arguments[1]); area.focus(); area.select();
             document.execCommand('insertText', false, arguments[0]);";
-        self.client.execute(script, vec![json!(text)]).await.unwrap();
+        self.client.execute(script, vec![json!(text), json!(id)]).await.unwrap();
     }
 }

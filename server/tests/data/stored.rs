@@ -115,7 +115,7 @@ async fn data_of_the_first_release_is_complete() {
     assert!(listed[0]["counted"]["effects_per_slot"].as_u64() > Some(1), "{listed}");
 
     // Check that the homework submissions and drafts of the old release are still there.
-    assert!(learner.page("/homework").contains(&format!("1 of {} passed", course::homework::EXERCISES.len())));
+    assert_eq!(passed_exercises(&learner), 1);
     assert!(
         learner.page("/homework/release").contains("return redis.call(&quot;DEL&quot;, KEYS[1]) else return 0 end")
     );
@@ -153,7 +153,7 @@ async fn data_of_the_second_release_is_complete() {
     let cells = json(&learners[3].page("/api/matrix"))["cells"].take();
     // Twelve cells were run in the matrix, and three in the lesson.
     assert_eq!(cells.as_array().unwrap().iter().filter(|cell| !cell["outcome"].is_null()).count(), 15);
-    assert!(learners[4].page("/homework").contains(&format!("3 of {} passed", course::homework::EXERCISES.len())));
+    assert_eq!(passed_exercises(&learners[4]), 3);
     check_export(&learners[2], "c33093cc49a162be590b69359d937816", "stored-v2/run.json.gz");
     drop(served);
     arena.close().await;
@@ -175,7 +175,7 @@ async fn data_of_the_third_release_is_complete() {
         progress.as_object().unwrap().iter().for_each(|(field, old)| assert_eq!(&now[field], old, "{field}"));
         check_finished(learner, &[1, 2, 3, 4, 5, 6, 7, 8], 26);
     }
-    assert!(learner.page("/homework").contains(&format!("7 of {} passed", course::homework::EXERCISES.len())));
+    assert_eq!(passed_exercises(&learner), 7);
     for exercise in course::homework::EXERCISES {
         learner.page(&format!("/homework/{}", exercise.slug));
     }
@@ -233,7 +233,7 @@ async fn check_finished_lesson(folder: &str, passed: usize, moves: usize) {
         progress.as_object().unwrap().iter().for_each(|(field, old)| assert_eq!(&now[field], old, "{field}"));
         check_finished(learner, &[1, 2, 3, 4, 5, 6, 7, 8, 9], 21);
     }
-    assert!(learner.page("/homework").contains(&format!("{passed} of {} passed", course::homework::EXERCISES.len())));
+    assert_eq!(passed_exercises(&learner), passed);
     assert_eq!(json(&learner.page("/api/lesson/fix"))["score"], 6);
 
     let export = answers.as_object().unwrap().keys().find(|route| route.ends_with("/export")).unwrap().clone();
@@ -303,4 +303,9 @@ fn check_results(learner: &Learner) {
 fn scenario_of_the_first_release_can_be_parsed() {
     let scenario = Scenario::parse(&stored("stored-v1/run.toml")).unwrap();
     assert!(!scenario.steps.is_empty());
+}
+
+/// The number of exercises that the list marks as passed, the extras included.
+fn passed_exercises(learner: &Learner) -> usize {
+    learner.page("/homework").matches("class=\"sn done\"").count()
 }

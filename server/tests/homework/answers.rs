@@ -46,7 +46,7 @@ macro_rules! test_store_exercises {
     };
 }
 
-test_store_exercises!(release pay lease fence claim rescue renew);
+test_store_exercises!(acquire release renew lease optimistic pay fence claim rescue);
 
 /// The number of submissions to grade concurrently. This matches the lab's own limit.
 const CONCURRENT: usize = 2;
@@ -80,6 +80,7 @@ struct Wrong {
     reason: Option<String>,
     /// The expected error code, if Postgres or Redis rejects the submission.
     code: Option<String>,
+    redis: Option<u32>,
 }
 
 /// A submission and its expected result, in the format of [`summary`].
@@ -98,7 +99,8 @@ async fn check_answers(slug: &str, answers: &str, part: Part) {
     let redis = find_redis().unwrap().version.0;
     let right = right.into_iter().filter(|right| right.redis.is_none_or(|oldest| redis >= oldest));
     let right = right.map(|CorrectAnswer { name, text, .. }| Case { name, text, expected: "passed".to_owned() });
-    let wrong = part.of(3, wrong).into_iter().map(|Wrong { name, text, schedule, reason, code }| Case {
+    let wrong: Vec<_> = wrong.into_iter().filter(|wrong| wrong.redis.is_none_or(|oldest| redis >= oldest)).collect();
+    let wrong = part.of(3, wrong).into_iter().map(|Wrong { name, text, schedule, reason, code, .. }| Case {
         name,
         text,
         expected: format!("{} in {schedule}", reason.or(code).unwrap()),

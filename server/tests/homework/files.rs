@@ -36,7 +36,9 @@ pub async fn replay_difference(lab: &Lab, name: &str, failure: &Failure) -> Opti
     let played = run(lab, &exported).await;
     let found = played.checks.first().map(|check| (check.what.as_str(), check.holds, check.first_event));
     let expected = (failure.headline(), false, Some(failure.at));
-    let is_same = played.outcome == Outcome::Failed && found == Some(expected);
+    // Postgres ends a deadlock by its own timer, so on a busy machine the other replica may get the error.
+    let is_deadlock = failure.reason == "deadlock" && found.is_some_and(|found| found.0 == expected.0);
+    let is_same = played.outcome == Outcome::Failed && (found == Some(expected) || is_deadlock);
     (!is_same).then(|| format!("{name}: {:?}, {found:?} instead of {expected:?}", played.outcome))
 }
 

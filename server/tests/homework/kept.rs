@@ -54,7 +54,7 @@ async fn the_best_answer_is_the_first_with_the_lowest_score() {
     control.save_draft("ann", "break", "two\0").await.unwrap();
     assert_eq!(control.draft("ann", "break").await.unwrap().unwrap().text, "two\u{fffd}");
     assert!(control.draft("ann", "keep").await.unwrap().is_none());
-    let passed = |score| Graded::Passed { schedules: 3, score: Some(score), details: None };
+    let passed = |score| Graded::Passed { schedules: 3, score: Some(score), details: None, nights: Vec::new() };
     for (text, graded) in [
         ("a", Graded::mistake("of a byte \0")),
         ("b", passed(6)),

@@ -10,3 +10,4 @@ mod moves;
 mod mutations;
 mod shapes;
 mod twenty;
+mod your_lock;

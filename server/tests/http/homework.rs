@@ -1,10 +1,10 @@
 //! Tests of the homework's pages: grading, stored results, drafts, and refused submissions.
 
-use app::homework::data::{Evidence, Report, ResultKind, Results};
+use app::homework::data::{Evidence, Grading, Report, ResultKind, Results};
 use app::homework::forms;
 use app::homework::sheet::Sheet;
 use app::run::puzzle::{Click, Command, PuzzleState};
-use course::homework::{EXERCISES, break_it, choose, fence, keep, pay, redlock, release};
+use course::homework::{EXERCISES, break_it, choose, fence, keep, pay, redlock, release, your_lock};
 use nix::sys::signal::Signal;
 use scenario::Scenario;
 use serde_json::json;
@@ -72,11 +72,10 @@ fn wrong_invalid_and_right_answers_are_graded_and_stored() {
     assert!(learner.page("/homework").contains("passed, 3 attempts"));
     let certificate = learner.page("/lesson/certificate").replace("<!>", "");
     assert!(
-        certificate.contains(&format!("1 of {} homework exercises", EXERCISES.len()))
-            && certificate.contains("Keep it, or let go"),
+        certificate.contains("0 of 10 homework exercises") && certificate.contains("Keep it, or let go"),
         "{certificate}"
     );
-    let answer = "?attempt=3#h-result\">the answer</a> passed: no violation in";
+    let answer = "?attempt=3#h-result\">Keep it, or let go</a>";
     assert!(certificate.contains(answer), "{certificate}");
     assert!(!other.page("/homework").contains("attempts"), "another learner sees no attempts");
     // With the header `X-Parts`, the response contains only the changed HTML fragments.
@@ -291,4 +290,66 @@ fn moves_from_the_stage_pass_although_they_waited_for_a_timeout_and_were_undone(
     assert!(sheet.fields.contains_key("part2.played"));
     let report = learner.report_on("break", &sheet.text());
     assert!(report.kind == ResultKind::Passed && report.notes[0].starts_with("Score: 5 moves."), "{report:?}");
+}
+
+#[test]
+fn a_named_test_case_runs_with_the_learners_code() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let play = |case: &str, text: &str| {
+        learner.ask("POST", &format!("/api/homework/release/cases/{case}"), "text/plain", text)
+    };
+    assert!(play("3", &format!("print('mine') {}", release::EXERCISE.model)).body.contains("print → mine"));
+    assert_eq!([play("seed-1", "return 0").status, play("3", "retur").status], [404, 422]);
+}
+
+#[test]
+fn your_lock_begins_with_the_latest_answers_and_keeps_its_own_changes() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    learner.grade("acquire", "return 41");
+    assert!(learner.page("/homework/your-lock").contains("return 41"));
+    let fields = [("scripts.acquire", "return 41"), ("scripts.release", "return 42"), ("do", "keep")];
+    assert_eq!(learner.ask("POST", "/homework/your-lock", FORM, &learner::form(&fields)).status, 303);
+    learner.grade("acquire", "return 43");
+    learner.grade("release", "return 44");
+    let page = learner.page("/homework/your-lock");
+    assert!(page.contains("return 43") && page.contains("return 42") && !page.contains("return 44"));
+    assert!(learner.page("/homework/your-lock?text=starter").contains("return 44"));
+}
+
+#[test]
+fn the_nights_are_the_learners_runs_and_never_run_outside_the_homework() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let report = learner.report_on("your-lock", your_lock::EXERCISE.model);
+    assert_eq!((report.kind, report.nights.len()), (ResultKind::Passed, 7), "{report:?}");
+    assert_eq!(learner.ask("GET", "/api/homework/your-lock/attempts/1", FORM, "").body, your_lock::EXERCISE.model);
+    assert!(learner.page("/lesson/certificate").contains("It does not cover"));
+    for run in report.nights.iter().map(|night| night.run.as_ref().unwrap()) {
+        assert!(learner.page("/runs").contains(run) && learner.page(&format!("/runs/{run}")).contains("Your lock"));
+        let file = learner.ask("GET", &format!("/api/runs/{run}/export"), FORM, "").body;
+        let imported = Learner::new(&lab).ask("POST", "/api/runs/import", "application/json", &file);
+        assert!(imported.status < 400, "{}", imported.body);
+    }
+    let refused = learner.ask("GET", "/lab/moves?setup=strategy%3D%22your-lock%22", FORM, "");
+    assert!(refused.body.contains("only in the homework"), "{}", refused.status);
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn thirty_locks_at_once_wait_in_a_visible_queue() {
+    const PATH: &str = "/api/homework/your-lock/grading";
+    let lab = Served::start();
+    let class: Vec<_> = (0..30).map(|_| Learner::new(&lab)).collect();
+    for learner in &class {
+        assert_eq!(learner.ask("POST", PATH, "text/plain", your_lock::EXERCISE.model).status, 202);
+    }
+    let grading = |learner: &Learner| learner.json::<Option<Grading>>(PATH);
+    assert!(until_some("a place in the queue", || grading(&class[29])?.place) > 20);
+    for learner in &class {
+        until_some("the grading ends", || grading(learner).is_none().then_some(()));
+        let report = learner.json::<Results>("/api/homework/your-lock/results").shown.unwrap();
+        assert_eq!(report.kind, ResultKind::Passed, "{report:?}");
+    }
 }

@@ -175,6 +175,21 @@ async fn all_scenes_play_on_shared_stores() {
     stores.close().await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_learners_scripts_never_reach_the_shared_redis() {
+    let stores = OwnArena::open().await;
+    let lab = on_shared(&stores);
+    let learner = Learner::new(&lab);
+    let form = crate::common::learner::form(&[("text", course::homework::your_lock::EXERCISE.model), ("do", "grade")]);
+    learner.ask("POST", "/homework/your-lock", crate::common::learner::FORM, &form);
+    assert!(learner.page("/homework").contains("1 of 10 passed"));
+    let mut redis = stores.connect_redis(1).await.unwrap();
+    let commands: String = redis::cmd("INFO").arg("commandstats").query_async(&mut redis).await.unwrap();
+    assert!(!commands.contains("cmdstat_eval"), "{commands}");
+    drop(lab);
+    stores.close().await;
+}
+
 #[test]
 fn start_that_is_refused_or_fails_leaves_the_open_lab_as_it_was() {
     let lab = without_coordinators();

@@ -12,7 +12,7 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use course::homework::{EXERCISES, release};
+use course::homework::release;
 use fantoccini::Locator;
 use nix::unistd::{User, getuid};
 use tempfile::TempDir;
@@ -147,7 +147,7 @@ async fn check_program(program: &Path) {
 
     let graded = learner.press("/homework/release", &form(&[("do", "grade"), ("text", release::EXERCISE.model)]));
     assert_eq!(graded.status, 303, "{}", graded.body);
-    assert!(learner.page("/homework").contains(&format!("1 of {} passed", EXERCISES.len())));
+    assert!(learner.page("/homework").contains("1 of 10 passed"));
 }
 
 /// Completes the first lesson task by skipping the prediction and letting the scene play to its end.

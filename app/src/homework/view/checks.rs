@@ -34,7 +34,7 @@ pub(super) fn Checks(session: Session) -> impl IntoView {
 fn row(session: Session, index: usize, key: String, title: &str) -> AnyView {
     let number = match session.task.read_value().input {
         // Show the check's key only if it is a number. Other keys are internal names.
-        Input::Code => key.starts_with(|c: char| c.is_ascii_digit()).then(|| key.clone()),
+        Input::Code | Input::Lock(_) => key.starts_with(|c: char| c.is_ascii_digit()).then(|| key.clone()),
         Input::Stories(_) | Input::Stage { .. } => Some((index + 1).to_string()),
     };
     let look = memo(move || match status(session, index, &key) {

@@ -1,6 +1,7 @@
 //! The editor: a plain text area in a form. For syntax highlighting, the browser makes the text transparent and shows a
 //! coloured copy behind it.
 
+use domain::strategy::your_lock::Script;
 use leptos::ev::{KeyboardEvent, MouseEvent};
 use leptos::html::Textarea;
 use leptos::prelude::*;
@@ -12,7 +13,7 @@ use crate::homework::indent::{self, Key};
 use crate::homework::session::Session;
 use crate::ui::html::escaped;
 use crate::ui::icons::Icon;
-use crate::ui::{highlight, reactive, words};
+use crate::ui::{highlight, memo, reactive, words};
 
 const MIN_ROWS: usize = 8;
 
@@ -56,44 +57,69 @@ pub(super) fn Editor(session: Session) -> impl IntoView {
 }
 
 #[component]
-fn CodeArea(session: Session, area: NodeRef<Textarea>) -> impl IntoView {
+pub(super) fn CodeArea(
+    session: Session,
+    area: NodeRef<Textarea>,
+    /// The script that this editor holds. Without it, the editor holds the whole answer.
+    #[prop(optional)]
+    script: Option<Script>,
+) -> impl IntoView {
     let is_hydrated = RwSignal::new(false);
     let tab_leaves = StoredValue::new(false);
+    let text = memo(move || match script {
+        Some(script) => session.sheet.read().scripts.get(script.name()).cloned().unwrap_or_default(),
+        None => session.text.get(),
+    });
+    let edit = move |text| match script {
+        Some(script) => session.fill(|sheet| _ = sheet.scripts.insert(script.name().to_owned(), text)),
+        None => session.edit(text),
+    };
     area.on_load(move |area| {
         // The learner may have typed before the page was hydrated.
-        if area.value() != *session.text.read_untracked() {
-            session.edit(area.value());
-        } else if let Some(draft) = session.unsaved_draft() {
-            area.set_value(&draft);
-            session.edit(draft);
+        if area.value() != *text.read_untracked() {
+            edit(area.value());
+        } else if let Some(draft) = session.unsaved_draft().filter(|_| script.is_none()) {
+            edit(draft);
         }
         is_hydrated.set(true);
     });
-    let line_count = move || session.text.read().split('\n').count();
+    // Only a draft that is restored differs from what the learner has typed.
+    Effect::new(move |_| {
+        if let Some(area) = area.get().filter(|area| is_hydrated.get() && area.value() != *text.read()) {
+            area.set_value(&text.read());
+        }
+    });
     let code = move || {
-        let html = highlight::html(&session.task.read_value().extension, &session.text.read());
-        lines_html(session, html.split('\n').map(str::to_owned))
+        let task = session.task.read_value();
+        let html = highlight::html(if script.is_some() { "lua" } else { &task.extension }, &text.read());
+        lines_html(session, script, html.split('\n'))
     };
+    let (id, name, min_rows) = match script.map(Script::name) {
+        Some(script) => (format!("h-{script}"), format!("scripts.{script}"), 2),
+        None => ("h-text".to_owned(), "text".to_owned(), MIN_ROWS),
+    };
+    let keys_id = format!("{id}-keys");
+    let described_by = keys_id.clone();
     // Add a leading line break, because HTML parsers drop the first one in a text area.
-    let initial = format!("\n{}", escaped(&session.text.read_untracked()));
+    let initial = format!("\n{}", escaped(&text.read_untracked()));
     view! {
         <div class="editor" class:live=is_hydrated>
             <pre class="paint" aria-hidden="true" inner_html=code></pre>
             <textarea
-                id="h-text"
-                name="text"
-                rows=move || (line_count() + 1).max(MIN_ROWS)
+                id=id
+                name=name
+                rows=move || text.read().split('\n').count().max(min_rows)
                 spellcheck="false"
                 autocomplete="off"
                 autocapitalize="off"
-                aria-describedby="h-keys"
+                aria-describedby=described_by
                 node_ref=area
-                on:input=move |event| session.edit(event_target_value(&event))
+                on:input=move |event| edit(event_target_value(&event))
                 on:keydown=move |event| handle_key(session, tab_leaves, &event)
                 inner_html=initial
             ></textarea>
         </div>
-        <p class="sr" id="h-keys">
+        <p class="sr" id=keys_id>
             "Tab indents. To leave the editor with Tab, press Escape first. Control+Enter submits the answer."
         </p>
     }
@@ -101,8 +127,14 @@ fn CodeArea(session: Session, area: NodeRef<Textarea>) -> impl IntoView {
 }
 
 /// Wraps each line of HTML in an element, and marks the line with the error.
-fn lines_html(session: Session, lines: impl Iterator<Item = String>) -> String {
-    let error_line = session.results.read().shown.as_ref().and_then(|shown| shown.error_line);
+fn lines_html<'a>(session: Session, script: Option<Script>, lines: impl Iterator<Item = &'a str>) -> String {
+    let error_line = session
+        .results
+        .read()
+        .shown
+        .as_ref()
+        .filter(|shown| shown.error_script == script)
+        .and_then(|shown| shown.error_line);
     let marked = error_line.filter(|_| !session.is_outdated.get());
     let class = |number| if marked == Some(number) { "ln mark" } else { "ln" };
     lines.zip(1..).map(|(line, number)| format!("<span class=\"{}\">{line}</span>", class(number))).collect()

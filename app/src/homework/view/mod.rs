@@ -12,6 +12,8 @@ mod answer;
 mod cases;
 mod checks;
 mod editor;
+mod lock;
+mod nights;
 mod result;
 mod stage;
 mod stories;
@@ -36,6 +38,7 @@ fn exercise_page(data: ExerciseData) -> AnyView {
     });
     let content = match input {
         Input::Code => columns(session, heading(session), view! { <Editor session /> }.into_any()),
+        Input::Lock(settings) => lock::page(session, settings),
         Input::Stories(stories) => columns(session, heading(session), stories::form(session, stories)),
         Input::Stage { parts, question } => stage::page(session, parts, question),
     };
@@ -116,7 +119,7 @@ fn Outcome(session: Session) -> impl IntoView {
 
 fn model_answer(session: Session, solution: Solution) -> AnyView {
     let answer = session.task.with_value(|task| match &task.input {
-        Input::Code => code_block("Model answer", &task.extension, &solution.code),
+        Input::Code | Input::Lock(_) => code_block("Model answer", &task.extension, &solution.code),
         Input::Stories(stories) => stories::table(stories, &solution.sheet),
         Input::Stage { parts, question } => stage::summary(parts, question, &solution.sheet),
     });

@@ -3,7 +3,7 @@
 use leptos::prelude::*;
 
 use super::code_block;
-use crate::homework::data::{Counterexample, Evidence, Grading, Report, ResultKind};
+use crate::homework::data::{Counterexample, Evidence, Grading, Input, Report, ResultKind};
 use crate::homework::session::Session;
 use crate::run::components::sequence::Sequence;
 use crate::ui::icons::Icon;
@@ -21,6 +21,7 @@ fn label(kind: ResultKind) -> (&'static str, &'static str, &'static str) {
 
 #[component]
 pub(super) fn ResultPanel(session: Session) -> impl IntoView {
+    let nights = matches!(session.task.read_value().input, Input::Lock(_)).then(|| super::nights::six(session));
     let progress = move || session.grading.get().map(progress);
     let shown = move || session.results.read().shown.clone().filter(|_| !session.is_grading.get());
     let announcement = move || match session.is_grading.get() {
@@ -29,21 +30,24 @@ pub(super) fn ResultPanel(session: Session) -> impl IntoView {
     };
     view! {
         <div id="h-result" tabindex="-1">
-            {reactive(progress)}{reactive(move || shown().map(|shown| report(session, shown)))}
+            {reactive(progress)}{nights}{reactive(move || shown().map(|shown| report(session, shown)))}
         </div>
         <p class="sr" role="status">{reactive(announcement)}</p>
     }
     .into_any()
 }
 
-fn progress(Grading { running, done, total, is_reducing }: Grading) -> AnyView {
+fn progress(Grading { running, done, total, is_reducing, place, .. }: Grading) -> AnyView {
     let activity = match running.first() {
         _ if is_reducing => {
             "A randomly generated test failed. The grader is removing steps that do not affect the failure …".to_owned()
         }
         Some(schedule) => format!("Running: {}", schedule.title),
-        None if done == 0 => "Waiting for the stores …".to_owned(),
-        None => "Saving the result …".to_owned(),
+        None if done == 0 => match place {
+            Some(place) => format!("Others are being graded. You are number {place} in the queue."),
+            None => "Waiting for the stores …".to_owned(),
+        },
+        None => "Finishing …".to_owned(),
     };
     let remaining = (total > 0 && !is_reducing).then(|| format!("{} of {total} left", total.saturating_sub(done)));
     view! {
@@ -60,7 +64,21 @@ fn progress(Grading { running, done, total, is_reducing }: Grading) -> AnyView {
 }
 
 fn report(session: Session, report: Report) -> AnyView {
-    let Report { kind, name, headline, context, message, notes, counterexample, links, cases, text, .. } = report;
+    let Report {
+        kind,
+        name,
+        headline,
+        context,
+        message,
+        notes,
+        counterexample,
+        links,
+        cases,
+        text,
+        nights,
+        proved_html,
+        ..
+    } = report;
     let (class, icon, kind_name) = label(kind);
     let warning = "This result is for an earlier version of your answer. Grade again to check your changes.";
     let outdated =
@@ -68,6 +86,11 @@ fn report(session: Session, report: Report) -> AnyView {
     let notes = notes.iter().map(|note| view! { <p class="ink2">{with_code(note)}</p> }).collect_view();
     let button = if kind == ResultKind::Passed { "btn btn-main" } else { "btn" };
     let links = links.into_iter().map(|(href, text)| view! { <a class=button href=href>{text}</a> }).collect_view();
+    let footer = view! { <footer class="res-f">{links}</footer> }.into_any();
+    let ending = match proved_html.zip(nights.last()) {
+        Some((proved, night)) => super::nights::seventh(night, proved, footer),
+        None => footer,
+    };
     view! {
         <section class=if kind == ResultKind::Failed { "panel res harm" } else { "panel res" } aria-label="Result">
             {reactive(outdated)}
@@ -78,7 +101,7 @@ fn report(session: Session, report: Report) -> AnyView {
             </header>
             {counterexample.map(failure)}
             <div class="res-m">{message.map(|message| view! { <samp>{message}</samp> })}{notes}</div>
-            <footer class="res-f">{links}</footer>
+            {ending}
             {super::cases::viewer(session, text, cases)}
         </section>
     }

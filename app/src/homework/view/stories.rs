@@ -31,7 +31,7 @@ fn story(session: Session, index: usize, StoryForm { title, text, fields }: Stor
     .into_any()
 }
 
-fn pick(session: Session, Field { name, label, options }: Field) -> AnyView {
+pub(super) fn pick(session: Session, Field { name, label, options }: Field) -> AnyView {
     let name = StoredValue::new(name);
     let value = move || session.sheet.read().fields.get(&*name.read_value()).cloned().unwrap_or_default();
     let choose = move |value| session.fill(|sheet| _ = sheet.fields.insert(name.get_value(), value));

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use course::homework::EXERCISES;
+use course::homework::{EXERCISES, counted, your_lock};
 use course::lesson::{Check, LessonStep, STEPS, finale};
 use leptos::prelude::*;
 
 use super::content::Lesson;
 use super::state::{LessonProgress, ProofAt};
-use crate::homework::{HomeworkProgress, Passed, passed_summary_line};
+use crate::homework::{HomeworkProgress, Passed, proved};
 use crate::ui::icons::Icon;
 use crate::ui::words;
 
@@ -49,18 +49,19 @@ pub(super) fn main(data: &CertificateData) -> AnyView {
         "You completed {steps} of {} steps of the guided lesson and {passed} of {} homework exercises, as of {} \
          (UTC).",
         STEPS.len(),
-        EXERCISES.len(),
+        counted().count(),
         words::date(data.at_ms)
     );
+    let homework = homework(&data.homework);
     let nothing = || view! { <p>"Nothing yet."</p> <p><a class="btn btn-main" href="/lesson">"To the lesson"</a></p> };
     view! {
         <main id="main" class="plain cert">
             <h1>"What was proved"</h1>
             <p class="ink2">{says}</p>
-            {(done + passed == 0).then(nothing)}
+            {(done == 0 && homework.is_none()).then(nothing)}
             {STEPS.iter().zip(TAKEAWAYS).map(|(step, takeaway)| tasks_of(step, takeaway, data)).collect_view()}
             {fixed_job(data)}
-            {homework(&data.homework)}
+            {homework}
             <p class="muted">
                 "The verdict “No violation” applies only to the runs named here. Proofs that were imported from a file \
                  are not checked."
@@ -115,17 +116,16 @@ fn fixed_job(data: &CertificateData) -> Option<AnyView> {
 /// The exercises that the learner passed.
 fn homework(homework_progress: &HomeworkProgress) -> Option<AnyView> {
     let items = EXERCISES.into_iter().filter_map(|exercise| {
-        let Passed { at_ms, schedules, best, score } = homework_progress.of(exercise).passed?;
-        let path = format!("/homework/{}", exercise.slug);
-        let answer = match best {
-            Some(number) => view! { <a href=format!("{path}?attempt={number}#h-result")>"the answer"</a> }.into_any(),
-            None => "an answer".into_any(),
-        };
-        let line = passed_summary_line(schedules, score);
-        let line = format!(" {}, first on {}", line.trim_end_matches('.'), words::date(at_ms));
-        Some(view! { <p><a href=path>{exercise.title}</a></p> <p class="ev num">{answer} {line}</p> }.into_any())
+        let Passed { best, score, .. } = homework_progress.of(exercise).passed?;
+        let attempt = best.map(|number| format!("?attempt={number}#h-result")).unwrap_or_default();
+        let path = format!("/homework/{}{attempt}", exercise.slug);
+        let score = score.map(|score| format!(", passed in {score} moves"));
+        Some(view! { <p><a href=path>{exercise.title}</a>{score}</p> }.into_any())
     });
-    ticked(items).map(|list| view! { <section><h2>"Homework"</h2>{list}</section> }.into_any())
+    let lock = homework_progress.of(&your_lock::EXERCISE).passed.map(|passed| proved::view(passed.best));
+    ticked(items).map(|list| {
+        view! { <section><h2>"Homework"</h2>{lock}<h3>"Exercises that you passed"</h3>{list}</section> }.into_any()
+    })
 }
 
 fn evidence(data: &CertificateData, ProofAt { run, event }: &ProofAt, check: Check) -> AnyView {
@@ -166,10 +166,5 @@ mod tests {
                 assert_eq!(html.contains(takeaway), number == step.number, "{takeaway} in {html}");
             }
         }
-    }
-
-    #[test]
-    fn a_score_is_a_number_of_moves() {
-        assert_eq!(passed_summary_line(3, Some(13)), "passed in 13 moves");
     }
 }

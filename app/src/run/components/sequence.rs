@@ -98,6 +98,6 @@ fn record(record: Record) -> AnyView {
 
 fn fields(all: &[(String, String)]) -> AnyView {
     let field =
-        |(name, value): &(String, String)| view! { <span>{format!(" {name} ")}<code>{value.clone()}</code></span> };
+        |(name, value): &(String, String)| view! { <span>{format!(" {name}: ")}<code>{value.clone()}</code></span> };
     view! { <p class="seq-fields">{all.iter().map(field).collect_view()}</p> }.into_any()
 }

@@ -50,7 +50,9 @@ impl Store {
             .map(|(_, value)| value)
             .find(|value| self.settings.replicas.contains(&value.as_str()))
             .cloned();
-        self.set(format!("{table} {}", quoted(key)), fields, owner);
+        let name =
+            if key.parse::<i64>().is_ok() { format!("{table} with id {key}") } else { format!("{table} “{key}”") };
+        self.set(name, fields, owner);
     }
 
     pub fn set_key(&mut self, key: &str, value: Option<&str>, pttl_ms: i64, by: Option<&str>) {

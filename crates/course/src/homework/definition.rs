@@ -15,6 +15,8 @@ pub enum Language {
     Moves,
     /// A lock configuration for each of several use cases, as TOML.
     Choice,
+    /// Three Lua scripts and two settings, as TOML.
+    Lock,
     /// An external program that implements a lock, in any language. The submission is not the program's code, but the
     /// name under which the program was registered on the command line.
     Program,
@@ -26,12 +28,12 @@ impl Language {
         match self {
             Language::Lua => "lua",
             Language::Sql => "sql",
-            Language::Toml | Language::Moves | Language::Choice => "toml",
+            Language::Toml | Language::Moves | Language::Choice | Language::Lock => "toml",
             Language::Expression | Language::Program => "txt",
         }
     }
 
-    /// Whether the learner's code is executed by Redis or Postgres. Such code needs a sandbox.
+    /// Whether the answer is one piece of code for Redis or Postgres, with test cases in a sandbox.
     pub fn needs_sandbox(self) -> bool {
         matches!(self, Language::Lua | Language::Sql)
     }
@@ -64,7 +66,7 @@ pub struct Exercise {
     pub language: Language,
     /// The initial text in the editor. It must not pass the grading.
     pub starter: &'static str,
-    /// The reference solution. Learners see it after they have passed.
+    /// The reference solution. Learners see it after a pass, or after three failed attempts.
     pub model: &'static str,
     /// The task, the rules and a discussion, in Markdown. `app::homework` parses this text.
     pub text: &'static str,
@@ -72,10 +74,37 @@ pub struct Exercise {
     pub hints: [&'static str; 3],
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Part {
+    Redis,
+    Postgres,
+    BreakAndChoose,
+    /// These may need more than the lesson and their own pages teach, and the count of progress leaves them out.
+    Extras,
+}
+
+impl Part {
+    pub fn title(self) -> &'static str {
+        match self {
+            Part::Redis => "Build a lock in Redis",
+            Part::Postgres => "Do it in Postgres",
+            Part::BreakAndChoose => "Break and choose",
+            Part::Extras => "Extras",
+        }
+    }
+}
+
 impl Exercise {
-    /// Whether the exercise may need more than the lesson and its own page teach.
-    pub fn is_advanced(&self) -> bool {
-        const FIRST_ADVANCED: u8 = 9;
-        self.number >= FIRST_ADVANCED
+    pub fn part(&self) -> Part {
+        match self.number {
+            ..=4 => Part::Redis,
+            5..=8 => Part::Postgres,
+            9..=10 => Part::BreakAndChoose,
+            _ => Part::Extras,
+        }
+    }
+
+    pub fn is_extra(&self) -> bool {
+        self.part() == Part::Extras
     }
 }

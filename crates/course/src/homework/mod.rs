@@ -4,7 +4,9 @@
 //! | module | what it holds |
 //! |---|---|
 //! | [`result`] | the possible results of grading |
-//! | [`mod@release`], [`lease`], [`claim`], [`fence`], [`renew`], [`rescue`], [`pay`] | exercises that run in a sandbox |
+//! | [`acquire`], [`mod@release`], [`renew`] | exercises that run in a sandbox's Redis |
+//! | [`lease`], [`optimistic`], [`pay`], [`fence`], [`claim`], [`rescue`] | exercises that run in a sandbox's Postgres |
+//! | [`your_lock`] | the learner's three scripts in real replicas |
 //! | [`keep`], [`redlock`], [`break_it`], [`choose`], [`own_lock`] | exercises that need no sandbox |
 //! | [`schedule`] | test cases: the steps that a submission is run through |
 //! | [`conditions`] | the time zones, values and races that these test cases share |
@@ -14,6 +16,7 @@
 //!
 //! To add an exercise, create its folder, declare its module here, and list it in [`EXERCISES`].
 
+pub mod acquire;
 pub mod aim;
 pub mod break_it;
 pub mod choose;
@@ -25,6 +28,7 @@ pub mod keep;
 pub mod lease;
 pub mod lua;
 pub mod lua_error;
+pub mod optimistic;
 pub mod own_lock;
 pub mod pay;
 pub mod reason;
@@ -37,31 +41,41 @@ pub mod schedule;
 pub mod sql;
 pub mod sql_error;
 pub mod trace;
+pub mod your_lock;
 
-pub use definition::{Exercise, Language};
+pub use definition::{Exercise, Language, Part};
 pub use result::{Failure, Graded, Mistake};
 
-/// All exercises, from easy to hard.
-pub const EXERCISES: [&Exercise; 12] = [
+/// All exercises, in the order of their parts.
+pub const EXERCISES: [&Exercise; 15] = [
+    &acquire::EXERCISE,
     &release::EXERCISE,
-    &pay::EXERCISE,
+    &renew::EXERCISE,
+    &your_lock::EXERCISE,
     &lease::EXERCISE,
-    &break_it::EXERCISE,
+    &optimistic::EXERCISE,
+    &pay::EXERCISE,
     &fence::EXERCISE,
+    &break_it::EXERCISE,
+    &choose::EXERCISE,
     &claim::EXERCISE,
     &rescue::EXERCISE,
-    &choose::EXERCISE,
-    &renew::EXERCISE,
     &keep::EXERCISE,
     &redlock::EXERCISE,
     &own_lock::EXERCISE,
 ];
 
 /// The exercises in which the learner submits one SQL statement.
-pub const SQL_EXERCISES: [&sql::SqlExercise; 5] = [&lease::SQL, &claim::SQL, &fence::SQL, &rescue::SQL, &pay::SQL];
+pub const SQL_EXERCISES: [&sql::SqlExercise; 6] =
+    [&optimistic::SQL, &lease::SQL, &claim::SQL, &fence::SQL, &rescue::SQL, &pay::SQL];
 
 /// The exercises in which the learner submits Redis scripts.
-pub const LUA_EXERCISES: [&lua::LuaExercise; 2] = [&release::LUA, &renew::LUA];
+pub const LUA_EXERCISES: [&lua::LuaExercise; 3] = [&acquire::LUA, &release::LUA, &renew::LUA];
+
+/// The exercises that the count of progress includes.
+pub fn counted() -> impl Iterator<Item = &'static Exercise> {
+    EXERCISES.into_iter().filter(|exercise| !exercise.is_extra())
+}
 
 pub fn exercise(slug: &str) -> Option<&'static Exercise> {
     EXERCISES.into_iter().find(|exercise| exercise.slug == slug)
@@ -82,9 +96,9 @@ pub fn named_cases(slug: &str, answer: &str) -> Vec<schedule::Schedule> {
     sql.chain(lua).filter(|case| !case.is_random()).collect()
 }
 
-/// The exercises that a finished step of the lesson offers. None of them is advanced.
+/// The exercises that a finished step of the lesson offers. None of them is an extra.
 pub fn exercises_of_step(step: u8) -> impl Iterator<Item = &'static Exercise> {
-    EXERCISES.into_iter().filter(move |exercise| exercise.step == step && !exercise.is_advanced())
+    counted().filter(move |exercise| exercise.step == step)
 }
 
 #[cfg(test)]
@@ -111,10 +125,13 @@ mod tests {
     }
 
     #[test]
-    fn the_lesson_offers_the_first_eight_exercises() {
+    fn the_lesson_offers_all_but_the_extras() {
         let mut offered: Vec<_> = (1..=8).flat_map(exercises_of_step).collect();
         offered.sort_by_key(|exercise| exercise.number);
         let slugs: Vec<_> = offered.iter().map(|exercise| exercise.slug).collect();
-        assert_eq!(slugs, ["release", "pay", "lease", "break", "fence", "claim", "rescue", "choose"]);
+        assert_eq!(
+            slugs,
+            ["acquire", "release", "renew", "your-lock", "lease", "optimistic", "pay", "fence", "break", "choose"]
+        );
     }
 }

@@ -3,6 +3,8 @@
 //! A pass does not claim that the submission is correct. It only reports how many test cases found no violation.
 
 use domain::event::Event;
+use domain::grading::NightResult;
+use domain::strategy::your_lock::Script;
 use serde::{Deserialize, Serialize};
 
 /// The result of one submission. It is stored as JSON.
@@ -21,6 +23,9 @@ pub enum Graded {
         /// Details for the learner, such as the number of explored states.
         #[serde(rename = "said", default, skip_serializing_if = "Option::is_none")]
         details: Option<String>,
+        /// The nights of `your-lock`.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        nights: Vec<NightResult>,
     },
     /// The submission broke a rule of the exercise.
     Failed(Box<Failure>),
@@ -31,7 +36,7 @@ pub enum Graded {
 }
 
 /// Describes the first test case (a schedule of concurrent steps) that the submission failed.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Failure {
     /// The failed test case's stable name, such as `3`, `5-2` or `seed-17`.
     pub schedule: String,
@@ -57,6 +62,9 @@ pub struct Failure {
     /// The later test cases that failed too, without their logs. `None` if grading stopped at this one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub later: Option<Vec<Failure>>,
+    /// The nights of `your-lock`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub nights: Vec<NightResult>,
 }
 
 impl Failure {
@@ -115,9 +123,17 @@ pub struct Mistake {
     /// The SQLSTATE, or the first word of an error message of Redis.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code: Option<String>,
+    /// The script to which the line belongs, if the answer has several.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub script: Option<Script>,
 }
 
 impl Mistake {
+    #[must_use]
+    pub fn in_script(self, script: Script) -> Mistake {
+        Mistake { script: Some(script), ..self }
+    }
+
     /// The error's code, unless it is the one that Redis gives to nearly every error.
     pub fn specific_code(&self) -> Option<&str> {
         self.code.as_deref().filter(|code| *code != "ERR")
@@ -154,7 +170,7 @@ impl Mistake {
 
 impl Graded {
     pub fn passed(schedules: u32) -> Graded {
-        Graded::Passed { schedules, score: None, details: None }
+        Graded::Passed { schedules, score: None, details: None, nights: Vec::new() }
     }
 
     /// Joins the results of independent test cases that did not pass. One without a verdict decides the whole, because
@@ -174,6 +190,22 @@ impl Graded {
     /// Reports an error in the submission that has no line or column.
     pub fn mistake(message: impl Into<String>) -> Graded {
         Graded::YourError(Mistake { message: message.into(), ..Mistake::default() })
+    }
+
+    pub fn nights(&self) -> &[NightResult] {
+        match self {
+            Graded::Passed { nights, .. } => nights,
+            Graded::Failed(failure) => &failure.nights,
+            Graded::YourError(_) | Graded::LabFailed { .. } => &[],
+        }
+    }
+
+    pub fn nights_mut(&mut self) -> &mut [NightResult] {
+        match self {
+            Graded::Passed { nights, .. } => nights,
+            Graded::Failed(failure) => &mut failure.nights,
+            Graded::YourError(_) | Graded::LabFailed { .. } => &mut [],
+        }
     }
 
     pub fn is_passed(&self) -> bool {
@@ -234,8 +266,7 @@ mod tests {
             steps: String::new(),
             evidence: Vec::new(),
             at: 7,
-            run: None,
-            later: None,
+            ..Failure::default()
         };
         for graded in [
             Graded::passed(212),

@@ -28,6 +28,7 @@ pub mod pg_skip_locked;
 pub mod redis_queue;
 pub mod redis_set_nx;
 pub mod redlock;
+pub mod your_lock;
 pub mod zookeeper;
 
 /// The name of the `redis-set-nx` variant that waits until the Redis replica has acknowledged the write of the lock.
@@ -54,7 +55,7 @@ pub const FIRST_VIEW: [&str; 6] = ["none", "pg-lease", "pg-claim", "pg-row-lock"
 
 /// Looks up a strategy by name. The name must not include a variant.
 pub fn info(name: &str) -> Option<&'static Info> {
-    ALL.iter().copied().chain([&own::INFO]).find(|info| info.name == name)
+    ALL.iter().copied().chain([&own::INFO, &your_lock::INFO]).find(|info| info.name == name)
 }
 
 /// The error for an unknown strategy or variant name.

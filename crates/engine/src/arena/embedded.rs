@@ -90,6 +90,7 @@ impl Embedded {
         let redis = redis_node::RedisLauncher {
             warden: config.warden.clone(),
             redis: stores.redis.clone(),
+            is_sandbox: config.sandbox.is_some(),
             user: config.user.clone(),
         };
         let node = |number: u8| {

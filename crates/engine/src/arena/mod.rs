@@ -27,6 +27,7 @@ use std::time::Duration;
 
 use domain::ids::Endpoint;
 use domain::setup::NodeSetup;
+use domain::strategy::your_lock::Scripts;
 use parking_lot::Mutex;
 use redis::aio::MultiplexedConnection;
 use sqlx::postgres::PgConnectOptions;
@@ -37,9 +38,9 @@ use tokio::time::timeout;
 use crate::arena::process::Store;
 use crate::error::LabError;
 use crate::link::Upstream;
-use crate::protocol::control::{PostgresLogin, RedisLogin};
+use crate::protocol::control::{PostgresLogin, RedisLogin, RedisUser};
 use crate::stores::coordinators::admin::Admin;
-use crate::stores::{at, log_file, private_folder, reader, redis_node};
+use crate::stores::{at, log_file, private_folder, reader, redis_node, redis_sandbox};
 use crate::warden::{User, Warden};
 use embedded::Embedded;
 use replica::ReplicaProcess;
@@ -57,6 +58,15 @@ pub struct ArenaConfig {
     /// The user that stores run as. `None` keeps the server's user.
     pub user: Option<User>,
     pub stores: StoreConfig,
+    /// Set if the replicas run a learner's scripts. The stores are then private.
+    pub sandbox: Option<Sandbox>,
+}
+
+#[derive(Clone, Debug)]
+pub struct Sandbox {
+    pub scripts: Scripts,
+    /// The lock's key. Scripts can create any number of other keys, which the lab neither watches nor logs.
+    pub key: String,
 }
 
 #[derive(Clone, Debug)]
@@ -143,10 +153,28 @@ impl Arena {
     /// Returns the Redis credentials and key prefix for replicas.
     pub fn redis_login(&self) -> RedisLogin {
         let nodes = match &*self.stores {
+            Stores::Embedded(_) if self.sandbox().is_some() => {
+                // This user accepts any password, but a client logs in only if it has one.
+                let name = Some(redis_sandbox::LEARNER.to_owned());
+                BTreeMap::from([(Endpoint::Redis(1), RedisUser { user: name.clone(), password: name, database: 0 })])
+            }
             Stores::Embedded(_) => BTreeMap::new(),
             Stores::Shared(shared) => shared.redis_users(),
         };
-        RedisLogin { key_prefix: self.key_prefix().to_owned(), nodes }
+        RedisLogin {
+            key_prefix: self.key_prefix().to_owned(),
+            nodes,
+            scripts: self.sandbox().map(|sandbox| Box::new(sandbox.scripts.clone())),
+        }
+    }
+
+    pub fn sandbox(&self) -> Option<&Sandbox> {
+        self.config.sandbox.as_ref()
+    }
+
+    /// Matches the Redis keys that belong to the run.
+    pub fn key_pattern(&self) -> String {
+        self.sandbox().map_or_else(|| format!("{}*", self.key_prefix()), |sandbox| sandbox.key.clone())
     }
 
     /// Options for the lab's own pools and listeners: they connect to the arena's database directly, as its owner.

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use domain::action::Request;
 use domain::ids::{AttemptId, CommandId, Endpoint, Gate, LockName, Slot};
 use domain::setup::Setup;
+use domain::strategy::your_lock::Scripts;
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -92,6 +93,9 @@ pub struct RedisLogin {
     pub key_prefix: String,
     /// Credentials for the Redis nodes that require authentication.
     pub nodes: BTreeMap<Endpoint, RedisUser>,
+    /// The scripts of `your-lock`. They come only with the login to a sandbox.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub scripts: Option<Box<Scripts>>,
 }
 
 /// How to log in to one Redis node.

@@ -9,7 +9,8 @@ use std::sync::OnceLock;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use domain::event::{Blame, Kind, Param, Problem};
-use domain::ids::{At, AttemptId, Endpoint, Token};
+use domain::ids::{At, AttemptId, CommandName, Endpoint, Token};
+use domain::strategy::your_lock::Script;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use tokio::sync::{Mutex, Notify};
@@ -122,6 +123,11 @@ impl Context {
     /// The login for a Redis node.
     pub(super) fn redis_user(&self, node: Endpoint) -> RedisUser {
         self.redis.nodes.get(&node).cloned().unwrap_or_default()
+    }
+
+    /// The learner's script for this command, if the replica runs `your-lock`.
+    pub(super) fn script(&self, command: CommandName) -> Option<&str> {
+        Some(self.redis.scripts.as_ref()?.text(Script::of(command)?))
     }
 
     /// Prefixes a session's name with the replica's name and incarnation. Links report this full name.

@@ -19,6 +19,9 @@ const FOREVER: Duration = Duration::from_secs(365 * 86_400);
 /// Checks that each user-supplied lock in the set-up is registered. If a guard needs fencing tokens, also checks that
 /// the lock provides them.
 pub(super) fn check(setup: &Setup) -> Result<(), ActError> {
+    if setup.needs_scripts() {
+        return Err(ActError::NotApplicable(domain::strategy::your_lock::ONLY_IN_HOMEWORK));
+    }
     for name in setup.strategy_names() {
         match (name.own(), setup.profile(name)) {
             (Some(lock), None) => return Err(ActError::NoOwnLock(lock.to_owned())),

@@ -84,7 +84,7 @@ async fn all(env: &Environment, connection: &mut MultiplexedConnection) -> Resul
     let (mut keys, mut cursor) = (Vec::new(), 0_u64);
     loop {
         let mut scan = redis::cmd("SCAN");
-        scan.arg(cursor).arg("MATCH").arg(format!("{}*", env.arena.key_prefix())).arg("COUNT").arg(1000);
+        scan.arg(cursor).arg("MATCH").arg(env.arena.key_pattern()).arg("COUNT").arg(1000);
         let (next, mut found): (u64, Vec<String>) = scan.query_async(connection).await.map_err(ActError::lab)?;
         keys.append(&mut found);
         if next == 0 {

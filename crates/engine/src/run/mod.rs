@@ -24,6 +24,7 @@
 //! | [`outsider`], [`keys`], [`backends`] | commands that are sent to a store by the lab, not by a replica |
 //! | `redis_nodes`, `coordinators` | start Redis nodes, etcd and ZooKeeper when the run first needs them |
 //! | [`redis_pair`] | a Redis node with a replica: replication and failover |
+//! | [`sandboxed`] | runs whose replicas send a learner's scripts |
 //! | `pooler` | lets replicas share one session in Postgres |
 //! | `connections` | how many connections to Postgres a run needs |
 //! | [`aliases`] | which replica a name in a scenario refers to |
@@ -60,6 +61,7 @@ mod redis_nodes;
 pub mod redis_pair;
 pub mod replicas;
 pub mod runner;
+pub mod sandboxed;
 pub mod script;
 pub mod state;
 pub mod state_watch;

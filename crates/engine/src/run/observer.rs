@@ -5,7 +5,7 @@
 //! stores report changed rows and keys through Postgres `NOTIFY` and Redis keyspace notifications. The observer writes
 //! to the stores only to update the catalog of schedules, or on behalf of an action.
 
-mod keys;
+pub(super) mod keys;
 mod keys_read;
 mod locks_read;
 mod owner;

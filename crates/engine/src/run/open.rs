@@ -32,11 +32,14 @@ impl Environment {
         let arena = Arc::new(arena.await.map_err(ActError::arena)?);
         check_observable(&arena, &plan.setup)?;
         let programs = own_locks.iter().map(|lock| (lock.name.clone(), lock.program.clone())).collect();
-        let env = Environment::around(arena, plan, reservation, programs).await?;
-        match env.start_processes(&env.plan.setup).await {
-            Ok(()) => Ok(env),
+        Environment::around(arena, plan, reservation, programs).await?.started().await
+    }
+
+    pub(super) async fn started(self) -> Result<Environment, ActError> {
+        match self.start_processes(&self.plan.setup).await {
+            Ok(()) => Ok(self),
             Err(error) => {
-                env.end(EndReason::LabFailed).await;
+                self.end(EndReason::LabFailed).await;
                 Err(error)
             }
         }

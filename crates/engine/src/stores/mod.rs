@@ -25,6 +25,7 @@ pub mod memory;
 pub mod programs;
 pub mod reader;
 pub mod redis_node;
+pub mod redis_sandbox;
 mod scram;
 pub mod sockets;
 pub mod template;

@@ -9,7 +9,7 @@ use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, Client, ConnectionAddr, IntoConnectionInfo};
 
 use super::programs::Program;
-use super::{START_LIMIT, StoreError, environment, log_file, log_tail};
+use super::{START_LIMIT, StoreError, environment, log_file, log_tail, redis_sandbox};
 use crate::warden::limits::ResourceLimits;
 use crate::warden::{Io, Process, Spawn, User, Warden};
 
@@ -27,6 +27,8 @@ pub struct RedisLauncher {
     pub redis: Program,
     /// The user that Redis runs as. `None` keeps the server's user.
     pub user: Option<User>,
+    /// Whether the node runs a learner's scripts.
+    pub is_sandbox: bool,
 }
 
 /// The paths and settings of a node.
@@ -52,15 +54,19 @@ impl Node {
         if socket.exists() {
             super::at(&socket, std::fs::remove_file(&socket))?;
         }
+        let mut args = self.args(launcher.redis.version)?;
+        if launcher.is_sandbox {
+            args.extend(redis_sandbox::options(launcher.redis.version).into_iter().map(str::to_owned));
+        }
         let spawned = launcher
             .warden
             .spawn(Spawn {
                 program: launcher.redis.path.clone(),
-                args: self.args(launcher.redis.version)?,
+                args,
                 env: environment(),
                 folder: self.folder.clone(),
                 user: launcher.user.clone(),
-                limits: ResourceLimits::default(),
+                limits: if launcher.is_sandbox { redis_sandbox::LIMITS } else { ResourceLimits::default() },
                 io: Io::Nothing,
                 errors: log_file(&self.log)?,
             })
@@ -72,6 +78,10 @@ impl Node {
             if socket.exists()
                 && let Ok(mut node) = connect(unix(&socket)).await
             {
+                if launcher.is_sandbox {
+                    // A replica names its connection. Scripts cannot call that command.
+                    redis_sandbox::add_learner(&mut node, launcher.redis.version, &["+client|setname"]).await?;
+                }
                 if std::mem::take(&mut is_new) {
                     take_all_slots(&mut node).await?;
                 }

@@ -4,8 +4,10 @@ use domain::event::{CommandName, EffectAnswer, Event, Kind, Reply, StoreCommand}
 use domain::guard::Guard;
 use domain::ids::{CommandId, Endpoint};
 use domain::strategy::own::protocol;
+use domain::strategy::your_lock::Script;
 
 use super::Director;
+use crate::ScriptCall;
 use crate::replicas::bank_reply;
 use crate::{AMOUNT, Answer, Cast, Change, Message, Payment, Refusal, StoreKind, Verb, euros, pills};
 
@@ -14,7 +16,14 @@ const RENEW: Verb = Verb::Upkeep(CommandName::Renew);
 impl Director {
     pub(super) fn send(&mut self, name: &str, command: &StoreCommand) {
         let Some(verb) = command.name.known().and_then(Verb::of) else { return };
-        let text = pills::command(command.name.known(), &command.text, &command.params, self.short_commands);
+        let mut text = pills::command(command.name.known(), &command.text, &command.params, self.short_commands);
+        if self.has_scripts
+            && let Some(script) = command.name.known().and_then(Script::of)
+        {
+            text = script.placeholder().to_owned();
+            self.replica(name).script =
+                Some(ScriptCall { name: text.clone(), text: command.text.clone(), reply: None });
+        }
         // A quorum lock repeats its release on the nodes that have not answered.
         let is_repeat =
             self.has_heard(name, |heard, reply| heard == verb && (reply.to == command.to || verb == Verb::Release));
@@ -36,6 +45,9 @@ impl Director {
         }
         let Some((verb, command)) = self.wires.answer(&(name.to_owned(), Some(id))) else { return };
         let (text, answer) = pills::reply(verb, reply).unzip();
+        if let Some(script) = &mut self.replica(name).script {
+            script.reply.clone_from(&text);
+        }
         // A quorum lock also releases and renews on nodes that are down.
         let is_unheard = matches!(answer, None | Some(Answer::Error));
         if matches!(verb, Verb::Release | RENEW) && is_unheard && !self.now.store.nodes.is_empty() {

@@ -46,6 +46,8 @@ const LONG_WAIT_MS: i64 = 1000;
 pub(crate) struct Director {
     film: Film,
     short_commands: Commands,
+    /// Whether the replicas send a learner's scripts.
+    has_scripts: bool,
     /// The picture after the latest event.
     now: Frame,
     focus: Focus,
@@ -105,6 +107,7 @@ impl Director {
         Director {
             film: Film { scenery, frames: vec![now.clone()], steps: 0, is_over: false, clock },
             short_commands: setup.info(&setup.strategy).map_or(&[], |info| info.short_commands),
+            has_scripts: setup.needs_scripts(),
             now,
             focus,
             is_rolling: false,

@@ -11,25 +11,14 @@ use engine::lab::Lab;
 use engine::starts::Urgency;
 use engine::stores::programs::{self, Program};
 use engine::stores::redis_node::{connect, unix};
+use engine::stores::redis_sandbox::{self, LEARNER, LIMITS, REDIS_7};
 use engine::stores::{StoreError, environment, log_file, log_tail};
-use engine::warden::limits::ResourceLimits;
 use engine::warden::{Io, Process, Spawn};
 use redis::aio::MultiplexedConnection;
 use redis::{IntoConnectionInfo, RedisConnectionInfo};
 
 use super::Folder;
 use super::resp::Resp;
-
-/// From this version on, Redis has `PEXPIRETIME`, and options to disable debug and module commands.
-const REDIS_7: (u32, u32) = (7, 0);
-
-const LEARNER: &str = "learner";
-
-/// The ACL rules of the Redis user that runs the learner's scripts.
-const RIGHTS: &str = "reset on nopass ~lock:* resetchannels -@all +eval +get +set +del +unlink +exists +getdel +getex \
-                      +pttl +ttl +pexpire +expire +pexpireat +strlen +type +getrange";
-/// The ACL rule that allows `PEXPIRETIME`, which exists only in Redis 7 and later.
-const RIGHT_SINCE_7: &str = "+pexpiretime";
 
 /// Emulates `PEXPIRETIME` before Redis 7. The script retries until it reads the TTL and the clock within the same
 /// millisecond.
@@ -40,19 +29,6 @@ while true do
   if left < 0 then return left end
   if now() == before then return before + left end
 end";
-
-/// Lists the Redis commands that the learner's script may call, for error messages.
-pub fn commands() -> String {
-    let rights = RIGHTS.split_whitespace().filter_map(|right| right.strip_prefix('+')).filter(|name| *name != "eval");
-    let names: Vec<String> = rights.map(str::to_uppercase).collect();
-    format!("{}; from Redis 7 on {}", names.join(", "), RIGHT_SINCE_7[1..].to_uppercase())
-}
-
-/// Limits the size of a response. Redis versions before 7 accept these values only as separate arguments.
-const OUTPUT_LIMIT: [&str; 5] = ["--client-output-buffer-limit", "normal", "1mb", "1mb", "0"];
-
-/// Limits Redis to 400 MB of memory. File size needs no limit, because this Redis writes no files.
-const LIMITS: ResourceLimits = ResourceLimits { memory_kb: Some(400 * 1024), file_blocks: None };
 
 /// How long Redis may take to become ready.
 const START_LIMIT: Duration = Duration::from_secs(5);
@@ -91,7 +67,7 @@ impl Sandbox {
         let (socket, log) = (folder.sockets.folder().join("redis.sock"), folder.path().join("redis.log"));
         let password = format!("{:032x}", rand::random::<u128>());
         let place = (folder.path().display().to_string(), socket.display().to_string());
-        let mut args = vec![
+        let args = vec![
             ("--port", "0"),
             ("--unixsocket", &place.1),
             ("--unixsocketperm", "700"),
@@ -100,20 +76,10 @@ impl Sandbox {
             ("--requirepass", &password),
             ("--save", ""),
             ("--appendonly", "no"),
-            // Discard the log, because scripts can write to it without limit.
-            ("--logfile", "/dev/null"),
-            ("--databases", "1"),
-            ("--maxmemory", "32mb"),
-            ("--maxmemory-policy", "noeviction"),
-            ("--proto-max-bulk-len", "1mb"),
-            ("--maxclients", "40"),
             // Redis 7 renamed this option to `busy-reply-threshold`, but still accepts the old name.
             ("--lua-time-limit", "200"),
         ];
         let is_redis_7 = factory.is_redis_7();
-        if is_redis_7 {
-            args.extend([("--enable-debug-command", "no"), ("--enable-module-command", "no")]);
-        }
         let spawned = lab
             .warden()
             .spawn(Spawn {
@@ -121,7 +87,7 @@ impl Sandbox {
                 args: args
                     .iter()
                     .flat_map(|(name, value)| [*name, *value])
-                    .chain(OUTPUT_LIMIT)
+                    .chain(redis_sandbox::options(factory.redis.version))
                     .map(str::to_owned)
                     .collect(),
                 env: environment(),
@@ -138,8 +104,9 @@ impl Sandbox {
         let opened = loop {
             if socket.exists() {
                 let to = unix(&socket).into_connection_info()?.set_redis_settings(login.clone());
-                if let Ok(admin) = connect(to).await {
-                    break prepare(admin, is_redis_7).await;
+                if let Ok(mut admin) = connect(to).await {
+                    let added = redis_sandbox::add_learner(&mut admin, factory.redis.version, &[]).await;
+                    break added.map(|()| admin).map_err(LabError::from);
                 }
             }
             let what = "the sandbox's Redis".to_owned();
@@ -229,18 +196,6 @@ impl Drop for Sandbox {
             runtime.spawn(end(self.process.clone(), folder));
         }
     }
-}
-
-/// Creates the restricted Redis user that runs the learner's scripts.
-async fn prepare(mut admin: MultiplexedConnection, is_redis_7: bool) -> Result<MultiplexedConnection, LabError> {
-    let mut rights = redis::cmd("ACL");
-    rights.arg("SETUSER").arg(LEARNER);
-    RIGHTS.split_whitespace().for_each(|right| _ = rights.arg(right));
-    if is_redis_7 {
-        rights.arg(RIGHT_SINCE_7);
-    }
-    rights.query_async::<()>(&mut admin).await?;
-    Ok(admin)
 }
 
 async fn end(process: Process, folder: Folder) {

@@ -6,6 +6,7 @@
 use std::path::Path;
 
 use course::homework::lua::Response;
+use engine::stores::redis_sandbox::with_prelude;
 use engine::wire::redis::{Item, item, value};
 use engine::wire::{Cursor, Unreadable, text};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -35,10 +36,8 @@ impl Resp {
 
     /// Runs a script that compiles, with one key and its arguments. `calls` gets what it called and printed.
     pub async fn run(&mut self, script: &str, args: &[&[u8]], calls: &mut Vec<Call>) -> Response {
-        // The flags of Redis 7 may stand only at the very beginning.
-        let comment = if script.starts_with("#!") { "--" } else { "" };
         let text =
-            format!("local function script(redis, print, ...) {comment}{script}\nend\n{}", include_str!("traced.lua"));
+            with_prelude("local function script(redis, print, ...)", script) + "\nend\n" + include_str!("traced.lua");
         let command = [&[b"EVAL", text.as_bytes(), b"1"], args].concat();
         self.exchange(&command, |input| parse_traced(input, calls)).await
     }

@@ -507,7 +507,7 @@ fn a_file_has_steps_of_homework_or_of_the_lab() {
     assert_snapshot!(read("exercise = \"keep\"\nschedule = 3\n", "pause = \"A\""), @r#"
     bad.toml:4:1: [homework] needs `answer`
     bad.toml:5:12: `exercise` is "keep"
-        allowed: `release`, `lease`, `claim`, `fence`, `renew`, `rescue`, `pay`
+        allowed: `release`, `lease`, `claim`, `fence`, `renew`, `rescue`, `pay`, `acquire`, `optimistic`
     bad.toml:6:12: `schedule` must be text, not a number
     bad.toml:12:1: `pause` is not allowed in a homework scenario
         allowed: the actions `session`, `elapse`, `sql`, `redis`, and `wait` with `ms` or `blocked`

@@ -4,7 +4,7 @@ use std::fmt::Debug;
 use std::hash::Hash;
 
 use domain::event::Why;
-use domain::ids::{AttemptId, Endpoint, LockName, Token};
+use domain::ids::{At, AttemptId, Endpoint, LockName, Token};
 use domain::setup::Setup;
 use domain::strategy::Info;
 
@@ -79,7 +79,7 @@ pub trait LeaseStrategy: Clone + Eq + Hash + Debug + Send + 'static {
         None
     }
     /// Extend the lease to `lease_ms` from now.
-    fn renew(&self, request: &LockRequest, lease_ms: u64, at: Endpoint) -> Self::Op;
+    fn renew(&self, request: &LockRequest, lease_ms: u64, now: At, at: Endpoint) -> Self::Op;
     fn release(&self, request: &LockRequest, at: Endpoint) -> Self::Op;
     /// Takes the place of the release while `lock_at_least_ms` lasts: lets the lease expire `rest_ms` from now.
     fn release_after(&self, request: &LockRequest, rest_ms: u64, at: Endpoint) -> Self::Op;

@@ -77,7 +77,8 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         let lease_ms = self.settings.lease_ms;
         let all: Vec<usize> = (0..L::STORES.len()).collect();
         let is_retry = attempt.tries > 0;
-        let calls = self.send_to(attempt, &all, is_retry, out, |lease, request, at| lease.renew(request, lease_ms, at));
+        let calls =
+            self.send_to(attempt, &all, is_retry, out, |lease, request, at| lease.renew(request, lease_ms, now, at));
         if let Phase::Inside { renewal, .. } = &mut attempt.phase {
             *renewal = PendingCall::InFlight(QuorumCall::new(calls));
         }

@@ -2,7 +2,7 @@
 //! replies are parsed.
 
 use domain::event::Why;
-use domain::ids::{Endpoint, Token};
+use domain::ids::{At, Endpoint, Token};
 use domain::setup::{Clock, Setup};
 use domain::strategy::Info;
 use domain::strategy::pg_lease::sql::*;
@@ -69,7 +69,7 @@ impl LeaseStrategy for PgLeaseCommands {
         self.statement(request, self.acquire_text(), LeaseAction::Acquire { owner, lease_ms, re_entrant })
     }
 
-    fn renew(&self, request: &LockRequest, lease_ms: u64, _: Endpoint) -> LeaseStatement {
+    fn renew(&self, request: &LockRequest, lease_ms: u64, _: At, _: Endpoint) -> LeaseStatement {
         self.statement(request, self.renew_text(), LeaseAction::Renew { lease_ms })
     }
 

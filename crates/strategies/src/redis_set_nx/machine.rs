@@ -2,7 +2,7 @@
 //! their replies are parsed.
 
 use domain::event::Why;
-use domain::ids::{Endpoint, Token};
+use domain::ids::{At, Endpoint, Token};
 use domain::setup::Setup;
 use domain::strategy::redis_set_nx::*;
 use domain::strategy::{Info, redis_keys};
@@ -79,7 +79,7 @@ impl LeaseStrategy for SetNxCommands {
         Some(self.command(action, request, Self::STORES[0].0))
     }
 
-    fn renew(&self, request: &LockRequest, lease_ms: u64, at: Endpoint) -> KeyLockCommand {
+    fn renew(&self, request: &LockRequest, lease_ms: u64, _: At, at: Endpoint) -> KeyLockCommand {
         self.command(KeyAction::ExtendOwn { lease_ms }, request, at)
     }
 

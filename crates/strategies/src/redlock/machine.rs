@@ -1,7 +1,7 @@
 //! Implements [`LeaseStrategy`] for `redlock`: the commands that acquire, renew and release the lock, the quorum, the
 //! node timeout and the margin for clock drift.
 
-use domain::ids::Endpoint;
+use domain::ids::{At, Endpoint};
 use domain::setup::Setup;
 use domain::strategy::redlock::*;
 use domain::strategy::{Info, redis_keys};
@@ -63,7 +63,7 @@ impl LeaseStrategy for RedlockCommands {
         KeyLockCommand::Key(KeyAction::Set { lease_ms }.command(request, at))
     }
 
-    fn renew(&self, request: &LockRequest, lease_ms: u64, at: Endpoint) -> KeyLockCommand {
+    fn renew(&self, request: &LockRequest, lease_ms: u64, _: At, at: Endpoint) -> KeyLockCommand {
         KeyLockCommand::Key(KeyAction::ExtendOwn { lease_ms }.command(request, at))
     }
 

@@ -29,7 +29,9 @@ pub fn read(body: &[u8], exercise: &Exercise) -> Result<HomeworkForm, String> {
     if !choices.is_empty()
         && let Some(mut sheet) = forms::sheet(exercise, check(text.as_deref().unwrap_or_default(), exercise)?)
     {
-        sheet.fields.extend(choices);
+        for (name, value) in choices {
+            sheet.set(name, value);
+        }
         text = Some(sheet.text().into_bytes());
     }
     let text = text.ok_or("The form has no field `text`.")?;

@@ -10,11 +10,13 @@
 //! | `POST /api/homework/{exercise}/grading` | start grading the body (UTF-8 text) |
 //! | `GET /api/homework/{exercise}/grading` | the progress of the grading, or `null` when it has ended |
 //! | `GET /api/homework/{exercise}/results` | the latest result and the list of attempts |
+//! | `GET /api/homework/{exercise}/attempts/{number}` | that answer as a file for `aegis grade` |
 //! | `POST /api/homework/{exercise}/cases/{case}` | the steps of one test case, run with the body (UTF-8 text) |
 //! | `POST /api/homework/{exercise}/sheet` | the form, filled in from the body (UTF-8 text) |
 //! | `GET /api/homework/break/played/{part}/{run}` | the form, with the moves of a run as that part |
 
 mod form;
+mod scripts;
 mod sheets;
 mod submissions;
 
@@ -72,6 +74,7 @@ pub fn router() -> Router<App> {
         .route("/homework/{exercise}", get(page))
         .route("/api/homework/{exercise}/grading", get(grading))
         .route("/api/homework/{exercise}/results", get(results))
+        .route("/api/homework/{exercise}/attempts/{number}", get(download))
         .merge(submissions)
         .merge(drafts)
 }
@@ -121,7 +124,9 @@ async fn page(
                 Ok(ExercisePage { text: attempt.text.clone(), kept_ms: None, shown: Some(attempt), ..page })
             }
             (None, Some("starter")) => {
-                Ok(ExercisePage { text: exercise.starter.to_owned(), kept_ms: None, shown: None, ..page })
+                let control = app.homework.control().await.map_err(ApiError::lab)?;
+                let text = scripts::opening_text(&control, &learner.0, exercise, None).await.map_err(ApiError::lab)?;
+                Ok(ExercisePage { text, kept_ms: None, shown: None, ..page })
             }
             (None, _) => Ok(page),
         }
@@ -211,6 +216,19 @@ async fn results(
     Ok(Json(with_steps(&app, page).await.results()))
 }
 
+async fn download(
+    State(app): State<App>,
+    Path((name, number)): Path<(String, u32)>,
+    learner: Learner,
+) -> Result<impl IntoResponse, ApiError> {
+    let exercise = find_exercise(&name)?;
+    let page = load(&app, &learner, exercise).await.map_err(ApiError::lab)?;
+    let attempt =
+        page.attempts.into_iter().find(|attempt| attempt.number == number).ok_or(ApiError::NotFound("attempt"))?;
+    let file = format!("attachment; filename=\"{}.{}\"", exercise.slug, exercise.language.extension());
+    Ok(([(header::CONTENT_DISPOSITION, file)], attempt.text))
+}
+
 /// Adds the steps of the failed test schedule to the page. If the stored run cannot be loaded, the page shows the
 /// scenario file instead.
 async fn with_steps(app: &App, mut page: ExercisePage) -> ExercisePage {
@@ -287,7 +305,7 @@ async fn load(app: &App, learner: &Learner, exercise: &'static Exercise) -> Resu
         exercise,
         progress: homework_progress,
         kept_ms: draft.as_ref().map(|draft| draft.saved_at.timestamp_millis()),
-        text: draft.map_or_else(|| exercise.starter.to_owned(), |draft| draft.text),
+        text: scripts::opening_text(&control, &learner.0, exercise, draft.as_ref()).await?,
         shown: attempts.first().cloned(),
         attempts,
         grading,

@@ -13,7 +13,8 @@ pub(super) mod search;
 pub(super) mod share;
 
 pub(super) fn this_run(state: ViewState) -> AnyView {
-    let has_strategy = !matches!(*state.subject.read_value(), Subject::Application { .. });
+    let has_strategy = !matches!(*state.subject.read_value(), Subject::Application { .. })
+        && !state.setup.read_untracked().needs_scripts();
     view! {
         {state.can_rename.then(|| name(state))}
         {link_to(state, Menu::Share, "Share")}

@@ -1,4 +1,4 @@
-//! Exercise 4: the learner interleaves two replicas so that a job runs twice, once on a replica that has lost the lock.
+//! The learner interleaves two replicas so that a job runs twice, once on a replica that has lost the lock.
 //! The goal is to use as few moves as possible. The moves are read from TOML and translated into scenarios, which the
 //! server runs.
 
@@ -10,7 +10,7 @@ mod tests;
 use super::definition::{Exercise, Language};
 
 pub const EXERCISE: Exercise = Exercise {
-    number: 4,
+    number: 9,
     slug: "break",
     title: "Break it",
     minutes: 10,

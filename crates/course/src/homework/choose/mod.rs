@@ -1,4 +1,4 @@
-//! Exercise 8: choose a strategy, a guard and parameters for six production use cases ("stories"). The server tests
+//! Choose a strategy, a guard and parameters for six production use cases ("stories"). The server tests
 //! each choice by injecting that story's faults.
 
 pub mod choices;
@@ -9,7 +9,7 @@ mod tests;
 use super::definition::{Exercise, Language};
 
 pub const EXERCISE: Exercise = Exercise {
-    number: 8,
+    number: 10,
     slug: "choose",
     title: "Choose",
     minutes: 20,

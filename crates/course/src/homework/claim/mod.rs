@@ -1,4 +1,4 @@
-//! Exercise 6: write a statement that claims exactly one due slot from a queue, under any query plan.
+//! Write a statement that claims exactly one due slot from a queue, under any query plan.
 
 mod judge;
 mod reasons;
@@ -11,7 +11,7 @@ use super::schedule::ExerciseSettings;
 use super::sql::{FUNCTIONS, SqlExercise, Tables};
 
 pub const EXERCISE: Exercise = Exercise {
-    number: 6,
+    number: 11,
     slug: "claim",
     title: "Claim one tick",
     minutes: 15,

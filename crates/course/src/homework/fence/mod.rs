@@ -1,4 +1,4 @@
-//! Exercise 5: write a SQL statement that accepts a ledger entry only from the lock's newest holder.
+//! Write a SQL statement that accepts a ledger entry only from the lock's newest holder.
 
 mod judge;
 mod reasons;
@@ -11,7 +11,7 @@ use super::schedule::ExerciseSettings;
 use super::sql::{FUNCTIONS, SqlExercise, Tables};
 
 pub const EXERCISE: Exercise = Exercise {
-    number: 5,
+    number: 8,
     slug: "fence",
     title: "Stop the former holder",
     minutes: 15,

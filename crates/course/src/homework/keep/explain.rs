@@ -162,8 +162,7 @@ pub(super) fn failure(violation: Violation, trace: &Trace, table: &Table) -> Fai
         steps: steps.join("\n") + "\n",
         evidence: Vec::new(),
         at: 0,
-        run: None,
-        later: None,
+        ..Failure::default()
     }
 }
 

@@ -1,4 +1,4 @@
-//! Exercise 10: a transition table that decides when a holder renews its lease and when it gives up.
+//! A transition table that decides when a holder renews its lease and when it gives up.
 //!
 //! The table is checked in every interleaving up to a bound. The same table always gets the same result, and a failure
 //! shows the fewest moves that lead to it.
@@ -21,7 +21,7 @@ use super::definition::{Exercise, Language};
 use super::result::Graded;
 
 pub const EXERCISE: Exercise = Exercise {
-    number: 10,
+    number: 13,
     slug: "keep",
     title: "Keep it, or let go",
     minutes: 25,
@@ -45,9 +45,12 @@ pub fn grade(text: &str) -> Graded {
         Err(mistake) => return Graded::YourError(mistake),
     };
     match search::search(&table) {
-        search::Outcome::Passed(states) => {
-            Graded::Passed { schedules: states, score: None, details: Some(explain::explored(states)) }
-        }
+        search::Outcome::Passed(states) => Graded::Passed {
+            schedules: states,
+            score: None,
+            details: Some(explain::explored(states)),
+            nights: Vec::new(),
+        },
         search::Outcome::Violation(violation, trace) => {
             Graded::Failed(Box::new(explain::failure(violation, &trace, &table)))
         }

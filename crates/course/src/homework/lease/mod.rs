@@ -1,4 +1,4 @@
-//! Exercise 3: one statement that takes a lease in Postgres. Typical mistakes: the application's clock,
+//! One statement that takes a lease in Postgres. Typical mistakes: the application's clock,
 //! `now()` in a long transaction, a missing predicate, an epoch that does not grow, times without a time zone.
 
 mod judge;
@@ -12,7 +12,7 @@ use super::schedule::ExerciseSettings;
 use super::sql::{FUNCTIONS, SqlExercise, Tables};
 
 pub const EXERCISE: Exercise = Exercise {
-    number: 3,
+    number: 5,
     slug: "lease",
     title: "Take the lease",
     minutes: 10,

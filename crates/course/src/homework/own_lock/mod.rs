@@ -1,10 +1,10 @@
-//! Exercise 12: implement a complete lock as an external program. The server grades it by injecting the faults of the
+//! Implement a complete lock as an external program. The server grades it by injecting the faults of the
 //! failure matrix.
 
 use super::definition::{Exercise, Language};
 
 pub const EXERCISE: Exercise = Exercise {
-    number: 12,
+    number: 15,
     slug: "own-lock",
     title: "Write the whole lock",
     minutes: 60,

@@ -13,7 +13,7 @@ use super::schedule::ExerciseSettings;
 use super::sql::{SqlExercise, Tables};
 
 pub const EXERCISE: Exercise = Exercise {
-    number: 2,
+    number: 7,
     slug: "pay",
     title: "Pay once through a crash",
     minutes: 10,

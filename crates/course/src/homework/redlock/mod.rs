@@ -1,4 +1,4 @@
-//! Exercise 11: quorum, validity and timeouts of Redlock.
+//! Quorum, validity and timeouts of Redlock.
 //!
 //! The learner's formulas are checked for 3 to 9 nodes, leases from 10 ms to 60 s, and many elapsed times. Grading is
 //! deterministic. The server confirms some results on real Redis nodes.
@@ -13,7 +13,7 @@ pub use properties::{Formulas, grade};
 use super::definition::{Exercise, Language};
 
 pub const EXERCISE: Exercise = Exercise {
-    number: 11,
+    number: 14,
     slug: "redlock",
     title: "Redlock's arithmetic",
     minutes: 30,

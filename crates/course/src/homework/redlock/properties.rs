@@ -148,7 +148,7 @@ pub fn grade(text: &str) -> Graded {
         "Checked for {checked} combinations of nodes (3 to 9), grants, leases (10 ms to 60 s) and elapsed times, and \
          {SEEDS} random series of delays with a dead node. Every submission is checked with the same numbers."
     );
-    Graded::Passed { schedules: checked, score: None, details: Some(details) }
+    Graded::Passed { schedules: checked, score: None, details: Some(details), nights: Vec::new() }
 }
 
 type Checked = Result<Option<Failure>, Mistake>;
@@ -164,8 +164,7 @@ fn failure(name: &str, reason: &str, why: &str, steps: String, expected: String,
         steps,
         evidence: Vec::new(),
         at: 0,
-        run: None,
-        later: None,
+        ..Failure::default()
     }
 }
 

@@ -1,4 +1,4 @@
-//! Exercise 1: the script that releases a Redis lock. Typical mistakes: a plain DEL, a check and a DEL in two
+//! The script that releases a Redis lock. Typical mistakes: a plain DEL, a check and a DEL in two
 //! steps, and a wrong comparison.
 
 mod judge;
@@ -12,7 +12,7 @@ use super::lua::LuaExercise;
 use super::schedule::ExerciseSettings;
 
 pub const EXERCISE: Exercise = Exercise {
-    number: 1,
+    number: 2,
     slug: "release",
     title: "Release only if it is yours",
     minutes: 5,

@@ -11,10 +11,10 @@ use super::lua::LuaExercise;
 use super::schedule::ExerciseSettings;
 
 pub const EXERCISE: Exercise = Exercise {
-    number: 9,
+    number: 3,
     slug: "renew",
     title: "Renew when the reply is late",
-    minutes: 20,
+    minutes: 10,
     step: 5,
     language: Language::Lua,
     starter: include_str!("starter.lua"),
@@ -25,8 +25,7 @@ pub const EXERCISE: Exercise = Exercise {
          case?",
         "Compare the token first. Then use PTTL to check whether the key's remaining time already exceeds the \
          requested lease.",
-        "Return 0 unless GET equals ARGV[1]. Call PEXPIRE only if PTTL is less than ARGV[2]. Return ARGV[3] + \
-         ARGV[2].",
+        "Return 0 unless GET equals ARGV[1]. Call PEXPIRE only if PTTL is less than tonumber(ARGV[2]).",
     ],
 };
 

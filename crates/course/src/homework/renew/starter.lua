@@ -1,3 +1,7 @@
--- KEYS[1]: the lock. ARGV[1]: your token. ARGV[2]: the lease in ms. ARGV[3]: send time by your clock, in ms.
-redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
-return ARGV[3] + ARGV[2]
+-- KEYS[1]: the lock's key. ARGV[1]: your token.
+-- Return your new deadline, or 0 if the lock is not yours.
+local lease = tonumber(ARGV[2])  -- in ms
+local sent = tonumber(ARGV[3])   -- your clock when you asked
+
+redis.call('PEXPIRE', KEYS[1], lease)
+return sent + lease

@@ -11,7 +11,7 @@ use super::schedule::ExerciseSettings;
 use super::sql::{FUNCTIONS, SqlExercise, Tables};
 
 pub const EXERCISE: Exercise = Exercise {
-    number: 7,
+    number: 12,
     slug: "rescue",
     title: "Rescue dead claims",
     minutes: 15,

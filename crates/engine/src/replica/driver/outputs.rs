@@ -243,7 +243,7 @@ impl Driver {
                 name: wire.name.into(),
                 to,
                 session: format!("{}/{}", self.schedule, session.0),
-                text: request.clone().unwrap_or_else(|| wire.text.to_owned()),
+                text: request.clone().unwrap_or_else(|| context.script(wire.name).unwrap_or(wire.text).to_owned()),
                 params: params.clone(),
                 timeout_ms,
                 binding: self.info.lock_at.binding(),
@@ -267,7 +267,7 @@ impl Driver {
             }
             Some(Store::Postgres(store)) => store.call(Call { text: wire.text, params }, deadline, answered),
             Some(Store::Redis(store)) => {
-                let call = redis::Call { language: wire.language, text: wire.text, params, keys };
+                let call = redis::Call { name: wire.name, language: wire.language, text: wire.text, params, keys };
                 store.call(call, deadline, answered);
             }
             Some(Store::Adapter(adapter)) => adapter.call(wire.name.as_str(), request.unwrap_or_default(), answered),

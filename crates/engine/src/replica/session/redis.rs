@@ -5,7 +5,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use domain::event::{Param, Reply};
+use domain::event::{CommandName, Param, Reply};
 use domain::ids::Endpoint;
 use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, Cmd, RedisConnectionInfo, RedisError, Script, Value};
@@ -15,6 +15,8 @@ use tokio::task::JoinHandle;
 
 use super::{Client, ConnectionError, with_limit};
 use crate::replica::context::Context;
+use crate::stores::redis_sandbox::with_prelude;
+use crate::text::shortened;
 
 /// Error code of Redis for an unknown script.
 const NOSCRIPT: &str = "NOSCRIPT";
@@ -34,6 +36,7 @@ pub(in crate::replica) struct Redis {
 }
 
 pub(in crate::replica) struct Call {
+    pub(in crate::replica) name: CommandName,
     /// Whether `text` is a plain Redis command or a Lua script.
     pub(in crate::replica) language: Language,
     /// A space-separated Redis command, or the source of a Lua script.
@@ -135,7 +138,12 @@ impl Client for Redis {
     }
 
     async fn call(&self, conn: &mut Conn, call: Call) -> Result<Reply, ConnectionError> {
-        let Call { language, text, params, keys } = call;
+        let Call { name, language, text, params, keys } = call;
+        if let Some(own) = self.context.script(name) {
+            // The exercises let a script print, which Redis does not.
+            let text = with_prelude("local function print() end", own);
+            return reply(conn.redis.send_packed_command(&script("EVAL", &text, &params, keys)).await).map(limited);
+        }
         let whole = match language {
             Language::Redis | Language::Sql | Language::Etcd | Language::ZooKeeper => {
                 return reply(conn.redis.send_packed_command(&command(text, &params)).await);
@@ -207,6 +215,18 @@ fn reply(answer: Result<Value, RedisError>) -> Result<Reply, ConnectionError> {
             Some(code) => Ok(refused(code, error.detail())),
             None => Err(error.into()),
         },
+    }
+}
+
+/// Shortens the reply of a learner's script for the log.
+fn limited(reply: Reply) -> Reply {
+    const MAX_CHARS: usize = 400;
+    match reply {
+        Reply::Redis(Param::Text(text)) => Reply::Redis(Param::Text(shortened(&text, MAX_CHARS))),
+        Reply::Refused { code, message } => {
+            Reply::Refused { code: shortened(&code, MAX_CHARS), message: shortened(&message, MAX_CHARS) }
+        }
+        reply => reply,
     }
 }
 

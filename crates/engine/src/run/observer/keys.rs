@@ -20,7 +20,7 @@ use crate::run::log::Recorder;
 /// The reply of `PTTL` for a key that does not exist.
 pub(super) const NO_SUCH_KEY: i64 = -2;
 /// The maximum number of characters of a Redis value that the event log records.
-const LOGGED_CHARS: usize = 1000;
+pub(super) const LOGGED_CHARS: usize = 1000;
 /// The index of the last byte to read from a value, which is enough for `LOGGED_CHARS` characters. Reading a huge value
 /// in full could fill the node's memory and make it refuse locks.
 const LAST_BYTE: isize = 4 * LOGGED_CHARS as isize;
@@ -57,7 +57,7 @@ async fn follow(
     known: &mut BTreeSet<String>,
 ) -> Result<(), LabError> {
     let mut subscription = arena.redis_client(node)?.get_async_pubsub().await?;
-    subscription.psubscribe(format!("__keyspace@*__:{}*", arena.key_prefix())).await?;
+    subscription.psubscribe(format!("__keyspace@*__:{}", arena.key_pattern())).await?;
     let mut reading = arena.connect_redis(node).await?;
     subscribing.take();
     for key in std::mem::take(known) {
@@ -69,7 +69,10 @@ async fn follow(
     while let Some(message) = messages.next().await {
         if let Some((_, key)) = message.get_channel_name().split_once(':') {
             let event: String = message.get_payload().unwrap_or_default();
-            read(&mut reading, node, key, recorder, known).await?;
+            // A learner's script can change its key without end, so its run logs the key after each step instead.
+            if arena.sandbox().is_none() {
+                read(&mut reading, node, key, recorder, known).await?;
+            }
             on_change(key, &event);
         }
     }
@@ -77,7 +80,7 @@ async fn follow(
 }
 
 /// Reads a key from Redis and logs its value and TTL. Updates `known`, the set of existing keys.
-async fn read(
+pub(in crate::run) async fn read(
     reading: &mut MultiplexedConnection,
     node: u8,
     key: &str,

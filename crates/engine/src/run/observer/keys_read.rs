@@ -15,7 +15,7 @@ use sqlx::{PgPool, Row};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
-use super::keys::NO_SUCH_KEY;
+use super::keys::{LOGGED_CHARS, NO_SUCH_KEY};
 use super::locks_read::{EXPIRY_DELAY, Reading};
 use crate::arena::Arena;
 use crate::clock;
@@ -266,7 +266,13 @@ async fn values(mut connection: MultiplexedConnection, keys: &[String]) -> Resul
         let pttl_ms =
             pair.get(1).and_then(|value| redis::from_redis_value_ref::<i64>(value).ok()).unwrap_or(NO_SUCH_KEY);
         // The key may have expired between `GET` and `PTTL`.
-        (value.flatten().filter(|_| pttl_ms != NO_SUCH_KEY).map(|bytes| crate::wire::printable(&bytes)), pttl_ms)
+        (
+            value
+                .flatten()
+                .filter(|_| pttl_ms != NO_SUCH_KEY)
+                .map(|bytes| crate::text::shortened(&crate::wire::printable(&bytes), LOGGED_CHARS)),
+            pttl_ms,
+        )
     });
     let values = values.collect();
     Ok(NodeReply::Values(connection, began, values))

@@ -1,0 +1,27 @@
+//! The learner's own script and its reply. They cover the replica's listing while that script is on its way.
+
+use film::{Change, ScriptCall};
+use leptos::prelude::*;
+
+use super::stage::Scene;
+use crate::ui::{highlight, memo, reactive};
+
+pub(super) fn script(scene: Scene, names: StoredValue<Vec<String>>) -> AnyView {
+    let call = memo(move || {
+        let frame = scene.frame.read();
+        if !matches!(frame.change, Change::Sent(_) | Change::Replied(..)) {
+            return None;
+        }
+        let is_meant = |name: &String| names.read_value().contains(name) && frame.who.contains(name);
+        frame.replicas.iter().find(|replica| is_meant(&replica.name))?.script.clone()
+    });
+    reactive(move || call.get().map(card))
+}
+
+fn card(ScriptCall { name, text, reply }: ScriptCall) -> AnyView {
+    // The starter's comments would take the room of the code.
+    let code: Vec<_> = text.lines().filter(|line| !line.trim().is_empty() && !line.starts_with("-- ")).collect();
+    let title = reply.map_or_else(|| format!("Sends {name}"), |reply| format!("The reply of {name}: {reply}"));
+    view! { <div class="st-script"><b>{title}</b><pre inner_html=highlight::html("lua", &code.join("\n"))></pre></div> }
+        .into_any()
+}

@@ -1,0 +1,57 @@
+//! Judges submissions to exercise `acquire`. A script must create the missing key with its token and lease, and change
+//! nothing else.
+
+use super::reasons::Rule;
+use crate::homework::lua::{Keys, LuaJudge, Observation, ROUNDING_MS, Response, describe, is_changed, reply_in_words};
+use crate::homework::reason::Violation;
+use crate::homework::schedule::{Arg, CaseStep, escape};
+
+#[derive(Default)]
+pub struct Model {
+    keys: Keys,
+}
+
+impl LuaJudge for Model {
+    fn check(&mut self, step: &CaseStep, seen: &Observation) -> Result<(), Violation> {
+        let before = std::mem::replace(&mut self.keys, seen.keys.clone());
+        let CaseStep::Submit(_, args) = step else { return Ok(()) };
+        let [key, token, Arg::Int(lease_ms)] = args.as_slice() else { return Ok(()) };
+        let key = key.bytes();
+        let is_free = !before.contains_key(&key);
+        let mut untouchable = before.keys().chain(seen.keys.keys()).filter(|name| !is_free || **name != key);
+        if let Some(name) = untouchable.find(|name| is_changed(&before, name, seen)) {
+            let rule = match (before.get(name), seen.keys.get(name)) {
+                _ if *name != key => Rule::OtherKey,
+                (Some((old, _)), Some((new, _))) if old == new => Rule::ChangedLease,
+                _ => Rule::Overwritten,
+            };
+            return Err(Violation::new(rule, describe(&before, name, seen), describe(&seen.keys, name, seen)));
+        }
+        if is_free {
+            check_new_key(&key, &token.bytes(), *lease_ms, seen)?;
+        }
+        let expected = i64::from(is_free);
+        let rule = match seen.answer {
+            Some(Response::Int(reply)) if reply == expected => return Ok(()),
+            Some(Response::Int(1)) => Rule::FalseSuccess,
+            Some(Response::Int(0)) => Rule::FalseRefusal,
+            _ => Rule::WrongReply,
+        };
+        Err(Violation::new(rule, format!("the integer {expected}"), reply_in_words(seen.answer.as_ref())))
+    }
+}
+
+fn check_new_key(key: &[u8], token: &[u8], lease_ms: i64, seen: &Observation) -> Result<(), Violation> {
+    let ran_ms = seen.began_ms - ROUNDING_MS..=seen.ended_ms + ROUNDING_MS;
+    let rule = match seen.keys.get(key) {
+        None if seen.has_expired && ran_ms.contains(&(seen.began_ms + lease_ms)) => return Ok(()),
+        None if seen.has_expired => Rule::WrongLease,
+        None => Rule::NotTaken,
+        Some((value, _)) if value != token => Rule::WrongToken,
+        Some((_, None)) => Rule::NoExpiry,
+        Some((_, Some(at))) if !ran_ms.contains(&at.saturating_sub(lease_ms)) => Rule::WrongLease,
+        Some(_) => return Ok(()),
+    };
+    let expected = format!("{} = {}, expires in {lease_ms} ms", escape(key), escape(token));
+    Err(Violation::new(rule, expected, describe(&seen.keys, key, seen)))
+}

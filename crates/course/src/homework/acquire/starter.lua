@@ -1,0 +1,2 @@
+-- KEYS[1]: the lock's key. ARGV[1]: your token. ARGV[2]: the lease in ms.
+-- Return 1 if you got the lock, 0 if it is busy.

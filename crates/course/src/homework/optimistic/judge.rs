@@ -1,0 +1,105 @@
+//! Judges submissions to exercise `optimistic`. A claim must succeed if and only if it names the slot's committed version.
+
+use std::collections::BTreeMap;
+
+use super::reasons::Rule;
+use crate::homework::reason::Violation;
+use crate::homework::schedule::{Arg, CaseStep, Session, learner};
+use crate::homework::sql::{Observation, QueryResult, RowMap, SqlJudge, column, row_in_words};
+
+struct Claim {
+    id: i64,
+    /// The slot's version after the claim.
+    version: i64,
+    replica: String,
+}
+
+#[derive(Default)]
+pub struct Model {
+    /// The committed version of each slot.
+    versions: BTreeMap<i64, i64>,
+    pending: BTreeMap<Session, Vec<Arg>>,
+    /// The claims of each open transaction.
+    open: BTreeMap<Session, Vec<Claim>>,
+    /// The rows that committed claims should have written, in words.
+    promised: Vec<String>,
+    /// The rows that were really written.
+    written: Vec<String>,
+}
+
+impl SqlJudge for Model {
+    fn check(&mut self, step: &CaseStep, seen: &Observation) -> Result<(), Violation> {
+        if let Some(rows) = &seen.state {
+            let version = |row: &RowMap| Some((row.get("id")?.as_i64()?, row.get("version")?.as_i64()?));
+            self.versions = rows.iter().filter_map(version).collect();
+        }
+        let changes = seen.changes.iter().filter(|change| change.old != change.new);
+        self.written.extend(changes.filter_map(|change| change.new.as_ref()).map(describe));
+        match (step, &seen.answer) {
+            (CaseStep::Begin(by), _) => _ = self.open.entry(*by).or_default(),
+            (CaseStep::Commit(by), _) => {
+                self.open.remove(by).into_iter().flatten().for_each(|claim| self.commit(claim))
+            }
+            (CaseStep::Rollback(by), _) => _ = self.open.remove(by),
+            (CaseStep::Send(by, args, _), _) => _ = self.pending.insert(learner(by), args.clone()),
+            (CaseStep::Submit(by, args), Some(answer)) => self.check_reply(learner(by), args, answer)?,
+            (CaseStep::Answer(by), Some(answer)) => {
+                let args = self.pending.remove(by).unwrap_or_default();
+                self.check_reply(*by, &args, answer)?;
+            }
+            _ => {}
+        }
+        if self.pending.is_empty() { self.check_changes() } else { Ok(()) }
+    }
+}
+
+impl Model {
+    fn check_reply(&mut self, by: Session, args: &[Arg], answer: &QueryResult) -> Result<(), Violation> {
+        let [Arg::Int(id), Arg::Int(read), Arg::Text(replica)] = args else { return Ok(()) };
+        if self.versions.get(id) != Some(read) {
+            let Some(row) = answer.rows.first() else { return Ok(()) };
+            return Err(Violation::new(
+                Rule::ClaimedChanged,
+                format!("no row: there is no tick {id} with version {read}"),
+                row_in_words(row),
+            ));
+        }
+        let claim = Claim { id: *id, version: read + 1, replica: replica.clone() };
+        let expected = format!("one row, with the version {}", claim.version);
+        match answer.rows.as_slice() {
+            [] => return Err(Violation::new(Rule::NotClaimed, expected, "no row")),
+            [row] if row.first() == Some(&Some(claim.version.to_string())) => {}
+            [row] => return Err(Violation::new(Rule::WrongReply, expected, row_in_words(row))),
+            rows => return Err(Violation::new(Rule::OtherRowChanged, expected, format!("{} rows", rows.len()))),
+        }
+        match self.open.get_mut(&by) {
+            Some(claims) => claims.push(claim),
+            None => self.commit(claim),
+        }
+        Ok(())
+    }
+
+    fn commit(&mut self, Claim { id, version, replica }: Claim) {
+        self.versions.insert(id, version);
+        self.promised.push(format!("tick {id}: state claimed, version {version}, claimed_by {replica}"));
+    }
+
+    fn check_changes(&mut self) -> Result<(), Violation> {
+        for expected in std::mem::take(&mut self.promised) {
+            let Some(at) = self.written.iter().position(|row| *row == expected) else {
+                return Err(Violation::new(
+                    Rule::NotWritten,
+                    expected,
+                    self.written.first().map_or("nothing was changed", String::as_str),
+                ));
+            };
+            self.written.remove(at);
+        }
+        self.written.first().map_or(Ok(()), |row| Err(Violation::new(Rule::OtherRowChanged, "no other change", row)))
+    }
+}
+
+fn describe(slot: &RowMap) -> String {
+    let [id, state, version, replica] = ["id", "state", "version", "claimed_by"].map(|name| column(slot, name));
+    format!("tick {id}: state {state}, version {version}, claimed_by {replica}")
+}

@@ -1,0 +1,50 @@
+//! The exercise about compare-and-set: a statement claims a slot only if its version is still the one that was read.
+
+mod judge;
+mod reasons;
+mod schedules;
+
+use domain::ids::Endpoint;
+
+use super::definition::{Exercise, Language};
+use super::schedule::ExerciseSettings;
+use super::sql::{FUNCTIONS, SqlExercise, Tables};
+
+pub const EXERCISE: Exercise = Exercise {
+    number: 6,
+    slug: "optimistic",
+    title: "Claim a tick by its version",
+    minutes: 10,
+    step: 6,
+    language: Language::Sql,
+    starter: include_str!("starter.sql"),
+    model: include_str!("model.sql"),
+    text: include_str!("text.md"),
+    hints: [
+        "A and B send the same id and the same version. What must A's statement change so that B's finds no row?",
+        "One update is enough. Its own where compares the version, and its set raises it.",
+        "update slot set ..., version = version + 1 where id = $1 and version = $2 returning version",
+    ],
+};
+
+pub const SQL: SqlExercise = SqlExercise {
+    exercise: &EXERCISE,
+    environment: ExerciseSettings {
+        strategy: "pg-claim",
+        replicas: &["A", "B"],
+        endpoint: Endpoint::Postgres,
+        lock: "slot",
+        arguments: &["id", "version", "replica"],
+    },
+    tables: Tables {
+        schema: include_str!("schema.sql"),
+        clear: "truncate slot, audit.change, gate.closed; alter table slot disable row level security",
+        read: "select to_jsonb(slot)::text from slot order by id",
+        elapse: "", // Nothing in this table expires.
+        keys: &[("slot", "id")],
+        rights: "select from `slot`, and update its `state`, `version` and `claimed_by`",
+        functions: FUNCTIONS,
+    },
+    schedules: schedules::schedules,
+    judge: || Box::<judge::Model>::default(),
+};

@@ -1,0 +1,63 @@
+//! The mistakes that the judge of `optimistic` can find, and what the learner reads about each.
+
+use crate::homework::conditions::Condition;
+use crate::homework::reason::{Explain, Reason};
+
+#[derive(Clone, Copy, Debug)]
+pub enum Rule {
+    ClaimedChanged,
+    NotClaimed,
+    WrongReply,
+    NotWritten,
+    OtherRowChanged,
+}
+
+impl Explain for Rule {
+    fn reason(&self, condition: Condition, _: &str) -> Reason {
+        match (condition, self) {
+            (
+                Condition::RivalUncommitted | Condition::RivalAfterRead | Condition::BothBeforeWrite,
+                Rule::ClaimedChanged,
+            ) => (
+                "claimed twice",
+                "Both replicas got the tick. B compared the version before A's claim was committed, and never again. \
+                 Compare it in the update's own `where`, which Postgres checks again after it has waited.",
+            ),
+            (Condition::RowRewritten, Rule::ClaimedChanged) => (
+                "claimed a changed tick",
+                "The tick was claimed and given back after A had read it, and your statement claimed it all the same. \
+                 The state is 'due' again, so only the version shows that it has changed.",
+            ),
+            (_, Rule::ClaimedChanged) => (
+                "claimed a changed tick",
+                "No row has this id and exactly this version, but your statement reported a claim. The replica would \
+                 pay a tick that is not its own.",
+            ),
+            (Condition::RivalUncommitted, Rule::NotClaimed) => (
+                "free slot not claimed",
+                "A's claim was rolled back, but B had already given up, so nobody pays the tick. Wait for a locked \
+                 row instead of skipping it.",
+            ),
+            (_, Rule::NotClaimed) => (
+                "free slot not claimed",
+                "The tick still had the version that the replica had read, but your statement returned no row. An \
+                 update returns one only with `returning`.",
+            ),
+            (_, Rule::WrongReply) => (
+                "answer",
+                "Raise the version by exactly one, and return the new one in the first column. If it stays the same, \
+                 the next replica gets the tick too.",
+            ),
+            (_, Rule::NotWritten) => (
+                "claim not written",
+                "A claim sets `state` to 'claimed' and `claimed_by` to the replica's name, and raises `version` by \
+                 one.",
+            ),
+            (_, Rule::OtherRowChanged) => (
+                "changed another tick",
+                "Your statement changed a row that it had no right to claim. Only the row with this id and this \
+                 version may change.",
+            ),
+        }
+    }
+}

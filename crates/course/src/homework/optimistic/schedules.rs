@@ -1,0 +1,101 @@
+//! The test cases of the exercise `optimistic`. A replica only ever names the version of a due slot, or a wrong one.
+
+use crate::homework::conditions::{
+    Call, Condition, LOOK_ALIKE_NUMBERS, MANY_ROWS, both_before_write, rival_after_read, rival_uncommitted,
+};
+use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, learner};
+use crate::homework::trace::noted;
+
+const RANDOM_SCHEDULES: u64 = 10;
+
+fn due(id: i64, version: i64) -> CaseStep {
+    let sql = format!("insert into slot values ({id}, 'due', {version}, null)");
+    CaseStep::Sql(noted(&sql, &format!("adds tick {id}, with version {version}")))
+}
+
+fn give_back(id: i64) -> CaseStep {
+    let sql = format!("update slot set state = 'due', claimed_by = null, version = version + 1 where id = {id}");
+    CaseStep::Sql(noted(&sql, &format!("makes tick {id} due again")))
+}
+
+fn call(by: Replica, id: i64, version: i64) -> Call {
+    (by, vec![Arg::Int(id), Arg::Int(version), Arg::text(by)])
+}
+
+fn claim(by: Replica, id: i64, version: i64) -> CaseStep {
+    CaseStep::Submit(by, call(by, id, version).1)
+}
+
+pub(super) fn schedules() -> Vec<Schedule> {
+    let case = |name: &str, title: &str, steps| Schedule::new(name, title, [vec![due(1, 7)], steps].concat());
+    let during_claim = |end| rival_uncommitted(call("A", 1, 7), call("B", 1, 7), end);
+    let large = LOOK_ALIKE_NUMBERS
+        .into_iter()
+        .flat_map(|[one, other]| [due(one, one), due(other, one), claim("A", one, other), claim("A", one, one)]);
+    let many = format!("insert into slot select n, 'due', 0 from generate_series(2, {MANY_ROWS}) n");
+    let odd_name = CaseStep::Submit("A", vec![Arg::Int(MANY_ROWS), Arg::Int(0), Arg::text(" Node-a ")]);
+    let mut all = vec![
+        case("1", "A claims a tick that nobody has changed", vec![claim("A", 1, 7)]),
+        case("2", "A and B have read the same version, and A is first", vec![claim("A", 1, 7), claim("B", 1, 7)]),
+        case("2-2", "A sends the same claim twice", vec![claim("A", 1, 7), claim("A", 1, 7)])
+            .under(Condition::Repeated),
+        case(
+            "3",
+            "the tick was claimed and given back after A had read it",
+            vec![claim("B", 1, 7), give_back(1), claim("A", 1, 7), claim("A", 1, 9)],
+        )
+        .under(Condition::RowRewritten),
+        case("4", "other ticks have the same version", vec![due(2, 7), due(3, 7), claim("A", 2, 7)]),
+        case("4-2", "a tick that does not exist", vec![claim("A", 2, 7)]),
+        case("5", "a version that the row has not reached", vec![claim("A", 1, 8)]),
+        case("6", "B asks before A commits", during_claim(CaseStep::Commit(learner("A"))))
+            .under(Condition::RivalUncommitted),
+        case("6-2", "B asks, and A crashes before its commit", during_claim(CaseStep::Rollback(learner("A"))))
+            .under(Condition::RivalUncommitted),
+        case(
+            "6-3",
+            "A claims in the middle of B's statement",
+            rival_after_read("slot", call("B", 1, 7), vec![claim("A", 1, 7)]),
+        )
+        .under(Condition::RivalAfterRead),
+        case(
+            "6-4",
+            "A and B have both compared before either writes",
+            both_before_write(call("A", 1, 7), call("B", 1, 7)),
+        )
+        .under(Condition::BothBeforeWrite),
+        case(
+            "6-5",
+            "the tick is claimed and given back in the middle of A's statement",
+            rival_after_read("slot", call("A", 1, 7), vec![claim("B", 1, 7), give_back(1)]),
+        )
+        .under(Condition::RowRewritten),
+        case("7", "large ids and versions that differ only at one end", large.collect())
+            .under(Condition::LookAlikeNames),
+        case(
+            "8",
+            "two thousand ticks, and a name with capitals and spaces",
+            vec![CaseStep::Sql(noted(&many, "adds many more ticks")), odd_name],
+        )
+        .under(Condition::ManyRows),
+    ];
+    all.extend((1..=RANDOM_SCHEDULES).map(random_series));
+    all
+}
+
+fn random_series(seed: u64) -> Schedule {
+    let mut random = Random::from_seed(seed);
+    let mut versions = [0, 2, 4];
+    let mut steps: Vec<_> = (0..).zip(versions).map(|(id, version)| due(id, version)).collect();
+    for _ in 0..10 {
+        let id = random.between(0, 2);
+        let version = &mut versions[id as usize];
+        let read = if random.percent(50) { *version } else { random.between(0, 8) };
+        steps.push(claim(random.choose(&["A", "B"]), id, read));
+        if read == *version {
+            steps.push(give_back(id));
+            *version += 2;
+        }
+    }
+    Schedule::random(seed, steps)
+}

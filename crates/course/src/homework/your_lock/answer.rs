@@ -1,0 +1,110 @@
+//! Reads an answer: `[settings]` with `lease_ms` and `wait_ms`, and `[scripts]` with `acquire`, `release` and `renew`.
+
+use domain::strategy::your_lock::{Script, Scripts};
+use scenario::read::node::{Node, Table};
+use scenario::read::problems::Problems;
+use scenario::read::values;
+
+use crate::homework::lua::{LuaExercise, split};
+use crate::homework::{Language, Mistake, acquire, release, renew};
+
+pub const LEASES_MS: [u64; 3] = [60_000, 300_000, 3_600_000];
+pub const WAITS_MS: [u64; 3] = [0, 30_000, 600_000];
+
+#[derive(Clone, Debug)]
+pub struct Lock {
+    pub lease_ms: u64,
+    /// How long a replica may wait for the lock.
+    pub wait_ms: u64,
+    pub scripts: Scripts,
+}
+
+impl Lock {
+    pub fn read(text: &str) -> Result<Lock, Mistake> {
+        let mut problems = Problems::default();
+        let root = Node::of_toml(text, &mut problems);
+        let lock = if problems.is_empty() { tables(&root, &mut problems) } else { None };
+        if let Some(problem) = problems.in_text(text).into_iter().next() {
+            return Err(Mistake::of(problem));
+        }
+        let refusal = |message: &str, line| Mistake { message: message.to_owned(), line, ..Mistake::default() };
+        let lock = lock.ok_or_else(|| refusal("the answer contains no lock", None))?;
+        let max = Language::Lua.max_bytes();
+        if let Some(script) = Script::ALL.into_iter().find(|script| lock.scripts.text(*script).len() > max) {
+            return Err(
+                refusal(&format!("The script is too long; at most {max} bytes are allowed"), None).in_script(script)
+            );
+        }
+        if let Some((_, next_line)) = split(&lock.scripts.release).get(1) {
+            let message = "A replica releases its lock with one script, so remove the three dashes that split yours";
+            return Err(refusal(message, Some(next_line - 1)).in_script(Script::Release));
+        }
+        Ok(lock)
+    }
+}
+
+/// The exercise whose test cases the script must pass.
+pub fn exercise_of(script: Script) -> &'static LuaExercise {
+    match script {
+        Script::Acquire => &acquire::LUA,
+        Script::Release => &release::LUA,
+        Script::Renew => &renew::LUA,
+    }
+}
+
+fn tables(root: &Node, problems: &mut Problems) -> Option<Lock> {
+    let mut all = Table::of(root, "the answer", problems)?;
+    let mut settings = Table::of(all.need("settings", problems)?, "[settings]", problems)?;
+    let mut scripts = Table::of(all.need("scripts", problems)?, "[scripts]", problems)?;
+    let lease_ms = one_of(&mut settings, "lease_ms", LEASES_MS, problems);
+    let wait_ms = one_of(&mut settings, "wait_ms", WAITS_MS, problems);
+    let [acquire, release, renew] =
+        Script::ALL.map(Script::name).map(|name| values::text(scripts.need(name, problems)?, name, problems));
+    for table in [all, settings, scripts] {
+        table.done(problems);
+    }
+    Some(Lock {
+        lease_ms: lease_ms?,
+        wait_ms: wait_ms?,
+        scripts: Scripts { acquire: acquire?, release: release?, renew: renew? },
+    })
+}
+
+fn one_of(table: &mut Table, key: &'static str, allowed: [u64; 3], problems: &mut Problems) -> Option<u64> {
+    let node = table.need(key, problems)?;
+    let ms = node.to_json().and_then(|value| value.as_u64()).filter(|ms| allowed.contains(ms));
+    if ms.is_none() {
+        problems.add(
+            &node.span,
+            format!("`{key}` is not one of the numbers on offer"),
+            allowed.map(|ms| ms.to_string()).join(", "),
+        );
+    }
+    ms
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::homework::your_lock::EXERCISE;
+
+    #[test]
+    fn a_file_from_windows_is_read() {
+        let lock = Lock::read(&EXERCISE.model.replace('\n', "\r\n")).unwrap();
+        assert_eq!((lock.lease_ms, lock.wait_ms), (300_000, 30_000));
+        assert_eq!(lock.scripts.renew.replace('\r', ""), renew::EXERCISE.model);
+    }
+
+    #[test]
+    fn a_wrong_file_is_refused_with_its_remedy() {
+        for (right, wrong, says) in [
+            ("300000", "5", "60000, 300000, 3600000"),
+            ("renew =", "extend =", "renew"),
+            ("  return redis.call('DEL'", "---\n", "three dashes"),
+            ("return 1", &" ".repeat(5000), "4096 bytes"),
+        ] {
+            let message = Lock::read(&EXERCISE.model.replace(right, wrong)).unwrap_err().message;
+            assert!(message.contains(says), "{message}");
+        }
+    }
+}

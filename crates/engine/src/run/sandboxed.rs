@@ -1,0 +1,72 @@
+//! Runs whose replicas send a learner's scripts to a private Redis. The caller watches the scripts, and ends the run.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use domain::event::Param;
+use domain::ids::Endpoint;
+use domain::strategy::your_lock::Scripts;
+use scenario::Scenario;
+
+use super::environment::{Environment, Plan};
+use super::error::ActError;
+use super::log::new_run_id;
+use super::runner::script_hash;
+use super::state::{AttemptState, RunState};
+use super::{actions, observer};
+use crate::arena::Sandbox;
+use crate::lab::Lab;
+use crate::starts::Urgency;
+
+/// How long a replica may take to come to rest after a step.
+const REST_LIMIT: Duration = Duration::from_secs(20);
+
+pub async fn open(lab: &Lab, scenario: &Scenario, scripts: Scripts, tag: String) -> Result<Environment, ActError> {
+    let plan = Plan {
+        id: new_run_id(),
+        name: scenario.name.clone(),
+        title: scenario.title.clone(),
+        tag: Some(tag),
+        script: script_hash(scenario),
+        setup: scenario.setup.clone(),
+        pairs: BTreeSet::new(),
+        live: false,
+    };
+    let _turn = lab.starts.turn(Urgency::Click).await;
+    let arena = lab.sandbox_arena(Sandbox { scripts, key: key(scenario) }).await.map_err(ActError::arena)?;
+    Environment::around(Arc::new(arena), plan, lab.new_reservation(), BTreeMap::new()).await?.started().await
+}
+
+/// Plays the steps. Before the next one begins, the log has each reply that a step has caused, and the lock's key.
+pub async fn play(env: &Environment, scenario: &Scenario) -> Result<(), ActError> {
+    let mut redis = env.arena.connect_redis(1).await.map_err(ActError::lab)?;
+    for (number, step) in (1..).zip(&scenario.steps) {
+        actions::step(env, number, &step.action).await?;
+        for name in env.replicas.names().iter().filter(|name| env.runs(name)) {
+            come_to_rest(env, name).await?;
+        }
+        observer::keys::read(&mut redis, 1, &key(scenario), &env.recorder, &mut BTreeSet::new())
+            .await
+            .map_err(ActError::lab)?;
+    }
+    Ok(())
+}
+
+fn key(scenario: &Scenario) -> String {
+    format!("{}{}", Param::KEY, scenario.setup.catalog()[0].name)
+}
+
+/// Unlike `lockstep`, this leaves a request on a held link, where it can still arrive late.
+async fn come_to_rest(env: &Environment, name: &str) -> Result<(), ActError> {
+    env.replicas.flush(name).await;
+    let is_held = !env.reaches(name, &[Endpoint::Redis(1)]);
+    let is_at_rest = |run: &RunState| {
+        let replica = run.replicas.get(name)?;
+        let stands_still = |attempt: &AttemptState| !attempt.at.is_empty() || attempt.long_wait_until_ms.is_some();
+        let is_idle = replica.fired.is_empty() && replica.attempts.values().all(stands_still);
+        if replica.commands.is_empty() { is_idle } else { is_held }.then_some(())
+    };
+    let rested = env.state_watch.until(REST_LIMIT, is_at_rest).await;
+    rested.ok_or_else(|| ActError::Inconclusive(format!("{name} was still busy {REST_LIMIT:?} after a step")))
+}

@@ -1,0 +1,152 @@
+//! Plays one night of `your-lock` on real replicas, and ends it early if a script fails, hangs or gives a strange reply.
+
+use std::time::Duration;
+
+use course::homework::lua_error;
+use course::homework::your_lock::answer::Lock;
+use course::homework::your_lock::{EXERCISE, judge, nights};
+use domain::event::{Blame, EndReason, Event, Kind, Param, Problem, Reply, RunKind};
+use domain::grading::{Night, NightResult};
+use domain::ids::Endpoint;
+use domain::strategy::your_lock::Script;
+use engine::error::LabError;
+use engine::lab::Lab;
+use engine::run::environment::Environment;
+use engine::run::export::judged;
+use engine::run::sandboxed;
+use scenario::Scenario;
+use tokio::time::{Instant, sleep};
+
+use super::cpu_time::{CpuTime, starvation};
+use super::{Progress, play_lua};
+
+/// Redis does not report that a script keeps it busy, so it is asked this often whether it still answers.
+const PING_INTERVAL: Duration = Duration::from_millis(200);
+
+/// A connection that fails sooner than this was refused, and has not timed out.
+const REFUSAL_TIME: Duration = Duration::from_secs(1);
+
+/// Why a night has ended before its last step.
+enum Early {
+    /// What the script did, for the learner.
+    Script(String),
+    Lab(String),
+}
+
+pub(super) async fn play(lab: &Lab, night: Night, lock: &Lock, progress: &Progress) -> Result<NightResult, LabError> {
+    let scenario = nights::scenario(night, lock);
+    let tag = RunKind::Homework.tag(format!("{}/{}", EXERCISE.slug, night.number()));
+    let env = sandboxed::open(lab, &scenario, lock.scripts.clone(), tag)
+        .await
+        .map_err(|error| LabError::Lab(error.to_string()))?;
+    let early = tokio::select! {
+        biased;
+        text = bad_reply(&env) => Some(Early::Script(text)),
+        early = watch_redis(&env) => Some(early),
+        early = play_steps(&env, &scenario) => early,
+    };
+    if let Some(Early::Script(text)) = &early {
+        env.recorder.note(Kind::Trouble { problem: Problem { whose: Blame::Answer, text: text.replace('`', "") } });
+        env.recorder.note(Kind::BrokenOff);
+    }
+    // This kills Redis, even in the middle of a script.
+    env.end(if early.is_some() { EndReason::Inconclusive } else { EndReason::Done }).await;
+
+    let events = env.recorder.log().after(0);
+    let payments = judged(&events).most_effects() as usize;
+    let log: Vec<Event> = events.iter().map(|event| (**event).clone()).collect();
+    let found = match &early {
+        None => judge::judge(night, &log, payments),
+        Some(Early::Script(text)) => Err(text.as_str()),
+        Some(Early::Lab(why)) => return Err(LabError::Lab(format!("night {}: {why}", night.number()))),
+    };
+    let (Ok(finding) | Err(finding)) = found;
+    let result = NightResult {
+        night,
+        is_passed: found.is_ok(),
+        finding: finding.to_owned(),
+        payments,
+        run: None,
+        log: Vec::new(),
+    };
+    progress.add_night(result.clone());
+    Ok(NightResult { log, ..result })
+}
+
+async fn play_steps(env: &Environment, scenario: &Scenario) -> Option<Early> {
+    let error = sandboxed::play(env, scenario).await.err()?;
+    // A step also fails if a script has taken Redis away from it.
+    Some(check_redis(env).await.unwrap_or_else(|| Early::Lab(error.to_string())))
+}
+
+async fn watch_redis(env: &Environment) -> Early {
+    loop {
+        sleep(PING_INTERVAL).await;
+        if let Some(early) = check_redis(env).await {
+            return early;
+        }
+    }
+}
+
+async fn check_redis(env: &Environment) -> Option<Early> {
+    let pid = env.arena.store(Endpoint::Redis(1))?.pid();
+    let cpu_time = CpuTime::of(pid);
+    let began = Instant::now();
+    let error = env.arena.connect_redis(1).await.err()?;
+    if let Some(why) = starvation(pid, cpu_time) {
+        return Some(Early::Lab(why));
+    }
+    let latest = env.recorder.log().after(0).iter().rev().find_map(|event| match &event.kind {
+        Kind::LinkPassed { name, .. } => Script::of(name.as_ref()?.known()?),
+        Kind::Sent { command, .. } => Script::of(command.name.known()?),
+        _ => None,
+    });
+    Some(match latest.map(Script::name) {
+        None => Early::Lab(error.to_string()),
+        Some(name) if began.elapsed() < REFUSAL_TIME => Early::Script(format!("Your `{name}` brought Redis down.")),
+        Some(name) => {
+            Early::Script(format!("Your `{name}` did not end, so its Redis was killed. Look for an endless loop."))
+        }
+    })
+}
+
+/// Waits until a script gives a reply that its contract does not have.
+async fn bad_reply(env: &Environment) -> String {
+    let log = env.recorder.log();
+    let mut changed = log.changed();
+    let mut seen = 0;
+    loop {
+        for event in log.after(seen) {
+            seen = event.seq;
+            if let Some(text) = complaint(&event) {
+                return text;
+            }
+        }
+        // `log` keeps the sender alive.
+        _ = changed.changed().await;
+    }
+}
+
+fn complaint(event: &Event) -> Option<String> {
+    let Kind::Answered { name, reply, .. } = &event.kind else { return None };
+    let script = Script::of(name.known()?)?;
+    let returned = match reply {
+        Reply::Redis(Param::Int(0 | 1)) => return None,
+        Reply::Redis(Param::Int(2..)) if script == Script::Renew => return None,
+        Reply::Redis(Param::Int(number)) => number.to_string(),
+        Reply::Redis(Param::Text(text)) => format!("“{}”", engine::text::shortened(text, 40)),
+        Reply::Redis(_) => "nothing".to_owned(),
+        Reply::Refused { code, message } => {
+            let mistake = lua_error::of_run(play_lua::mistake(&format!("{code} {message}"), 1), "");
+            let place = mistake.line.map(|line| format!(" in line {line}")).unwrap_or_default();
+            return Some(format!("Your `{name}` failed{place}: {}.", mistake.message));
+        }
+        _ => {
+            return Some(format!(
+                "The reply of your `{name}` never arrived. It may be too large, or need too much memory."
+            ));
+        }
+    };
+    let allowed = if script == Script::Renew { "its deadline or 0" } else { "1 or 0" };
+    Some(format!("Your `{name}` returned {returned}, but the replica needs {allowed}."))
+}

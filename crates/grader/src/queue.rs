@@ -1,0 +1,73 @@
+//! Lets submissions take turns, and tells each its place while it waits.
+
+use engine::error::LabError;
+use parking_lot::Mutex;
+use tokio::sync::{Semaphore, SemaphorePermit};
+
+use super::Progress;
+
+/// The maximum number of submissions that are graded at the same time.
+const MAX_GRADING: usize = 2;
+/// The maximum number of submissions that are waiting. A learner has one at a time.
+const MAX_QUEUED: usize = 500;
+
+pub(super) struct Queue {
+    grading: Semaphore,
+    waiting: Mutex<Vec<Progress>>,
+}
+
+impl Default for Queue {
+    fn default() -> Queue {
+        Queue { grading: Semaphore::new(MAX_GRADING), waiting: Mutex::default() }
+    }
+}
+
+impl Queue {
+    pub async fn turn(&self, progress: &Progress) -> Result<SemaphorePermit<'_>, LabError> {
+        let _place = self.join(progress)?;
+        self.grading.acquire().await.map_err(|_| LabError::Lab("the lab is shutting down".to_owned()))
+    }
+
+    fn join<'a>(&'a self, progress: &'a Progress) -> Result<Place<'a>, LabError> {
+        let mut waiting = self.waiting.lock();
+        if waiting.len() == MAX_QUEUED {
+            return Err(LabError::Lab(format!("{MAX_QUEUED} submissions are already waiting. Try again shortly")));
+        }
+        waiting.push(progress.clone());
+        progress.set_place(Some(waiting.len()));
+        Ok(Place(self, progress))
+    }
+}
+
+/// Leaves the queue when it is dropped.
+struct Place<'a>(&'a Queue, &'a Progress);
+
+impl Drop for Place<'_> {
+    fn drop(&mut self) {
+        let mut waiting = self.0.waiting.lock();
+        waiting.retain(|other| !other.is(self.1));
+        self.1.set_place(None);
+        for (place, other) in (1..).zip(&*waiting) {
+            other.set_place(Some(place));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt;
+
+    use super::*;
+
+    #[test]
+    fn those_behind_move_up_when_somebody_leaves() {
+        let queue = Queue::default();
+        let all: [Progress; 4] = Default::default();
+        let places = || all.each_ref().map(|progress| progress.get().place);
+        let mut turns: Vec<_> = all.iter().map(|progress| queue.turn(progress).boxed()).collect();
+        let _permits: Vec<_> = turns.iter_mut().map(FutureExt::now_or_never).collect();
+        assert_eq!(places(), [None, None, Some(1), Some(2)]);
+        drop(turns.remove(2));
+        assert_eq!(places(), [None, None, None, Some(1)]);
+    }
+}

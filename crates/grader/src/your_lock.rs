@@ -1,0 +1,110 @@
+//! Grades exercise `your-lock`: compiles the scripts, plays the six nights, and runs each script through the test cases of
+//! its own exercise. A lock that passes also plays the seventh night.
+
+use course::homework::your_lock::answer::{Lock, exercise_of};
+use course::homework::{Failure, Graded, Mistake, lua_error};
+use domain::grading::{Night, NightResult};
+use domain::strategy::your_lock::Script;
+use engine::error::LabError;
+use engine::lab::Lab;
+use futures_util::future::join_all;
+use tokio::sync::Semaphore;
+
+use super::sandbox::redis::{Sandbox, SandboxFactory};
+use super::{Progress, lua, night, play_lua};
+
+/// The number of nights of one submission that run at the same time.
+const CONCURRENT_NIGHTS: usize = 2;
+
+pub(super) async fn grade(
+    lab: &Lab,
+    factory: &SandboxFactory,
+    text: &str,
+    progress: &Progress,
+) -> Result<Graded, LabError> {
+    let lock = match Lock::read(text) {
+        Ok(lock) => lock,
+        Err(mistake) => return Ok(Graded::YourError(mistake)),
+    };
+    let mut sandbox = Sandbox::open(lab, factory).await?;
+    let mistake = compile(&mut sandbox, &lock).await;
+    sandbox.close().await;
+    if let Some(mistake) = mistake? {
+        return Ok(Graded::YourError(mistake));
+    }
+
+    progress.set_total(Night::GRADED.len() + Script::ALL.len());
+    let mut nights = play_nights(lab, &lock, progress).await?;
+    let mut cases = 0;
+    for script in Script::ALL {
+        let title = format!("the test cases of {}", script.name());
+        let unseen = Progress::default();
+        let grading = lua::grade(lab, factory, exercise_of(script), lock.scripts.text(script), &unseen);
+        let failure = match progress.track(script.name(), &title, grading).await? {
+            Graded::Passed { schedules, .. } => {
+                cases += schedules;
+                continue;
+            }
+            Graded::Failed(failure) => *failure,
+            Graded::YourError(mistake) => error_in_case(mistake),
+            failed @ Graded::LabFailed { .. } => return Ok(failed),
+        };
+        let title = format!("Your {} in test case {}: {}", script.name(), failure.schedule, failure.title);
+        let schedule = format!("{}-{}", script.name(), failure.schedule);
+        return Ok(Graded::Failed(Box::new(Failure { schedule, title, nights, ..failure })));
+    }
+    if let Some(failure) = nights.iter().find(|night| !night.is_passed).map(failed_night) {
+        return Ok(Graded::Failed(Box::new(Failure { nights, ..failure })));
+    }
+    nights.push(night::play(lab, Night::LongPause, &lock, &Progress::default()).await?);
+    Ok(Graded::Passed { schedules: cases, score: None, details: None, nights })
+}
+
+async fn compile(sandbox: &mut Sandbox, lock: &Lock) -> Result<Option<Mistake>, LabError> {
+    for script in Script::ALL {
+        let text = lock.scripts.text(script);
+        if let Some(words) = sandbox.compile(text).await? {
+            let mistake = lua_error::of_compiler(play_lua::mistake(&words, 1), text);
+            return Ok(Some(mistake.explain_typography(text).in_script(script)));
+        }
+    }
+    Ok(None)
+}
+
+async fn play_nights(lab: &Lab, lock: &Lock, progress: &Progress) -> Result<Vec<NightResult>, LabError> {
+    let permits = &Semaphore::new(CONCURRENT_NIGHTS);
+    let nights = Night::GRADED.map(|night| async move {
+        let _permit = permits.acquire().await;
+        progress.track(&name(night), night.title(), Box::pin(night::play(lab, night, lock, progress))).await
+    });
+    join_all(nights).await.into_iter().collect()
+}
+
+fn name(night: Night) -> String {
+    format!("night-{}", night.number())
+}
+
+/// The nights have run by now, so an error is reported as a failure beside their results.
+fn error_in_case(mistake: Mistake) -> Failure {
+    Failure {
+        schedule: mistake.schedule.unwrap_or_default(),
+        title: mistake.line.map_or_else(|| "it did not finish".to_owned(), |line| format!("an error in line {line}")),
+        reason: "error in a script".to_owned(),
+        why: mistake.message,
+        expected: "The script returns an integer.".to_owned(),
+        observed: "It did not run to its end.".to_owned(),
+        ..Failure::default()
+    }
+}
+
+fn failed_night(NightResult { night, finding, .. }: &NightResult) -> Failure {
+    Failure {
+        schedule: name(*night),
+        title: night.title().to_owned(),
+        reason: format!("night {}", night.number()),
+        why: format!("Your scripts pass their test cases, but your lock did not get through night {}.", night.number()),
+        expected: night.rule().to_owned(),
+        observed: finding.clone(),
+        ..Failure::default()
+    }
+}
