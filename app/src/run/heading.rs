@@ -22,6 +22,8 @@ pub struct Heading {
     pub subject: Subject,
     /// What helps against the run's finding.
     pub advice: Option<String>,
+    /// For a night of `your-lock`: whether its rule held, and what happened.
+    pub night: Option<(bool, String)>,
 }
 
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]

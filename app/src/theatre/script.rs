@@ -1,6 +1,6 @@
 //! The learner's own script and its reply. They cover the replica's listing while that script is on its way.
 
-use film::{Change, ScriptCall};
+use film::{Change, ScriptCall, Verb};
 use leptos::prelude::*;
 
 use super::stage::Scene;
@@ -9,7 +9,7 @@ use crate::ui::{highlight, memo, reactive};
 pub(super) fn script(scene: Scene, names: StoredValue<Vec<String>>) -> AnyView {
     let call = memo(move || {
         let frame = scene.frame.read();
-        if !matches!(frame.change, Change::Sent(_) | Change::Replied(..)) {
+        if !matches!(frame.change, Change::Sent(verb) | Change::Replied(verb, _) if verb != Verb::Pay) {
             return None;
         }
         let is_meant = |name: &String| names.read_value().contains(name) && frame.who.contains(name);

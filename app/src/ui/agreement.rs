@@ -15,17 +15,10 @@ impl Agreement {
 }
 
 #[component]
-pub(crate) fn AgreementSign(
-    agreement: Agreement,
-    /// Whether to draw a mismatch in the colour used for violations.
-    #[prop(optional)]
-    is_harm: bool,
-) -> impl IntoView {
+pub(crate) fn AgreementSign(agreement: Agreement) -> impl IntoView {
     let (class, label, path) = match agreement {
         Agreement::Agrees => ("joint", "agrees with", "M1.5 3.6h7M1.5 6.4h7"),
-        Agreement::Differs => {
-            (if is_harm { "joint ne harm" } else { "joint ne" }, "disagrees with", "M1.5 3.6h7M1.5 6.4h7M7 .8 3 9.2")
-        }
+        Agreement::Differs => ("joint ne", "disagrees with", "M1.5 3.6h7M1.5 6.4h7M7 .8 3 9.2"),
     };
     view! {
         <span class=class role="img" aria-label=label>

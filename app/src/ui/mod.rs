@@ -11,6 +11,7 @@
 //! | `markup`, `highlight` | Markdown and source code as HTML |
 //! | [`words`] | times, names and changes as text |
 
+#[cfg(feature = "ssr")]
 pub mod agreement;
 pub(crate) mod badge;
 pub(crate) mod client;

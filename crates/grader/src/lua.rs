@@ -2,7 +2,7 @@
 
 use course::homework::lua::LuaExercise;
 use course::homework::schedule::Schedule;
-use course::homework::{Graded, Mistake};
+use course::homework::{Graded, Mistake, lua_error};
 use domain::event::Event;
 use engine::error::LabError;
 use engine::lab::Lab;
@@ -33,6 +33,10 @@ pub(super) async fn grade(
     let graded = within_limit(&watch, play_all(&mut player, schedules, progress)).await;
     sandbox.close().await;
     match graded {
+        Ok(Graded::Failed(mut failure)) => {
+            failure.why.extend(lua_error::pitfall(text).map(|hint| format!(" {hint}")));
+            Ok(Graded::Failed(failure))
+        }
         Ok(graded) => Ok(graded),
         Err(schedule) => blame_for_crash(lab, factory, task, &schedule).await,
     }

@@ -1,11 +1,12 @@
 //! Plays one night of `your-lock` on real replicas, and ends it early if a script fails, hangs or gives a strange reply.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use course::homework::lua_error;
 use course::homework::your_lock::answer::Lock;
-use course::homework::your_lock::{EXERCISE, judge, nights};
-use domain::event::{Blame, EndReason, Event, Kind, Param, Problem, Reply, RunKind};
+use course::homework::your_lock::{judge, nights};
+use domain::event::{Blame, EndReason, Event, Kind, Param, Problem, Reply};
 use domain::grading::{Night, NightResult};
 use domain::ids::Endpoint;
 use domain::strategy::your_lock::Script;
@@ -35,8 +36,7 @@ enum Early {
 
 pub(super) async fn play(lab: &Lab, night: Night, lock: &Lock, progress: &Progress) -> Result<NightResult, LabError> {
     let scenario = nights::scenario(night, lock);
-    let tag = RunKind::Homework.tag(format!("{}/{}", EXERCISE.slug, night.number()));
-    let env = sandboxed::open(lab, &scenario, lock.scripts.clone(), tag)
+    let env = sandboxed::open(lab, &scenario, lock.scripts.clone(), nights::tag(night))
         .await
         .map_err(|error| LabError::Lab(error.to_string()))?;
     let early = tokio::select! {
@@ -96,17 +96,27 @@ async fn check_redis(env: &Environment) -> Option<Early> {
     if let Some(why) = starvation(pid, cpu_time) {
         return Some(Early::Lab(why));
     }
-    let latest = env.recorder.log().after(0).iter().rev().find_map(|event| match &event.kind {
-        Kind::LinkPassed { name, .. } => Script::of(name.as_ref()?.known()?),
-        Kind::Sent { command, .. } => Script::of(command.name.known()?),
-        _ => None,
-    });
-    Some(match latest.map(Script::name) {
+    Some(match unanswered(&env.recorder.log().after(0)).map(Script::name) {
         None => Early::Lab(error.to_string()),
         Some(name) if began.elapsed() < REFUSAL_TIME => Early::Script(format!("Your `{name}` brought Redis down.")),
         Some(name) => {
             Early::Script(format!("Your `{name}` did not end, so its Redis was killed. Look for an endless loop."))
         }
+    })
+}
+
+/// The latest script that has no reply.
+fn unanswered(log: &[Arc<Event>]) -> Option<Script> {
+    let mut answered = Vec::new();
+    log.iter().rev().find_map(|event| match &event.kind {
+        Kind::Answered { command, reply: Reply::Redis(_), .. } => {
+            answered.push((&event.source, *command));
+            None
+        }
+        Kind::Sent { command, .. } if !answered.contains(&(&event.source, command.command)) => {
+            Script::of(command.name.known()?)
+        }
+        _ => None,
     })
 }
 
@@ -134,7 +144,7 @@ fn complaint(event: &Event) -> Option<String> {
         Reply::Redis(Param::Int(0 | 1)) => return None,
         Reply::Redis(Param::Int(2..)) if script == Script::Renew => return None,
         Reply::Redis(Param::Int(number)) => number.to_string(),
-        Reply::Redis(Param::Text(text)) => format!("“{}”", engine::text::shortened(text, 40)),
+        Reply::Redis(Param::Text(text)) => format!("the text “{}”", engine::text::shortened(text, 40)),
         Reply::Redis(_) => "nothing".to_owned(),
         Reply::Refused { code, message } => {
             let mistake = lua_error::of_run(play_lua::mistake(&format!("{code} {message}"), 1), "");
@@ -147,6 +157,6 @@ fn complaint(event: &Event) -> Option<String> {
             ));
         }
     };
-    let allowed = if script == Script::Renew { "its deadline or 0" } else { "1 or 0" };
+    let allowed = if script == Script::Renew { "its deadline or 0" } else { "the integer 1 or 0" };
     Some(format!("Your `{name}` returned {returned}, but the replica needs {allowed}."))
 }

@@ -29,7 +29,7 @@ const END_LIMIT: Duration = Duration::from_millis(500);
 
 /// How long a test case with uneven times may take. After that, a key may have expired by itself, and a rounded time
 /// may look right.
-const PROMPT_LIMIT: Duration = Duration::from_millis(150);
+const PROMPT_LIMIT: Duration = Duration::from_millis(70);
 
 /// The scripts of a submission, each with the line on which it begins.
 #[derive(Clone, Debug)]
@@ -142,8 +142,7 @@ impl Play<'_> {
 
     /// Compiles the script as the learner wrote it, without running it.
     async fn compile(&mut self, script: &str, first_line: u32) -> Result<(), Stop> {
-        let compiled = self.sandbox.compile(script).await;
-        match self.checked(compiled).await? {
+        match self.sandbox.compile(script).await.map_err(Stop::Lab)? {
             Some(words) => {
                 Err(Stop::Mistake(lua_error::of_compiler(mistake(&words, first_line), self.evidence.answer())))
             }

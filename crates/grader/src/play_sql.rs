@@ -130,7 +130,10 @@ impl Play<'_> {
                 open.wire.send_plain(sql).await;
                 open.sent_us = Some(now_us());
             }
-            CaseStep::Settle(by) => seen.is_blocked = self.settle(*by).await?,
+            CaseStep::Settle(by) => {
+                seen.is_blocked = self.settle(*by).await?;
+                is_changed_by_grader = by.is_grader;
+            }
             CaseStep::Answer(by) => {
                 seen.answer = Some(self.answer(*by, true).await?);
                 is_changed_by_grader = by.is_grader;

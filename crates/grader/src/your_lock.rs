@@ -26,8 +26,8 @@ pub(super) async fn grade(
         Ok(lock) => lock,
         Err(mistake) => return Ok(Graded::YourError(mistake)),
     };
-    let mut sandbox = Sandbox::open(lab, factory).await?;
-    let mistake = compile(&mut sandbox, &lock).await;
+    let sandbox = Sandbox::open(lab, factory).await?;
+    let mistake = compile(&sandbox, &lock).await;
     sandbox.close().await;
     if let Some(mistake) = mistake? {
         return Ok(Graded::YourError(mistake));
@@ -60,10 +60,10 @@ pub(super) async fn grade(
     Ok(Graded::Passed { schedules: cases, score: None, details: None, nights })
 }
 
-async fn compile(sandbox: &mut Sandbox, lock: &Lock) -> Result<Option<Mistake>, LabError> {
+async fn compile(sandbox: &Sandbox, lock: &Lock) -> Result<Option<Mistake>, LabError> {
     for script in Script::ALL {
         let text = lock.scripts.text(script);
-        if let Some(words) = sandbox.compile(text).await? {
+        if let Some(words) = sandbox.compile(text).await.map_err(LabError::Lab)? {
             let mistake = lua_error::of_compiler(play_lua::mistake(&words, 1), text);
             return Ok(Some(mistake.explain_typography(text).in_script(script)));
         }
@@ -88,11 +88,11 @@ fn name(night: Night) -> String {
 fn error_in_case(mistake: Mistake) -> Failure {
     Failure {
         schedule: mistake.schedule.unwrap_or_default(),
-        title: mistake.line.map_or_else(|| "it did not finish".to_owned(), |line| format!("an error in line {line}")),
+        title: mistake.line.map_or_else(|| "an error".to_owned(), |line| format!("an error in line {line}")),
         reason: "error in a script".to_owned(),
         why: mistake.message,
         expected: "The script returns an integer.".to_owned(),
-        observed: "It did not run to its end.".to_owned(),
+        observed: "The replica got none.".to_owned(),
         ..Failure::default()
     }
 }

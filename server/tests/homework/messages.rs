@@ -15,6 +15,8 @@ async fn a_beginners_error_in_lua_is_explained_at_its_line() {
         ("if ARGV[1] = 'a' then return 1 end", 1, "compares with =="),
         ("\nif ARGV[1] then\n  print(1)\n\nreturn 0", 2, "needs an “end”"),
         ("if a then\nelse if b then\nend", 2, "“elseif”"),
+        ("\nreturn redis.call(“DEL”, KEYS[1])", 2, "curly quote"),
+        ("return\u{a0}1", 1, "no-break space"),
         ("String held = 'a'", 1, "without a type"),
         ("\nheld = 1", 2, "write “local”"),
         ("\n\nreturn 5 < ARGV[1]", 3, "tonumber"),

@@ -68,7 +68,8 @@ async fn each_night_fails_its_wrong_locks() {
     let folder = data_dir();
     let lab = lab(folder.path()).await;
     let claims_success = renew::EXERCISE.model.replace("return 0", "return 1");
-    let cases: [(_, _, &[u8], _); 12] = [
+    let cases: [(_, _, &[u8], _); 13] = [
+        ("scripts.acquire", "return redis.call('SETNX', 'lock:job', 1)", &[2, 3, 4, 5, 6], "no key of the name"),
         ("scripts.acquire", "redis.call('PSETEX', KEYS[1], ARGV[2], ARGV[1]) return 1", &[1, 3, 5, 6], "Both got in"),
         ("scripts.acquire", "return 0", &[1, 2, 3, 4, 5, 6], "The lock was free"),
         ("scripts.acquire", "return redis.call('SETNX', KEYS[1], ARGV[1])", &[2, 4, 5], "never expires"),
@@ -114,5 +115,8 @@ async fn a_hostile_script_ends_its_night_with_a_message_and_a_small_log() {
         assert!(serde_json::to_string(&night.log).unwrap().len() < 100_000, "{script}");
         assert_eq!(processes_of(folder.path()).len(), before, "{script}");
     }
+    let waits = "while not redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2]) do end return 1";
+    let graded = grade(&lab, &EXERCISE, lock(&[("scripts.acquire", waits)]).as_bytes()).await;
+    assert!(graded.nights()[4].finding.contains("`acquire` did not end"), "{}", findings(&graded));
     lab.close().await;
 }

@@ -332,7 +332,11 @@ fn the_nights_are_the_learners_runs_and_never_run_outside_the_homework() {
         let imported = Learner::new(&lab).ask("POST", "/api/runs/import", "application/json", &file);
         assert!(imported.status < 400, "{}", imported.body);
     }
-    let refused = learner.ask("GET", "/lab/moves?setup=strategy%3D%22your-lock%22", FORM, "");
+    for (night, says) in [(5, "Rule kept"), (6, "Rule broken")] {
+        assert!(learner.page(&format!("/runs/{}", report.nights[night].run.as_ref().unwrap())).contains(says));
+    }
+    let link = learner::form(&[("setup", "strategy = 'your-lock'"), ("do", "pause = 'A'")]);
+    let refused = learner.ask("GET", &format!("/lab/moves?{link}"), FORM, "");
     assert!(refused.body.contains("only in the homework"), "{}", refused.status);
 }
 

@@ -45,7 +45,7 @@ fn row(night: Night, result: Option<NightResult>, is_grading: bool) -> AnyView {
     let finding = result.as_ref().map(|result| view! { <p>{with_code(&result.finding)}</p> });
     let watch = result.and_then(|result| result.run).map(|run| {
         let label = format!("Watch night {}", night.number());
-        view! { <a class="btn btn-s" href=format!("/runs/{run}") aria-label=label><Icon name="play" />"Watch"</a> }
+        view! { <a class="btn btn-s" href=format!("/runs/{run}?at=1") aria-label=label><Icon name="play" />"Watch"</a> }
     });
     view! {
         <div class="night">
@@ -71,7 +71,7 @@ pub(super) fn seventh(result: &NightResult, proved_html: String, footer: AnyView
                 </div>
                 {guesses}
             </div>
-            <div class="seventh-told">
+            <div class="seventh-told" id="h-told">
                 {row(result.night, Some(result.clone()), false)}
                 <div class="hw-part">
                     <p>

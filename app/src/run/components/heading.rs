@@ -39,5 +39,8 @@ pub(super) fn findings(heading: Heading) -> AnyView {
         _ => None,
     };
     let advice = heading.advice.map(|advice| row("What helps", view! { <p>{with_code(&advice)}</p> }.into_any()));
-    (verdict, advice).into_any()
+    let night = heading.night.map(|(has_held, text)| {
+        row(if has_held { "Rule kept" } else { "Rule broken" }, view! { <p>{with_code(&text)}</p> }.into_any())
+    });
+    (verdict, night, advice).into_any()
 }

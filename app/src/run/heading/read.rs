@@ -1,7 +1,9 @@
 //! Reads the heading of a run from its log.
 
+use course::homework::your_lock;
 use course::lesson::advice::recipe::Form;
-use domain::event::{Event, Kind, RunKind};
+use domain::event::{Blame, Event, Kind, RunKind};
+use domain::grading::Night;
 use lock_rules::transcript::Transcript;
 use scheduler_rules::history::History;
 use scheduler_rules::verdict::Verdict;
@@ -15,7 +17,7 @@ use crate::ui::words;
 impl Heading {
     pub fn of(log: &[Event], run: &RunState) -> Heading {
         let back = log.first().and_then(origin).unwrap_or_else(|| pair("/runs", "All runs"));
-        let plain = Heading { back, facts: Vec::new(), subject: Subject::Jobs, advice: None };
+        let plain = Heading { back, facts: Vec::new(), subject: Subject::Jobs, advice: None, night: night(log, run) };
         if let Some(history) = History::of(log) {
             return plain.of_application(log, run, &history);
         }
@@ -59,7 +61,7 @@ impl Heading {
             headline: verdict.sentences.first().cloned(),
             ticks: verdict.ticks,
         };
-        Heading { back, facts, subject, advice }
+        Heading { back, facts, subject, advice, night: None }
     }
 
     fn of_calls(self, run: &RunState, transcript: &Transcript) -> Heading {
@@ -105,6 +107,23 @@ fn scripted_retry(log: &[Event]) -> Option<&str> {
 }
 
 /// The page that started the run whose first event this is.
+/// A night has a rule of its own, which the payments on the stage do not show.
+fn night(log: &[Event], run: &RunState) -> Option<(bool, String)> {
+    let night = night_of(log.first()?)?;
+    let stopped = log.iter().find_map(|event| match &event.kind {
+        Kind::Trouble { problem } if problem.whose == Blame::Answer => Some(problem.text.as_str()),
+        _ => None,
+    });
+    let found = stopped.map_or_else(|| your_lock::judge::judge(night, log, run.verdict().most_effects() as usize), Err);
+    let (Ok(finding) | Err(finding)) = found;
+    Some((found.is_ok(), format!("{} {finding}", night.rule())))
+}
+
+fn night_of(first: &Event) -> Option<Night> {
+    let Kind::Began { tag: Some(tag), .. } = &first.kind else { return None };
+    Night::GRADED.into_iter().chain([Night::LongPause]).find(|night| your_lock::nights::tag(*night) == *tag)
+}
+
 fn origin(first: &Event) -> Option<(String, String)> {
     let Kind::Began { tag, setup, .. } = &first.kind else { return None };
     let kind = RunKind::of(tag.as_deref())?;
@@ -116,6 +135,10 @@ fn origin(first: &Event) -> Option<(String, String)> {
         }
         RunKind::Lesson if part == "fix" => pair("/lesson/fix", "Fix the job"),
         RunKind::Lesson => pair("/lesson/guide", "Your own job"),
+        // Whoever has watched the seventh night is not asked to guess again.
+        RunKind::Homework if night_of(first) == Some(Night::LongPause) => {
+            pair("/homework/your-lock#h-told", "Back to the exercise")
+        }
         RunKind::Homework => pair(&format!("/homework/{part}"), "Back to the exercise"),
         RunKind::Matrix => {
             let is_off = !setup.retry && domain::incident::Incident::named(part).is_some();

@@ -25,11 +25,13 @@ const MISSING_KEY: &str =
 const MISSING_VALUE: &str = "A value is nil here: KEYS and ARGV count from 1, and hold only what the task lists";
 
 /// Parts of the messages of a running script, and their causes. The first match counts.
-const CAUSES: [(&str, &str); 21] = [
+const CAUSES: [(&str, &str); 23] = [
     ("readonly table", NEEDS_LOCAL),
     ("create global variable", NEEDS_LOCAL),
     ("global variable 'null'", "Lua has no null, and GET returns false for a missing key"),
     ("global variable 'keys'", "KEYS is written in capitals"),
+    ("global variable 'ARGS'", "The arguments are in ARGV"),
+    ("global variable 'Math'", "Lua writes “math” in lower case"),
     ("global variable 'argv'", "ARGV is written in capitals"),
     ("global variable", "Lua does not know this name: put a text in quotes, and declare a variable with “local” first"),
     ("compare number with string", NEEDS_TONUMBER),
@@ -44,7 +46,7 @@ const CAUSES: [(&str, &str); 21] = [
     ("perform arithmetic", "+ only adds numbers, and Lua joins strings with two dots"),
     ("not an integer", "Redis needs a whole number here, and 1500 / 1000 is 1.5 in Lua, so stay in milliseconds"),
     ("syntax error", "Redis does not understand these options, each of which must be an argument of its own"),
-    ("Unknown Redis command", "The first argument must be the name of a command, and nothing else"),
+    ("Unknown Redis command", "The first argument must be just the name of a command, such as GET, SET or DEL"),
     ("keys mentioned", "The lock's key is KEYS[1], without quotes"),
     ("access a key", "The lock's key is KEYS[1], without quotes"),
 ];
@@ -86,6 +88,24 @@ pub fn of_run(mistake: Mistake, earlier: &str) -> Mistake {
     };
     let message = advice.map_or_else(|| words.to_owned(), |advice| format!("{advice} (Redis says: {words})"));
     Mistake { message, ..mistake }
+}
+
+/// Points out valid Lua that does not mean what it seems to. Only for a script that has failed a test case.
+pub fn pitfall(answer: &str) -> Option<&'static str> {
+    let code = without_texts(answer);
+    let negates_operand = |line: &str| line.contains("if not redis.") && line.contains("==") && !line.contains(" or ");
+    let function = code.split_once("function ").map(|(_, rest)| first_word(rest));
+    if code.contains("ARGV[0]") {
+        Some("Lua counts from 1, so `ARGV[0]` is nil.")
+    } else if code.lines().any(negates_operand) {
+        Some("Lua reads `not a == b` as `(not a) == b`, so write `a ~= b`.")
+    } else if function.is_some_and(|name| code.matches(name).count() == 1) {
+        Some(
+            "Nothing calls your function. Redis runs the script from its first line, so it needs no function around it.",
+        )
+    } else {
+        None
+    }
 }
 
 /// Leaves out how Redis wraps Lua's message.
@@ -135,6 +155,16 @@ pub(super) fn without_texts(script: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_pitfall_is_named_only_if_the_code_has_it() {
+        for wrong in ["return ARGV[0]", "if not redis.call('GET', k) == t then", "local function take() return 1 end"] {
+            assert!(pitfall(wrong).is_some(), "{wrong}");
+        }
+        for right in ["-- ARGV[0]", "if not (redis.call('GET', k) == t) then", "local function take() end take()"] {
+            assert_eq!(pitfall(right), None, "{right}");
+        }
+    }
 
     #[test]
     fn a_habit_is_named_only_where_it_is_code() {

@@ -56,6 +56,8 @@ impl Explain for RaceError {
 /// Postgres' message, with the cause if the message does not name it.
 pub fn explain(code: &str, message: &str, answer: &str, tables: &Tables) -> String {
     const SYNTAX_ERROR: &str = "42601";
+    const UNKNOWN_OPERATOR: &str = "42883";
+    const UNKNOWN_COLUMN: &str = "42703";
     const NOT_ALLOWED: &str = "42501";
     let sql = without_comments_and_quotes(answer).to_lowercase();
     match code {
@@ -66,6 +68,12 @@ pub fn explain(code: &str, message: &str, answer: &str, tables: &Tables) -> Stri
         }
         SYNTAX_ERROR if uses(answer, &["merge"]) => {
             format!("{message}. Before Postgres 17, `merge` has no `returning`")
+        }
+        SYNTAX_ERROR | UNKNOWN_OPERATOR if sql.replace("::", "").contains(['?', ':']) => {
+            format!("{message}. The parameters are called $1, $2 and so on, not ? or :name")
+        }
+        UNKNOWN_COLUMN if sql.contains('"') => {
+            format!("{message}. Double quotes name a column, and a text needs single ones")
         }
         NOT_ALLOWED => match assigned_columns(&sql).iter().find(|name| !tables.rights.contains(&format!("`{name}`"))) {
             Some(name) => format!("Your statement must not change the column `{name}`. It may {}", tables.rights),
@@ -100,6 +108,8 @@ mod tests {
         for (code, answer, says) in [
             ("42501", "update slot SET state='due',heartbeat_at=null", "the column `heartbeat_at`"),
             ("42501", "update slot set token = null returning pg_sleep(1), id = 1", "refused (allowed: "),
+            ("42601", "select :id", "$1, $2"),
+            ("42703", "select \"due\"", "single ones"),
             ("42601", "begin; select 1; commit;", "only one statement"),
             ("42601", "selec ';'; -- a; b", "refused"),
         ] {

@@ -70,6 +70,9 @@ impl Context<'_> {
                 Answer::No,
                 _,
             ) => format!("{name} tries to {}, but {store} says no.", purpose(command).0),
+            (Verb::Upkeep(CommandName::Renew), ..) if self.replica.script.is_some() && self.rival().is_some() => {
+                format!("The lock was no longer {name}’s, but your script tells {name} that it is renewed.")
+            }
             (Verb::Upkeep(command), ..) if frame.running() > self.before.running() => {
                 format!("{name} {}, and starts the job.", purpose(command).1)
             }
@@ -124,6 +127,9 @@ impl Context<'_> {
                 format!("{store} now has {name} as the holder.")
             }
             _ if !self.replica.has_grant => format!("{store} has answered, but {name} does not have the lock yet."),
+            _ if self.replica.script.is_some() && self.rival().is_some() => {
+                format!("The lock is taken, but your script says yes, so {name} gets it too{start}.")
+            }
             (Some(old), _) if frame.store.is_held_by(name) && self.scenery.store == StoreKind::PlainKey => {
                 format!("{store} overwrites {old}’s token and says OK, and {old} never hears of it.", old = old.replica)
             }

@@ -55,6 +55,7 @@ impl SandboxFactory {
 pub struct Sandbox {
     process: Process,
     admin: MultiplexedConnection,
+    password: String,
     is_redis_7: bool,
     /// The sandbox's folder, which is removed after Redis exits. `None` once the sandbox is closed.
     folder: Option<Folder>,
@@ -119,7 +120,7 @@ impl Sandbox {
             tokio::time::sleep(POLL_INTERVAL).await;
         };
         match opened {
-            Ok(admin) => Ok(Sandbox { process, admin, is_redis_7, folder: Some(folder) }),
+            Ok(admin) => Ok(Sandbox { process, admin, password, is_redis_7, folder: Some(folder) }),
             Err(error) => {
                 end(process, folder).await;
                 Err(error)
@@ -133,13 +134,13 @@ impl Sandbox {
     }
 
     /// Compiles a script without running it, and returns the compiler's error.
-    pub async fn compile(&mut self, script: &str) -> redis::RedisResult<Option<String>> {
-        match redis::cmd("SCRIPT").arg("LOAD").arg(script).query_async(&mut self.admin).await {
-            Ok(()) => Ok(None),
-            Err(error) => match error.code().zip(error.detail()) {
-                Some((code, detail)) => Ok(Some(format!("{code} {detail}"))),
-                None => Err(error),
-            },
+    pub async fn compile(&self, script: &str) -> Result<Option<String>, String> {
+        // The error can quote half a character, which the administrative connection could not read.
+        let mut resp = self.log_in("default", &self.password).await?;
+        match resp.request(&[b"SCRIPT", b"LOAD", script.as_bytes()]).await {
+            Response::Text(_) => Ok(None),
+            Response::Error(words) => Ok(Some(words)),
+            response => Err(format!("the sandbox's Redis did not compile a script: {response:?}")),
         }
     }
 
@@ -156,11 +157,15 @@ impl Sandbox {
 
     /// Opens a connection as the restricted Redis user that runs the learner's scripts.
     pub async fn learner(&self) -> Result<Resp, String> {
+        self.log_in(LEARNER, "any").await
+    }
+
+    async fn log_in(&self, user: &str, password: &str) -> Result<Resp, String> {
         let socket = self.folder.as_ref().map(|folder| folder.sockets.folder().join("redis.sock")).unwrap_or_default();
         let mut resp = Resp::open(&socket).await.map_err(|error| error.to_string())?;
-        match resp.request(&[b"AUTH", LEARNER.as_bytes(), b"any"]).await {
+        match resp.request(&[b"AUTH", user.as_bytes(), password.as_bytes()]).await {
             Response::Text(_) => Ok(resp),
-            response => Err(format!("cannot log in to the sandbox's Redis as the learner: {response:?}")),
+            response => Err(format!("cannot log in to the sandbox's Redis as {user}: {response:?}")),
         }
     }
 

@@ -14,9 +14,10 @@ const SINKS: &[(&str, SinkName)] = &[("bank", SinkName::Bank), ("ledger", SinkNa
 const CLOCKS: &[(&str, Clock)] = &[("store", Clock::Store), ("replica", Clock::Replica)];
 const ISOLATIONS: &[(&str, &str)] =
     &[("read committed", "read committed"), ("repeatable read", "repeatable read"), ("serializable", "serializable")];
-/// The store commands that the `gated` setting may list. Listing a command enables its gate. `release` has a
-/// gate by default, and listing it makes its retries stop there too.
-const OPTIONAL_GATES: [CommandName; 9] = [
+/// The store commands that the `gated` setting may list. Listing a command enables its gate. `acquire` and
+/// `release` have a gate by default, and listing them makes their retries stop there too.
+const OPTIONAL_GATES: [CommandName; 10] = [
+    CommandName::Acquire,
     CommandName::Renew,
     CommandName::Release,
     CommandName::Mint,

@@ -155,7 +155,7 @@ fn wrong_keys_and_values_name_what_is_allowed() {
     "#);
     assert_snapshot!(script("gated = [\"renewal\"]", &[FIRE]), @r#"
     bad.toml:4:10: `gated` is "renewal", did you mean `renew`?
-        allowed: `renew`, `release`, `mint`, `look`, `ensure`, `begin`, `rollback`, `reap`, `wait`
+        allowed: `acquire`, `renew`, `release`, `mint`, `look`, `ensure`, `begin`, `rollback`, `reap`, `wait`
     "#);
     assert_snapshot!(script("cron = true", &[FIRE]), @r#"
     bad.toml:4:1: timers (`cron = true`) do not work while replicas wait for `advance` steps

@@ -66,8 +66,8 @@ impl Explain for Rule {
             ),
             (_, Rule::WrongReply) => (
                 "answer",
-                "Return the integer 1 if you got the lock, and the integer 0 if it is busy. The reply of SET is \
-                 neither.",
+                "Return the integer 1 if you got the lock, and the integer 0 if it is busy. Redis turns `false` or a \
+                 missing `return` into nil, and the reply of SET into the text OK.",
             ),
         }
     }

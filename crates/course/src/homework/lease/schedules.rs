@@ -266,7 +266,7 @@ pub fn schedules() -> Vec<Schedule> {
 
 fn under_shared_conditions() -> [Schedule; 3] {
     let both = [vec![insert_lease("settle", 7, -1000)], both_before_write(call("A", 1), call("B", 2))];
-    let uneven = (1..).zip(UNEVEN_MS).flat_map(|(number, ms)| [take("A", number, ms), CaseStep::Elapse(ms + 2)]);
+    let uneven = (1..).zip(UNEVEN_MS).flat_map(|(number, ms)| [take("A", number, ms), CaseStep::Elapse(4 * LEASE_MS)]);
     let sql = format!(
         "insert into lease select 'job-' || n, 'Z', 'before', n, now() - interval '1 s' from generate_series(1, {MANY_ROWS}) n"
     );

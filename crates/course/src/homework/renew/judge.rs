@@ -35,7 +35,13 @@ impl LuaJudge for Model {
         let kept = seen.keys.get(&key).filter(|(value, _)| *value == token);
         let broken = match kept.map(|(_, expiry)| expiry.map_or(i64::MAX, |at| at - seen.ended_ms)) {
             None => Some(Rule::LostOwn),
-            Some(left_ms) if left_ms > wanted_ms.saturating_add(tolerance_ms) => Some(Rule::TooLong),
+            Some(left_ms) if left_ms > wanted_ms.saturating_add(tolerance_ms) => {
+                Some(if left_ms.abs_diff(had_ms + lease_ms) <= tolerance_ms.unsigned_abs() {
+                    Rule::AddedUp
+                } else {
+                    Rule::TooLong
+                })
+            }
             Some(left_ms) if left_ms < lease_ms.saturating_sub(tolerance_ms) => Some(Rule::TooShort),
             Some(left_ms) => (left_ms < had_ms - tolerance_ms).then_some(Rule::Shortened),
         };

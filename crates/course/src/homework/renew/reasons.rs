@@ -11,6 +11,7 @@ pub enum Rule {
     Shortened,
     TooShort,
     TooLong,
+    AddedUp,
     NoRefusal,
     WrongDeadline,
     RefusedOwn,
@@ -49,10 +50,10 @@ impl Explain for Rule {
             (_, Rule::TooShort) => {
                 ("not renewed", "After a renewal, the key must last for at least the requested lease.")
             }
-            (Condition::Repeated, Rule::TooLong) => (
+            (_, Rule::AddedUp) => (
                 "retries add up",
-                "The first reply was late, so A retried its renewal, and your script added the lease twice. If A crashes \
-                 now, all other replicas wait longer than one lease.",
+                "Your script added the lease to the time that was left, so it grows with every renewal and retry. If A \
+                 crashes now, all other replicas wait longer than one lease.",
             ),
             (_, Rule::TooLong) => (
                 "lease too long",

@@ -30,6 +30,7 @@ pub(super) fn schedules(_scripts: usize) -> Vec<Schedule> {
     let release = CaseStep::Redis(Some("A"), vec![b"DEL".to_vec(), KEY.into()]);
     let mut all = vec![
         Schedule::new("1", "A renews in time", vec![a_acquires(), elapse(2), a_renews()]),
+        Schedule::new("1-2", "A renews with less time left", vec![a_acquires(), elapse(3), a_renews()]),
         Schedule::new(
             "2",
             "the reply is late, so A sends its request again",
@@ -105,7 +106,7 @@ pub(super) fn schedules(_scripts: usize) -> Vec<Schedule> {
 fn uneven() -> impl Iterator<Item = Schedule> {
     /// A replica whose clock counts from 1970.
     const SENT_MS: i64 = 1_790_000_000_123;
-    let from_little = UNEVEN_MS.map(|lease_ms| (9_000, lease_ms));
+    let from_little = UNEVEN_MS.map(|lease_ms| (20_000, lease_ms));
     let close = [
         (62_000 - NEAR_LIMIT_MS, 62_000),
         (61_050 + NEAR_LIMIT_MS, 61_050),

@@ -9,6 +9,8 @@ use super::nights::PATIENCE_MS;
 
 type Finding = Result<&'static str, &'static str>;
 
+const NO_KEY: &str = "Your `acquire` said yes, but soon afterwards Redis had no key of the name in `KEYS[1]`.";
+
 /// Two readings of the same expiry differ by less than this. A script that starts a lease again moves it much further.
 const SAME_EXPIRY_MS: u64 = 3000;
 
@@ -22,6 +24,7 @@ pub fn judge(night: Night, log: &[Event], payments: usize) -> Finding {
             Err("Both got in: your `acquire` said yes to B while A held the lock.")
         }
         Night::WakeTogether => Ok("A got in, and B skipped the tick."),
+        _ if !has_key_after(log, |event| matches!(event.kind, Kind::Entered { .. })) => Err(NO_KEY),
         Night::Crash if has_entered(log, "B") => Ok("B got the lock, and paid the tick."),
         Night::Crash => match last_key(log) {
             Some((_, None)) => Err("A’s key never expires, so nobody will ever take over."),
@@ -33,14 +36,15 @@ pub fn judge(night: Night, log: &[Event], payments: usize) -> Finding {
             Err("B could not take over, although A’s lease should have been over.")
         }
         Night::LateRenewal => late_renewal(log),
-        Night::LateRelease if !has_entered(log, "C") => Ok("A’s release left B’s lock alone, and C stayed out."),
-        Night::LateRelease if last_key(around_arrival(log).1).is_none() => {
+        Night::LateRelease if last_key(around_arrival(log).0).is_none() => Err(NO_KEY),
+        Night::LateRelease if !has_entered(log, "C") => Ok("B still had the lock after A’s release, and C stayed out."),
+        Night::LateRelease if last_key(around_arrival(log).1).is_none() && outlasts_arrival(log) => {
             Err("A’s release freed B’s lock, so C got in beside B.")
         }
-        Night::LateRelease => Err("C got in beside B, although the lock’s key was there."),
+        Night::LateRelease => Err("C got in beside B, but not because of A’s release."),
         Night::BusyLock => busy_lock(log),
         Night::LongPause if payments > 1 => {
-            Err("A’s key expired during the pause, so B took over and paid. Then A woke up and paid, too.")
+            Err("A’s key expired during the pause, so B paid. A was already past its last check, and paid too.")
         }
         Night::LongPause => Ok("The bank got no second payment."),
     }
@@ -52,9 +56,11 @@ fn long_job(log: &[Event]) -> Finding {
         job.take_while(|event| !matches!(&event.kind, Kind::WorkEnded { attempt, .. } if attempt.replica == "A"))
     {
         match &event.kind {
-            _ if renewal_of_a(event) == Some(0) => return Err("Your `renew` told A that it had lost the lock."),
+            _ if renewal_of_a(event) == Some(0) && has_key_after(log, |other| other.seq == event.seq) => {
+                return Err("Your `renew` told A that it had lost the lock.");
+            }
             Kind::Key { value: None, .. } => {
-                return Err("A’s key was gone in the middle of the job, so `renew` did not keep it alive.");
+                return Err("A’s key was gone in the middle of the job. Does `renew` keep it alive for a whole lease?");
             }
             Kind::Entered { attempt, .. } if attempt.replica == "B" => {
                 return Err("B got in while A was still working.");
@@ -67,7 +73,7 @@ fn long_job(log: &[Event]) -> Finding {
 
 fn late_renewal(log: &[Event]) -> Finding {
     let (before, after) = around_arrival(log);
-    let Some((token, expiry)) = last_key(before) else { return Err("B got in, but Redis had no key for it.") };
+    let Some((token, expiry)) = last_key(before) else { return Err(NO_KEY) };
     let Some((_, new_expiry)) = last_key(after).filter(|(new_token, _)| *new_token == token) else {
         return Err("A’s late renewal took the key away from B.");
     };
@@ -91,7 +97,7 @@ fn busy_lock(log: &[Event]) -> Finding {
             Err("B skipped its tick at once, although the lock was free 10 s later.")
         }
         (Some(Wait::GotIn { .. }), Some(Wait::GaveUp { after_ms: ..=PATIENCE_MS })) => {
-            Ok("B waited for the first, and gave up on the second.")
+            Ok("B waited the first time. The second time it gave up, so that tick stays unpaid.")
         }
         (Some(Wait::GotIn { .. }), Some(Wait::GotIn { after_ms: ..=PATIENCE_MS })) => {
             Err("The second time, B got in while A was still working.")
@@ -123,6 +129,12 @@ fn wait(log: &[Event], of: &AttemptId) -> Wait {
     Wait::Open
 }
 
+/// Whether the lock's key exists after the first step with such an event.
+fn has_key_after(log: &[Event], is_meant: impl Fn(&Event) -> bool) -> bool {
+    let next = log.iter().skip_while(|event| !is_meant(event)).find(|event| matches!(event.kind, Kind::Key { .. }));
+    next.is_some_and(|event| matches!(event.kind, Kind::Key { value: Some(_), .. }))
+}
+
 fn has_entered(log: &[Event], replica: &str) -> bool {
     log.iter().any(|event| matches!(&event.kind, Kind::Entered { attempt, .. } if attempt.replica == replica))
 }
@@ -142,6 +154,13 @@ fn around_arrival(log: &[Event]) -> (&[Event], &[Event]) {
     let before = log.iter().position(is_arrival).unwrap_or(log.len());
     let after = (before + 1..log.len()).find(|at| matches!(log[*at].kind, Kind::StepBegan { .. }));
     (&log[..before], &log[..after.unwrap_or(log.len())])
+}
+
+/// Whether B's key would have lasted until after A's held-up request, if that had left it alone.
+fn outlasts_arrival(log: &[Event]) -> bool {
+    let (before, after) = around_arrival(log);
+    let end_ms = after.last().map_or(0, |event| event.at_us / 1000);
+    last_key(before).is_some_and(|(_, expiry)| expiry.is_none_or(|ms| ms > end_ms + SAME_EXPIRY_MS))
 }
 
 /// The token in the lock's key at the end of this log, and when it expires, in milliseconds on the log's clock.

@@ -1,7 +1,7 @@
 //! The steps of the nights. A step does nothing if its replica has no move, so the same steps fit right and wrong locks.
 
 use domain::action::{Action, Direction, Fire, Links, Milestone};
-use domain::event::CommandName;
+use domain::event::{CommandName, RunKind};
 use domain::grading::Night;
 use domain::ids::Endpoint;
 use domain::incident::Incident;
@@ -20,12 +20,17 @@ pub(super) const PATIENCE_MS: u64 = 60_000;
 /// A request that is held up must not time out, even on a busy machine.
 const STORE_TIMEOUT_MS: u64 = 30_000;
 
+/// The tag of a night's run.
+pub fn tag(night: Night) -> String {
+    RunKind::Homework.tag(format!("{}/{}", super::EXERCISE.slug, night.number()))
+}
+
 pub fn scenario(night: Night, lock: &Lock) -> Scenario {
     let setup = Setup {
         strategy: your_lock::INFO.name.into(),
         lease_ms: lock.lease_ms,
         renew: true,
-        retry: matches!(night, Night::Crash | Night::LongPause),
+        retry: matches!(night, Night::Crash | Night::LateRenewal | Night::LongPause),
         work_ms: 20,
         store_timeout_ms: STORE_TIMEOUT_MS,
         ..Setup::by_hand()
