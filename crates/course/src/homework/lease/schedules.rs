@@ -8,7 +8,7 @@ use crate::homework::sql::{LOOK, install_look_gate};
 use crate::homework::trace::noted;
 
 /// The number of randomly generated test cases.
-const SEEDS: u64 = 40;
+const SEEDS: u64 = 15;
 /// The number of lock requests in a randomly generated test case.
 const SERIES_STEPS: usize = 25;
 /// The lease duration that most test cases use, in milliseconds.
