@@ -6,7 +6,7 @@ use domain::strategy::Anchor;
 use serde::de::value::StrDeserializer;
 use serde::{Deserialize, Serialize};
 
-use crate::{Change, Film, Frame, Health, Scenery, Verb};
+use crate::{Answer, Change, Film, Frame, Health, Scenery, Verb};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Show {
@@ -54,6 +54,12 @@ pub enum Moment {
     Answered,
     Runs,
     Renews,
+    /// A renewal gets stuck on its way.
+    Unheard,
+    /// The replica asks again, and the lock is still taken.
+    RetriesInVain,
+    /// A store is back after a restart.
+    Restarted,
     /// The replica has passed its last check.
     Ready,
     Pays,
@@ -83,6 +89,10 @@ pub enum Picture {
     Orders,
     /// The learner builds a test, and it runs under two locks.
     Test,
+    /// The learner picks one run at a time with switches, and the results fill a table.
+    Switches,
+    /// Stages side by side, with long wires in place of the code.
+    Wires,
 }
 
 /// A part of the stage that a question points at.
@@ -195,6 +205,13 @@ impl Beat {
             Moment::Answered => is_about && matches!(frame.change, Change::Replied(Verb::Acquire | Verb::Rescue, _)),
             Moment::Runs => replica.is_some_and(|replica| replica.is_running),
             Moment::Renews => is_about && matches!(frame.change, Change::Replied(Verb::Upkeep(CommandName::Renew), _)),
+            Moment::Unheard => is_about && frame.change == Change::Sent(Verb::Upkeep(CommandName::Renew)),
+            Moment::RetriesInVain => {
+                is_about
+                    && frame.change == Change::Replied(Verb::Acquire, Answer::No)
+                    && replica.is_some_and(|replica| replica.is_retry)
+            }
+            Moment::Restarted => matches!(frame.change, Change::StoreBack(_)),
             Moment::Drains => is_about && frame.change == Change::Drains,
             Moment::Ready => replica.is_some_and(|replica| replica.note(Anchor::Check).is_some()),
             Moment::Pays => is_about && frame.change == Change::Sent(Verb::Pay),

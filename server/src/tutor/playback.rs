@@ -4,12 +4,12 @@ use app::lesson::pages::Text;
 use app::theatre::screening::RunStatus;
 use course::lesson::scene::Ending;
 use course::lesson::trial::Trial;
-use course::lesson::{Check, Evaluation, LessonStep, Proof, Record, Scene, scripts};
+use course::lesson::{Check, Evaluation, LessonStep, Proof, Record, Scene, earlier, scripts};
 use domain::event::Blame;
 use domain::setup::Setup;
 use engine::clock;
 use engine::run::log::Log;
-use film::{Beat, Film, RunResult, Show};
+use film::{Beat, Film, Picture, RunResult, Show};
 use scenario::Scenario;
 
 use crate::live::REPORT_DELAY;
@@ -121,8 +121,9 @@ impl Playback {
     /// What the runs prove of each of the scene's tasks, once they have ended. Every proof names its run.
     pub(super) fn evaluations(&self) -> Vec<(&'static str, Evaluation)> {
         let mut evaluations = Vec::new();
+        let proved = self.scene.marks_of(&self.runs[0].film, &self.runs[0].record);
         for task in self.step.tasks {
-            let marks: Vec<_> = self.scene.marks().filter(|(of, _)| *of == task.id).map(|(_, mark)| mark).collect();
+            let marks: Vec<_> = proved.iter().copied().filter(|(of, _)| *of == task.id).map(|(_, mark)| mark).collect();
             let evaluation = match (task.check, &self.runs[..]) {
                 _ if marks.is_empty() => continue,
                 (Check::Trial(check), [broken, sound]) => check(&broken.record, &sound.record),
@@ -150,9 +151,11 @@ impl Playback {
         self.runs.iter().map(|run| run.film.clone()).collect()
     }
 
-    /// Empty if the learner watches one of several runs by itself.
+    /// Empty if the learner watches one of several runs by itself, or a retired run.
     fn beats(&self) -> Vec<Beat> {
-        if self.text.scene(self.scene.id).is_none_or(|scene| scene.runs.len() != self.runs.len()) {
+        let is_whole = self.scene.picture == Picture::Switches
+            || self.text.scene(self.scene.id).is_some_and(|scene| scene.runs.len() == self.runs.len());
+        if !is_whole || self.runs.iter().any(|run| earlier::is_retired_run(run.record.script())) {
             return Vec::new();
         }
         match self.trial {
@@ -168,6 +171,8 @@ impl Playback {
             (runs, beats) => {
                 let show = Show::together(self.films(), beats);
                 match runs {
+                    // Each of these runs has only some of the beats.
+                    _ if self.scene.picture == Picture::Switches => show,
                     // The run of an earlier release may have had another script, which the beats do not describe.
                     [run] if run.status == RunStatus::Ended && show.cuts.len() < beats.len() => {
                         Show::of(run.film.clone())

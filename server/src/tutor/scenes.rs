@@ -4,7 +4,7 @@
 use app::lesson::scenes::data::{LearnerState, OpenRun, SceneData, StoredResult};
 use app::theatre::screening::RunStatus;
 use course::lesson::trial::Trial;
-use course::lesson::{LessonStep, Scene, scripts};
+use course::lesson::{LessonStep, Scene, earlier, scripts};
 use domain::event::RunKind;
 use engine::error::LabError;
 use engine::run::log::new_run_id;
@@ -119,7 +119,7 @@ impl Tutor {
         Ok(self.store(learner, &selection_key(step), &Selection { scene: scene.to_owned(), take }).await?)
     }
 
-    /// Starts all runs of the scene that has the scenario `script`, and selects them.
+    /// Starts and selects the runs of the scene that has the scenario `script`. With switches, that is the only run.
     pub async fn open(&self, learner: &str, step: &'static LessonStep, script: &str) -> Result<(), TutorError> {
         let scene = text(step)?
             .scene_of(script)
@@ -128,7 +128,11 @@ impl Tutor {
             .ok_or_else(|| bad("This lesson step has no such scenario. Reload the page."))?;
 
         let with_scenario = |script: String| scripts::find(&script).map(|scenario| (script, scenario));
-        let scripts = self.scripts(learner, scene).await?.into_iter().map(with_scenario).collect::<Option<_>>();
+        let names = match scene.picture {
+            Picture::Switches => vec![earlier::run_today(script).to_owned()],
+            _ => self.scripts(learner, scene).await?,
+        };
+        let scripts = names.into_iter().map(with_scenario).collect::<Option<_>>();
         let runs = self.start(learner, &step.number.to_string(), scripts.ok_or(TutorError::NoRun)?)?;
         let table = self.table(learner, step).await?;
         let has_question = scene.strike.is_some() || scene.key.as_ref().is_some_and(|key| !table.is_right(key));
@@ -214,7 +218,9 @@ impl Tutor {
         let mut results: Results = self.stored(learner, &key).await?;
         let names = playback.text.scene(&take.scene).into_iter().flat_map(|scene| &scene.runs);
         for ((name, run), result) in names.zip(take.runs).zip(playback.results()) {
-            results.insert(name.script.clone(), StoredResult { run: run.id, result });
+            // The runs of a test are named after the learner's choices, but each test replaces the results of the last.
+            let script = if playback.trial.is_some() { name.script.clone() } else { run.script };
+            results.insert(script, StoredResult { run: run.id, result });
         }
         Ok(self.store(learner, &key, &results).await?)
     }
@@ -281,10 +287,11 @@ impl Tutor {
         Ok(Playback { step, text: text(step)?, scene: *step.scene(&scene.id).ok_or(TutorError::NoRun)?, trial, runs })
     }
 
-    /// The names of the scenarios that a scene runs for this learner.
+    /// The names of the scenarios that a scene opens with for this learner.
     async fn scripts(&self, learner: &str, scene: &SceneData) -> Result<Vec<String>, LabError> {
         Ok(match scene.picture {
             Picture::Test => self.trial(learner).await?.scripts().into(),
+            Picture::Switches => scene.runs.iter().take(1).map(|run| run.script.clone()).collect(),
             _ => scene.runs.iter().map(|run| run.script.clone()).collect(),
         })
     }
@@ -295,6 +302,10 @@ impl Tutor {
 
     async fn selection(&self, learner: &str, step: &LessonStep) -> Result<Selection, LabError> {
         let mut selection: Selection = self.stored(learner, &selection_key(step)).await?;
+        // A retired run can only be watched as a stored result.
+        selection.take.take_if(|take| {
+            take.state != TakeState::Replay && take.runs.iter().any(|run| earlier::is_retired_run(&run.script))
+        });
         // An earlier release may have stopped for a question that the scene no longer has.
         if let Some(take) = &mut selection.take
             && take.state == TakeState::BeforeQuestion
@@ -325,7 +336,8 @@ fn replay(scene: &SceneData, learned: &LearnerState) -> Option<Take> {
         .runs
         .iter()
         .map(|run| Some(TakenRun { id: learned.results.get(&run.script)?.run.clone(), script: run.script.clone() }));
-    let runs = runs.collect::<Option<_>>().filter(|_| learned.is_complete(scene))?;
+    let runs =
+        runs.collect::<Option<_>>().filter(|_| learned.is_complete(scene) && scene.picture != Picture::Switches)?;
     Some(Take { scene: scene.id.clone(), runs, state: TakeState::Replay })
 }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use app::homework::HomeworkProgress;
 use app::lesson::pages::certificate::CertificateData;
 use app::lesson::pages::{Lesson, LessonProgress, Text};
-use app::lesson::scenes::data::{Activity, LearnerState, OwnRun, SceneData, ScenePage};
+use app::lesson::scenes::data::{Activity, LearnerState, OwnRun, RunData, SceneData, ScenePage};
 use chrono::Utc;
 use course::lesson::{Check, LessonStep, earlier};
 use engine::error::LabError;
@@ -237,16 +237,21 @@ impl Tutor {
 }
 
 /// A scene is complete if each of its runs has a result, and it has nothing left to prove for finishing the step.
+/// A scene with goals needs only those.
 fn is_complete(step: &LessonStep, scene: &SceneData, progress: &LessonProgress, results: &progress::Results) -> bool {
     let Some(rules) = step.scene(&scene.id) else {
         return step.task_of_tab(&scene.id).is_some_and(|task| progress.is_done(step.number, task));
     };
+    if !rules.goals.is_empty() {
+        return rules.marks().all(|(task, mark)| progress.proof(step.number, task, mark).is_some());
+    }
     let is_proved = rules.marks().filter(|(task, _)| step.required.contains(task)).all(|(task, mark)| {
         // The learner's test has results even if it has caught nothing.
         let is_test = step.task(task).is_some_and(|task| matches!(task.check, Check::Trial(_)));
         progress.proof(step.number, task, mark).is_some() || (progress.is_step_done(step) && !is_test)
     });
-    is_proved && scene.runs.iter().all(|run| results.contains_key(&run.script))
+    let has_result = |run: &RunData| results.keys().any(|script| earlier::run_today(script) == run.script);
+    is_proved && scene.runs.iter().all(has_result)
 }
 
 impl Shared {

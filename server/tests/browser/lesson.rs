@@ -174,9 +174,12 @@ async fn a_run_by_itself_has_its_name_and_a_way_back_while_it_plays() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
     one.to_step(&lab, 4).await;
-    one.submit("open", "round-trip").await;
+    one.submit("open", "restart").await;
+    one.skip_to("stop").await;
+    one.press("Restart both stores").await;
+    one.at_moment("watch").await;
     one.skip_to("keep").await;
-    one.submit("watch", "round-trip@pg-lease").await;
+    one.submit("watch", "restart@pg-lease").await;
     one.reads("[data-moment=watch] .dock h2", "A row in Postgres").await;
     one.press("Back to all runs").await;
     one.sees("[data-moment=keep] .lanes.of-2").await;

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use course::lesson::scene::Ending;
-use course::lesson::{GLOSSARY, STEPS};
+use course::lesson::{GLOSSARY, STEPS, earlier};
 use film::Beat;
 
 use super::read;
@@ -94,11 +94,13 @@ impl Text {
     }
 
     pub fn scene(&self, id: &str) -> Option<&SceneData> {
+        let id = earlier::scene_today(self.page.step, id);
         self.page.scenes.iter().find(|scene| scene.id == id)
     }
 
     /// Finds the lesson scene that runs a scenario. `script` is the scenario's name.
     pub fn scene_of(&self, script: &str) -> Option<&SceneData> {
+        let script = earlier::run_today(script);
         self.page.scenes.iter().find(|scene| scene.runs.iter().any(|run| run.script == script))
     }
 

@@ -3,17 +3,21 @@
 
 use course::lesson::minutes::{Effort, WORDS_PER_CONCLUSION, WORDS_PER_MOVE, words};
 use course::lesson::puzzle::{self, Puzzle};
+use course::lesson::scene::Ending;
 use course::lesson::trial::{BUGS, GAPS, PROMISES, STRIKES, Trial};
 use film::{Beat, Picture};
 
 use super::{Lesson, Text};
-use crate::lesson::scenes::data::{Activity, Question, SceneData};
+use crate::lesson::scenes::data::{Activity, Question, RunData, SceneData};
 use crate::theatre::player::cut_ms;
 
 /// The words in the table of trade-offs. The server makes that table, and its test checks this number.
 pub const TRADEOFF_WORDS: usize = 340;
 /// The words on the button that leads on.
 const NEXT_WORDS: usize = 4;
+/// The two goals of the partition take three flips and two starts, and their runs have about five captions in common.
+const SWITCH_CLICKS: usize = 5;
+const REPEATED_BEATS: usize = 5;
 
 /// The minutes of a step without its extras, rounded.
 pub fn of_step(number: u8) -> u8 {
@@ -25,10 +29,11 @@ pub(super) fn step_seconds(text: &Text) -> f64 {
 }
 
 pub(super) fn scene_seconds(text: &Text, scene: &SceneData) -> f64 {
-    let results = scene.runs.iter().map(|run| &run.after);
+    // With switches, only the runs that reach a goal are needed.
+    let is_needed = |run: &&RunData| scene.picture != Picture::Switches || text.endings[&run.script] != Ending::Once;
+    let results = scene.runs.iter().filter(is_needed).map(|run| &run.after);
     let texts = [&scene.html, &scene.headline, &scene.after].into_iter().chain(&scene.strike).chain(results);
-    // The scenes of one tab share their picture.
-    let has_new_picture = scene.tab() == scene.id && !matches!(scene.activity, Some(Activity::Quiz(_)));
+    let has_new_picture = !matches!(scene.activity, Some(Activity::Quiz(_)));
     let mut effort = Effort {
         words: NEXT_WORDS + texts.map(|text| words(text)).sum::<usize>(),
         clicks: 1 + usize::from(scene.strike.is_some()),
@@ -48,6 +53,11 @@ pub(super) fn scene_seconds(text: &Text, scene: &SceneData) -> f64 {
         None if scene.picture == Picture::Test => {
             add_test_form(&mut effort);
             beats = Trial::default().beats(&[]);
+        }
+        None if scene.picture == Picture::Switches => {
+            effort.puzzles += 1;
+            effort.clicks += SWITCH_CLICKS;
+            beats.extend_from_within(..beats.len().min(REPEATED_BEATS));
         }
         _ => {}
     }

@@ -9,7 +9,7 @@ use film::{Beat, Moment, Picture};
 use pulldown_cmark::{Event, Options, Parser};
 
 use super::content::{TaskText, Term, Text};
-use crate::lesson::scenes::data::{Activity, Choice, ExerciseLink, Profile, Question, RunData, SceneData, Switch};
+use crate::lesson::scenes::data::{Activity, Choice, ExerciseLink, Profile, Question, RunData, SceneData};
 use crate::ui::highlight;
 use crate::ui::markup::{Markup, inline};
 
@@ -247,7 +247,6 @@ impl<'a> Reader<'a> {
     /// - `@ [replica] moment | caption` for each beat, and in a test also `| statements`. A single run with
     ///   fewer than two beats plays frame by frame, from its beat on.
     /// - `> label`, if the scene stops until the learner strikes with this button
-    /// - `~ first scene | label`, if the scene shares a tab
     /// - `! headline` and `= text` for the conclusion. A puzzle brings its own.
     fn row(&mut self, step: &LessonStep, words: &str, body: &[&str]) -> SceneData {
         let [id, title, subtitle] = columns(words).map(str::to_owned);
@@ -257,10 +256,6 @@ impl<'a> Reader<'a> {
             match line.split_at_checked(2) {
                 Some(("+ ", run)) => row.runs.push(self.run(run)),
                 Some(("@ ", beat)) => self.beat(&row.id, beat),
-                Some(("~ ", switch)) => {
-                    let [tab, label] = columns(switch).map(str::to_owned);
-                    row.switch = Some(Switch { tab, label });
-                }
                 Some(("> ", text)) => row.strike = Some(plain(text)),
                 Some(("! ", text)) => row.headline = self.line(text),
                 Some(("= ", text)) => row.after += &self.html(text),

@@ -126,7 +126,7 @@ fn the_scenes_of_earlier_releases_keep_their_addresses() {
         "alone both orders atomic",
         "clean rows reply request payment",
         "dies pause early release owner ends",
-        "lease claim key node race earlier calm four pause locks cut a version p",
+        "lease claim key node race earlier calm four pause locks cut a version p partition lives gone",
         "green test kills a b c",
         "token guards crash a c d",
     ];

@@ -54,8 +54,6 @@ pub struct SceneData {
     pub strike: Option<String>,
     /// Whether this is a side trip, which does not count for finishing the step.
     pub is_extra: bool,
-    /// Set if the scene shares its tab with others.
-    pub switch: Option<Switch>,
     pub prediction: Option<Question>,
     /// The question at which the scene stops.
     pub key: Option<Question>,
@@ -69,14 +67,6 @@ pub struct SceneData {
     pub picture: Picture,
     pub profile: Option<Profile>,
     pub activity: Option<Activity>,
-}
-
-/// A scene's position in a switch between the scenes of one tab.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Switch {
-    /// The id of the tab's first scene.
-    pub tab: String,
-    pub label: String,
 }
 
 /// Introduces a strategy. Each field is HTML.
@@ -286,12 +276,7 @@ impl SceneData {
 
     /// Whether the learner decides what happens on the stage.
     pub fn is_hands_on(&self) -> bool {
-        self.puzzle().is_some() || self.strike.is_some() || self.picture == Picture::Test
-    }
-
-    /// The id of the first scene on this scene's tab.
-    pub fn tab(&self) -> &str {
-        self.switch.as_ref().map_or(&self.id, |switch| &switch.tab)
+        self.puzzle().is_some() || self.strike.is_some() || matches!(self.picture, Picture::Test | Picture::Switches)
     }
 }
 

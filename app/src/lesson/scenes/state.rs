@@ -87,6 +87,13 @@ impl SceneState {
         })
     }
 
+    /// Whether the learner watches a result that only an earlier release could have played.
+    pub(crate) fn shows_retired_run(self) -> bool {
+        let learned = self.learned.read();
+        let stored = learned.run.as_ref().and_then(|run| learned.result_of(&run.id));
+        stored.is_some_and(|(script, _)| self.scene(|scene| scene.runs.iter().all(|run| run.script != *script)))
+    }
+
     pub(crate) fn phase(self) -> Phase {
         let Some(status) = self.status() else {
             return self.scene(|scene| match scene.activity {

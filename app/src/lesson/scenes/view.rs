@@ -14,6 +14,7 @@ mod puzzle;
 mod questions;
 mod result;
 pub(crate) mod step_bar;
+mod switches;
 mod tabs;
 mod test_code;
 mod test_form;

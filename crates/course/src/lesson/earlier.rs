@@ -18,7 +18,8 @@ pub const STEPPED_SCENES: &[SteppedScene] = &[
     SteppedScene { id: "version", script: "claim-by-hand", puzzle: "same-version" },
 ];
 
-const QUESTIONS: [&str; 9] = ["1/k1", "3/p2", "3/p3", "3/p4", "3/k1", "5/k2", "7/p1", "7/k1", "8/case-4"];
+const QUESTIONS: [&str; 11] =
+    ["1/k1", "3/p2", "3/p3", "3/p4", "3/k1", "4/p5", "5/k2", "6/p8", "7/p1", "7/k1", "8/case-4"];
 
 /// Whether only earlier releases asked this question. Its answer is kept, but no page shows it.
 pub fn is_retired_question(question: &str) -> bool {
@@ -27,7 +28,7 @@ pub fn is_retired_question(question: &str) -> bool {
 
 /// Whether a task needed this mark only in earlier releases.
 pub fn is_retired_mark(mark: &str) -> bool {
-    ["2/d/both", "5/d/dies"].contains(&mark)
+    ["2/d/both", "5/d/dies", "6/f/earlier", "6/i/partition"].contains(&mark)
 }
 
 /// The mark that was stored for the same scene, when it belonged to another task.
@@ -36,5 +37,34 @@ pub fn former_mark(mark: &str) -> Option<&'static str> {
         "2/d/next" => Some("2/a/handler-m3"),
         "8/f/token" => Some("8/e/token"),
         _ => None,
+    }
+}
+
+/// Runs that no scene plays any more, each with the run that took its place. Their results can still be watched.
+const RETIRED_RUNS: [(&str, &str); 8] = [
+    ("round-trip", "restart"),
+    ("round-trip@pg-lease", "restart@pg-lease"),
+    ("partition", "night-cut"),
+    ("partition@pg-row-lock/no-bound", "night-cut@pg-row-lock/no-bound"),
+    ("partition-pays", "night-cut"),
+    ("partition-pays@pg-row-lock/no-bound", "night-cut@pg-row-lock/no-bound"),
+    ("partition-dies", "night-cut-dead"),
+    ("partition-dies@pg-row-lock/no-bound", "night-cut-dead@pg-row-lock/no-bound"),
+];
+
+/// The run that took the place of a retired one. Any other name stays as it is.
+pub fn run_today(script: &str) -> &str {
+    RETIRED_RUNS.iter().find(|(retired, _)| *retired == script).map_or(script, |(_, today)| today)
+}
+
+pub fn is_retired_run(script: &str) -> bool {
+    run_today(script) != script
+}
+
+/// The scene that an address of any release leads to.
+pub fn scene_today(step: u8, scene: &str) -> &str {
+    match (step, scene) {
+        (6, "lives" | "gone") => "partition",
+        _ => scene,
     }
 }

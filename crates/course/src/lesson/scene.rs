@@ -1,5 +1,6 @@
 //! A scene is a situation that the learner predicts, watches and explains. It is one tab of its step's page. If it has
-//! several runs, they run together. A `:::scene` block in the step's `text.md` defines the texts and runs.
+//! several runs, they run together, unless the learner picks one with switches.
+//! A `:::scene` block in the step's `text.md` defines the texts and runs.
 
 use domain::outcome::TickOutcome;
 use film::{Film, Frame, Part, Picture, RunResult};
@@ -16,18 +17,26 @@ pub struct Scene {
     pub result: fn(&Film, &Record) -> RunResult,
     /// The marks that the scene's runs prove, each as `task/subgoal`.
     pub proves: &'static [&'static str],
+    /// If the learner chooses the run: for each mark, how a run must end to prove it.
+    pub goals: &'static [Ending],
     pub picture: Picture,
 }
 
 impl Scene {
     /// Creates a scripted scene that plays without stopping and reports how often each tick was paid.
     pub const fn new(id: &'static str, proves: &'static [&'static str]) -> Scene {
-        Scene { id, stop: None, result: payments, proves, picture: Picture::Stages }
+        Scene { id, stop: None, result: payments, proves, goals: &[], picture: Picture::Stages }
     }
 
     /// The task and the subgoal of each mark that the scene proves.
     pub fn marks(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
         self.proves.iter().filter_map(|mark| mark.split_once('/'))
+    }
+
+    /// The marks that this run proves.
+    pub fn marks_of(&self, film: &Film, record: &Record) -> Vec<(&'static str, &'static str)> {
+        let is_proved = |index: usize| self.goals.get(index).is_none_or(|goal| goal.holds(film, record));
+        self.marks().enumerate().filter(|(index, _)| is_proved(*index)).map(|(_, mark)| mark).collect()
     }
 
     /// Stops at the first frame of the scene's first run for which `at` is true.

@@ -2,11 +2,12 @@
 //! with the file's set-up, and then executing the file's steps.
 //!
 //! A script name may override the strategy and the guard of the file: `pause-at-effect@redlock+unique-slot`. A name with
-//! `@` but no `+` runs without a guard. A `cut` applies only to the stores that the strategy uses.
+//! `@` but no `+` runs without a guard. A cut or a restart applies only to the stores that the strategy uses.
 
-use domain::action::Action;
+use domain::action::{Action, NodeAction};
 use domain::catalog::Schedule;
 use domain::guard::Guard;
+use domain::ids::Endpoint;
 use domain::incident::Incident;
 use domain::setup::StrategyName;
 use scenario::Scenario;
@@ -44,6 +45,11 @@ pub fn find(name: &str) -> Option<Scenario> {
     }
     domain::strategy::find(&scenario.setup.strategy).ok()?;
     let stores = scenario.setup.info(&scenario.setup.strategy)?.uses;
+    scenario.steps.retain(|step| match &step.action {
+        Action::Postgres(_) => stores.contains(&Endpoint::Postgres),
+        Action::Node(NodeAction::Kill(node) | NodeAction::Start(node)) => stores.contains(node),
+        _ => true,
+    });
     for step in &mut scenario.steps {
         if let Action::Cut(links) = &mut step.action {
             links.endpoint.retain(|store| stores.contains(store));

@@ -56,7 +56,7 @@ async fn walk(device: InputDevice, steps: &[u8], (width, height): (u32, u32)) {
         for (index, scene) in scenes.filter(|scene| !scene.is_extra || device == InputDevice::Keyboard).enumerate() {
             if scene.is_extra {
                 learner.to_scene(&scene.id).await;
-            } else if index > 0 && !scenes::is_continuation(scene) {
+            } else if index > 0 {
                 learner.press_by(&format!(":is(.dock, .puzzle) .btn-main[name=scene][value={}]", scene.id)).await;
                 learner.until(&scene.id, &format!("return location.search === '?scene={}'", scene.id)).await;
             }

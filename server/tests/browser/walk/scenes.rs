@@ -12,19 +12,15 @@ const PAUSE: &str = "const button = document.querySelector('.dock .pause');
     if (button?.textContent.includes('Pause') && scrubber.max > 1) button.click();
     return button?.textContent.includes('Play')";
 
-/// Whether the scene before has a button that starts this one.
-pub fn is_continuation(scene: &SceneData) -> bool {
-    scene.tab() != scene.id && scene.prediction.is_none()
-}
-
 pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
     let name = |moment: &str| format!("{step}-{}-{moment}", scene.id);
     // Accessibility checks are slow, so run them only for scenes that show something that no other scene has.
     let with_axe = scene.key.is_some() || scene.picture != Picture::Stages || ["renew", "race"].contains(&&*scene.id);
-    if !is_continuation(scene) {
-        learner.at_moment("predict").await;
-        learner.sees(".dock > .lede").await;
-        learner.inspect(&name("predict"), with_axe).await;
+    learner.at_moment("predict").await;
+    learner.sees(".dock .lede").await;
+    learner.inspect(&name("predict"), with_axe).await;
+    if scene.picture == Picture::Switches {
+        return partition(learner).await;
     }
     match &scene.prediction {
         Some(question) => learner.submit("choice", &question.choices[0].value).await,
@@ -74,4 +70,21 @@ async fn own_test(learner: &Learner, name: &impl Fn(&str) -> String) {
     learner.submit("test", "run").await;
     // The marker has left the first statement.
     learner.sees(".test-code .here:nth-child(n + 3)").await;
+}
+
+async fn partition(learner: &Learner) {
+    for (switches, script, outcome) in [
+        (&["Cut A off"][..], "night-cut", "Paid twice"),
+        (&["Row lock", "Crash A"], "night-cut-dead@pg-row-lock/no-bound", "Never paid"),
+    ] {
+        learner.sees(".nights:not(:has(a.btn-main))").await;
+        for switch in switches {
+            learner.press(switch).await;
+        }
+        learner.submit("open", script).await;
+        learner.at_moment("watch").await;
+        learner.skip_to("keep").await;
+        learner.reads(".nights td[aria-current]", outcome).await;
+        learner.inspect(&format!("6-partition-{outcome}"), true).await;
+    }
 }

@@ -2,6 +2,7 @@
 //! lab finds only Postgres and Redis, as after a plain `scripts/run`.
 
 pub mod frames;
+mod partition;
 
 use app::lesson::pages::Lesson;
 use app::lesson::scenes::data::{LearnerState, SceneData};
@@ -28,9 +29,13 @@ fn learned(learner: &Learner, step: u8) -> LearnerState {
 
 /// Plays a scene to its end, and keeps its result.
 fn play(learner: &Learner, step: u8, scene: &SceneData) -> LearnerState {
+    play_run(learner, step, scene, &scene.runs[0].script)
+}
+
+fn play_run(learner: &Learner, step: u8, scene: &SceneData, script: &str) -> LearnerState {
     let mut failures = Vec::new();
     while failures.len() < TRIES {
-        press(learner, step, &[("open", &scene.runs[0].script)]);
+        press(learner, step, &[("open", script)]);
         let mut has_stopped = false;
         let ended = until_some(&scene.id, || {
             let LearnerState { run, show, .. } = learned(learner, step);
@@ -100,6 +105,10 @@ pub(super) fn play_step(lab: &Served, step: u8, is_extra: bool) {
             super::puzzles::solve_move_by_move(&learner, id);
         }
         if scene.activity.is_some() {
+            continue;
+        }
+        if scene.picture == Picture::Switches {
+            partition::fill_the_table(&learner, scene);
             continue;
         }
         if scene.picture == Picture::Test {

@@ -6,7 +6,7 @@ use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 
 use super::controls::{MAIN, QUIET, actions, body, button, heading, intro, reveal, submit};
-use super::{activity, questions, result, scene_state, test_form};
+use super::{activity, questions, result, scene_state, switches, test_form};
 use crate::lesson::scenes::state::{Phase, SceneState};
 use crate::theatre::controls::is_shortcut;
 use crate::theatre::player::Pace;
@@ -61,6 +61,9 @@ fn draw_attention(dock: web_sys::HtmlElement, phase: Phase, is_page_new: bool) {
 }
 
 fn content(state: SceneState, phase: Phase) -> AnyView {
+    if state.scene(|scene| scene.picture == Picture::Switches) && phase != Phase::Retry && !state.shows_retired_run() {
+        return switches::dock(state, phase);
+    }
     let has_intro = matches!(phase, Phase::Predict | Phase::Watch | Phase::Activity);
     let content = match phase {
         Phase::Predict if state.scene(|scene| scene.picture == Picture::Test) => test_form::dock(),
@@ -88,17 +91,21 @@ fn press_option(event: &web_sys::KeyboardEvent) {
 }
 
 fn watch(state: SceneState) -> AnyView {
-    let player = state.player;
-    let notice = memo(move || state.status().filter(|status| !status.has_begun())?.notice());
     let question = state.scene(|scene| scene.prediction.as_ref().map(|question| question.html.clone()));
     let single = state.single_run().map(|run| run.label);
     let label = if single.is_some() { "One run by itself".to_owned() } else { questions::with_guess(state, "Watch") };
     let back = single.is_some().then(|| submit(QUIET, "scene", &state.learned.read().scene, "Back to all runs"));
-    let fault = state.scene(|scene| Some(scene.switch.clone()?.label));
-    let title = single.or(question).or(fault).unwrap_or_else(|| match player.show.read_untracked().reels.len() {
+    let title = single.or(question).unwrap_or_else(|| match state.player.show.read_untracked().reels.len() {
         ..=1 => "Follow the marker in the code, and the messages on the wires.".to_owned(),
         _ => "The runs move together, so you can compare them at each change.".to_owned(),
     });
+    (heading(&label, &title), playing(state, back)).into_any()
+}
+
+/// The buttons for a run that is playing.
+pub(super) fn playing(state: SceneState, back: Option<AnyView>) -> AnyView {
+    let player = state.player;
+    let notice = memo(move || state.status().filter(|status| !status.has_begun())?.notice());
     let pause = move || if player.pace.get() == Pace::Paused { "Play on" } else { "Pause" };
     let content = view! {
         <p class="dock-text" role="status">{reactive(move || notice.get())}</p>
@@ -111,7 +118,7 @@ fn watch(state: SceneState) -> AnyView {
         </div>
         {manual_progress(state)}
     };
-    (heading(&label, &title), body(content)).into_any()
+    body(content)
 }
 
 /// Fallback buttons that fetch new frames and save the result. Both normally happen automatically, so the buttons

@@ -7,7 +7,7 @@ use super::{costs, editor, orders, places, test_code, test_form};
 use crate::lesson::scenes::data::{Activity, RunData};
 use crate::lesson::scenes::state::{Phase, SceneState};
 use crate::theatre::controls::Controls;
-use crate::theatre::marks::verdict;
+use crate::theatre::marks::{classes, verdict};
 use crate::theatre::screening::RunStatus;
 use crate::theatre::stage::Stage;
 use crate::ui::{memo, reactive, rebuilt};
@@ -45,7 +45,14 @@ fn theatre(state: SceneState, reels: usize) -> AnyView {
                 let look = Signal::derive(move || look.get().filter(|_| reel == 0 || is_strike));
                 view! { <section class="lane">{lane_header(state, reel, run)}<Stage player reel look /></section> }
             });
-            view! { <div class=format!("lanes of-{reels}")>{test}{lanes.collect_view()}</div> }.into_any()
+            let has_long_wires = state.scene(|scene| scene.picture == Picture::Wires);
+            let is_same_code =
+                player.show.read_untracked().reels.windows(2).all(|two| two[0].scenery.lines == two[1].scenery.lines);
+            let class = classes(
+                &format!("lanes of-{reels}"),
+                [("long-wires", has_long_wires), ("no-code", has_long_wires || is_same_code)],
+            );
+            view! { <div class=class>{test}{lanes.collect_view()}</div> }.into_any()
         }
     };
     let is_complete = Signal::derive(move || state.status().is_none_or(|status| status.poll_ms().is_none()));

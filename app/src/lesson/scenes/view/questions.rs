@@ -4,7 +4,6 @@ use leptos::html;
 use leptos::prelude::*;
 
 use super::controls::{MAIN, QUIET, actions, body, heading, hint, reveal, submit};
-use super::result;
 use crate::lesson::scenes::data::{Choice, Question, SceneData};
 use crate::lesson::scenes::state::SceneState;
 use crate::ui::{memo, reactive};
@@ -15,7 +14,7 @@ pub(super) fn predict(state: SceneState) -> AnyView {
     let script = scene.runs.first().map(|run| run.script.clone()).unwrap_or_default();
     let earlier = scene.runs.iter().filter(|run| learned.results.contains_key(&run.script));
     let earlier = earlier.map(|run| submit(QUIET, "watch", &run.script, &format!("Your earlier run: {}", run.label)));
-    let buttons = |start| actions(state, [start].into_iter().chain(earlier).chain(result::switch(state)).collect());
+    let buttons = |start| actions(state, [start].into_iter().chain(earlier).collect());
     let is_open = |question: &Question| !learned.answers.contains_key(&question.id) && !learned.has_result(&scene);
     let Some(Question { id, html, choices, .. }) = scene.prediction.clone().filter(is_open) else {
         let content = buttons(submit(MAIN, "open", &script, "Run it"));

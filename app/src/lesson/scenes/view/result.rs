@@ -30,8 +30,8 @@ pub(super) fn keep(state: SceneState) -> AnyView {
         return (heading("One run by itself", &shown.label), body((text(&shown.after), actions(state, buttons))))
             .into_any();
     }
-    if scene.puzzle().is_some() {
-        let buttons = vec![submit(MAIN, "scene", &scene.id, "To the puzzle"), again];
+    if scene.puzzle().is_some() || state.shows_retired_run() {
+        let buttons = vec![submit(MAIN, "scene", &scene.id, "Back to the scene"), again];
         return (heading("Your earlier run", &scene.title), body(actions(state, buttons))).into_any();
     }
     let is_test = scene.picture == Picture::Test;
@@ -46,7 +46,6 @@ pub(super) fn keep(state: SceneState) -> AnyView {
         true => buttons.extend([submit("btn", "save", "test", "Save as file"), change(QUIET)]),
         false => buttons.push(submit(QUIET, "open", &run.script, "Run again")),
     }
-    buttons.extend(switch(state));
     let head = view! {
         <div class="dock-side">
             {heading(&questions::with_guess(state, "What happened"), &scene.headline)}
@@ -86,33 +85,6 @@ fn profile(state: SceneState) -> Option<AnyView> {
     Some(view.into_any())
 }
 
-/// The switch between the scenes that share the selected scene's tab.
-pub(super) fn switch(state: SceneState) -> Option<AnyView> {
-    if !continuations(state).is_empty() {
-        return None;
-    }
-    let (selected, tab) = state.scene(|scene| Some((scene.id.clone(), scene.switch.clone()?.tab)))?;
-    let option = |scene: &SceneData| {
-        let label = scene.switch.clone().filter(|switch| switch.tab == tab)?.label;
-        let is_pressed = (scene.id == selected).to_string();
-        Some(view! { <button name="scene" value=scene.id.clone() aria-pressed=is_pressed>{label}</button> })
-    };
-    let options: Vec<_> = state.page(|page| page.scenes.iter().filter_map(option).collect());
-    Some(view! { <span class="seg switch" role="group" aria-label="Fault">{options}</span> }.into_any())
-}
-
-/// A button for each unseen scene that continues the selected one: it has the same tab, and no guess of its own.
-fn continuations(state: SceneState) -> Vec<AnyView> {
-    let learned = state.learned.read();
-    let tab = state.scene(|scene| scene.tab().to_owned());
-    let start = |scene: &SceneData| {
-        let switch = scene.switch.as_ref().filter(|switch| switch.tab == tab && scene.prediction.is_none())?;
-        let run = scene.runs.first().filter(|_| scene.id != learned.scene && !learned.is_complete(scene))?;
-        Some(submit(MAIN, "open", &run.script, &format!("What if {}?", switch.label)))
-    };
-    state.page(|page| page.scenes.iter().filter_map(start).collect())
-}
-
 fn next(state: SceneState) -> Vec<AnyView> {
     let mut buttons = onward(state);
     buttons.extend(next_scene(state).is_none().then(|| explanation::opener(QUIET, "Explanation")));
@@ -125,10 +97,6 @@ pub(super) fn onward(state: SceneState) -> Vec<AnyView> {
     if let Some(next) = shortcut.filter(|shortcut| shortcut.from == state.learned.read().scene) {
         return vec![view! { <a class=MAIN href=next.path>{format!("Next: {}", next.title)}</a> }.into_any()];
     }
-    let continuations = continuations(state);
-    if !continuations.is_empty() {
-        return continuations;
-    }
     let exercise = state.page(|page| page.exercises.first().cloned()).filter(|_| next_scene(state).is_none());
     let exercise = exercise.map(|ExerciseLink { path, title, minutes }| {
         view! { <a class="btn" href=path title=title>{format!("Homework, {minutes} min")}</a> }.into_any()
@@ -139,9 +107,7 @@ pub(super) fn onward(state: SceneState) -> Vec<AnyView> {
 /// Leads to the next open scene, or else to the next step or the finale.
 fn next_button(state: SceneState) -> AnyView {
     if let Some(open) = next_scene(state) {
-        let is_same_tab = state.scene(|scene| scene.tab() == open.tab());
-        let title = open.switch.filter(|_| is_same_tab).map_or(open.title, |switch| switch.label);
-        return submit(MAIN, "scene", &open.id, &format!("Next: {title}"));
+        return submit(MAIN, "scene", &open.id, &format!("Next: {}", open.title));
     }
     let number = state.page(|page| page.step);
     let step = state.learned.read().steps.iter().find(|step| step.number > number).cloned();

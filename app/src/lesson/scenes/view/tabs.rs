@@ -17,8 +17,7 @@ const MENU: &str = "extras";
 pub(super) fn Tabs() -> impl IntoView {
     let state = scene_state();
     let scenes = state.page(|page| page.scenes.clone());
-    let (extras, required): (Vec<_>, Vec<_>) =
-        scenes.into_iter().filter(|scene| scene.tab() == scene.id).partition(|scene| scene.is_extra);
+    let (extras, required): (Vec<_>, Vec<_>) = scenes.into_iter().partition(|scene| scene.is_extra);
     let ids: Vec<String> = extras.iter().map(|scene| scene.id.clone()).collect();
     let is_in_extra = memo(move || ids.contains(&state.learned.read().scene));
     let selected = memo(move || state.learned.read().scene.clone());
@@ -77,11 +76,11 @@ fn close_menu() {
 fn tab(state: SceneState, scene: SceneData) -> AnyView {
     let (id, title) = (scene.id.clone(), scene.title.clone());
     let scene = StoredValue::new(scene);
-    let is_current = memo(move || scene.with_value(|first| state.scene(|selected| selected.tab() == first.id)));
+    let is_current = memo(move || scene.with_value(|scene| state.learned.read().scene == scene.id));
     let status = memo(move || {
         let learned = state.learned.read();
         let phase = is_current.get().then(|| state.phase());
-        scene.with_value(|scene| state.page(|page| status(scene, &page.scenes, &learned, phase)))
+        scene.with_value(|scene| status(scene, &learned, phase))
     });
     let status = move || {
         let (icon, text) = status.get();
@@ -97,14 +96,8 @@ fn tab(state: SceneState, scene: SceneData) -> AnyView {
 }
 
 /// The icon and the text below a tab's title. `phase` is given for the selected tab.
-fn status(
-    scene: &SceneData,
-    all: &[SceneData],
-    learned: &LearnerState,
-    phase: Option<Phase>,
-) -> (Option<&'static str>, String) {
-    let mut on_tab = all.iter().filter(|other| other.tab() == scene.id && other.is_extra == scene.is_extra);
-    let is_complete = on_tab.all(|other| learned.is_complete(other));
+fn status(scene: &SceneData, learned: &LearnerState, phase: Option<Phase>) -> (Option<&'static str>, String) {
+    let is_complete = learned.is_complete(scene);
     let result = scene.runs.first().and_then(|run| learned.results.get(&run.script)).map(|stored| &stored.result);
     let only_result = result.filter(|_| scene.runs.len() == 1 && !scene.is_hands_on());
     let icon = match only_result {

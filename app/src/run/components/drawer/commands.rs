@@ -14,7 +14,7 @@ use crate::ui::{client, highlight, memo, reactive, rebuilt};
 /// A page of a long run reaches this many events beyond the playhead.
 const LOOK_AHEAD: u64 = 60;
 /// A row shows this many characters of its command.
-const PREVIEW_CHARS: usize = 60;
+const PREVIEW_CHARS: usize = 70;
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 enum Row {

@@ -1,6 +1,6 @@
 //! Step 4 shows the rows and keys that a replica writes for one slot, and what a replica can conclude from a timeout.
 
-use film::{Change, Frame, Part, Verb};
+use film::{Change, Frame, Part, Picture, Verb};
 
 use super::{DONE_ONLY, LessonStep, Scene, Task};
 
@@ -9,7 +9,7 @@ pub(super) const STEP: LessonStep = LessonStep {
     text: include_str!("text.md"),
     scripts: &[
         ("clean-slot", include_str!("clean-slot.toml")),
-        ("round-trip", include_str!("clean-slot.toml")),
+        ("restart", include_str!("restart.toml")),
         ("lost-reply", include_str!("lost-reply.toml")),
         ("late-request", include_str!("late-request.toml")),
         ("lost-answer", include_str!("lost-answer.toml")),
@@ -21,13 +21,17 @@ pub(super) const STEP: LessonStep = LessonStep {
 };
 
 const SCENES: &[Scene] = &[
-    Scene::new("stores", &["f/stores"]),
+    Scene { picture: Picture::Wires, ..Scene::new("stores", &["f/stores"]) }.stops(has_the_lock, Part::Store),
     Scene::new("clean", &["a/done"]),
     Scene::new("rows", &["e/rows"]),
     Scene::new("reply", &["b/done"]).stops(has_timed_out, Part::Wire),
     Scene::new("request", &["c/done"]),
     Scene::new("payment", &["d/done"]),
 ];
+
+fn has_the_lock(frame: &Frame) -> bool {
+    frame.replica("A").is_some_and(|a| a.has_grant)
+}
 
 fn has_timed_out(frame: &Frame) -> bool {
     frame.shows(Change::TimedOut(Verb::Acquire), "A")

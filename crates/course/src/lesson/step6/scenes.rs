@@ -1,22 +1,23 @@
 //! The scenes of lesson step 6. Defines where each one stops and how each run is summarized.
 
 use domain::ids::Endpoint;
-use film::{Change, Film, Frame, Part, RunResult, Verb};
+use film::{Change, Film, Frame, Part, Picture, RunResult, Verb};
 
 use crate::lesson::Record;
-use crate::lesson::scene::{self, Scene};
+use crate::lesson::scene::{self, Ending, Scene};
 
 pub(super) const SCENES: &[Scene] = &[
-    Scene { result: scene::entries, ..Scene::new("partition", &["i/partition"]) }
-        .stops(second_replica_has_skipped, Part::Wire),
-    Scene::new("lives", &["i/lives"]),
-    Scene::new("gone", &["i/gone"]),
+    Scene {
+        picture: Picture::Switches,
+        goals: &[Ending::Twice, Ending::Missed],
+        ..Scene::new("partition", &["i/lives", "i/gone"])
+    },
     Scene::new("lease", &["e/lease"]),
     Scene::new("claim", &["e/claim"]),
     Scene::new("key", &["e/key"]),
     Scene::new("node", &["b/three", "e/node"]).stops(node_is_back, Part::Node(3)),
     Scene::new("race", &["f/race"]),
-    Scene::new("earlier", &["f/earlier"]),
+    Scene::new("earlier", &[]),
     Scene::new("calm", &["g/calm"]),
     Scene::new("four", &["b/four"]),
     Scene::new("pause", &["c/holding", "c/acquiring"]),
@@ -24,10 +25,6 @@ pub(super) const SCENES: &[Scene] = &[
     Scene { result: takeover, ..Scene::new("cut", &["d/unbounded", "d/bounded"]) }
         .stops(second_replica_waits, Part::Store),
 ];
-
-fn second_replica_has_skipped(frame: &Frame) -> bool {
-    frame.replica("B").is_some_and(|b| b.state().is_final())
-}
 
 fn node_is_back(frame: &Frame) -> bool {
     frame.change == Change::StoreBack(Endpoint::Redis(3))

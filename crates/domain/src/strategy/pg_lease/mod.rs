@@ -80,7 +80,7 @@ pub const INFO: Info = Info {
     transitions: super::lease::TRANSITIONS,
     commands: COMMANDS,
     short_commands: &[
-        (CommandName::Acquire, "INSERT …\nON CONFLICT …"),
+        (CommandName::Acquire, "INSERT … WHERE …\nexpires_at <= …"),
         (CommandName::Release, "UPDATE … WHERE\n… token = $2"),
     ],
     listings: &[

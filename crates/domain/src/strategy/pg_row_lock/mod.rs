@@ -124,7 +124,10 @@ pub const INFO: Info = Info {
         ("releasing", "lock released before the sink answered", "settling"),
     ],
     commands: COMMANDS,
-    short_commands: &[(CommandName::Acquire, "SELECT …\nFOR UPDATE …")],
+    short_commands: &[
+        (CommandName::Acquire, "SELECT … FOR\nUPDATE NOWAIT"),
+        (CommandName::Acquire, "SELECT …\nFOR UPDATE"),
+    ],
     listings: &[
         (
             None,

@@ -1,0 +1,149 @@
+//! The dock of the partition: the learner picks a lock and two faults, and their runs fill a table. The scene lists its
+//! runs in the order of that table, row by row.
+
+use domain::outcome::TickOutcome;
+use leptos::prelude::*;
+
+use super::controls::{MAIN, actions, heading, intro};
+use super::{dock, result};
+use crate::lesson::scenes::data::RunData;
+use crate::lesson::scenes::state::{Phase, SceneState};
+use crate::ui::icons::Icon;
+use crate::ui::outcome::Chip;
+
+const LOCKS: usize = 2;
+const GOALS: [(TickOutcome, &str); 2] =
+    [(TickOutcome::Twice, "Get it paid twice"), (TickOutcome::Never, "Leave it unpaid")];
+const ROWS: [(Faults, &str); 4] = [
+    (Faults { is_cut: false, is_dead: false }, "healthy"),
+    (Faults { is_cut: false, is_dead: true }, "dead"),
+    (Faults { is_cut: true, is_dead: false }, "cut off"),
+    (Faults { is_cut: true, is_dead: true }, "cut off, and dead"),
+];
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Faults {
+    is_cut: bool,
+    is_dead: bool,
+}
+
+pub(super) fn dock(state: SceneState, phase: Phase) -> AnyView {
+    let shown = state.single_run();
+    let index = state.scene(|scene| scene.runs.iter().position(|run| Some(run) == shown.as_ref()));
+    let is_complete = state.scene(|scene| state.learned.read().is_complete(scene));
+    let story = match shown.filter(|_| phase == Phase::Keep) {
+        Some(run) => ending(state, run, is_complete),
+        None => intro(state),
+    };
+    let buttons = match phase {
+        Phase::Watch => dock::playing(state, None),
+        _ => form(state, index.unwrap_or(0), is_complete),
+    };
+    let onward = (is_complete && phase != Phase::Watch).then(|| actions(state, result::onward(state)));
+    view! {
+        <div class="nights">
+            {story}
+            <div class="nights-play">{(!is_complete).then(|| goals(state))}{onward}{buttons}</div>
+            {table(state, index)}
+        </div>
+    }
+    .into_any()
+}
+
+/// Says why the run ended as it did, and adds the scene's conclusion once both goals are reached.
+fn ending(state: SceneState, run: RunData, is_complete: bool) -> AnyView {
+    let (head, conclusion) = match is_complete {
+        true => state.scene(|scene| (heading("", &scene.headline), scene.after.clone())),
+        false => (heading("What happened", &run.label), String::new()),
+    };
+    view! { <div>{head}<div id="lede" class="lede" inner_html=format!("<p>{}</p>{conclusion}", run.after)></div></div> }
+        .into_any()
+}
+
+fn outcome(state: SceneState, run: &RunData) -> Option<TickOutcome> {
+    Some(state.learned.read().results.get(&run.script)?.result.outcome.as_ref()?.outcome)
+}
+
+fn goals(state: SceneState) -> AnyView {
+    let goal = |(wanted, title): (TickOutcome, &'static str)| {
+        let is_reached = state.scene(|scene| scene.runs.iter().any(|run| outcome(state, run) == Some(wanted)));
+        let (icon, label) = if is_reached { ("check", "Reached: ") } else { ("flag", "Your goal: ") };
+        view! { <li class:reached=is_reached><Icon name=icon /><span class="sr">{label}</span>{title}</li> }
+    };
+    view! { <ul class="nights-goals">{GOALS.map(goal)}</ul> }.into_any()
+}
+
+/// The switches begin as in the run with this index.
+fn form(state: SceneState, index: usize, is_complete: bool) -> AnyView {
+    let lock = RwSignal::new(index % LOCKS);
+    let (faults, _) = ROWS[index / LOCKS];
+    let is_cut = RwSignal::new(faults.is_cut);
+    let is_dead = RwSignal::new(faults.is_dead);
+    let script = move || {
+        let chosen = Faults { is_cut: is_cut.get(), is_dead: is_dead.get() };
+        let row = ROWS.iter().position(|(faults, _)| *faults == chosen)?;
+        state.scene(|scene| Some(scene.runs.get(row * LOCKS + lock.get())?.script.clone()))
+    };
+    let locks = lock_names(state).into_iter().enumerate().map(|(column, name)| {
+        let is_pressed = move || (lock.get() == column).to_string();
+        view! { <button type="button" aria-pressed=is_pressed on:click=move |_| lock.set(column)>{name}</button> }
+    });
+    view! {
+        <form class="acts with-scripts" method="post" action=state.address()>
+            <span class="seg" role="group" aria-label="Lock">{locks.collect_view()}</span>
+            {switch("Cut A off", is_cut)}
+            {switch("Crash A", is_dead)}
+            <button class=if is_complete { "btn" } else { MAIN } name="open" value=script><Icon name="play" />"Run the night"</button>
+        </form>
+    }
+    .into_any()
+}
+
+fn switch(label: &'static str, is_on: RwSignal<bool>) -> AnyView {
+    view! {
+        <button type="button" class="btn" role="switch" aria-checked=move || is_on.get().to_string() on:click=move |_| is_on.set(!is_on.get())>
+            <i class="lab-toggle"></i>{label}
+        </button>
+    }
+    .into_any()
+}
+
+fn lock_names(state: SceneState) -> Vec<String> {
+    state.scene(|scene| scene.runs.iter().take(LOCKS).map(|run| run.label.clone()).collect())
+}
+
+fn table(state: SceneState, shown: Option<usize>) -> AnyView {
+    let heads = lock_names(state).into_iter().map(|name| view! { <th scope="col">{name}</th> });
+    let rows = ROWS.into_iter().enumerate().map(|(row, (_, name))| {
+        let cells = (row * LOCKS..(row + 1) * LOCKS).map(|index| {
+            let content = state.scene(|scene| scene.runs.get(index).map(|run| cell(state, run)));
+            view! { <td aria-current=(shown == Some(index)).then_some("true")>{content}</td> }
+        });
+        view! { <tr><th scope="row">{name}</th>{cells.collect_view()}</tr> }.into_any()
+    });
+    view! {
+        <form method="post" action=state.address()>
+            <table aria-label="Your runs">
+                <thead><tr><th scope="col">"A is"</th>{heads.collect_view()}</tr></thead>
+                <tbody>{rows.collect_view()}</tbody>
+            </table>
+        </form>
+    }
+    .into_any()
+}
+
+/// Without scripts the switches cannot work, so an empty cell starts its run.
+fn cell(state: SceneState, run: &RunData) -> AnyView {
+    let script = run.script.clone();
+    match outcome(state, run) {
+        Some(outcome) => {
+            view! { <button name="watch" value=script title="Watch again">{Chip::Tick(outcome).view()}</button> }
+                .into_any()
+        }
+        None => view! {
+            <span class="muted with-scripts">"not run yet"</span>
+            <button class="link without-scripts" name="open" value=script>"Run it"</button>
+        }
+        .into_any(),
+    }
+}

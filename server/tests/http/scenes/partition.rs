@@ -1,0 +1,37 @@
+//! The eight runs of the partition.
+
+use app::lesson::pages::Lesson;
+use app::lesson::scenes::data::SceneData;
+use domain::outcome::TickOutcome::{self, Late, Never, Once, Twice};
+use film::Moment::{self, Crashed, CutOff, Expired, Renews, RetriesInVain, Runs, Settled, Unheard};
+
+use super::{frames, play_run};
+use crate::common::learner::Learner;
+
+/// Each run's outcome, and what the learner sees between B's first try and the end.
+const TABLE: [(TickOutcome, &[Moment]); 8] = [
+    (Once, &[Renews, RetriesInVain, Settled]),
+    (Once, &[RetriesInVain, Settled]),
+    (Late, &[Renews, Crashed, Expired, Runs, Settled]),
+    (Late, &[Crashed, Runs, Settled]),
+    (Twice, &[Renews, CutOff, Unheard, Expired, Runs, Settled, Settled]),
+    (Once, &[CutOff, RetriesInVain, Settled]),
+    (Late, &[Renews, CutOff, Crashed, Expired, Runs, Settled]),
+    (Never, &[CutOff, Crashed, RetriesInVain]),
+];
+
+pub(super) fn fill_the_table(learner: &Learner, scene: &SceneData) {
+    let beats = &Lesson::step(6).unwrap().beats[&scene.id];
+    for (run, (outcome, moments)) in scene.runs.iter().zip(TABLE) {
+        let script = &run.script;
+        let learned = play_run(learner, 6, scene, script);
+        let stored = &learned.results[script];
+        assert_eq!(stored.result.outcome.as_ref().unwrap().outcome, outcome, "{script}");
+        let seen: Vec<Moment> = learned.show.cuts.iter().map(|cut| beats[cut.beat].moment).collect();
+        assert_eq!(&seen[3..seen.len() - 1], moments, "{script}");
+        let question = &learned.show.frame(0, 1).unwrap().messages[0].command;
+        assert_eq!(question.contains("NOWAIT"), script.contains("row-lock"), "{question}");
+        assert_eq!(learned.is_complete(scene), outcome == Never, "only the last run reaches the second goal");
+        frames::compare(learner, &stored.run, &learned.show.reels[0], script);
+    }
+}
