@@ -17,7 +17,7 @@ pub enum Command {
     Open,
     StartAgain,
     ShowMe,
-    /// Plays what the learner should see before going on.
+    /// Sets the second goal, or plays the winning moves against the remedy.
     Sequel,
     Undo,
     Move(Click),
@@ -91,6 +91,8 @@ pub enum Stand {
 pub enum Round {
     #[default]
     Own,
+    /// The learner's own moves, towards the puzzle's second goal.
+    Second,
     Shown,
     /// The winning moves are played against another check at the bank.
     Remedy,

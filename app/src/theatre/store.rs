@@ -174,6 +174,8 @@ fn fields(scenery: &Scenery, frame: &Frame) -> AnyView {
         _ => vec![("holder", owner(holder))],
     };
     if scenery.is_fenced() {
+        // The stage calls only one thing a token at a time.
+        fields.retain(|(name, _)| *name != "token");
         fields.push(("fencing token", or_else("–", store.fencing_token.map(|token| token.to_string()))));
     }
     fields

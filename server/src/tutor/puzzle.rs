@@ -87,7 +87,7 @@ fn game_key(puzzle: &str) -> String {
 impl Turn<'_> {
     async fn take(&mut self, command: Command, known: &Known) -> Result<PuzzleState, TutorError> {
         match command {
-            Command::StartAgain => self.game.begin(Round::Own, Vec::new()),
+            Command::StartAgain => self.game.begin_again(self.puzzle),
             Command::ShowMe => self.game.begin_solution(self.puzzle)?,
             Command::Sequel => self.game.begin_sequel(self.puzzle)?,
             Command::Look | Command::Open | Command::Undo | Command::Move(_) => {}
@@ -187,7 +187,7 @@ impl Turn<'_> {
             self.prove(&record).await?;
         }
         self.game.note(&standing);
-        let (stand, text) = match standing {
+        let (stand, text) = match self.game.against_goal(self.puzzle, standing) {
             Standing::Open => (Stand::Open, self.game.moves.is_empty().then(|| self.puzzle.situation.to_owned())),
             Standing::Solved { text, .. } => (Stand::Solved, Some(text)),
             Standing::OtherHarm(text) => (Stand::OtherHarm, Some(text)),

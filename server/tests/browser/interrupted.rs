@@ -45,8 +45,8 @@ async fn learner_continues_after_interruptions_and_is_isolated() {
     lab.start_again();
     one.sees(".puzzle:not(:has([role=alert]))").await;
     one.reads(".scene-tab[value=alone]", "Solved").await;
-    one.make_moves("B", &["look", "acquire", "run"]).await;
-    one.make_moves("A", &["acquire", "run"]).await;
+    one.make_moves("B", &["look", "acquire"]).await;
+    one.make_moves("A", &["acquire"]).await;
     one.sees(".pz-goal.won").await;
 
     // While the server was down, the browser logged failed connections to the console. No other error is allowed.

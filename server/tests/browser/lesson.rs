@@ -30,6 +30,9 @@ async fn terms_and_explanation_open_in_place() {
     one.key(ESCAPE).await;
     one.sees("body:not(:has(:popover-open)) [popovertarget=term-tick]:focus").await;
 
+    one.press_by("[popovertarget=term-tick]").await;
+    one.tab_to(&crate::device::by(".dock .opt")).await;
+    one.sees("body:not(:has(:popover-open))").await;
     one.press_by(".scene-tab.more").await;
     one.press("Read the explanation").await;
     one.reads("#explanation:popover-open details:not([open]) summary", "gives away").await;

@@ -192,7 +192,9 @@ fn the_lease_pays_twice_in_three_ways() {
     assert!(!board.counts());
     let crashed = board.ends("undo kill:A lease B B B", Stand::Solved, "got no further");
     assert!(board.counts() && crashed.sequel.is_some());
-    assert_eq!(board.ends("sequel", Stand::Solved, "A’s check was true").sequel, None);
+    let second = board.ends("sequel", Stand::Open, "You decide");
+    assert!(second.moves.is_empty() && second.goal.contains("before A has paid"), "{second:?}");
+    board.ends("again A A A A B B B", Stand::OtherHarm, "timer fires late");
     board.ends("again B B lease A B A A", Stand::Solved, "B’s check was true");
     let all = board.ends("again A A A A B B B", Stand::Solved, "timer fires late");
     assert_eq!(all.ways, ["Long pause", "Crash after paying", "Late timer"].map(|title| Way::Found(title.to_owned())));

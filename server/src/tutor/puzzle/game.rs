@@ -35,7 +35,7 @@ pub(super) struct Game {
 }
 
 enum Sequel {
-    Way(&'static Way),
+    SecondGoal,
     Remedy(&'static Remedy),
 }
 
@@ -47,6 +47,12 @@ impl Game {
         self.moves = moves;
     }
 
+    /// A second goal stays until it is reached.
+    pub fn begin_again(&mut self, puzzle: &Puzzle) {
+        let is_open = self.round == Round::Second && !self.knows(&puzzle.ways[0]);
+        self.begin(if is_open { Round::Second } else { Round::Own }, Vec::new());
+    }
+
     pub fn begin_solution(&mut self, puzzle: &Puzzle) -> Result<(), TutorError> {
         let solution =
             self.next_way(puzzle).solution.ok_or_else(|| bad("An exercise shows no solution. Try its hints."))?;
@@ -56,7 +62,7 @@ impl Game {
 
     pub fn begin_sequel(&mut self, puzzle: &'static Puzzle) -> Result<(), TutorError> {
         match self.sequel(puzzle).ok_or_else(|| bad("There is nothing more to show at present. Reload the page."))? {
-            Sequel::Way(_) => self.begin_solution(puzzle)?,
+            Sequel::SecondGoal => self.begin(Round::Second, Vec::new()),
             Sequel::Remedy(_) => self.begin(Round::Remedy, self.winning.clone()),
         }
         Ok(())
@@ -97,13 +103,24 @@ impl Game {
     pub fn note(&mut self, standing: &Standing) {
         match standing {
             Standing::Solved { way, .. } => {
-                let ways = if self.round == Round::Own { &mut self.found } else { &mut self.shown };
+                let ways =
+                    if matches!(self.round, Round::Own | Round::Second) { &mut self.found } else { &mut self.shown };
                 ways.insert((*way).to_owned());
                 self.winning.clone_from(&self.moves);
                 self.winning_times.clone_from(&self.times);
             }
             Standing::Prevented(_) => self.has_seen_remedy = true,
             Standing::Open | Standing::OtherHarm(_) | Standing::DeadEnd(_) => {}
+        }
+    }
+
+    /// How the run stands with the present goal. Only the first way reaches a second goal.
+    pub fn against_goal(&self, puzzle: &Puzzle, standing: Standing) -> Standing {
+        match standing {
+            Standing::Solved { way, text } if self.round == Round::Second && way != puzzle.ways[0].id => {
+                Standing::OtherHarm(text)
+            }
+            standing => standing,
         }
     }
 
@@ -154,7 +171,7 @@ impl Game {
             has_solution: self.next_way(puzzle).solution.is_some(),
             is_done: self.is_done(),
             sequel: self.sequel(puzzle).map(|sequel| match sequel {
-                Sequel::Way(way) => format!("Continue: {}", way.title),
+                Sequel::SecondGoal => "Next goal".to_owned(),
                 Sequel::Remedy(remedy) => remedy.button.to_owned(),
             }),
             ..PuzzleState::default()
@@ -162,7 +179,8 @@ impl Game {
     }
 
     fn title(&self, puzzle: &'static Puzzle) -> &'static str {
-        self.remedy(puzzle).map_or(puzzle.goal, |remedy| remedy.title)
+        let goal = puzzle.second_goal.filter(|_| self.round == Round::Second).unwrap_or(puzzle.goal);
+        self.remedy(puzzle).map_or(goal, |remedy| remedy.title)
     }
 
     fn remedy(&self, puzzle: &'static Puzzle) -> Option<&'static Remedy> {
@@ -178,8 +196,8 @@ impl Game {
     }
 
     fn sequel(&self, puzzle: &'static Puzzle) -> Option<Sequel> {
-        let way = puzzle.ways.first().filter(|way| !self.knows(way)).map(Sequel::Way);
+        let goal = (self.round != Round::Second && !self.knows(&puzzle.ways[0])).then_some(Sequel::SecondGoal);
         let remedy = puzzle.remedy.as_ref().filter(|_| !self.has_seen_remedy).map(Sequel::Remedy);
-        way.or(remedy).filter(|_| self.is_done())
+        goal.or(remedy).filter(|_| self.is_done())
     }
 }

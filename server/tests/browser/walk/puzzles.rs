@@ -5,6 +5,7 @@ use crate::learner::Learner;
 /// Returns when the puzzle is finished.
 pub async fn play(one: &Learner, id: &str) {
     one.sees(&format!("[data-puzzle={id}][data-ready]")).await;
+    one.inspect(&format!("puzzle-{id}-start"), false).await;
     match id {
         "ignored-payment" => {
             one.make_moves("B", &["run", "pay"]).await;
@@ -12,7 +13,7 @@ pub async fn play(one: &Learner, id: &str) {
             one.reads(".lab-said", "Paid once").await;
         }
         "taking-turns" => watch(one, ".pz-show").await,
-        "both-inside" => neck_and_neck(one, &["look", "acquire", "run"]).await,
+        "both-inside" => neck_and_neck(one, &["look", "acquire"]).await,
         "one-command" => neck_and_neck(one, &["acquire"]).await,
         "whole-tick" => one.make_moves("A", &["look", "acquire", "run", "pay", "release"]).await,
         "same-version" => neck_and_neck(one, &["look", "acquire"]).await,
@@ -24,6 +25,7 @@ pub async fn play(one: &Learner, id: &str) {
         _ => panic!("the walk lacks the puzzle {id}"),
     }
     one.sees(".pz[data-ready] .pz-goal.won:has(.pz-onward):has(.pz-moral p)").await;
+    one.sees(".puzzle .pz-goal:focus, body:not(:has(.puzzle))").await;
     one.inspect(&format!("puzzle-{id}"), true).await;
 }
 
@@ -71,7 +73,10 @@ async fn pay_twice(one: &Learner) {
     press(one, ".lab-lease").await;
     one.make_moves("B", &["acquire", "run", "pay"]).await;
     one.reads(".pz-goal", "You found 1 of 3 ways").await;
-    watch(one, ".pz-sequel").await;
+    press(one, ".pz-sequel").await;
+    one.reads("[data-ready] .pz-goal:not(.won)", "before A has paid").await;
+    one.reads(".pz-played", "No moves yet").await;
+    watch(one, ".pz-show").await;
     one.reads(".lab-said", "by a former holder").await;
 }
 

@@ -40,6 +40,9 @@ pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
         key_question(learner, key, &name("stop")).await;
     }
     learner.skip_to("keep").await;
+    if scene.id == "next" {
+        learner.reads(".attempt.picked", "Lock the handler").await;
+    }
     let is_visible = "return document.querySelector('.dock .btn-main').getBoundingClientRect().bottom <= innerHeight";
     learner.until("the next button is on the screen", is_visible).await;
     learner.inspect(&name("keep"), with_axe).await;

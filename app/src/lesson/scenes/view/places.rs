@@ -48,8 +48,12 @@ fn reach(frame: &Frame, replica: &Replica) -> Reach {
 }
 
 pub(super) fn places(state: SceneState) -> AnyView {
+    // The learner's guess is highlighted until the result corrects it.
     let picked = memo(move || {
         let question = state.scene(|scene| scene.prediction.clone())?;
+        if state.phase() == Phase::Keep && !state.learned.read().is_right(&question) {
+            return question.choices.iter().position(|choice| choice.right);
+        }
         let chosen = *state.learned.read().chosen(&question).first()?;
         question.choices.iter().position(|choice| choice == chosen)
     });

@@ -31,6 +31,12 @@ pub(super) fn bar(board: Board, hooks: Hooks) -> AnyView {
             _ = bar.focus();
         }
     });
+    // The way on is then one Tab away.
+    Effect::new(move |_| {
+        if let Some(bar) = bar.get().filter(|_| hooks.intro.is_some() && conclusion.read().is_some()) {
+            _ = bar.focus();
+        }
+    });
     let show_me = move || {
         button("btn-quiet pz-show", move || face("", "Show me").enabled_if(is_free()), move || send(Command::ShowMe))
     };
@@ -56,9 +62,9 @@ pub(super) fn bar(board: Board, hooks: Hooks) -> AnyView {
             {reactive(move || list(ways.get()))}
             <div class="pz-acts">
                 {when(move || !is_won() && shown.read().has_solution, show_me)}
-                {when(move || is_won() && ways.read().contains(&Way::Unknown), another)}
                 {when(move || is_free() && shown.read().sequel.is_some(), sequel)}
-                {when(move || shown.with(|now| now.is_done && now.sequel.is_none()), onward)}
+                {when(move || shown.with(|now| now.is_done && now.sequel.is_none() && (now.round != Round::Second || now.is_won())), onward)}
+                {when(move || is_won() && ways.read().contains(&Way::Unknown), another)}
             </div>
         </section>
     }

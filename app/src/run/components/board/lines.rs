@@ -64,7 +64,7 @@ pub(super) fn moves_and_hints(board: Board) -> AnyView {
     let title = move || match board.latest.read().round {
         _ if moves.read().is_empty() => "No moves yet",
         Round::Shown | Round::Remedy => "The moves",
-        Round::Own => "Your moves",
+        Round::Own | Round::Second => "Your moves",
     };
     let commands = move || {
         let address = move || format!("/runs/{}?tab=commands", board.stage.id.get());

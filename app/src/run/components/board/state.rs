@@ -129,7 +129,7 @@ impl Board {
             (_, Some(status @ RunStatus::InLine(_))) => return status.notice(),
             (Command::Move(_), None) => return None,
             (Command::Undo, _) => "Taking that move back …",
-            (Command::ShowMe | Command::Sequel, _) => "Playing the moves on fresh stores …",
+            (Command::ShowMe, _) => "Playing the moves on fresh stores …",
             _ => "Starting the replicas …",
         };
         Some(text.to_owned())
@@ -203,7 +203,7 @@ impl Board {
             stage.extend(events);
             stage.roll();
         }
-        if matches!(command, Command::ShowMe | Command::Sequel) {
+        if matches!(command, Command::ShowMe | Command::Sequel) && !answer.moves.is_empty() {
             stage.player.jump(stage.frame_of(answer.opening_seq).unwrap_or(0));
             stage.player.pace.set(Pace::Reading);
             reveal(".pz");

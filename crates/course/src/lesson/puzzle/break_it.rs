@@ -15,6 +15,7 @@ pub(super) const SET_NX: Puzzle = Puzzle {
     opening: || vec![fire()],
     tools: &[Tool::Pause, Tool::Crash, Tool::Lease, Tool::Menus],
     ways: &[FORMER_HOLDER],
+    second_goal: None,
     remedy: None,
     judge,
 };

@@ -19,6 +19,7 @@ pub(super) const PUZZLE: Puzzle = Puzzle {
     opening,
     tools: &[Tool::RestartNode],
     ways: &[RESTART],
+    second_goal: None,
     remedy: None,
     judge,
 };

@@ -16,6 +16,7 @@ pub(super) const PUZZLE: Puzzle = Puzzle {
     opening: || vec![fire()],
     tools: &[],
     ways: &[B_FIRST],
+    second_goal: None,
     remedy: None,
     judge,
 };

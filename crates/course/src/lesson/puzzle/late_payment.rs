@@ -19,6 +19,7 @@ pub(super) const PUZZLE: Puzzle = Puzzle {
     opening,
     tools: &[Tool::Pause],
     ways: &[FIRST],
+    second_goal: None,
     remedy: Some(Remedy {
         guard: Guard::UniqueSlot,
         button: "Now with an idempotency key",

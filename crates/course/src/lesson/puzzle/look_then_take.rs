@@ -17,6 +17,7 @@ pub(super) const BOTH_INSIDE: Puzzle = Puzzle {
     opening: || vec![fire()],
     tools: &[],
     ways: &[GAP],
+    second_goal: None,
     remedy: None,
     judge: judge_both_inside,
 };
@@ -27,13 +28,13 @@ const GAP: Way = Way {
     hints: &[
         "What does each replica have to hear before it goes on?",
         "Let both of them look before either one writes.",
-        "Step A and B in turn, three times each.",
+        "Step A and B in turn, twice each.",
     ],
-    solution: Some(|| neck_and_neck(&[LOOK, ACQUIRE, Run])),
+    solution: Some(|| neck_and_neck(&[LOOK, ACQUIRE])),
 };
 
 fn judge_both_inside(play: &Play) -> Standing {
-    let last_entry_us = play.attempts.iter().try_fold(0, |last, attempt| Some(attempt.entered_us()?.max(last)));
+    let last_entry_us = play.attempts.iter().try_fold(0, |last, attempt| Some(attempt.held_us()?.max(last)));
     let first_exit_us = play.attempts.iter().filter_map(|attempt| attempt.left_us()).min();
     if play.attempts.len() == 2 && last_entry_us.is_some_and(|entry_us| entry_us < first_exit_us.unwrap_or(u64::MAX)) {
         let text = "Both got in through the gap between `GET` and `SET`, so there’s no mutual exclusion. The gap is tiny, but both timers fire at 02:00, so they’re aiming right at it.";
@@ -53,6 +54,7 @@ pub(super) const ONE_COMMAND: Puzzle = Puzzle {
     opening: || vec![fire()],
     tools: &[],
     ways: &[REFUSAL],
+    second_goal: None,
     remedy: None,
     judge: judge_one_command,
 };
@@ -93,6 +95,7 @@ pub(super) const WHOLE_TICK: Puzzle = Puzzle {
     opening: || vec![fire()],
     tools: &[],
     ways: &[ALONE],
+    second_goal: None,
     remedy: None,
     judge: judge_whole_tick,
 };

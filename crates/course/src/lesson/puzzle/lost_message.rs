@@ -19,6 +19,7 @@ pub(super) const PUZZLE: Puzzle = Puzzle {
     opening: || vec![fire()],
     tools: &[Tool::LoseMessage],
     ways: &[REPLY, PAYMENT],
+    second_goal: Some("Now do it on the wire to Redis"),
     remedy: None,
     judge,
 };
@@ -55,7 +56,7 @@ fn judge(play: &Play) -> Standing {
     if play.is_never_paid() {
         return match lost[..] {
             [Fault::LoseReply { replica, .. }] => REPLY.solved(format!(
-                "Redis said yes, but {replica} never heard it, so its key kept everybody out. No answer doesn’t mean no, so after a timeout the lock library releases just in case."
+                "Redis said yes, but {replica} never heard it, so its key kept everybody out. No answer doesn’t mean no, so the lab’s `setNx` cleans up after a timeout. Other locks, ShedLock included, wait out the lease."
             )),
             [Fault::Cut { replica, .. }] => PAYMENT.solved(format!(
                 "The lock worked, but the payment never arrived. {replica} can’t simply send it again, because a lost reply would look just the same."

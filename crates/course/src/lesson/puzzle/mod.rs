@@ -58,8 +58,10 @@ pub struct Puzzle {
     pub setup: fn() -> Setup,
     opening: fn() -> Vec<Action>,
     pub tools: &'static [Tool],
-    /// Each of them reaches the goal. The lesson builds on the first, so it is shown to whoever has not found it.
+    /// Each of them reaches the goal. The lesson builds on the first, so whoever finds another gets `second_goal`.
     pub ways: &'static [Way],
+    /// A goal that only the first way reaches, if there are several.
+    pub second_goal: Option<&'static str>,
     pub remedy: Option<Remedy>,
     judge: fn(&Play) -> Standing,
 }

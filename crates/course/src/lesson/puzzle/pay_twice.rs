@@ -16,6 +16,7 @@ pub(super) const PUZZLE: Puzzle = Puzzle {
     opening: || vec![fire()],
     tools: &[Tool::Pause, Tool::Crash, Tool::Lease],
     ways: &[PAUSE, CRASH, TIMER],
+    second_goal: Some("Now pay twice with B taking over before A has paid"),
     remedy: None,
     judge,
 };

@@ -8,12 +8,13 @@ use super::{Play, Puzzle, Standing, Way, with_look};
 
 pub(super) const PUZZLE: Puzzle = Puzzle {
     id: "same-version",
-    goal: "Let both read the same version, and then both try to claim it",
+    goal: "Get both replicas to send their claim",
     situation: "Both replicas are about to read the tick’s row.",
     setup: || with_look("pg-claim"),
     opening: || vec![fire()],
     tools: &[],
     ways: &[RACE],
+    second_goal: None,
     remedy: None,
     judge,
 };
@@ -31,7 +32,7 @@ const RACE: Way = Way {
 
 fn judge(play: &Play) -> Standing {
     if play.answers(CommandName::Acquire) == 2 {
-        let text = "The check is part of the `UPDATE`, so there’s no gap this time. The row also records how far the tick got. Its owner writes “sending” just before it pays, and “done” afterwards.";
+        let text = "Only one matched, because the check is part of the `UPDATE`. The row also records how far the tick got. Its owner writes “sending” just before it pays, and “done” afterwards.";
         return RACE.solved(text.to_owned());
     }
     match play.ended_as(Outcome::Skipped) {

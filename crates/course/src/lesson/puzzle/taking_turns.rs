@@ -14,6 +14,7 @@ pub(super) const PUZZLE: Puzzle = Puzzle {
     opening: || vec![fire()],
     tools: &[],
     ways: &[TIMER],
+    second_goal: None,
     remedy: None,
     judge,
 };

@@ -70,6 +70,7 @@ fn faults_from_before_the_tick_do_not_count() {
 #[test]
 fn each_way_has_hints_and_only_the_lesson_shows_solutions() {
     for puzzle in ALL {
+        assert_eq!(puzzle.second_goal.is_some(), puzzle.ways.len() > 1, "{}", puzzle.id);
         for way in puzzle.ways {
             let expected = (3, puzzle.task().is_some());
             assert_eq!((way.hints.len(), way.solution.is_some()), expected, "{}", puzzle.id);
