@@ -22,6 +22,8 @@ pub enum Page {
     OwnLock,
     /// `/diagnose`: the likely causes of a symptom.
     Diagnose(Symptom),
+    /// `/lesson/fix/in-effect`: how to check that a lock is in effect.
+    BeforeShipping,
     /// `/lab` and `/runs/{id}`: the view of one run. Boxed because it is much larger than the other variants.
     Run(Box<RunPage>),
     /// `/lesson` and the pages below it.
@@ -54,6 +56,7 @@ impl Page {
         match self {
             Page::Start => ("/", "", crate::home::page().to_html()),
             Page::Diagnose(symptom) => ("", symptom.title(), diagnose::page(symptom).to_html()),
+            Page::BeforeShipping => ("/lesson", "Before you ship it", diagnose::before_shipping().to_html()),
             Page::OwnLock => ("", "Your own lock", crate::home::own_lock::page().to_html()),
             Page::Run(run) if run.owner && run.live => ("/lab", "Lab", run_view::render(*run)),
             Page::Run(run) => ("/runs", "Run", run_view::render(*run)),

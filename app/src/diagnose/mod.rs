@@ -78,19 +78,35 @@ pub(crate) fn page(symptom: Symptom) -> AnyView {
                 "The commonest causes come first, going by public reports (model-labelled, and no random sample). For \
                  the commands, first "<a href="/app">"connect your application"</a>"."
             </p>
-            <ol>{parts.into_iter().map(cause).collect_view()}</ol>
+            <ol>{parts.into_iter().map(|source| cause(source, false)).collect_view()}</ol>
             <p><a class="btn btn-main" href="/lesson/guide">"Get code for your own job"</a></p>
         </main>
     }
     .into_any()
 }
 
-fn cause(source: &'static str) -> AnyView {
+/// The cause that [`NOT_IN_EFFECT`] leads to, by itself and unfolded, for a learner who comes from the finale.
+pub(crate) fn before_shipping() -> AnyView {
+    let is_meant = |source: &&'static str| NOT_IN_EFFECT.ends_with(&Section::read(source, "\n#### ").id());
+    let source = Symptom::Twice.section().parts.into_iter().find(is_meant);
+    view! {
+        <main id="main" class="plain diagnose">
+            <p><a href=crate::lesson::finale::PATH>"Back to the finale"</a></p>
+            <h1>"Before you ship it"</h1>
+            <p class="ink2">"A lock that is set up wrongly does nothing, and reports no error. Here’s how you check yours."</p>
+            <ol>{source.map(|source| cause(source, true))}</ol>
+            <p><a class="btn btn-main" href="/lesson/guide">"Get code for your own job"</a></p>
+        </main>
+    }
+    .into_any()
+}
+
+fn cause(source: &'static str, is_unfolded: bool) -> AnyView {
     let cause = Section::read(source, "\n#### ");
     let id = cause.id();
     let folded = cause.parts.into_iter().map(|source| {
         let Section { title, html, .. } = Section::read(source, "\n##### ");
-        view! { <details><summary>{title}</summary><div inner_html=html></div></details> }
+        view! { <details open=is_unfolded><summary>{title}</summary><div inner_html=html></div></details> }
     });
     view! { <li class="panel" id=id><h2>{cause.title}</h2><div inner_html=cause.html></div>{folded.collect_view()}</li> }
         .into_any()

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `GET /lesson/fix` | the switches and the six results; `?on=lock,retry` sets and frees the switches |
 //! | `POST /lesson/fix` | `turn_on` or `turn_off` a switch, or `ask` for `hint`, `show`, `again` or the `next` goal |
+//! | | `consider` a switch that asks first, or `answer` its question |
 //! | `GET /lesson/fix/{night}?on=…` | one night on the stage |
 
 use app::Page;
@@ -79,16 +80,18 @@ async fn press(
 }
 
 fn request(fields: &[(String, String)]) -> Result<Request, TutorError> {
+    let unknown =
+        || TutorError::Bad("The server does not know this button. The page may be outdated, so reload it.".to_owned());
     match fields.first().map(|(name, value)| (name.as_str(), value.as_str())) {
         Some(("turn_on", switch)) => Ok(Request::TurnOn(switch.parse()?)),
         Some(("turn_off", switch)) => Ok(Request::TurnOff(switch.parse()?)),
+        Some(("consider", switch)) => Ok(Request::Consider(switch.parse()?)),
+        Some(("answer", answer)) => answer.parse().map(Request::Answer).map_err(|_| unknown()),
         Some(("ask", "hint")) => Ok(Request::Hint),
         Some(("ask", "show")) => Ok(Request::ShowMe),
         Some(("ask", "next")) => Ok(Request::NextGoal),
         Some(("ask", "again")) => Ok(Request::RunAgain),
-        _ => Err(TutorError::Bad(
-            "The server does not know this button. The page may be outdated, so reload it.".to_owned(),
-        )),
+        _ => Err(unknown()),
     }
 }
 

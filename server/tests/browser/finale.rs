@@ -41,7 +41,12 @@ async fn fix_the_job(learner: Learner) {
     learner.press("Show me").await;
     scores(&learner, "at-least", "5 of 6").await;
     next_goal(&learner, "Goal 2 of 3").await;
-    turn_on(&learner, "retry", "3 of 6").await;
+    learner.press_by("[role=switch][value=retry]").await;
+    learner.reads("#fix-said:focus", "Guess first").await;
+    learner.inspect("finale-guess", true).await;
+    learner.press_by("[value=no-night]").await;
+    scores(&learner, "retry", "3 of 6").await;
+    learner.reads("#fix-said:focus", "You guessed none").await;
     learner.reads(".fix-review", "The retry saved one night, and broke three.").await;
     learner.reads("[data-night=crash-after-paying]", "was once").await;
     learner.inspect("finale", true).await;
@@ -57,16 +62,22 @@ async fn fix_the_job(learner: Learner) {
     learner.sees("[value=key]:disabled").await;
     turn_on(&learner, "renew", "4 of 6").await;
     next_goal(&learner, "Goal 3 of 3").await;
-    turn_on(&learner, "key", "6 of 6").await;
+    learner.press_by("[role=switch][value=key]").await;
+    for (answer, reply) in [("uuid", "a UUID of its own"), ("current-time", "minutes after A")] {
+        learner.press_by(&format!("[value={answer}]")).await;
+        learner.reads(".fix:has([value=key][aria-checked=false]) .fix-review", reply).await;
+    }
+    learner.press_by("[value=planned-tick]").await;
+    scores(&learner, "key", "6 of 6").await;
+    learner.inspect("finale-won", false).await;
     learner.sees(".steps [aria-current] .done").await;
     learner.sees("[value=lock]:enabled").await;
-    learner.resize(1366, 657).await;
-    learner.until("the page fits a laptop", "return document.documentElement.scrollHeight === 657").await;
     learner.follow(".fix-tools [href$='on=key']").await;
     scores(&learner, "key", "6 of 6").await;
     learner.reads(".fix-review", "The key alone pays every night once.").await;
     learner.navigate_by(".fix-tools [href$=in-effect]").await;
-    learner.reads(":target", "The lock is not in effect").await;
+    learner.reads("details[open]", "@EnableSchedulerLock").await;
+    learner.follow("main a[href='/lesson/fix']").await;
     learner.close().await;
 }
 

@@ -13,9 +13,9 @@ fn every_link_leads_to_its_run_or_cause() {
     let learner = Learner::new(&lab);
     let pages =
         Symptom::ALL.map(|symptom| learner.page(symptom.path()).split_once("<main").unwrap().1.to_owned()).concat();
-    let from_finale = lab.get("/lesson/fix/in-effect");
+    assert!(learner.page("/lesson/fix/in-effect").contains("@EnableSchedulerLock"));
     let mut links: BTreeSet<&str> = pages.split("href=\"").skip(1).filter_map(|rest| rest.split('"').next()).collect();
-    links.extend(["/diagnose", from_finale.header("location").unwrap()]);
+    links.extend(["/diagnose", app::diagnose::NOT_IN_EFFECT]);
     for link in links.into_iter().filter(|link| link.starts_with('/')) {
         match link.split_once('#') {
             Some((path, id)) => assert!(learner.page(path).contains(&format!("id=\"{id}\"")), "{link}"),

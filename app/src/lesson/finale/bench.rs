@@ -4,7 +4,7 @@
 use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 
-use super::data::{BenchPage, CodeLine, GoalLine, NightLine, Standing, SwitchLine};
+use super::data::{BenchPage, CodeLine, GoalLine, NightLine, QuestionLine, Standing, SwitchLine};
 use super::{IN_EFFECT_PATH, NUMBER, PATH, chip, poll};
 use crate::lesson::scenes::view::step_bar::step_bar;
 use crate::theatre::remote::Remote;
@@ -39,10 +39,10 @@ fn is_fixed(page: Page) -> bool {
     page.read().goal.is_reached && page.read().goal.is_last
 }
 
-/// "Next goal" disappears when it is pressed, so the goal takes the focus.
-fn focus_goal() {
-    if let Some(goal) = document().get_element_by_id("fix-goal") {
-        _ = goal.unchecked_into::<web_sys::HtmlElement>().focus();
+/// "Next goal" and the answers disappear when they are pressed, so what follows them takes the focus.
+fn focus(id: &str) {
+    if let Some(element) = document().get_element_by_id(id) {
+        _ = element.unchecked_into::<web_sys::HtmlElement>().focus();
     }
 }
 
@@ -80,10 +80,15 @@ fn switches(page: Page) -> AnyView {
 
 fn switch(line: Memo<SwitchLine>) -> AnyView {
     let SwitchLine { name, number, title, short_title, .. } = line.get_untracked();
+    let field = move || match *line.read() {
+        SwitchLine { is_on: true, .. } => "turn_off",
+        SwitchLine { asks_first: true, .. } => "consider",
+        _ => "turn_on",
+    };
     view! {
         <button
             role="switch"
-            name=move || if line.read().is_on { "turn_off" } else { "turn_on" }
+            name=field
             value=name
             aria-checked=move || line.read().is_on.to_string()
             disabled=move || !line.read().is_allowed
@@ -157,16 +162,26 @@ fn review(page: Page) -> AnyView {
     let hints = memo(move || page.read().hints.join(" "));
     let hint =
         move || (!hints.read().is_empty()).then(|| view! { <p class="fix-hint"><b>"Hint "</b>{hints.get()}</p> });
+    let question = memo(move || page.read().question.clone());
+    Effect::watch(move || question.get(), |_, _, _| focus("fix-said"), false);
+    let headline = move || question.get().map_or_else(|| page.read().headline.clone(), |question| question.text);
+    let reply = move || page.read().reply.clone().map(|reply| view! { <b>{reply}" "</b> });
+    let comment = move || question.read().is_none().then(|| page.read().comment.clone());
     view! {
-        <section class="panel fix-review">
-            <div role="status">
-                <h2>{reactive(move || page.read().headline.clone())}</h2>
-                <div><p>{reactive(move || page.read().comment.clone())}</p>{reactive(hint)}</div>
+        <section class="panel fix-review" class:fix-asks=move || question.read().is_some()>
+            <div id="fix-said" tabindex="-1" role="status">
+                <h2>{reactive(headline)}</h2>
+                <div>{reactive(move || question.get().map(answers))}<p>{reactive(reply)}{reactive(comment)}</p>{reactive(hint)}</div>
             </div>
             {tools(page)}
         </section>
     }
     .into_any()
+}
+
+fn answers(question: QuestionLine) -> AnyView {
+    let button = |(name, label)| view! { <button class="opt" name="answer" value=name><b>{label}</b></button> };
+    view! { <div class="opts">{question.answers.into_iter().map(button).collect_view()}</div> }.into_any()
 }
 
 fn tools(page: Page) -> AnyView {
@@ -183,7 +198,7 @@ fn tools(page: Page) -> AnyView {
             <button class="btn btn-main" name="ask" value="again" hidden=move || is_not(Standing::Inconclusive)>"Run again"</button>
             <button class="btn" name="ask" value="hint" hidden=needs_no_help aria-disabled=has_no_hint>"Hint"</button>
             <button class="btn btn-quiet" name="ask" value="show" hidden=needs_no_help>{reactive(show)}</button>
-            <button class="btn btn-main" name="ask" value="next" hidden=move || !has_next() on:click=|_| focus_goal()>
+            <button class="btn btn-main" name="ask" value="next" hidden=move || !has_next() on:click=|_| focus("fix-goal")>
                 "Next goal"<Icon name="arrow" />
             </button>
             <a class="btn" href=format!("{PATH}?on=key") hidden=move || !is_fixed(page)>"Try the key alone"</a>

@@ -3,13 +3,15 @@
 use std::collections::BTreeMap;
 
 use course::lesson::finale::review::{MAX_REPEATS, Review};
-use course::lesson::finale::{self, Goal, NIGHTS, Switch, Switches, listing};
+use course::lesson::finale::{self, Answer, Goal, NIGHTS, Question, Switch, Switches, listing};
 use domain::incident::Incident;
 use film::{Film, Show};
 use serde::{Deserialize, Serialize};
 
 use super::PATH;
-use super::data::{BenchPage, CodeLine, GoalLine, NightLine, NightPage, NightStatus, Standing, SwitchLine};
+use super::data::{
+    BenchPage, CodeLine, GoalLine, NightLine, NightPage, NightStatus, QuestionLine, Standing, SwitchLine,
+};
 use crate::lesson::scenes::data::StepProgress;
 
 /// What the server stores about a learner in the finale.
@@ -23,6 +25,11 @@ pub struct Bench {
     pub hints: usize,
     pub is_shown: bool,
     pub is_reused: bool,
+    pub asked: Option<Question>,
+    /// The latest answer, until the next flip.
+    pub answer: Option<Answer>,
+    /// The last question that the learner has got past.
+    pub passed: Option<Question>,
 }
 
 /// The runs of one setting.
@@ -91,7 +98,18 @@ pub fn bench(bench: Bench, runs: &Runs, before: &Review, steps: Vec<StepProgress
         hints: hints.iter().take(bench.hints).map(|hint| (*hint).to_owned()).collect(),
         has_more_hints: bench.hints < hints.len(),
         is_shown: bench.is_shown,
+        question: bench.asked.map(question_line),
+        // The reply to a guess would give away the nights that are still running.
+        reply: bench
+            .answer
+            .filter(|answer| !answer.turns_on() || review.is_complete())
+            .map(|answer| answer.reply().to_owned()),
     }
+}
+
+fn question_line(question: Question) -> QuestionLine {
+    let answers = question.answers().map(|answer| (answer.name().to_owned(), answer.label().to_owned()));
+    QuestionLine { text: question.text().to_owned(), answers: answers.into() }
 }
 
 fn goal_line(goal: Goal, review: &Review) -> GoalLine {
@@ -117,6 +135,7 @@ fn switch_line(bench: Bench, switch: Switch) -> SwitchLine {
         detail: obstacle.unwrap_or(switch.detail()).to_owned(),
         is_on: bench.switches.has(switch),
         is_allowed: obstacle.is_none(),
+        asks_first: bench.goal != Goal::Free && Question::before(switch) > bench.passed,
         is_latest: bench.switches.flipped_since(bench.before) == Some(switch),
     }
 }

@@ -26,6 +26,17 @@ pub struct BenchPage {
     pub has_more_hints: bool,
     /// Whether "Show me" has made the last change.
     pub is_shown: bool,
+    /// The question that a switch has asked, until it is answered.
+    pub question: Option<QuestionLine>,
+    /// What the page says to the latest answer.
+    pub reply: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct QuestionLine {
+    pub text: String,
+    /// The name and the label of each answer.
+    pub answers: Vec<(String, String)>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -59,6 +70,8 @@ pub struct SwitchLine {
     pub is_on: bool,
     pub is_allowed: bool,
     pub is_latest: bool,
+    /// Whether a question comes before the switch goes on.
+    pub asks_first: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

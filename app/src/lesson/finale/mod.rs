@@ -23,7 +23,7 @@ use crate::ui::outcome::Chip;
 use crate::ui::root::Root;
 
 pub const PATH: &str = "/lesson/fix";
-/// Leads to the part of `/diagnose` about a lock that does nothing.
+/// Shows the part of `/diagnose` about a lock that does nothing.
 pub const IN_EFFECT_PATH: &str = "/lesson/fix/in-effect";
 /// The finale's place in the list of steps. No page shows it.
 pub const NUMBER: u8 = 9;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use course::lesson::finale::{Goal, MINUTES, NIGHTS};
+use course::lesson::finale::{Answer, Goal, MINUTES, NIGHTS};
 use domain::outcome::{Summary, TickNote, TickOutcome};
 
 use super::compose::{self, Bench, Runs};
@@ -102,8 +102,14 @@ fn the_key_alone_is_neither_a_win_nor_luck_and_has_no_lease() {
 #[test]
 fn the_minutes_are_those_of_the_text() {
     let lines: BTreeSet<String> = walk().into_iter().chain([running()]).flat_map(lines).collect();
-    let words = lines.iter().flat_map(|line| line.split_whitespace()).count();
-    let clicks = WALK.len();
+    let answers = [Answer::SeveralNights, Answer::PlannedTick];
+    let asked = answers.iter().flat_map(|answer| {
+        let question = answer.question();
+        [question.text(), answer.reply()].into_iter().chain(question.answers().map(Answer::label))
+    });
+    let words =
+        lines.iter().flat_map(|line| line.split_whitespace()).count() + asked.flat_map(str::split_whitespace).count();
+    let clicks = WALK.len() + answers.len();
     let pictures = 1;
     let puzzles = Goal::IN_TURN.len();
     let effort = course::lesson::minutes::Effort { words, clicks, pictures, puzzles }.seconds() as usize;

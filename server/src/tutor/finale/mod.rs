@@ -8,7 +8,7 @@ use std::sync::Arc;
 use app::lesson::finale::compose::{self, Bench, Runs};
 use app::lesson::finale::data::{BenchPage, NightPage, NightStatus};
 use chrono::Utc;
-use course::lesson::finale::{self, Goal, InvalidSwitches, Switch, Switches};
+use course::lesson::finale::{self, Answer, Goal, InvalidSwitches, Question, Switch, Switches};
 use course::lesson::scripts::TICK_MS;
 use domain::incident::Incident;
 use film::Film;
@@ -31,6 +31,9 @@ pub struct Finale {
 pub enum Request {
     TurnOn(Switch),
     TurnOff(Switch),
+    /// Opens the question that comes before a switch.
+    Consider(Switch),
+    Answer(Answer),
     /// Also frees all switches.
     Set(Switches),
     /// Does nothing unless the present goal is reached.
@@ -87,6 +90,17 @@ impl Finale {
         let switches = match request {
             Request::TurnOn(switch) => before.with(switch)?,
             Request::TurnOff(switch) => before.without(switch),
+            Request::Consider(switch) => {
+                bench.asked = Question::before(switch);
+                bench.answer = None;
+                before
+            }
+            Request::Answer(answer) if answer.turns_on() => {
+                bench.asked = None;
+                bench.passed = bench.passed.max(Some(answer.question()));
+                before.with(answer.question().switch())?
+            }
+            Request::Answer(_) => before,
             Request::Set(switches) => {
                 bench.goal = Goal::Free;
                 switches
@@ -97,7 +111,7 @@ impl Finale {
                 if let Some(goal) = bench.goal.next()
                     && bench.goal.is_reached(&self.nights.runs(before).review())
                 {
-                    bench = Bench { goal, before, hints: 0, is_shown: false, ..bench };
+                    bench = Bench { goal, before, hints: 0, is_shown: false, answer: None, ..bench };
                 }
                 before
             }
@@ -114,10 +128,14 @@ impl Finale {
         if switches != before {
             bench = Bench {
                 goal: bench.goal,
+                passed: bench.passed,
                 before,
                 is_shown: request == Request::ShowMe,
                 ..self.new_bench(learner, switches).await?
             };
+        }
+        if let Request::Answer(answer) = request {
+            bench.answer = Some(answer);
         }
         Ok(self.tutor.store(learner, BENCH_KEY, &bench).await?)
     }

@@ -19,7 +19,7 @@ pub struct Line {
 pub fn of(switches: Switches) -> Vec<Line> {
     let mut methods = vec![job(switches)];
     if switches.has(Switch::Retry) {
-        methods.push(retry(switches));
+        methods.push(retry());
     }
     if switches.has(Switch::Lock) {
         methods.push(provider(switches));
@@ -27,14 +27,8 @@ pub fn of(switches: Switches) -> Vec<Line> {
     methods.join(&Line { text: String::new(), switch: None })
 }
 
-/// In the nights' runs only a retry reads the done mark, so a late timer pays again unless the lock is kept. For such a
-/// setting, the listing has the check in `retry()` too, and not in the job.
-fn job_reads_mark(switches: Switches) -> bool {
-    switches.has(Switch::Retry) && switches.has(Switch::AtLeast)
-}
-
+/// In the nights' runs only a retry reads the done mark. So the shipped job's loop gives way to a check in `retry()`.
 fn job(switches: Switches) -> Vec<Line> {
-    let has_loop = job_reads_mark(switches);
     let mut lines = Vec::new();
     for mut text in method(JOB, "@Scheduled(cron").filter(|text| !text.contains("LockAssert")) {
         let mut switch = added_by(&text);
@@ -42,15 +36,13 @@ fn job(switches: Switches) -> Vec<Line> {
             text = text.replace(", key", "");
             switch = None;
         }
-        if !has_loop {
-            if text == "  }" {
-                continue;
-            } else if text.starts_with("  for (") {
-                text = "  var tick = plannedTick();".to_owned();
-                switch = None;
-            } else if text.ends_with(';') {
-                text = format!("  {}", text.trim_start());
-            }
+        if text == "  }" {
+            continue;
+        } else if text.starts_with("  for (") {
+            text = "  var tick = plannedTick();".to_owned();
+            switch = None;
+        } else if text.ends_with(';') {
+            text = format!("  {}", text.trim_start());
         }
         if switch.is_none_or(|switch| switches.has(switch)) {
             lines.push(Line { text, switch });
@@ -71,12 +63,10 @@ fn added_by(code: &str) -> Option<Switch> {
     signs.into_iter().find(|(sign, _)| code.contains(sign)).map(|(_, switch)| switch)
 }
 
-fn retry(switches: Switches) -> Vec<Line> {
-    let line = |mut text: String| {
-        if !job_reads_mark(switches) {
-            text = text.replace("settleInvoices()", "if (!ticks.isDone(plannedTick())) settleInvoices()");
-        }
-        Line { text, switch: Some(Switch::Retry) }
+fn retry() -> Vec<Line> {
+    let line = |text: String| Line {
+        text: text.replace("settleInvoices()", "if (!ticks.isDone(plannedTick())) settleInvoices()"),
+        switch: Some(Switch::Retry),
     };
     method(JOB, "@Scheduled(fixedDelay").map(line).collect()
 }
@@ -87,7 +77,9 @@ fn provider(switches: Switches) -> Vec<Line> {
         (true, false) => Line { text: "  return table;".to_owned(), switch: Some(Switch::Lock) },
         (false, _) => Line { text, switch: Some(Switch::Lock) },
     };
-    method(LOCKS, "@Bean").map(line).collect()
+    let class = method(LOCKS, "@EnableSchedulerLock").take(2);
+    let bean = method(LOCKS, "@Bean").map(line).map(|line| Line { text: format!("  {}", line.text), ..line });
+    class.map(line).chain(bean).chain([line("}".to_owned())]).collect()
 }
 
 /// The method with this first annotation, with half its indentation, and the finale's values for its properties.
@@ -109,14 +101,12 @@ fn method(source: &'static str, annotation: &'static str) -> impl Iterator<Item 
 pub fn on_stage(switches: Switches) -> Vec<film::Line> {
     let timer =
         if switches.has(Switch::Retry) { "@Scheduled(…) // or from retry()" } else { "@Scheduled(cron = …)" };
-    let tick =
-        if job_reads_mark(switches) { "  var tick = …; // due, not done" } else { "  var tick = plannedTick();" };
     let payment = if switches.has(Switch::Key) { "  bank.pay(tick, total, key);" } else { "  bank.pay(tick, total);" };
     let lines = [
         (None, Some(Anchor::Tick), timer),
         (Some(Switch::Lock), Some(Anchor::Acquire), "@SchedulerLock(…)"),
         (None, None, "public void settleInvoices() {"),
-        (None, None, tick),
+        (None, None, "  var tick = plannedTick();"),
         (None, Some(Anchor::Work), "  var total = sumInvoices(tick);"),
         (Some(Switch::Key), None, "  var key = \"settle-…\" + tick;"),
         (None, Some(Anchor::Pay), payment),

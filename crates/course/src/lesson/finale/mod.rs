@@ -5,11 +5,13 @@
 //! |---|---|
 //! | `switches` | the switches, and which of them can be on together |
 //! | `goal` | the three goals, and the switches that each unlocks |
+//! | `question` | what the learner is asked before the retry and the key |
 //! | [`listing`] | the job's Java for each setting |
 //! | [`review`] | the score, and what the page says about the measured nights |
 
 mod goal;
 pub mod listing;
+mod question;
 pub mod review;
 mod switches;
 #[cfg(test)]
@@ -21,6 +23,7 @@ use domain::incident::Incident;
 use domain::setup::{Handler, Setup};
 use domain::strategy::{none, pg_lease};
 pub use goal::Goal;
+pub use question::{Answer, Question};
 use scenario::Scenario;
 pub use switches::{InvalidSwitches, Switch, Switches};
 

@@ -71,3 +71,17 @@ fn a_setting_that_is_ahead_of_the_goal_moves_it_on_and_never_back() {
         assert_eq!(goal.fitted_to(on(names)), fitted, "{goal:?} with {names}");
     }
 }
+
+#[test]
+fn a_switch_adds_the_same_lines_whatever_else_is_on() {
+    for switch in [Switch::AtLeast, Switch::Retry, Switch::Renew, Switch::Key] {
+        let added = |off: Switches| {
+            let before = listing::of(off);
+            let new = listing::of(off.with(switch).ok()?).into_iter().filter(|line| !before.contains(line));
+            Some(new.map(|line| line.text).collect::<Vec<_>>())
+        };
+        let changes: BTreeSet<_> =
+            Switches::all().into_iter().filter(|off| !off.has(switch)).filter_map(added).collect();
+        assert_eq!(changes.len(), 1, "{switch:?}: {changes:#?}");
+    }
+}
