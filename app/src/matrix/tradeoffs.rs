@@ -53,6 +53,8 @@ fn row(lock: &Lock, outcomes: Outcomes) -> AnyView {
 fn cell(lock: &Lock, incident: Incident, outcome: Option<TickOutcome>) -> AnyView {
     let href = MatrixQuery::default().with_cell(CellName::new(lock.strategy, incident.name())).href();
     let caveat = lock.caveats.iter().find(|(of, _)| *of == incident).map(|&(_, text)| view! { <small>{text}</small> });
-    let link = outcome.map(|outcome| view! { <a href=href target="_blank">{Chip::Tick(outcome).view()}{caveat}</a> });
+    let class = caveat.is_some().then_some("to-conditional");
+    let link = outcome
+        .map(|outcome| view! { <a href=href class=class target="_blank">{Chip::Tick(outcome).view()}{caveat}</a> });
     view! { <td class="to-outcome" data-label=incident.title()>{link}</td> }.into_any()
 }

@@ -72,9 +72,7 @@ impl Incident {
             Incident::CrashAfterPaying => ("crash-after-paying", "Crash after paying", "A dies before it can finish"),
             Incident::LongPause => ("long-pause", "Long pause", "A freezes until its lease is over"),
             Incident::LostReply => ("lost-reply", "Lost reply", "A never hears that it got the lock"),
-            Incident::NetworkPartition => {
-                ("network-partition", "Network partition", "A loses the store, but still pays")
-            }
+            Incident::NetworkPartition => ("network-partition", "Network partition", "A loses the store in a long job"),
             Incident::StoreRestarts => ("store-restarts", "The store restarts", "A holds the lock, and then B asks"),
             Incident::StoreFailsOver => {
                 ("store-fails-over", "The store fails over", "Its standby has not seen A’s lock")

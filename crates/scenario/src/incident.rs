@@ -47,7 +47,7 @@ pub fn script(incident: Incident, wanted: &Setup) -> Option<Scenario> {
 }
 
 /// The wanted set-up, with what the story takes for granted: two equal replicas that do not wait for a busy lock, and
-/// a job that fits into its lease, unless it is the long one.
+/// a job that fits into its lease, unless the story needs a long one.
 fn adapted(incident: Incident, wanted: &Setup) -> Setup {
     let patient = Setup::by_hand();
     let mut setup = Setup {
@@ -63,7 +63,10 @@ fn adapted(incident: Incident, wanted: &Setup) -> Setup {
         ..wanted.clone()
     };
     setup.schedules.iter_mut().for_each(|schedule| schedule.work_ms = None);
-    if incident == Incident::LongJob {
+    if incident == Incident::NetworkPartition {
+        setup.renew = setup.info(&setup.strategy).is_some_and(|info| info.has_lease);
+    }
+    if matches!(incident, Incident::LongJob | Incident::NetworkPartition) {
         setup.handler = Handler::Stubborn;
         setup.work_ms = setup.lease_ms.next_multiple_of(1000) / 2 * 3;
     }
@@ -138,12 +141,16 @@ impl Script {
         self.retry(A, Milestone::Done);
     }
 
-    /// A is cut off from the store for one lease, and pays before the network is back.
+    /// A is cut off from the store during a long job, so its renewals fail. It works on, and the network is back only
+    /// after the job.
     fn partition(&mut self) {
-        self.meet();
+        self.wake(&[A, B]);
+        self.run(A, Milestone::Work);
+        self.run(B, Milestone::Done);
         self.actions.extend([Action::Cut(self.links_of_a()), Action::PassLease]);
-        self.retry(B, Milestone::Done);
+        self.retry(B, Milestone::Work);
         self.run(A, Milestone::Leave);
+        self.run(B, Milestone::Done);
         self.actions.push(Action::Heal { links: self.links_of_a(), drop: false });
         self.run(A, Milestone::Done);
     }

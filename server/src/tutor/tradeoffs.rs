@@ -57,7 +57,9 @@ mod tests {
     fn table_shows_what_the_notes_explain() {
         assert!(link("pg-lease/store-restarts").contains("Paid once"));
         assert!(link("redis-set-nx/store-restarts").contains("Paid twice"));
+        assert!(link("redlock/store-restarts").contains("to-conditional"));
+        assert!(link("pg-row-lock/late-timer").contains("Paid twice"));
         let row_lock = link("pg-row-lock/network-partition");
-        assert!(row_lock.contains("Paid late") && row_lock.contains("stuck if A dies"), "{row_lock}");
+        assert!(row_lock.contains("Paid once") && row_lock.contains("if A lives"), "{row_lock}");
     }
 }

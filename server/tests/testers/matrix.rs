@@ -98,7 +98,7 @@ fn partition_and_restart_tell_lease_row_lock_and_key_apart() {
         cells.iter().filter(|cell| cell["strategy"] == strategy).map(|cell| cell["outcome"].clone()).collect()
     };
     assert_eq!(outcomes("pg-lease"), json!(["twice", "once"]));
-    assert_eq!(outcomes("pg-row-lock"), json!(["late", "twice"]));
+    assert_eq!(outcomes("pg-row-lock"), json!(["once", "twice"]));
     assert_eq!(outcomes("redis-set-nx"), json!(["twice", "twice"]));
 }
 

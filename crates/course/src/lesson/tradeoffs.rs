@@ -18,7 +18,9 @@ pub struct Note {
 }
 
 /// Together, these tell each lock from every other.
-pub const INCIDENTS: [Incident; 5] = [
+pub const INCIDENTS: [Incident; 7] = [
+    Incident::LateTimer,
+    Incident::LongPause,
     Incident::CrashBeforePaying,
     Incident::CrashAfterPaying,
     Incident::NetworkPartition,
@@ -26,8 +28,8 @@ pub const INCIDENTS: [Incident; 5] = [
     Incident::StoreFailsOver,
 ];
 
-pub const CAPTION: &str = "Retry is on, and the bank checks nothing. In the partition, A still pays. In a failover, a \
-    standby takes over that lacks the latest writes. Each outcome opens in the matrix.";
+pub const CAPTION: &str = "Retry is on, and the bank checks nothing. In a failover, a standby without the latest writes \
+    takes over. A dashed outcome has a condition.";
 
 pub const LOCKS: [Lock; 5] = [
     Lock {
@@ -42,14 +44,14 @@ pub const LOCKS: [Lock; 5] = [
         needs: "One committed row per tick",
         costs: "After a crash, somebody may have to ask the bank.",
         used_by: "db-scheduler, but it reruns crashed jobs.",
-        caveats: &[],
+        caveats: &[(Incident::NetworkPartition, "unless A dies in “sending”")],
     },
     Lock {
         strategy: "pg-row-lock",
         needs: "An open transaction",
         costs: "Each running job ties up a connection.",
         used_by: "Quartz and Airflow, but only while scheduling.",
-        caveats: &[(Incident::NetworkPartition, "stuck if A dies")],
+        caveats: &[(Incident::LongPause, "if within its limit"), (Incident::NetworkPartition, "if A lives")],
     },
     Lock {
         strategy: "redis-set-nx",
@@ -73,12 +75,10 @@ pub const LOCKS: [Lock; 5] = [
 pub const NOTES: [Note; 2] = [
     Note {
         question: "Database lease or Redis key?",
-        answer: "Both expire, but only the database lease survives a restart, because our Redis keeps nothing on \
-                 disk. An append-only file with `appendfsync always` would save the key, but slow every write.",
+        answer: "Only the database lease survives a restart. `appendfsync always` would save the key, but slow every write.",
     },
     Note {
-        question: "And a row lock in a partition?",
-        answer: "Postgres can’t tell whether A is dead, so by default it keeps the lock for hours. That’s safe, but \
-                 nobody takes over. With a time limit, it’s a lease again, and can pay twice.",
+        question: "And the row lock?",
+        answer: "A silent holder can block it for hours. With a time limit it’s a lease again, and can pay twice.",
     },
 ];
