@@ -39,6 +39,7 @@ pub enum Click {
 pub struct PuzzleState {
     pub goal: String,
     pub tools: Vec<Tool>,
+    pub shows_machine: bool,
     pub ways: Vec<Way>,
     /// They lead to the first way that the learner does not know yet.
     pub hints: Vec<String>,

@@ -7,6 +7,7 @@
 //! | `replica`, `others`, `store`, `bank`, `wires` | one part each |
 //! | `listing`, `journal` | the body of a replica's card: its code, or what a user's program has done |
 //! | `machine` | the small state machines on the cards |
+//! | `chart` | a large state machine, with markers that travel along its arrows |
 //! | `marks` | badges and labels that several parts use |
 //! | `player` | which frame is shown, and when the next one follows |
 //! | `controls` | the caption and the scrubber |
@@ -17,6 +18,7 @@
 //! is complete without scripts. The size of the stage's container decides on the layout.
 
 mod bank;
+pub(crate) mod chart;
 pub(crate) mod controls;
 mod journal;
 mod listing;

@@ -45,10 +45,7 @@ pub(super) fn card(scene: Scene, side: usize, replica: Memo<Replica>) -> AnyView
 
 fn task(scene: Scene, replica: Memo<Replica>) -> AnyView {
     let has_lock = scene.scenery.read_value().of_replica(&replica.read_untracked().name).has_lock();
-    let path = Signal::derive(move || match replica.read().path.as_slice() {
-        [] => vec![TaskState::Scheduled],
-        path => path.to_vec(),
-    });
+    let path = Signal::derive(move || replica.read().shown_path());
     let is_plain = move || !has_lock && !matches!(replica.read().state(), TaskState::Skipped | TaskState::Lost);
     let diagram =
         rebuilt(is_plain, move |is_plain| machine(if is_plain { &PLAIN_TASK } else { &TASK }, path, |_| None));
@@ -134,7 +131,7 @@ fn clock_shift(replica: &Replica, frame: &Frame) -> Option<AnyView> {
 
 /// A job without a lock has nothing to release.
 fn shown_state(replica: &Replica) -> TaskState {
-    match replica.state() {
+    match replica.shown_path().pop().unwrap_or_default() {
         TaskState::Releasing if !replica.path.contains(&TaskState::Acquiring) => TaskState::Running,
         state => state,
     }

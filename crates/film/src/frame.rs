@@ -385,6 +385,22 @@ impl Replica {
         self.path.last().copied().unwrap_or_default()
     }
 
+    /// The states up to the one that belongs to the marked line. A replica that waits before a line has not yet
+    /// reported that state.
+    pub fn shown_path(&self) -> Vec<TaskState> {
+        let mut path = if self.path.is_empty() { vec![TaskState::Scheduled] } else { self.path.clone() };
+        let of_line = match self.marker {
+            Some(Anchor::Look | Anchor::Acquire) => TaskState::Acquiring,
+            Some(Anchor::Work | Anchor::Check | Anchor::Pay) => TaskState::Running,
+            Some(Anchor::Release) => TaskState::Releasing,
+            Some(Anchor::Tick | Anchor::Skip | Anchor::Audit) | None => return path,
+        };
+        if self.state() < of_line {
+            path.push(of_line);
+        }
+        path
+    }
+
     pub fn is_paused(&self) -> bool {
         matches!(self.health, Health::Paused { .. })
     }

@@ -93,6 +93,8 @@ pub enum Picture {
     Switches,
     /// Stages side by side, with long wires in place of the code.
     Wires,
+    /// The state machines of the first replica's task, and of each run's lock.
+    Machines,
 }
 
 /// A part of the stage that a question points at.

@@ -9,7 +9,7 @@ use leptos::prelude::*;
 
 use self::state::Board;
 use super::button::when;
-use super::{controls, menu};
+use super::{controls, machine, menu};
 use crate::run::puzzle::PuzzleState;
 use crate::theatre::controls::is_shortcut;
 use crate::theatre::stage::Stage;
@@ -31,7 +31,13 @@ pub(crate) fn board(id: &str, hooks: Hooks) -> AnyView {
     let state = board.stage;
     Effect::new(move |_| untrack(|| connect(board, hooks)));
     let has_run = move || state.log_complete.get();
-    let stage = move || view! { <Stage player=state.player fills=true slots=controls::slots(state) /> }.into_any();
+    let stage = move || {
+        let stage = view! { <Stage player=state.player fills=true slots=controls::slots(state) /> }.into_any();
+        if !board.latest.read_untracked().shows_machine {
+            return stage;
+        }
+        view! { <div class="pz-beside">{stage}{machine::outline(machine::positions(state))}</div> }.into_any()
+    };
     view! {
         <div class="lab pz with-scripts" data-puzzle=id.to_owned() data-ready=move || has_run() && board.is_at_rest()>
             {goal::bar(board, hooks)}

@@ -1,17 +1,59 @@
-//! Renders a strategy's state machine and marks each replica's current state. There are three layouts: a horizontal
-//! diagram, a vertical diagram and a list.
+//! Renders a strategy's state machine and marks each replica's current state. Its outline comes first. The whole
+//! machine has three layouts: a horizontal diagram, a vertical diagram and a list.
 
+use domain::event::Event;
 use domain::strategy::{self, Info, label_in_words};
 use leptos::prelude::*;
 
+use super::button::when;
 use super::event_link::EventLink;
-use crate::run::machine::{Arrow, Drawing, Orientation, Positions, Row, StateBox};
+use super::view_state::ViewState;
+use crate::run::machine::{Arrow, Drawing, Orientation, Outline, Positions, Row, StateBox, Trace};
 use crate::ui::badge::Badge;
 use crate::ui::keyed::Keyed;
-use crate::ui::{hue, memo, reactive};
+use crate::ui::{hue, memo, reactive, rebuilt};
 
 /// The width available for replica badges inside a state's box, in pixels. Badges overlap if they do not fit.
 const BADGES_WIDTH: f64 = 44.0;
+
+/// Caches the replicas' state histories, so that only new events are read while the playhead moves forward.
+#[derive(Default)]
+struct TraceCache {
+    schedule: String,
+    events_read: usize,
+    trace: Trace,
+}
+
+impl TraceCache {
+    fn trace(&mut self, events: &[Event], schedule: String) -> Trace {
+        if schedule != self.schedule || events.len() < self.events_read {
+            *self = TraceCache { schedule, ..TraceCache::default() };
+        }
+        events[self.events_read..].iter().for_each(|event| self.trace.push(event, &self.schedule));
+        self.events_read = events.len();
+        self.trace.clone()
+    }
+}
+
+/// The positions as of the event at the playhead.
+pub(super) fn positions(state: ViewState) -> Memo<Positions> {
+    let cache = StoredValue::new(TraceCache::default());
+    memo(move || {
+        let (seq, schedule) = (state.with(|run| run.seq as usize), state.schedule.get());
+        let trace = state.with_log(|events| cache.write_value().trace(events.get(..seq).unwrap_or_default(), schedule));
+        Positions::new(trace, &state.selected.get().unwrap_or_default())
+    })
+}
+
+/// The outline of the strategy's machine, if it has one.
+pub(super) fn outline(positions: Memo<Positions>) -> AnyView {
+    let draw = move |strategy: Option<&'static str>| {
+        let Some((name, outline)) = strategy.zip(strategy.and_then(Outline::of)) else { return ().into_any() };
+        let chart = outline.chart().view(film::lock_title(&name.into()), memo(move || positions.read().markers()));
+        view! { <figure class="mach-outline">{chart}<figcaption>{outline.note}</figcaption></figure> }.into_any()
+    };
+    rebuilt(move || positions.read().strategy, draw)
+}
 
 /// Renders the state machine. Clicking a replica's button stores the replica's name in `selected`.
 #[component]
@@ -19,13 +61,19 @@ pub(super) fn StateMachine(positions: Memo<Positions>, selected: RwSignal<Option
     let strategy = memo(move || positions.read().strategy);
     let machine = move |info: &'static Info| {
         let items = info.transitions.iter().map(|&transition| view! { <TransitionItem transition positions /> });
+        // A broken variant may not do what the outline's arrows say.
+        let has_outline = memo(move || {
+            Outline::of(info.name).is_some() && positions.read().variant().is_none_or(|variant| !variant.broken)
+        });
         view! {
-            <div>
+            {when(move || has_outline.get(), move || outline(positions))}
+            <details class="mach-all" open=move || !has_outline.get()>
+                <summary>"All states and transitions"</summary>
                 <ReplicaBar positions selected />
                 <div class="mach-a"><Diagram info orientation=Orientation::Across positions /></div>
                 <div class="mach-d"><Diagram info orientation=Orientation::Down positions /></div>
                 <ol class="mach-t">{items.collect_view()}</ol>
-            </div>
+            </details>
         }
     };
     reactive(move || strategy.get().and_then(strategy::info).map(machine))
@@ -34,8 +82,8 @@ pub(super) fn StateMachine(positions: Memo<Positions>, selected: RwSignal<Option
 /// Renders the state machine as of the end of `events`, for the HTTP API. Returns an empty string if the run has no
 /// replica or its strategy is unknown.
 #[cfg(feature = "ssr")]
-pub fn html<'a>(events: impl IntoIterator<Item = &'a domain::event::Event>, schedule: &str, chosen: &str) -> String {
-    let positions = Positions::new(crate::run::machine::Trace::of(events, schedule), chosen);
+pub fn html<'a>(events: impl IntoIterator<Item = &'a Event>, schedule: &str, chosen: &str) -> String {
+    let positions = Positions::new(Trace::of(events, schedule), chosen);
     if positions.strategy.is_none() {
         return String::new();
     }

@@ -166,6 +166,7 @@ impl Game {
         PuzzleState {
             goal: self.title(puzzle).to_owned(),
             tools: puzzle.tools.to_vec(),
+            shows_machine: puzzle.introduces_lock(),
             ways: puzzle.ways.iter().map(way).collect(),
             hints: self.next_way(puzzle).hints.iter().map(|hint| (*hint).to_owned()).collect(),
             has_solution: self.next_way(puzzle).solution.is_some(),

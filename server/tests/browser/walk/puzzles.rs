@@ -16,7 +16,10 @@ pub async fn play(one: &Learner, id: &str) {
         "both-inside" => neck_and_neck(one, &["look", "acquire"]).await,
         "one-command" => neck_and_neck(one, &["acquire"]).await,
         "whole-tick" => one.make_moves("A", &["look", "acquire", "run", "pay", "release"]).await,
-        "same-version" => neck_and_neck(one, &["look", "acquire"]).await,
+        "same-version" => {
+            neck_and_neck(one, &["look", "acquire"]).await;
+            one.sees(".chart[aria-label*='A now: Claimed. B now: Stays out.']").await;
+        }
         "lost-message" => lost_message(one).await,
         "pay-twice" => pay_twice(one).await,
         "forgetful-node" => forgetful_node(one).await,

@@ -20,6 +20,7 @@ pub fn compare(learner: &Learner, run: &str, reel: &Reel, name: &str) {
         let place = format!("{name}, at event {}: {}", frame.seq, frame.caption);
         marker(&log, frame, event, reel, &place);
         task_state(&log, frame, event, &place);
+        state_of_line(frame, &place);
         payments(&log, frame, event, &place);
     }
     let last = frames.last().unwrap();
@@ -98,6 +99,19 @@ fn task_state(log: &[Event], frame: &Frame, event: &Event, place: &str) {
     if let (Source::Replica { name, .. }, Some(attempt)) = (&event.source, event.kind.attempt()) {
         let shown = &frame.replica(name).unwrap().path;
         assert!(shown.starts_with(&path(attempt, event.seq)), "{place}: {shown:?}");
+    }
+}
+
+/// The same position in the code always has the same state.
+fn state_of_line(frame: &Frame, place: &str) {
+    for replica in frame.replicas.iter().filter(|replica| !replica.state().is_final()) {
+        let expected = match replica.marker {
+            Some(Anchor::Acquire) => TaskState::Acquiring,
+            Some(Anchor::Work | Anchor::Pay) => TaskState::Running,
+            Some(Anchor::Release) => TaskState::Releasing,
+            _ => continue,
+        };
+        assert_eq!(replica.shown_path().last(), Some(&expected), "{place}: {replica:?}");
     }
 }
 

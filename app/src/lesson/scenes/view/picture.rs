@@ -3,7 +3,7 @@
 use film::{Picture, RunResult};
 use leptos::prelude::*;
 
-use super::{costs, editor, orders, places, test_code, test_form};
+use super::{costs, editor, machines, orders, places, test_code, test_form};
 use crate::lesson::scenes::data::{Activity, RunData};
 use crate::lesson::scenes::state::{Phase, SceneState};
 use crate::theatre::controls::Controls;
@@ -35,6 +35,7 @@ fn theatre(state: SceneState, reels: usize) -> AnyView {
     let body = match (state.scene(|scene| scene.picture), reels) {
         (_, ..=1) => view! { <Stage player look /> }.into_any(),
         (Picture::Places, _) => places::places(state),
+        (Picture::Machines, _) => machines::machines(state),
         (Picture::Orders, _) => orders::orders(state),
         _ => {
             let has_test = !state.learned.read_untracked().statements.is_empty();

@@ -120,7 +120,8 @@ fn row(state: ViewState, row: Row, selected: Memo<Option<u64>>) -> AnyView {
         Row::Move { text, .. } => view! { <td colspan="6"><i>{text}</i></td> }.into_any(),
         Row::Command(line) => {
             let WireLine { replica, to, purpose, text, result, latency, .. } = *line;
-            let preview: String = text.chars().take(PREVIEW_CHARS).collect();
+            let ellipsis = text.chars().nth(PREVIEW_CHARS).map(|_| '…');
+            let preview: String = text.chars().take(PREVIEW_CHARS).chain(ellipsis).collect();
             view! { <td><Badge name=replica /></td><td>{to}</td><td>{purpose}</td><td><code>{preview}</code></td><td class="b">{result}</td><td>{latency}</td> }.into_any()
         }
     };
@@ -150,6 +151,12 @@ fn details(state: ViewState, line: Option<WireLine>) -> AnyView {
         state.selected.set(Some(replica.clone()));
         state.seek(seq);
         state.tab.set(Some(Tab::Machine));
+        // Only the whole machine has a state of that name.
+        request_animation_frame(|| {
+            if let Ok(Some(whole)) = document().query_selector(".mach-all") {
+                _ = whole.set_attribute("open", "");
+            }
+        });
     };
     let machine = (!machine.is_empty())
         .then(|| view! { " · sent in the state "<button class="link" on:click=show_state>{machine}</button> });

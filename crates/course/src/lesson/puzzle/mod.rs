@@ -116,6 +116,11 @@ impl Puzzle {
         (self.opening)()
     }
 
+    /// Whether the learner meets its lock here for the first time, and gets that lock's state machine with it.
+    pub fn introduces_lock(&self) -> bool {
+        [same_version::PUZZLE.id, forgetful_node::PUZZLE.id].contains(&self.id)
+    }
+
     pub fn allows(&self, action: &Action) -> bool {
         Tool::any_allows(self.tools, action.name())
     }

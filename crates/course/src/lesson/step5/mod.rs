@@ -1,7 +1,7 @@
 //! Lesson step 5 shows that a replica can believe that it holds a lock after it has lost it, and what the bank then
 //! accepts.
 
-use film::{Frame, Part};
+use film::{Change, Frame, Part, Picture};
 
 use super::{LessonStep, Scene, Task, scene};
 
@@ -28,7 +28,7 @@ pub(super) const STEP: LessonStep = LessonStep {
 
 const SCENES: &[Scene] = &[
     Scene::new("dies", &["a/free", "a/held", "a/expired", "a/executed"]),
-    Scene::new("renew", &["e/renew"]),
+    Scene { picture: Picture::Machines, ..Scene::new("renew", &["e/renew"]) }.stops(has_expired, Part::Store),
     Scene::new("deploy", &[]),
     Scene::new("pause", &["b/effect"]).stops(wake_up_is_next, Part::Replica(0)),
     Scene::new("early", &["b/enter"]),
@@ -36,6 +36,10 @@ const SCENES: &[Scene] = &[
     Scene { result: scene::entries, ..Scene::new("owner", &["c/mended"]) },
     Scene::new("ends", &["a/skipped", "a/lost"]),
 ];
+
+fn has_expired(frame: &Frame) -> bool {
+    frame.change == Change::Expired
+}
 
 fn wake_up_is_next(frame: &Frame) -> bool {
     frame.replica("A").is_some_and(|a| a.is_paused()) && frame.bank.has_paid("B")
