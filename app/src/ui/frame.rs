@@ -2,19 +2,11 @@
 
 use leptos::prelude::*;
 
+use super::PAGES;
 use super::icons::Icon;
 
 /// Icons, hatches and other SVG definitions. Pictures refer to them by id.
 const SYMBOLS: &str = include_str!("../run/page/marks.svg");
-
-const PAGES: [(&str, &str); 6] = [
-    ("/lesson", "Lesson"),
-    ("/lab", "Lab"),
-    ("/matrix", "Matrix"),
-    ("/systems", "Systems"),
-    ("/homework", "Homework"),
-    ("/runs", "Runs"),
-];
 
 /// Renders the top bar and highlights the link whose path is `here`. `frame.js` handles the buttons.
 pub(crate) fn bar(here: &'static str) -> AnyView {

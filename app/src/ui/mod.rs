@@ -38,6 +38,16 @@ use leptos::prelude::*;
 
 use keyed::Keyed;
 
+/// The links of the top bar.
+pub(crate) const PAGES: [(&str, &str); 6] = [
+    ("/lesson", "Lesson"),
+    ("/lab", "Lab"),
+    ("/matrix", "Matrix"),
+    ("/systems", "Systems"),
+    ("/homework", "Homework"),
+    ("/runs", "Runs"),
+];
+
 /// Returns the letter (`a` to `i`) that selects a replica's colour and hatch pattern in CSS classes and SVG ids.
 pub fn hue(name: &str) -> char {
     match name.as_bytes() {

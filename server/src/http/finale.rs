@@ -10,7 +10,7 @@
 use app::Page;
 use app::lesson::finale::data::{BenchPage, NightPage};
 use app::lesson::finale::{FinalePage, PATH};
-use app::lesson::pages::LessonPage;
+use app::lesson::pages::{LessonPage, short_route};
 use axum::extract::{Path, Query, State};
 use axum::http::HeaderMap;
 use axum::response::{IntoResponse, Redirect, Response};
@@ -43,6 +43,7 @@ pub fn router() -> Router<App> {
 #[derive(Deserialize)]
 struct Setting {
     on: Option<String>,
+    route: Option<String>,
 }
 
 fn page(page: Result<FinalePage, ApiError>) -> Response {
@@ -55,6 +56,11 @@ fn back_to_bench(done: Result<(), TutorError>) -> Response {
 }
 
 async fn bench(app: State<App>, Query(setting): Query<Setting>, learner: Learner) -> Response {
+    if setting.route.is_some_and(|route| route == "short")
+        && let Err(error) = app.tutor.set_route_stop(&learner.0, Some(short_route::FINALE)).await
+    {
+        return problem(ApiError::lab(error));
+    }
     match setting.on {
         Some(on) => back_to_bench(async { app.finale.handle(&learner.0, Request::Set(on.parse()?)).await }.await),
         None => page(bench_data(app, learner).await.map(|data| FinalePage::Bench(data.0))),

@@ -90,8 +90,8 @@ impl From<TutorError> for ApiError {
 }
 
 async fn agenda(State(app): State<App>, learner: Learner) -> Response {
-    match app.tutor.lesson_progress(&learner.0).await {
-        Ok(lesson_progress) => show(Page::Lesson(LessonPage::Agenda(lesson_progress.steps()))),
+    match tokio::try_join!(app.tutor.lesson_progress(&learner.0), app.tutor.route_stop(&learner.0)) {
+        Ok((progress, route)) => show(Page::Lesson(LessonPage::Agenda(progress.steps(), route))),
         Err(error) => problem(ApiError::lab(error)),
     }
 }
@@ -178,8 +178,9 @@ async fn step(
         }
         let mut page = app.tutor.page(&learner.0, step).await?;
         if query.get("route").is_some_and(|route| route == "short") {
-            page.shortcut = short_route::after(step.number, &page.learned.scene);
+            short_route::join(&mut page);
         }
+        app.tutor.set_route_stop(&learner.0, page.shortcut.as_ref().map(|shortcut| shortcut.stop)).await?;
         Ok::<_, TutorError>(page)
     };
     match page.await {

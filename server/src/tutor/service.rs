@@ -6,7 +6,7 @@ use std::sync::Arc;
 use app::homework::HomeworkProgress;
 use app::lesson::pages::certificate::CertificateData;
 use app::lesson::pages::{Lesson, LessonProgress, Text};
-use app::lesson::scenes::data::{Activity, LearnerState, OwnRun, RunData, SceneData, ScenePage};
+use app::lesson::scenes::data::{Activity, LearnerState, OwnRun, RouteStop, RunData, SceneData, ScenePage};
 use chrono::Utc;
 use course::lesson::{Check, LessonStep, earlier};
 use engine::error::LabError;
@@ -30,6 +30,7 @@ use crate::live::{OpenError, Sessions};
 
 /// Runs that the lesson starts get a tag with this prefix.
 pub(super) const LESSON: &str = "lesson";
+const ROUTE_KEY: &str = "lesson/route";
 
 #[derive(Debug, thiserror::Error)]
 pub enum TutorError {
@@ -110,6 +111,18 @@ impl Tutor {
     /// Loads the learner's answers, and the references to log events that prove progress on lesson tasks.
     pub async fn lesson_progress(&self, learner: &str) -> Result<LessonProgress, LabError> {
         progress::lesson_progress(&*Control::of(&self.0.lab).await?, learner).await
+    }
+
+    /// Where the learner is on the short route. `None` once they have opened a step outside it.
+    pub async fn route_stop(&self, learner: &str) -> Result<Option<RouteStop>, LabError> {
+        self.stored(learner, ROUTE_KEY).await
+    }
+
+    pub async fn set_route_stop(&self, learner: &str, stop: Option<RouteStop>) -> Result<(), LabError> {
+        if self.route_stop(learner).await? == stop {
+            return Ok(());
+        }
+        self.store(learner, ROUTE_KEY, &stop).await
     }
 
     pub async fn page(&self, learner: &str, step: &'static LessonStep) -> Result<ScenePage, TutorError> {

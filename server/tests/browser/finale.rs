@@ -32,7 +32,7 @@ async fn next_goal(learner: &Learner, label: &str) {
 async fn fix_the_job(learner: Learner) {
     let lab = Served::start();
     learner.to_step(&lab, 8).await;
-    learner.follow(".steps a[href='/lesson/fix']").await;
+    learner.follow_step("/lesson/fix").await;
     learner.sees("[value=key]:disabled").await;
     turn_on(&learner, "lock", "4 of 6").await;
     learner.reads(".fix-code .fix-new", "@SchedulerLock").await;

@@ -18,6 +18,29 @@ const CLIPPED: &str =
     "return [...document.querySelectorAll('.st-line code, .st-card > header, .st-fields > div, .st-payment')]
     .filter(part => part.checkVisibility() && part.scrollWidth > part.clientWidth + 1).map(part => part.textContent)";
 
+/// A script that lists prose below 15 px, other text below 12 px, and what a laptop has to scroll for in a main scene.
+const SIZES: &str = "
+    const PROSE = '.lede, .dock-text, .reply, .correction, .st-caption, .lab-said > p, .pz-moral, .pz-hint, .lane-why > span, '
+        + '.attempt-end > span:not([class]), .to-notes, figcaption, caption, .fix-intro, .fix-cause, #fix-said';
+    const problems = new Set();
+    const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
+    while (walker.nextNode()) {
+        const element = walker.currentNode.parentElement;
+        const text = walker.currentNode.data.trim();
+        if (!text || element.getBoundingClientRect().width < 3 || !element.checkVisibility()) continue;
+        const scale = element.ownerSVGElement?.getScreenCTM().a ?? element.currentCSSZoom;
+        const size = parseFloat(getComputedStyle(element).fontSize) * scale;
+        const least = element.closest(PROSE) && !element.closest('code, .st-message') ? 15 : 12;
+        if (size > 0 && size < least - 0.05) problems.add(`${size.toFixed(1)} px: ${text}`);
+    }
+    if (document.querySelector('.scene-tab.more[aria-current=true]')) return [...problems];
+    const together = '.playhouse .st-card, .st-caption, .lab-said, :is(.dock, .pz-goal, .fix-review) :is(.btn-main, .opt)';
+    for (const part of document.querySelectorAll(together)) {
+        const bottom = part.getBoundingClientRect().bottom + (part.closest('.fix-review') ? 0 : scrollY);
+        if (innerWidth > innerHeight && part.checkVisibility() && bottom > innerHeight + 1) problems.add(`ends at ${bottom}: ${part.textContent}`);
+    }
+    return [...problems];";
+
 /// A learner with their own browser.
 pub struct Learner {
     chrome: Chrome,
@@ -101,6 +124,12 @@ impl Learner {
     pub async fn to_step(&self, lab: &Served, step: u8) {
         self.client.goto(&format!("{}/lesson/{step}", lab.url)).await.unwrap();
         self.sees(&format!("[data-step='{step}'] [data-hydrated]")).await;
+    }
+
+    /// Goes to another page of the lesson through the menu of steps.
+    pub async fn follow_step(&self, path: &str) {
+        self.press_by(".step-now").await;
+        self.follow(&format!("#l-steps a[href='{path}']")).await;
     }
 
     /// Press a link, and wait until the new page is interactive.
@@ -189,6 +218,16 @@ impl Learner {
         self.script("return document.documentElement.scrollHeight").await
     }
 
+    /// Checks that the lesson's text is large enough on a laptop and on a phone. On the laptop, the stage, its caption
+    /// and the next button must also be in view together.
+    async fn check_sizes(&self, name: &str) {
+        for (width, height) in [(1366, 657), (390, 844)] {
+            self.resize(width, height).await;
+            assert_eq!(self.script(SIZES).await, Value::Array(Vec::new()), "{name} at {width}×{height}");
+        }
+        self.resize(self.size.0, self.size.1).await;
+    }
+
     /// Checks that the page fits the window, and optionally runs axe-core. Keyboard tests use the dark theme and mouse
     /// tests the light one, so both themes are covered.
     pub async fn inspect(&self, name: &str, with_axe: bool) {
@@ -205,6 +244,9 @@ impl Learner {
             self.resize(width, height).await;
         }
         assert_eq!(self.script(CLIPPED).await, Value::Array(Vec::new()), "{name} is clipped");
+        if self.script("return document.querySelector('.playhouse, .lesson .fix') !== null").await == true {
+            self.check_sizes(name).await;
+        }
         if with_axe {
             assert_eq!(self.accessibility_problems(None).await, Vec::<String>::new(), "{name}");
         }

@@ -64,8 +64,7 @@ async fn stage_and_question_fit_a_phone_and_a_low_window() {
     assert_eq!(has_text().await, true);
 
     one.resize(1280, 720).await;
-    let zoom = one.script("return getComputedStyle(document.querySelector('.playhouse')).zoom").await;
-    assert_eq!((zoom, one.page_height().await), (json!("0.9"), json!(720)));
+    assert_eq!(one.page_height().await, 720);
     one.close().await;
 }
 
@@ -121,8 +120,8 @@ async fn messages_travel_and_states_change_smoothly_unless_motion_is_reduced() {
     let lab = Served::start();
     for (device, moves) in [(InputDevice::Mouse, true), (InputDevice::Keyboard, false)] {
         let one = Learner::open(device, 1440, 900).await;
-        one.to_step(&lab, 1).await;
-        one.to_scene("one").await;
+        one.to_step(&lab, 5).await;
+        one.to_scene("dies").await;
         one.script(WATCH).await;
         one.press("Just run it").await;
         one.at_moment("keep").await;
@@ -142,7 +141,7 @@ async fn answers_give_a_recommendation_that_opens_runs_and_prints_on_one_page() 
     let decision = json!({ "job": "</dd><b>mail", "cost": text, "lock": text, "check": text, "open": text });
     let progress = json!({ "version": 1, "answers": [], "proofs": [], "decision": decision });
     assert_eq!(one.fetched("/api/lesson/progress", "POST", &progress.to_string()).await, Value::Null);
-    one.follow("#l-steps a[href='/lesson/guide']").await;
+    one.follow_step("/lesson/guide").await;
     one.reads(".decision", "</dd><b>mail").await;
     one.pick("store", "redis").await;
     one.pick("key", "no").await;

@@ -78,14 +78,14 @@ fn ExerciseBar(session: Session) -> impl IntoView {
             <li class:advanced=is_advanced>
                 <a href=format!("/homework/{slug}") aria-current=current title=tooltip>
                     {number_mark(number, is_passed)}
-                    <span class=if current.is_some() { "step-name" } else { "sr" }>{title}</span>
+                    <span class:sr=current.is_none()>{title}</span>
                 </a>
             </li>
         }
         .into_any()
     };
     let links = move || session.results.read().exercises.iter().cloned().map(link).collect_view();
-    view! { <nav class="steps" id="h-bar" aria-label="Exercises"><ol>{reactive(links)}</ol></nav> }.into_any()
+    view! { <nav id="h-bar" aria-label="Exercises"><ol>{reactive(links)}</ol></nav> }.into_any()
 }
 
 /// The exercise's number, or a check mark if the exercise is passed.

@@ -20,10 +20,10 @@ pub(super) fn page(page: BenchPage) -> AnyView {
     let steps = memo(move || page.read().steps.clone());
     let is_ready = move || !remote.is_busy() && page.read().standing != Standing::Running;
     view! {
-        {reactive(move || step_bar(&steps.read(), Some(NUMBER)))}
+        {reactive(move || step_bar(&steps.read(), Some(NUMBER), page.read_untracked().route))}
         <form class="fix" method="post" action=PATH data-ready=is_ready on:submit=move |event| remote.submit(&event)>
             <header class="fix-intro">
-                <h1>"Fix the job"</h1>
+                <h1 class="sr">"Fix the job"</h1>
                 <p>"This is the job from step 1. Each switch changes its code, and all six nights run again."</p>
             </header>
             {goal(page)}
@@ -107,6 +107,7 @@ fn switch(line: Memo<SwitchLine>) -> AnyView {
 
 fn source(page: Page) -> AnyView {
     let code = memo(move || page.read().code.clone());
+    Effect::watch(move || code.track(), |_, _, _| request_animation_frame(scroll_to_change), false);
     let line = |CodeLine { text, number, is_new }| {
         let number = number.map(|number| view! { <i class="fix-number"><span class="sr">"Switch "</span>{number}</i> });
         view! { <div class:fix-new=is_new><span>{number}</span><code inner_html=highlight::html("java", &text)></code></div> }
@@ -120,6 +121,14 @@ fn source(page: Page) -> AnyView {
         </section>
     }
     .into_any()
+}
+
+/// In a low window the listing scrolls. This leaves the page where it is.
+fn scroll_to_change() {
+    let find = |selector| document().query_selector(selector).ok().flatten();
+    let Some((listing, line)) = find(".fix-code").zip(find(".fix-code .fix-new")) else { return };
+    let room = listing.get_bounding_client_rect();
+    listing.scroll_by_with_x_and_y(0.0, line.get_bounding_client_rect().top() - room.top() - room.height() / 2.0);
 }
 
 fn nights(page: Page) -> AnyView {

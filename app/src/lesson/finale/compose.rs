@@ -86,6 +86,7 @@ pub fn bench(bench: Bench, runs: &Runs, before: &Review, steps: Vec<StepProgress
     let hints = if review.is_complete() && !awaits_next_goal { review.hints() } else { &[] };
     BenchPage {
         steps,
+        route: None,
         goal,
         switches: Switch::ALL.map(|switch| switch_line(bench, switch)).into(),
         code: code(bench),

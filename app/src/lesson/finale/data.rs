@@ -5,11 +5,13 @@ use domain::outcome::{Summary, TickOutcome};
 use film::Show;
 use serde::{Deserialize, Serialize};
 
-use crate::lesson::scenes::data::StepProgress;
+use crate::lesson::scenes::data::{RouteStop, StepProgress};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct BenchPage {
     pub steps: Vec<StepProgress>,
+    /// Set if the learner has come by the short route.
+    pub route: Option<RouteStop>,
     pub goal: GoalLine,
     pub switches: Vec<SwitchLine>,
     pub code: Vec<CodeLine>,

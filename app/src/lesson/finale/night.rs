@@ -19,7 +19,7 @@ pub(super) fn page(first: NightPage) -> AnyView {
     remote.connect(move |new, _| page.set(new), move || poll(&page.read().nights));
     let facts = first.facts.into_iter().map(|(name, value)| view! { <div><dt>{name}</dt><dd>{value}</dd></div> });
     view! {
-        {step_bar(&first.steps, Some(NUMBER))}
+        {step_bar(&first.steps, Some(NUMBER), None)}
         <div class="lab">
             <header class="run-head">
                 <div class="run-title">

@@ -5,7 +5,7 @@ use leptos::prelude::*;
 
 use super::content::Lesson;
 use super::short_route;
-use crate::lesson::scenes::data::StepProgress;
+use crate::lesson::scenes::data::{RouteStop, StepProgress};
 use crate::lesson::scenes::view::step_bar::badge;
 use crate::ui::import;
 
@@ -15,15 +15,17 @@ const INTRO: &str = "A nightly job has paid your suppliers twice, and you’re o
 const ABOUT_FILE: &str = "Your progress is stored on this server and belongs to this browser. To continue in another \
     browser, export the progress here and import the file there. An import deletes nothing.";
 
-pub(super) fn main(steps: &[StepProgress]) -> AnyView {
+pub(super) fn main(steps: &[StepProgress], route: Option<RouteStop>) -> AnyView {
     let has_begun = steps.iter().any(|step| step.done > 0);
+    let route = route.filter(|_| steps.last().is_some_and(|finale| !finale.is_done));
+    let resume = route.map(|stop| view! { <a class="btn btn-main btn-l" href=short_route::path_of(stop.number)>"Go on with the short route"</a> });
     let next = steps.iter().find(|step| !step.is_done).map(|step| {
         let text = match has_begun {
             _ if step.is_finale() => step.title.clone(),
             true => format!("Go on with step {}", step.number),
             false => "Begin".to_owned(),
         };
-        view! { <a class="btn btn-main btn-l" href=step.path()>{text}</a> }
+        view! { <a class=if route.is_some() { "btn" } else { "btn btn-main btn-l" } href=step.path()>{text}</a> }
     });
     let minutes = super::minutes();
     view! {
@@ -31,6 +33,7 @@ pub(super) fn main(steps: &[StepProgress]) -> AnyView {
             <h1>"The guided lesson"</h1>
             <p class="ink2">{format!("{INTRO} It takes about {minutes} minutes.")}</p>
             <p class="row">
+                {resume}
                 {next}
                 <a class="btn" href="/lesson/guide">"Your own job"</a>
                 <a class="btn" href="/systems">"Real systems"</a>

@@ -85,7 +85,7 @@ fn warning(text: &str) -> AnyView {
 pub(super) fn main(guide: Guide) -> AnyView {
     view! {
         <main id="main" class="guide">
-            {step_bar(&guide.steps, None)}
+            {step_bar(&guide.steps, None, None)}
             {job::ROOT.render(guide.job)}
             {questions::zones()}
             {guide.decision.view()}

@@ -30,12 +30,12 @@ use leptos::prelude::AnyView;
 pub use state::{LessonProgress, ProofAt};
 
 use super::finale::FinalePage;
-use super::scenes::data::{ScenePage, StepProgress};
+use super::scenes::data::{RouteStop, ScenePage, StepProgress};
 
 #[derive(Clone, Debug)]
 pub enum LessonPage {
     /// The list of lesson steps, at `/lesson`.
-    Agenda(Vec<StepProgress>),
+    Agenda(Vec<StepProgress>, Option<RouteStop>),
     /// One lesson step, at `/lesson/{n}`.
     Step(Box<ScenePage>),
     /// "Fix the job", at `/lesson/fix` and below.
@@ -58,7 +58,7 @@ pub(crate) fn minutes() -> u8 {
 impl LessonPage {
     pub(crate) fn title(&self) -> &'static str {
         match self {
-            LessonPage::Agenda(_) => "Lesson",
+            LessonPage::Agenda(..) => "Lesson",
             LessonPage::Step(page) => course::lesson::step(page.step).map_or("Lesson", |step| step.title()),
             LessonPage::Finale(_) => course::lesson::finale::TITLE,
             LessonPage::Guide(_) => "Your own job",
@@ -75,7 +75,7 @@ impl LessonPage {
 
     pub(crate) fn main(self) -> AnyView {
         match self {
-            LessonPage::Agenda(steps) => agenda::main(&steps),
+            LessonPage::Agenda(steps, route) => agenda::main(&steps, route),
             LessonPage::Step(page) => step::main(*page),
             LessonPage::Finale(page) => page.main(),
             LessonPage::Guide(guide) => guide::main(*guide),

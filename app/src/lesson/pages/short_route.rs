@@ -1,23 +1,48 @@
-//! The short route through the lesson. Nothing is stored about it: each of its links carries `route=short`.
+//! The short route through the lesson. Each of its links carries `route=short`, and the server remembers the last stop.
 
 use course::lesson::{SHORT_ROUTE, finale};
 
 use super::Lesson;
-use crate::lesson::scenes::data::Shortcut;
+use crate::lesson::scenes::data::{RouteStop, ScenePage, Shortcut};
 
 /// What the agenda promises. A test adds up the route's scenes and the finale.
 pub(super) const MINUTES: u8 = 15;
+
+pub const FINALE: RouteStop = RouteStop { number: SHORT_ROUTE.len() + 1, count: SHORT_ROUTE.len() + 1 };
+
+/// Stands before the story of the first scene after the steps that the route leaves out.
+const BRIDGE: &str =
+    "<p>We skip ahead: the job now takes a lock, as ShedLock, the usual library in Spring, would do it.</p>";
 
 pub(super) fn path((step, scene): (u8, &str)) -> String {
     format!("/lesson/{step}?scene={scene}&route=short")
 }
 
 /// Where the route leads from this scene. `None` if the scene is not on it.
-pub fn after(step: u8, scene: &str) -> Option<Shortcut> {
+pub(super) fn after(step: u8, scene: &str) -> Option<Shortcut> {
     let index = SHORT_ROUTE.iter().position(|stop| *stop == (step, scene))?;
-    let (path, title) = match SHORT_ROUTE.get(index + 1) {
-        Some(&(step, next)) => (path((step, next)), Lesson::step(step)?.scene(next)?.title.clone()),
-        None => (crate::lesson::finale::PATH.to_owned(), finale::TITLE.to_owned()),
+    let title = match SHORT_ROUTE.get(index + 1) {
+        Some(&(step, next)) => Lesson::step(step)?.scene(next)?.title.clone(),
+        None => finale::TITLE.to_owned(),
     };
-    Some(Shortcut { from: scene.to_owned(), path, title })
+    let stop = RouteStop { number: index + 1, ..FINALE };
+    Some(Shortcut { from: scene.to_owned(), stop, path: path_of(stop.number + 1), title })
+}
+
+/// The address of the stop with this number, counted from 1.
+pub(super) fn path_of(number: usize) -> String {
+    match SHORT_ROUTE.get(number.saturating_sub(1)) {
+        Some(stop) => path(*stop),
+        None => format!("{}?route=short", crate::lesson::finale::PATH),
+    }
+}
+
+/// Puts a page on the route, if its selected scene is one of the stops.
+pub fn join(page: &mut ScenePage) {
+    let here = (page.step, page.learned.scene.as_str());
+    page.shortcut = after(here.0, here.1);
+    let follows_gap = SHORT_ROUTE.windows(2).any(|two| two[1] == here && two[0].0 != page.step);
+    if let Some(scene) = page.scenes.iter_mut().find(|scene| follows_gap && scene.id == here.1) {
+        scene.html.insert_str(0, BRIDGE);
+    }
 }

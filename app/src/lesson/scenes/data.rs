@@ -25,10 +25,18 @@ pub struct ScenePage {
     pub learned: LearnerState,
 }
 
+/// How far the learner is on the short route. The finale is its last stop.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RouteStop {
+    pub number: usize,
+    pub count: usize,
+}
+
 /// Where the short route leads from the scene `from`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Shortcut {
     pub from: String,
+    pub stop: RouteStop,
     pub path: String,
     pub title: String,
 }

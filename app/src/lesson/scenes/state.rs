@@ -3,7 +3,7 @@
 
 use leptos::prelude::*;
 
-use super::data::{Activity, LearnerState, RunData, SceneData, ScenePage};
+use super::data::{Activity, LearnerState, RunData, SceneData, ScenePage, Shortcut};
 use crate::theatre::player::{Pace, Player};
 use crate::theatre::remote::{Poll, Remote};
 use crate::theatre::screening::RunStatus;
@@ -58,6 +58,11 @@ impl SceneState {
     pub(crate) fn scene<R>(self, read: impl FnOnce(&SceneData) -> R) -> R {
         let id = self.learned.read().scene.clone();
         self.page(|page| read(page.scenes.iter().find(|scene| scene.id == id).unwrap_or(&SceneData::default())))
+    }
+
+    /// Where the short route leads from here, if the learner is on it.
+    pub(crate) fn shortcut(self) -> Option<Shortcut> {
+        self.page(|page| page.shortcut.clone()).filter(|shortcut| shortcut.from == self.learned.read().scene)
     }
 
     pub(crate) fn run_id(self) -> Option<String> {

@@ -31,7 +31,6 @@ use explanation::Explanation;
 use tabs::Tabs;
 
 pub(crate) fn scene_page(page: ScenePage) -> AnyView {
-    let step = page.step;
     let state = SceneState::new(page);
     provide_context(state);
     Effect::new(move |_| untrack(|| state.player.start()));
@@ -39,7 +38,6 @@ pub(crate) fn scene_page(page: ScenePage) -> AnyView {
     let has_activity = memo(move || state.scene(|scene| scene.activity.is_some() && scene.puzzle().is_none()));
     client::on_change("/api/lesson/events", has_activity, move || state.remote.refresh());
     name_scene_in_address(state);
-    let steps = memo(move || state.learned.read().steps.clone());
     let submit = move |event: web_sys::SubmitEvent| {
         // A puzzle's board sends its own forms.
         if event.default_prevented() {
@@ -61,9 +59,8 @@ pub(crate) fn scene_page(page: ScenePage) -> AnyView {
     };
     let moment = memo(move || format!("{:?}", state.phase()).to_lowercase());
     view! {
-        {reactive(move || step_bar::step_bar(&steps.read(), Some(step)))}
+        <div class="story" on:submit=submit>{story(state)} <Tabs /></div>
         <div class="playhouse" on:submit=submit data-moment=moment data-busy=move || state.remote.is_busy()>
-            <div class="story">{story(state)} <Tabs /></div>
             {rebuilt(open_puzzle, below_story)}
             <p class="sr" role="status">{memo(move || announcement(state))}</p>
             <Explanation />
@@ -83,9 +80,17 @@ fn name_scene_in_address(state: SceneState) {
     });
 }
 
+/// On a phone, the stage takes the place of the story and the tabs once a run has begun. "Text" brings them back.
 fn story(state: SceneState) -> AnyView {
-    let (title, topic) = state.page(|page| (page.title.clone(), page.topic.clone()));
-    view! { <div class="story-text"><hgroup><h1>{title}</h1><p>{topic}</p></hgroup></div> }.into_any()
+    let steps = memo(move || state.learned.read().steps.clone());
+    let route = memo(move || state.shortcut().map(|shortcut| shortcut.stop));
+    view! {
+        <h1 class="sr">{state.page(|page| page.title.clone())}</h1>
+        {reactive(move || step_bar::step_bar(&steps.read(), Some(state.page(|page| page.step)), route.get()))}
+        <p class="story-topic">{state.page(|page| page.topic.clone())}</p>
+        <label class="text-switch"><input type="checkbox" class="sr" />"Text"</label>
+    }
+    .into_any()
 }
 
 fn announcement(state: SceneState) -> &'static str {

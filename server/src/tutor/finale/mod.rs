@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use app::lesson::finale::compose::{self, Bench, Runs};
 use app::lesson::finale::data::{BenchPage, NightPage, NightStatus};
+use app::lesson::pages::short_route;
 use chrono::Utc;
 use course::lesson::finale::{self, Answer, Goal, InvalidSwitches, Question, Switch, Switches};
 use course::lesson::scripts::TICK_MS;
@@ -67,7 +68,11 @@ impl Finale {
         if progress.has_fixed_the_job() {
             bench.goal = Goal::Free;
         }
-        Ok(compose::bench(bench, &runs, &self.nights.runs(bench.before).review(), progress.steps()))
+        let route = self.tutor.route_stop(learner).await?.filter(|stop| *stop == short_route::FINALE);
+        Ok(BenchPage {
+            route,
+            ..compose::bench(bench, &runs, &self.nights.runs(bench.before).review(), progress.steps())
+        })
     }
 
     pub async fn night(&self, learner: &str, switches: Switches, night: Incident) -> Result<NightPage, TutorError> {

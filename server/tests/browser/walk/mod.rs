@@ -50,7 +50,7 @@ async fn walk(device: InputDevice, steps: &[u8], (width, height): (u32, u32)) {
     let learner = Learner::open(device, width, height).await;
     learner.to_step(&lab, 1).await;
     for &step in steps {
-        learner.follow(&format!("#l-steps a[href='/lesson/{step}']")).await;
+        learner.follow_step(&format!("/lesson/{step}")).await;
         first_answer_is_near(&learner).await;
         let scenes = Lesson::step(step).unwrap().page.scenes.iter();
         for (index, scene) in scenes.filter(|scene| !scene.is_extra || device == InputDevice::Keyboard).enumerate() {

@@ -33,7 +33,16 @@ fn theatre(state: SceneState, reels: usize) -> AnyView {
         state.scene(|scene| scene.look).filter(|_| state.phase() == Phase::Stop && player.is_at_end())
     });
     let body = match (state.scene(|scene| scene.picture), reels) {
-        (_, ..=1) => view! { <Stage player look /> }.into_any(),
+        (_, ..=1) => {
+            // A stage that fills a low window leaves out the audit table, which a job without a lock is about.
+            let fills = player
+                .show
+                .read_untracked()
+                .reels
+                .iter()
+                .all(|reel| reel.scenery.has_lock() && reel.scenery.replicas.len() > 1);
+            view! { <Stage player look fills /> }.into_any()
+        }
         (Picture::Places, _) => places::places(state),
         (Picture::Machines, _) => machines::machines(state),
         (Picture::Orders, _) => orders::orders(state),

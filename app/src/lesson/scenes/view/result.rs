@@ -93,8 +93,7 @@ fn next(state: SceneState) -> Vec<AnyView> {
 
 /// The button to continue. After the step's last scene, also a link to its first exercise.
 pub(super) fn onward(state: SceneState) -> Vec<AnyView> {
-    let shortcut = state.page(|page| page.shortcut.clone());
-    if let Some(next) = shortcut.filter(|shortcut| shortcut.from == state.learned.read().scene) {
+    if let Some(next) = state.shortcut() {
         return vec![view! { <a class=MAIN href=next.path>{format!("Next: {}", next.title)}</a> }.into_any()];
     }
     let exercise = state.page(|page| page.exercises.first().cloned()).filter(|_| next_scene(state).is_none());

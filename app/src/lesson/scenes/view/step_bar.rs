@@ -1,10 +1,14 @@
-//! The bar with links to all steps of the lesson.
+//! The menu of the lesson's steps. It takes the place of the top bar's links, so it has those too.
 
 use leptos::prelude::*;
 
 use crate::lesson::finale;
-use crate::lesson::scenes::data::StepProgress;
+use crate::lesson::scenes::data::{RouteStop, StepProgress};
+use crate::ui::PAGES;
 use crate::ui::icons::Icon;
+
+const MENU: &str = "step-menu";
+const LAST_PAGE: &str = "Your own job";
 
 impl StepProgress {
     pub fn is_finale(&self) -> bool {
@@ -16,30 +20,34 @@ impl StepProgress {
     }
 }
 
-/// Renders the step navigation. `current` is the step to highlight, or `None` on the last page.
-pub(crate) fn step_bar(steps: &[StepProgress], current: Option<u8>) -> AnyView {
+/// Names the current step, and opens the menu. `current` is `None` on the last page.
+pub(crate) fn step_bar(steps: &[StepProgress], current: Option<u8>, route: Option<RouteStop>) -> AnyView {
     let links = steps.iter().map(|step| {
         let current = (current == Some(step.number)).then_some("step");
-        view! { <li><a href=step.path() aria-current=current>{badge(step)} <span class="step-name">{step.title.clone()}</span></a></li> }
+        view! { <li><a href=step.path() aria-current=current>{badge(step)}{step.title.clone()}</a></li> }
     });
+    let step = steps.iter().find(|step| current == Some(step.number));
     let numbered = steps.iter().filter(|step| !step.is_finale()).count();
+    let count = match route {
+        Some(RouteStop { number, count }) => Some(format!("Short route, {number} of {count}")),
+        None => step.filter(|step| !step.is_finale()).map(|step| format!("{} of {numbered}", step.number)),
+    };
+    let pages = PAGES.map(|(path, name)| view! { <a href=path>{name}</a> });
     view! {
         <nav class="steps" id="l-steps" aria-label="Steps of the lesson">
-            <ol>
-                {links.collect_view()}
-                <li><a href="/lesson/guide" aria-current=current.is_none().then_some("step")>"Your own job"</a></li>
-            </ol>
-            {current.filter(|number| *number != finale::NUMBER).map(|number| text_switch(number, numbered))}
+            <button type="button" class="step-now" popovertarget=MENU>
+                {count.map(|count| view! { <span>{count}</span> })}
+                <b>{step.map_or(LAST_PAGE, |step| &step.title).to_owned()}</b>
+                <Icon name="down" small=true />
+            </button>
+            <div id=MENU class="panel step-menu" popover="auto">
+                <ol>
+                    {links.collect_view()}
+                    <li><a href="/lesson/guide" aria-current=current.is_none().then_some("step")>{LAST_PAGE}</a></li>
+                </ol>
+                <p>{pages}</p>
+            </div>
         </nav>
-    }
-    .into_any()
-}
-
-/// On a phone, the stage takes the place of the story and the tabs once a run has begun. This switch brings them back.
-fn text_switch(number: u8, count: usize) -> AnyView {
-    view! {
-        <span class="step-count">{format!("{number} of {count}")}</span>
-        <label class="text-switch"><input type="checkbox" class="sr" />"Text"</label>
     }
     .into_any()
 }

@@ -33,7 +33,6 @@ pub(super) fn Tabs() -> impl IntoView {
             {required.into_iter().map(|scene| tab(state, scene)).collect_view()}
             <button type="button" class="scene-tab more" popovertarget=MENU aria-current=move || is_in_extra.get().to_string()>
                 <b><span>{reactive(more)}</span><Icon name="down" small=true /></b>
-                <small>{if has_extras { "Extras" } else { "Background" }}</small>
             </button>
             <div id=MENU class="panel scene-menu" popover="auto" on:click=|_| close_menu()>
                 {explanation::opener("scene-tab", "Read the explanation, with its sources")}
@@ -84,7 +83,7 @@ fn tab(state: SceneState, scene: SceneData) -> AnyView {
     });
     let status = move || {
         let (icon, text) = status.get();
-        (icon.map(|name| view! { <Icon name small=true /> }), text)
+        (icon.map(|name| view! { <Icon name small=true /> }), view! { <span>{text}</span> })
     };
     view! {
         <button class="scene-tab" name="scene" value=id aria-current=move || is_current.get().to_string()>
