@@ -4,6 +4,7 @@ pub mod back;
 mod by_hand;
 mod catalog;
 mod class;
+mod controls;
 mod diagnose;
 mod end;
 mod finale;

@@ -1,0 +1,199 @@
+//! Controls for what the lesson blames or credits: the same run without that one thing must end differently.
+
+use app::lesson::pages::Lesson;
+use course::lesson::finale::{self, Switch, Switches};
+use course::lesson::puzzle::{self, Standing};
+use course::lesson::scene::Ending;
+use course::lesson::{Record, scripts};
+use domain::action::{Action, Milestone};
+use domain::incident::Incident;
+use domain::outcome::TickOutcome;
+use domain::setup::Setup;
+use engine::lab::Lab;
+use engine::run::runner::{Outcome, run};
+use film::Film;
+use scenario::{Scenario, Step};
+
+use crate::common::{self, TRIES};
+
+#[derive(Clone, Copy, Debug)]
+enum Cause {
+    SecondReplica,
+    Lock,
+    LongJob,
+    Renewal,
+    BankCheck,
+    /// The bug of a broken variant.
+    Variant,
+    Pause,
+    Crash,
+    Cut,
+    LostReply,
+    Restart,
+}
+
+/// Each run of a main scene, with what its text holds responsible for its ending.
+const SCENES: &[(&str, Cause)] = &[
+    ("both", Cause::SecondReplica),
+    ("m3@pg-lease", Cause::Lock),
+    ("restart", Cause::Restart),
+    ("restart@pg-lease", Cause::Lock),
+    ("long-job", Cause::LongJob),
+    ("long-job-renewed", Cause::Renewal),
+    ("late-release@pg-lease/no-owner-check", Cause::Variant),
+    ("late-release@pg-lease/no-owner-check", Cause::Pause),
+    ("race-after@pg-lease", Cause::Crash),
+    ("race-after@pg-claim", Cause::Lock),
+    ("race-after@redis-set-nx", Cause::Crash),
+    ("race-after@redlock", Cause::Crash),
+    ("night-healthy", Cause::Renewal),
+    ("night-cut", Cause::Cut),
+    ("night-cut-dead@pg-row-lock/no-bound", Cause::Cut),
+    ("night-cut-dead@pg-row-lock/no-bound", Cause::Crash),
+    ("pause-at-effect@pg-lease+max-seen", Cause::BankCheck),
+];
+
+fn step(action: Action) -> Step {
+    Step { span: 0..0, action }
+}
+
+fn without(cause: Cause, mut scenario: Scenario) -> Scenario {
+    let Scenario { setup, steps, .. } = &mut scenario;
+    // Skipped time in which a healthy replica stands still is a pause. Only a long job works through it.
+    let stands_still = setup.work_ms < setup.lease_ms;
+    let mut remove = |is_meant: fn(&Action) -> bool| steps.retain(|step| !is_meant(&step.action));
+    match cause {
+        Cause::SecondReplica => {
+            remove(|action| !matches!(action, Action::Fire(_)));
+            setup.replicas.truncate(1);
+        }
+        Cause::Lock => {
+            remove(|action| action.name() == "wait");
+            setup.strategy = "none".into();
+        }
+        // As much time passes as before, but the job fits into its lease.
+        Cause::LongJob => {
+            for skip in steps.iter_mut().filter(|step| step.action == Action::PassLease) {
+                skip.action = Action::Elapse { ms: setup.lease_ms };
+            }
+            setup.lease_ms = 2 * setup.work_ms;
+        }
+        Cause::Renewal => setup.renew = false,
+        Cause::BankCheck => setup.guard.clear(),
+        Cause::Variant => setup.strategy.variant = None,
+        Cause::Pause => remove(|action| matches!(action, Action::Pause(_) | Action::Resume(_) | Action::PassLease)),
+        Cause::Crash if stands_still => remove(|action| matches!(action, Action::Kill(_) | Action::PassLease)),
+        Cause::Crash => remove(|action| matches!(action, Action::Kill(_))),
+        // The skipped time stays, so that a pause cannot pass for one of these.
+        Cause::Cut => remove(|action| matches!(action, Action::Cut(_) | Action::Heal { .. })),
+        Cause::LostReply => remove(|action| matches!(action, Action::LoseReply(_))),
+        Cause::Restart => remove(|action| matches!(action, Action::Node(_) | Action::Postgres(_))),
+    }
+    if steps.iter().all(|step| !matches!(step.action, Action::Kill(_))) {
+        steps.push(step(Action::Step { replica: "A".to_owned(), until: Some(Milestone::Done) }));
+    }
+    scenario
+}
+
+async fn played(lab: &Lab, scenario: &Scenario) -> (Film, Record) {
+    for _ in 0..TRIES {
+        let finished = run(lab, scenario, None).await;
+        if finished.outcome == Outcome::Held {
+            let events = || finished.events.iter().map(|event| &**event);
+            return (Film::of(events()).unwrap(), Record::of(events()));
+        }
+        assert!(matches!(finished.outcome, Outcome::Inconclusive(_)), "{}: {:?}", scenario.name, finished.outcome);
+    }
+    panic!("{} stays inconclusive", scenario.to_toml())
+}
+
+async fn outcome(lab: &Lab, scenario: &Scenario) -> TickOutcome {
+    played(lab, scenario).await.1.verdict().summary().unwrap().outcome
+}
+
+#[tokio::test]
+async fn a_scene_ends_differently_without_its_cause() {
+    let data = common::data_dir();
+    let lab = common::lab(data.path()).await;
+    let mut controlled = 0;
+    for text in Lesson::get().unwrap().steps.values() {
+        let main = text.page.scenes.iter().filter(|scene| !scene.is_extra && scene.activity.is_none());
+        for script in main.flat_map(|scene| &scene.runs).map(|run| &run.script) {
+            let ending = text.endings[script];
+            let causes: Vec<_> = SCENES.iter().filter(|(of, _)| of == script).collect();
+            assert!(!causes.is_empty() || !matches!(ending, Ending::Twice | Ending::Missed), "{script} has no control");
+            for (_, cause) in causes {
+                let (film, record) = played(&lab, &without(*cause, scripts::find(script).unwrap())).await;
+                let opposite = match ending {
+                    Ending::Once => Ending::Twice,
+                    Ending::Together => Ending::Apart,
+                    _ => Ending::Once,
+                };
+                assert!(opposite.holds(&film, &record), "{script} without {cause:?}: {:?}", record.verdict().summary());
+                controlled += 1;
+            }
+        }
+    }
+    assert_eq!(controlled, SCENES.len());
+    lab.close().await;
+}
+
+#[tokio::test]
+async fn a_solution_fails_without_its_cause() {
+    let data = common::data_dir();
+    let lab = common::lab(data.path()).await;
+    for (id, way, cause) in [
+        ("ignored-payment", 0, Cause::BankCheck),
+        ("both-inside", 0, Cause::Variant),
+        ("lost-message", 0, Cause::LostReply),
+        ("lost-message", 1, Cause::Cut),
+        ("pay-twice", 0, Cause::Pause),
+        ("pay-twice", 1, Cause::Crash),
+        ("forgetful-node", 0, Cause::Restart),
+    ] {
+        let puzzle = puzzle::find(id).unwrap();
+        let moves = puzzle.ways[way].solution.unwrap()().into_iter().flat_map(|one| one.actions);
+        let solution =
+            Scenario { setup: (puzzle.setup)(), steps: moves.map(step).collect(), ..scripts::find("both").unwrap() };
+        let mut control = without(cause, solution);
+        control.steps.splice(..0, puzzle.opening().into_iter().map(step));
+        let standing = puzzle.standing(&played(&lab, &control).await.1);
+        assert!(!matches!(standing, Standing::Solved { .. }), "{id} without {cause:?}: {standing:?}");
+    }
+    lab.close().await;
+}
+
+#[tokio::test]
+async fn the_partition_does_no_harm_without_its_cut() {
+    let data = common::data_dir();
+    let lab = common::lab(data.path()).await;
+    for strategy in &domain::strategy::FIRST_VIEW[1..] {
+        let setup = Setup { strategy: (*strategy).into(), retry: true, ..Setup::by_hand() };
+        let script = scenario::incident::script(Incident::NetworkPartition, &setup).unwrap();
+        assert_eq!(outcome(&lab, &without(Cause::Cut, script)).await, TickOutcome::Once, "{strategy}");
+    }
+    lab.close().await;
+}
+
+#[tokio::test]
+async fn each_switch_of_the_finale_saves_its_night() {
+    let data = common::data_dir();
+    let lab = common::lab(data.path()).await;
+    let nights = [
+        Incident::WakeTogether,
+        Incident::LateTimer,
+        Incident::CrashBeforePaying,
+        Incident::LongJob,
+        Incident::CrashAfterPaying,
+    ];
+    let mut off = Switches::default();
+    for (switch, night) in Switch::ALL.into_iter().zip(nights) {
+        let on = off.with(switch).unwrap();
+        for switches in [off, on] {
+            let outcome = outcome(&lab, &finale::script(switches, night).unwrap()).await;
+            assert_eq!(outcome.is_good(), switches == on, "{night:?} with {switches}");
+        }
+        off = on;
+    }
+    lab.close().await;
+}
