@@ -20,10 +20,12 @@ pub(super) fn page(session: Session, parts: Vec<StagePart>, question: Field) -> 
     let titles = parts.iter().map(|part| (Some(part.name.clone()), part.title.clone()));
     let titles = titles.chain([(None, "Hand in".to_owned())]);
     let tabs = titles.enumerate().map(|(index, (part, title))| tab(session, open, index, part, title)).collect_view();
+    let last = parts.len();
     let content = move |index: usize| match parts.get(index) {
         Some(part) => play(session, open, part),
         None => columns(session, ().into_any(), form(session, open, &parts, question.clone())),
     };
+    let task = session.task.read_value().description_html.clone();
     view! {
         <div class="hw-top">
             {heading(session)}
@@ -31,6 +33,10 @@ pub(super) fn page(session: Session, parts: Vec<StagePart>, question: Field) -> 
                 "A former holder is a replica whose lock has gone to the other. Fewer moves give a better score, and \
                  steps of one replica in a row count as one."
             </p>
+            <details class="rules" hidden=move || open.get() == last>
+                <summary>"The whole task"</summary>
+                <div class="hw-t" inner_html=task></div>
+            </details>
             <div class="hw-tabs with-scripts" role="group" aria-label="Parts">{tabs}</div>
             <p class="without-scripts">"The stage needs JavaScript. Without it, use "<code>"aegis grade break FILE"</code>"."</p>
         </div>
@@ -70,13 +76,11 @@ fn play(session: Session, open: RwSignal<usize>, part: &StagePart) -> AnyView {
         let next = move |_| go_to(open, open.get_untracked() + 1);
         view! { <button class="btn btn-main" on:click=next>"Continue"</button> }.into_any()
     });
-    let task = session.task.read_value().description_html.clone();
     view! {
         <div class="hw-board">
             <p class="bad" role="alert">{reactive(move || session.save_error.get())}</p>
             {board(&part.puzzle, Hooks { intro: None, on_solved: Some(on_solved), onward: Some(onward) })}
         </div>
-        <article class="hw-t hw-below" inner_html=task></article>
     }
     .into_any()
 }
