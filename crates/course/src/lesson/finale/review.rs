@@ -139,6 +139,9 @@ impl Review {
             }
             (Incident::CrashBeforePaying, TickOutcome::Once) => "That was luck: both ran, and only B lived to pay.",
             (Incident::WakeTogether, TickOutcome::Once) => "A got the lock, so B skipped the tick.",
+            (Incident::LateTimer, TickOutcome::Twice) if self.switches.has(Switch::Retry) => {
+                "The lock was free again, and only a retry checks the done mark."
+            }
             (Incident::LateTimer, TickOutcome::Twice) => "A had already released the lock, so B got it and paid again.",
             (Incident::LateTimer, TickOutcome::Once) => "The lock was still taken when B woke up.",
             (Incident::LongJob, TickOutcome::Twice) => "The lease ran out while A was still working, so B retried.",
