@@ -134,7 +134,9 @@ impl Chrome {
         self.client.goto(&format!("{}{}", lab.url, place.path)).await.unwrap();
         self.until(place.name, place.whole).await;
         if place.refused {
-            let output = self.console().await;
+            let mut output = self.console().await;
+            // The console also holds the browser's remarks on earlier pages.
+            output.retain(|line| !line.starts_with("\"INFO\""));
             assert!(output.iter().all(|line| line.contains("Failed to load resource")), "{}: {output:?}", place.name);
         }
         self.script(place.first).await;
