@@ -95,7 +95,7 @@ fn failed_schedule_can_be_opened_as_a_run() {
     assert!(wrong.contains("class=\"viol-chip\"") && !wrong.contains("?at="), "{wrong}");
     let id = wrong.split("href=\"/api/runs/").nth(1).unwrap().split('/').next().unwrap();
     let run = learner.page(&format!("/runs/{id}"));
-    assert!(run.contains("id=\"sessions\"") && run.contains("runs the submitted code with lock:settle"), "{run}");
+    assert!(run.contains("class=\"seq ") && run.contains("DEL lock:settle → 1"), "{run}");
     let file =
         wrong.split("href=\"").find(|rest| rest.starts_with("/api/runs/") && rest.contains("/scenario")).unwrap();
     let file = learner.page(file.split('"').next().unwrap());
@@ -218,7 +218,7 @@ fn a_habit_from_java_is_explained_in_both_lua_exercises() {
     let learner = Learner::new(&lab);
     for slug in ["release", "renew"] {
         let report = learner.report_on(slug, "if redis.call('GET', KEYS[1]) != ARGV[1] then return 0 end");
-        assert_eq!(report.message.unwrap(), "'then' expected near '!'. Lua writes ~= instead of !=");
+        assert_eq!(report.message.unwrap(), "Lua writes ~= instead of !=");
         assert!(report.notes.is_empty(), "{:?}", report.notes);
     }
 }

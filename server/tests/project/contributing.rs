@@ -123,7 +123,7 @@ fn uses(code: &str) -> Vec<(&str, &str)> {
 
 #[test]
 fn examples_use_only_what_their_types_and_modules_declare() {
-    const ADDED_BY_THE_GUIDES: [&str; 3] = ["Restart", "redis_basic", "Model"];
+    const ADDED_BY_THE_GUIDES: [&str; 4] = ["Restart", "redis_basic", "Model", "WrongRow"];
     const OF_THE_STANDARD_LIBRARY: [&str; 10] =
         ["as_ref", "as_slice", "clone_from", "collect", "filter", "filter_map", "get_mut", "iter", "join", "map"];
     let code = examples();
