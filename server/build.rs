@@ -3,8 +3,6 @@
 //! - With `AEGIS_PAGE`, the page is the content of that folder (an absolute path). The scripts set it.
 //! - Otherwise a release build compiles and packs the page itself, for example during `cargo install`.
 //! - Any other build contains no page. It serves the one in `AEGIS_SITE` or `target/site`.
-//!
-//! It also tells `src/main.rs` which kind of build this is.
 
 use std::env;
 use std::error::Error;
@@ -29,8 +27,6 @@ const SERVER_ONLY_VARIABLES: [&str; 8] = [
 ];
 
 fn main() -> ExitCode {
-    let kind = if env::var_os("OPT_LEVEL").is_some_and(|level| level == "0") { "debug" } else { "optimised" };
-    instruct_cargo("rustc-env", format_args!("BUILD_KIND={kind}"));
     match page_folder() {
         Ok(folder) => {
             instruct_cargo("rustc-env", format_args!("EMBEDDED_PAGE={}", folder.display()));
@@ -88,12 +84,10 @@ fn build(root: &Path, target_dir: &Path, page: &Path) -> Result<(), Box<dyn Erro
     // Server and frontend must agree on Leptos' `erase_components`, or hydration fails. `cargo install` ignores the
     // repository's cargo configuration, so copy the setting from the server's build.
     let flags = if env::var_os("CARGO_CFG_ERASE_COMPONENTS").is_some() { "--cfg\u{1f}erase_components" } else { "" };
-    // An unoptimised server gets a page that is quick to build.
-    let profile = if variable("OPT_LEVEL")? == "0" { "quick" } else { "wasm-release" };
-    let frontend = ["--package", "frontend", "--target", TARGET, "--profile", profile];
+    let frontend = ["--package", "frontend", "--target", TARGET, "--profile", "quick"];
     run(cargo("build").env("CARGO_ENCODED_RUSTFLAGS", flags).args(frontend))?;
-    let wasm = target_dir.join(TARGET).join(profile).join("frontend.wasm");
-    let pack = ["--profile", "quick", "--package", "bundle", "--example", "pack", "--"];
+    let wasm = target_dir.join(TARGET).join("quick/frontend.wasm");
+    let pack = ["--release", "--package", "bundle", "--example", "pack", "--"];
     run(cargo("run").args(pack).arg(wasm).arg(page).arg("--compress"))
 }
 

@@ -28,8 +28,6 @@ jobs:
           persist-credentials: false
       - name: Check that the tag names the version
         run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
-      - name: Install npm, which provides wasm-opt
-        run: apt-get update && apt-get install -y --no-install-recommends npm
       - run: scripts/package
       - uses: actions/upload-artifact@v4
         with:

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Every script sources this file. It loads the shared functions and sets two paths. ROOT is the checkout. CACHE holds
-# downloads that all checkouts share (stores, wasm compiler, wasm-opt).
+# downloads that all checkouts share (stores, wasm compiler).
 
 ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/aegis

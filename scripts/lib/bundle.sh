@@ -6,11 +6,10 @@
 SITE=$ROOT/target/site
 # Tells server/build.rs to embed this page instead of building its own.
 export AEGIS_PAGE=$SITE
-# `quick`, `dev` for an unoptimised page, or `release` for one that is optimised and compressed as far as possible.
+# `quick`, `dev` for an unoptimised page, or `release` for one that is also compressed with brotli.
 PROFILE=quick
 # The stamp file holds the settings of the last build. Its modification time is the start of that build.
 PAGE_STAMP=$ROOT/target/site.stamp
-BINARYEN_VERSION=132.0.0
 # The limit for the wasm of the profile `quick` as it is sent, with gzip.
 MAX_WASM_BYTES=1450000
 
@@ -61,20 +60,17 @@ build_page() {
 compile_frontend() {
     case $PROFILE in
     dev) wasm_build -p frontend --profile quick --config "$ROOT/.cargo/dev.toml" ;;
-    quick) wasm_build -p frontend --profile quick ;;
-    release) wasm_build -p frontend --profile wasm-release ;;
+    quick | release) wasm_build -p frontend --profile quick ;;
     esac
 }
 
 pack_page() {
-    local folder=$WASM_FOLDER/$WASM_TARGET options=(--compress)
+    local wasm=$WASM_FOLDER/$WASM_TARGET/quick/frontend.wasm
     say "   packing the page"
     if [ "$PROFILE" = release ]; then
-        if find_wasm_opt; then options+=("$WASM_OPT"); fi
-        # Without optimisation, brotli would take minutes.
-        native_cargo run --profile quick -p bundle --example pack -- "$folder/wasm-release/frontend.wasm" "$SITE" "${options[@]}"
+        native_cargo run --release --example pack -- "$wasm" "$SITE" --compress
     else
-        native_cargo run --example pack -- "$folder/quick/frontend.wasm" "$SITE"
+        native_cargo run --example pack -- "$wasm" "$SITE"
     fi
 }
 
@@ -84,28 +80,4 @@ check_wasm_size() {
     [ "$bytes" -lt "$MAX_WASM_BYTES" ] && return
     complain "with gzip, the wasm has $((bytes)) bytes, and must stay below $MAX_WASM_BYTES. app/src/lib.rs says how to keep it small"
     return 1
-}
-
-# Sets WASM_OPT to npm's wasm-opt, or else to the system's if that is at least as new. An old version, such as 108, may
-# report success and still write a module that no browser can start. wasm-opt only makes the page smaller, so the build
-# continues if none is found.
-find_wasm_opt() {
-    local folder=$CACHE/binaryen-$BINARYEN_VERSION
-    WASM_OPT=$folder/node_modules/.bin/wasm-opt
-    if have npm; then
-        is_new_wasm_opt "$WASM_OPT" && return
-        say "   fetching wasm-opt (npm's binaryen)"
-        mkdir -p "$folder"
-        within 120 npm install --prefix "$folder" --no-audit --no-fund --ignore-scripts \
-            "binaryen@$BINARYEN_VERSION" >/dev/null 2>&1 </dev/null && is_new_wasm_opt "$WASM_OPT" && return
-    fi
-    WASM_OPT=$(command -v wasm-opt) && is_new_wasm_opt "$WASM_OPT" && return
-    say "   no wasm-opt $BINARYEN_VERSION or newer found: the page works, but takes longer to load"
-    return 1
-}
-
-# is_new_wasm_opt PROGRAM: checks that --version prints "wasm-opt version N ..." and that N is high enough. npm's
-# wasm-opt prints nothing under an old Node.js, such as the one in Ubuntu 22.04.
-is_new_wasm_opt() {
-    [[ $("$1" --version 2>/dev/null) =~ version\ ([0-9]+) ]] && [ "${BASH_REMATCH[1]}" -ge "${BINARYEN_VERSION%%.*}" ]
 }

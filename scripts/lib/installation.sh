@@ -39,15 +39,12 @@ commit_snapshot() {
 
 install_from_git() {
     local cargo_home=$INSTALLATION/cargo-home config=${CARGO_HOME:-$HOME/.cargo}/config.toml
-    # A release build, so that it builds its own page, but with as little optimisation as that of `scripts/run`.
-    local unoptimised=(--profile quick) part
-    for part in '' .package.{engine,grader,server,testers}; do unoptimised+=(--config "profile.quick$part.opt-level=0"); done
     mkdir -p "$cargo_home"
     # The user's configuration may name a mirror of the registry.
     [ ! -e "$config" ] || ln -sf "$config" "$cargo_home/config.toml"
     commit_snapshot
     env -u AEGIS_PAGE -u CARGO_BUILD_BUILD_DIR "CARGO_HOME=$cargo_home" ${WASM_ENV[@]+"${WASM_ENV[@]}"} \
-        cargo install "${unoptimised[@]}" --locked --git "file://$INSTALLATION/source.git" \
+        cargo install --locked --git "file://$INSTALLATION/source.git" \
         --root "$INSTALLATION" --target-dir "$INSTALLATION/target"
     # Remove cargo's checkout, so that the tests fail if the program reads files from its sources.
     rm -rf "$cargo_home/git"

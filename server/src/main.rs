@@ -17,5 +17,6 @@ fn main() -> ExitCode {
 fn version() -> String {
     let commit = option_env!("AEGIS_COMMIT").filter(|commit| !commit.is_empty());
     let commit = commit.map(|commit| format!(", commit {commit}")).unwrap_or_default();
-    format!("{} ({} build{commit})", env!("CARGO_PKG_VERSION"), env!("BUILD_KIND"))
+    let kind = if cfg!(debug_assertions) { "debug" } else { "release" };
+    format!("{} ({kind} build{commit})", env!("CARGO_PKG_VERSION"))
 }

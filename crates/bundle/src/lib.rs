@@ -28,30 +28,18 @@ pub struct Sources {
     /// The folder with `main.css`, which imports the other stylesheets, and with `static`, which is served from `/`.
     pub style: PathBuf,
     pub compression: Effort,
-    /// Binaryen's wasm-opt, which makes the wasm smaller.
-    pub wasm_opt: Option<PathBuf>,
 }
 
-/// The result of [`pack`]: the compressed files, and any error from wasm-opt.
-#[derive(Debug)]
-pub struct Packed {
-    pub files: Vec<Compressed>,
-    /// The error from wasm-opt, if it failed. This is not fatal: wasm-opt may not support a newer compiler's output,
-    /// and the unoptimized wasm works too.
-    pub wasm_opt_failed: Option<anyhow::Error>,
-}
-
-/// Packs the frontend into the folder `out`. The returned paths are relative to `out`.
-pub fn pack(sources: &Sources, out: &Path) -> Result<Packed> {
+/// Packs the frontend into the folder `out`. Returns the compressed files, with paths relative to `out`.
+pub fn pack(sources: &Sources, out: &Path) -> Result<Vec<Compressed>> {
     let fresh = with_style(&sources.style, out)?;
-    let wasm = bindings::write(&sources.wasm, NAME, &fresh.join("pkg"))?;
-    let wasm_opt_failed = sources.wasm_opt.as_ref().and_then(|wasm_opt| bindings::shrink(wasm_opt, &wasm).err());
+    bindings::write(&sources.wasm, NAME, &fresh.join("pkg"))?;
     let mut files = precompress::folder(&fresh, sources.compression)?;
     for file in &mut files {
         file.path = file.path.strip_prefix(&fresh).unwrap_or(&file.path).to_owned();
     }
     replace(out, &fresh)?;
-    Ok(Packed { files, wasm_opt_failed })
+    Ok(files)
 }
 
 /// Replaces the stylesheet and the static files in `out`, and keeps the wasm and its bindings. Nothing is compressed.

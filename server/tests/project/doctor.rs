@@ -124,7 +124,7 @@ fn lab_raises_its_soft_limit_on_open_files() {
 
 #[test]
 fn version_names_the_kind_of_build() {
-    let kind = if cfg!(debug_assertions) { "debug" } else { "optimised" };
+    let kind = if cfg!(debug_assertions) { "debug" } else { "release" };
     let version = common::output_with_status(Command::new(aegis()).arg("--version"), 0);
     assert_eq!(version, format!("aegis {} ({kind} build)\n", env!("CARGO_PKG_VERSION")));
 }

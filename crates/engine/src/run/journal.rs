@@ -135,7 +135,7 @@ fn set_aside(path: &Path) -> io::Result<()> {
     fs::rename(path, path.with_extension("unreadable"))
 }
 
-/// Parses one line of a stored log. A caller in an unoptimised crate gets the engine's optimised parser this way.
+/// Parses one line of a stored log.
 pub fn parse_event(line: &[u8]) -> serde_json::Result<Event> {
     serde_json::from_slice(line)
 }

@@ -87,7 +87,7 @@ fn checkout() -> System {
 }
 
 #[test]
-fn debug_build_runs_under_its_own_name_and_never_replaces_an_optimised_one() {
+fn debug_build_runs_under_its_own_name_and_never_replaces_a_release_build() {
     const OLD_PATH: &str = "target/release/aegis";
     let system = checkout();
     let run = || assert!(system.output_of("cd; scripts/aegis --version").ends_with("/target/debug/aegis\n"));
@@ -101,7 +101,7 @@ fn debug_build_runs_under_its_own_name_and_never_replaces_an_optimised_one() {
     assert_eq!(link(), Some("../debug/aegis".into()), "the hard link of an earlier release would grow stale");
 
     fs::remove_file(system.path(OLD_PATH)).unwrap();
-    system.write(OLD_PATH, "optimised");
+    system.write(OLD_PATH, "release");
     run();
-    assert_eq!(fs::read_to_string(system.path(OLD_PATH)).unwrap(), "optimised");
+    assert_eq!(fs::read_to_string(system.path(OLD_PATH)).unwrap(), "release");
 }
