@@ -11,6 +11,9 @@ use crate::transcript::{FaultKind, Output, Transcript};
 /// How many lines of a traceback are shown.
 const MAX_LINES: usize = 8;
 const PYTHON_HEADER: &str = "Traceback (most recent call last)";
+/// What Python prints between an error and the one that it has led to.
+const PYTHON_LINKS: [&str; 2] = ["During handling of the above exception", "The above exception was the direct cause"];
+const JAVA_CAUSE: &str = "Caused by: ";
 
 /// Warnings with the same topic are reported once.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,10 +55,18 @@ pub fn all(transcript: &Transcript) -> Vec<Warning> {
         // Every language indents the frames of a traceback.
         let blocks: Vec<&[&Output]> = lines.chunk_by(|_, next| next.text.starts_with(char::is_whitespace)).collect();
         for (index, block) in blocks.iter().enumerate() {
-            warnings.extend(traceback(block, blocks.get(index + 1).map(|next| next[0])));
+            if !is_cause_of_another(&blocks[index..]) {
+                warnings.extend(traceback(block, blocks.get(index + 1).map(|next| next[0])));
+            }
         }
     }
     warnings
+}
+
+/// Whether the first block belongs to a chain of errors, of which only the outermost gets a warning.
+fn is_cause_of_another(blocks: &[&[&Output]]) -> bool {
+    let begins = |index: usize, text: &str| blocks.get(index).is_some_and(|block| block[0].text.starts_with(text));
+    begins(0, JAVA_CAUSE) || PYTHON_LINKS.iter().any(|link| begins(2, link))
 }
 
 /// `block` is a line with the indented ones below it. Python names the error only in the `next` line.

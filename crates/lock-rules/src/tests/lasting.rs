@@ -103,6 +103,13 @@ fn a_traceback_is_a_warning_and_other_output_is_none() {
     for (text, error) in [
         ("Traceback (most recent call last):\n  File \"a.py\", line 3\nKeyError: 7", "KeyError"),
         ("java.io.IOException: closed\n at a.B.run(B.java:3)\n at a.C.run(C.java:9)", "java.io.IOException"),
+        ("a.Lost: lock\n at a.B.run(B.java:3)\nCaused by: a.Closed\n at a.C.run(C.java:9)", "a.Lost"),
+        (
+            "Traceback (most recent call last):\n  File \"a.py\", line 3\nTimeoutError: timed out\n\n\
+             During handling of the above exception, another exception occurred:\n\n\
+             Traceback (most recent call last):\n  File \"a.py\", line 5\nLockError: lost",
+            "LockError",
+        ),
         ("TypeError: no function\n    at /srv/a.js:3:9", "TypeError"),
         ("goroutine 7 [running]:\nmain.renew()\n /srv/a.go:3", "goroutine  [running]:"),
     ] {
