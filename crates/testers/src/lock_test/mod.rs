@@ -112,6 +112,8 @@ impl Tested {
 #[derive(Debug)]
 pub struct Finding {
     pub promise: Promise,
+    /// The other promises that its run breaks, which usually follows from the same bug.
+    pub also_broken: Vec<Promise>,
     pub harm: Harm,
     pub sentence: String,
     pub remedy: Option<String>,

@@ -7,7 +7,7 @@ use domain::event::{Event, Kind};
 use domain::promise::Promise;
 use engine::run::runner::script_hash;
 use engine::text::shortened;
-use lock_rules::judge::{Breach, Part};
+use lock_rules::judge::{self, Breach, Part};
 use lock_rules::plan::Trial;
 use lock_rules::transcript::Transcript;
 use scenario::Scenario;
@@ -72,8 +72,11 @@ impl Sighting {
         scenario.title = shortened(sentence.replace('`', "").trim_end_matches('.'), MAX_TITLE);
         scenario.expect.promises = vec![promise];
         let events = labelled(events, &scenario);
+        let breaches = judge::breaches(&transcript);
+        let is_broken = |other| breaches.iter().any(|breach| breach.counts() && breach.symptom.promise() == other);
         Finding {
             promise,
+            also_broken: Promise::ALL.into_iter().filter(|other| *other != promise && is_broken(*other)).collect(),
             harm: breach.symptom.harm(),
             sentence,
             remedy: breach.remedy(&transcript),

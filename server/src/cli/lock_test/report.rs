@@ -109,6 +109,10 @@ impl Report<'_> {
     /// The lines that follow a finding's sentence.
     fn details(&self, finding: &Finding) -> Vec<String> {
         let mut lines: Vec<String> = finding.excerpt.iter().map(|line| format!("    {line}")).collect();
+        if !finding.also_broken.is_empty() {
+            let names = Vec::from_iter(finding.also_broken.iter().map(|promise| promise.name())).join(", ");
+            lines.push(format!("Also broken in this run, and counted as part of this finding: {names}."));
+        }
         lines.extend(finding.remedy.iter().map(|remedy| format!("What helps: {remedy}")));
         if let Some(saved) = self.saved.get(&finding.scenario.name) {
             let file = shlex::try_quote(&saved.scenario).unwrap_or_default();
@@ -271,7 +275,10 @@ impl Report<'_> {
         let (verdict, lines) = match self.counted_standing(promise) {
             Standing::Broken => (Verdict::Failure, findings.chain(unconfirmed).collect()),
             Standing::Inconclusive => (Verdict::Error, unconfirmed.chain(self.gaps()).chain(findings).collect()),
-            Standing::Ok if self.is_excused(promise) => (Verdict::Skipped, findings.chain(unconfirmed).collect()),
+            Standing::Ok if self.is_excused(promise) => {
+                let reason = format!("Skipped because of --allow {}.", promise.name());
+                (Verdict::Skipped, findings.chain(unconfirmed).chain([reason]).collect())
+            }
             Standing::Ok => (Verdict::Passed, vec![promise.meaning().to_owned(), self.scope()]),
         };
         self.case(promise.name(), verdict, &lines)
@@ -391,6 +398,7 @@ mod tests {
     fn seen_once(promise: Promise) -> Vec<Finding> {
         vec![Finding {
             promise,
+            also_broken: Vec::new(),
             harm: Harm::RunsTwice,
             sentence: "B got the lock.".to_owned(),
             remedy: None,
@@ -481,6 +489,7 @@ mod tests {
             assert!(report.text().contains("one-holder (allowed)"), "{}", report.text());
             let case = &report.cases()[0];
             assert!(case.verdict == verdict && case.lines.concat().contains("B got the lock."));
+            assert_eq!(case.lines.concat().contains("--allow one-holder"), verdict == Verdict::Skipped);
         }
     }
 
@@ -508,6 +517,15 @@ mod tests {
             ]
         );
         assert!(text.contains("1. recovers: "), "{text}");
+    }
+
+    #[test]
+    fn a_finding_names_what_else_its_run_breaks() {
+        let finding = Finding { also_broken: vec![Promise::Truthful], ..seen_once(Promise::HandsOff).remove(0) };
+        let tested = Tested { findings: vec![finding], ..Tested::default() };
+        let text = report(&Profile::default(), &Options::default(), &tested).text();
+        assert!(text.contains("counted as part of this finding: truthful."), "{text}");
+        assert_eq!(result(&tested, &[]), (1, 1, 0));
     }
 
     #[test]
