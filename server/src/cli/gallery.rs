@@ -134,10 +134,7 @@ pub const ALL: &[Entry] = &[
 pub fn find(name: &str) -> Result<&'static Entry, String> {
     ALL.iter().find(|entry| entry.name.eq_ignore_ascii_case(name)).ok_or_else(|| {
         let names: Vec<_> = ALL.iter().map(|entry| entry.name).collect();
-        format!(
-            "no ready-made adapter is called {name:?}; choose from {}, or add your own with --lock NAME='COMMAND'",
-            names.join(", ")
-        )
+        format!("no ready-made adapter is called {name:?}; choose from {}", names.join(", "))
     })
 }
 

@@ -62,7 +62,11 @@ impl LockOptions {
         for option in &self.lock {
             all.push(match option.split_once('=') {
                 Some((name, command)) => (name.to_owned(), parse_command(command, Path::new("."))?),
-                None => (option.clone(), gallery::find(option)?.program()?),
+                None => {
+                    let entry = gallery::find(option)
+                        .map_err(|error| format!("{error}, or add your own with --lock NAME='COMMAND'"))?;
+                    (option.clone(), entry.program()?)
+                }
             });
         }
         if all.len() > MAX_LOCKS {

@@ -116,7 +116,10 @@ impl tester::Report for Report<'_> {
             lines.extend(self.warning_lines());
             lines.push(format!("WRONG  {flaw}"));
             lines.extend(self.verdicts.keys().find_map(|trial| self.run_line(*trial)));
-            lines.push("\nNothing was measured. `aegis app check` tries this again, without faults.".to_owned());
+            lines.push(
+                "\nNothing was measured. `aegis app check` on the same folder tries this again, without faults."
+                    .to_owned(),
+            );
             return lines.join("\n");
         }
         let advice = Advice::of(&self.verdicts, &self.application.profile);

@@ -100,9 +100,27 @@ pub fn main(args: Args) -> ExitCode {
 
 impl Args {
     fn read(&self) -> Result<(Program, Options), String> {
+        self.check_dashes()?;
         let input = (self.program()?, self.options()?);
         self.tester.check()?;
         Ok(input)
+    }
+
+    /// The first word that is no option begins the adapter's command, even without two dashes before it.
+    fn check_dashes(&self) -> Result<(), String> {
+        let [program, arguments @ ..] = &self.command[..] else { return Ok(()) };
+        if !self.allow.is_empty() && promise(program).is_ok() && arguments.iter().any(|word| word == "--") {
+            return Err(
+                "separate the promises of --allow with commas and no spaces, as in --allow quiet,freed".to_owned()
+            );
+        }
+        let has_dashes = std::env::args_os().any(|word| word == "--");
+        if !has_dashes && let Some(option) = arguments.iter().find(|word| word.starts_with("--")) {
+            output::error(format_args!(
+                "{option} goes to the adapter. If you meant it for Aegis, write it first: aegis lock test {option} ... -- {program} ..."
+            ));
+        }
+        Ok(())
     }
 
     fn options(&self) -> Result<Options, String> {

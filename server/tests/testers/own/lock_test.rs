@@ -157,6 +157,8 @@ fn bad_input_is_refused_before_any_run() {
         ("--jobs 0 -- python3 lock.py", "1 or more"),
         ("--only Histories --budget 0 -- python3 lock.py", "raise the budget"),
         ("--allow quiet,wakeup -- python3 lock.py", "choose from one-holder, hands-off"),
+        ("--allow quiet freed -- python3 lock.py", "with commas"),
+        ("python3 missing.py --json", "--json goes to the adapter"),
         ("--lock redis", "choose from redis-py"),
         ("--lock mine='python3 lock.py'", "aegis lock test -- python3 lock.py"),
         ("--junit report.xml -- python3 lock.py exits", "exited by itself"),
