@@ -1,6 +1,7 @@
 //! What `aegis matrix`, `aegis lock test` and `aegis app test` have in common: their options, their progress bar, and
 //! the writing of reports and runs.
 
+use std::io::Read;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -48,6 +49,15 @@ pub(super) trait Report {
     fn exit_code(&self) -> u8;
 }
 
+/// Whether this looks like a user's own file, such as an adapter. A path without an extension may be `/dev/stdout`.
+fn holds_something_else(file: &Path) -> bool {
+    if !file.is_file() || file.extension().is_none_or(|extension| extension.eq_ignore_ascii_case("xml")) {
+        return false;
+    }
+    let mut first = [0];
+    fs::File::open(file).and_then(|mut file| file.read_exact(&mut first)).is_ok() && first != *b"<"
+}
+
 impl TesterOptions {
     /// Checks up front that the results can be written, so that no finished test is lost.
     pub fn check(&self) -> Result<(), String> {
@@ -61,6 +71,12 @@ impl TesterOptions {
     /// The JUnit report says that nothing was measured until the test replaces it.
     fn begin_junit(&self) -> Result<(), String> {
         let Some(file) = &self.junit else { return Ok(()) };
+        if holds_something_else(file) {
+            return Err(format!(
+                "--junit would replace {}, which is not a report; name a file such as report.xml",
+                file.display()
+            ));
+        }
         fs::write(file, junit::NOT_MEASURED)
             .map_err(|error| format!("--junit {}: {error}; choose a writable file", file.display()))
     }

@@ -150,6 +150,7 @@ fn bad_input_is_refused_before_any_run() {
     let folder = Folder::new();
     for (options, remedy) in [
         ("--junit no/report.xml -- python3 lock.py", "choose a writable file"),
+        ("--junit lock.py -- python3 lock.py", "is not a report"),
         ("--record lock.py -- python3 lock.py", "choose a writable folder"),
         ("--budget 5m -- python3 lock.py", "without a unit"),
         ("--budget 86401 -- python3 lock.py", "0 to 86400"),
