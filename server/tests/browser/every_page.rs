@@ -14,6 +14,11 @@ const CLIPPED_TABLES: &str = "return [...document.querySelectorAll('table')]
     .filter(table => table.offsetWidth > table.parentElement.offsetWidth)
     .map(table => table.textContent.slice(0, 40)).join(', ')";
 
+/// A script that lists the texts that run down the page a few letters at a time, because their column has no width.
+const SQUEEZED_TEXTS: &str = "return [...document.querySelectorAll('h1, h2, h3, p, b, li')]
+    .filter(text => text.textContent.length > 10 && text.offsetWidth < 30 && text.offsetHeight > 120)
+    .map(text => text.textContent.slice(0, 40)).join(', ')";
+
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page, a browser and axe-core: scripts/test --all runs it"]
 async fn every_page_fits_the_screen_and_is_accessible() {
@@ -38,6 +43,10 @@ async fn every_page_fits_the_screen_and_is_accessible() {
             let over = chrome.overflow(width).await;
             if over != 0 {
                 wrong.push(format!("{} at {width}: wider than the screen by {over}", place.name));
+            }
+            let squeezed = chrome.script(SQUEEZED_TEXTS).await;
+            if squeezed != "" {
+                wrong.push(format!("{} at {width}: no room for: {squeezed}", place.name));
             }
             if !matches!(width, 390 | 1440) {
                 continue;

@@ -347,7 +347,7 @@ async fn own_scripts_pay_twice_on_the_stage_and_then_pass() {
     one.reads(".editor:has(#h-renew) .mark", "!=").await;
     one.write_in("h-renew", renew::EXERCISE.model).await;
     grade(&one, "Failed").await;
-    one.reads(".nights", "Paid twice").await;
+    one.reads(".lock-nights", "Paid twice").await;
     check_no_box_scrolls(&one).await;
     one.press_by("[aria-label='Watch night 5']").await;
     one.sees(".lab[data-ready]").await;

@@ -77,6 +77,7 @@ pub async fn places(chrome: &Chrome, lab: &Served) -> Vec<TestPage> {
         place("homework", "/homework".to_owned(), HEADING),
         place("failed", "/homework/keep".to_owned(), EDITOR),
         place("passed", "/homework/redlock".to_owned(), EDITOR),
+        place("your-lock", "/homework/your-lock".to_owned(), EDITOR),
         place("exercise", "/homework/claim".to_owned(), EDITOR),
         place("systems", "/systems".to_owned(), HEADING),
         place("no-application", "/app".to_owned(), HEADING),

@@ -25,7 +25,7 @@ pub(super) fn six(session: Session) -> AnyView {
     });
     let note = move || (session.is_outdated.get() && !session.is_grading.get()).then_some(" (before your changes)");
     view! {
-        <section class="panel nights">
+        <section class="panel lock-nights">
             <header class="panel-h"><h2>"Six bad nights"{reactive(note)}</h2></header>
             {rows}
         </section>
