@@ -18,6 +18,13 @@ fn a_run_shows_its_worst_strike_with_the_count() {
 }
 
 #[test]
+fn harm_after_the_struck_tick_is_not_told_as_harm_to_that_tick() {
+    let says_earlier = |missing| cut_thrice(&[missing]).verdict().sentences.concat().contains("an earlier tick");
+    assert!(!says_earlier(60.0));
+    assert!(says_earlier(70.0));
+}
+
+#[test]
 fn a_repeat_is_blamed_on_the_strike_after_which_it_was_paid() {
     let verdict = cut_thrice(&[]).job("B", 30.0, 42.0..43.0, Fate::Pays).verdict();
     assert_eq!(Vec::from_iter(verdict.strikes.iter().map(|struck| struck.is_good)), [true, false, true]);

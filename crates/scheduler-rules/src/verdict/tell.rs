@@ -196,6 +196,9 @@ fn sentence(run: &Run, blame: &Blame, alike: &[Finding], strikes: usize) -> Stri
     if let Some(aimed) = blame.strike_of(first).filter(|_| strikes > 1 && !first.word.is_good()) {
         let whom = aimed.replica.as_ref().map(|replica| format!(" {replica}")).unwrap_or_default();
         text += &format!(" The fault had struck{whom} {}.", aimed.strike);
+        if first.tick_ms >= aimed.tick_ms + run.history.profile.period_ms() {
+            text += " That strike was aimed at an earlier tick.";
+        }
     }
     let what = match first.word {
         Word::Twice => "paid more than once",
