@@ -194,12 +194,13 @@ impl Starts {
             let limit_ms = limit_ms.max(self.known.map_or(0, |start| 3 * start.took_ms));
             // A replica may show no life before its first tick, and a scheduler may need a few to elect its leader.
             let (periods, seen) = match life.first_request_ms {
-                Some(_) => (3, "It talked to a store, but never called $AEGIS_JOB_URL"),
+                Some(_) => (3, "It talked to a store, but never called $AEGIS_JOB_URL. The store begins empty, so the application \
+                     or `setup` in aegis.toml must create what the job needs there"),
                 None => (1, "It neither talked to a store of the lab nor called $AEGIS_JOB_URL"),
             };
             (now_ms > since_ms + limit_ms + periods * self.profile.period_ms() + REST_MS).then(|| {
                 let text = format!(
-                    "{name} did not come up within the start limit of {}. {seen}. If it may still be starting, raise \
+                    "{name} did not come up within the start limit of {}. {seen}. If {name} may still be starting, raise \
                      the limit with `start_s` in aegis.toml. Otherwise, either its scheduler does not run the job, or \
                      the job does not request $AEGIS_JOB_URL/run. Let it call $AEGIS_JOB_URL/ready once it has started.",
                     seconds(limit_ms)
