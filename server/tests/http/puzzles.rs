@@ -197,7 +197,10 @@ fn the_lease_pays_twice_in_three_ways() {
     board.ends("again A A A A B B B", Stand::OtherHarm, "timer fires late");
     board.ends("again B B lease A B A A", Stand::Solved, "B’s check was true");
     let all = board.ends("again A A A A B B B", Stand::Solved, "timer fires late");
-    assert_eq!(all.ways, ["Long pause", "Crash after paying", "Late timer"].map(|title| Way::Found(title.to_owned())));
+    assert_eq!(
+        all.ways,
+        ["Long pause", "Crash or stall after paying", "Late timer"].map(|title| Way::Found(title.to_owned()))
+    );
 }
 
 #[test]
