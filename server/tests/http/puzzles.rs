@@ -199,7 +199,7 @@ fn the_lease_pays_twice_in_three_ways() {
     let all = board.ends("again A A A A B B B", Stand::Solved, "timer fires late");
     assert_eq!(
         all.ways,
-        ["Long pause", "Crash or stall after paying", "Late timer"].map(|title| Way::Found(title.to_owned()))
+        ["Long pause", "Stopped after paying", "Late timer"].map(|title| Way::Found(title.to_owned()))
     );
 }
 

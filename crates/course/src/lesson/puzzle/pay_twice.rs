@@ -38,7 +38,7 @@ const PAUSE: Way = Way {
 
 const CRASH: Way = Way {
     id: "crash-after-paying",
-    title: "Crash or stall after paying",
+    title: "Stopped after paying",
     hints: &[
         "B retries unless A gets to its end. What if A gets only nearly there?",
         "For a moment, A has paid and nobody but the bank knows.",
