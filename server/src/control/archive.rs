@@ -16,7 +16,6 @@ use domain::judge;
 use domain::setup::Setup;
 use engine::error::LabError;
 use engine::lab::Lab;
-use engine::run::journal::parse_event;
 use engine::run::log::{Log, RunId};
 use engine::run::{journal, script};
 use parking_lot::Mutex;
@@ -119,7 +118,7 @@ impl RunArchive {
             cache.deleted
         };
         let text = Control::of(&self.lab).await?.load_log(id).await?.ok_or(RunArchiveError::NotFound)?;
-        let events: Result<Vec<Event>, _> = text.lines().map(|line| parse_event(line.as_bytes())).collect();
+        let events: Result<Vec<Event>, _> = text.lines().map(serde_json::from_str).collect();
         let log = Arc::new(Log::from_events(events.map_err(|error| RunArchiveError::Broken(error.to_string()))?));
         let mut cache = self.cache.lock();
         if cache.deleted == deleted {
@@ -217,7 +216,7 @@ fn is_outdated(run: &StoredRun) -> bool {
 
 /// Checks a stored log, which has one event per line, and returns the verdict as JSON.
 fn verdict_of(log: &str) -> Result<serde_json::Value, serde_json::Error> {
-    let events: Result<Vec<_>, _> = log.lines().map(|line| parse_event(line.as_bytes()).map(Arc::new)).collect();
+    let events: Result<Vec<_>, _> = log.lines().map(|line| serde_json::from_str::<Event>(line).map(Arc::new)).collect();
     serde_json::to_value(StoredVerdict::of(&events?))
 }
 

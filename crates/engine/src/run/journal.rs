@@ -135,18 +135,13 @@ fn set_aside(path: &Path) -> io::Result<()> {
     fs::rename(path, path.with_extension("unreadable"))
 }
 
-/// Parses one line of a stored log.
-pub fn parse_event(line: &[u8]) -> serde_json::Result<Event> {
-    serde_json::from_slice(line)
-}
-
 /// Parses a journal file up to its first damaged line, and appends an `ended` event if there is none.
 fn parse_and_end(text: &[u8], path: &Path) -> Option<InterruptedRun> {
     let mut lines = text.split_inclusive(|byte| *byte == b'\n').filter(|line| line.ends_with(b"\n"));
     let header: Header = serde_json::from_slice(lines.next()?).ok()?;
     let mut events: Vec<Arc<Event>> = Vec::new();
     for line in lines.clone() {
-        match parse_event(line) {
+        match serde_json::from_slice::<Event>(line) {
             Ok(event) if event.seq == events.len() as u64 + 1 => events.push(Arc::new(event)),
             _ => break,
         }
