@@ -1,0 +1,160 @@
+use engine::run::script;
+use lock_rules::judge::Harm;
+use lock_rules::warning::Topic;
+use testers::lock_test::Warned;
+
+use super::*;
+use crate::cli::tester::Report as _;
+
+fn seen_once(promise: Promise) -> Vec<Finding> {
+    vec![Finding {
+        promise,
+        also_broken: Vec::new(),
+        harm: Harm::RunsTwice,
+        sentence: "B got the lock.".to_owned(),
+        remedy: None,
+        excerpt: Vec::new(),
+        scenario: script::of_log(&[]),
+        events: Vec::new(),
+        at: 0,
+        source: Source::History,
+        replays: Replays::default(),
+    }]
+}
+
+fn report<'a>(profile: &'a Profile, options: &'a Options, tested: &'a Tested) -> Report<'a> {
+    Report {
+        profile,
+        strategy: "own/mine".into(),
+        lock_option: String::new(),
+        mistakes: &[],
+        options,
+        allowed: &[],
+        tested,
+        saved: BTreeMap::new(),
+        warning_runs: vec![None; tested.warnings.len()],
+        how_to_open: "",
+    }
+}
+
+/// Checks that all forms agree. Returns the exit code, and the numbers of failed and of undecided test cases.
+fn result(tested: &Tested, mistakes: &[String]) -> (u8, usize, usize) {
+    let profile = Profile::default();
+    let options = Options::default();
+    let report = Report { mistakes, ..report(&profile, &options, tested) };
+    let text = report.text();
+    let json = report.json();
+    let cases = report.cases();
+    for (case, promise) in cases.iter().zip(json["promises"].as_array().unwrap()) {
+        let (word, result) = match case.verdict {
+            Verdict::Failure => ("BROKEN", "broken"),
+            Verdict::Error => ("UNSURE", "inconclusive"),
+            _ => ("ok", "ok"),
+        };
+        assert!(text.contains(&format!("{word:7}{}", case.name)), "{text}");
+        assert_eq!(promise["result"], result);
+        assert_eq!(promise["broken"], case.verdict == Verdict::Failure);
+    }
+    let is_clean = ["findings", "inconclusive", "check_problems"].iter().all(|field| json[field] == json!([]));
+    let passes = report.exit_code() == EXIT_OK;
+    assert_eq!([is_clean, text.contains("No finding"), json["result"] == "ok"], [passes; 3], "{text}");
+    assert!(text.contains("threads that share a lock object") && !text.contains("What helps"), "{text}");
+    let count = |verdict| cases.iter().filter(|case| case.verdict == verdict).count();
+    (report.exit_code(), count(Verdict::Failure), count(Verdict::Error))
+}
+
+#[test]
+fn a_test_with_gaps_vouches_for_no_promise() {
+    assert_eq!(result(&Tested { strikes: 10, missed: 4, ..Tested::default() }, &[]), (0, 0, 0));
+    for tested in [
+        Tested { strikes: 10, missed: 6, ..Tested::default() },
+        Tested { interrupted: true, ..Tested::default() },
+        Tested { inconclusive: vec!["too slow".to_owned()], ..Tested::default() },
+    ] {
+        assert_eq!(result(&tested, &[]), (3, 0, 7));
+        assert_eq!(result(&tested, &["wrong".to_owned()]), (1, 1, 7));
+        assert_eq!(result(&Tested { findings: seen_once(Promise::OneHolder), ..tested }, &[]), (1, 1, 6));
+    }
+}
+
+#[test]
+fn an_unconfirmed_breach_leaves_only_its_own_promise_open() {
+    assert_eq!(result(&Tested { unconfirmed: seen_once(Promise::Freed), ..Tested::default() }, &[]), (3, 0, 1));
+}
+
+#[test]
+fn an_allowed_finding_is_reported_but_excuses_nothing_else() {
+    let profile = Profile::default();
+    let options = Options::default();
+    let known = || Tested { findings: seen_once(Promise::OneHolder), ..Tested::default() };
+    for (tested, code, verdict) in [
+        (known(), 0, Verdict::Skipped),
+        (Tested { unconfirmed: seen_once(Promise::OneHolder), ..Tested::default() }, 0, Verdict::Skipped),
+        (Tested { unconfirmed: seen_once(Promise::Freed), ..known() }, 3, Verdict::Skipped),
+        (Tested { interrupted: true, ..known() }, 3, Verdict::Error),
+    ] {
+        let report = Report { allowed: &[Promise::OneHolder], ..report(&profile, &options, &tested) };
+        assert_eq!(report.exit_code(), code);
+        assert_eq!(report.json()["result"] == "ok", code == 0);
+        assert_eq!(report.json()["promises"][0]["broken"], !tested.findings.is_empty());
+        assert!(report.text().contains("one-holder (allowed)"), "{}", report.text());
+        let case = &report.cases()[0];
+        assert!(case.verdict == verdict && case.lines.concat().contains("B got the lock."));
+        assert_eq!(case.lines.concat().contains("--allow one-holder"), verdict == Verdict::Skipped);
+    }
+}
+
+#[test]
+fn the_text_begins_with_the_worst_finding_that_is_not_allowed() {
+    let finding = |promise: Promise, harm| Finding {
+        harm,
+        remedy: Some(format!("Mend {}.", promise.name())),
+        ..seen_once(promise).remove(0)
+    };
+    let findings = vec![
+        finding(Promise::OneHolder, Harm::RunsTwice),
+        finding(Promise::Quiet, Harm::Noise),
+        finding(Promise::Recovers, Harm::DoesNotRun),
+    ];
+    let tested = Tested { findings, ..Tested::default() };
+    let profile = Profile { title: "Mine".to_owned(), ..Profile::default() };
+    let text = Report { allowed: &[Promise::OneHolder], ..report(&profile, &Options::default(), &tested) }.text();
+    assert_eq!(
+        Vec::from_iter(text.lines().take(3)),
+        [
+            "Mine failed the test. It kept 4 of 7 promises. Broken: one-holder (allowed), quiet, recovers.",
+            "Most important: B got the lock.",
+            "What to change: Mend recovers.",
+        ]
+    );
+    assert!(text.contains("1. recovers: "), "{text}");
+}
+
+#[test]
+fn a_finding_names_what_else_its_run_breaks() {
+    let finding = Finding { also_broken: vec![Promise::Truthful], ..seen_once(Promise::HandsOff).remove(0) };
+    let tested = Tested { findings: vec![finding], ..Tested::default() };
+    let text = report(&Profile::default(), &Options::default(), &tested).text();
+    assert!(text.contains("counted as part of this finding: truthful."), "{text}");
+    assert_eq!(result(&tested, &[]), (1, 1, 0));
+}
+
+#[test]
+fn a_warning_changes_no_result() {
+    let warning =
+        Warning { topic: Topic::SilentMinority, sentence: "A was refused.".to_owned(), lines: Vec::new(), seq: 0 };
+    let warnings = vec![Warned { warning, scenario: script::of_log(&[]), events: Vec::new() }];
+    assert_eq!(result(&Tested { warnings, ..Tested::default() }, &[]), (0, 0, 0));
+}
+
+#[test]
+fn only_a_file_that_always_failed_is_offered_without_a_caution() {
+    assert_eq!(reliability(Replays { tries: 4, reproduced: 4 }), "This file reproduced the finding in 4 of 4 tries.");
+    assert!(reliability(Replays { tries: 4, reproduced: 3 }).contains("3 of 4 tries, so it can pass"));
+    assert!(reliability(Replays::default()).contains("not replayed"));
+}
+
+#[test]
+fn a_mistake_in_the_protocol_check_fails_by_itself() {
+    assert_eq!(result(&Tested::default(), &["wrong".to_owned()]), (1, 1, 0));
+}
