@@ -29,7 +29,7 @@
 //!   browser data that is ready to show.
 //! - Use `ui::keyed::Keyed` instead of `For`, `ui::memo` instead of `Memo::new`, and `ui::reactive` around a closure
 //!   that is a child in a view. They keep the program small and its build short.
-//! - Keep `view!` blocks small, and end each component with `.into_any()`. `cargo install` compiles without
+//! - Keep `view!` blocks small, and end each component with `.into_any()`. A plain `cargo install` compiles without
 //!   `--cfg erase_components`, and nested view types then take much time and memory to compile.
 
 pub mod application;
