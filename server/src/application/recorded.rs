@@ -159,6 +159,7 @@ mod tests {
     #[test]
     fn each_recorded_run_proves_its_result_and_all_fit_the_limit() {
         let mut total = 0;
+        let mut invented = Vec::new();
         for Tested { name, results, runs, profile } in TESTED.iter().chain(RECIPES.iter()) {
             for &trial in runs {
                 let bytes = packed(name, trial).unwrap();
@@ -167,10 +168,14 @@ mod tests {
                 assert!(!text.contains("/home/") && !text.contains("/root/"), "{name} under {trial:?} names a home");
                 let judged = Verdict::of(&History::of(unpack(bytes).unwrap().iter().map(Arc::as_ref)).unwrap());
                 if results.is_settled(trial, profile) {
-                    assert_eq!(judged.label(), results.faults[&trial].verdict.label(), "{name} under {trial:?}");
+                    let whole = &results.faults[&trial].verdict;
+                    assert_eq!(judged.label(), whole.label(), "{name} under {trial:?}");
+                    let causes = judged.causes.iter().filter(|cause| !whole.causes.contains(cause));
+                    invented.extend(causes.map(|cause| format!("{name} under {trial:?}: {cause:?}")));
                 }
             }
         }
+        assert!(invented.is_empty(), "only the excerpt of the run shows these causes: {invented:#?}");
         assert!(total <= MAX_BYTES, "{total} bytes");
     }
 

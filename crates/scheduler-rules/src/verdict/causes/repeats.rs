@@ -105,7 +105,9 @@ fn why_run_again(run: &Run, first: &Job, second: &Job) -> Option<Found> {
     {
         // An excerpt of a run lacks most requests, and a session can hold a lock without any.
         let is_sure = history.stores_used.is_empty() || history.trial == Trial::Healthy;
-        if is_sure && history.requests_in(first.tick..).next().is_none() {
+        // An excerpt may keep only the requests of an earlier tick, so all ticks that were watched count.
+        let watched = run.jobs.iter().map(|job| job.tick).filter(|tick| *tick >= run.watching_ms);
+        if is_sure && history.requests_in(watched.fold(first.tick, i64::min)..).next().is_none() {
             return Some((Cause::NoLock, Some(format!("Neither {one} nor {other} asked a store before the {tick}."))));
         }
     }
