@@ -1,10 +1,13 @@
 //! The table of `aegis serve --app`: the latest result of each fault, and the runs that are under way. All visitors see
-//! the same table. It begins with the results of the last `aegis app test`, and its runs are stored like any other.
+//! the same table. It also shows the results of `aegis app test`, and its own runs are stored like any other.
 
 pub mod recorded;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::SystemTime;
 
 use app::application::{ApplicationPage, Recorded, Row};
 use app::run::data::AppResult;
@@ -30,6 +33,8 @@ pub struct Table {
     archive: RunArchive,
     application: Application,
     state: Mutex<State>,
+    /// The time and size of each recorded run's file when it was last read.
+    read_files: Mutex<BTreeMap<Trial, Option<(SystemTime, u64)>>>,
     closing: CancellationToken,
     tasks: TaskTracker,
 }
@@ -39,9 +44,35 @@ struct State {
     verdicts: BTreeMap<Trial, Verdict>,
     runs: BTreeMap<Trial, String>,
     recorded: BTreeMap<Trial, Recorded>,
+    /// When the run behind each result ended.
+    ended: BTreeMap<Trial, SystemTime>,
+    /// When the latest test began, on the page or in a terminal.
+    latest_test: Option<SystemTime>,
     running: BTreeSet<Trial>,
     /// Why the latest runs could not begin.
     problem: Option<String>,
+}
+
+impl State {
+    fn forget(&mut self, trial: Trial) {
+        self.verdicts.remove(&trial);
+        self.runs.remove(&trial);
+        self.recorded.remove(&trial);
+        self.ended.remove(&trial);
+    }
+
+    /// The lab cannot tell whether the application has changed between two tests, so it names the older results.
+    fn caution(&self) -> Option<String> {
+        let earlier = self.ended.iter().filter(|(_, ended)| Some(**ended) < self.latest_test);
+        let names = Vec::from_iter(earlier.map(|(trial, _)| trial.name())).join(", ");
+        if names.is_empty() || !self.running.is_empty() {
+            return None;
+        }
+        Some(format!(
+            "This summary includes results from before your latest test: {names}. If you have changed the job since \
+             then, run them again."
+        ))
+    }
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -60,15 +91,29 @@ pub fn describe(application: &Application) -> String {
 
 /// The name under which `aegis app test` records a run, without its extension.
 pub fn stem(application: &Application, trial: Trial) -> String {
-    // The name is part of an address, and must differ between applications.
+    format!("{}--app.{}", trial.name(), ascii_name(application))
+}
+
+/// The file that `aegis app test` writes beside its runs when it begins. Only its time matters.
+pub fn start_mark(folder: &Path, application: &Application) -> PathBuf {
+    folder.join(format!("latest-test--app.{}.txt", ascii_name(application)))
+}
+
+/// The name is part of an address, and must differ between applications.
+fn ascii_name(application: &Application) -> String {
     let ascii = |c: char| if c.is_ascii() { c.to_string() } else { format!("{:x}", u32::from(c)) };
-    format!("{}--app.{}", trial.name(), application.name.chars().map(ascii).collect::<String>())
+    application.name.chars().map(ascii).collect()
+}
+
+fn time_and_size(file: &Path) -> Option<(SystemTime, u64)> {
+    let metadata = fs::metadata(file).ok()?;
+    Some((metadata.modified().ok()?, metadata.len()))
 }
 
 /// Reads the recorded run of a fault, unless the application had other settings then.
-fn read_recorded(lab: &Lab, application: &Application, trial: Trial) -> Option<(Verdict, Recorded)> {
+fn read_recorded(file: &Path, application: &Application, trial: Trial) -> Option<(Verdict, Recorded)> {
     let stem = stem(application, trial);
-    let json = std::fs::read(default_folder(lab).join(format!("{stem}.json"))).ok()?;
+    let json = fs::read(file).ok()?;
     let events = Export::read(&json).ok()?.events;
     let history = History::of(events.iter().map(|event| &**event))?;
     let Kind::Began { setup, wall_ms, .. } = &events.first()?.kind else { return None };
@@ -92,9 +137,6 @@ impl Table {
         for trial in Trial::every() {
             if let Some(verdict) = application.not_applicable(trial) {
                 state.verdicts.insert(trial, verdict);
-            } else if let Some((verdict, recorded)) = read_recorded(&lab, &application, trial) {
-                state.verdicts.insert(trial, verdict);
-                state.recorded.insert(trial, recorded);
             }
         }
         Arc::new(Table {
@@ -102,6 +144,7 @@ impl Table {
             archive,
             application,
             state: Mutex::new(state),
+            read_files: Mutex::default(),
             closing: CancellationToken::new(),
             tasks: TaskTracker::new(),
         })
@@ -120,6 +163,7 @@ impl Table {
             trials.insert(Trial::Healthy);
             state.running.clone_from(&trials);
             state.problem = None;
+            state.latest_test = Some(SystemTime::now());
             self.tasks.spawn(self.clone().run(trials, learner));
         }
         Ok(())
@@ -151,8 +195,8 @@ impl Table {
             None => measured.verdict,
         };
         let mut state = self.state.lock();
-        state.runs.remove(&trial);
-        state.recorded.remove(&trial);
+        state.forget(trial);
+        state.ended.insert(trial, SystemTime::now());
         match saved {
             Some(Ok(run)) => _ = state.runs.insert(trial, run),
             Some(Err(error)) => {
@@ -164,7 +208,38 @@ impl Table {
         state.running.remove(&trial);
     }
 
+    /// Takes over what `aegis app test` has recorded since the last call.
+    fn read_new_results(&self) {
+        let mut read_files = self.read_files.lock();
+        let folder = default_folder(&self.lab);
+        for trial in Trial::every().filter(|trial| self.application.not_applicable(*trial).is_none()) {
+            let file = folder.join(format!("{}.json", stem(&self.application, trial)));
+            let version = time_and_size(&file);
+            if read_files.insert(trial, version) == Some(version) {
+                continue;
+            }
+            let result = read_recorded(&file, &self.application, trial);
+            let mut state = self.state.lock();
+            if state.recorded.contains_key(&trial) {
+                state.forget(trial);
+            }
+            if let (Some((ended, _)), Some((verdict, recorded))) = (version, result)
+                && state.ended.get(&trial).is_none_or(|other| *other < ended)
+            {
+                state.forget(trial);
+                state.verdicts.insert(trial, verdict);
+                state.recorded.insert(trial, recorded);
+                state.ended.insert(trial, ended);
+            }
+        }
+        let began = time_and_size(&start_mark(&folder, &self.application)).map(|(time, _)| time);
+        let mut state = self.state.lock();
+        state.latest_test = state.latest_test.max(began);
+    }
+
+    /// Blocks while it reads and judges new recorded runs.
     pub fn page(&self) -> ApplicationPage {
+        self.read_new_results();
         let state = self.state.lock();
         let row = |trial: Trial| Row {
             trial,
@@ -183,12 +258,13 @@ impl Table {
                 || state.recorded.contains_key(trial)
         };
         let advice = Advice::of(&state.verdicts, &self.application.profile);
+        let caution = state.caution();
         ApplicationPage {
             name: self.application.name.clone(),
             settings: describe(&self.application),
             rows: Trial::every().filter(is_shown).map(row).collect(),
-            answer: advice.answer.clone(),
-            advice: advice.sentences(),
+            answer: caution.iter().chain(&advice.answer).cloned().collect(),
+            advice: caution.into_iter().chain(advice.sentences()).collect(),
             problem: state.problem.clone(),
         }
     }

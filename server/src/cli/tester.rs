@@ -109,6 +109,11 @@ pub(super) struct Recordings {
 }
 
 impl Recordings {
+    /// Whether `aegis serve` looks into this folder.
+    pub fn are_served(&self) -> bool {
+        self.url.is_some()
+    }
+
     /// What stands before and after a run's name in its link or file.
     pub fn affixes(&self) -> (String, &'static str) {
         self.url.clone().map_or_else(|| (self.folder.join("").display().to_string(), ".json"), |url| (url, ""))

@@ -69,11 +69,18 @@ async fn store_recorded(app: &App, name: &str, fault: &str, opening: Opening) ->
 }
 
 async fn page(State(app): State<App>) -> Response {
-    show(Page::Application(app.application.map(|table| table.page())))
+    match results(app).await {
+        Ok(results) => show(Page::Application(results)),
+        Err(error) => problem(error),
+    }
+}
+
+async fn results(app: App) -> Result<Option<ApplicationPage>, ApiError> {
+    tokio::task::spawn_blocking(move || app.application.map(|table| table.page())).await.map_err(ApiError::lab)
 }
 
 async fn data(State(app): State<App>) -> Result<Json<ApplicationPage>, ApiError> {
-    app.application.map(|table| Json(table.page())).ok_or(MISSING)
+    results(app).await?.map(Json).ok_or(MISSING)
 }
 
 #[derive(Deserialize)]

@@ -125,6 +125,10 @@ async fn measure<'a>(
     if applicable.is_empty() {
         return report;
     }
+    if recordings.are_served() {
+        // A folder that cannot be written is reported when the first run is saved.
+        _ = mark_start(&recordings.folder, application);
+    }
     output::error(format_args!("starting {}, and measuring how long that takes ...", application.name));
     let bar = tester::progress(applicable.len(), "faults");
     let say = |text: String| bar.suspend(|| output::error(text));
@@ -144,7 +148,14 @@ async fn measure<'a>(
                 report.warnings = measured.history().iter().flat_map(check::warnings).collect();
             }
             let is_asked = applicable.contains(&trial);
+            let stem = crate::application::stem(application, trial);
             if !is_asked && measured.verdict.is_good() {
+                // The report leaves this run out, but `/app` must not go on showing an earlier one that failed.
+                if recordings.are_served()
+                    && let Err(error) = save(&measured, &recordings.folder, &stem)
+                {
+                    say(error);
+                }
                 continue;
             }
             bar.inc(u64::from(is_asked));
@@ -152,7 +163,6 @@ async fn measure<'a>(
                 // Its run would replace that of an earlier test.
                 report.broken_off.insert(trial);
             } else {
-                let stem = crate::application::stem(application, trial);
                 match save(&measured, &recordings.folder, &stem) {
                     Ok(file) => report.runs.extend(file.map(|_| (trial, recordings.locate(&stem)))),
                     Err(error) => {
@@ -180,6 +190,12 @@ async fn measure<'a>(
     tokio::join!(forecast, results);
     bar.finish_and_clear();
     report
+}
+
+fn mark_start(folder: &Path, application: &Application) -> std::io::Result<()> {
+    std::fs::create_dir_all(folder)?;
+    let text = "The latest test of this application began when this file was written.\n";
+    std::fs::write(crate::application::start_mark(folder, application), text)
 }
 
 /// Writes a run into `folder`, and returns its file. Returns `None` if no run has begun.

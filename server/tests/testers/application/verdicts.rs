@@ -126,6 +126,30 @@ fn page_begins_with_the_last_test_and_a_run_opens_at_its_fault() {
     assert_eq!(row(&lab)["shown"], Value::Null);
 }
 
+#[test]
+#[ignore = "scripts/test --all"]
+fn page_follows_later_tests_and_names_the_results_of_earlier_ones() {
+    let folder = Folder::example();
+    let lab = Served::spawn(&mut folder.command("serve --port 0 --app aegis.toml"), common::data_dir());
+    let page = || Learner::new(&lab).json::<Value>("/api/app");
+    let test = |fault: &str| common::output_with_status(&mut folder.command(&format!("app test --faults {fault}")), 0);
+    assert_eq!(page()["rows"][0]["shown"], Value::Null);
+
+    folder.edit("app.sh", "= OK", "!= NEVER");
+    test("kill-after-effect");
+    assert_eq!(page()["rows"][0]["shown"]["summary"], "twice");
+    assert!(!page()["answer"].to_string().contains("before your latest test"));
+
+    folder.edit("app.sh", "!= NEVER", "= OK");
+    test("kill-in-job");
+    assert_eq!(page()["rows"][0]["shown"]["summary"], "once");
+    assert_says(&page()["answer"][0].to_string(), &["before your latest test: kill-after-effect."]);
+
+    let stem = page()["rows"][1]["recorded"]["stem"].as_str().unwrap().to_owned();
+    folder.write(&format!("matrix/{stem}.json"), "{");
+    assert_eq!(page()["rows"][1]["shown"], Value::Null);
+}
+
 /// Each replica runs every tick, with a key of its own that it sends only with the effect.
 #[test]
 #[ignore = "scripts/test --all"]
