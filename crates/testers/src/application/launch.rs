@@ -67,6 +67,7 @@ pub(super) fn variables(
         ("AEGIS_REPLICA", replica.to_owned()),
         ("AEGIS_JOB_URL", job_url.to_owned()),
         ("TZ", "UTC".to_owned()),
+        ("PYTHONUNBUFFERED", "1".to_owned()),
     ];
     variables.map(|(name, value)| (name.to_owned(), value)).into()
 }

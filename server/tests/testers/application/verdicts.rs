@@ -219,3 +219,13 @@ fn a_refusal_is_shown_whether_the_job_ignores_it_or_never_gets_past_it() {
     assert_verdicts(&folder.test(1, "--require healthy,cut"), &["healthy: skipped", "cut: inconclusive"]);
     assert_says(&folder.run(1, "app check"), &["`SETNX lock 1`, and got `0`", "an old lock may still stand"]);
 }
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn what_python_prints_is_in_the_run_although_it_never_flushes() {
+    let folder = Folder::example();
+    folder.write("start.py", "import os\nprint('Printed and not flushed')\nos.execvp('sh', ['sh', 'app.sh'])\n");
+    folder.write("aegis.toml", "store = 'redis'\nrun = 'python3 start.py'\nperiod_s = 4");
+    let report = folder.test(0, "--faults healthy --record runs");
+    assert_says(&folder.read(report["faults"][0]["run"].as_str().unwrap()), &["Printed and not flushed"]);
+}

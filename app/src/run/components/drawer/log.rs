@@ -48,6 +48,7 @@ pub(super) fn Log(keeps: fn(&Event) -> bool) -> impl IntoView {
                 {reactive(move || {
                     match (state.log_complete.get(), rows.read().len()) {
                         (false, _) => "loading the log".to_owned(),
+                        (true, 0) if filter.read().is_empty() => "Nothing has been logged up to this moment.".to_owned(),
                         (true, 0) => "No event matches. Filter by an event type or a replica name.".to_owned(),
                         (true, n) => format!("newest {n} shown"),
                     }
