@@ -366,8 +366,12 @@ async fn own_scripts_pay_twice_on_the_stage_and_then_pass() {
     grade(&one, "Passed").await;
     let is_told = "return document.querySelector('main').innerText.includes('Paid twice')";
     assert_eq!(one.script(is_told).await, false, "the seventh night waits for the guess");
-    one.press_by("[name=guess]").await;
+    one.resize(1366, 657).await;
+    one.script("document.querySelector('.seventh').scrollIntoView({ block: 'end', behavior: 'instant' })").await;
+    one.script("document.querySelector('[name=guess]').click()").await;
     one.until("the seventh night", is_told).await;
+    let is_in_view = "return document.querySelector('#h-told h2').getBoundingClientRect().bottom <= innerHeight";
+    one.until("the ending in view", is_in_view).await;
     // `scripts/shots --readme` names a file for the README's picture.
     if let Some(file) = std::env::var_os("AEGIS_ENDING") {
         one.resize(1440, 1600).await;

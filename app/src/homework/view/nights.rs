@@ -5,7 +5,7 @@ use leptos::prelude::*;
 use crate::homework::data::{Night, NightResult};
 use crate::homework::session::Session;
 use crate::ui::icons::Icon;
-use crate::ui::{memo, reactive, with_code};
+use crate::ui::{client, memo, reactive, with_code};
 
 /// Each guess with the reply to it.
 const GUESSES: [(&str, &str); 3] = [
@@ -62,7 +62,7 @@ pub(super) fn seventh(result: &NightResult, proved_html: String, footer: AnyView
         view! { <label class="check"><input type="radio" name="guess" />{guess}</label><p class="b">{reply}</p> }
     });
     view! {
-        <div class="seventh">
+        <div class="seventh" on:change=|_| client::reveal(".seventh")>
             <div class="hw-part" role="radiogroup" aria-labelledby="h-seventh" aria-live="polite">
                 <div id="h-seventh">
                     <b class="b">"There is a seventh night. "</b>
