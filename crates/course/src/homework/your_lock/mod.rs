@@ -70,8 +70,8 @@ pub const NOT_COVERED: [(&str, &Exercise); 2] = [
         &super::pay::EXERCISE,
     ),
     (
-        "A former holder that still pays, after a long pause or after Redis has lost the key. That takes a fencing \
-         token.",
+        "A former holder that still pays, after a long pause or after Redis has lost the key. An idempotency key \
+         stops its second payment too, but refusing any other late write takes a fencing token.",
         &super::fence::EXERCISE,
     ),
 ];
