@@ -77,7 +77,8 @@ pub struct Args {
 #[derive(Debug, thiserror::Error)]
 enum ServeError {
     #[error(
-        "port {port} on {host} is already in use. Stop the program that uses it, or choose another port with --port"
+        "port {port} on {host} is already in use. Stop the program that uses it, or choose another port with \
+         --port. If that program is Aegis, a second one also needs its own --data-dir"
     )]
     PortInUse { host: IpAddr, port: u16 },
     #[error("cannot listen on {host}:{port}")]
