@@ -16,6 +16,7 @@ use leptos::prelude::*;
 use serde::Deserialize;
 
 use super::ROOT;
+use crate::lesson::pages::short_route;
 use crate::ui::icons::Icon;
 
 /// A file written by `aegis run --record`. Only the events are deserialized.
@@ -29,10 +30,10 @@ static SHOW: LazyLock<Option<Show>> = LazyLock::new(|| {
     Film::of(&recorded.events).map(Show::of)
 });
 
-struct Way {
+struct Way<'a> {
     icon: &'static str,
     title: &'static str,
-    text: &'static str,
+    text: &'a str,
     href: &'static str,
     button: &'static str,
 }
@@ -67,6 +68,8 @@ const OWN_JOB: Way = Way {
 /// Renders the home page, `/`.
 pub(crate) fn page() -> AnyView {
     let minutes = crate::lesson::pages::minutes();
+    let lesson = format!("{} The {} steps take about {minutes} minutes.", LESSON.text, STEPS.len());
+    let shorter = format!("Or the {}-minute route", short_route::MINUTES);
     view! {
         <main id="main" class="home">
             <div class="hero">
@@ -87,7 +90,7 @@ pub(crate) fn page() -> AnyView {
                 {SHOW.clone().map(|show| ROOT.render(show))}
             </div>
             <div class="ways">
-                {way(LESSON, format!("{} steps, about {minutes} minutes", STEPS.len()).into_any())}
+                {way(Way { text: &lesson, ..LESSON }, view! { <a href=short_route::path_of(1)>{shorter}</a> }.into_any())}
                 {way(LAB, "Nobody asks you questions".into_any())}
                 {way(OWN_JOB, view! { <a href="/own-lock">"Or test only your lock"</a> }.into_any())}
             </div>
@@ -100,7 +103,7 @@ fn way(Way { icon, title, text, href, button }: Way, note: AnyView) -> AnyView {
     view! {
         <section class="panel">
             <h2><Icon name=icon />{title}</h2>
-            <p>{text}</p>
+            <p>{text.to_owned()}</p>
             <p class="row"><a class="btn btn-l" href=href>{button}</a><span class="muted">{note}</span></p>
         </section>
     }
@@ -109,6 +112,11 @@ fn way(Way { icon, title, text, href, button }: Way, note: AnyView) -> AnyView {
 
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn the_short_route_is_offered() {
+        assert!(crate::document(crate::Page::Start).contains("route=short"));
+    }
+
     #[test]
     fn the_way_to_an_own_lock_leads_to_its_commands() {
         assert!(crate::document(crate::Page::Start).contains("href=\"/own-lock\""));

@@ -6,7 +6,7 @@ use super::Lesson;
 use crate::lesson::scenes::data::{RouteStop, ScenePage, Shortcut};
 
 /// What the agenda promises. A test adds up the route's scenes and the finale.
-pub(super) const MINUTES: u8 = 15;
+pub(crate) const MINUTES: u8 = 15;
 
 pub const FINALE: RouteStop = RouteStop { number: SHORT_ROUTE.len() + 1, count: SHORT_ROUTE.len() + 1 };
 
@@ -30,7 +30,7 @@ pub(super) fn after(step: u8, scene: &str) -> Option<Shortcut> {
 }
 
 /// The address of the stop with this number, counted from 1.
-pub(super) fn path_of(number: usize) -> String {
+pub(crate) fn path_of(number: usize) -> String {
     match SHORT_ROUTE.get(number.saturating_sub(1)) {
         Some(stop) => path(*stop),
         None => format!("{}?route=short", crate::lesson::finale::PATH),
