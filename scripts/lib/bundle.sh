@@ -30,6 +30,19 @@ page_is_fresh() {
     ! has_changed "$PAGE_STAMP" $(cat frontend/sources.txt) scripts/lib/bundle.sh
 }
 
+# one_build_at_a_time COMMAND...: cargo locks its own folders, but two builds would pack the page into the same one.
+one_build_at_a_time() {
+    mkdir -p "$ROOT/target"
+    {
+        if have flock && ! flock --nonblock 8; then
+            say "== Waiting for another build in this checkout"
+            flock 8
+        fi
+        # A program that outlives the build, such as sccache, must not inherit the lock.
+        "$@" 8>&-
+    } 8>"$ROOT/target/build.lock"
+}
+
 # Builds the page if it is out of date, and gets a wasm compiler first if there is none.
 make_page() {
     if page_is_fresh; then

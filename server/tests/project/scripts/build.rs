@@ -38,6 +38,20 @@ fn build_fails_if_either_compiler_does() {
     }
 }
 
+#[test]
+fn a_second_build_waits_for_the_first() {
+    // The first build ends when the second has printed its first line.
+    let output = System::with(&[]).output_of(
+        r#"cd; ROOT=$HOME; mkfifo began gate
+        first() { echo >began; head -n 1 gate; echo first; }
+        one_build_at_a_time first &
+        read -r <began
+        one_build_at_a_time echo second 2>&1 | { read -r line; echo "$line" >gate; cat; }
+        wait"#,
+    );
+    assert_eq!(output, "== Waiting for another build in this checkout\nfirst\nsecond\n");
+}
+
 const RUSTC: (&str, &str) = ("rustc", r#"echo "$HOME""#);
 
 #[test]
