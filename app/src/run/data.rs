@@ -135,6 +135,8 @@ pub struct MoveHistory {
     pub can_replay: bool,
     /// The most recently undone move. A new move clears it.
     pub taken_back: String,
+    /// Why a replay may differ from what the learner saw.
+    pub warning: Option<String>,
 }
 
 /// The data of the `/lab/moves` page: the user's moves in a step-by-step run, decoded from the URL.

@@ -67,13 +67,14 @@ impl Clock {
     }
 }
 
-/// The `elapse` steps that did not fail.
+/// The `elapse` steps that did not fail, and the time that a replay has repeated.
 fn skips<'a>(events: impl Iterator<Item = &'a Event>) -> Vec<(u64, u64)> {
     let mut skips = Vec::new();
     for event in events {
         match &event.kind {
-            Kind::StepBegan { step, action: Action::Elapse { ms } } => skips.push((*step, (event.at_us, *ms))),
-            Kind::StepEnded { step, problem: Some(_) } => _ = skips.pop_if(|(skip, _)| skip == step),
+            Kind::StepBegan { step, action: Action::Elapse { ms } } => skips.push((Some(*step), (event.at_us, *ms))),
+            Kind::TimeRepeated { ms } => skips.push((None, (event.at_us, *ms))),
+            Kind::StepEnded { step, problem: Some(_) } => _ = skips.pop_if(|(skip, _)| *skip == Some(*step)),
             _ => {}
         }
     }

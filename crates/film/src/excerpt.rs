@@ -121,6 +121,7 @@ impl<'a> Subject<'a> {
             }
             Kind::AdapterTraffic { .. }
             | Kind::Application { .. }
+            | Kind::TimeRepeated { .. }
             | Kind::StepBegan { action: Action::Elapse { .. }, .. } => true,
             kind => outlasts_a_reset(kind),
         };

@@ -35,8 +35,9 @@ pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(
         if let (true, Source::Store(store)) = (is_reading(event), &event.source) {
             let recent = timed[..index].iter().rev().take_while(|(before_us, _)| at_us - before_us <= MAX_LAG_US);
             // What the store says after a skip of time was not true before it.
-            let recent = recent
-                .take_while(|(_, event)| !matches!(event.kind, Kind::StepBegan { action: Action::Elapse { .. }, .. }));
+            let recent = recent.take_while(|(_, event)| {
+                !matches!(event.kind, Kind::StepBegan { action: Action::Elapse { .. }, .. } | Kind::TimeRepeated { .. })
+            });
             let grant = confirmed_grants.get(&event.seq).copied();
             let answer = grant.or_else(|| reply_for_reading(event, recent.map(|(_, event)| *event)));
             let shown_us = next_reading_us.entry((*store, discriminant(&event.kind))).or_insert(at_us);

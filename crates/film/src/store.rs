@@ -103,14 +103,20 @@ impl StoreReader {
                 let state = claim_state(&event.kind)?;
                 let tick = frame.ticks.iter().position(|tick| key.ends_with(&format!("@{tick}")))?;
                 let known = frame.store.claims.iter().position(|claim| claim.tick == tick);
-                let before = known.map(|index| frame.store.claims.remove(index));
+                let before = known.map(|index| frame.store.claims[index].clone());
                 let owner = row.get("owner").and_then(|owner| owner.as_str()?.parse::<AttemptId>().ok());
                 let version = row.get("version").and_then(|version| version.as_u64()).unwrap_or_default();
                 let mut path = before.as_ref().map(|claim| claim.path.clone()).unwrap_or_default();
                 path.push(state);
                 path.dedup();
-                frame.store.claims.push(Claim { tick, path, owner: owner.map(|owner| owner.replica), version });
-                (frame.store.claims.last() != before.as_ref()).then_some(Shift::Other)
+                let claim = Claim { tick, path, owner: owner.map(|owner| owner.replica), version };
+                // A skip of time touches every row, which must not bring an old tick's row back on the stage.
+                if before.as_ref() == Some(&claim) {
+                    return None;
+                }
+                frame.store.claims.retain(|other| other.tick != tick);
+                frame.store.claims.push(claim);
+                Some(Shift::Other)
             }
             _ => None,
         }

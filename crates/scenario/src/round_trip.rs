@@ -167,6 +167,7 @@ fn on_stores() -> impl Strategy<Value = Action> {
         (1..1000_u64).prop_map(|ms| Action::Elapse { ms }),
         Just(Action::Reset),
         Just(Action::PassLease),
+        (1..1000_u64).prop_map(|ms| Action::PassTime { ms }),
         (names(), of(select(domain::action::Milestone::ALL.to_vec())))
             .prop_map(|(names, until)| Action::Step { replica: names[0].clone(), until }),
         names().prop_map(|replica| Action::LoseReply(Links { replica, endpoint: vec![Endpoint::Bank] })),

@@ -92,7 +92,7 @@ fn step_html(name: &str, replica: &Replica, schedule: &str) -> String {
     )
 }
 
-fn moves_html(MoveHistory { moves, address, can_replay, taken_back }: MoveHistory) -> String {
+fn moves_html(MoveHistory { moves, address, can_replay, taken_back, .. }: MoveHistory) -> String {
     let mut html = match moves {
         0 => "No moves yet.".to_owned(),
         1 => "1 move. ".to_owned(),

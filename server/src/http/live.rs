@@ -138,12 +138,15 @@ async fn back(
     let began = Instant::now();
     let log = live.log();
     let undoing = tokio::spawn(async move { live.undo().await });
-    let DecisionSummary { count: left, taken_back, .. } = undoing.await.map_err(ApiError::lab)??;
+    let DecisionSummary { count: left, taken_back, inexact, .. } = undoing.await.map_err(ApiError::lab)??;
     let took_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
+    let warning = inexact.map(|why| why.warning());
     tracing::debug!(took_ms, left, "a decision was undone");
     Ok((
         StatusCode::ACCEPTED,
-        Json(json!({ "taken_back": taken_back, "left": left, "took_ms": took_ms, "seq": log.newest() })),
+        Json(
+            json!({ "taken_back": taken_back, "left": left, "took_ms": took_ms, "seq": log.newest(), "warning": warning }),
+        ),
     ))
 }
 

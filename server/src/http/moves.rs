@@ -42,7 +42,7 @@ impl Moves {
     fn read(&self) -> Result<(Setup, Vec<Action>), ApiError> {
         let (setup, actions) =
             decisions::parse_address(&self.setup, &self.moves).map_err(|error| ApiError::Bad(error.to_string()))?;
-        // Time that passed while a store was down cannot be skipped.
+        // Links of earlier releases wait for the time that passed while a store was down.
         let is_short_wait = |action: &Action| matches!(action, Action::Wait(Wait::Ms(..=MAX_WAIT_MS)));
         match actions.iter().filter(|action| !is_short_wait(action)).find_map(only_in_files) {
             Some(why) => Err(ApiError::Bad(why.to_owned())),
@@ -61,7 +61,8 @@ impl Moves {
 async fn moves(State(app): State<App>, Query(query): Query<Moves>) -> Response {
     match query.read_for(&app) {
         Ok((_, actions)) => {
-            let lines = actions.iter().map(decisions::short_form).collect();
+            let moves = actions.iter().filter(|action| !matches!(action, Action::PassTime { .. }));
+            let lines = moves.map(decisions::short_form).collect();
             show(Page::Moves(MovesPage { setup: query.setup, moves: query.moves, lines }))
         }
         Err(error) => problem(error),

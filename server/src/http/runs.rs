@@ -174,9 +174,10 @@ async fn moves(State(app): State<App>, Path(id): Path<String>) -> Result<Json<Op
 }
 
 async fn move_history(app: &App, id: &str) -> Option<MoveHistory> {
-    let live::DecisionSummary { address, count, taken_back } = app.sessions.get(id)?.decision_summary().await;
+    let live::DecisionSummary { address, count, taken_back, inexact } = app.sessions.get(id)?.decision_summary().await;
+    let warning = inexact.map(|why| why.warning());
     let can_replay = super::moves::can_replay(&address);
-    Some(MoveHistory { moves: count, address, can_replay, taken_back: taken_back.unwrap_or_default() })
+    Some(MoveHistory { moves: count, address, can_replay, taken_back: taken_back.unwrap_or_default(), warning })
 }
 
 async fn scenario(State(app): State<App>, Path(id): Path<String>) -> Result<impl IntoResponse, ApiError> {

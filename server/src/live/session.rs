@@ -18,12 +18,12 @@ use domain::judge::Judge;
 use domain::setup::{Setup, SetupChange};
 use engine::arena::budget::Reservation;
 use engine::clock;
-use engine::run::decisions::{Cue, Decision, Decisions};
+use engine::run::decisions::{Cue, Decision, Decisions, Inexact};
 use engine::run::environment::{Environment, Plan};
 use engine::run::error::ActError;
 use engine::run::journal::Journal;
 use engine::run::log::{Log, RunId, new_run_id};
-use engine::run::player::{self, Player};
+use engine::run::player::Player;
 use engine::run::runner::script_hash;
 use engine::run::{actions, script};
 use futures_util::future::join_all;
@@ -100,11 +100,17 @@ pub struct DecisionSummary {
     pub count: usize,
     /// The action that was just undone. The next action resets this to `None`.
     pub taken_back: Option<String>,
+    pub inexact: Option<Inexact>,
 }
 
 impl DecisionSummary {
     fn of(decisions: &Decisions, taken_back: Option<String>) -> DecisionSummary {
-        DecisionSummary { address: decisions.address(), count: decisions.undoable(), taken_back }
+        DecisionSummary {
+            address: decisions.address(),
+            count: decisions.undoable(),
+            taken_back,
+            inexact: decisions.inexact(),
+        }
     }
 }
 
@@ -141,8 +147,8 @@ impl LiveSession {
             }
         };
         let tag = plan.tag.clone();
-        let player = Player::new(plan.setup.clone(), 0);
         let env = Environment::open(&shared.lab, plan, connections).await?;
+        let player = Player::new(&env, first_setup.clone(), 0);
         let summary = Mutex::new(DecisionSummary::of(&player.decisions, None));
         let history = History { player, undo_count: 0, is_worth_storing: true, has_ended: false };
         let live = LiveSession {
@@ -221,8 +227,7 @@ impl LiveSession {
         let mut history = self.history.lock().await;
         history.player.decisions.opening = history.player.decisions.made.len();
         self.publish_summary(DecisionSummary::of(&history.player.decisions, None));
-        drop(history);
-        player::wait_for(&self.env(), &Cue::Replies).await
+        history.player.wait_for(&self.env(), &Cue::Replies).await
     }
 
     /// Plays a new session's script as the learner would, one move at a time, so that each can be undone. Stops if a
@@ -337,8 +342,18 @@ impl LiveSession {
 
     /// Returns a summary of the learner's actions. If an action is running, waits briefly in order to include it.
     pub async fn decision_summary(&self) -> DecisionSummary {
-        drop(timeout(SUMMARY_LIMIT, self.history.lock()).await);
+        self.record_change().await;
         self.summary.lock().clone()
+    }
+
+    /// Records the time since the last move if something has run out in it, so that links and files end at the present.
+    pub async fn record_change(&self) {
+        let Ok(mut history) = timeout(SUMMARY_LIMIT, self.history.lock()).await else { return };
+        if !self.is_over() {
+            history.player.record_change(&self.env());
+            let taken_back = self.summary.lock().taken_back.clone();
+            self.publish_summary(DecisionSummary::of(&history.player.decisions, taken_back));
+        }
     }
 
     fn publish_summary(&self, summary: DecisionSummary) {

@@ -39,6 +39,10 @@ async fn decide_quiet_ticks(live: &LiveSession) {
         let newest = live.log().newest();
         if newest != judged_seq && !live.setup().cron {
             judged_seq = newest;
+            // What runs out while nobody looks is not part of the moves that an idle lab gets back.
+            if live.activity.lock().pages > 0 {
+                live.record_change().await;
+            }
             live.wait_for_judge().await;
         }
     }

@@ -124,11 +124,11 @@ pub fn refusal(scenario: &Scenario) -> Option<String> {
         _ => 0,
     });
     let waits: u64 = waits.sum();
-    if scenario.steps.len() > MAX_STEPS {
+    let steps = actions().filter(|action| !matches!(action, Action::PassTime { .. })).count();
+    if steps > MAX_STEPS {
         let why = format!(
             "This run has {steps} steps, but a race allows at most {MAX_STEPS}. Start a new run and do \
-             only what you want to compare.",
-            steps = scenario.steps.len()
+             only what you want to compare."
         );
         return Some(why);
     }

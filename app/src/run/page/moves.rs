@@ -16,7 +16,7 @@ pub(crate) fn page(MovesPage { setup, moves, lines }: MovesPage) -> AnyView {
             <h1>"A list of moves"</h1>
             <p class="ink2">
                 "These moves were made by hand in the lab. Play them to repeat that run on real stores, \
-                 then continue it yourself."
+                 with the time that passed between them, and then continue it yourself."
             </p>
             <PlayForm setup moves />
             <h2>"Set-up"</h2>

@@ -151,6 +151,7 @@ impl Action {
                 .victims("ended the sessions of", names)
                 .timeouts(Timeouts::Of(names)),
             Action::Elapse { .. } => Description::new("elapse"),
+            Action::PassTime { .. } => Description::new("pass_time"),
             Action::Step { .. } => Description::new("step"),
             Action::PassLease => {
                 Description::new("pass_lease").mark(MarkKind::Other, "let the lease run out".to_owned())

@@ -128,12 +128,15 @@ pub enum Action {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         lasts: bool,
     },
+    PassTime {
+        ms: u64,
+    },
 }
 
 impl Action {
     /// Whether the action only lets a given time pass.
     pub fn is_time(&self) -> bool {
-        matches!(self, Action::Elapse { .. } | Action::Wait(Wait::Ms(_)))
+        matches!(self, Action::Elapse { .. } | Action::Wait(Wait::Ms(_)) | Action::PassTime { .. })
     }
 
     /// The action's name in scenario files.
@@ -202,6 +205,7 @@ impl Action {
             | Action::Postgres(_)
             | Action::Elapse { .. }
             | Action::PassLease
+            | Action::PassTime { .. }
             | Action::Reset
             | Action::Chaos { .. }
             | Action::Sql(_)

@@ -433,9 +433,13 @@ pub enum Kind {
     },
     /// The run is left as it stands. The processes that exit from here on do so only for that reason.
     BrokenOff,
-    /// A lease or a job ran out in real time before the learner's next move. A replay takes `action` in place of that time.
+    /// Real time has passed since the learner's last move. A replay takes `action` in place of that time.
     TimePassed {
         action: Action,
+    },
+    /// A replay skips this much of the time that really passed in the original run.
+    TimeRepeated {
+        ms: u64,
     },
 }
 

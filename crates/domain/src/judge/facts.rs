@@ -246,6 +246,10 @@ impl Facts {
             self.attempt_mut(attempt, at).is_slot_removed = self.catalogs.is_removed(&attempt.replica, slot);
         }
         match &event.kind {
+            Kind::TimeRepeated { ms } => {
+                let trusted = self.attempts.values_mut().filter(|facts| facts.trusted_until_us() > Some(event.at_us));
+                trusted.for_each(|facts| Arc::make_mut(facts).attempt.age(event.at_us, *ms));
+            }
             Kind::BrokenOff => self.broken_off_seq = Some(event.seq),
             Kind::Began { wall_ms, .. } | Kind::Undone { wall_ms, .. } => self.began = Some((event.at_us, *wall_ms)),
             Kind::Ended { why } => {

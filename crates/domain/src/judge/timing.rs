@@ -33,10 +33,10 @@ pub(super) struct Timing {
     pub restarted_us: u64,
 }
 
-/// An `elapse` step.
+/// An `elapse` step, or repeated time, which has no step.
 #[derive(Clone, Copy, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
 struct Skip {
-    step: u32,
+    step: Option<u32>,
     at_us: u64,
     /// The time that this step and all earlier ones have skipped.
     total_ms: u64,
@@ -53,16 +53,19 @@ impl Timing {
             Kind::TimeSet { time_ms } if event.source == Source::Runner => self.scripted.push((event.at_us, *time_ms)),
             Kind::CatalogChanged { catalog } => self.setup.schedules.clone_from(catalog),
             Kind::Application { note: Note::Trial { trial } } => self.trial = Some(*trial),
-            Kind::StepBegan { step, action: Action::Elapse { ms } } => {
-                let total_ms = self.skips.last().map_or(0, |skip| skip.total_ms).saturating_add(*ms);
-                self.skips.push(Skip { step: *step, at_us: event.at_us, total_ms });
-            }
+            Kind::StepBegan { step, action: Action::Elapse { ms } } => self.skip(Some(*step), event.at_us, *ms),
+            Kind::TimeRepeated { ms } => self.skip(None, event.at_us, *ms),
             Kind::StepBegan { action: Action::Reset, .. } if self.setup.gated != Gated::No && self.undoes_by_reset => {
                 self.restarted_us = event.at_us
             }
-            Kind::StepEnded { step, problem: Some(_) } => _ = self.skips.pop_if(|skip| skip.step == *step),
+            Kind::StepEnded { step, problem: Some(_) } => _ = self.skips.pop_if(|skip| skip.step == Some(*step)),
             _ => {}
         }
+    }
+
+    fn skip(&mut self, step: Option<u32>, at_us: u64, ms: u64) {
+        let total_ms = self.skips.last().map_or(0, |skip| skip.total_ms).saturating_add(ms);
+        self.skips.push(Skip { step, at_us, total_ms });
     }
 
     pub fn normal(&self, replica: &str, slot: &Slot, by_timer: bool) -> Normal {

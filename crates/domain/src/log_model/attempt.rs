@@ -51,6 +51,15 @@ impl Attempt {
         self.granted.as_ref()?.trusted_until_us
     }
 
+    /// Makes the grant as much older as a replay has skipped at `at_us`.
+    pub fn age(&mut self, at_us: u64, ms: u64) {
+        if let Some(Grant { trusted_until_us: Some(until_us), .. }) = &mut self.granted
+            && *until_us > at_us
+        {
+            *until_us = until_us.saturating_sub(ms.saturating_mul(1000)).max(at_us);
+        }
+    }
+
     /// When the attempt got the lock. Without a lock there is no grant, so reaching the critical section counts.
     pub fn held_us(&self) -> Option<u64> {
         self.granted_us().or(self.at_enter_us).or(self.entered_us())

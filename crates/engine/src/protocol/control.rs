@@ -57,6 +57,8 @@ pub enum Control {
     /// Makes running handlers finish immediately, as if their work were done. Used to replay a learner's recorded
     /// actions.
     EndWork,
+    /// Like `EndWork`, for the handler of one attempt.
+    EndWorkOf { attempt: AttemptId },
     /// Sets the replica's wall clock.
     Clock {
         /// Offset from the machine's clock, in milliseconds.
@@ -66,7 +68,8 @@ pub enum Control {
     Elapsed,
     /// Makes the strategies' open commands time out now. Used to replay a timeout without waiting for it.
     TimeOut,
-    /// Asks for an empty line of output, once the replica has dealt with everything that has reached it.
+    /// Asks for a line of output, once the replica has dealt with everything that has reached it. The line has the time
+    /// of its next timer, in milliseconds on the lease clock, and is empty if there is none.
     Flush,
     /// Release all locks, then exit.
     Shutdown,

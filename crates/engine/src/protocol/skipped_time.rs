@@ -12,6 +12,8 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct SkippedTime {
     pub total_ms: u64,
+    /// The part of the total that stands for real time, and so also counts towards timeouts.
+    pub repeated_ms: u64,
     /// The replicas that must not read their clock yet.
     pub waiting: Vec<String>,
 }

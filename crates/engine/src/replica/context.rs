@@ -5,6 +5,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::Path;
+use std::rc::{Rc, Weak};
 use std::sync::OnceLock;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -32,6 +33,9 @@ pub(super) struct Context {
     pub(super) connecting: Mutex<()>,
     /// Notified when the strategies' open commands are to time out.
     pub(super) time_out: Notify,
+    /// Notified when the run has skipped time.
+    pub(super) elapsed: Notify,
+    timers: RefCell<Vec<Weak<At>>>,
     events: EventWriter,
     ports: BTreeMap<Endpoint, u16>,
     random: RefCell<StdRng>,
@@ -62,6 +66,8 @@ impl Context {
             adapters: Default::default(),
             connecting: Mutex::new(()),
             time_out: Notify::new(),
+            elapsed: Notify::new(),
+            timers: RefCell::default(),
             events,
             ports,
             random,
@@ -91,7 +97,17 @@ impl Context {
 
     /// Answers `Control::Flush`.
     pub(super) fn confirm_flush(&self) {
-        self.events.emit_empty_line();
+        let next = self.timers.borrow().iter().filter_map(Weak::upgrade).min();
+        self.events.emit_line(&next.map(|at| at.0.to_string()).unwrap_or_default());
+    }
+
+    /// Includes a timer in the answer to `Control::Flush`, until the result is dropped.
+    pub(super) fn list_timer(&self, at: At) -> Rc<At> {
+        let timer = Rc::new(at);
+        let mut timers = self.timers.borrow_mut();
+        timers.retain(|other| other.strong_count() > 0);
+        timers.push(Rc::downgrade(&timer));
+        timer
     }
 
     /// The deadline for flushing buffered events. `None` if the buffer is empty.
@@ -180,11 +196,20 @@ static NAME: OnceLock<String> = OnceLock::new();
 /// How far the lease clock is ahead of the machine's monotonic clock, in milliseconds. While time is being skipped, this
 /// blocks the thread on purpose.
 pub(super) fn elapsed_ms() -> u64 {
+    skipped_time().total_ms
+}
+
+/// The skipped time that also counts towards timeouts.
+pub(super) fn repeated_time() -> Duration {
+    Duration::from_millis(skipped_time().repeated_ms)
+}
+
+pub(super) fn skipped_time() -> SkippedTime {
     loop {
         // A replica runs in the folder of its arena.
         let skipped = SkippedTime::read(Path::new(".")).expect("a replica cannot work without its lease clock");
         if NAME.get().is_none_or(|name| !skipped.waiting.contains(name)) {
-            return skipped.total_ms;
+            return skipped;
         }
         std::thread::sleep(Duration::from_millis(1));
     }

@@ -59,9 +59,9 @@ impl EventWriter {
         at_us
     }
 
-    pub(super) fn emit_empty_line(&self) {
+    pub(super) fn emit_line(&self, text: &str) {
         self.flush();
-        exit_on_error(self.buffer.borrow_mut().out.write_all(b"\n"));
+        exit_on_error(self.buffer.borrow_mut().out.write_all(format!("{text}\n").as_bytes()));
     }
 
     pub(super) fn flush(&self) {

@@ -83,7 +83,7 @@ fn read(lines: &mpsc::UnboundedSender<Control>) {
         let control = line
             .map_err(|error| error.to_string())
             .and_then(|line| serde_json::from_str(&line).map_err(|error| format!("{error}: {line}")));
-        if control == Ok(Control::EndWork) {
+        if matches!(control, Ok(Control::EndWork | Control::EndWorkOf { .. })) {
             handler::end_blocking();
         }
         match control {

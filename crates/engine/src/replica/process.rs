@@ -163,7 +163,8 @@ impl Process {
                 }
             }
             Control::Cancel => self.send_to_all(|| Message::Cancel),
-            Control::EndWork => self.send_to_all(|| Message::EndWork),
+            Control::EndWork => self.send_to_all(|| Message::EndWork(None)),
+            Control::EndWorkOf { attempt } => self.send_to_all(|| Message::EndWork(Some(attempt.clone()))),
             Control::Clock { shift_ms } => {
                 self.context.set_clock_shift(shift_ms);
                 self.context.emit_clocks();
@@ -172,6 +173,7 @@ impl Process {
             Control::TimeOut => self.context.time_out.notify_waiters(),
             Control::Elapsed => {
                 self.context.emit_clocks();
+                self.context.elapsed.notify_waiters();
                 self.send_to_all(|| Message::Elapsed);
             }
             // Unreachable, because `run` handles these itself.

@@ -23,6 +23,16 @@ select count(pg_terminate_backend(pid, 4000)) from pg_stat_activity
 const TERMINATE_ALL: &str = "\
 select count(pg_terminate_backend(pid, 4000)) from pg_stat_activity
  where datname in (current_database(), current_database() || $1) and pid <> pg_backend_pid()";
+/// Terminates the backend with the application name `$1`, if one of Postgres's idle timeouts applies to it.
+const TERMINATE_IDLE: &str = "\
+select count(pg_terminate_backend(pid, 4000)) from pg_stat_activity
+ where application_name = left($1, 63) and datname = current_database()
+   and (state like 'idle in transaction%' or pid in (select pid from pg_locks where locktype = 'advisory' and granted))";
+
+/// Does to a session what its idle timeout would do.
+pub async fn terminate_idle(env: &Environment, session: &str) -> Result<i64, ActError> {
+    terminate(env, TERMINATE_IDLE, session).await
+}
 
 /// Terminates a replica's Postgres backends, waits for them to exit, and returns how many there were.
 pub async fn terminate_replica(env: &Environment, name: &str) -> Result<i64, ActError> {

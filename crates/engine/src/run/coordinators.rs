@@ -4,8 +4,9 @@
 use std::io;
 use std::time::Duration;
 
-use domain::ids::Endpoint;
+use domain::ids::{AttemptId, Endpoint, Token};
 use domain::setup::Setup;
+use domain::strategy::zookeeper::parse_node;
 
 use tokio::time::timeout;
 
@@ -73,6 +74,21 @@ pub async fn elapse(env: &Environment, ms: u64) -> Result<(), ActError> {
         perform(env, store, "end all leases", emptied).await?;
     }
     Ok(())
+}
+
+pub async fn end_etcd_lease(env: &Environment, lease: &str) -> Result<(), ActError> {
+    let revoked = async { env.arena.connect_coordinator(Endpoint::Etcd).await?.revoke(lease).await };
+    perform(env, Endpoint::Etcd, &format!("end the lease {lease}"), revoked).await
+}
+
+/// Deletes the session's nodes. The replica closes the session itself before its next command.
+pub async fn end_zookeeper_session(env: &Environment, attempt: &AttemptId) -> Result<(), ActError> {
+    let is_own = |node: &str| {
+        let Some((_, token)) = parse_node(node) else { return false };
+        env.state_watch.look(|run| run.owners.get(&Token(token.to_owned())) == Some(attempt))
+    };
+    let deleted = async { env.arena.connect_coordinator(Endpoint::ZooKeeper).await?.delete_nodes(is_own).await };
+    perform(env, Endpoint::ZooKeeper, &format!("end the session of {attempt}"), deleted).await
 }
 
 pub async fn delete_all(env: &Environment) -> Result<(), ActError> {

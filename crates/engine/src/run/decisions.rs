@@ -2,7 +2,6 @@
 //! shareable URL that replays the moves. This module only stores and encodes the list.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use domain::action::{Action, Advance};
 use domain::ids::Gate;
@@ -12,8 +11,12 @@ use scenario::{Expect, LIMIT_MS, Problem, Scenario, Step};
 
 use super::state::RunState;
 
-/// The maximum number of actions in a URL that replays a session.
+/// The maximum number of moves in a URL that replays a session. The time between them does not count.
 const MAX_MOVES: usize = 200;
+/// The longest time that one step of a file can have. No lease or job lasts nearly as long.
+pub(super) const MAX_TIME_MS: u64 = 86_400_000;
+/// Inexact time is worth a warning once it adds up to this fraction of the lease.
+const WARNING_FRACTION: u64 = 10;
 
 /// The learner's actions since the run began or was last reset.
 #[derive(Clone, Debug)]
@@ -39,8 +42,10 @@ pub enum Cue {
     Now,
     /// The replies to the previous action, so that requests reach the stores in their original order.
     Replies,
-    /// The same, for an action that stands for time which passed between two moves. Undo does not stop there.
+    /// The same, for `elapse` and `wait`, which stand for time in the lists of earlier releases. Undo does not stop there.
     Time,
+    /// The end of a time between two moves. Waiting for it takes the place of the action, and Undo does not stop there.
+    Passed { until_ms: u64, inexact: Option<Inexact> },
     /// The run must stand as it did when the action was first taken.
     Recorded(Recorded),
 }
@@ -48,10 +53,29 @@ pub enum Cue {
 #[derive(Clone, Debug)]
 pub struct Recorded {
     pub before: Position,
-    /// From the end of the previous action to the start of this one.
-    pub thinking_time: Duration,
+    /// When the action was taken, counted from the beginning of the list.
+    pub at_ms: u64,
     /// The fire time of the newest slot after the action. A replay gives the ticks the same times again.
     pub newest_fire_ms: i64,
+}
+
+/// Why a replay cannot repeat some time exactly.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Inexact {
+    StoreDown,
+    OwnLock,
+    TooBusy,
+}
+
+impl Inexact {
+    pub fn warning(self) -> String {
+        let cause = match self {
+            Inexact::StoreDown => "Time passed while the lock’s store was down or cut off from its standby",
+            Inexact::OwnLock => "Your own lock ran on its own timers while you were thinking",
+            Inexact::TooBusy => "The replicas sent hundreds of commands between two of your moves",
+        };
+        format!("{cause}. The lab can’t repeat that exactly, so a lease may end earlier or later than it did for you.")
+    }
 }
 
 impl Decision {
@@ -61,11 +85,16 @@ impl Decision {
 
     /// An action from a link or a stored puzzle, which do not say where the run stood.
     pub fn listed(action: Action) -> Decision {
-        Decision { cue: if action.is_time() { Cue::Time } else { Cue::Replies }, action }
+        let cue = match action {
+            Action::PassTime { .. } => Cue::Now,
+            _ if action.is_time() => Cue::Time,
+            _ => Cue::Replies,
+        };
+        Decision { action, cue }
     }
 
     pub fn is_move(&self) -> bool {
-        !matches!(self.cue, Cue::Time)
+        !matches!(self.cue, Cue::Time | Cue::Passed { .. })
     }
 }
 
@@ -117,6 +146,38 @@ impl Decisions {
         Decisions { from, made: Vec::new(), opening: 0 }
     }
 
+    /// Adds time that has passed, to the previous time if no move lies between them.
+    pub(super) fn add_time(&mut self, mut ms: u64, until_ms: u64, mut inexact: Option<Inexact>) {
+        if let Some(Decision { action: Action::PassTime { ms: more_ms }, cue: Cue::Passed { inexact: before, .. } }) =
+            self.made[self.opening..].last()
+        {
+            ms += more_ms;
+            inexact = inexact.or(*before);
+            self.made.pop();
+        }
+        let action = Action::PassTime { ms: ms.min(MAX_TIME_MS) };
+        self.made.push(Decision { action, cue: Cue::Passed { until_ms, inexact } });
+    }
+
+    /// Why a replay may differ from what the learner saw.
+    pub fn inexact(&self) -> Option<Inexact> {
+        let mut total_ms = 0;
+        let mut lease_ms = self.from.lease_ms;
+        for decision in &self.made {
+            match (&decision.action, &decision.cue) {
+                (Action::Set(change), _) => lease_ms = change.lease_ms.unwrap_or(lease_ms),
+                (Action::PassTime { ms }, Cue::Passed { inexact: Some(why), .. }) => {
+                    total_ms += ms;
+                    if total_ms >= lease_ms / WARNING_FRACTION {
+                        return Some(*why);
+                    }
+                }
+                _ => {}
+            }
+        }
+        None
+    }
+
     pub fn undoable(&self) -> usize {
         self.made[self.opening..].iter().filter(|decision| decision.is_move()).count()
     }
@@ -158,15 +219,18 @@ fn list(problems: &[Problem]) -> String {
 pub fn parse_address(setup: &str, moves: &str) -> Result<(Setup, Vec<Action>), AddressError> {
     let mut text = format!("name = \"moves\"\ntitle = \"Moves\"\n\n[setup]\n{setup}\n");
     let words: Vec<&str> = moves.split(';').map(str::trim).filter(|word| !word.is_empty()).collect();
-    if words.is_empty() || words.len() > MAX_MOVES {
+    // Each move may be followed by a time.
+    if words.is_empty() || words.len() > 2 * MAX_MOVES {
         return Err(AddressError::MoveCount(words.len()));
     }
     for word in words {
-        let is_name = word.chars().all(|letter| letter.is_alphanumeric());
-        let line = if is_name { format!("advance = {{ replica = \"{word}\" }}") } else { word.to_owned() };
-        text.push_str(&format!("\n[[step]]\n{line}\n"));
+        text.push_str(&format!("\n[[step]]\n{}\n", long_form(word)));
     }
     let scenario = Scenario::parse(&text).map_err(AddressError::Invalid)?;
+    let count = scenario.steps.iter().filter(|step| !step.action.is_time()).count();
+    if count > MAX_MOVES {
+        return Err(AddressError::MoveCount(count));
+    }
     if scenario.setup.gated == Gated::No || scenario.setup.cron {
         return Err(AddressError::NotByHand);
     }
@@ -176,8 +240,18 @@ pub fn parse_address(setup: &str, moves: &str) -> Result<(Setup, Vec<Action>), A
     Ok((scenario.setup, scenario.steps.into_iter().map(|step| step.action).collect()))
 }
 
+fn long_form(word: &str) -> String {
+    if word.chars().all(char::is_alphanumeric) {
+        return format!("advance = {{ replica = \"{word}\" }}");
+    }
+    match word.strip_suffix(" ms").map(str::parse::<u64>) {
+        Some(Ok(ms)) => format!("pass_time = {{ ms = {ms} }}"),
+        _ => word.to_owned(),
+    }
+}
+
 /// Formats an action for a URL. An action that steps one replica to its next gate is written as just the
-/// replica's name.
+/// replica's name, and the time between two moves as `1500 ms`.
 pub fn short_form(action: &Action) -> String {
     match action {
         Action::Advance(Advance { replica, until: None, .. }) if replica.len() == 1 => replica[0].clone(),
@@ -185,6 +259,7 @@ pub fn short_form(action: &Action) -> String {
         Action::Advance(advance) => {
             scenario::action::to_toml_inline(&Action::Advance(Advance { limit_ms: LIMIT_MS, ..advance.clone() }))
         }
+        Action::PassTime { ms } => format!("{ms} ms"),
         action => scenario::action::to_toml_inline(action),
     }
 }
@@ -223,6 +298,30 @@ mod tests {
         assert_eq!(read_setup, from);
         let words = |actions: &[Action]| actions.iter().map(short_form).collect::<Vec<_>>();
         assert_eq!(words(&read_actions), words(&actions));
+    }
+
+    #[test]
+    fn time_counts_towards_no_limit_on_moves() {
+        for time in ["1500 ms", "elapse = { ms = 1500 }"] {
+            let moves = format!("set = {{ work_ms = 1 }}; {time}; ");
+            let (_, actions) = parse_address("", &moves.repeat(MAX_MOVES)).unwrap();
+            assert_eq!((actions.len(), short_form(&actions[1]).as_str()), (2 * MAX_MOVES, time));
+            assert!(matches!(parse_address("", &moves.repeat(MAX_MOVES + 1)), Err(AddressError::MoveCount(_))));
+        }
+        let file = "[[step]]\nset = { work_ms = 1 }\n[[step]]\npass_time = { ms = 1 }\n".repeat(1000);
+        assert!(Scenario::parse(&format!("name = \"long\"\ntitle = \"Long\"\n{file}")).is_ok());
+    }
+
+    #[test]
+    fn times_without_a_move_between_them_add_up() {
+        let mut decisions = Decisions::new(Setup { lease_ms: 30_000, ..Setup::default() });
+        decisions.made.push(Decision::now(step("A")));
+        decisions.add_time(2000, 2000, Some(Inexact::StoreDown));
+        assert_eq!(decisions.inexact(), None);
+        decisions.add_time(1000, 3000, Some(Inexact::StoreDown));
+        assert_eq!(decisions.inexact(), Some(Inexact::StoreDown));
+        assert!(decisions.address().ends_with("do=A%3B+3000+ms"));
+        assert_eq!(decisions.undoable(), 1);
     }
 
     #[test]

@@ -23,6 +23,7 @@ use tokio::task::JoinSet;
 
 use super::aliases::Aliases;
 use super::catalog;
+use super::enforcer::Enforcer;
 use super::error::ActError;
 use super::faults::ActiveFaults;
 use super::log::{Log, Recorder, RunId, new_run_id};
@@ -96,6 +97,7 @@ pub struct EnvironmentParts {
     pub replicas: Replicas,
     /// The connections to Postgres that this run may open.
     pub reservation: Reservation,
+    pub(super) enforcer: tokio::sync::Mutex<Enforcer>,
     traffic: Arc<Traffic>,
     pub(super) plan: Plan,
     state: Mutex<MutableState>,
@@ -121,6 +123,14 @@ pub struct MutableState {
     pub clocks: BTreeMap<String, i64>,
     /// The total time by which `elapse` actions have advanced the replicas' lease clocks.
     pub elapsed_ms: u64,
+    /// The part of that time which stands for real time.
+    pub repeated_ms: u64,
+    /// How much longer a replay has taken than its `pass_time` steps asked for. The next one makes up for it.
+    pub(super) overrun_ms: u64,
+    /// The repeated time that each store has missed while it was down.
+    pub(super) missed_ms: BTreeMap<Endpoint, u64>,
+    /// The statements that move the timestamps in Postgres, once a replay has needed them.
+    pub(super) shifts: Vec<String>,
     /// Maps the replica names that the scenario uses to the replicas that currently stand for them.
     pub aliases: Aliases,
     /// Which of etcd and ZooKeeper the run has needed so far.
@@ -142,6 +152,10 @@ impl MutableState {
             passed: BTreeMap::new(),
             clocks: BTreeMap::new(),
             elapsed_ms: 0,
+            repeated_ms: 0,
+            overrun_ms: 0,
+            missed_ms: BTreeMap::new(),
+            shifts: Vec::new(),
             aliases: Aliases::default(),
             coordinators: BTreeSet::new(),
             pooler: None,
@@ -212,6 +226,7 @@ impl Environment {
             stores,
             replicas,
             reservation,
+            enforcer: Default::default(),
             traffic,
             plan,
             state,
@@ -231,6 +246,14 @@ impl Environment {
             started.map_err(ActError::lab)??;
         }
         Ok(())
+    }
+
+    /// Returns a function that finds the run until it has ended. It does not keep the run alive.
+    pub(super) fn downgrade(&self) -> impl Fn() -> Option<Environment> + use<> {
+        let parts = Arc::downgrade(&self.parts);
+        move || {
+            Some(Environment { parts: parts.upgrade().filter(|parts| !parts.recorder.log().is_ended())?, hurry: None })
+        }
     }
 
     /// Ends a fault as soon as `is_over` turns true. The waiting does not keep the run alive.
@@ -344,6 +367,17 @@ impl EnvironmentParts {
         let setup = self.state().setup.clone();
         let obstacles = self.state_watch.look(|run| run.situation.obstacles(action, &setup));
         obstacles.into_iter().find(|obstacle| !obstacle.is_harmless()).map_or(Ok(()), Err)
+    }
+
+    /// The clock of real time, which a replay moves on with `pass_time`.
+    pub(super) fn real_ms(&self) -> u64 {
+        crate::clock::now_us() / 1000 + self.state().repeated_ms
+    }
+
+    /// How long it is until a replica's next timer, as of its latest flush.
+    pub(super) fn ms_to_timer(&self, name: &str) -> Option<u64> {
+        let lease_clock_ms = crate::clock::now_us() / 1000 + self.state().elapsed_ms;
+        Some(self.replicas.next_timer_ms(name)?.saturating_sub(lease_clock_ms))
     }
 
     pub(super) fn can_skip_time(&self) -> bool {

@@ -19,6 +19,7 @@ use tokio::time::{sleep, timeout};
 use super::environment::Environment;
 use super::state::{AttemptState, OpenCommand, ReplicaState, RunState};
 use super::{postgres_pair, redis_pair};
+use crate::clock::now_us;
 use crate::protocol::control::Control;
 
 /// A step that has not come to rest by then ends anyway. That takes settings which the lab's controls do not offer.
@@ -51,7 +52,8 @@ pub(super) async fn wait_for_answers(env: &Environment, names: &[String]) {
 
 async fn answers_of(env: &Environment, name: &str) {
     let setup = env.state().setup.of_replica(name);
-    let is_hurried = env.hurry.is_some();
+    // A timeout takes its time if that is a good part of the lease.
+    let is_hurried = env.hurry.is_some() && setup.lease_ms > 3 * setup.store_timeout_ms.max(setup.node_timeout_ms);
     let needs_no_time = |run: &RunState| {
         View::of(run, name, &setup).is_none_or(|view| view.is_answered() || (is_hurried && view.can_only_time_out()))
     };
@@ -95,7 +97,7 @@ async fn catch_up(env: &Environment) {
 }
 
 /// Brings the standbys and the log up to date with the stores that run. The step stands even if one cannot be read.
-async fn read_stores(env: &Environment, setup: &Setup) {
+pub(super) async fn read_stores(env: &Environment, setup: &Setup) {
     let situation = env.state_watch.look(|run| run.situation.clone());
     let runs = |store: &Endpoint| env.stores.check_runs(*store).is_ok();
     for primary in Endpoint::of_replicas().filter(runs) {
@@ -122,6 +124,23 @@ pub(super) fn has_stuck_payment(run: &RunState, name: &str, setup: &Setup) -> bo
     View::of(run, name, setup).is_some_and(|view| view.replica.attempts.values().any(|one| view.is_stuck(one)))
 }
 
+/// Whether the replica is about to do something without any timer, such as to receive an answer.
+pub(super) fn is_acting(run: &RunState, name: &str, setup: &Setup) -> bool {
+    let Some(view) = View::of(run, name, setup) else { return false };
+    let goes_on = |attempt: &AttemptState| is_job_over(attempt) || (attempt.awaits_sink() && !view.is_stuck(attempt));
+    view.replica.commands.values().any(|command| !view.will_time_out(command))
+        || view.replica.attempts.values().any(goes_on)
+}
+
+/// Whether the job has had its time, and the replica has yet to say so, as after a pause.
+fn is_job_over(attempt: &AttemptState) -> bool {
+    attempt.works_until_us.is_some_and(|until_us| until_us <= now_us())
+}
+
+fn is_in_long_wait(attempt: &AttemptState) -> bool {
+    attempt.long_wait_until_ms.is_some() && !is_job_over(attempt)
+}
+
 /// Without a lock, the observer still reads Postgres.
 fn lock_stores(setup: &Setup) -> &'static [Endpoint] {
     let stores = setup.info(&setup.strategy).map(|info| info.uses);
@@ -139,7 +158,7 @@ struct View<'a> {
 impl<'a> View<'a> {
     fn of(run: &'a RunState, name: &'a str, setup: &'a Setup) -> Option<View<'a>> {
         let replica = run.replicas.get(name).filter(|replica| replica.runs())?;
-        let is_in_long_job = replica.attempts.values().any(|attempt| attempt.long_wait_until_ms.is_some());
+        let is_in_long_job = replica.attempts.values().any(is_in_long_wait);
         (!is_in_long_job || !run.is_blocked(name)).then_some(View { run, name, replica, setup })
     }
 
@@ -172,7 +191,7 @@ impl<'a> View<'a> {
     fn is_answered(&self) -> bool {
         let replica = self.replica;
         let stands_still = |attempt: &AttemptState| {
-            let waits = !attempt.at.is_empty() || attempt.long_wait_until_ms.is_some();
+            let waits = !attempt.at.is_empty() || is_in_long_wait(attempt);
             let may_wait_for_lock = self.setup.acquire_timeout_ms > 0 && attempt.progress.granted.is_none();
             may_wait_for_lock || if attempt.awaits_sink() { self.is_stuck(attempt) } else { waits }
         };

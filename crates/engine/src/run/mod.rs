@@ -13,6 +13,8 @@
 //! | [`runner`] | runs scenario files, for `aegis run` and other callers |
 //! | `promises` | checks the promises that a scenario expects of an own lock |
 //! | [`decisions`], [`player`] | list the learner's moves; make them, and make them again |
+//! | `hurry` | repeats a move without waiting for jobs and timeouts |
+//! | `enforcer` | ends the jobs and sessions whose time a replay has used up |
 //! | `lockstep` | brings a run that is played by hand to rest after each step |
 //! | [`log`] | the event log in memory |
 //! | [`state`] | the current state of a run, computed from its log |
@@ -41,10 +43,12 @@ pub mod connections;
 mod coordinators;
 pub mod correlate;
 pub mod decisions;
+mod enforcer;
 pub mod environment;
 pub mod error;
 pub mod export;
 pub mod faults;
+mod hurry;
 pub mod journal;
 pub mod keys;
 mod lockstep;

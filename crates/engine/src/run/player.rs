@@ -1,188 +1,205 @@
 //! Makes and records the moves of a live session. Undo, idle labs, links and puzzles repeat moves with the same player.
 //!
-//! A replay leaves out the time in which the learner was thinking. So if a move finds that something has run out in that
-//! time, the time is first recorded as an action of its own, in the list and in the log. A replay skips no other time.
+//! There is one rule for time: a replay makes each move as long after the previous one as the learner did. The time
+//! between two moves is recorded as the action `pass_time`, in the list and in the log, whatever has happened in it.
 
 use std::time::Duration;
 
-use domain::action::{Action, Advance, Milestone, NodeAction, Wait};
+use domain::action::Action;
 use domain::event::Kind;
-use domain::ids::{Endpoint, Gate};
-use domain::machine::LockState;
 use domain::setup::{Gated, Setup};
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 
-use super::actions;
-use super::decisions::{Cue, Decision, Decisions, Position, Recorded};
-use super::environment::{Environment, Hurry};
+use super::actions::{self, pass_time};
+use super::decisions::{Cue, Decision, Decisions, Inexact, Position, Recorded};
+use super::environment::Environment;
 use super::error::ActError;
-use super::state::{AttemptState, RunState};
+use super::hurry::{self, POLL_INTERVAL};
+use super::state::RunState;
 use crate::clock::now_us;
 use crate::protocol::control::Control;
 
-/// The longest that a replay really waits, where time cannot be skipped. It covers the timeout of a payment.
+/// The longest that a replay really spends on the time between two moves. It covers the timeout of a payment.
 pub const MAX_WAIT_MS: u64 = 30_000;
+/// About so many events can happen again in that time, even on a slow machine.
+const MAX_REPEATED_EVENTS: u64 = 3000;
+/// A shorter time between two moves is added to the next one.
+const MIN_RECORDED_MS: u64 = 100;
+/// How far a replay stays from the moment at which something has run out, unless the lease is too short for that.
+const MARGIN_MS: u64 = 1000;
+const MARGINS_PER_LEASE: u64 = 20;
 /// How long a replica may take to answer an action. One that a lock or a fault holds up gets no reply.
 const REPLY_LIMIT: Duration = Duration::from_millis(500);
 /// A replay fails if the replicas need this much longer to reach a recorded state than they had the first time.
 const LIMIT: Duration = Duration::from_secs(5);
-/// How often a replay tells a replica to end its job, which may not have begun yet.
-const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 pub struct Player {
     pub decisions: Decisions,
     /// The number under which the latest action was logged.
     pub step: u32,
-    began_us: u64,
-    /// When the latest action ended.
-    rested_us: u64,
-    /// Leases that expired up to this moment will also expire in a replay.
-    covered_us: u64,
+    /// What the run's clock of real time showed when the list began. The times in the list count from there.
+    origin_ms: i64,
+    /// The list accounts for the time up to this moment, and for the log up to this event.
+    listed_ms: u64,
+    listed_seq: u64,
+    /// Where the run stood then.
+    listed_position: Position,
 }
 
 impl Player {
     /// The steps are numbered from after `step`.
-    pub fn new(from: Setup, step: u32) -> Player {
-        let now_us = now_us();
-        Player { decisions: Decisions::new(from), step, began_us: now_us, rested_us: now_us, covered_us: now_us }
+    pub fn new(env: &Environment, from: Setup, step: u32) -> Player {
+        Player {
+            decisions: Decisions::new(from),
+            step,
+            origin_ms: env.real_ms().cast_signed(),
+            listed_ms: 0,
+            listed_seq: 0,
+            listed_position: env.state_watch.look(Position::of),
+        }
     }
 
-    /// Records the time since the latest action, if it has changed the run. Call this before a learner's move.
+    /// Records the time since the latest action. Call this before a learner's move.
     pub fn record_time(&mut self, env: &Environment) {
-        let setup = env.state().setup.clone();
-        let mut finishers = Vec::new();
-        if setup.is_in_lockstep() && env.can_skip_time() {
-            finishers = env.state_watch.look(|run| self.finishers(run));
-        }
-        let needed_ms = env.state_watch.look(|run| self.time_needed_ms(run, &setup, &finishers));
-        // `elapse` ends no job and renews no lease, but the move "finish the job" does both.
-        for replica in finishers {
-            self.record(env, Action::Step { replica, until: Some(Milestone::Effect) });
-        }
-        let Some(needed_ms) = needed_ms else { return };
-        // The timers of a user's library do not follow skipped time.
-        let has_own_lock = setup.strategy_names().any(|name| name.own().is_some());
-        if needed_ms <= MAX_WAIT_MS && (has_own_lock || !env.can_skip_time()) {
-            self.record(env, Action::Wait(Wait::Ms(needed_ms)));
-        } else if env.can_skip_time() {
-            self.record(
-                env,
-                Action::Elapse { ms: needed_ms.max(ms_since(self.rested_us)).min(Setup::MAX_DURATION_MS) },
-            );
+        let ms = self.unlisted_ms(env);
+        if env.state().setup.gated == Gated::No || self.decisions.made.is_empty() {
+            self.catch_up_list(env);
+        } else if ms >= MIN_RECORDED_MS {
+            let margin_ms = self.margin_ms(env);
+            env.recorder.note(Kind::TimePassed { action: Action::PassTime { ms: ms + margin_ms } });
+            self.list_time(env, ms + margin_ms);
+            // If the learner goes on thinking, the margin is part of that time.
+            self.listed_ms += margin_ms;
         }
     }
 
-    fn record(&mut self, env: &Environment, action: Action) {
-        env.recorder.note(Kind::TimePassed { action: action.clone() });
-        self.decisions.made.push(Decision::listed(action));
-        self.rested_us = now_us();
-        self.covered_us = self.rested_us;
-    }
-
-    /// The replicas whose only job has ended by itself since the latest action.
-    fn finishers(&self, run: &RunState) -> Vec<String> {
-        let has_finished = |one: &AttemptState| {
-            one.way_us.end > self.rested_us && one.at.iter().any(|(gate, _)| *gate == Gate::Effect)
-        };
-        let finishers = run
-            .replicas
-            .iter()
-            .filter(|(_, replica)| replica.attempts.len() == 1 && replica.attempts.values().all(has_finished));
-        finishers.map(|(name, _)| name.clone()).collect()
-    }
-
-    /// How much time a replay must let pass to get to where the run has got by itself.
-    fn time_needed_ms(&self, run: &RunState, setup: &Setup, finishers: &[String]) -> Option<u64> {
-        if setup.gated == Gated::No || run.latest_lock.is_none() {
-            return None;
+    /// Records that time at once if it has changed the run, because no further move may follow.
+    pub fn record_change(&mut self, env: &Environment) {
+        if self.has_changed(env) {
+            self.record_time(env);
         }
-        let lease_ms = setup.replicas.iter().map(|name| setup.of_replica(name).lease_ms).max()?;
-        let has_lease = setup.info(&setup.strategy).is_some_and(|info| info.has_lease);
-        // Skipped time would take the lock from a holder that has kept it.
-        let is_renewed = run.renewed_us > self.rested_us && ms_since(run.renewed_us) < lease_ms;
-        let was_seen =
-            run.locks.values().any(|lock| lock.state == LockState::Expired && lock.since_us > self.covered_us);
-        // Nobody sees a lease expire in a store that is down, or on a minority of the nodes.
-        let is_certain = !is_renewed && ms_since(self.rested_us) >= lease_ms;
-        let reply_us = if setup.is_in_lockstep() { 0 } else { REPLY_LIMIT.as_micros() as u64 };
-        if has_lease && (was_seen || is_certain) {
-            // The lease may have run out over several moves. etcd and Kubernetes count it in whole seconds.
-            return Some(lease_ms.next_multiple_of(1000).min(ms_since(self.began_us)));
-        }
-        // A wait has ended, or a request has timed out.
-        let others = run.replicas.iter().filter(|(name, _)| !is_renewed && !finishers.contains(name));
-        let ways = others.flat_map(|(_, replica)| replica.attempts.values()).map(|attempt| &attempt.way_us);
-        ways.filter(|way| way.start > 0 && way.end > self.rested_us + reply_us)
-            .map(|way| way.end.saturating_sub(way.start) / 1000 + 1)
-            .max()
     }
 
     /// Where the run stands now.
     pub fn present(&self, env: &Environment) -> Recorded {
         let before = env.state_watch.look(Position::of);
-        let thinking_time = Duration::from_millis(ms_since(self.rested_us));
-        Recorded { before, thinking_time, newest_fire_ms: env.state().newest_fire_ms }
+        let at_ms = self.now_ms(env);
+        Recorded { before, at_ms, newest_fire_ms: env.state().newest_fire_ms }
     }
 
     /// Waits for the action's cue, takes it, and records it.
     pub async fn play(&mut self, env: &Environment, Decision { action, cue }: Decision) -> Result<(), ActError> {
-        wait_for(env, &cue).await?;
+        let unlisted_ms = self.unlisted_ms(env);
+        self.wait_for(env, &cue).await?;
         let present = self.present(env);
-        let elapsed_ms = env.state().elapsed_ms;
-        self.step += 1;
         match &cue {
-            Cue::Recorded(recorded) => hurry(env, self.step, &action, recorded.newest_fire_ms).await?,
-            Cue::Now | Cue::Replies | Cue::Time => actions::step(env, self.step, &action).await?,
+            Cue::Passed { .. } => _ = env.recorder.note(Kind::TimePassed { action: action.clone() }),
+            Cue::Recorded(recorded) => hurry::step(env, self.next_step(), &action, recorded.newest_fire_ms).await?,
+            Cue::Now | Cue::Replies | Cue::Time => actions::step(env, self.next_step(), &action).await?,
         }
-        self.rested_us = now_us();
-        let is_jump = matches!(action, Action::Node(NodeAction::ClockShift { .. } | NodeAction::Wipe(_)));
-        if is_jump || matches!(action, Action::Wait(_)) || env.state().elapsed_ms > elapsed_ms {
-            self.covered_us = self.rested_us;
-        }
-        let cue = match cue {
-            Cue::Now | Cue::Replies => {
-                Cue::Recorded(Recorded { newest_fire_ms: env.state().newest_fire_ms, ..present })
+        match (action, cue) {
+            (Action::Reset, _) => {
+                let setup = env.state().setup.clone();
+                *self = Player::new(env, setup, self.step);
             }
-            Cue::Time | Cue::Recorded(_) => cue,
-        };
-        if action == Action::Reset {
-            self.decisions = Decisions::new(env.state().setup.clone());
-        } else {
-            self.decisions.made.push(Decision { action, cue });
+            (Action::PassTime { ms }, Cue::Now) => self.list_time(env, ms),
+            (action, Cue::Now | Cue::Replies) => {
+                let cue = Cue::Recorded(Recorded { newest_fire_ms: env.state().newest_fire_ms, ..present });
+                self.decisions.made.push(Decision { action, cue });
+                self.catch_up_list(env);
+                self.listed_ms = self.listed_ms.saturating_sub(unlisted_ms.min(MIN_RECORDED_MS));
+            }
+            (action, cue) => {
+                self.decisions.made.push(Decision { action, cue });
+                self.catch_up_list(env);
+            }
         }
         Ok(())
     }
 
     /// Makes the moves in a new run, and waits for `end`. Returns the player of that run.
     pub async fn repeat(&self, env: &Environment, moves: &[Decision], end: &Cue) -> Result<Player, ActError> {
-        let mut player = Player::new(self.decisions.from.clone(), self.step);
+        let mut player = Player::new(env, self.decisions.from.clone(), self.step);
         for decision in moves {
             player.play(env, decision.clone()).await?;
         }
-        wait_for(env, end).await?;
+        player.wait_for(env, end).await?;
         player.decisions.opening = self.decisions.opening;
-        player.rested_us = now_us();
         Ok(player)
     }
-}
 
-fn ms_since(at_us: u64) -> u64 {
-    now_us().saturating_sub(at_us) / 1000
-}
-
-pub async fn wait_for(env: &Environment, cue: &Cue) -> Result<(), ActError> {
-    match cue {
-        Cue::Recorded(recorded) => return reach(env, recorded).await,
-        Cue::Replies | Cue::Time if !env.is_in_lockstep() => {
-            env.state_watch.until(REPLY_LIMIT, |run| run.has_all_replies().then_some(())).await;
+    pub async fn wait_for(&mut self, env: &Environment, cue: &Cue) -> Result<(), ActError> {
+        match cue {
+            Cue::Recorded(recorded) => {
+                self.pass_time_until(env, recorded.at_ms).await?;
+                reach(env, &recorded.before).await?;
+            }
+            Cue::Passed { until_ms, .. } => self.pass_time_until(env, *until_ms).await?,
+            Cue::Replies | Cue::Time if !env.is_in_lockstep() => {
+                env.state_watch.until(REPLY_LIMIT, |run| run.has_all_replies().then_some(())).await;
+            }
+            Cue::Now | Cue::Replies | Cue::Time => {}
         }
-        Cue::Now | Cue::Replies | Cue::Time => {}
+        Ok(())
     }
-    Ok(())
+
+    async fn pass_time_until(&mut self, env: &Environment, at_ms: u64) -> Result<(), ActError> {
+        if !self.decisions.made.is_empty() {
+            pass_time::until(env, at_ms.saturating_add_signed(self.origin_ms)).await?;
+        }
+        // Time that was left out must not come back after a later move.
+        let left_out_ms = at_ms.saturating_sub(self.now_ms(env));
+        if left_out_ms >= MIN_RECORDED_MS {
+            self.origin_ms -= left_out_ms.cast_signed();
+        }
+        Ok(())
+    }
+
+    fn has_changed(&self, env: &Environment) -> bool {
+        env.state_watch.look(Position::of) != self.listed_position
+    }
+
+    /// What the learner has just seen run out must also run out in a replay whose moves are a little faster.
+    fn margin_ms(&self, env: &Environment) -> u64 {
+        if !self.has_changed(env) {
+            return 0;
+        }
+        let log = env.recorder.log();
+        let latest_us = log.after(log.newest().saturating_sub(1)).last().map_or(0, |event| event.at_us);
+        let margin_ms = MARGIN_MS.min(env.state().setup.lease_ms / MARGINS_PER_LEASE);
+        margin_ms.saturating_sub(now_us().saturating_sub(latest_us) / 1000)
+    }
+
+    fn next_step(&mut self) -> u32 {
+        self.step += 1;
+        self.step
+    }
+
+    fn now_ms(&self, env: &Environment) -> u64 {
+        env.real_ms().saturating_sub_signed(self.origin_ms)
+    }
+
+    fn unlisted_ms(&self, env: &Environment) -> u64 {
+        self.now_ms(env).saturating_sub(self.listed_ms)
+    }
+
+    fn list_time(&mut self, env: &Environment, ms: u64) {
+        let is_too_busy = env.recorder.log().newest().saturating_sub(self.listed_seq) > MAX_REPEATED_EVENTS;
+        let inexact = pass_time::why_inexact(env).or(is_too_busy.then_some(Inexact::TooBusy));
+        self.catch_up_list(env);
+        self.decisions.add_time(ms, self.listed_ms, inexact);
+    }
+
+    /// Notes that the list accounts for everything up to now.
+    pub fn catch_up_list(&mut self, env: &Environment) {
+        self.listed_ms = self.now_ms(env);
+        self.listed_seq = env.recorder.log().newest();
+        self.listed_position = env.state_watch.look(Position::of);
+    }
 }
 
-async fn reach(env: &Environment, Recorded { before, thinking_time, .. }: &Recorded) -> Result<(), ActError> {
-    let until = Instant::now() + LIMIT + Duration::from_millis(MAX_WAIT_MS).min(*thinking_time);
+async fn reach(env: &Environment, before: &Position) -> Result<(), ActError> {
+    let until = Instant::now() + LIMIT;
     let is_there = |run: &RunState| before.is_reached(&Position::of(run)).then_some(());
     while env.state_watch.until(POLL_INTERVAL, is_there).await.is_none() {
         let now = env.state_watch.look(Position::of);
@@ -197,29 +214,4 @@ async fn reach(env: &Environment, Recorded { before, thinking_time, .. }: &Recor
         behind.iter().try_for_each(|name| env.replicas.send_control(name, Control::EndWork))?;
     }
     Ok(())
-}
-
-/// Takes an action without waiting for jobs, and in lockstep also without waiting for timeouts and delayed payments.
-async fn hurry(env: &Environment, step: u32, action: &Action, fire_ms: i64) -> Result<(), ActError> {
-    let mut env = env.clone();
-    env.hurry = Some(Hurry { fire_ms });
-    let is_in_lockstep = env.is_in_lockstep();
-    let past_their_job = match action {
-        Action::Advance(Advance { replica, until: Some(Gate::Effect | Gate::Leave | Gate::Done), .. })
-            if !is_in_lockstep =>
-        {
-            &replica[..]
-        }
-        _ => &[],
-    };
-    env.links.lift_delays(|to| is_in_lockstep && to == Endpoint::Bank);
-    let interval = if past_their_job.is_empty() { LIMIT } else { POLL_INTERVAL };
-    let mut taking = Box::pin(actions::step(&env, step, action));
-    loop {
-        if let Ok(result) = timeout(interval, &mut taking).await {
-            env.links.lift_delays(|_| false);
-            return result;
-        }
-        past_their_job.iter().try_for_each(|name| env.replicas.send_control(name, Control::EndWork))?;
-    }
 }

@@ -66,8 +66,15 @@ struct Handle {
     ending: Arc<AtomicBool>,
     /// Becomes true when the process is gone and all its output is in the log.
     over: watch::Receiver<bool>,
+    flushes: watch::Sender<Flushes>,
+}
+
+#[derive(Default)]
+struct Flushes {
     /// How many `Control::Flush` the replica has yet to answer.
-    open_flushes: watch::Sender<u32>,
+    open: u32,
+    /// The time in its latest answer.
+    next_timer_ms: Option<u64>,
 }
 
 impl Replicas {
@@ -106,9 +113,9 @@ impl Replicas {
         tokio::spawn(write_controls(spawned.stdin, messages));
         let (ended, over) = watch::channel(false);
         let ending = Arc::new(AtomicBool::new(false));
-        let open_flushes = watch::Sender::new(0);
+        let flushes = watch::Sender::new(Flushes::default());
         let listener = Listener {
-            open_flushes: open_flushes.clone(),
+            flushes: flushes.clone(),
             name: name.to_owned(),
             incarnation,
             process: spawned.process.clone(),
@@ -120,10 +127,9 @@ impl Replicas {
             listener.listen(spawned.stdout).await;
             ended.send_replace(true);
         });
-        self.handles.lock().insert(
-            name.to_owned(),
-            Handle { incarnation, process: spawned.process, control, ending, over, open_flushes },
-        );
+        self.handles
+            .lock()
+            .insert(name.to_owned(), Handle { incarnation, process: spawned.process, control, ending, over, flushes });
         let can_be_ready = self.state_watch.look(|run| self.stores.can_be_ready(run, name));
         if can_be_ready { self.wait_ready(name).await } else { Ok(()) }
     }
@@ -196,13 +202,22 @@ impl Replicas {
         if self.state_watch.look(is_deaf).is_some() {
             return;
         }
-        handle.open_flushes.send_modify(|open| *open += 1);
+        handle.flushes.send_modify(|flushes| flushes.open += 1);
         _ = handle.control.send(Control::Flush);
-        let mut open_flushes = handle.open_flushes.subscribe();
+        let mut flushes = handle.flushes.subscribe();
         tokio::select! {
-            _ = open_flushes.wait_for(|open| *open == 0) => {}
+            _ = flushes.wait_for(|flushes| flushes.open == 0) => {}
             _ = self.state_watch.until(READY_LIMIT, is_deaf) => {}
         }
+    }
+
+    /// When the replica's next timer is due on its lease clock, as of the latest flush. `None` while it cannot act.
+    pub(super) fn next_timer_ms(&self, name: &str) -> Option<u64> {
+        let can_act = |run: &RunState| run.replicas.get(name).is_some_and(|one| one.runs()) && !run.is_blocked(name);
+        if !self.state_watch.look(can_act) {
+            return None;
+        }
+        self.handle(name).ok()?.flushes.borrow().next_timer_ms
     }
 
     /// Sends a control message to all running replicas.
@@ -363,7 +378,7 @@ async fn write_controls(mut input: pipe::Sender, mut messages: mpsc::UnboundedRe
 
 /// Reads the output of one replica process.
 struct Listener {
-    open_flushes: watch::Sender<u32>,
+    flushes: watch::Sender<Flushes>,
     name: String,
     incarnation: u32,
     process: Process,
@@ -397,8 +412,11 @@ impl Listener {
         loop {
             text.clear();
             match output.read_until(b'\n', &mut text).await {
-                Ok(_) if text == b"\n" => {
-                    self.open_flushes.send_modify(|open| *open = open.saturating_sub(1));
+                Ok(_) if text.strip_suffix(b"\n").is_some_and(|line| line.iter().all(u8::is_ascii_digit)) => {
+                    let next_timer_ms = String::from_utf8_lossy(&text).trim().parse().ok();
+                    self.flushes.send_modify(|flushes| {
+                        *flushes = Flushes { open: flushes.open.saturating_sub(1), next_timer_ms }
+                    });
                     continue;
                 }
                 Ok(_) if text.last() == Some(&b'\n') => {}

@@ -7,9 +7,9 @@
 
 mod adapters;
 mod callers;
+mod deadlines;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
-use std::ops::Range;
 
 use domain::action::Action;
 use domain::event::{
@@ -24,6 +24,7 @@ use domain::strategy::LockAt;
 
 use self::adapters::{AdapterState, OpenRequest};
 pub use self::callers::Caller;
+pub use self::deadlines::{Deadline, Deadlines, Expiring};
 
 /// The action `step` skips a job or a strategy's wait that takes longer than this.
 pub(super) const SHORT_WAIT_MS: u64 = 1000;
@@ -54,8 +55,7 @@ pub struct RunState {
     pub timer_slots: BTreeMap<String, Slot>,
     /// How many effects the sink has accepted.
     pub payments: usize,
-    /// When a store last answered a renewal.
-    pub renewed_us: u64,
+    pub deadlines: Deadlines,
     setup: Setup,
     is_live: bool,
     /// The number of gate stops so far. Gives each stop a unique id, because an attempt may stop at the same
@@ -125,8 +125,6 @@ pub struct AttemptState {
     /// The gates at which the attempt is stopped, oldest first, each with the stop's id. There can be two,
     /// because lease renewal runs concurrently and has its own gate.
     pub at: VecDeque<(Gate, u64)>,
-    /// When the attempt last passed a gate, and when it last reached one.
-    pub way_us: Range<u64>,
     /// How long the attempt's work takes, in microseconds.
     work_us: u64,
     /// When the job is due to finish, as an event timestamp in microseconds. `None` if the job is not running.
@@ -148,8 +146,6 @@ impl AttemptState {
 #[derive(Clone, Debug, Default)]
 pub struct ObservedLock {
     pub state: LockState,
-    /// Since when the lock has been in this state.
-    pub since_us: u64,
     /// The attempt that holds the lock. `None` if there is no holder, or the holder is unknown.
     pub owner: Option<AttemptId>,
 }
@@ -204,6 +200,7 @@ impl RunState {
         }
         self.adapters.push(event);
         self.situation.observe(event);
+        self.deadlines.push(event, &self.setup, &self.situation);
         match &event.kind {
             Kind::Process { process: ProcessName::Replica(name), incarnation, state, .. } => {
                 let replica = self.replicas.entry(name.clone()).or_default();
@@ -244,9 +241,7 @@ impl RunState {
                 }
             }
             Kind::StoreSays { lock, state, owner, .. } => {
-                let before = self.locks.get(lock).filter(|before| before.state == *state);
-                let since_us = before.map_or(event.at_us, |before| before.since_us);
-                self.locks.insert(lock.clone(), ObservedLock { state: *state, since_us, owner: owner.clone() });
+                self.locks.insert(lock.clone(), ObservedLock { state: *state, owner: owner.clone() });
             }
             Kind::MarkedDone { slot, .. } => {
                 let plans = self.replicas.values_mut().filter_map(|replica| replica.retries.get_mut(slot));
@@ -256,6 +251,13 @@ impl RunState {
             Kind::StepBegan { step: 1.., action } if changes_the_run(action) => {
                 for attempt in self.replicas.values_mut().flat_map(|replica| replica.attempts.values_mut()) {
                     attempt.is_outdated = attempt.progress.finished.is_some();
+                }
+            }
+            Kind::TimeRepeated { ms } => {
+                for attempt in self.replicas.values_mut().flat_map(|replica| replica.attempts.values_mut()) {
+                    attempt.progress.age(event.at_us, *ms);
+                    attempt.works_until_us =
+                        attempt.works_until_us.map(|us| us.saturating_sub(ms.saturating_mul(1000)));
                 }
             }
             _ => self.push_of_replica(event),
@@ -324,9 +326,6 @@ impl RunState {
             Kind::Answered { lock, command, name, reply, .. } => {
                 replica.commands.remove(&(lock.clone(), *command));
                 let is_unanswered = matches!(reply, Reply::Unknown | Reply::NotSent);
-                if !is_unanswered && name.known() == Some(CommandName::Renew) {
-                    self.renewed_us = event.at_us;
-                }
                 replica.unanswered += u32::from(is_unanswered);
                 replica.last_unanswered = name.known().filter(|_| is_unanswered);
             }
@@ -363,17 +362,14 @@ impl RunState {
         let end_if_long =
             |ms: u64| (ms > SHORT_WAIT_MS).then(|| (event.at_us / 1000 + replica.clocks.1).saturating_add(ms));
         match &event.kind {
-            Kind::GateReached { gate, .. } => {
-                attempt.at.push_back((gate.clone(), self.gates));
-                attempt.way_us.end = event.at_us;
-            }
+            Kind::GateReached { gate, .. } => attempt.at.push_back((gate.clone(), self.gates)),
             Kind::GatePassed { gate, .. } => {
-                attempt.way_us.start = event.at_us;
                 if let Some(place) = attempt.at.iter().position(|(at, _)| at == gate) {
                     attempt.at.remove(place);
                 }
             }
-            Kind::Entered { .. } => {
+            Kind::Entered { attempt: id, .. } => {
+                self.deadlines.set(Expiring::Job(id.clone()), id, event.at_us, attempt.work_us);
                 attempt.works_until_us = Some(event.at_us.saturating_add(attempt.work_us));
                 attempt.long_wait_until_ms = end_if_long(attempt.work_us / 1000);
             }
@@ -452,7 +448,10 @@ impl RunState {
 }
 
 fn changes_the_run(action: &Action) -> bool {
-    !matches!(action, Action::Step { .. } | Action::Advance(_) | Action::Assert(_) | Action::Role(_))
+    !matches!(
+        action,
+        Action::Step { .. } | Action::Advance(_) | Action::Assert(_) | Action::Role(_) | Action::PassTime { .. }
+    )
 }
 
 /// How long a replica's work takes, in microseconds.

@@ -12,6 +12,7 @@ mod fire;
 mod links;
 mod node;
 mod pass_lease;
+mod pass_time;
 mod postgres;
 mod redis;
 mod reset;
@@ -101,6 +102,7 @@ pub(crate) const READERS: &[(&str, Reader)] = &[
     ("pass_lease", pass_lease::read),
     ("lose_reply", links::read_lose_reply),
     ("error_reply", links::read_error_reply),
+    ("pass_time", pass_time::read),
 ];
 
 type Reader = fn(&Node, &mut Problems) -> Option<Action>;

@@ -55,6 +55,7 @@ pub(super) const KINDS: &[(&str, &[&str])] = &[
     ("undone", &["wall_ms", "setup", "catalog"]),
     ("broken_off", &[]),
     ("time_passed", &["action"]),
+    ("time_repeated", &["ms"]),
 ];
 
 /// The fields of a kind of event. `None` if the kind does not exist.

@@ -116,11 +116,12 @@ fn scenario(root: &Node, problems: &mut Problems) -> Option<Scenario> {
             &[]
         }
     };
-    if let Some(first) = step_nodes.get(MAX_STEPS) {
+    let most = MAX_STEPS + step_nodes.iter().filter(|node| is_time_between_moves(node)).count().min(MAX_STEPS);
+    if let Some(first) = step_nodes.get(most) {
         let what = format!("the scenario is too long: {} steps", step_nodes.len());
         problems.add(&first.extent(), what, format!("{MAX_STEPS} steps at most"));
     }
-    let step_nodes = &step_nodes[..step_nodes.len().min(MAX_STEPS)];
+    let step_nodes = &step_nodes[..step_nodes.len().min(most)];
     let homework_node = table.get("homework");
     let homework = homework_node.and_then(|node| homework::homework(node, problems));
     let expect_entry = table.entry("expect");
@@ -175,6 +176,11 @@ fn name(node: &Node, problems: &mut Problems) -> Option<String> {
         problems.add(&node.span, format!("`name` is {name:?}"), allowed);
     }
     is_valid.then_some(name)
+}
+
+/// A saved session may have such a step after each move, so they do not count towards [`MAX_STEPS`].
+fn is_time_between_moves(step: &Node) -> bool {
+    matches!(&step.value, Value::Table(entries) if entries.iter().any(|entry| entry.key == "pass_time"))
 }
 
 fn steps<'n>(nodes: &'n [Node], problems: &mut Problems) -> Vec<(Step, &'n Node)> {

@@ -41,7 +41,11 @@ impl LiveSession {
                 drop(history);
                 self.suspend().await;
             }
-            return Err(if self.is_over() { ActError::Ended } else { not_undone(error) });
+            return Err(match decisions.inexact() {
+                _ if self.is_over() => ActError::Ended,
+                Some(why) => ActError::NotUndone(format!("{error}. {}", why.warning())),
+                None => not_undone(error),
+            });
         }
         history.undo_count += 1;
         let summary = DecisionSummary::of(&history.player.decisions, Some(short_form(&undone.action)));
@@ -125,6 +129,7 @@ impl LiveSession {
         {
             let mut parked = self.parked_log.lock();
             new.recorder.take_over(parked.take().unwrap_or_else(|| old.recorder.detach()));
+            player.catch_up_list(&new);
             *self.env.lock() = new;
         }
         if !old.recorder.log().is_ended() {

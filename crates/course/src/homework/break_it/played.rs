@@ -23,7 +23,9 @@ pub fn of_log<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<Action> {
     let mut waiting_since_us = None;
     let mut slack_ms = 0;
     let mut current = None;
+    let mut repeated_us = 0;
     for event in events {
+        let at_us = event.at_us + repeated_us;
         match &event.kind {
             Kind::Sent { .. } | Kind::EffectSent { .. } => unanswered += 1,
             Kind::Answered { .. } | Kind::EffectAnswered { .. } => {
@@ -40,15 +42,16 @@ pub fn of_log<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<Action> {
             Kind::StepBegan { step: 1.., action: Action::Elapse { ms } } if unanswered > 0 => {
                 moves.push(Action::Wait(Wait::Ms((*ms).clamp(1, MAX_WAIT_MS))));
             }
+            Kind::TimeRepeated { ms } => repeated_us += ms * 1000,
             Kind::StepBegan { step, action } if *step > 0 && PARTS.iter().any(|part| allows(part, action)) => {
-                let waited_ms = waiting_since_us.take().map(|since| event.at_us.saturating_sub(since) / 1000);
+                let waited_ms = waiting_since_us.take().map(|since| at_us.saturating_sub(since) / 1000);
                 moves.extend(waited_ms.map(|ms| Action::Wait(Wait::Ms((ms + slack_ms).clamp(1, MAX_WAIT_MS)))));
                 current = Some((*step, action));
             }
             Kind::StepEnded { step, problem } => {
                 let Some((_, action)) = current.take_if(|(began, _)| began == step) else { continue };
                 moves.extend(problem.is_none().then(|| action.clone()));
-                waiting_since_us = (unanswered > 0).then_some(event.at_us);
+                waiting_since_us = (unanswered > 0).then_some(at_us);
                 slack_ms = 0;
             }
             _ => {}

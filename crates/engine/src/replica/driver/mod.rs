@@ -63,8 +63,8 @@ pub(super) enum Message {
     Call(Request, LockName, CommandId),
     /// Cancels the current attempt.
     Cancel,
-    /// Makes the running handler finish now, as if its work were done.
-    EndWork,
+    /// Makes the running handler finish now, as if its work were done. With an attempt, only if it is that one's.
+    EndWork(Option<AttemptId>),
     /// The lease clock was moved, so timers must be checked.
     Elapsed,
     /// Stops the driver after the current attempt. A new driver handles later slots.
@@ -145,7 +145,9 @@ impl Driver {
             }
             let flush_deadline = self.context.flush_deadline();
             let tick = self.strategy.next_timer().map(|at| at.max(self.last_tick.plus(1)));
-            let timer = [tick, self.gates.next_timer(), self.retries.next_timer()].into_iter().flatten().min();
+            let of_attempt = tick.into_iter().chain(self.gates.next_timer()).min();
+            let _listed = of_attempt.map(|at| self.context.list_timer(at));
+            let timer = of_attempt.into_iter().chain(self.retries.next_timer()).min();
             tokio::select! {
                 biased;
                 Some(message) = self.inbox.recv() => self.handle(message),
@@ -191,8 +193,9 @@ impl Driver {
                     self.withdraw_outputs(&attempt);
                 }
             }
-            Message::EndWork => {
-                if let Some(handler) = self.attempt.as_ref().and_then(|attempt| attempt.handler.as_ref()) {
+            Message::EndWork(of) => {
+                let meant = self.attempt.as_ref().filter(|attempt| of.is_none_or(|id| id == attempt.id));
+                if let Some(handler) = meant.and_then(|attempt| attempt.handler.as_ref()) {
                     handler.end();
                 }
             }

@@ -9,7 +9,7 @@ use tokio::sync::Mutex;
 use super::postgres::Call;
 use super::{Client, ConnectionError, with_limit};
 use crate::link::Upstream;
-use crate::replica::context::{Context, elapsed_ms};
+use crate::replica::context::{Context, skipped_time};
 use crate::stores::coordinators::etcd::Etcd;
 use crate::stores::coordinators::zookeeper::ZooKeeper;
 
@@ -51,7 +51,7 @@ impl Client for Coordinator {
         let reply = match (self, conn) {
             (Coordinator::ZooKeeper(client), _) => {
                 let mut client = client.lock().await;
-                client.catch_up(elapsed_ms()).await?;
+                client.catch_up(skipped_time()).await?;
                 client.execute(text, &params).await
             }
             (_, Some(etcd)) => etcd.execute(text, &params).await,

@@ -24,7 +24,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use self::error::ConnectionError;
-use super::context::Context;
+use super::context::{Context, now, repeated_time};
 
 /// The protocol-specific part of a session, implemented for each store and the bank.
 pub(super) trait Client: 'static {
@@ -150,7 +150,9 @@ impl<C: Client> Session<C> {
         });
     }
 
-    fn queue(&self, pending: PendingCall<C>) {
+    fn queue(&self, mut pending: PendingCall<C>) {
+        // From here on, the deadline is on a clock that includes repeated time.
+        pending.deadline += repeated_time();
         // Sending cannot fail, because the session's task runs as long as a handle exists.
         let _ = self.requests.send(Request::Call(pending));
     }
@@ -243,7 +245,7 @@ impl<C: Client> SessionTask<C> {
                     }
                 },
             };
-            if Instant::now() >= pending.deadline
+            if Instant::now() + repeated_time() >= pending.deadline
                 || pending.only_on_connection.is_some_and(|number| number != self.number)
             {
                 (pending.answer)(C::NOT_SENT);
@@ -306,12 +308,19 @@ async fn queue_calls_during<C: Client, T>(
 /// Waits for a deadline, or for the order to time out early. Returns the deadline.
 async fn time_out(context: &Context, deadline: Option<Instant>) -> Instant {
     let Some(deadline) = deadline else { return std::future::pending().await };
-    let has_timeout = deadline < Instant::now() + NEVER / 2;
-    tokio::select! {
-        () = sleep_until(deadline) => {}
-        () = context.time_out.notified(), if has_timeout => {}
+    loop {
+        let ends = deadline - repeated_time();
+        let left = ends.saturating_duration_since(Instant::now());
+        if left >= NEVER / 2 {
+            return std::future::pending().await;
+        }
+        let _listed = context.list_timer(now().plus(left.as_millis() as u64 + 1));
+        tokio::select! {
+            () = sleep_until(ends) => return deadline,
+            () = context.time_out.notified() => return deadline,
+            () = context.elapsed.notified() => {}
+        }
     }
-    deadline
 }
 
 /// Waits for the answer to a call. Further calls are queued.

@@ -14,7 +14,7 @@ use crate::run::{coordinators, keys, lockstep, outsider};
 
 /// Generates one `update` per strategy table that moves its timestamps back by `$1` milliseconds. Key columns,
 /// `fire_at`, the catalog, `audit` and `ledger` are left unchanged.
-const SHIFT: &str = "\
+pub(super) const SHIFT: &str = "\
 select format('update %I set %s', c.table_name,
               string_agg(format('%1$I = %1$I - interval ''1 millisecond'' * $1', c.column_name), ', '))
   from information_schema.columns c
@@ -54,21 +54,22 @@ pub(super) async fn run(env: &Environment, ms: u64) -> Result<(), ActError> {
 }
 
 /// Keeps replicas from reading their lease clocks. When they go on, at the latest as this is dropped, they have the new time.
-struct StoppedClocks<'a> {
+pub(super) struct StoppedClocks<'a> {
     arena: &'a Path,
     time: SkippedTime,
 }
 
 impl<'a> StoppedClocks<'a> {
-    fn stop(env: &'a Environment, skipped_ms: u64) -> Result<StoppedClocks<'a>, ActError> {
+    pub fn stop(env: &'a Environment, skipped_ms: u64) -> Result<StoppedClocks<'a>, ActError> {
         let total_ms = env.state().elapsed_ms + skipped_ms;
-        let time = SkippedTime { total_ms, waiting: env.replicas.names() };
+        let repeated_ms = env.state().repeated_ms;
+        let time = SkippedTime { total_ms, repeated_ms, waiting: env.replicas.names() };
         time.write(env.arena.folder()).map_err(ActError::lab)?;
         env.state().elapsed_ms = total_ms;
         Ok(StoppedClocks { arena: env.arena.folder(), time })
     }
 
-    fn restart(&mut self, is_meant: impl Fn(&String) -> bool) -> Result<(), ActError> {
+    pub fn restart(&mut self, is_meant: impl Fn(&String) -> bool) -> Result<(), ActError> {
         self.time.waiting.retain(|name| !is_meant(name));
         self.time.write(self.arena).map_err(ActError::lab)
     }

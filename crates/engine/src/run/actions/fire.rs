@@ -38,6 +38,11 @@ async fn wait_for_a_new_second(env: &Environment) {
         let next_second_ms = (env.state().newest_fire_ms / 1000 + 1) * 1000;
         let left_ms = (next_second_ms - super::time::now_ms(env)).clamp(0, 1000);
         sleep(Duration::from_millis(left_ms.unsigned_abs())).await;
+        // The learner whose moves are repeated here had spent this time thinking.
+        let mut state = env.state();
+        if state.repeated_ms > 0 {
+            state.overrun_ms = left_ms.unsigned_abs();
+        }
     }
 }
 

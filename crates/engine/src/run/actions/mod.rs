@@ -36,6 +36,7 @@ mod lose_reply;
 mod node;
 mod pass;
 mod pass_lease;
+pub(super) mod pass_time;
 mod pause;
 mod postgres;
 mod process;
@@ -61,7 +62,7 @@ pub async fn step(env: &Environment, step: u32, action: &Action) -> Result<(), A
     // Resolve the aliases that `role` steps have assigned, so that the log has the replicas' real names.
     let action = &action.clone().renamed(|name| env.state().aliases.resolve(name));
     env.recorder.note(Kind::StepBegan { step, action: action.clone() });
-    let result = if let Err(obstacle) = check(env, action) {
+    let mut result = if let Err(obstacle) = check(env, action) {
         Err(obstacle.into())
     } else if env.is_live() {
         Box::pin(perform(env, action)).await
@@ -72,9 +73,12 @@ pub async fn step(env: &Environment, step: u32, action: &Action) -> Result<(), A
             why = env.stores.wait_for_crash() => Err(ActError::Lab(why)),
         }
     };
+    if result.is_ok() {
+        result = Box::pin(pass_time::age_stores(env)).await;
+    }
     if result.is_ok()
         && env.is_in_lockstep()
-        && !matches!(action, Action::Wait(_) | Action::Assert(_) | Action::Step { .. })
+        && !matches!(action, Action::Wait(_) | Action::Assert(_) | Action::Step { .. } | Action::PassTime { .. })
     {
         Box::pin(lockstep::come_to_rest(env)).await;
     }
@@ -129,6 +133,7 @@ async fn perform(env: &Environment, action: &Action) -> Result<(), ActError> {
         Action::Elapse { ms } => elapse::run(env, *ms).await,
         Action::Step { replica, until } => step::run(env, replica, *until).await,
         Action::PassLease => pass_lease::run(env).await,
+        Action::PassTime { ms } => pass_time::run(env, *ms).await,
         Action::LoseReply(links) => lose_reply::run(env, links),
         Action::ErrorReply { links, error, nth, lasts } => error_reply::run(env, links, *error, *nth, *lasts),
         Action::Reset => reset::run(env).await,

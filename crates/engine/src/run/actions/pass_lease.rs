@@ -20,16 +20,16 @@ use crate::run::state::RunState;
 /// The longest that a live session really waits for an own lock.
 const MAX_LIVE_WAIT_MS: u64 = 20_000;
 /// How much later than its lease says a store may free an own lock.
-const EXPIRY_SLACK_MS: u64 = 500;
+pub(super) const EXPIRY_SLACK_MS: u64 = 500;
 
 pub(super) async fn run(env: &Environment) -> Result<(), ActError> {
     let setup = env.state().setup.clone();
     // etcd and Kubernetes count a lease in whole seconds.
     let lease_ms = leases_ms(&setup).max().unwrap_or(setup.lease_ms).next_multiple_of(1000);
-    pass_time(env, lease_ms + if has_own_lock(&setup) { EXPIRY_SLACK_MS } else { 0 }).await
+    skip_time(env, lease_ms + if has_own_lock(&setup) { EXPIRY_SLACK_MS } else { 0 }).await
 }
 
-pub(super) async fn pass_time(env: &Environment, mut left_ms: u64) -> Result<(), ActError> {
+pub(super) async fn skip_time(env: &Environment, mut left_ms: u64) -> Result<(), ActError> {
     let setup = env.state().setup.clone();
     // The lab cannot move the clocks and timers of a user's library.
     if has_own_lock(&setup) && (!env.is_live() || left_ms <= MAX_LIVE_WAIT_MS) {
@@ -63,11 +63,11 @@ async fn skip(env: &Environment, ms: u64) -> Result<(), ActError> {
     result
 }
 
-fn leases_ms(setup: &Setup) -> impl Iterator<Item = u64> {
+pub(super) fn leases_ms(setup: &Setup) -> impl Iterator<Item = u64> {
     setup.replicas.iter().map(|name| setup.of_replica(name).lease_ms)
 }
 
-fn has_own_lock(setup: &Setup) -> bool {
+pub(super) fn has_own_lock(setup: &Setup) -> bool {
     setup.strategy_names().any(|name| name.own().is_some())
 }
 

@@ -38,7 +38,7 @@ pub(super) async fn wait_for_lost_leases(env: &Environment, store: Endpoint) -> 
     if matches!(store, Endpoint::Redis(_)) {
         let delay_ms = restart_delay_ms(&env.state().setup);
         if env.is_in_lockstep() {
-            return super::pass_lease::pass_time(env, delay_ms).await;
+            return super::pass_lease::skip_time(env, delay_ms).await;
         }
         sleep(Duration::from_millis(delay_ms)).await;
     }

@@ -39,6 +39,8 @@ pub(super) async fn run(env: &Environment) -> Result<(), ActError> {
         state.clocks.clear();
         state.aliases = Aliases::default();
         state.elapsed_ms = 0;
+        state.repeated_ms = 0;
+        state.missed_ms.clear();
         state.setup.clone()
     };
     SkippedTime::default().write(env.arena.folder()).map_err(ActError::lab)?;

@@ -13,7 +13,7 @@ use domain::machine::LockState;
 use domain::setup::Setup;
 
 use super::pass::{Waiting, gate_of, pass};
-use super::pass_lease::pass_time;
+use super::pass_lease::skip_time;
 use crate::clock::now_us;
 use crate::protocol::control::Control;
 use crate::run::adapters::wait_for_hang;
@@ -161,7 +161,7 @@ impl<'a> Mover<'a> {
         let end_ms = resting.attempt.long_wait_until_ms;
         let now_ms = now_us() / 1000 + env.state().elapsed_ms;
         let left_ms = end_ms.unwrap_or(0).saturating_sub(now_ms);
-        pass_time(env, left_ms).await?;
+        skip_time(env, left_ms).await?;
         if resting.attempt.works_until_us.is_some() {
             env.replicas.send_control(name, Control::EndWork)?;
         }

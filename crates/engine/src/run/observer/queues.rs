@@ -226,6 +226,9 @@ async fn read_waiters(
             let earliest_us = now_us() as i64 + seconds * SECOND_US;
             earlier.filter(|old| seconds <= 0 || old + TOLERANCE_US >= earliest_us).unwrap_or(earliest_us + SECOND_US)
         });
+        // The store knows nothing of the time that a replay has repeated.
+        let early_us = attempt_of(first).and_then(|attempt| watch.look(|run| run.deadlines.of_etcd_lease(&attempt)));
+        let ends_us = early_us.map(u64::cast_signed).or(ends_us);
         *holder = Holder { state: LockState::Held, token: Some(first.clone()), ends_us, ..Holder::default() };
     } else if let Some(token) = &holder.token {
         // etcd and ZooKeeper do not say why a lock entry was removed. Treat the lock as expired unless its holder had

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use domain::action::Action;
 use domain::event::{EffectAnswer, Event, Kind, in_force};
-use domain::judge::{Finding, Verdict};
+use domain::judge::{Finding, Judge, Verdict};
 use domain::setup::Setup;
 use scenario::{Bound, Expect, Problem, Scenario, Step};
 use tokio_util::sync::CancellationToken;
@@ -82,11 +82,20 @@ pub async fn write(
         }
     };
     let scenario = scenario(events, setup, steps).map_err(RegressionError::NotRepeated)?;
+    // The time between the moves stays in the test only if the incident needs it.
+    let mut timeless = scenario.clone();
+    timeless.steps.retain(|step| !matches!(step.action, Action::PassTime { .. }));
+    if timeless.steps.len() < scenario.steps.len()
+        && let Ok(verdict) = check(&incident, run_cancellable(lab, &timeless, None, cancel).await)
+        && has_outcomes_of(&verdict, events)
+    {
+        return Ok(test(timeless, &verdict));
+    }
     let mut tries = 1;
-    let verdict = loop {
+    loop {
         let finished = run_cancellable(lab, &scenario, None, cancel).await;
         match check(&incident, finished) {
-            Ok(verdict) => break verdict,
+            Ok(verdict) => return Ok(test(scenario, &verdict)),
             Err(_) if tries < MAX_TRIES => tries += 1,
             Err(why) => {
                 tracing::debug!(
@@ -97,9 +106,19 @@ pub async fn write(
                 return Err(RegressionError::NotRepeated(why));
             }
         }
-    };
-    let scenario = Scenario { expect: expectations(&verdict), ..scenario };
-    Ok(RegressionTest { toml: format!("{HEADER}{}", scenario.to_toml()), name: scenario.name })
+    }
+}
+
+fn has_outcomes_of(verdict: &Verdict, events: &[Arc<Event>]) -> bool {
+    let mut judge = Judge::default();
+    events.iter().for_each(|event| judge.push(event));
+    let outcomes = |verdict: &Verdict| verdict.ticks.iter().map(|tick| tick.outcome).collect::<Vec<_>>();
+    outcomes(&judge.verdict()) == outcomes(verdict)
+}
+
+fn test(scenario: Scenario, verdict: &Verdict) -> RegressionTest {
+    let scenario = Scenario { expect: expectations(verdict), ..scenario };
+    RegressionTest { toml: format!("{HEADER}{}", scenario.to_toml()), name: scenario.name }
 }
 
 /// The set-up and the moves of a run that was played with `step`. They leave nothing to chance, so they are the test.

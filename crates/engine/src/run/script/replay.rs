@@ -1,10 +1,10 @@
 //! Turns the actions of a live session into scenario steps that have the same effect in a new run, under any strategy.
-//! The replay omits the learner's thinking time, and adapts the actions as follows:
+//! The replay adapts the actions as follows:
 //!
 //! - A fault on a replica becomes a fault on the replica with the same role, such as the lock's holder (see
 //!   `domain::role`).
-//! - Time that was recorded as a move becomes that move. Runs on timers and logs of earlier releases have no such
-//!   moves. There, the scenario waits for a lease that expired before the next action, and for work that ended.
+//! - The recorded time between two moves becomes a step. Runs on timers and logs of earlier releases have no such
+//!   record. There, the scenario waits for a lease that expired before the next action, and for work that ended.
 //! - Single-stepping becomes "advance to this gate", because the number of gates depends on the strategy.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,6 +16,8 @@ use domain::machine::LockState;
 use domain::role::{Roles, lease_over_us};
 use domain::setup::{Gated, Setup, SetupChange};
 use scenario::LIMIT_MS;
+
+use crate::run::decisions::MAX_TIME_MS;
 
 /// A replay inserts a wait between two actions only if they were at least this far apart. Shorter gaps need no wait,
 /// because executing an action takes time anyway.
@@ -49,7 +51,9 @@ pub(super) fn steps(events: &[&Event], setup: &Setup, refused: &BTreeSet<u32>) -
             Kind::TimePassed { action } => {
                 // The action stands for all that time, so nothing else must wait for it.
                 writer.since_us = event.at_us;
-                writer.steps.extend(writer.settles.then_some(Action::Wait(Wait::Ms(SETTLE_US / 1000))));
+                if writer.settles && !matches!(action, Action::PassTime { .. }) {
+                    writer.steps.push(Action::Wait(Wait::Ms(SETTLE_US / 1000)));
+                }
                 writer.take(nth, action);
             }
             Kind::StepEnded { .. } => writer.since_us = event.at_us,
@@ -153,6 +157,11 @@ impl Writer<'_> {
                     return;
                 }
                 Action::Set(change)
+            }
+            Action::PassTime { ms } => {
+                let earlier = self.steps.pop_if(|last| matches!(last, Action::PassTime { .. }));
+                let earlier_ms = if let Some(Action::PassTime { ms }) = earlier { ms } else { 0 };
+                Action::PassTime { ms: ms.saturating_add(earlier_ms).min(MAX_TIME_MS) }
             }
             Action::Advance(Advance { replica, until: None, .. }) if replica.len() == 1 => {
                 return self.step_of(nth, &replica[0]);

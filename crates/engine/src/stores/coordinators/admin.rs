@@ -18,7 +18,7 @@ const CONNECT_LIMIT: Duration = Duration::from_secs(3);
 
 pub enum Admin {
     Etcd(Etcd),
-    ZooKeeper(ZooKeeper),
+    ZooKeeper(Box<ZooKeeper>),
 }
 
 /// The queue of a lock: its holder, followed by the waiters.
@@ -37,7 +37,7 @@ impl Admin {
             };
             let mut client = ZooKeeper::new((host.clone(), *port), "lab", prefix);
             client.execute("connect 60000", &[]).await?;
-            Ok(Admin::ZooKeeper(client))
+            Ok(Admin::ZooKeeper(Box::new(client)))
         };
         timeout(CONNECT_LIMIT, connected).await?
     }
@@ -83,11 +83,24 @@ impl Admin {
                     }
                 }
             }
-            Admin::ZooKeeper(client) => {
-                for lock in children(client, "/locks").await? {
-                    for node in children(client, &format!("/locks/{lock}")).await?.iter().rev() {
-                        client.execute(&format!("delete /locks/{lock}/{node}"), &[]).await?;
-                    }
+            Admin::ZooKeeper(_) => self.delete_nodes(|_| true).await?,
+        }
+        Ok(())
+    }
+
+    /// Ends one lease of etcd.
+    pub async fn revoke(&mut self, lease: &str) -> io::Result<()> {
+        let Admin::Etcd(etcd) = self else { return Ok(()) };
+        etcd.request("lease/revoke", json!({ "ID": lease })).await.map(drop)
+    }
+
+    /// Deletes those holders and waiters from ZooKeeper whose node's name matches.
+    pub async fn delete_nodes(&mut self, matches: impl Fn(&str) -> bool) -> io::Result<()> {
+        let Admin::ZooKeeper(client) = self else { return Ok(()) };
+        for lock in children(client, "/locks").await? {
+            for node in children(client, &format!("/locks/{lock}")).await?.iter().rev() {
+                if matches(node) {
+                    client.execute(&format!("delete /locks/{lock}/{node}"), &[]).await?;
                 }
             }
         }

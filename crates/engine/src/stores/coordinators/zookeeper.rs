@@ -12,7 +12,7 @@
 //! If the connection was lost, the next command reconnects and resumes the same session.
 
 use std::io;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use domain::event::{Param, Reply};
 use domain::strategy::zookeeper::parse_node;
@@ -25,6 +25,7 @@ use tokio_util::bytes::{Buf, BufMut, BytesMut};
 use tokio_util::codec::{FramedRead, LengthDelimitedCodec};
 
 use super::{fill_in, plain_reply};
+use crate::protocol::skipped_time::SkippedTime;
 
 const DELETE: i32 = 2;
 const EXISTS: i32 = 3;
@@ -53,8 +54,9 @@ pub struct ZooKeeper {
     session: Option<Session>,
     /// The connection. A running command takes ownership of it, so that cancelling the command closes the connection.
     stream: Option<Stream>,
-    /// How much time the run had skipped at the latest command.
-    skipped_ms: u64,
+    /// When the latest command was sent, and how much time the run had skipped by then.
+    sent: Instant,
+    skipped: SkippedTime,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -67,15 +69,30 @@ struct Session {
 impl ZooKeeper {
     pub fn new(address: (String, u16), name: &str, prefix: &str) -> ZooKeeper {
         let root = if prefix.is_empty() { String::new() } else { format!("/{prefix}") };
-        ZooKeeper { address, name: name.to_owned(), root, session: None, stream: None, skipped_ms: 0 }
+        ZooKeeper {
+            address,
+            name: name.to_owned(),
+            root,
+            session: None,
+            stream: None,
+            sent: Instant::now(),
+            skipped: SkippedTime::default(),
+        }
     }
 
     /// Ends a session that skipped time has outlasted. The lab cannot do that, because it lacks the session's password.
-    pub async fn catch_up(&mut self, skipped_ms: u64) -> io::Result<()> {
-        if self.session.is_some_and(|session| skipped_ms >= self.skipped_ms + session.timeout_ms as u64) {
+    pub async fn catch_up(&mut self, skipped: SkippedTime) -> io::Result<()> {
+        let repeated_ms = skipped.repeated_ms.saturating_sub(self.skipped.repeated_ms);
+        let mut silent_ms = skipped.total_ms.saturating_sub(self.skipped.total_ms + repeated_ms);
+        if repeated_ms > 0 {
+            // Repeated time adds up with real time, as it did in the original run.
+            silent_ms = silent_ms.max(repeated_ms + self.sent.elapsed().as_millis() as u64);
+        }
+        if self.session.is_some_and(|session| silent_ms >= session.timeout_ms as u64) {
             self.execute("close", &[]).await?;
         }
-        self.skipped_ms = skipped_ms;
+        self.sent = Instant::now();
+        self.skipped = skipped;
         Ok(())
     }
 

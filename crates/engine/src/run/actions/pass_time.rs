@@ -1,0 +1,205 @@
+//! `pass_time`: lets everything happen that would happen by itself in the given time, without waiting for it.
+//!
+//! The run skips from one timer to the next, and the replicas act at each. So unlike with `elapse`, a holder renews its
+//! lease, a job ends, and a request times out. Only an answer that is on its way is really waited for.
+
+use std::time::Duration;
+
+use domain::event::{Kind, ProcessState};
+use domain::ids::Endpoint;
+use domain::machine::LockState;
+use domain::setup::Setup;
+use domain::strategy::LockAt;
+use futures_util::future::join_all;
+use tokio::time::Instant;
+
+use super::elapse::{SHIFT, StoppedClocks};
+use super::pass_lease::{EXPIRY_SLACK_MS, has_own_lock, leases_ms};
+use crate::protocol::control::Control;
+use crate::run::decisions::Inexact;
+use crate::run::environment::Environment;
+use crate::run::error::ActError;
+use crate::run::player::MAX_WAIT_MS;
+use crate::run::state::RunState;
+use crate::run::{keys, lockstep};
+
+/// Less time than this is not worth a skip.
+const MIN_SKIP_MS: u64 = 30;
+/// A replica that keeps repeating a failed command has a timer every few milliseconds. So only this many skips end exactly
+/// at a timer. Each later one takes at least this fraction of the lease or of the whole time, whichever is shorter.
+const EXACT_SKIPS: u64 = 20;
+/// How long a replica may take to act on a timer, even if the time is up.
+const ACT_LIMIT: Duration = Duration::from_millis(500);
+
+pub(super) async fn run(env: &Environment, ms: u64) -> Result<(), ActError> {
+    let overrun_ms = env.state().overrun_ms;
+    let end_ms = (env.real_ms() + ms).saturating_sub(overrun_ms);
+    until(env, end_ms).await?;
+    let overrun_ms = env.real_ms().saturating_sub(end_ms);
+    env.state().overrun_ms = overrun_ms;
+    Ok(())
+}
+
+/// Lets time pass until the clock of real time shows `end_ms`. What it has not managed within [`MAX_WAIT_MS`] is left out.
+pub(in crate::run) async fn until(env: &Environment, end_ms: u64) -> Result<(), ActError> {
+    let setup = env.state().setup.clone();
+    let passage = Passage { env, setup, end_ms, limit: Instant::now() + Duration::from_millis(MAX_WAIT_MS) };
+    if passage.left_ms() < MIN_SKIP_MS {
+        return Ok(());
+    }
+    Box::pin(passage.run()).await
+}
+
+/// Why a replay could not repeat exactly what time does to the run as it stands.
+pub(in crate::run) fn why_inexact(env: &Environment) -> Option<Inexact> {
+    let setup = env.state().setup.clone();
+    if has_own_lock(&setup) {
+        return Some(Inexact::OwnLock);
+    }
+    let is_out_of_reach = |run: &RunState, store: Endpoint| {
+        let standby = run.situation.standby_of(store);
+        let has_lost_all = matches!(store, Endpoint::Redis(_)) && run.store(store) == Some(ProcessState::Gone);
+        if has_lost_all && standby.is_none() {
+            return false;
+        }
+        !run.store_runs(store) || standby.is_some_and(|standby| !run.situation.reaches(&store.to_string(), standby))
+    };
+    let stores = setup.info(&setup.strategy)?.uses;
+    env.state_watch.look(|run| stores.iter().any(|store| is_out_of_reach(run, *store))).then_some(Inexact::StoreDown)
+}
+
+/// Moves the expiries in each running store by the repeated time that it has not had yet.
+pub(super) async fn age_stores(env: &Environment) -> Result<(), ActError> {
+    let missed = env.state().missed_ms.clone();
+    for (store, ms) in missed {
+        if env.stores.check_runs(store).is_err() {
+            continue;
+        }
+        env.state().missed_ms.remove(&store);
+        match store {
+            Endpoint::Postgres => age_rows(env, ms).await?,
+            node => keys::shift_expiries(env, node, ms.cast_signed()).await?,
+        }
+    }
+    Ok(())
+}
+
+async fn age_rows(env: &Environment, ms: u64) -> Result<(), ActError> {
+    let mut shifts = env.state().shifts.clone();
+    if shifts.is_empty() {
+        shifts = env.observer.rows(SHIFT).await?;
+        env.state().shifts.clone_from(&shifts);
+    }
+    for statement in shifts {
+        env.observer.execute(&statement.replace("$1", &ms.to_string())).await?;
+    }
+    Ok(())
+}
+
+struct Passage<'a> {
+    env: &'a Environment,
+    setup: Setup,
+    end_ms: u64,
+    limit: Instant,
+}
+
+impl Passage<'_> {
+    async fn run(&self) -> Result<(), ActError> {
+        let env = self.env;
+        let lease_ms = leases_ms(&self.setup).min().unwrap_or(self.setup.lease_ms);
+        if !self.setup.is_in_lockstep() {
+            self.let_all_act().await;
+            self.read_stores().await;
+        }
+        if has_own_lock(&self.setup) && lease_ms <= MAX_WAIT_MS && !self.outlast_own_lock(lease_ms).await {
+            return Ok(());
+        }
+        let coarse_ms = self.left_ms().min(lease_ms).div_ceil(EXACT_SKIPS);
+        for skips in 0.. {
+            env.state_watch.until(self.patience(), |run| self.is_quiet(run).then_some(())).await;
+            if self.left_ms() == 0 || Instant::now() >= self.limit {
+                break;
+            }
+            self.skip_to_next_timer(if skips < EXACT_SKIPS { 1 } else { coarse_ms }).await?;
+        }
+        Ok(())
+    }
+
+    fn left_ms(&self) -> u64 {
+        self.end_ms.saturating_sub(self.env.real_ms())
+    }
+
+    /// How long it makes sense to wait for anything.
+    fn patience(&self) -> Duration {
+        Duration::from_millis(self.left_ms()).min(self.limit.saturating_duration_since(Instant::now()))
+    }
+
+    fn is_quiet(&self, run: &RunState) -> bool {
+        run.replicas.keys().all(|name| !lockstep::is_acting(run, name, &self.setup.of_replica(name)))
+    }
+
+    /// The timers of a user's library do not follow skipped time, so this really waits while the lock is held. Returns
+    /// whether the rest of the time can be skipped.
+    async fn outlast_own_lock(&self, lease_ms: u64) -> bool {
+        let watch = &self.env.state_watch;
+        if watch.look(|run| run.lock_at == LockAt::Hidden) {
+            tokio::time::sleep(self.patience().min(Duration::from_millis(lease_ms + EXPIRY_SLACK_MS))).await;
+            return false;
+        }
+        let is_free = |run: &RunState| run.locks.values().all(|lock| lock.state != LockState::Held).then_some(());
+        watch.until(self.patience(), is_free).await.is_some()
+    }
+
+    async fn skip_to_next_timer(&self, least_ms: u64) -> Result<(), ActError> {
+        let env = self.env;
+        let mut names = env.replicas.names();
+        names.retain(|name| !env.is_gone(name));
+        let mut enforcer = env.enforcer.lock().await;
+        enforcer.watch(env);
+        let next_ms = names.iter().filter_map(|name| env.ms_to_timer(name)).chain(enforcer.ms_to_next(env)).min();
+        let ms = next_ms.unwrap_or(u64::MAX).max(least_ms).min(self.left_ms());
+
+        env.state().repeated_ms += ms;
+        let mut clocks = StoppedClocks::stop(env, ms)?;
+        env.recorder.note(Kind::TimeRepeated { ms });
+        for store in env.arena.started_nodes().into_iter().map(Endpoint::Redis).chain([Endpoint::Postgres]) {
+            *env.state().missed_ms.entry(store).or_default() += ms;
+        }
+        age_stores(env).await?;
+        let has_enforced = enforcer.enforce(env).await?;
+        // The replicas take turns, so that chance does not decide who is first.
+        for name in &names {
+            env.replicas.send_control(name, Control::Elapsed)?;
+            if has_enforced || env.ms_to_timer(name) == Some(0) {
+                clocks.restart(|other| other == name)?;
+                self.let_act(name).await;
+            }
+        }
+        drop(clocks);
+        self.read_stores().await;
+        Ok(())
+    }
+
+    async fn read_stores(&self) {
+        lockstep::read_stores(self.env, &self.setup).await;
+    }
+
+    async fn let_all_act(&self) {
+        join_all(self.env.replicas.names().iter().map(|name| self.let_act(name))).await;
+    }
+
+    /// Waits until the replica has done what is due, and has named its next timer.
+    async fn let_act(&self, name: &str) {
+        let watch = &self.env.state_watch;
+        let setup = self.setup.of_replica(name);
+        let is_done = |run: &RunState| (!lockstep::is_acting(run, name, &setup)).then_some(());
+        let limit = Instant::now() + self.patience().max(ACT_LIMIT);
+        loop {
+            watch.until(limit.saturating_duration_since(Instant::now()), is_done).await;
+            self.env.replicas.flush(name).await;
+            if watch.look(is_done).is_some() || Instant::now() >= limit {
+                return;
+            }
+        }
+    }
+}

@@ -1,0 +1,137 @@
+//! The deadlines on clocks that the lab cannot move: those of jobs, and of the leases and sessions that a store ends when
+//! their client is silent. Repeated time brings them closer, and the lab must then enforce them itself.
+
+use std::collections::BTreeMap;
+
+use domain::action::Action;
+use domain::event::{CommandName, Event, Kind, Param, ProcessName, ProcessState, StoreCommand};
+use domain::ids::{AttemptId, Endpoint};
+use domain::setup::Setup;
+use domain::situation::Situation;
+use domain::strategy::etcd_lease::{GRANT, RENEW};
+use domain::strategy::pg_row_lock::{NO_BOUND, idle_limit_ms};
+
+use crate::protocol::session::SessionName;
+
+/// What ends at a deadline.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Expiring {
+    Job(AttemptId),
+    /// With the lease's id.
+    EtcdLease(String),
+    ZooKeeperSession(AttemptId),
+    /// With the session's application name.
+    PostgresSession(String),
+}
+
+impl Expiring {
+    pub fn store(&self) -> Option<Endpoint> {
+        match self {
+            Expiring::Job(_) => None,
+            Expiring::EtcdLease(_) => Some(Endpoint::Etcd),
+            Expiring::ZooKeeperSession(_) => Some(Endpoint::ZooKeeper),
+            Expiring::PostgresSession(_) => Some(Endpoint::Postgres),
+        }
+    }
+}
+
+#[derive(Clone, Debug)]
+pub struct Deadline {
+    attempt: AttemptId,
+    pub set_us: u64,
+    length_us: u64,
+    /// The time that was repeated since the deadline was set. Without any, it needs no help.
+    pub repeated_us: u64,
+}
+
+impl Deadline {
+    pub fn at_us(&self) -> u64 {
+        self.set_us.saturating_add(self.length_us.saturating_sub(self.repeated_us))
+    }
+
+    fn restart(&mut self, at_us: u64) {
+        self.set_us = at_us;
+        self.repeated_us = 0;
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Deadlines(BTreeMap<Expiring, Deadline>);
+
+impl Deadlines {
+    pub fn iter(&self) -> impl Iterator<Item = (&Expiring, &Deadline)> {
+        self.0.iter()
+    }
+
+    /// When the attempt's lease ends, if that is earlier than etcd thinks.
+    pub fn of_etcd_lease(&self, attempt: &AttemptId) -> Option<u64> {
+        let (_, deadline) = self
+            .iter()
+            .find(|(what, deadline)| matches!(what, Expiring::EtcdLease(_)) && deadline.attempt == *attempt)?;
+        (deadline.repeated_us > 0).then(|| deadline.at_us())
+    }
+
+    pub(super) fn set(&mut self, what: Expiring, attempt: &AttemptId, set_us: u64, length_us: u64) {
+        self.0.insert(what, Deadline { attempt: attempt.clone(), set_us, length_us, repeated_us: 0 });
+    }
+
+    pub(super) fn push(&mut self, event: &Event, setup: &Setup, situation: &Situation) {
+        match &event.kind {
+            Kind::TimeRepeated { ms } => {
+                for deadline in self.0.values_mut() {
+                    deadline.repeated_us = deadline.repeated_us.saturating_add(ms.saturating_mul(1000));
+                }
+            }
+            Kind::Sent { attempt: Some(attempt), command, .. } => {
+                let link = situation.link(&attempt.replica, command.to);
+                if !link.is_cut && !link.holds_requests {
+                    self.send(attempt, command, event.at_us, setup);
+                }
+            }
+            Kind::EffectSent { attempt, within: Some(session), .. } => {
+                if let Some(deadline) = self.0.get_mut(&postgres_session(attempt, session)) {
+                    deadline.restart(event.at_us);
+                }
+            }
+            Kind::WorkEnded { attempt, .. } => _ = self.0.remove(&Expiring::Job(attempt.clone())),
+            Kind::Process { process: ProcessName::Replica(name), state: ProcessState::Gone, .. } => {
+                self.0.retain(|what, _| !matches!(what, Expiring::Job(attempt) if attempt.replica == *name));
+            }
+            // After a restart, etcd and ZooKeeper give each client its full time again.
+            Kind::Process { process: ProcessName::Store(store), state: ProcessState::Started, .. } => {
+                let of_store = self.0.iter_mut().filter(|(what, _)| what.store() == Some(*store));
+                of_store.for_each(|(_, deadline)| deadline.restart(event.at_us));
+            }
+            Kind::StepBegan { action: Action::Reset, .. } => self.0.clear(),
+            _ => {}
+        }
+    }
+
+    fn send(&mut self, attempt: &AttemptId, command: &StoreCommand, at_us: u64, setup: &Setup) {
+        let is_last = matches!(command.name.known(), Some(CommandName::Release | CommandName::Rollback));
+        let what = match (command.to, command.params.first()) {
+            (Endpoint::Etcd, Some(Param::Text(id))) if is_last || [GRANT, RENEW].contains(&command.text.as_str()) => {
+                Expiring::EtcdLease(id.clone())
+            }
+            (Endpoint::ZooKeeper, _) => Expiring::ZooKeeperSession(attempt.clone()),
+            (Endpoint::Postgres, _) if command.binding.is_some() => postgres_session(attempt, &command.session),
+            _ => return,
+        };
+        let own = setup.of_replica(&attempt.replica);
+        if is_last || own.strategy.own().is_some() || own.strategy.variant.as_deref() == Some(NO_BOUND) {
+            self.0.remove(&what);
+            return;
+        }
+        let length_ms = match command.to {
+            Endpoint::Etcd => own.lease_ms.next_multiple_of(1000),
+            Endpoint::Postgres => idle_limit_ms(own.lease_ms),
+            _ => own.lease_ms,
+        };
+        self.set(what, attempt, at_us, length_ms.saturating_mul(1000));
+    }
+}
+
+fn postgres_session(attempt: &AttemptId, session: &str) -> Expiring {
+    let AttemptId { replica, incarnation, .. } = attempt.clone();
+    Expiring::PostgresSession(SessionName { replica, incarnation, session: session.to_owned() }.to_string())
+}
