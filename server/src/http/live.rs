@@ -1,11 +1,12 @@
 //! Handlers that control a live session. Only the learner who opened the session may call them.
 
+use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::time::Instant;
 
 use axum::Json;
 use axum::Router;
-use axum::extract::{Path, State};
+use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::routing::post;
 use domain::action::{Action, Advance};
@@ -127,17 +128,24 @@ async fn fire_again(
     Ok((StatusCode::ACCEPTED, Json(json!({ "fire_ms": firing.await.map_err(ApiError::lab)??.fire_ms }))))
 }
 
-/// Undoes the learner's last decision in a step-by-step session, and waits until the previous state is restored. The
-/// response has the undone decision, the number of remaining decisions, the elapsed time, and the last event.
+#[derive(Deserialize)]
+struct Back {
+    /// How many moves to undo. `None`: one.
+    count: Option<NonZeroUsize>,
+}
+
+/// Undoes the learner's last decisions in a step-by-step session, and waits until the previous state is restored. The
+/// response has the earliest undone decision, the number of remaining decisions, the elapsed time, and the last event.
 async fn back(
     State(app): State<App>,
     Path(id): Path<String>,
+    Query(Back { count }): Query<Back>,
     learner: Learner,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
     let live = controlled(&app, &id, &learner)?;
     let began = Instant::now();
     let log = live.log();
-    let undoing = tokio::spawn(async move { live.undo().await });
+    let undoing = tokio::spawn(async move { live.undo_actions(count.map_or(1, NonZeroUsize::get)).await });
     let DecisionSummary { count: left, taken_back, inexact, .. } = undoing.await.map_err(ApiError::lab)??;
     let took_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
     let warning = inexact.map(|why| why.warning());

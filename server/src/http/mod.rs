@@ -27,7 +27,7 @@
 //! | `GET /api/runs/{id}/export` | the run as one JSON file |
 //! | `POST /api/runs/import` | store an exported file as a new run |
 //! | `POST /api/runs/{id}/actions` | run one action, written as in a scenario file |
-//! | `POST /api/runs/{id}/back` | undo the last decision of a step-by-step session |
+//! | `POST /api/runs/{id}/back?count=N` | undo the last decisions of a step-by-step session |
 //! | `POST /api/schedules/preview`, `/api/schedules/crontab` | next fire times; the schedules in a crontab |
 //! | `POST /api/runs/{id}/pause-holder`, `/fire-again` | one-click faults, see `live` |
 //! | `POST /api/runs/{id}/regression-test?schedule=S` | an incident of the run as a scenario with expectations |

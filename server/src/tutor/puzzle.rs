@@ -4,6 +4,7 @@
 mod forms;
 mod game;
 
+use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -34,6 +35,8 @@ const READY_LIMIT: Duration = Duration::from_secs(2);
 pub struct Known {
     run: String,
     after: u64,
+    /// How many of its moves an Undo takes back. `None`: one.
+    count: Option<NonZeroUsize>,
 }
 
 enum Session {
@@ -106,7 +109,7 @@ impl Turn<'_> {
         let _keep_open = live.watch();
         match command {
             Command::Move(click) => self.make_move(&live, click).await?,
-            Command::Undo => self.undo(&live).await?,
+            Command::Undo => self.undo(&live, known.count.map_or(1, NonZeroUsize::get)).await?,
             _ => {}
         }
         let made = live.decisions().await.made.into_iter().enumerate();
@@ -169,9 +172,11 @@ impl Turn<'_> {
         Ok(())
     }
 
-    async fn undo(&mut self, live: &LiveSession) -> Result<(), TutorError> {
-        let last = self.game.moves.pop().ok_or(ActError::NothingToTakeBack)?;
-        live.undo_actions(last.actions.len()).await.inspect_err(|_| self.game.run.clear())?;
+    async fn undo(&mut self, live: &LiveSession, count: usize) -> Result<(), TutorError> {
+        let moves = self.game.moves.len();
+        let left = moves.checked_sub(count).ok_or_else(|| ActError::too_few_moves(moves))?;
+        let actions = self.game.moves.drain(left..).map(|one| one.actions.len()).sum();
+        live.undo_actions(actions).await.inspect_err(|_| self.game.run.clear())?;
         if self.game.moves.is_empty() && self.game.round == Round::Shown {
             self.game.round = Round::Own;
         }

@@ -79,7 +79,7 @@ fn press(board: Board, key: &str) {
         _ if state.menu.read().is_some() || state.is_replaying() => {}
         "1" => controls::step(state, "A"),
         "2" => controls::step(state, "B"),
-        "z" => board.undo(),
+        "z" => state.undo(),
         _ => {}
     }
 }

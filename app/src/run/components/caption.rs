@@ -75,10 +75,9 @@ fn by_hand(state: ViewState, ending: Memo<Option<Ending>>) -> AnyView {
     if !state.owner {
         return replay;
     }
-    let has_moves = move || state.moves.read().moves > 0;
     let undo = button(
         "lab-undo",
-        move || face("undo", "Undo").unless((!has_moves()).then(|| "There is no move to undo yet.".to_owned())),
+        move || face("undo", "Undo").unless((!state.can_undo()).then(|| "There is no move to undo yet.".to_owned())),
         move || state.undo(),
     );
     let again = button("btn-quiet hide-s", || face("", "Start again"), move || state.start(Start::with(|_| ())));

@@ -123,27 +123,26 @@ fn of_replica(state: ViewState, name: String) -> AnyView {
 }
 
 fn lose_buttons(state: ViewState, name: StoredValue<String>) -> AnyView {
-    let Some(rules) = state.rules else { return ().into_any() };
     let has_message = move |run: &RunState| {
         run.replicas.get(&*name.read_value()).and_then(Replica::next_move).is_some_and(sends_message)
     };
     let lose = move |label, what| {
         let look = move || face("", label).enabled_if(can_act(state) && with_shown(state, has_message));
-        button("pz-lose", look, move || rules.make_move.run(Click::Lose { replica: name.get_value(), what }))
+        button("pz-lose", look, move || state.click(Click::Lose { replica: name.get_value(), what }))
     };
     (lose("Lose request", Direction::Request), lose("Lose reply", Direction::Reply)).into_any()
 }
 
 fn of_node(state: ViewState, node: u8) -> AnyView {
-    let Some(rules) = state.rules.filter(|_| state.offers(Tool::RestartNode)) else {
+    if !state.offers(Tool::RestartNode) {
         return more(state, "btn btn-quiet lab-more", Target::Node(node));
-    };
+    }
     view! {
         <button
             class="btn pz-restart"
             aria-label=format!("Restart node {node}")
             aria-disabled=move || (!can_act(state)).then_some("true")
-            on:click=move |_| if can_act(state) { rules.make_move.run(Click::RestartNode(node)) }
+            on:click=move |_| if can_act(state) { state.click(Click::RestartNode(node)) }
         >
             "Restart"
         </button>

@@ -70,7 +70,7 @@ impl FrameLoop {
 
     fn receive(&mut self, now: f64) {
         let state = self.state;
-        if state.is_busy() || !state.log_complete.get() {
+        if state.is_replacing_log() || !state.log_complete.get() {
             return;
         }
         if now - self.batch_ms >= BATCH_MS_PER_REPLICA * state.peek(|run| run.replicas.len()) as f64 {

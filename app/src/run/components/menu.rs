@@ -133,7 +133,7 @@ fn popover(state: ViewState, menu: Menu, searches: Searches) -> AnyView {
 fn list(state: ViewState, target: &Target) -> AnyView {
     let entries = state.peek(|run| target.entries(run, &state.schedule.get_untracked()));
     let root = StoredValue::new(match state.rules {
-        Some(rules) => allowed(entries, &rules.tools.read_untracked()),
+        Some(rules) => allowed(entries, &rules.latest.read_untracked().tools),
         None => entries,
     });
     // The submenus that are open, each with its title. Only the last one is visible.

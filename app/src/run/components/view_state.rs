@@ -6,9 +6,10 @@
 //! |---|---|
 //! | `projector` | makes the film from the log, and chooses the frame on the stage |
 //! | `playhead` | chooses the event that the drawer shows |
-//! | `requests` | loads the log, and sends the learner's moves in order |
+//! | `queue` | keeps the learner's clicks in order |
+//! | `requests` | sends them, and loads the log |
 
-use std::collections::VecDeque;
+use std::pin::Pin;
 
 use domain::event::Event;
 use domain::lack::Lacks;
@@ -23,7 +24,7 @@ use super::menu::Menu;
 pub(super) use super::stream::Stream;
 use crate::run::data::{MoveHistory, RunPage};
 use crate::run::heading::{Heading, Subject};
-use crate::run::puzzle::Click;
+use crate::run::puzzle::PuzzleState;
 use crate::run::state::RunState;
 use crate::run::state::history::History;
 use crate::run::state::view::timeline::{DEFAULT_ZOOM, MIN_ZOOM, ShownSchedules};
@@ -34,11 +35,13 @@ use crate::ui::memo;
 
 mod playhead;
 mod projector;
+mod queue;
 mod requests;
 #[cfg(test)]
 mod tests;
 
-use requests::Request;
+use queue::Queue;
+pub(super) use queue::Request;
 
 /// The moment of the run that the drawer shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,11 +52,13 @@ pub(super) enum Playhead {
     At(u64),
 }
 
-/// The controls that a puzzle offers, and who takes their clicks.
+pub(super) type Sending = Pin<Box<dyn Future<Output = Result<(), Notice>>>>;
+
+/// How a puzzle stands, and who sends its requests.
 #[derive(Clone, Copy)]
 pub(super) struct Rules {
-    pub tools: Memo<Vec<Tool>>,
-    pub make_move: Callback<Click>,
+    pub latest: RwSignal<PuzzleState>,
+    pub send: Callback<Request, Sending>,
 }
 
 /// Holds only handles, so it is `Copy`.
@@ -112,8 +117,7 @@ pub(super) struct ViewState {
     pub notice: RwSignal<Option<Notice>>,
     /// Why the button that was pressed last is disabled. A finger cannot hover to find that out.
     pub why_not: RwSignal<Option<String>>,
-    /// The first request is under way, and the others wait for it.
-    requests: RwSignal<VecDeque<Request>>,
+    pub requests: RwSignal<Queue>,
     /// The run's set-up, with the choices that are still on their way to the server.
     pub setup: Memo<Setup>,
     pub is_by_hand: Memo<bool>,
@@ -130,7 +134,7 @@ impl ViewState {
         let title = RwSignal::new(run.title.clone());
         let live = RwSignal::new(run);
         let focus = RwSignal::new(poster.focus);
-        let requests = RwSignal::new(VecDeque::new());
+        let requests = RwSignal::new(Queue::default());
         ViewState {
             id: RwSignal::new(page.id),
             title,
@@ -196,7 +200,7 @@ impl ViewState {
 
     pub(super) fn offers(self, tool: Tool) -> bool {
         match self.rules {
-            Some(rules) => rules.tools.read_untracked().contains(&tool),
+            Some(rules) => rules.latest.read_untracked().tools.contains(&tool),
             // The lab has these faults in its menus.
             None => !matches!(tool, Tool::LoseMessage | Tool::RestartNode),
         }

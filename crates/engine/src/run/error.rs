@@ -75,6 +75,14 @@ pub enum ActError {
 }
 
 impl ActError {
+    /// The answer to an Undo that asks for more than the run's `moves`.
+    pub fn too_few_moves(moves: usize) -> ActError {
+        match moves {
+            0 => ActError::NothingToTakeBack,
+            _ => ActError::NotUndone(format!("there are not that many moves; undo at most {moves}")),
+        }
+    }
+
     /// Who caused the error: the user, an injected fault, the lab itself, or nobody.
     pub fn whose(&self) -> Blame {
         match self {

@@ -50,7 +50,7 @@ pub(super) fn caption(board: Board) -> AnyView {
             </div>
             <div class="lab-tools">
                 {when(move || state.is_behind(), replay)}
-                {button("lab-undo", move || face("undo", "Undo").enabled_if(board.can_undo()), move || board.undo())}
+                {button("lab-undo", move || face("undo", "Undo").enabled_if(state.can_undo()), move || state.undo())}
                 {button("btn-quiet pz-again", || face("", "Start again"), move || board.send(Command::StartAgain))}
             </div>
         </div>

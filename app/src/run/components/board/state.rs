@@ -1,20 +1,17 @@
-//! The state of a board. It sends the learner's commands one at a time, and hands the events of each answer to the stage.
+//! The state of a board. It sends the requests from the stage's queue, and hands the events of each answer to the stage.
 
-use std::collections::VecDeque;
 use std::time::Duration;
 
 use domain::packed::unpack_text;
 use leptos::prelude::*;
-use leptos::task::spawn_local;
 use serde_json::json;
 
-use crate::run::components::view_state::{Notice, Rules, ViewState};
+use crate::run::components::view_state::{Notice, Request, Rules, Sending, ViewState};
 use crate::run::puzzle::{Command, PuzzleState};
 use crate::theatre::player::Pace;
 use crate::theatre::screening::RunStatus;
 use crate::ui::client::http::{self, Body};
 use crate::ui::client::{performance_ms, reveal, sleep};
-use crate::ui::memo;
 
 /// How often a board asks for what has happened without a move, such as a timeout.
 const LOOK_INTERVAL: Duration = Duration::from_secs(2);
@@ -31,8 +28,6 @@ pub(super) struct Board {
     pub latest: RwSignal<PuzzleState>,
     /// The latest answer whose last frame the stage has reached. Results come from here, so that none is given away.
     pub shown: Memo<PuzzleState>,
-    /// The first command is under way.
-    commands: RwSignal<VecDeque<Command>>,
     wait: RwSignal<Option<RunStatus>>,
     commanded_ms: StoredValue<f64>,
 }
@@ -41,14 +36,11 @@ impl Board {
     pub fn new(id: &str) -> Board {
         let latest = RwSignal::new(PuzzleState::default());
         let itself = StoredValue::new(None::<Board>);
-        let stage = ViewState::of_puzzle(Rules {
-            tools: memo(move || latest.read().tools.clone()),
-            make_move: Callback::new(move |click| {
-                if let Some(board) = itself.get_value() {
-                    board.send(Command::Move(click));
-                }
-            }),
+        let send = Callback::new(move |request| -> Sending {
+            let board = itself.get_value().expect("a board exists before it sends anything");
+            Box::pin(board.exchange(request))
         });
+        let stage = ViewState::of_puzzle(Rules { latest, send });
         let shown = Memo::new(move |before: Option<&PuzzleState>| match (before, latest.get()) {
             (Some(before), now) if !stage.player.is_at_end() && before.run == now.run => before.clone(),
             (Some(before), now) if !stage.player.is_at_end() => {
@@ -61,7 +53,6 @@ impl Board {
             stage,
             latest,
             shown,
-            commands: RwSignal::default(),
             wait: RwSignal::new(None),
             commanded_ms: StoredValue::new(0.0),
         };
@@ -73,12 +64,12 @@ impl Board {
     pub fn connect(self) {
         self.stage.player.start();
         Effect::new(move |_| self.stage.let_head_follow());
-        self.enqueue(Command::Look);
+        self.send(Command::Look);
         self.send(Command::Open);
         let look = move || {
             let is_attended = performance_ms() - self.commanded_ms.get_value() < ATTENTION_MS && !document().hidden();
-            if is_attended && self.commands.read_untracked().is_empty() {
-                self.enqueue(Command::Look);
+            if is_attended && self.stage.requests.read_untracked().is_empty() {
+                self.send(Command::Look);
             }
         };
         if let Ok(timer) = set_interval_with_handle(look, LOOK_INTERVAL) {
@@ -87,99 +78,57 @@ impl Board {
     }
 
     pub fn send(self, command: Command) {
-        self.commanded_ms.set_value(performance_ms());
-        self.stage.notice.set(None);
-        // A double click must not start two runs.
-        if !starts_run(&command) || !self.commands.read_untracked().contains(&command) {
-            self.enqueue(command);
-        }
-    }
-
-    pub fn can_undo(self) -> bool {
-        self.latest.read().moves.len()
-            > self.commands.read().iter().filter(|command| **command == Command::Undo).count()
-    }
-
-    pub fn undo(self) {
-        if self.can_undo() {
-            self.send(Command::Undo);
-            self.show_undos();
-        }
-    }
-
-    /// Shows where the next Undos will lead.
-    fn show_undos(self) {
-        let commands = self.commands.get_untracked().into_iter().filter(|command| *command != Command::Look);
-        let undos = commands.take_while(|command| *command == Command::Undo).count();
-        let actions = self.latest.read_untracked().action_counts.iter().rev().take(undos).sum();
-        self.stage.show_before(actions);
-    }
-
-    fn pending(self) -> Option<Command> {
-        self.commands.read().iter().find(|command| **command != Command::Look).cloned()
+        self.stage.request(Request::Puzzle(command));
     }
 
     pub fn is_at_rest(self) -> bool {
-        self.pending().is_none() && self.stage.player.is_at_end()
+        !self.stage.is_busy() && self.stage.player.is_at_end()
     }
 
     /// What the learner is waiting for.
     pub fn busy_text(self) -> Option<String> {
-        let text = match (self.pending()?, self.wait.get()) {
+        let text = match (self.stage.requests.read().pending().next()?, self.wait.get()) {
             (_, Some(status @ RunStatus::InLine(_))) => return status.notice(),
-            (Command::Move(_), None) => return None,
-            (Command::Undo, _) => "Taking that move back …",
-            (Command::ShowMe, _) => "Playing the moves on fresh stores …",
+            (request, None) if request.is_move() => return None,
+            (Request::Undo(_), _) => "Taking that move back …",
+            (Request::Puzzle(Command::ShowMe), _) => "Playing the moves on fresh stores …",
             _ => "Starting the replicas …",
         };
         Some(text.to_owned())
     }
 
-    fn enqueue(self, command: Command) {
-        self.commands.write().push_back(command);
-        if self.commands.read_untracked().len() == 1 {
-            spawn_local(async move { _ = self.work().await });
+    async fn exchange(self, request: Request) -> Result<(), Notice> {
+        let (command, count) = match &request {
+            Request::Puzzle(command) => (command, 1),
+            Request::Undo(count) => (&Command::Undo, *count),
+            // Only the lab has these.
+            Request::Load | Request::Start(_) | Request::Move(..) => return Ok(()),
+        };
+        let Some(answer) = self.ask(&request, command, count).await else { return Ok(()) };
+        if !request.is_poll() {
+            self.commanded_ms.set_value(performance_ms());
         }
-    }
-
-    /// Sends the commands until none is left, or until the board is removed.
-    async fn work(self) -> Option<()> {
-        loop {
-            let command = self.commands.try_with_untracked(|commands| commands.front().cloned())??;
-            let answer = self.ask(&command).await?;
-            self.wait.set(None);
-            self.commands.write().pop_front();
-            match answer.and_then(|answer| untrack(|| self.take(answer, &command))) {
-                Err(notice) if command != Command::Look => {
-                    // Later clicks were meant for a position that has not come about.
-                    self.commands.write().clear();
-                    self.stage.notice.set(Some(notice));
-                }
-                _ => {}
-            }
-            if command == Command::Undo || untrack(|| self.pending()) == Some(Command::Undo) {
-                self.show_undos();
-            }
-        }
+        self.wait.set(None);
+        untrack(|| self.take(answer?, command))
     }
 
     /// Asks until the session is ready. Returns `None` if the board has been removed meanwhile.
-    async fn ask(self, mut command: &Command) -> Option<Result<PuzzleState, Notice>> {
+    async fn ask(self, request: &Request, mut command: &Command, count: usize) -> Option<Result<PuzzleState, Notice>> {
         loop {
             // A learner has one session, and a hidden tab must not take it from the one in use.
             while document().hidden() {
                 sleep(HIDDEN_WAIT_MS).await;
             }
             let id = self.id.try_get_value()?;
-            let path =
-                format!("/api/puzzles/{id}?run={}&after={}", self.stage.id.get_untracked(), self.stage.last_seq());
+            let run = self.stage.id.get_untracked();
+            let path = format!("/api/puzzles/{id}?run={run}&after={}&count={count}", self.stage.last_seq());
             let answer = http::json("POST", &path, Body::Json(&json!(command).to_string())).await;
             match answer {
                 _ if self.id.is_disposed() => return None,
-                Ok(PuzzleState { wait: Some(status), .. }) if *command != Command::Look => self.wait.set(Some(status)),
+                Ok(PuzzleState { wait: Some(status), .. }) if !request.is_poll() => self.wait.set(Some(status)),
                 answer => return Some(answer),
             }
-            if starts_run(command) {
+            if request.is_start() {
                 command = &Command::Open;
             }
         }
@@ -208,13 +157,10 @@ impl Board {
             stage.player.pace.set(Pace::Reading);
             reveal(".pz");
         }
+        stage.moves.write().moves = answer.moves.len();
         if *self.latest.read() != answer {
             self.latest.set(answer);
         }
         Ok(())
     }
-}
-
-fn starts_run(command: &Command) -> bool {
-    matches!(command, Command::StartAgain | Command::ShowMe | Command::Sequel)
 }

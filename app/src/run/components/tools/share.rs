@@ -6,7 +6,7 @@ use crate::run::components::view_state::ViewState;
 use crate::run::data::MoveHistory;
 use crate::ui::client::http::{self, Body};
 use crate::ui::icons::Icon;
-use crate::ui::{client, reactive};
+use crate::ui::{client, memo, reactive};
 
 pub(in super::super) fn panel(state: ViewState) -> AnyView {
     let location = window().location();
@@ -18,7 +18,10 @@ pub(in super::super) fn panel(state: ViewState) -> AnyView {
         leptos::task::spawn_local(async move { _ = http::send("PUT", &path, Body::Empty).await });
     }
     let seq = state.with(|run| run.seq);
-    let moves = Some(state.moves.get()).filter(|history| history.moves > 0);
+    // Something may have run out since the last move.
+    state.count_moves();
+    let moves =
+        memo(move || Some(state.moves.get()).filter(|history| history.moves > 0 && !history.address.is_empty()));
     let run = format!("{origin}/runs/{id}");
     let schedule = js_sys::encode_uri_component(&state.schedule.read_untracked());
     let event = format!("{run}?at={seq}&schedule={schedule}");
@@ -37,7 +40,7 @@ pub(in super::super) fn panel(state: ViewState) -> AnyView {
         {state.owner.then(|| view! { <p>"They can also follow you to your next runs, until you press “End the run”."</p> })}
         {link_field("The run", run)}
         {link_field("This moment", event)}
-        {moves.map(|history| link_to_moves(&origin, &history))}
+        {reactive(move || moves.get().map(|history| link_to_moves(&origin, &history)))}
         {local_note}
         <p><a class="btn" href=format!("/api/runs/{id}/export") download><Icon name="file" />"Export as a file"</a></p>
     }
@@ -46,7 +49,9 @@ pub(in super::super) fn panel(state: ViewState) -> AnyView {
 
 fn link_to_moves(origin: &str, history: &MoveHistory) -> AnyView {
     if history.can_replay {
-        return link_field("These moves, to play again", format!("{origin}{}", history.address));
+        let link = link_field("These moves, to play again", format!("{origin}{}", history.address));
+        let warning = history.warning.clone().map(|text| view! { <p class="ink2" role="note">{text}</p> });
+        return (link, warning).into_any();
     }
     view! {
         <p class="ink2">"These moves don’t fit into a link. To play them again, save the run as a regression test."</p>

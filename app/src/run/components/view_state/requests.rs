@@ -1,7 +1,4 @@
-//! Loads the log, and sends the learner's moves. Loading, starting again and Undo replace what the page knows, so
-//! later clicks wait for them in order. Only a failed Undo drops clicks, and none reaches a run that it was not meant for.
-
-use std::collections::VecDeque;
+//! Loads the log, and sends the learner's clicks from the queue, for the lab and for puzzles.
 
 use domain::action::Action;
 use domain::event::Event;
@@ -12,8 +9,9 @@ use leptos::prelude::*;
 use leptos::task::spawn_local;
 use serde_json::{Value, json};
 
+use super::queue::{Queue, Report, Request};
 use super::{Notice, Stream, ViewState};
-use crate::run::puzzle::Click;
+use crate::run::puzzle::{Click, Command};
 use crate::run::state::history::History;
 use crate::run::state::menu::Start;
 use crate::run::state::{RunState, controls};
@@ -24,18 +22,9 @@ use crate::ui::client::query_parameter;
 /// The most events that the server sends in one answer.
 const EVENTS_PER_REQUEST: usize = 5000;
 
-#[derive(Clone)]
-pub(super) enum Request {
-    Load,
-    Start(Box<Start>),
-    Undo,
-    /// A route of the run, and the body to post.
-    Move(&'static str, Value),
-}
-
-pub(super) fn chosen_setup(run: &RunState, requests: &VecDeque<Request>) -> Setup {
+pub(super) fn chosen_setup(run: &RunState, requests: &Queue) -> Setup {
     let mut setup = Setup { replicas: run.replicas.keys().cloned().collect(), ..run.setup.clone() };
-    for request in requests {
+    for request in requests.pending() {
         if let Request::Start(start) = request {
             start.preview(&mut setup);
         }
@@ -56,29 +45,42 @@ impl ViewState {
         start.lack(&self.setup.read(), &self.lacks.read_value())
     }
 
+    pub(crate) fn can_undo(self) -> bool {
+        self.is_by_hand.get() && self.requests.read().moves_after(self.moves.read().moves) > 0
+    }
+
     pub(crate) fn undo(self) {
-        if self.moves.read_untracked().moves > 0 {
-            self.moves.write().moves -= 1;
-            self.request(Request::Undo);
+        if self.can_undo() {
+            self.request(Request::Undo(1));
             self.show_undos();
         }
     }
 
     /// Shows where the Undos at the head of the queue will lead.
     fn show_undos(self) {
-        let count =
-            self.requests.read_untracked().iter().take_while(|request| matches!(request, Request::Undo)).count();
-        self.show_before(count);
+        let moves = self.requests.read_untracked().leading_undos();
+        self.show_before(match self.rules {
+            Some(rules) => rules.latest.read_untracked().action_counts.iter().rev().take(moves).sum(),
+            None => moves,
+        });
     }
 
     /// Send an action to the run. Its results arrive on the event stream. A refusal is shown as a notice.
     pub(crate) fn act(self, action: Value) {
-        self.why_not.set(None);
-        if let Some(rules) = self.rules {
-            rules.make_move.run(Click::Act(action));
+        if self.rules.is_some() {
+            self.click(Click::Act(action));
         } else if self.owner {
-            self.request(Request::Move("actions", action));
+            self.request(Request::Move("actions", action, None));
         }
+    }
+
+    pub(crate) fn act_and_report(self, action: Value, report: Report) {
+        self.request(Request::Move("actions", action, Some(report)));
+    }
+
+    /// Makes a move in a puzzle.
+    pub(crate) fn click(self, click: Click) {
+        self.request(Request::Puzzle(Command::Move(click)));
     }
 
     pub(crate) fn make(self, action: &Action) {
@@ -87,7 +89,7 @@ impl ViewState {
 
     /// Posts to a route that acts on the job on the stage.
     pub(crate) fn act_on_job(self, route: &'static str) {
-        self.request(Request::Move(route, json!({ "schedule": self.schedule.get_untracked() })));
+        self.request(Request::Move(route, json!({ "schedule": self.schedule.get_untracked() }), None));
     }
 
     pub(crate) fn next_tick(self) {
@@ -95,65 +97,113 @@ impl ViewState {
     }
 
     pub(crate) fn is_busy(self) -> bool {
-        !self.requests.read().is_empty()
+        self.requests.read().pending().next().is_some()
     }
 
     pub(crate) fn is_starting(self) -> bool {
-        matches!(self.requests.read().front(), Some(Request::Start(_)))
+        self.requests.read().pending().next().is_some_and(Request::is_start)
+    }
+
+    /// Whether the page is about to replace what it knows, so that streamed events have to wait.
+    pub(crate) fn is_replacing_log(self) -> bool {
+        self.requests.read().pending().next().is_some_and(|request| !request.is_move())
     }
 
     /// What the learner is waiting for.
     pub(crate) fn busy_text(self) -> Option<&'static str> {
         let requests = self.requests.read();
-        let has_move = requests.iter().any(|request| matches!(request, Request::Move(..)));
-        match requests.front()? {
+        let has_move = requests.pending().any(Request::is_move);
+        match requests.pending().next()? {
             Request::Start(_) => Some("Starting the replicas …"),
-            Request::Undo => has_move.then_some("Your move waits until the stores have gone back too …"),
-            Request::Load | Request::Move(..) => None,
+            Request::Undo(_) => has_move.then_some("Your move waits until the stores have gone back too …"),
+            Request::Load | Request::Move(..) | Request::Puzzle(_) => None,
         }
     }
 
-    fn request(self, request: Request) {
-        let is_idle = self.requests.read_untracked().is_empty();
-        self.notice.set(None);
-        self.why_not.set(None);
-        if is_idle && matches!(request, Request::Move(..)) {
-            return spawn_local(self.send(request));
+    pub(crate) fn request(self, request: Request) {
+        if !request.is_poll() {
+            self.notice.set(None);
+            self.why_not.set(None);
         }
-        self.requests.write().push_back(request);
-        if is_idle {
-            spawn_local(async move {
-                while let Some(request) = self.requests.with_untracked(|requests| requests.front().cloned()) {
-                    let is_undo = matches!(request, Request::Undo);
-                    self.send(request).await;
-                    self.requests.write().pop_front();
-                    if is_undo {
-                        self.show_undos();
-                        self.count_moves();
-                    }
-                }
-            });
-        }
+        self.requests.write().push(request);
+        self.send_next();
     }
 
-    async fn send(self, request: Request) {
-        let result = match request {
-            Request::Load => self.catch_up().await.map(|()| self.open()),
-            Request::Start(start) => self.start_again(&start).await,
-            Request::Undo => self.take_back().await,
-            Request::Move(route, body) => {
-                self.follow();
-                let run = self.id.get_untracked();
-                let sent = http::send("POST", &self.api(route), Body::Json(&body.to_string())).await.map(drop);
-                // A new start breaks off the move, and that is what the learner asked for.
-                let is_replaced = untrack(|| self.is_starting() || self.id.get() != run);
-                if is_replaced { Ok(()) } else { sent }
-            }
+    fn send_next(self) {
+        let Some((number, request)) = self.requests.write().begin() else { return };
+        let sending = match self.rules {
+            Some(rules) => rules.send.run(request),
+            None => Box::pin(self.send(request)),
         };
-        if let Err(notice) = result {
-            self.notice.set(Some(notice));
+        spawn_local(async move {
+            let result = sending.await;
+            // A puzzle's board may have been removed meanwhile.
+            if let Some(request) = self.requests.try_update(|requests| requests.finish(number)).flatten() {
+                untrack(|| self.conclude(&request, result));
+            }
+        });
+    }
+
+    fn conclude(self, request: &Request, mut result: Result<(), Notice>) {
+        let has_failed = result.is_err() && !request.is_poll();
+        let shows_past = matches!(request, Request::Undo(_)) || self.requests.read().leading_undos() > 0;
+        match (&mut result, request) {
+            (Err(notice), _) if has_failed && self.requests.write().fail() => {
+                notice.title.push_str(", so your later clicks were not sent");
+            }
+            (Ok(()), Request::Move(..)) => self.moves.write().moves += 1,
+            _ => {}
         }
+        if let Request::Move(_, _, Some(report)) = request {
+            report(result);
+        } else if has_failed {
+            self.notice.set(result.err());
+        }
+        if shows_past || (has_failed && matches!(request, Request::Start(_))) {
+            self.show_undos();
+        }
+        self.send_next();
         self.count_moves();
+    }
+
+    async fn send(self, request: Request) -> Result<(), Notice> {
+        match request {
+            Request::Load => self.load_all().await,
+            Request::Start(start) => self.start_again(&start).await,
+            Request::Undo(count) => self.take_back(count).await,
+            Request::Move(route, body, _) => self.post_move(route, &body).await,
+            // The board sends these.
+            Request::Puzzle(_) => Ok(()),
+        }
+    }
+
+    async fn load_all(self) -> Result<(), Notice> {
+        self.catch_up().await?;
+        self.open();
+        if self.owner && self.is_by_hand.get_untracked() {
+            let moves: Option<_> = http::json("GET", &self.api("moves"), Body::Empty).await?;
+            self.moves.set(moves.unwrap_or_default());
+        }
+        Ok(())
+    }
+
+    async fn post_move(self, route: &str, body: &Value) -> Result<(), Notice> {
+        self.follow();
+        let is_wanted = self.while_wanted();
+        http::send("POST", &self.api(route), Body::Json(&body.to_string())).await?;
+        // An Undo counts back through the log, so that must have this move, even if the stream lags.
+        let is_last = !self.requests.read_untracked().pending().nth(1).is_some_and(Request::is_move);
+        if is_last && is_wanted() && self.is_by_hand.get_untracked() {
+            // The move stands even if this fails.
+            _ = self.catch_up().await;
+        }
+        Ok(())
+    }
+
+    /// Returns a test that fails once another request has been sent, as when a new start overtakes a move.
+    fn while_wanted(self) -> impl Fn() -> bool {
+        let number = self.requests.read_untracked().number;
+        move || self.requests.read_untracked().number == number
     }
 
     /// Goes to the moment that the page's address names.
@@ -172,13 +222,20 @@ impl ViewState {
         }
     }
 
-    async fn take_back(self) -> Result<(), Notice> {
-        let undone = http::send("POST", &self.api("back"), Body::Empty).await;
-        if undone.is_err() {
-            // Later clicks were meant for a position that has not come about.
-            self.requests.write().truncate(1);
+    async fn take_back(self, count: usize) -> Result<(), Notice> {
+        let is_wanted = self.while_wanted();
+        let answer: Value = http::json("POST", &self.api(&format!("back?count={count}")), Body::Empty).await?;
+        if is_wanted() {
+            self.catch_up().await?;
         }
-        undone.and(self.catch_up().await)
+        if is_wanted() {
+            self.moves.write().moves = answer["left"].as_u64().unwrap_or_default() as usize;
+            if let Some(warning) = answer["warning"].as_str() {
+                let title = "After this Undo, the lease may not be exactly as it was".to_owned();
+                self.notice.set(Some(Notice { title, detail: warning.to_owned() }));
+            }
+        }
+        Ok(())
     }
 
     async fn start_again(self, start: &Start) -> Result<(), Notice> {
@@ -201,7 +258,7 @@ impl ViewState {
         self.live.set(RunState::default());
         self.history.set_value(History::default());
         self.filmed_seq.set_value(0);
-        self.moves.write().moves = 0;
+        self.moves.set(Default::default());
         self.stream.set(Stream::Open);
         self.log_complete.set(true);
         self.extend(events);
@@ -219,9 +276,13 @@ impl ViewState {
     /// Fetches the events that the page does not have yet. The next batch is on its way while one is folded.
     async fn catch_up(self) -> Result<(), Notice> {
         let id = self.id.get_untracked();
+        let is_wanted = self.while_wanted();
         let mut next = Some(events_after(&id, self.history.with_value(History::len)));
         while let Some(batch) = next {
             let events = batch.await?;
+            if !is_wanted() {
+                return Ok(());
+            }
             next = events.get(EVENTS_PER_REQUEST - 1).map(|last| events_after(&id, last.seq));
             self.extend(events);
         }
@@ -231,16 +292,16 @@ impl ViewState {
 
     /// Asks the server which moves can be undone, because the log does not say that.
     pub(crate) fn count_moves(self) {
-        if !self.owner || !self.is_by_hand.get_untracked() {
+        if !self.owner || self.rules.is_some() || untrack(|| !self.is_by_hand.get() || self.is_busy()) {
             return;
         }
         let moment = move || (self.id.get_untracked(), self.peek(|run| run.steps));
-        let is_undoing = move || self.requests.read_untracked().iter().any(|request| matches!(request, Request::Undo));
+        let is_wanted = self.while_wanted();
         let asked_at = moment();
         spawn_local(async move {
             // A failure needs no notice: the event stream reports a lost connection.
             let answer = http::json::<Option<_>>("GET", &self.api("moves"), Body::Empty).await;
-            if let Some(moves) = answer.ok().filter(|_| moment() == asked_at && !is_undoing()) {
+            if let Some(moves) = answer.ok().filter(|_| moment() == asked_at && is_wanted()) {
                 self.moves.set(moves.unwrap_or_default());
             }
         });

@@ -31,7 +31,7 @@ pub(super) fn CrontabImport() -> impl IntoView {
                         .schedules
                         .iter()
                         .map(|new| json!({ "add": new.name, "cron": new.cron, "time_zone": new.time_zone }));
-                    change_catalog(state, added.collect(), error, move || _ = result.try_set(Some(imported)));
+                    change_catalog(state, added.collect(), error, move || _ = result.try_set(Some(imported.clone())));
                 }
                 Err(why) => {
                     _ = error.try_set(Some(format!("{} was not imported. {}: {}", file.name(), why.title, why.detail)))

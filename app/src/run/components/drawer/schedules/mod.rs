@@ -3,6 +3,8 @@
 mod form;
 mod import;
 
+use std::sync::Arc;
+
 use domain::catalog::Schedule;
 use leptos::prelude::*;
 use serde_json::{Value, json};
@@ -10,7 +12,7 @@ use serde_json::{Value, json};
 use crate::run::components::view_state::{ViewState, view_state};
 use crate::run::state::view::catalog::{self, Binding};
 use crate::ui::badge::Badge;
-use crate::ui::client::http::{self, Body};
+use crate::ui::client::http::Notice;
 use crate::ui::keyed::Keyed;
 use crate::ui::{memo, reactive};
 
@@ -125,13 +127,12 @@ fn change_catalog(
     state: ViewState,
     change: Value,
     error: RwSignal<Option<String>>,
-    on_success: impl FnOnce() + 'static,
+    on_success: impl Fn() + Send + Sync + 'static,
 ) {
-    let path = format!("/api/runs/{}/actions", state.id.get_untracked());
-    leptos::task::spawn_local(async move {
-        let result = http::send("POST", &path, Body::Json(&json!({ "schedule": change }).to_string())).await;
-        error.try_set(result.map(|_| on_success()).err().map(|why| format!("{}: {}", why.title, why.detail)));
-    });
+    let report = move |result: Result<(), Notice>| {
+        error.try_set(result.map(|()| on_success()).err().map(|why| format!("{}: {}", why.title, why.detail)));
+    };
+    state.act_and_report(json!({ "schedule": change }), Arc::new(report));
 }
 
 /// A labelled input that is bound to `value`.
