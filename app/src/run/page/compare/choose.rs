@@ -14,7 +14,7 @@ pub(crate) fn page(first: &ComparedRun, stored: &[RunLine]) -> AnyView {
     let list = if choices.is_empty() {
         view! {
             <p class="ink2">
-                "No other run is stored. A live run is stored one minute after you close its last browser tab."
+                "No other run is stored. To store your live run, choose “This run” in the lab, and then “End the run”."
             </p>
             <p><a class="btn btn-main" href="/lab">"Open the lab"</a></p>
         }
