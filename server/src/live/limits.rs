@@ -26,6 +26,8 @@ pub struct Limits {
     pub inactive: Duration,
     /// A lab session that no page has shown for this long is closed, even if the server has spare capacity.
     pub abandoned: Duration,
+    /// How long the set-up, the moves and the links of a closed lab are kept for its owner's return.
+    pub remembered: Duration,
     /// The maximum number of events in one log segment.
     pub segment: u64,
 }
@@ -46,6 +48,7 @@ impl Limits {
             unwatched: Duration::from_secs(60),
             inactive: Duration::from_secs(10 * 60),
             abandoned: Duration::from_secs(15 * 60),
+            remembered: Duration::from_hours(24),
             segment: 50_000,
         }
     }

@@ -89,6 +89,8 @@ struct Shared {
     idle: Mutex<BTreeMap<String, IdleLab>>,
     /// The owner of each lab run that was named, shared or watched.
     linked: Mutex<BTreeMap<RunId, String>>,
+    /// When each learner's latest lab ended. The three maps above forget those who have been away for too long.
+    left: Mutex<BTreeMap<String, Instant>>,
 }
 
 impl Sessions {
@@ -111,6 +113,7 @@ impl Sessions {
             suspended: Mutex::default(),
             idle: Mutex::default(),
             linked: Mutex::default(),
+            left: Mutex::default(),
         }))
     }
 
@@ -309,6 +312,20 @@ impl Shared {
             .filter(|live| live.tag().is_none() && !live.is_over())
             .map(|live| live.owner().to_owned())
             .collect()
+    }
+
+    /// Notes the end of a learner's lab, and forgets the learners who have not come back.
+    fn note_departure(&self, owner: &str) {
+        let present = self.lab_owners();
+        let mut left = self.left.lock();
+        left.insert(owner.to_owned(), Instant::now());
+        let is_gone = |other: &String, at: &mut Instant| {
+            other != owner && at.elapsed() >= self.limits.remembered && !present.contains(other)
+        };
+        let gone: BTreeMap<String, Instant> = left.extract_if(.., is_gone).collect();
+        self.suspended.lock().retain(|other, _| !gone.contains_key(other));
+        self.idle.lock().retain(|other, _| !gone.contains_key(other));
+        self.linked.lock().retain(|_, other| !gone.contains_key(other));
     }
 
     /// Saves a finished log segment to the database, then deletes its journal file.

@@ -15,9 +15,13 @@ use super::common::{data_dir, lab, until};
 use super::count;
 
 async fn with_one_lab(test: impl AsyncFnOnce(&Sessions)) {
+    with_memory(Limits::default().remembered, test).await;
+}
+
+async fn with_memory(remembered: Duration, test: impl AsyncFnOnce(&Sessions)) {
     let data = data_dir();
     let lab = lab(data.path()).await;
-    let limits = Limits { unwatched: Duration::ZERO, ..Limits::with_labs(1) };
+    let limits = Limits { unwatched: Duration::ZERO, remembered, ..Limits::with_labs(1) };
     let sessions = Sessions::new(lab.clone(), RunArchive::new(lab.clone()), limits);
     test(&sessions).await;
     sessions.close_all().await;
@@ -32,7 +36,7 @@ async fn step(live: &LiveSession, replicas: &str) {
 
 /// Bob takes Ann's place and leaves again. Returns Ann's next lab.
 async fn lose_and_return(sessions: &Sessions) -> Arc<LiveSession> {
-    until("the idle lab is closed", || sessions.wait_in_queue("bob") == 0).await;
+    until("the idle lab is closed", || sessions.wait_in_queue("bob") == 0 && sessions.count() == 0).await;
     sessions.open_by_hand("bob").await.unwrap().close().await;
     sessions.open_by_hand("ann").await.unwrap()
 }
@@ -81,6 +85,21 @@ async fn a_lease_that_ran_out_over_several_moves_runs_out_again() {
         let second = lose_and_return(sessions).await;
         let is_grant = |kind: &Kind| matches!(kind, Kind::Granted { .. });
         until("B gets the lock too", || count(&second.log().after(0), is_grant) == 2).await;
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_learner_who_stays_away_is_forgotten() {
+    with_memory(Duration::ZERO, async |sessions| {
+        let first = sessions.open_by_hand("ann").await.unwrap();
+        step(&first, "A").await;
+        sessions.keep_link(&first.id());
+
+        let second = lose_and_return(sessions).await;
+        assert_eq!(second.decision_summary().await.count, 0);
+        assert_eq!(sessions.take_previous("ann"), None);
+        assert!(sessions.successor(&first.id()).is_none());
     })
     .await;
 }

@@ -72,6 +72,9 @@ impl LiveSession {
         self.closing_stores.close();
         self.closing_stores.wait().await;
         let Some(shared) = self.shared.upgrade() else { return };
+        if self.tag.is_none() {
+            shared.note_departure(&self.owner);
+        }
         let journal = self.journal.lock().take();
         if history.is_worth_storing {
             shared.store(&self.owner, &self.log(), journal).await;
