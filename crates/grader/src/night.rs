@@ -47,7 +47,7 @@ pub(super) async fn play(lab: &Lab, night: Night, lock: &Lock, progress: &Progre
     };
     if let Some(Early::Script(text)) = &early {
         env.recorder.note(Kind::Trouble { problem: Problem { whose: Blame::Answer, text: text.replace('`', "") } });
-        env.recorder.note(Kind::BrokenOff);
+        env.recorder.note(Kind::BrokenOff { cause: None });
     }
     // This kills Redis, even in the middle of a script.
     env.end(if early.is_some() { EndReason::Inconclusive } else { EndReason::Done }).await;

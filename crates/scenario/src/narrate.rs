@@ -58,7 +58,7 @@ fn clause(event: &Event) -> String {
         Kind::Undone { .. } => "a move was undone, and the earlier ones were made again".to_owned(),
         Kind::TimePassed { .. } => "time passed between two moves".to_owned(),
         Kind::TimeRepeated { ms } => format!("{ms} ms passed"),
-        Kind::BrokenOff => "the run was broken off".to_owned(),
+        Kind::BrokenOff { .. } => "the run was broken off".to_owned(),
         Kind::Ready => format!("{who} was ready"),
         Kind::CatalogBound { .. } => format!("{who} read the schedules and set its timers"),
         Kind::TimeSet { time_ms } => format!("{who} set its scripted clock to {}", time(*time_ms)),

@@ -9,7 +9,7 @@ use axum::http::{StatusCode, header};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{MethodRouter, get, post};
 use axum::{Json, Router};
-use domain::event::{Blame, Event, Kind};
+use domain::event::{Blame, Closing, Event, Kind};
 
 use super::App;
 use super::headers::PAGE_POLICY;
@@ -86,7 +86,7 @@ async fn end_run(State(app): State<App>, Path(id): Path<String>, learner: Learne
                 app.sessions.dismiss_watchers(&learner.0);
             }
             // Use a separate task, so that the run is stored even if the client disconnects.
-            tokio::spawn(async move { live.suspend().await }).await.map_err(ApiError::lab)?;
+            tokio::spawn(async move { live.suspend(Closing::EndedByOwner).await }).await.map_err(ApiError::lab)?;
         }
         Ok(Redirect::to(&format!("/runs/{id}")).into_response())
     };

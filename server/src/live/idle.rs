@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use app::run::data::{IdleEnd, IdleReason, PreviousRun};
-use domain::event::Kind;
+use domain::event::{Closing, Kind};
 use domain::incident::Incident;
 use domain::setup::Gated;
 use engine::run::decisions::Decisions;
@@ -40,7 +40,7 @@ pub(super) async fn close(live: &LiveSession, shared: &Shared, reason: IdleReaso
     });
     let lab = IdleLab { run: live.id(), incident, decisions, end: IdleEnd { reason, moves, repeated: 0 } };
     shared.idle.lock().insert(live.owner().to_owned(), lab);
-    live.suspend().await;
+    live.suspend(Closing::Idle).await;
 }
 
 impl Sessions {

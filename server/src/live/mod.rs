@@ -17,7 +17,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use domain::action::Action;
-use domain::event::Blame;
+use domain::event::{Blame, Closing};
 use domain::setup::Setup;
 use futures_util::future::join_all;
 use parking_lot::Mutex;
@@ -170,7 +170,7 @@ impl Sessions {
             let purpose = Purpose::Lab { chosen: Box::new(setup.clone()), incident: None };
             let live = sessions.begin(owner, purpose, setup, Vec::new(), old.as_deref()).await?;
             if let Some(old) = old {
-                old.close().await;
+                old.close_as(Closing::Replaced).await;
             }
             if replaces {
                 sessions.0.suspended.lock().remove(owner);
@@ -280,7 +280,7 @@ impl Sessions {
     /// Closes and stores all sessions, before the server ends.
     pub async fn close_all(&self) {
         let all = self.0.open.lock().clone();
-        join_all(all.iter().map(|live| live.close())).await;
+        join_all(all.iter().map(|live| live.close_as(Closing::ServerStopped))).await;
     }
 }
 

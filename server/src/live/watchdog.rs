@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use app::run::data::IdleReason;
-use domain::event::EndReason;
+use domain::event::{Closing, EndReason};
 use tokio::time::{Instant, sleep};
 
 use super::{LiveSession, Shared, idle};
@@ -58,7 +58,7 @@ async fn keep_within_limits(live: &LiveSession) {
             true = async { grown.wait_for(|newest| *newest >= shared.limits.segment).await.is_ok() } => {
                 live.new_segment().await;
             }
-            () = shared.lab.warden_died() => live.end(EndReason::LabFailed).await,
+            () = shared.lab.warden_died() => live.end(EndReason::LabFailed, None).await,
         }
     }
 }
@@ -72,7 +72,7 @@ async fn pause_or_close_if_idle(live: &LiveSession, shared: &Shared) {
         return;
     }
     if !is_lab {
-        return live.suspend().await;
+        return live.suspend(Closing::Idle).await;
     }
     // A learner who waits for a start is not idle.
     let Some(_guard) = shared.opening.try_lock(live.owner()).filter(|_| !live.is_over()) else { return };

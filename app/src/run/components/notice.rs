@@ -1,7 +1,7 @@
 //! Notices: a refused action, a problem in the run, a lost connection, the end of a run. Each says what happened and
 //! what to do. Notices are overlays, so they do not shift the layout.
 
-use domain::event::EndReason;
+use domain::event::{Closing, EndReason};
 use domain::ids::Slot;
 use leptos::prelude::*;
 use serde_json::json;
@@ -90,11 +90,12 @@ fn end_notice(state: ViewState, why: EndReason, is_shown: RwSignal<bool>) -> Opt
             "The lab continues as a new run.",
             Some(if owner { "/lab".to_owned() } else { latest }),
         ),
-        (EndReason::Closed | EndReason::Interrupted, true) => (
-            "This run was closed",
-            "You can find it under Runs. If it was closed for being idle, “Go on” brings back the moves that you made by hand.",
-            Some("/lab".to_owned()),
-        ),
+        (EndReason::Closed | EndReason::Interrupted, true) => {
+            let cause =
+                if why == EndReason::Closed { state.peek(|run| run.closing) } else { Some(Closing::ServerStopped) };
+            let (title, detail) = closing_words(cause);
+            (title, detail, Some("/lab".to_owned()))
+        }
         (EndReason::Closed, false) if state.peek(|run| run.is_lab) => (
             "This run has ended",
             "Its link keeps working. If its owner has started the lab again, you can follow them.",
@@ -115,6 +116,23 @@ fn end_notice(state: ViewState, why: EndReason, is_shown: RwSignal<bool>) -> Opt
         </div>
     };
     Some(notice.into_any())
+}
+
+fn closing_words(cause: Option<Closing>) -> (&'static str, &'static str) {
+    const STORED: &str = "You can find it under Runs. “Go on” starts a new one.";
+    match cause {
+        Some(Closing::EndedByOwner) => ("You have ended this run", STORED),
+        Some(Closing::Replaced) => {
+            ("You have started a new run in another tab", "You have one lab at a time. “Go on” shows the new run here.")
+        }
+        Some(Closing::Idle) => (
+            "This run was closed because it was idle",
+            "You can find it under Runs. “Go on” brings back the moves that you made by hand.",
+        ),
+        Some(Closing::ServerStopped) => ("This run ended when the server was stopped", STORED),
+        Some(Closing::StoresLost) => ("This run was closed because its stores could not be started again", STORED),
+        None => ("This run was closed", STORED),
+    }
 }
 
 fn why_not(state: ViewState) -> AnyView {

@@ -96,7 +96,10 @@ impl RunState {
                 self.begin(at, setup, catalog);
             }
             Kind::Undone { setup, catalog, .. } => self.begin(at, setup, catalog),
-            Kind::BrokenOff => self.is_broken_off = true,
+            Kind::BrokenOff { cause } => {
+                self.is_broken_off = true;
+                self.closing = *cause;
+            }
             Kind::Process { .. } if self.is_broken_off => {}
             Kind::Set { setup, .. } => {
                 if self.history.last().is_none_or(|last| !last.has_setup(setup)) {

@@ -21,7 +21,7 @@ use std::sync::OnceLock;
 
 use borsh::{BorshDeserialize, BorshSerialize};
 
-use domain::event::{EndReason, Event, Problem, Schedule};
+use domain::event::{Closing, EndReason, Event, Problem, Schedule};
 use domain::ids::{Endpoint, LockName, Slot};
 use domain::incident::Incident;
 use domain::judge::{Finding, Judge, Verdict};
@@ -103,6 +103,7 @@ pub struct RunState {
     /// Why the run ended. `None` while it is in progress.
     pub ended: Option<EndReason>,
     is_broken_off: bool,
+    pub closing: Option<Closing>,
 }
 
 impl RunState {

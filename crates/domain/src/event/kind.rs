@@ -432,7 +432,10 @@ pub enum Kind {
         catalog: Vec<Schedule>,
     },
     /// The run is left as it stands. The processes that exit from here on do so only for that reason.
-    BrokenOff,
+    BrokenOff {
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        cause: Option<Closing>,
+    },
     /// Real time has passed since the learner's last move. A replay takes `action` in place of that time.
     TimePassed {
         action: Action,
@@ -485,4 +488,17 @@ pub enum EndReason {
     LabFailed,
     /// The lab was stopped during the run.
     Interrupted,
+}
+
+/// Why a lab was closed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Closing {
+    EndedByOwner,
+    /// Its owner has started another run.
+    Replaced,
+    Idle,
+    ServerStopped,
+    /// Its stores were closed to make room for new ones, and those could not be started.
+    StoresLost,
 }

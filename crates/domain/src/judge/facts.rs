@@ -250,7 +250,7 @@ impl Facts {
                 let trusted = self.attempts.values_mut().filter(|facts| facts.trusted_until_us() > Some(event.at_us));
                 trusted.for_each(|facts| Arc::make_mut(facts).attempt.age(event.at_us, *ms));
             }
-            Kind::BrokenOff => self.broken_off_seq = Some(event.seq),
+            Kind::BrokenOff { .. } => self.broken_off_seq = Some(event.seq),
             Kind::Began { wall_ms, .. } | Kind::Undone { wall_ms, .. } => self.began = Some((event.at_us, *wall_ms)),
             Kind::Ended { why } => {
                 self.ended = Some(at);

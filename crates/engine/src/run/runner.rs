@@ -108,7 +108,7 @@ pub async fn run_paced(
     }
     // A session that was played by hand stops where the learner stopped.
     if interrupted || (scenario.timed && scenario.setup.is_in_lockstep()) {
-        env.recorder.note(Kind::BrokenOff);
+        env.recorder.note(Kind::BrokenOff { cause: None });
     }
     env.end(if interrupted { EndReason::Interrupted } else { end_reason(stopped.as_ref()) }).await;
     let events = env.recorder.log().after(0);

@@ -53,7 +53,7 @@ pub(super) const KINDS: &[(&str, &[&str])] = &[
     ("retry_dropped", &["attempt", "slot", "is_done"]),
     ("marked_done", &["attempt", "slot"]),
     ("undone", &["wall_ms", "setup", "catalog"]),
-    ("broken_off", &[]),
+    ("broken_off", &["cause"]),
     ("time_passed", &["action"]),
     ("time_repeated", &["ms"]),
 ];

@@ -1,6 +1,6 @@
 //! Ends a session, or a full segment of its log, and stores it as a run. Until then, a journal keeps the log on disk.
 
-use domain::event::{EndReason, Kind};
+use domain::event::{Closing, EndReason, Kind};
 use domain::setup::{Gated, Setup};
 use engine::run::journal::Journal;
 
@@ -24,17 +24,22 @@ impl LiveSession {
 
     /// Ends and stores the session. Returns when all its processes are gone.
     pub async fn close(&self) {
-        self.end(EndReason::Closed).await;
+        self.end(EndReason::Closed, None).await;
+    }
+
+    /// Like [`LiveSession::close`], and tells the pages why.
+    pub(in crate::live) async fn close_as(&self, cause: Closing) {
+        self.end(EndReason::Closed, Some(cause)).await;
     }
 
     /// Like [`LiveSession::close`], but remembers the set-up, so that the owner's next lab session starts with it.
-    pub async fn suspend(&self) {
+    pub async fn suspend(&self, cause: Closing) {
         if let Some(shared) = self.shared.upgrade().filter(|_| self.tag.is_none()) {
             let setup = self.chosen_setup();
             let previous = (self.id(), Setup { cron: setup.gated == Gated::No, ..setup });
             shared.suspended.lock().insert(self.owner.clone(), previous);
         }
-        self.close().await;
+        self.close_as(cause).await;
     }
 
     /// Closes the session for a new start. A run in which nothing but the opening has happened is not stored.
@@ -44,7 +49,7 @@ impl LiveSession {
         let opening = history.player.decisions.opening;
         history.is_worth_storing = opening == 0 || history.player.step as usize > opening;
         drop(history);
-        self.close().await;
+        self.close_as(Closing::Replaced).await;
     }
 
     /// Ends a session that its owner has never seen, without storing it.
@@ -53,7 +58,7 @@ impl LiveSession {
         self.close().await;
     }
 
-    pub(in crate::live) async fn end(&self, why: EndReason) {
+    pub(in crate::live) async fn end(&self, why: EndReason, cause: Option<Closing>) {
         self.ending.cancel();
         // Wait for the cancelled action to release the `history` mutex.
         let mut history = self.history.lock().await;
@@ -63,7 +68,7 @@ impl LiveSession {
 
         // A scene is played to its end, whereas a learner may leave at any moment.
         if self.tag.is_none() || course::lesson::puzzle::is_tag(self.tag()) {
-            self.env().recorder.note(Kind::BrokenOff);
+            self.env().recorder.note(Kind::BrokenOff { cause });
         }
         // The stores may have been closed already, to make room for others.
         if !self.log().is_ended() {

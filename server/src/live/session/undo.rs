@@ -3,7 +3,7 @@
 //! A full shared Postgres has no room for new stores beside the old ones. The old ones are then closed first, and if the
 //! new ones fail, all moves are made once more.
 
-use domain::event::{EndReason, Kind};
+use domain::event::{Closing, EndReason, Kind};
 use domain::setup::{Gated, Setup};
 use engine::arena::budget::{Reservation, Room};
 use engine::run::connections::reserve_new;
@@ -33,13 +33,14 @@ impl LiveSession {
         let (undone, earlier) = decisions.before(count).ok_or_else(|| ActError::too_few_moves(decisions.undoable()))?;
         let not_undone = |error: ActError| ActError::NotUndone(error.to_string());
         let (connections, room) = self.reserve_successor(&self.setup()).await.map_err(not_undone)?;
-        let present = if room == Room::Instead { Some(self.park(&mut history.player).await) } else { None };
+        let present =
+            if room == Room::Instead { Some(self.park(&mut history.player, Closing::StoresLost).await) } else { None };
         if let Err(error) = self.rebuild(&mut history.player, connections, earlier, &undone.cue).await {
             if let Some(present) = present
                 && self.restore(&mut history.player, &present).await.is_err()
             {
                 drop(history);
-                self.suspend().await;
+                self.suspend(Closing::StoresLost).await;
             }
             return Err(match decisions.inexact() {
                 _ if self.is_over() => ActError::Ended,
@@ -62,16 +63,16 @@ impl LiveSession {
         if self.is_over() || self.setup().gated == Gated::No {
             // What timers have done cannot be made again.
             drop(history);
-            self.suspend().await;
+            self.suspend(Closing::Replaced).await;
             return start.await;
         }
-        let present = self.park(&mut history.player).await;
+        let present = self.park(&mut history.player, Closing::Replaced).await;
         let started = start.await;
         if started.is_ok() {
             self.give_up();
         } else if self.restore(&mut history.player, &present).await.is_err() {
             drop(history);
-            self.suspend().await;
+            self.suspend(Closing::StoresLost).await;
         }
         started
     }
@@ -81,13 +82,14 @@ impl LiveSession {
         reserve_new(&shared.lab, setup, Some(&self.env().reservation)).await
     }
 
-    /// Closes the stores without a trace in the log. Returns where the run stood.
-    async fn park(&self, player: &mut Player) -> Cue {
+    /// Closes the stores without a trace in the log. Returns where the run stood. The log gets `cause` only if the
+    /// session is given up.
+    async fn park(&self, player: &mut Player, cause: Closing) -> Cue {
         let env = self.env();
         player.record_time(&env);
         let present = Cue::Recorded(player.present(&env));
         self.parked_log.lock().get_or_insert_with(|| env.recorder.detach());
-        env.recorder.note(Kind::BrokenOff);
+        env.recorder.note(Kind::BrokenOff { cause: Some(cause) });
         env.end(EndReason::Closed).await;
         present
     }

@@ -176,7 +176,7 @@ fn what_was_undone_does_not_count() {
 #[test]
 fn a_run_that_is_left_judges_only_what_nobody_could_still_pay() {
     let leave = |log: &mut Log, living: &str| {
-        log.add(100, Source::Runner, Kind::BrokenOff).process(101, living, ProcessState::Gone);
+        log.add(100, Source::Runner, Kind::BrokenOff { cause: None }).process(101, living, ProcessState::Gone);
         log.add(102, Source::Runner, Kind::Ended { why: EndReason::Closed });
         (log.says(), log.verdict().missed_slots.len())
     };

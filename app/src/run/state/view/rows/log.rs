@@ -72,7 +72,7 @@ fn describe(kind: &Kind) -> (&'static str, String) {
         Kind::Undone { .. } => ("move undone", "the run begins again, with the other moves".to_owned()),
         Kind::TimePassed { .. } => ("time passed", "Undo, links and saved files repeat this time".to_owned()),
         Kind::TimeRepeated { ms } => ("time repeated", format!("{ms} ms of the original run, without waiting")),
-        Kind::BrokenOff => ("run broken off", "its replicas are stopped where they are".to_owned()),
+        Kind::BrokenOff { .. } => ("run broken off", "its replicas are stopped where they are".to_owned()),
         Kind::Ended { why } => ("run ended", words::ended(*why).to_owned()),
         Kind::CatalogBound { catalog } => ("catalog bound", format!("{} schedules", catalog.len())),
         Kind::TimeSet { time_ms } => ("time set", format!("{} UTC", words::clock(*time_ms))),
