@@ -71,14 +71,14 @@ use std::time::Duration;
 use axum::Router;
 use axum::body::Body;
 use axum::extract::{DefaultBodyLimit, Request, State};
-use axum::http::StatusCode;
+use axum::http::{Extensions, HeaderMap, StatusCode, Version};
 use axum::middleware::{from_fn, from_fn_with_state, map_request};
 use axum::routing::{any, get};
 use engine::lab::Lab;
 use tokio_util::sync::CancellationToken;
 use tower_http::catch_panic::CatchPanicLayer;
-use tower_http::compression::CompressionLayer;
 use tower_http::compression::predicate::{NotForContentType, Predicate, SizeAbove};
+use tower_http::compression::{CompressionLayer, CompressionLevel};
 use tower_http::services::ServeDir;
 use tower_http::timeout::{TimeoutBody, TimeoutLayer};
 use tower_http::trace::TraceLayer;
@@ -132,9 +132,6 @@ pub(crate) fn router(app: App) -> Router {
         .precompressed_gzip()
         .call_fallback_on_method_not_allowed(true)
         .fallback(pages::fallback(&app));
-    let compressible = SizeAbove::new(512)
-        .and(NotForContentType::new("text/event-stream"))
-        .and(NotForContentType::new("application/wasm"));
 
     let ordinary = Router::new()
         .merge(runs::router())
@@ -146,7 +143,7 @@ pub(crate) fn router(app: App) -> Router {
         .merge(diagnose::router())
         .merge(puzzle::router())
         .merge(pages::router())
-        .layer(CompressionLayer::new().compress_when(compressible))
+        .layer(compression(CompressionLevel::Default))
         .layer(TimeoutLayer::with_status_code(StatusCode::SERVICE_UNAVAILABLE, REQUEST_LIMIT));
     // Grading, moves, regression tests and searches get a longer timeout, because they wait for real stores and leases.
     // So does the start of a lab, which may wait for those of a whole class.
@@ -158,7 +155,7 @@ pub(crate) fn router(app: App) -> Router {
         .merge(live::starts())
         .merge(moves::router())
         .merge(pages::starts())
-        .layer(CompressionLayer::new())
+        .layer(compression(CompressionLevel::Default))
         .layer(TimeoutLayer::with_status_code(StatusCode::SERVICE_UNAVAILABLE, SLOW_LIMIT));
     Router::new()
         .merge(ordinary)
@@ -178,6 +175,14 @@ pub(crate) fn router(app: App) -> Router {
         .layer(CatchPanicLayer::new())
         .layer(TraceLayer::new_for_http())
         .with_state(app)
+}
+
+/// Leaves errors alone, because `rejections::explain` has yet to read them.
+fn compression(level: CompressionLevel) -> CompressionLayer<impl Predicate + Send + Sync> {
+    let is_success = |status: StatusCode, _: Version, _: &HeaderMap, _: &Extensions| status.is_success();
+    CompressionLayer::new()
+        .quality(level)
+        .compress_when(SizeAbove::new(512).and(NotForContentType::SSE).and(is_success))
 }
 
 /// Make the request body fail if the client stops sending.

@@ -46,7 +46,7 @@ pub async fn explain(request: Request, next: Next) -> Response {
         true => pages::refused(parts.status, title, detail, whose),
         false => respond(parts.status, title, detail, whose),
     };
-    for name in [header::CONTENT_TYPE, header::CONTENT_LENGTH, header::CONTENT_ENCODING] {
+    for name in [header::CONTENT_TYPE, header::CONTENT_LENGTH] {
         parts.headers.remove(name);
     }
     let (new, body) = answer.into_parts();
@@ -86,7 +86,15 @@ fn detail(status: StatusCode, text: &str) -> String {
         }
         StatusCode::SERVICE_UNAVAILABLE => "The lab did not respond in time. Try again.".to_owned(),
         _ if text.is_empty() => "The request could not be read. Check its address and body.".to_owned(),
-        _ => format!("{}. Check the request's address and body.", text.trim_end_matches('.')),
+        _ => format!("{}. Check the request's address and body.", cause(text).trim_end_matches('.')),
+    }
+}
+
+/// Leaves out the framework's opening, such as "Failed to deserialize the JSON body into the target type".
+fn cause(text: &str) -> String {
+    match text.split_once(": ") {
+        Some((_, cause)) => format!("The lab cannot read this request: {cause}"),
+        None => text.to_owned(),
     }
 }
 

@@ -20,7 +20,7 @@ use engine::run::script;
 use engine::text;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use tower_http::compression::{CompressionLayer, CompressionLevel};
+use tower_http::compression::{CompressionLayer, CompressionLevel, Predicate};
 
 use super::App;
 use super::learner::Learner;
@@ -54,8 +54,8 @@ pub fn router() -> Router<App> {
 }
 
 /// For answers that grow with a run. At the usual level, compressing them takes longer than computing them.
-pub(super) fn quick_compression() -> CompressionLayer {
-    CompressionLayer::new().quality(CompressionLevel::Fastest)
+pub(super) fn quick_compression() -> CompressionLayer<impl Predicate + Send + Sync> {
+    super::compression(CompressionLevel::Fastest)
 }
 
 /// The log of a live or stored run.

@@ -47,6 +47,21 @@ fn invalid_address_gets_a_page_or_a_problem_detail() {
 }
 
 #[test]
+fn an_error_is_readable_for_a_client_that_accepts_gzip() {
+    let lab = Served::start();
+    let headers = [("Host", "localhost"), ("Accept-Encoding", "gzip"), ("Content-Type", "application/json")];
+    let long = format!("\"{}\"", "x".repeat(600));
+    for (method, path, body, cause) in [
+        ("POST", "/api/lab/start", r#"{"set":{"replicas":9}}"#, "unknown field `replicas`"),
+        ("POST", "/api/puzzles/pay-twice", &long, "unknown variant"),
+        ("GET", "/api/runs/0/log?after=x", "", "after: invalid digit"),
+    ] {
+        let answer = lab.ask(method, path, &headers, body);
+        assert!(answer.body.contains(cause) && !answer.body.contains("deserialize"), "{path}: {}", answer.body);
+    }
+}
+
+#[test]
 fn wasm_is_sent_with_gzip_to_browsers_that_accept_it() {
     let data = crate::common::data_dir();
     let site = data.path().join("site");
