@@ -4,8 +4,11 @@
 use axum::extract::{FromRequestParts, Request};
 use axum::http::{HeaderMap, HeaderValue, header, request::Parts};
 use axum::middleware::Next;
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 use std::convert::Infallible;
+
+use super::pages::problem;
+use super::problem::ApiError;
 
 const COOKIE: &str = "aegis_learner";
 /// The cookie's lifetime: one year.
@@ -49,7 +52,11 @@ pub async fn identify(mut request: Request, next: Next) -> Response {
     let is_new = known.is_none();
     let learner = known.unwrap_or_else(Learner::new);
     request.extensions_mut().insert(learner.clone());
-    let mut response = next.run(request).await;
+    let refusal = if is_new { refuse_browser(&request) } else { None };
+    let mut response = match refusal {
+        Some(refusal) => refusal,
+        None => next.run(request).await,
+    };
     if is_new {
         let cookie = format!("{COOKIE}={}; Path=/; Max-Age={COOKIE_AGE_S}; HttpOnly; SameSite=Lax", learner.0);
         if let Ok(value) = HeaderValue::from_str(&cookie) {
@@ -57,6 +64,19 @@ pub async fn identify(mut request: Request, next: Next) -> Response {
         }
     }
     response
+}
+
+/// A browser got the cookie with its page, so it must be blocking it. A program's first request may be of any kind.
+fn refuse_browser(request: &Request) -> Option<Response> {
+    let headers = request.headers();
+    if request.method().is_safe() {
+        None
+    } else if headers.contains_key(app::PAGE_HEADER) {
+        Some(ApiError::NoCookie.into_response())
+    } else {
+        // Browsers send this header when they submit a form.
+        headers.contains_key(header::UPGRADE_INSECURE_REQUESTS).then(|| problem(ApiError::NoCookie))
+    }
 }
 
 #[cfg(test)]

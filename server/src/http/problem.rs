@@ -21,6 +21,11 @@ pub enum ApiError {
 
     #[error("This run belongs to another learner, so you can only watch it. Open /lab to start your own.")]
     NotYours,
+    #[error(
+        "Aegis needs its cookie to know which runs and answers are yours, but your browser did not send it. Allow \
+         cookies for this site, and then reload the page."
+    )]
+    NoCookie,
 
     /// The request is invalid.
     #[error("{0}")]
@@ -56,6 +61,7 @@ impl ApiError {
     pub fn parts(&self) -> (StatusCode, &'static str, Blame) {
         match self {
             ApiError::Forbidden(_) => (StatusCode::FORBIDDEN, "Refused", Blame::Yours),
+            ApiError::NoCookie => (StatusCode::FORBIDDEN, "The cookie is missing", Blame::Yours),
             ApiError::NotFound(_) | ApiError::NotYours => (StatusCode::NOT_FOUND, "Not found", Blame::Yours),
 
             ApiError::Bad(_) => (StatusCode::UNPROCESSABLE_ENTITY, "Invalid request", Blame::Yours),

@@ -62,6 +62,18 @@ fn an_error_is_readable_for_a_client_that_accepts_gzip() {
 }
 
 #[test]
+fn a_browser_without_the_cookie_is_told_so_but_a_program_needs_none() {
+    let lab = Served::start();
+    let post = |header| lab.ask("POST", "/api/lab/line", &[("Host", "localhost"), (header, "1")], "");
+    for (header, is_page) in [(app::PAGE_HEADER, false), ("Upgrade-Insecure-Requests", true)] {
+        let answer = post(header);
+        assert!(answer.status == 403 && answer.body.contains("Allow cookies"), "{}", answer.body);
+        assert_eq!(answer.body.contains("</html>"), is_page);
+    }
+    assert_eq!(post("User-Agent").status, 200);
+}
+
+#[test]
 fn wasm_is_sent_with_gzip_to_browsers_that_accept_it() {
     let data = crate::common::data_dir();
     let site = data.path().join("site");
