@@ -21,6 +21,7 @@ mod test_code;
 mod test_form;
 
 use leptos::prelude::*;
+use wasm_bindgen::JsValue;
 
 use super::data::ScenePage;
 use super::state::{Phase, SceneState};
@@ -69,15 +70,35 @@ pub(crate) fn scene_page(page: ScenePage) -> AnyView {
     .into_any()
 }
 
-/// Keeps the selected scene in the page's address, so that a reload and the back button return to it.
+/// Gives each scene an entry in the browser's history, so that a reload and the back button return to it.
 fn name_scene_in_address(state: SceneState) {
     let scene = memo(move || state.learned.read().scene.clone());
-    Effect::new(move |before: Option<()>| {
-        let address = format!("?scene={}", scene.get());
-        if let (Some(()), Ok(history)) = (before, window().history()) {
-            _ = history.replace_state_with_url(&wasm_bindgen::JsValue::NULL, "", Some(&address));
+    Effect::new(move |before: Option<String>| {
+        let now = scene.get();
+        let before = before.unwrap_or_else(|| now.clone());
+        // After Back was pressed twice, the scene in between shows while the request for the last one is under way.
+        if state.remote.is_busy() {
+            return before;
         }
+        let named = client::query_parameter("scene");
+        if now != before
+            && named.as_ref() != Some(&now)
+            && let Ok(history) = window().history()
+        {
+            if named.is_none() {
+                _ = history.replace_state_with_url(&JsValue::NULL, "", Some(&format!("?scene={before}")));
+            }
+            _ = history.push_state_with_url(&JsValue::NULL, "", Some(&format!("?scene={now}")));
+        }
+        now
     });
+    let follow_address = move |_| {
+        let is_other = |named: &String| untrack(|| *named != scene.get() || state.remote.is_busy());
+        if let Some(named) = client::query_parameter("scene").filter(is_other) {
+            state.remote.send(vec![("scene".to_owned(), named)]);
+        }
+    };
+    Effect::new(move |_| _ = window_event_listener_untyped("popstate", follow_address));
 }
 
 /// On a phone, the stage takes the place of the story and the tabs once a run has begun. "Text" brings them back.
