@@ -98,25 +98,30 @@ pub fn document(page: Page) -> String {
         let (here, title, main) = page.parts();
         let title = if title.is_empty() { "Aegis".to_owned() } else { format!("{title} · Aegis") };
         let (bar, help) = (frame::bar(here).to_html(), page::help::dialog().to_html());
-        format!("{HEAD}<title>{title}</title>{program}</head><body>{bar}{main}{help}</body></html>")
+        let status = frame::status().to_html();
+        let state = if program.is_empty() { "ready" } else { "loading" };
+        format!(
+            "<!DOCTYPE html><html lang=\"en\" data-page=\"{state}\">{HEAD}<title>{title}</title>{program}</head>\
+             <body>{status}{bar}{main}{help}</body></html>"
+        )
     })
 }
 
-const HEAD: &str = r#"<!DOCTYPE html><html lang="en"><head><meta charset="utf-8">
+const HEAD: &str = r#"<head><meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <meta name="color-scheme" content="light dark">
 <meta name="description" content="Real replicas, real stores, real faults: which failure does your lock cover?">
 <link rel="icon" type="image/svg+xml" href="/favicon.svg">
 <script src="/theme.js"></script>
+<script src="/status.js"></script>
 <link rel="stylesheet" href="/pkg/aegis.css">
 <script src="/frame.js" defer></script>
 "#;
 
-/// The tags that load the WebAssembly bundle. The bundle is preloaded, because the page is not interactive without it.
+/// The tags that load the WebAssembly bundle.
 const PROGRAM: &str = r#"<link rel="modulepreload" href="/pkg/aegis.js">
-<link rel="preload" href="/pkg/aegis.wasm" as="fetch" type="application/wasm" crossorigin>
-<script type="module" src="/load.js" async></script>
-<script type="module" src="/hydrate.js"></script>
+<script type="module" src="/load.js" async data-program></script>
+<script type="module" src="/hydrate.js" data-program></script>
 "#;
 
 const RELOAD_WITHOUT_SCRIPTS: &str = r#"<noscript><meta http-equiv="refresh" content="5"></noscript>"#;

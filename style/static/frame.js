@@ -10,6 +10,7 @@
   document.getElementById("help-b").addEventListener("click", function () { help.showModal(); });
   document.getElementById("help-x").addEventListener("click", function () { help.close(); });
   addEventListener("focusin", function (event) {
+    if (!("popover" in help)) return;
     var definition = document.querySelector(".term-text:popover-open");
     if (definition && !definition.contains(event.target) && event.target.popoverTargetElement !== definition) definition.hidePopover();
   });

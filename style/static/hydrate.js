@@ -1,5 +1,20 @@
-// Hydrates the page, once the HTML is parsed and the WebAssembly program is ready.
-import "/load.js";
-import { hydrate } from "/pkg/aegis.js";
+// Hydrates the page, once the HTML is parsed and the WebAssembly program is ready. `status.js` and `translation.js`
+// listen for the events.
+import { loaded } from "./load.js";
 
-hydrate();
+loaded.then(
+  (program) => {
+    dispatchEvent(new Event("aegis:hydrating"));
+    try {
+      program.hydrate();
+      dispatchEvent(new Event("aegis:ready"));
+    } catch (error) {
+      console.error(error);
+      dispatchEvent(new Event("aegis:crashed"));
+    }
+  },
+  (error) => {
+    console.error(error);
+    dispatchEvent(new Event("aegis:failed"));
+  },
+);

@@ -35,6 +35,28 @@ pub(crate) fn bar(here: &'static str) -> AnyView {
     .into_any()
 }
 
+/// The notices of a page that cannot work, or not yet. `status.js` decides which of them shows.
+pub(crate) fn status() -> AnyView {
+    let problem = |class: &'static str, text: &'static str| {
+        view! { <p class=format!("page-problem {class}")><Icon name="oct" />{text}<button class="btn btn-main page-reload">"Reload"</button></p> }
+            .into_any()
+    };
+    view! {
+        <p class="page-problem old-browser" role="alert">
+            "This browser is too old for Aegis, so parts of the page may not work. Please use at least Chrome or Edge \
+             120, Firefox 125, or Safari 17.2."
+        </p>
+        <div role="status">
+            <p class="page-slow"><Icon name="clock" />"This page is still loading …"</p>
+        </div>
+        <div class="page-problems" role="alert">
+            {problem("page-failed", "A part of this page could not be loaded. Check your connection, and try again.")}
+            {problem("page-crashed", "This page has stopped working because of an error in Aegis. Your progress is saved.")}
+        </div>
+    }
+    .into_any()
+}
+
 /// The logo: a shield with the sign "≠".
 const SHIELD: &str = concat!(
     r#"<path d="M9 1 16.5 3.6v5.9c0 4.5-3 7.7-7.5 9.4-4.5-1.7-7.5-4.9-7.5-9.4V3.6Z" fill="none" stroke="currentColor" "#,

@@ -16,7 +16,7 @@ impl<T: serde::Serialize> Root<T> {
         let json = serde_json::to_string(&data).unwrap_or_default().replace('<', "\\u003c");
         let html = (self.view)(data).to_html();
         view! {
-            <div id=self.id class=self.id inner_html=html></div>
+            <div id=self.id class=self.id data-root inner_html=html></div>
             <script type="application/json" id=format!("{}-data", self.id) inner_html=json></script>
         }
         .into_any()
@@ -36,7 +36,7 @@ impl<T: serde::de::DeserializeOwned + 'static> Root<T> {
                 leptos::mount::hydrate_from(element.clone().unchecked_into(), move || view(data)).forget();
                 _ = element.set_attribute("data-hydrated", "");
             }
-            Err(error) => leptos::logging::error!("cannot read the data of this page: {error}. Reload the page"),
+            Err(error) => panic!("cannot read the data of this page: {error}"),
         }
     }
 }

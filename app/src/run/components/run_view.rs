@@ -24,7 +24,7 @@ pub(crate) fn render(page: RunPage) -> String {
         return view! { <main id="main" class="plain">{title}{picture}</main> }.to_html();
     }
     let data = crate::run::data::embed(&page);
-    format!("<main id=\"main\"><div id=\"{ROOT}\">{}</div>{data}</main>", run_view(page).to_html())
+    format!("<main id=\"main\"><div id=\"{ROOT}\" data-root>{}</div>{data}</main>", run_view(page).to_html())
 }
 
 /// Hydrate the run view, if this page has one.
@@ -32,12 +32,8 @@ pub(crate) fn render(page: RunPage) -> String {
 pub fn hydrate() {
     use wasm_bindgen::JsCast;
     let Some(root) = document().get_element_by_id(ROOT).and_then(|root| root.dyn_into().ok()) else { return };
-    match crate::run::data::embedded() {
-        Some(page) => leptos::mount::hydrate_from(root, move || run_view(page)).forget(),
-        None => leptos::logging::error!(
-            "cannot read the page's run data, because the HTML and the WebAssembly differ in version: reload the page"
-        ),
-    }
+    let page = crate::run::data::embedded().expect("the HTML and the WebAssembly should have the same version");
+    leptos::mount::hydrate_from(root, move || run_view(page)).forget();
 }
 
 fn run_view(mut page: RunPage) -> AnyView {
