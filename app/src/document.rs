@@ -114,6 +114,7 @@ const HEAD: &str = r#"<head><meta charset="utf-8">
 <link rel="icon" type="image/svg+xml" href="/favicon.svg">
 <script src="/theme.js"></script>
 <script src="/status.js"></script>
+<script src="/translation.js"></script>
 <link rel="stylesheet" href="/pkg/aegis.css">
 <script src="/frame.js" defer></script>
 "#;

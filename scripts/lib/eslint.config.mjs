@@ -8,4 +8,7 @@ const globals = {
   process: "readonly",
 };
 
-export default [js.configs.recommended, { languageOptions: { globals } }];
+// The type checker knows the browser's globals.
+const page = { files: ["style/static/*.js"], rules: { "no-undef": "off" } };
+
+export default [js.configs.recommended, { languageOptions: { globals } }, page];

@@ -14,6 +14,7 @@ ESLINT_VERSION=10.8.0
 ESLINT_PACKAGES=("eslint@$ESLINT_VERSION" @eslint/js@10.0.1)
 ESLINT_FOLDER=$CACHE/eslint-$ESLINT_VERSION
 TYPESCRIPT_PACKAGES=(typescript@7.1.2 @types/node@20 @types/pg@8.23.1)
+TYPESCRIPT_FOLDER=$CACHE/${TYPESCRIPT_PACKAGES[0]}
 
 check_languages() {
     if get_python_checkers; then
@@ -32,6 +33,12 @@ check_languages() {
         check "JavaScript" lint_javascript
     else
         skip "JavaScript" "npm could not install ${ESLINT_PACKAGES[*]}"
+    fi
+    if [ -x "$TYPESCRIPT_FOLDER/node_modules/.bin/tsc" ] ||
+        quietly within 300 npm install --no-audit --no-fund --prefix "$TYPESCRIPT_FOLDER" "${TYPESCRIPT_PACKAGES[0]}"; then
+        check "Types of the page's scripts" check_page_types
+    else
+        skip "Types of the page's scripts" "npm could not install ${TYPESCRIPT_PACKAGES[0]}"
     fi
 }
 
@@ -123,6 +130,11 @@ check_node_types() {
     node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --module nodenext --types node ./*.mjs
 }
 
+# The two scripts that load the program import its bindings, which exist only after a build.
+check_page_types() {
+    "$TYPESCRIPT_FOLDER/node_modules/.bin/tsc" --noEmit --allowJs --checkJs --strict style/static/{status,translation}.js
+}
+
 # The three lints that are left out concern the libraries' jars.
 lint_java() { javac -Xlint:all,-path,-processing,-classfile -Werror -cp 'lib/*' ./*.java; }
 
@@ -134,5 +146,6 @@ lint_go() {
 lint_javascript() {
     cp "$ROOT/scripts/lib/eslint.config.mjs" "$ESLINT_FOLDER"
     "$ESLINT_FOLDER/node_modules/.bin/eslint" --config "$ESLINT_FOLDER/eslint.config.mjs" \
-        gallery/schedulers/*/*.mjs examples/*/node/*.mjs examples/tests/drivers/*.mjs
+        gallery/schedulers/*/*.mjs examples/*/node/*.mjs examples/tests/drivers/*.mjs \
+        style/static/{hydrate,load,status,translation}.js
 }
