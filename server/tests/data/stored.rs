@@ -212,6 +212,11 @@ async fn data_of_the_fifth_release_is_complete() {
     check_finished_lesson("stored-v5", 1, 3).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn data_of_the_sixth_release_is_complete() {
+    check_finished_lesson("stored-v6", 4, 3).await;
+}
+
 /// Checks the data of a learner who has finished the lesson, passed so many exercises, and made so many moves in a puzzle.
 async fn check_finished_lesson(folder: &str, passed: usize, moves: usize) {
     let arena = OwnArena::open().await;
@@ -221,7 +226,9 @@ async fn check_finished_lesson(folder: &str, passed: usize, moves: usize) {
     let runs = answers["/api/runs"].as_array().unwrap();
     check_runs(&learner, &control, &runs.iter().map(|run| run["id"].as_str().unwrap()).collect::<Vec<_>>()).await;
     for (route, old) in answers.as_object().unwrap() {
-        let lost = &fields(old, "") - &fields(&json(&learner.page(route)), "");
+        let mut lost = &fields(old, "") - &fields(&json(&learner.page(route)), "");
+        // This field is null on a machine that has all stores.
+        lost.retain(|field| !field.ends_with(".lack: string"));
         assert!(lost.is_empty(), "{route} has lost {lost:#?}");
     }
 
@@ -236,9 +243,10 @@ async fn check_finished_lesson(folder: &str, passed: usize, moves: usize) {
     assert_eq!(passed_exercises(&learner), passed);
     assert_eq!(json(&learner.page("/api/lesson/fix"))["score"], 6);
 
-    let export = answers.as_object().unwrap().keys().find(|route| route.ends_with("/export")).unwrap().clone();
-    assert!(events(&json(&learner.page(&export))) == events(&answers[&export]), "events were changed");
-    check_import(&other, &answers[&export]);
+    for (route, export) in answers.as_object().unwrap().iter().filter(|(route, _)| route.ends_with("/export")) {
+        assert!(events(&json(&learner.page(route))) == events(export), "events of {route} were changed");
+        check_import(&other, export);
+    }
     let puzzle = common::until_some("the half-played puzzle", || {
         let state = json(&learner.post("/api/puzzles/pay-twice", &serde_json::json!(puzzle::Command::Open)).body);
         state["wait"].is_null().then_some(state)
