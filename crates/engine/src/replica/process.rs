@@ -119,7 +119,10 @@ impl Process {
                     None => return Ok(()),
                     Some(Control::Shutdown) => return self.shut_down().await,
                     Some(Control::Drain) => return self.drain().await,
-                    Some(Control::Flush) => _ = tokio::task::spawn_local(flush(self.context.clone())),
+                    Some(Control::Flush) => {
+                        self.send_to_all(|| Message::ReadMarks);
+                        tokio::task::spawn_local(flush(self.context.clone()));
+                    }
                     Some(control) if !self.has_catalog => self.pending_controls.push(control),
                     Some(control) => self.handle(control)?,
                 },

@@ -33,9 +33,10 @@ const MAX_READS: usize = 3;
 
 /// Returns when the run is at rest, and its log says so.
 pub(super) async fn come_to_rest(env: &Environment) {
+    let seq = env.recorder.log().newest();
     wait_for_answers(env, &env.replicas.names()).await;
     env.links.lift_delays(|_| true);
-    if timeout(LIMIT, catch_up(env)).await.is_err() {
+    if timeout(LIMIT, catch_up(env, seq)).await.is_err() {
         tracing::warn!("a step ended before its run had come to rest");
     }
     // A payment has no timeout, so its delay decides nothing.
@@ -74,7 +75,8 @@ async fn answers_of(env: &Environment, name: &str) {
     }
 }
 
-async fn catch_up(env: &Environment) {
+/// Every replica has been asked for its news since the event `asked_seq`.
+async fn catch_up(env: &Environment, asked_seq: u64) {
     let setup = env.state().setup.clone();
     let names = env.replicas.names();
     let setups: Vec<Setup> = names.iter().map(|name| setup.of_replica(name)).collect();
@@ -88,7 +90,9 @@ async fn catch_up(env: &Environment) {
             sleep(ARRIVAL_TIME).await;
         }
         env.bank.wait_until_idle().await;
-        wait_for_answers(env, &names).await;
+        if env.has_had_faults() || env.recorder.log().newest() > asked_seq {
+            wait_for_answers(env, &names).await;
+        }
         if env.state_watch.look(has_caught_up) {
             break;
         }

@@ -67,6 +67,8 @@ pub(super) enum Message {
     EndWork(Option<AttemptId>),
     /// The lease clock was moved, so timers must be checked.
     Elapsed,
+    /// Drops the planned retries of slots that are done, without waiting for the timer that does so.
+    ReadMarks,
     /// Stops the driver after the current attempt. A new driver handles later slots.
     Retire,
     /// A newer driver has received a slot. If this driver's attempt waits at the gate `done`, let it continue.
@@ -201,6 +203,7 @@ impl Driver {
             }
             // This message only wakes the loop, which recomputes its timers after every message.
             Message::Elapsed => {}
+            Message::ReadMarks => self.drop_needless_plans(),
             Message::Retire => self.is_ending = true,
             Message::Replaced => self.pass_finished(),
             Message::Shutdown => {

@@ -124,7 +124,12 @@ impl<'a> Mover<'a> {
             !is_worth_a_retry
                 && self.until.is_some_and(|until| until.is_reached(&resting.attempt.progress, resting.gate()))
         };
-        Ok(self.rest().await?.filter(|resting| !is_there(resting)))
+        // A replay has just seen the run at rest, so it need not ask the replica again.
+        let resting = match self.resting() {
+            Some(resting) if self.env.hurry.is_some() && self.setup.is_in_lockstep() => Some(resting),
+            _ => self.rest().await?,
+        };
+        Ok(resting.filter(|resting| !is_there(resting)))
     }
 
     async fn make_move(&self, resting: Resting) -> Result<(), ActError> {
@@ -176,11 +181,7 @@ impl<'a> Mover<'a> {
     async fn rest(&self) -> Result<Option<Resting>, ActError> {
         if self.setup.is_in_lockstep() && self.setup.acquire_timeout_ms == 0 {
             lockstep::wait_for_answers(self.env, &[self.name.to_owned()]).await;
-            let passed = self.env.state().passed.clone();
-            return Ok(self.env.state_watch.look(|run| match motion(run.replicas.get(self.name)?, &passed) {
-                Motion::Resting(resting) => Some(*resting),
-                Motion::Busy | Motion::NoMove => None,
-            }));
+            return Ok(self.resting());
         }
         let may_be_held_up = self.until.is_none() && self.may_be_held_up();
         let patience = Duration::from_millis(PATIENCE_MS + self.setup.work_ms.min(SHORT_WAIT_MS));
@@ -197,6 +198,14 @@ impl<'a> Mover<'a> {
             None if may_be_held_up => Ok(None),
             None => Err(self.stuck()),
         }
+    }
+
+    fn resting(&self) -> Option<Resting> {
+        let passed = self.env.state().passed.clone();
+        self.env.state_watch.look(|run| match motion(run.replicas.get(self.name)?, &passed) {
+            Motion::Resting(resting) => Some(*resting),
+            Motion::Busy | Motion::NoMove => None,
+        })
     }
 
     fn may_be_held_up(&self) -> bool {
