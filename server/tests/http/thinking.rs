@@ -1,12 +1,16 @@
 //! A lease or a job runs out in real time while the learner thinks. Undo, links and saved files must repeat that.
 
+use std::thread::sleep;
+use std::time::Duration;
+
 use app::run::state::RunState;
 use domain::event::{Event, Kind, Param, Reply};
 use domain::machine::LockState;
+use film::{Change, Film};
 use serde_json::{Value, json};
 
 use super::back::Session;
-use crate::common::learner::Learner;
+use crate::common::learner::{Learner, form};
 use crate::common::served::Served;
 use crate::common::until_some;
 
@@ -31,6 +35,35 @@ impl<'a> Session<'a> {
 
     pub fn payments(&self) -> usize {
         RunState::of(&self.events()).verdict().ticks[0].payments.len()
+    }
+
+    /// What the store has last said.
+    fn lock(&self) -> LockState {
+        let state = |event: &Event| if let Kind::StoreSays { state, .. } = event.kind { Some(state) } else { None };
+        self.events().iter().rev().find_map(state).unwrap()
+    }
+
+    fn payers(&self) -> String {
+        let film = Film::of(&self.events()).unwrap();
+        film.frames.last().unwrap().bank.payments.iter().map(|payment| payment.replica.as_str()).collect()
+    }
+
+    fn changes(&self) -> Vec<Change> {
+        Film::of(&self.events()).unwrap().frames.into_iter().map(|frame| frame.change).collect()
+    }
+
+    fn pass(&self, seconds: u64) {
+        self.act(json!({ "pass_time": { "ms": seconds * 1000 } }));
+    }
+
+    /// Checks who has paid: in the lab, in its link, and after an Undo.
+    #[track_caller]
+    fn always_paid_by(&self, payers: &str) {
+        assert_eq!(self.payers(), payers, "in the lab");
+        assert_eq!(self.shared().payers(), payers, "in the link");
+        self.act(json!({ "pause": "B" }));
+        self.back();
+        assert_eq!(self.payers(), payers, "after Undo");
     }
 
     fn think_until(&self, has_happened: impl Fn(&Kind) -> bool) {
@@ -67,6 +100,119 @@ fn pay_twice(run: &Session) {
 }
 
 #[test]
+fn a_partly_used_lease_stays_used() {
+    let lab = Served::start();
+    let run = Session::by_hand(&lab, json!({ "lease_ms": 60_000, "work_ms": 50_000 }));
+    run.steps("A");
+    sleep(Duration::from_secs(11));
+    run.steps("AAAAABBBB");
+    run.always_paid_by("B");
+}
+
+#[test]
+fn a_renewed_lease_survives_and_the_job_goes_on() {
+    let lab = Served::start();
+    let run = Session::by_hand(&lab, json!({ "lease_ms": 9000, "work_ms": 300_000, "renew": true }));
+    run.steps("AA");
+    sleep(Duration::from_secs(11));
+    run.steps("B");
+    assert_eq!(run.lock(), LockState::Held);
+    run.steps("AAA");
+    run.always_paid_by("A");
+}
+
+#[test]
+fn undo_adds_no_frames_for_the_time_between_moves() {
+    let lab = Served::start();
+    for strategy in ["pg-lease", "pg-claim", "redlock"] {
+        let run = Session::by_hand(&lab, json!({ "strategy": strategy }));
+        for name in ["A", "B", "A"] {
+            run.steps(name);
+            sleep(Duration::from_secs(1));
+        }
+        let before = run.changes();
+        run.steps("AA");
+        let back = |count| run.learner.post(&format!("/api/runs/{}/back?count={count}", run.run), &json!({}));
+        assert_eq!([back(0).status, back(6).status, back(2).status], [400, 409, 202]);
+        assert_eq!(run.changes(), before, "{strategy}");
+        assert_eq!(run.events().iter().filter(|event| matches!(event.kind, Kind::Undone { .. })).count(), 1);
+    }
+}
+
+#[test]
+fn link_ends_with_what_ran_out_after_the_last_move() {
+    let lab = Served::start();
+    let run = Session::by_hand(&lab, json!({ "lease_ms": 3000 }));
+    run.steps("A");
+    run.think_until(|kind| matches!(kind, Kind::StoreSays { state: LockState::Expired, .. }));
+    assert!(run.moves()["address"].as_str().unwrap().ends_with("+ms"));
+}
+
+#[test]
+fn a_store_gets_the_time_that_it_missed_and_share_and_undo_warn() {
+    let lab = Served::start();
+    let run = Session::by_hand(&lab, json!({}));
+    run.steps("A");
+    run.pass(300);
+    assert!(run.moves()["warning"].is_null());
+    run.act(json!({ "postgres": "pause" }));
+    run.pass(301);
+    run.act(json!({ "postgres": "resume" }));
+    run.steps("BBB");
+    run.always_paid_by("B");
+    for answer in [run.moves(), run.back().0] {
+        assert!(answer["warning"].as_str().unwrap().contains("store was down"), "{answer}");
+    }
+}
+
+/// The store lets a silent holder keep its lock for so long. Most of that time is repeated, and the rest is real.
+fn time_adds_up_on_the_stores_own_clock(lab: &Served, strategy: &str, seconds: u64) {
+    let run = Session::by_hand(lab, json!({ "strategy": strategy }));
+    run.act(json!({ "step": { "replica": "A", "until": "effect" } }));
+    run.act(json!({ "pause": "A" }));
+    run.pass(seconds / 2);
+    assert_eq!(run.lock(), LockState::Held, "{strategy}");
+    run.pass(seconds / 2 - 5);
+    until_some(strategy, || (run.lock() != LockState::Held).then_some(()));
+    run.pass(60);
+    run.act(json!({ "kill": "A" }));
+    run.back();
+    assert_ne!(run.lock(), LockState::Held, "{strategy}");
+}
+
+#[test]
+fn repeated_time_counts_towards_the_idle_timeouts_of_postgres() {
+    let lab = Served::start();
+    for strategy in ["pg-row-lock", "pg-advisory", "pg-skip-locked"] {
+        time_adds_up_on_the_stores_own_clock(&lab, strategy, 1800);
+    }
+}
+
+#[test]
+#[ignore = "needs etcd and ZooKeeper: scripts/test --full runs it"]
+fn repeated_time_counts_towards_leases_and_sessions_with_all_stores() {
+    let lab = Served::start();
+    for strategy in ["etcd-lease", "zookeeper", "k8s-lease"] {
+        time_adds_up_on_the_stores_own_clock(&lab, strategy, 600);
+    }
+}
+
+#[test]
+fn links_of_earlier_releases_still_replay() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let setup = "strategy = \"pg-lease\"\nlease_ms = 600000\nstore_timeout_ms = 3000\nlockstep = true";
+    let moves = r#"fire = { schedule = "settle-invoices" }; step = "A"; step = { replica = "A", until = "effect" };
+        wait = { ms = 10 }; elapse = { ms = 600000 }; step = "B"; step = "B"; step = "B"; step = "A""#;
+    assert_eq!(learner.press("/lab/moves", &form(&[("setup", setup), ("do", moves)])).status, 303);
+    let run = Session { run: learner.live_run(), learner };
+    until_some("all moves", || (run.moves()["moves"] == 7).then_some(()));
+    assert_eq!(run.payers(), "BA");
+    run.back();
+    assert_eq!(run.payers(), "B");
+}
+
+#[test]
 fn link_repeats_the_expiry() {
     let lab = Served::start();
     let run = after_takeover(&lab);
@@ -82,7 +228,7 @@ fn file_that_is_saved_after_an_undo_has_the_expiry() {
     run.steps("B");
     pay_twice(&run);
     let test = run.learner.post(&format!("/api/runs/{}/regression-test?schedule=settle-invoices", run.run), &json!({}));
-    assert!(test.status == 200 && test.body.contains("elapse = "), "{}", test.body);
+    assert!(test.status == 200 && test.body.contains("pass_time = "), "{}", test.body);
 }
 
 #[test]
@@ -92,9 +238,9 @@ fn second_undo_keeps_the_expiry_and_the_next_takes_it_back() {
     run.back();
     run.steps("B");
     assert_eq!(run.back().0["left"], 3);
-    assert!(run.moves()["address"].as_str().unwrap().contains("elapse"));
+    assert_eq!(run.lock(), LockState::Expired);
     assert_eq!(run.back().0["taken_back"], "pause = \"A\"");
-    assert!(!run.moves()["address"].as_str().unwrap().contains("elapse"));
+    assert_eq!(run.lock(), LockState::Held);
 }
 
 #[test]

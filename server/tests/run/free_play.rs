@@ -34,9 +34,12 @@ const JOB: &str = "settle-invoices";
 const MOVES: usize = 25;
 /// One game in so many has a short lease, which runs out in real time. This is prime to the number of locks.
 const SHORT_LEASE_EVERY: u64 = 5;
-/// Such a game has only a few moves before and after that, and none of them waits for a timeout. So no other lease runs
-/// out by chance, even on a busy machine.
-const SHORT_LEASE_MS: u64 = 30_000;
+const SHORT_LEASE_MS: u64 = 45_000;
+/// Leases, renewals and jobs end after whole thirds of the lease, so the learner thinks a little longer than one or two
+/// of those. Such a game has only a few moves, and none of them waits for a timeout. So nothing runs out by chance in
+/// the middle of a move, even on a busy machine.
+const THOUGHT_MS: u64 = SHORT_LEASE_MS / 3 + 700;
+const THOUGHTS: [u64; 3] = [1, 2, 1];
 const SHORT_MOVES: usize = 12;
 
 /// The games mostly wait for timeouts.
@@ -96,12 +99,15 @@ impl Game {
     async fn begin(sessions: &Sessions, seed: u64) -> Game {
         let mut random = StdRng::seed_from_u64(seed);
         let guard = [Guard::UniqueSlot, Guard::MaxSeen, Guard::CurrentEpoch].get(random.random_range(0..6));
+        let is_short = seed.is_multiple_of(SHORT_LEASE_EVERY) && lock_of(seed).has_lease;
+        let (chance, long_job_ms) = if is_short { (0.6, SHORT_LEASE_MS * 4 / 3) } else { (0.15, 300_000) };
         let set = SetupChange {
             strategy: Some(lock_of(seed).name.into()),
             guard: Some(guard.copied().into_iter().collect()),
             retry: Some(random.random_bool(0.6)),
-            work_ms: Some(if random.random_bool(0.15) { 300_000 } else { 20 }),
-            lease_ms: (seed.is_multiple_of(SHORT_LEASE_EVERY) && lock_of(seed).has_lease).then_some(SHORT_LEASE_MS),
+            work_ms: Some(if random.random_bool(chance) { long_job_ms } else { 20 }),
+            lease_ms: is_short.then_some(SHORT_LEASE_MS),
+            renew: is_short.then_some(seed.is_multiple_of(2 * SHORT_LEASE_EVERY)),
             ..SetupChange::default()
         };
         let transcript = vec![to_toml_inline(&Action::Set(set.clone()))];
@@ -125,9 +131,14 @@ impl Game {
         self.receive();
         let moves = if self.has_short_lease() { SHORT_MOVES } else { MOVES };
         let undone = [self.random.random_range(0..moves), moves - 1];
+        let mut thoughts = BTreeMap::new();
+        if self.has_short_lease() {
+            let before_moves = rand::seq::index::sample(&mut self.random, moves, THOUGHTS.len());
+            thoughts.extend(before_moves.into_iter().zip(THOUGHTS));
+        }
         for number in 0..moves {
-            if self.has_short_lease() && number == undone[0] {
-                self.think().await;
+            if let Some(count) = thoughts.get(&number) {
+                self.think(count * THOUGHT_MS).await;
             }
             let action = self.choose();
             if undone.contains(&number) { self.make_twice(&action).await } else { self.make(&action).await }
@@ -160,10 +171,9 @@ impl Game {
         self.state.setup.lease_ms == SHORT_LEASE_MS
     }
 
-    /// Does nothing until all leases have run out. etcd looks for them twice a second.
-    async fn think(&mut self) {
-        self.transcript.push("Think".to_owned());
-        sleep(Duration::from_millis(SHORT_LEASE_MS + 2000)).await;
+    async fn think(&mut self, ms: u64) {
+        self.transcript.push(format!("Think for {ms} ms"));
+        sleep(Duration::from_millis(ms)).await;
         self.picture_at_rest().await;
     }
 
