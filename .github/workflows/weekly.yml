@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [short, rest, homework, matrix, locks, schedulers, browser, lab, installation, recipes, macos]
+        part: [short, rest, homework, matrix, locks, schedulers, browser, engines, lab, installation, recipes, macos]
     env:
       # The oldest Rust that Cargo.toml allows.
       RUSTUP_TOOLCHAIN: "1.94"

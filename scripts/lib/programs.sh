@@ -204,6 +204,28 @@ have_without_snap() {
     return 1
 }
 
+# Firefox and WebKit with their drivers. Debian has no package of geckodriver.
+need_engines() {
+    if ! have_without_snap firefox firefox-esr; then
+        if apt_offers firefox-esr; then
+            need firefox-esr
+        else
+            BY_HAND+=("Firefox is missing, or is a snap. Install it from https://www.firefox.com, and put it on your PATH.")
+        fi
+    fi
+    if ! have_without_snap geckodriver && ! fetch_with_conda geckodriver geckodriver geckodriver; then
+        BY_HAND+=("geckodriver is missing. Install it with: cargo install --locked geckodriver
+Or install micromamba, and this script gets it from conda-forge.")
+    fi
+    if [ "$(package_manager)" = apt-get ]; then
+        have WebKitWebDriver || need webkit2gtk-driver
+        have xvfb-run || need xvfb
+        have xauth || need xauth
+    elif ! have WebKitWebDriver || ! have xvfb-run; then
+        BY_HAND+=("the part engines needs WebKitWebDriver from WebKitGTK, and xvfb-run. Install them, or name the other parts.")
+    fi
+}
+
 need_browser() {
     local browser='' driver=''
     if have_without_snap chromium chromium-browser google-chrome ||

@@ -60,6 +60,7 @@ parts_of_ignored() {
     *:install::*) echo installation ;;
     *_with_all_stores) echo rest ;;
     browser:*::by_mouse*) echo rest browser ;;
+    browser:engines::*) echo engines ;;
     browser:*) echo browser ;;
     *:homework*) echo homework ;;
     *:matrix::*) echo matrix ;;

@@ -6,7 +6,7 @@ use crate::device::InputDevice;
 use crate::learner::Learner;
 
 /// Waits until a switch is on and all nights have a result. Inconclusive nights are run again.
-async fn scores(learner: &Learner, switch: &str, score: &str) {
+pub async fn scores(learner: &Learner, switch: &str, score: &str) {
     let script = format!(
         "document.querySelector('.fix[data-ready] [value=again]:not([hidden])')?.click();
          return !!document.querySelector('.fix[data-ready]:not(:has(.oc-unsure)) [value={switch}][aria-checked=true]')"

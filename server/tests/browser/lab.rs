@@ -166,7 +166,7 @@ async fn small_windows_keep_the_state_machines_and_the_label_of_step() {
 async fn undo_shows_the_earlier_picture_before_the_server_answers() {
     /// Holds each Undo back until the test calls `pass` or `refuse`.
     const HOLD: &str = "const send = fetch;
-        window.fetch = request => !request.url.endsWith('/back') ? send(request) : new Promise(answer => {
+        window.fetch = request => !request.url.includes('/back') ? send(request) : new Promise(answer => {
             window.pass = () => answer(send(request));
             window.refuse = () => answer(Response.json({ detail: 'The stores are gone.' }, { status: 409 }));
         })";

@@ -187,3 +187,30 @@ async fn a_run_by_itself_has_its_name_and_a_way_back_while_it_plays() {
     one.sees("[data-moment=keep] .lanes.of-2").await;
     one.close().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn back_and_forward_go_from_scene_to_scene() {
+    let lab = Served::start();
+    let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
+    one.to_step(&lab, 3).await;
+    let first = one.script("return document.querySelector('.scene-tab[aria-current=true]').value").await;
+    one.to_scene("orders").await;
+    one.client.back().await.unwrap();
+    one.sees(&format!(".scene-tab[aria-current=true][value={}]", first.as_str().unwrap())).await;
+    one.client.forward().await.unwrap();
+    one.at_moment("predict").await;
+    assert_eq!(one.script("return location.search").await, "?scene=orders");
+    one.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn no_card_covers_the_code_in_half_a_window() {
+    let lab = Served::start();
+    let one = Learner::open(InputDevice::Mouse, 720, 800).await;
+    one.to_step(&lab, 1).await;
+    let gap = "return card('A').getBoundingClientRect().left - document.querySelector('.st-shared').getBoundingClientRect().right";
+    assert!(one.script(gap).await.as_f64().unwrap() >= 0.0);
+    one.close().await;
+}

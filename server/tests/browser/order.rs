@@ -1,0 +1,73 @@
+//! Clicks keep their order on a slow link.
+
+use crate::common::served::Served;
+use crate::device::InputDevice;
+use crate::learner::Learner;
+use crate::slow_link::{Fate, SlowLink};
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --full runs it"]
+async fn by_mouse_and_keys_in_the_lab() {
+    let lab = Served::start();
+    let link = SlowLink::to(&lab).await;
+    let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
+    one.client.goto(&format!("{}/lab", link.url)).await.unwrap();
+    one.until_ready().await;
+    one.make_moves("A", &["acquire"]).await;
+    one.reads("[data-ready] [data-step=A]", "run").await;
+
+    link.set("/actions", Fate::Hold);
+    one.keys("2z").await;
+    link.has_seen("/actions", 2).await;
+    // Events arrive meanwhile.
+    let run = one.script("return document.querySelector('.run-id').pathname").await;
+    let cookie = one.client.get_named_cookie("aegis_learner").await.unwrap().stripped().to_string();
+    let script = crate::common::learner::Learner { lab: &lab, cookie };
+    script.post(
+        &format!("/api{}/actions", run.as_str().unwrap()),
+        &serde_json::json!({ "clock": { "replica": "A", "shift_ms": 1000 } }),
+    );
+    one.reads(".lab-said", "clock").await;
+    assert_eq!(link.count("/back"), 0);
+    link.set("/actions", Fate::Pass);
+    one.reads("[data-ready] [data-step=B]", "acquire").await;
+    one.reads("[data-step=A]", "run").await;
+
+    one.keys("112").await;
+    one.reads("[data-ready] [data-step=B]", "retry").await;
+    link.set("/back", Fate::Hold);
+    one.keys("zzzzzzz").await;
+    one.reads("[data-step=A]", "acquire").await;
+    link.set("/back", Fate::Pass);
+    one.sees("[data-ready] .lab-undo[aria-disabled]").await;
+    assert_eq!([link.count("/back"), link.count("/back?count=4")], [3, 1]);
+
+    link.set("/actions", Fate::Hold);
+    one.keys("12").await;
+    one.press_by("[value=redlock]").await;
+    one.sees("[data-ready] .st-nodes").await;
+    one.sees(".lab-undo[aria-disabled]").await;
+    assert_eq!(link.count("/actions"), 6);
+    one.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn a_puzzle_keeps_the_order_and_joins_undos() {
+    let lab = Served::start();
+    let link = SlowLink::to(&lab).await;
+    let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
+    one.client.goto(&format!("{}/lesson/5?scene=p", link.url)).await.unwrap();
+    one.until_ready().await;
+    for (keys, moves) in [("1112z", 3), ("2zzz", 1)] {
+        link.set("/api/puzzles", Fate::Hold);
+        one.keys(keys).await;
+        link.set("/api/puzzles", Fate::Pass);
+        one.until_ready().await;
+        assert_eq!(one.script("return document.querySelectorAll('.pz-moves li').length").await, moves, "{keys}");
+    }
+    // B's move is not even sent if a poll was under way.
+    assert_eq!(link.count("count=2") + link.count("count=3"), 1);
+    one.reads("[data-step=A]", "run").await;
+    one.close().await;
+}

@@ -1,0 +1,83 @@
+//! A translated page stays current. No real translator works offline, so scripts imitate them, and translate to capitals.
+
+use crate::common::served::Served;
+use crate::device::InputDevice;
+use crate::learner::Learner;
+use crate::slow_link::{Fate, SlowLink};
+
+/// Ways to replace a text node: Chrome's `font` elements, a plain node, and a sentence that is put together anew.
+const TRANSLATORS: [&str; 3] = [
+    "const font = document.createElement('font'); font.append(text); node.replaceWith(font)",
+    "node.before(text); node.parentNode.removeChild(node)",
+    "const font = document.createElement('font'); font.append(text);
+     node.parentNode.replaceChildren(...[...node.parentNode.childNodes].map(other => other === node ? font : other))",
+];
+
+/// Opens a page, and has it translated before its program runs, and from then on.
+async fn open_translated(one: &Learner, link: &SlowLink, path: &str, replace: &str) {
+    link.set(".wasm", Fate::Hold);
+    one.client.goto(&format!("{}{path}", link.url)).await.unwrap();
+    one.script(&format!(
+        "const translate = () => {{
+            const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT), nodes = [];
+            while (walker.nextNode()) nodes.push(walker.currentNode);
+            for (const node of nodes) {{
+                const text = node.data.toUpperCase();
+                if (text !== node.data && !node.parentElement.closest('script, svg, [translate=no]')) {{ {replace} }}
+            }}
+        }};
+        translate();
+        setInterval(translate, 50)"
+    ))
+    .await;
+    link.set(".wasm", Fate::Pass);
+    one.sees("[data-page=ready]").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --full runs it"]
+async fn by_mouse_in_the_finale() {
+    let lab = Served::start();
+    let link = SlowLink::to(&lab).await;
+    let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
+    const RESULTS: &str = "[...document.querySelectorAll('[data-night] .oc')].map(it => it.textContent.trim()).join()";
+    open_translated(&one, &link, "/lesson/fix", TRANSLATORS[0]).await;
+    one.reads(".fix-score", "1 OF 6").await;
+    one.press_by("[role=switch][value=lock]").await;
+    crate::finale::scores(&one, "lock", "4 OF 6").await;
+    one.reads(".fix-code", "@SchedulerLock").await;
+    let translated =
+        one.value("the results", &format!("const all = {RESULTS}; return !/[a-z]/.test(all) && all")).await;
+    one.reload().await;
+    assert_eq!(translated, one.script(&format!("return {RESULTS}.toUpperCase()")).await);
+    one.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn captions_follow_and_code_and_values_stay() {
+    let lab = Served::start();
+    let link = SlowLink::to(&lab).await;
+    let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
+    const CAPTION: &str = "document.querySelector('.lab-said').textContent.trim().toUpperCase()";
+    for translator in TRANSLATORS {
+        open_translated(&one, &link, "/lab", translator).await;
+        one.press("START AGAIN").await;
+        one.make_moves("A", &["ACQUIRE", "RUN", "PAY"]).await;
+        one.reads(".st-fields", "expires_at").await;
+        one.press_by(".lab-lease").await;
+        one.make_moves("B", &["ACQUIRE", "RUN", "PAY", "RELEASE"]).await;
+        one.make_moves("A", &["RELEASE"]).await;
+        one.reads("[data-ready] .lab-said", "PAID TWICE").await;
+        let translated = one.script(&format!("return {CAPTION}")).await;
+        one.refresh().await;
+        one.until("the same caption without translation", &format!("return {CAPTION} === {translated}")).await;
+
+        open_translated(&one, &link, "/homework/release", translator).await;
+        one.write("#h-text", "return nothing").await;
+        one.press_by("#h-grade").await;
+        one.reads(".res", "THE").await;
+        one.reads(".paint", "return nothing").await;
+    }
+    one.close().await;
+}
