@@ -122,6 +122,16 @@ fn a_renewed_lease_survives_and_the_job_goes_on() {
 }
 
 #[test]
+fn none_of_fifty_renewals_is_skipped() {
+    let lab = Served::start();
+    let run = Session::by_hand(&lab, json!({ "renew": true }));
+    run.steps("AA");
+    run.pass(50 * 200 + 50);
+    assert_eq!(run.events().iter().filter(|event| matches!(event.kind, Kind::Extended { .. })).count(), 50);
+    assert_eq!(run.lock(), LockState::Held);
+}
+
+#[test]
 fn undo_adds_no_frames_for_the_time_between_moves() {
     let lab = Served::start();
     for strategy in ["pg-lease", "pg-claim", "redlock"] {
@@ -133,7 +143,7 @@ fn undo_adds_no_frames_for_the_time_between_moves() {
         let before = run.changes();
         run.steps("AA");
         let back = |count| run.learner.post(&format!("/api/runs/{}/back?count={count}", run.run), &json!({}));
-        assert_eq!([back(0).status, back(6).status, back(2).status], [400, 409, 202]);
+        assert_eq!([back(0).status, back(6).status, back(2).status], [409, 409, 202]);
         assert_eq!(run.changes(), before, "{strategy}");
         assert_eq!(run.events().iter().filter(|event| matches!(event.kind, Kind::Undone { .. })).count(), 1);
     }

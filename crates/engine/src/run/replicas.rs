@@ -73,7 +73,7 @@ struct Handle {
 struct Flushes {
     /// How many `Control::Flush` the replica has yet to answer.
     open: u32,
-    /// The time in its latest answer.
+    /// The time in its latest answer, or 0 if it has acted since, and may have set any timer.
     next_timer_ms: Option<u64>,
 }
 
@@ -427,7 +427,12 @@ impl Listener {
                 }
             }
             match serde_json::from_slice::<Line>(&text) {
-                Ok(line) => self.traffic.record_line(&self.name, self.incarnation, line),
+                Ok(line) => {
+                    if !matches!(line.kind, Kind::ClockSet { .. }) {
+                        self.flushes.send_modify(|flushes| flushes.next_timer_ms = Some(0));
+                    }
+                    self.traffic.record_line(&self.name, self.incarnation, line);
+                }
                 Err(error) => {
                     let text = String::from_utf8_lossy(&text);
                     self.record_problem(format!(

@@ -154,6 +154,11 @@ impl Passage<'_> {
         let env = self.env;
         let mut names = env.replicas.names();
         names.retain(|name| !env.is_gone(name));
+        for name in &names {
+            if env.ms_to_timer(name) == Some(0) {
+                self.let_act(name).await;
+            }
+        }
         let mut enforcer = env.enforcer.lock().await;
         enforcer.watch(env);
         let next_ms = names.iter().filter_map(|name| env.ms_to_timer(name)).chain(enforcer.ms_to_next(env)).min();
@@ -197,7 +202,8 @@ impl Passage<'_> {
         loop {
             watch.until(limit.saturating_duration_since(Instant::now()), is_done).await;
             self.env.replicas.flush(name).await;
-            if watch.look(is_done).is_some() || Instant::now() >= limit {
+            let has_named_timer = self.env.ms_to_timer(name) != Some(0);
+            if (has_named_timer && watch.look(is_done).is_some()) || Instant::now() >= limit {
                 return;
             }
         }
