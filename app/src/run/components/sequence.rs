@@ -91,9 +91,9 @@ fn store(StoreLane { name, records, notes }: StoreLane) -> AnyView {
 fn record(record: Record) -> AnyView {
     let owner = record.owner.map(|name| format!(" seq-{}", hue(&name))).unwrap_or_default();
     let class = format!("seq-record{owner}{}", if record.is_changed { " changed" } else { "" });
-    let name = if record.fields.is_empty() { format!("{} is gone", record.name) } else { record.name };
+    let gone = record.fields.is_empty().then_some(" is gone");
     let changed = record.is_changed.then(|| view! { <span class="sr">" (changed)"</span> });
-    view! { <div class=class><b>{name}{changed}</b>{fields(&record.fields)}</div> }.into_any()
+    view! { <div class=class><b><span class="verbatim">{record.name}</span>{gone}{changed}</b>{fields(&record.fields)}</div> }.into_any()
 }
 
 fn fields(all: &[(String, String)]) -> AnyView {
