@@ -1,6 +1,5 @@
 //! Handlers that control a live session. Only the learner who opened the session may call them.
 
-use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -131,7 +130,7 @@ async fn fire_again(
 #[derive(Deserialize)]
 struct Back {
     /// How many moves to undo. `None`: one.
-    count: Option<NonZeroUsize>,
+    count: Option<usize>,
 }
 
 /// Undoes the learner's last decisions in a step-by-step session, and waits until the previous state is restored. The
@@ -145,7 +144,7 @@ async fn back(
     let live = controlled(&app, &id, &learner)?;
     let began = Instant::now();
     let log = live.log();
-    let undoing = tokio::spawn(async move { live.undo_actions(count.map_or(1, NonZeroUsize::get)).await });
+    let undoing = tokio::spawn(async move { live.undo_actions(count.unwrap_or(1)).await });
     let DecisionSummary { count: left, taken_back, inexact, .. } = undoing.await.map_err(ApiError::lab)??;
     let took_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
     let warning = inexact.map(|why| why.warning());

@@ -174,7 +174,7 @@ impl Turn<'_> {
 
     async fn undo(&mut self, live: &LiveSession, count: usize) -> Result<(), TutorError> {
         let moves = self.game.moves.len();
-        let left = moves.checked_sub(count).ok_or_else(|| ActError::too_few_moves(moves))?;
+        let left = moves.checked_sub(count).ok_or_else(|| ActError::bad_undo_count(moves))?;
         let actions = self.game.moves.drain(left..).map(|one| one.actions.len()).sum();
         live.undo_actions(actions).await.inspect_err(|_| self.game.run.clear())?;
         if self.game.moves.is_empty() && self.game.round == Round::Shown {

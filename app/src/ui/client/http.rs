@@ -62,7 +62,8 @@ async fn text_of(response: &web_sys::Response) -> Result<String, Notice> {
 fn no_answer(_: JsValue) -> Notice {
     Notice {
         title: "The lab did not answer".to_owned(),
-        detail: "The server may have stopped. Start it again, then reload this page.".to_owned(),
+        detail: "Check your connection, and that the server is still running. Then try again if nothing has happened."
+            .to_owned(),
     }
 }
 

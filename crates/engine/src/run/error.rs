@@ -75,11 +75,11 @@ pub enum ActError {
 }
 
 impl ActError {
-    /// The answer to an Undo that asks for more than the run's `moves`.
-    pub fn too_few_moves(moves: usize) -> ActError {
+    /// The answer to an Undo whose count does not fit the run's `moves`.
+    pub fn bad_undo_count(moves: usize) -> ActError {
         match moves {
             0 => ActError::NothingToTakeBack,
-            _ => ActError::NotUndone(format!("there are not that many moves; undo at most {moves}")),
+            _ => ActError::NotUndone(format!("`count` must be from 1 to {moves}, the number of moves")),
         }
     }
 

@@ -30,7 +30,8 @@ impl LiveSession {
             return Err(ActError::BadValue("on timers there are no moves to undo; choose By hand first".to_owned()));
         }
         let decisions = history.player.decisions.clone();
-        let (undone, earlier) = decisions.before(count).ok_or_else(|| ActError::too_few_moves(decisions.undoable()))?;
+        let (undone, earlier) =
+            decisions.before(count).ok_or_else(|| ActError::bad_undo_count(decisions.undoable()))?;
         let not_undone = |error: ActError| ActError::NotUndone(error.to_string());
         let (connections, room) = self.reserve_successor(&self.setup()).await.map_err(not_undone)?;
         let present =
