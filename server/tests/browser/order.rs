@@ -48,6 +48,15 @@ async fn by_mouse_and_keys_in_the_lab() {
     one.sees("[data-ready] .st-nodes").await;
     one.sees(".lab-undo[aria-disabled]").await;
     assert_eq!(link.count("/actions"), 6);
+
+    // The lease's button is still disabled, and A is not yet paused, when they are used.
+    one.keys("11p").await;
+    one.press_by(".lab-lease[aria-disabled]").await;
+    one.keys("c2221").await;
+    link.set("/actions", Fate::Pass);
+    one.reads(".st-bank", "Paid twice").await;
+    // The held move was meant for the previous run, which refuses it.
+    assert!(one.console().await.iter().all(|line| !line.contains("SEVERE") || line.contains("404")));
     one.close().await;
 }
 

@@ -12,17 +12,23 @@ pub(super) struct Face {
     icon: &'static str,
     label: &'static str,
     is_enabled: bool,
+    /// Whether it takes a click although it is disabled, because earlier clicks may yet enable it.
+    can_wait: bool,
     /// Why it is disabled, unless that goes without saying.
     why: Option<String>,
 }
 
 pub(super) fn face(icon: &'static str, label: &'static str) -> Face {
-    Face { icon, label, is_enabled: true, why: None }
+    Face { icon, label, is_enabled: true, can_wait: false, why: None }
 }
 
 impl Face {
     pub(super) fn enabled_if(self, is_enabled: bool) -> Face {
         Face { is_enabled, ..self }
+    }
+
+    pub(super) fn waiting_if(self, can_wait: bool) -> Face {
+        Face { can_wait, ..self }
     }
 
     pub(super) fn unless(self, why: Option<String>) -> Face {
@@ -45,7 +51,7 @@ fn draw(class: &'static str, face: Memo<Face>, press: Callback<()>) -> AnyView {
     );
     let state = use_context::<ViewState>();
     let click = move |_| match face.get_untracked() {
-        Face { is_enabled: true, .. } => press.run(()),
+        Face { is_enabled: true, .. } | Face { can_wait: true, .. } => press.run(()),
         Face { why, .. } => state.into_iter().for_each(|state| state.why_not.set(why.clone())),
     };
     view! {

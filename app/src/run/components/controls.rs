@@ -78,29 +78,37 @@ fn control_button(
     state: ViewState,
     class: &'static str,
     look: impl Fn() -> Face + Send + Sync + 'static,
-    control: impl Fn(&RunState) -> Control + Copy + Send + Sync + 'static,
+    control: impl Fn(&RunState) -> Control + Clone + Send + Sync + 'static,
 ) -> AnyView {
+    let shown = control.clone();
     let press = move || {
-        let Ok(action) = state.peek(control) else { return };
-        if let Action::Pause(names) | Action::Resume(names) | Action::Kill(names) | Action::Start(names) = &action {
+        if let Ok(Action::Pause(names) | Action::Resume(names) | Action::Kill(names) | Action::Start(names)) =
+            state.peek(&control)
+        {
             state.selected.set(names.first().cloned());
         }
-        state.make(&action);
+        state.press(control.clone());
     };
-    button(class, move || look().unless(why_not(state, control)), press)
+    button(class, move || look().unless(why_not(state, &shown)).waiting_if(state.is_busy()), press)
 }
 
 /// Selects a replica, and lets it make its next move if it waits for one.
 pub(super) fn step(state: ViewState, name: &str) {
-    state.selected.set(Some(name.to_owned()));
-    if let Ok(action) = state.peek(|run| controls::step(run, name)) {
-        state.make(&action);
+    let name = name.to_owned();
+    state.selected.set(Some(name.clone()));
+    if state.is_by_hand.get_untracked() && (state.is_busy() || state.peek(|run| controls::step(run, &name)).is_ok()) {
+        state.press(move |run| controls::step(run, &name));
     }
 }
 
 fn of_replica(state: ViewState, name: String) -> AnyView {
     let menu = more(state, "btn lab-more", Target::Replica(name.clone()));
-    let name = StoredValue::new(name);
+    // A click may wait in the queue for longer than this card exists.
+    let of_card = |control: fn(&RunState, &str) -> Control| {
+        let name = name.clone();
+        move |run: &RunState| control(run, &name)
+    };
+    let name = StoredValue::new(name.clone());
     let process = memo(move || with_shown(state, |run| run.replicas.get(&*name.read_value()).map(|one| one.process)));
     let is_paused = move || process.get() == Some(Process::Stopped);
     let is_dead = move || process.get() == Some(Process::Dead);
@@ -108,13 +116,13 @@ fn of_replica(state: ViewState, name: String) -> AnyView {
         state,
         "lab-pause",
         move || if is_paused() { face("play", "Resume") } else { face("snow", "Pause") },
-        move |run| controls::pause_or_resume(run, &name.read_value()),
+        of_card(controls::pause_or_resume),
     );
     let crash = control_button(
         state,
         "lab-crash",
         move || face("power", if is_dead() { "Start" } else { "Crash" }),
-        move |run| controls::crash_or_start(run, &name.read_value()),
+        of_card(controls::crash_or_start),
     );
     let step = when(move || state.is_by_hand.get(), move || step_button(state, name));
     let lose = state.offers(Tool::LoseMessage).then(|| lose_buttons(state, name));
@@ -127,7 +135,9 @@ fn lose_buttons(state: ViewState, name: StoredValue<String>) -> AnyView {
         run.replicas.get(&*name.read_value()).and_then(Replica::next_move).is_some_and(sends_message)
     };
     let lose = move |label, what| {
-        let look = move || face("", label).enabled_if(can_act(state) && with_shown(state, has_message));
+        let look = move || {
+            face("", label).enabled_if(can_act(state) && with_shown(state, has_message)).waiting_if(state.is_busy())
+        };
         button("pz-lose", look, move || state.click(Click::Lose { replica: name.get_value(), what }))
     };
     (lose("Lose request", Direction::Request), lose("Lose reply", Direction::Reply)).into_any()
@@ -159,7 +169,7 @@ fn step_button(state: ViewState, name: StoredValue<String>) -> AnyView {
             data-step=name.get_value()
             aria-disabled=move || why.read().is_some().then_some("true")
             title=why
-            on:click=move |_| if why.read().is_none() { step(state, &name.get_value()) } else { state.why_not.set(why.get()) }
+            on:click=move |_| if why.read().is_none() || state.is_busy() { step(state, &name.get_value()) } else { state.why_not.set(why.get()) }
         >
             <Icon name="play" />"Step"<span class="sr">{format!(" {}: ", name.get_value())}</span>
             <small>{reactive(move || label.get())}</small>

@@ -5,7 +5,7 @@ use leptos::prelude::*;
 use super::controls::step;
 use super::drawer::Tab;
 use super::view_state::ViewState;
-use crate::run::state::menu::action_of_key;
+use crate::run::state::menu::{action_of_key, is_replica_key};
 use crate::theatre::controls::is_shortcut;
 
 /// Listen for keyboard shortcuts until the run view is unmounted.
@@ -39,11 +39,15 @@ fn press(state: ViewState, key: &str) -> bool {
             let Some(name) = state.peek(|run| run.replicas.keys().nth(index).cloned()) else { return false };
             step(state, &name);
         }
-        _ => {
-            let action = state.selected.get().and_then(|name| state.peek(|run| action_of_key(run, &name, key)));
-            let Some(action) = action else { return false };
-            state.make(&action);
+        _ if is_replica_key(key) => {
+            let Some(name) = state.selected.get() else { return false };
+            let key = key.to_owned();
+            state.press(move |run| {
+                action_of_key(run, &name, &key)
+                    .ok_or_else(|| format!("the key {key} does nothing for {name} at present"))
+            });
         }
+        _ => return false,
     }
     true
 }

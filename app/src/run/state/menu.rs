@@ -160,8 +160,12 @@ fn other_stores(run: &RunState) -> impl Iterator<Item = Endpoint> {
 
 /// The possible actions whose only argument is that replica.
 fn replica_actions(run: &RunState, name: &str) -> impl Iterator<Item = Action> {
+    replica_action_kinds().into_iter().filter_map(move |action| controls::of(run, action(vec![name.to_owned()])).ok())
+}
+
+fn replica_action_kinds() -> impl IntoIterator<Item = fn(Vec<String>) -> Action> {
     let drain = |names| Action::Drain(Drain::of(names));
-    let all = [
+    [
         Action::Pause,
         Action::Resume,
         Action::Start,
@@ -170,8 +174,12 @@ fn replica_actions(run: &RunState, name: &str) -> impl Iterator<Item = Action> {
         Action::TerminateBackend,
         drain,
         Action::Remove,
-    ];
-    all.into_iter().filter_map(move |action| controls::of(run, action(vec![name.to_owned()])).ok())
+    ]
+}
+
+/// Whether the key triggers an action on a replica in some state.
+pub fn is_replica_key(key: &str) -> bool {
+    replica_action_kinds().into_iter().any(|kind| kind(Vec::new()).describe().menu.is_some_and(|menu| menu.key == key))
 }
 
 /// The action that a key triggers on the selected replica.

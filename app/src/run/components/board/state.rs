@@ -101,8 +101,8 @@ impl Board {
         let (command, count) = match &request {
             Request::Puzzle(command) => (command, 1),
             Request::Undo(count) => (&Command::Undo, *count),
-            // Only the lab has these.
-            Request::Load | Request::Start(_) | Request::Move(..) => return Ok(()),
+            // A puzzle sends none of these.
+            Request::Load | Request::Start(_) | Request::Move(..) | Request::Press(_) => return Ok(()),
         };
         let Some(answer) = self.ask(&request, command, count).await else { return Ok(()) };
         if !request.is_poll() {

@@ -8,6 +8,8 @@ use serde_json::Value;
 
 use super::Notice;
 use crate::run::puzzle::Command;
+use crate::run::state::RunState;
+use crate::run::state::controls::Control;
 use crate::run::state::menu::Start;
 
 /// Takes the result of a move, in place of the page's usual notice.
@@ -22,11 +24,13 @@ pub(crate) enum Request {
     /// A route of the run, and the body to post.
     Move(&'static str, Value, Option<Report>),
     Puzzle(Command),
+    /// A button or a key. What it does depends on how the run stands when its turn has come.
+    Press(Arc<dyn Fn(&RunState) -> Control + Send + Sync>),
 }
 
 impl Request {
     pub fn is_move(&self) -> bool {
-        matches!(self, Request::Move(..) | Request::Puzzle(Command::Move(_)))
+        matches!(self, Request::Move(..) | Request::Press(_) | Request::Puzzle(Command::Move(_)))
     }
 
     pub fn is_start(&self) -> bool {

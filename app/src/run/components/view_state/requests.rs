@@ -1,5 +1,7 @@
 //! Loads the log, and sends the learner's clicks from the queue, for the lab and for puzzles.
 
+use std::sync::Arc;
+
 use domain::action::Action;
 use domain::event::Event;
 use domain::lack::Lack;
@@ -12,9 +14,11 @@ use serde_json::{Value, json};
 use super::queue::{Queue, Report, Request};
 use super::{Notice, Stream, ViewState};
 use crate::run::puzzle::{Click, Command};
+use crate::run::state::controls::Control;
 use crate::run::state::history::History;
 use crate::run::state::menu::Start;
 use crate::run::state::{RunState, controls};
+use crate::theatre::marks::capitalized;
 use crate::theatre::player::Pace;
 use crate::ui::client::http::{self, Body};
 use crate::ui::client::query_parameter;
@@ -67,10 +71,22 @@ impl ViewState {
 
     /// Send an action to the run. Its results arrive on the event stream. A refusal is shown as a notice.
     pub(crate) fn act(self, action: Value) {
-        if self.rules.is_some() {
-            self.click(Click::Act(action));
-        } else if self.owner {
-            self.request(Request::Move("actions", action, None));
+        if self.owner {
+            self.request(self.move_of(action));
+        }
+    }
+
+    fn move_of(self, action: Value) -> Request {
+        match self.rules {
+            Some(_) => Request::Puzzle(Command::Move(Click::Act(action))),
+            None => Request::Move("actions", action, None),
+        }
+    }
+
+    /// Uses a control once the earlier clicks have had their effect, so that it does the same on a slow link as on a fast one.
+    pub(crate) fn press(self, control: impl Fn(&RunState) -> Control + Send + Sync + 'static) {
+        if self.owner {
+            self.request(Request::Press(Arc::new(control)));
         }
     }
 
@@ -116,7 +132,7 @@ impl ViewState {
         match requests.pending().next()? {
             Request::Start(_) => Some("Starting the replicas …"),
             Request::Undo(_) => has_move.then_some("Your move waits until the stores have gone back too …"),
-            Request::Load | Request::Move(..) | Request::Puzzle(_) => None,
+            Request::Load | Request::Move(..) | Request::Press(_) | Request::Puzzle(_) => None,
         }
     }
 
@@ -130,7 +146,17 @@ impl ViewState {
     }
 
     fn send_next(self) {
-        let Some((number, request)) = self.requests.write().begin() else { return };
+        let Some((number, mut request)) = self.requests.write().begin() else { return };
+        if let Request::Press(control) = &request {
+            match self.peek(control.as_ref()) {
+                Ok(action) => request = self.move_of(controls::request(&action)),
+                Err(why) => {
+                    self.why_not.set(Some(capitalized(&why) + "."));
+                    self.requests.write().finish(number);
+                    return self.send_next();
+                }
+            }
+        }
         let sending = match self.rules {
             Some(rules) => rules.send.run(request),
             None => Box::pin(self.send(request)),
@@ -151,7 +177,7 @@ impl ViewState {
             (Err(notice), _) if has_failed && self.requests.write().fail() => {
                 notice.title.push_str(", so your later clicks were not sent");
             }
-            (Ok(()), Request::Move(..)) => self.moves.write().moves += 1,
+            (Ok(()), _) if request.is_move() && self.rules.is_none() => self.moves.write().moves += 1,
             _ => {}
         }
         if let Request::Move(_, _, Some(report)) = request {
@@ -172,8 +198,8 @@ impl ViewState {
             Request::Start(start) => self.start_again(&start).await,
             Request::Undo(count) => self.take_back(count).await,
             Request::Move(route, body, _) => self.post_move(route, &body).await,
-            // The board sends these.
-            Request::Puzzle(_) => Ok(()),
+            // The board sends the one, and the other has become a move by now.
+            Request::Puzzle(_) | Request::Press(_) => Ok(()),
         }
     }
 
@@ -191,9 +217,8 @@ impl ViewState {
         self.follow();
         let is_wanted = self.while_wanted();
         http::send("POST", &self.api(route), Body::Json(&body.to_string())).await?;
-        // An Undo counts back through the log, so that must have this move, even if the stream lags.
-        let is_last = !self.requests.read_untracked().pending().nth(1).is_some_and(Request::is_move);
-        if is_last && is_wanted() && self.is_by_hand.get_untracked() {
+        // The next click is judged by the log, so that must have this move, even if the stream lags.
+        if is_wanted() {
             // The move stands even if this fails.
             _ = self.catch_up().await;
         }
