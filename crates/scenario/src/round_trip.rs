@@ -169,7 +169,7 @@ fn on_stores() -> impl Strategy<Value = Action> {
         Just(Action::PassLease),
         (1..1000_u64).prop_map(|ms| Action::PassTime { ms }),
         (names(), of(select(domain::action::Milestone::ALL.to_vec())))
-            .prop_map(|(names, until)| Action::Step { replica: names[0].clone(), until }),
+            .prop_map(|(names, until)| Action::step(&names, until)),
         names().prop_map(|replica| Action::LoseReply(Links { replica, endpoint: vec![Endpoint::Bank] })),
         (0..99_u64, 1..9_u64, ms()).prop_map(|(seed, faults, limit_ms)| Action::Chaos { seed, faults, limit_ms }),
         text().prop_map(Action::Sql),

@@ -152,7 +152,7 @@ impl Action {
                 .timeouts(Timeouts::Of(names)),
             Action::Elapse { .. } => Description::new("elapse"),
             Action::PassTime { .. } => Description::new("pass_time"),
-            Action::Step { .. } => Description::new("step"),
+            Action::Step { .. } | Action::StepEach { .. } => Description::new("step"),
             Action::PassLease => {
                 Description::new("pass_lease").mark(MarkKind::Other, "let the lease run out".to_owned())
             }

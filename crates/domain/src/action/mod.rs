@@ -28,8 +28,8 @@ pub use pattern::EventPattern;
 pub use step::{Milestone, NextMove};
 pub use store_error::StoreError;
 
-/// One action. JSON logs use the same names as scenario files. The packed form of the log depends on the order of the
-/// variants and of their fields: add new ones at the end.
+/// One action. JSON logs use the same names as scenario files, except for `step_each`. The packed form of the log
+/// depends on the order of the variants and of their fields: add new ones at the end.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Action {
@@ -131,9 +131,32 @@ pub enum Action {
     PassTime {
         ms: u64,
     },
+    /// A `step` with a list of replicas. They take turns, one move each, in the order of the list.
+    StepEach {
+        replica: Vec<String>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        until: Option<Milestone>,
+    },
 }
 
 impl Action {
+    /// The `step` of one replica or of several.
+    pub fn step(replicas: &[String], until: Option<Milestone>) -> Action {
+        match replicas {
+            [only] => Action::Step { replica: only.clone(), until },
+            _ => Action::StepEach { replica: replicas.to_vec(), until },
+        }
+    }
+
+    /// The replicas and the milestone, if this is a `step`.
+    pub fn as_step(&self) -> Option<(&[String], Option<Milestone>)> {
+        match self {
+            Action::Step { replica, until } => Some((std::slice::from_ref(replica), *until)),
+            Action::StepEach { replica, until } => Some((replica, *until)),
+            _ => None,
+        }
+    }
+
     /// Whether the action only lets a given time pass.
     pub fn is_time(&self) -> bool {
         matches!(self, Action::Elapse { .. } | Action::Wait(Wait::Ms(_)) | Action::PassTime { .. })
@@ -179,6 +202,7 @@ impl Action {
             | Action::Schedule(CatalogUpdate { to: Some(names), .. })
             | Action::Advance(Advance { replica: names, .. })
             | Action::Clock { replica: names, .. }
+            | Action::StepEach { replica: names, .. }
             | Action::Cut(Links { replica: names, .. })
             | Action::LoseReply(Links { replica: names, .. })
             | Action::ErrorReply { links: Links { replica: names, .. }, .. }

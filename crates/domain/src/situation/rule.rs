@@ -85,11 +85,12 @@ impl Needs<'_> {
                 }
                 self.replicas(fire.to.as_deref().unwrap_or_default(), ALIVE);
             }
-            Action::Advance(_) | Action::Step { .. } if self.setup.gated == Gated::No => {
+            Action::Advance(_) | Action::Step { .. } | Action::StepEach { .. } if self.setup.gated == Gated::No => {
                 self.unmet.push(Obstacle::NoGates);
             }
             Action::Advance(advance) => advance.replica.iter().for_each(|name| self.tick(name)),
             Action::Step { replica, .. } => self.tick(replica),
+            Action::StepEach { replica, .. } => replica.iter().for_each(|name| self.tick(name)),
             Action::Cancel(names) => {
                 for name in names {
                     if self.replica(name, ALIVE) && situation.replicas[name].attempts == Some(0) {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use domain::action::{Action, Advance};
 use domain::ids::{Endpoint, Gate};
+use futures_util::future::try_join_all;
 use tokio::time::sleep;
 
 use super::actions;
@@ -37,6 +38,9 @@ pub(super) async fn step(env: &Environment, step: u32, action: &Action, fire_ms:
 async fn end_jobs(env: &Environment, action: &Action) -> Result<Infallible, ActError> {
     match action {
         Action::Step { replica, .. } => end_short_job(env, replica).await?,
+        Action::StepEach { replica, .. } => {
+            _ = try_join_all(replica.iter().map(|name| end_short_job(env, name))).await?
+        }
         Action::Advance(Advance { replica, until: Some(Gate::Effect | Gate::Leave | Gate::Done), .. })
             if !env.is_in_lockstep() =>
         {

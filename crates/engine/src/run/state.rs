@@ -450,7 +450,12 @@ impl RunState {
 fn changes_the_run(action: &Action) -> bool {
     !matches!(
         action,
-        Action::Step { .. } | Action::Advance(_) | Action::Assert(_) | Action::Role(_) | Action::PassTime { .. }
+        Action::Step { .. }
+            | Action::StepEach { .. }
+            | Action::Advance(_)
+            | Action::Assert(_)
+            | Action::Role(_)
+            | Action::PassTime { .. }
     )
 }
 

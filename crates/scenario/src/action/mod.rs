@@ -43,7 +43,8 @@ pub fn to_toml_inline(action: &Action) -> String {
         Action::Drain(drain) => drain::write(drain),
         Action::Call(call) => call::write(call),
         Action::Set(change) => set::write(change),
-        Action::Step { replica, until } => step::write(replica, *until),
+        Action::Step { replica, until } => step::write(std::slice::from_ref(replica), *until),
+        Action::StepEach { replica, until } => step::write(replica, *until),
         Action::PassLease => pass_lease::write(),
         Action::Cut(links) | Action::LoseReply(links) => links::write_plain(links),
         Action::ErrorReply { links, error, nth, lasts } => links::write_error_reply(links, *error, *nth, *lasts),
@@ -129,6 +130,8 @@ mod tests {
         let error = serde_json::from_str::<Action>(r#"{"?":1}"#).unwrap_err().to_string();
         let mut actions: Vec<&str> = error.split('`').skip(1).step_by(2).skip(1).collect();
         let mut readers: Vec<&str> = READERS.iter().map(|(name, _)| *name).collect();
+        // Files write this one as a `step` with a list.
+        actions.retain(|name| *name != "step_each");
         actions.sort_unstable();
         readers.sort_unstable();
         assert_eq!(actions, readers, "{error}");

@@ -554,3 +554,15 @@ fn too_long_files_are_refused() {
     let problems = Scenario::parse(&format!("{}\n#{}", steps(1), "ü".repeat(300_000))).unwrap_err();
     assert_eq!((problems.len(), problems[0].line, &*problems[0].allowed), (1, 6, "524288 bytes at most"));
 }
+
+#[test]
+fn step_takes_a_list_and_no_message_offers_one_where_it_is_refused() {
+    let file = |step: &str| {
+        crate::Scenario::parse(&format!("name = \"a\"\ntitle = \"A\"\n[[step]]\n{FIRE}\n[[step]]\n{step}"))
+    };
+    for step in [r#"step = { replica = ["B", "A"], until = "effect" }"#, r#"step = ["B", "A"]"#] {
+        assert_eq!(crate::action::to_toml_inline(&file(step).unwrap().steps[1].action), step);
+    }
+    assert!(file(r#"step = ["A", "Z"]"#).unwrap_err()[0].what.contains('Z'));
+    assert!(file(r#"wait = { blocked = ["A", "B"] }"#).unwrap_err()[0].allowed.starts_with("one name"));
+}

@@ -175,9 +175,13 @@ pub(crate) fn one_or_list<T: PartialEq>(
 
 /// Parses a replica's name. Allows only characters that are safe in file names, the event log and tables.
 pub(crate) fn replica(node: &Node, name: &str, problems: &mut Problems) -> Option<String> {
+    replica_name(node, name, "one name, such as \"A\"", problems)
+}
+
+fn replica_name(node: &Node, name: &str, allowed: &str, problems: &mut Problems) -> Option<String> {
     let Value::Text(text) = &node.value else {
         let what = format!("`{name}` must be a replica's name, not {}", node.kind());
-        problems.add(&node.span, what, "a name, or a list of names");
+        problems.add(&node.span, what, allowed);
         return None;
     };
     let is_valid = text.starts_with(|c: char| c.is_ascii_alphabetic())
@@ -201,7 +205,9 @@ pub(crate) fn replicas(node: &Node, name: &str, problems: &mut Problems) -> Opti
         );
         return None;
     }
-    one_or_list(node, name, problems, |node, problems| Some(vec![replica(node, name, problems)?]))
+    one_or_list(node, name, problems, |node, problems| {
+        Some(vec![replica_name(node, name, "a name, or a list of names", problems)?])
+    })
 }
 
 /// Parses an endpoint or a list of endpoints. `redis` stands for all five Redis nodes.

@@ -84,6 +84,7 @@ impl Game {
             Click::Act(action) => {
                 match scenario::action::read_json(&action).map_err(|problem| bad(&problem.to_string()))? {
                     Action::Step { replica, until: None } => Ok(Move::step(&replica, next_move(&replica)?)),
+                    Action::StepEach { .. } => Err(refused()),
                     action if puzzle.allows(&action) => Ok(Move::of(action)),
                     _ => Err(refused()),
                 }

@@ -78,7 +78,14 @@ pub async fn step(env: &Environment, step: u32, action: &Action) -> Result<(), A
     }
     if result.is_ok()
         && env.is_in_lockstep()
-        && !matches!(action, Action::Wait(_) | Action::Assert(_) | Action::Step { .. } | Action::PassTime { .. })
+        && !matches!(
+            action,
+            Action::Wait(_)
+                | Action::Assert(_)
+                | Action::Step { .. }
+                | Action::StepEach { .. }
+                | Action::PassTime { .. }
+        )
     {
         Box::pin(lockstep::come_to_rest(env)).await;
     }
@@ -131,7 +138,8 @@ async fn perform(env: &Environment, action: &Action) -> Result<(), ActError> {
         Action::Postgres(what) => postgres::run(env, *what).await,
         Action::TerminateBackend(names) => terminate_backend::run(env, names).await,
         Action::Elapse { ms } => elapse::run(env, *ms).await,
-        Action::Step { replica, until } => step::run(env, replica, *until).await,
+        Action::Step { replica, until } => step::run(env, std::slice::from_ref(replica), *until).await,
+        Action::StepEach { replica, until } => step::run(env, replica, *until).await,
         Action::PassLease => pass_lease::run(env).await,
         Action::PassTime { ms } => pass_time::run(env, *ms).await,
         Action::LoseReply(links) => lose_reply::run(env, links),

@@ -2,6 +2,9 @@
 //!
 //! Unlike `advance`, it returns only when the replica is at rest again, it skips long waits, and it does nothing if the
 //! replica has no move. So the same steps fit every strategy.
+//!
+//! Several replicas move in rounds, one move each. A move ends before the next one begins, except that jobs which begin
+//! one after the other run side by side.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,6 +14,9 @@ use domain::event::CommandName;
 use domain::ids::{AttemptId, Endpoint, Gate};
 use domain::machine::LockState;
 use domain::setup::Setup;
+use futures_util::StreamExt;
+use futures_util::future::try_join_all;
+use futures_util::stream::FuturesUnordered;
 
 use super::pass::{Waiting, gate_of, pass};
 use super::pass_lease::skip_time;
@@ -29,12 +35,74 @@ const PATIENCE_MS: u64 = 400;
 /// How long another process may take to notice a mark or a closed connection.
 const NOTICE_LIMIT: Duration = Duration::from_secs(2);
 
-pub(super) async fn run(env: &Environment, name: &str, until: Option<Milestone>) -> Result<(), ActError> {
-    let mover = Mover::new(env, name, until)?;
+pub(super) async fn run(env: &Environment, names: &[String], until: Option<Milestone>) -> Result<(), ActError> {
+    let movers = names.iter().map(|name| Mover::new(env, name, until)).collect::<Result<Vec<_>, _>>()?;
+    let mut hangs: FuturesUnordered<_> = names.iter().map(|name| wait_for_hang(env, name)).collect();
     tokio::select! {
-        done = mover.run() => done,
-        hang = wait_for_hang(env, name) => Err(hang),
+        done = take_turns(env, movers) => done,
+        Some(hang) = hangs.next() => Err(hang),
     }
+}
+
+async fn take_turns(env: &Environment, mut movers: Vec<Mover<'_>>) -> Result<(), ActError> {
+    while movers.iter().any(|mover| !mover.is_done) {
+        round(env, &mut movers).await?;
+    }
+    if movers.iter().all(|mover| mover.setup.is_in_lockstep()) {
+        return Ok(());
+    }
+    wait_for_dropped_retries(env).await;
+    if !movers.iter().any(Mover::may_be_held_up) {
+        // An undo compares the lock's state before each move, so the log must have it. The move stands either way.
+        _ = env.observer.read_now().await;
+    }
+    Ok(())
+}
+
+async fn round(env: &Environment, movers: &mut [Mover<'_>]) -> Result<(), ActError> {
+    let mut turns = Vec::new();
+    for mover in movers.iter_mut().filter(|mover| !mover.is_done) {
+        match mover.next().await? {
+            Some(resting) => turns.push((mover, resting)),
+            None => mover.is_done = true,
+        }
+    }
+    let mut working = Vec::new();
+    let mut owes_rest = false;
+    for (index, (mover, planned)) in turns.into_iter().enumerate() {
+        mover.is_done = mover.until.is_none();
+        if planned.next != NextMove::Run {
+            finish_jobs(std::mem::take(&mut working)).await?;
+        }
+        let Some(resting) = (if index == 0 { Some(planned) } else { mover.still_at(&planned).await? }) else {
+            continue;
+        };
+        if resting.next == NextMove::Run {
+            mover.begin_job(resting).await?;
+            working.push(&*mover);
+        } else {
+            owes_rest = mover.take_turn(resting).await? == Rest::Owed;
+        }
+    }
+    if owes_rest && working.is_empty() {
+        lockstep::come_to_rest(env).await;
+    }
+    finish_jobs(working).await
+}
+
+async fn finish_jobs(working: Vec<&Mover<'_>>) -> Result<(), ActError> {
+    try_join_all(working.iter().map(|mover| mover.rest())).await?;
+    if let Some(mover) = working.first().filter(|mover| mover.setup.is_in_lockstep()) {
+        lockstep::come_to_rest(mover.env).await;
+    }
+    Ok(())
+}
+
+async fn wait_for_dropped_retries(env: &Environment) {
+    let have_noticed = |run: &RunState| {
+        run.replicas.values().all(|replica| !replica.runs() || !replica.has_needless_retry()).then_some(())
+    };
+    env.state_watch.until(NOTICE_LIMIT, have_noticed).await;
 }
 
 /// Waits until the replica is at rest, and returns whether this `step` would move it.
@@ -56,6 +124,14 @@ impl Resting {
     }
 }
 
+/// Whether the run has yet to come to rest after a turn.
+#[derive(PartialEq, Eq)]
+enum Rest {
+    Taken,
+    /// The turn has left nothing under way that the next one could meet, so the round rests once, at its end.
+    Owed,
+}
+
 enum Motion {
     Busy,
     Resting(Box<Resting>),
@@ -67,55 +143,65 @@ struct Mover<'a> {
     name: &'a str,
     until: Option<Milestone>,
     setup: Setup,
+    /// The gate of the previous move, if its command got no answer.
+    unanswered_at: Option<Gate>,
+    is_done: bool,
 }
 
 impl<'a> Mover<'a> {
     fn new(env: &'a Environment, name: &'a str, until: Option<Milestone>) -> Result<Mover<'a>, ActError> {
         env.check(&Action::Step { replica: name.to_owned(), until })?;
         let setup = env.state().setup.of_replica(name);
-        Ok(Mover { env, name, until, setup })
+        Ok(Mover { env, name, until, setup, unanswered_at: None, is_done: false })
     }
 
-    /// Also stops at a command that has to be repeated, because that could go on for as long as the fault lasts.
-    async fn run_in_lockstep(&self) -> Result<(), ActError> {
-        let unanswered = || self.env.state_watch.look(|run| run.replicas.get(self.name).map(|one| one.unanswered));
-        let mut unanswered_at = None;
-        while let Some(resting) = self.next().await? {
-            let gate = resting.gate().cloned();
-            let cannot_skip = gate.is_none() && self.until.is_some() && !self.env.can_skip_time();
-            if cannot_skip || (gate.is_some() && gate == unanswered_at) {
-                break;
-            }
-            let before = unanswered();
-            self.make_move(resting).await?;
-            lockstep::come_to_rest(self.env).await;
-            unanswered_at = gate.filter(|_| unanswered() > before);
-            if self.until.is_none() {
-                break;
-            }
+    /// In lockstep, stops at a command that has to be repeated, because that could go on for as long as the fault lasts.
+    async fn take_turn(&mut self, resting: Resting) -> Result<Rest, ActError> {
+        let Mover { env, name, .. } = *self;
+        if !self.setup.is_in_lockstep() {
+            return self.make_move(resting).await.map(|()| Rest::Taken);
         }
-        Ok(())
+        let gate = resting.gate().cloned();
+        let cannot_skip = gate.is_none() && self.until.is_some() && !env.can_skip_time();
+        if cannot_skip || (gate.is_some() && gate == self.unanswered_at) {
+            self.is_done = true;
+            return Ok(Rest::Owed);
+        }
+        let unanswered = || env.state_watch.look(|run| run.replicas.get(name).map(|one| one.unanswered));
+        let before = unanswered();
+        let is_plain = gate.is_some() && resting.attempt.progress.granted.is_none();
+        self.make_move(resting).await?;
+        let rest = if is_plain && unanswered() == before && self.is_bystander() { Rest::Owed } else { Rest::Taken };
+        if rest == Rest::Taken {
+            lockstep::come_to_rest(env).await;
+        }
+        self.unanswered_at = gate.filter(|_| unanswered() > before);
+        Ok(rest)
     }
 
-    async fn run(&self) -> Result<(), ActError> {
-        if self.setup.is_in_lockstep() {
-            return self.run_in_lockstep().await;
-        }
-        while let Some(resting) = self.next().await? {
-            self.make_move(resting).await?;
-            if self.until.is_none() {
-                break;
-            }
-        }
-        let have_noticed = |run: &RunState| {
-            run.replicas.values().all(|replica| !replica.runs() || !replica.has_needless_retry()).then_some(())
+    /// Whether the replica has no lock, and none of its messages can arrive late.
+    fn is_bystander(&self) -> bool {
+        let is_clear = |run: &RunState| {
+            let mut attempts = run.replicas.get(self.name).into_iter().flat_map(|replica| replica.attempts.values());
+            attempts.all(|one| one.progress.granted.is_none())
+                && run.situation.links().all(|(from, _, link)| from != self.name || link.delay_ms == 0)
         };
-        self.env.state_watch.until(NOTICE_LIMIT, have_noticed).await;
-        if !self.may_be_held_up() {
-            // An undo compares the lock's state before each move, so the log must have it. The move stands either way.
-            _ = self.env.observer.read_now().await;
-        }
+        !self.may_be_held_up() && self.env.state_watch.look(is_clear)
+    }
+
+    async fn begin_job(&mut self, resting: Resting) -> Result<(), ActError> {
+        self.unanswered_at = None;
+        resting.waiting.into_iter().try_for_each(|waiting| pass(self.env, waiting))?;
+        self.env.replicas.flush(self.name).await;
         Ok(())
+    }
+
+    /// `None` if an earlier turn has taken this move away: it has skipped the time of the job, or paid the tick.
+    async fn still_at(&self, planned: &Resting) -> Result<Option<Resting>, ActError> {
+        if planned.next == NextMove::Retry && !self.setup.is_in_lockstep() {
+            wait_for_dropped_retries(self.env).await;
+        }
+        Ok(self.next().await?.filter(|resting| resting.next == planned.next))
     }
 
     async fn next(&self) -> Result<Option<Resting>, ActError> {

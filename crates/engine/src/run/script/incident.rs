@@ -276,7 +276,7 @@ pub(super) fn is_move(action: &Action) -> bool {
             false
         }
         Action::Assert(_) | Action::Sql(_) | Action::Redis { .. } | Action::Session(_) | Action::Chaos { .. } => false,
-        Action::Schedule(_) | Action::Time(_) | Action::Step { .. } => false,
+        Action::Schedule(_) | Action::Time(_) | Action::Step { .. } | Action::StepEach { .. } => false,
         _ => true,
     }
 }

@@ -125,11 +125,14 @@ fn test(scenario: Scenario, verdict: &Verdict) -> RegressionTest {
 fn played_by_hand(events: &[Arc<Event>]) -> Option<(Setup, Vec<Action>)> {
     let Scenario { setup, steps, .. } = of_log(events);
     let is_repeated = |action: &Action| {
-        let drives = matches!(action, Action::Fire(_) | Action::Step { .. } | Action::Advance(_) | Action::Wait(_));
+        let drives = matches!(
+            action,
+            Action::Fire(_) | Action::Step { .. } | Action::StepEach { .. } | Action::Advance(_) | Action::Wait(_)
+        );
         drives || matches!(action, Action::Add(_) | Action::Schedule(_)) || incident::is_move(action)
     };
     let actions: Vec<Action> = steps.into_iter().map(|step| step.action).filter(is_repeated).collect();
-    actions.iter().any(|action| matches!(action, Action::Step { .. })).then_some((setup, actions))
+    actions.iter().any(|action| action.as_step().is_some()).then_some((setup, actions))
 }
 
 /// Builds the scenario that reproduces the incident. Validates it like a scenario file, because an imported log may
