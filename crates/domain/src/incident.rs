@@ -3,7 +3,7 @@
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
-/// A short story of one tick on the replicas A and B.
+/// A short story of one tick on the replicas A and B. Any further replicas do what B does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 #[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -46,6 +46,15 @@ impl Incident {
 
     pub const fn title(self) -> &'static str {
         self.words().1
+    }
+
+    /// The title in a lab with so many replicas.
+    pub const fn title_among(self, replicas: usize) -> &'static str {
+        match self {
+            Incident::WakeTogether if replicas > 2 => "All wake together",
+            Incident::LateTimer if replicas > 2 => "All but A are late",
+            _ => self.title(),
+        }
     }
 
     /// One line that says what happens.

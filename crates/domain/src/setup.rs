@@ -271,7 +271,7 @@ impl Setup {
     /// The maximum number of replicas in a run.
     pub const MAX_REPLICAS: usize = 50;
     /// The maximum number of replicas in an interactive run.
-    pub const MAX_LIVE_REPLICAS: usize = 9;
+    pub const MAX_LIVE_REPLICAS: usize = 24;
     /// The most that the lab accepts for a lease, a job or a wait for the lock.
     pub const MAX_DURATION_MS: u64 = 600_000;
 

@@ -1,4 +1,5 @@
-//! The script of each [`Incident`], for any lock. The fault strikes A, and B competes with it.
+//! The script of each [`Incident`], for any lock. The fault strikes A, and B competes with it. In a fleet, all
+//! the others take the part of B, move by move, so all of them ask before any of them pays.
 //!
 //! A script has only moves that a learner can make in the lab, and never waits for the clock. It needs no branches,
 //! because a `step` does nothing if the replica has no move left.
@@ -9,18 +10,30 @@ use domain::incident::Incident;
 use domain::setup::{Gated, Handler, Setup, restart_delay_ms};
 use domain::strategy::{Info, LockAt, SYNC_STANDBY};
 
+use self::Part::{A, All, B};
 use crate::{Expect, Scenario, Step};
 
-const A: &str = "A";
-const B: &str = "B";
+/// Who makes a move.
+#[derive(Clone, Copy)]
+enum Part {
+    A,
+    /// Every replica but A.
+    B,
+    All,
+}
 
 /// A restart takes real time, which the short lease of an own lock would not outlast.
 const OWN_RESTART_LEASE_MS: u64 = 60_000;
 
 /// The scenario of one tick with this incident. `None` if the incident cannot happen to the lock.
 pub fn script(incident: Incident, wanted: &Setup) -> Option<Scenario> {
+    script_among(incident, wanted, 2)
+}
+
+/// Like [`script`], with so many replicas, but at least two.
+pub fn script_among(incident: Incident, wanted: &Setup, replicas: usize) -> Option<Scenario> {
     let info = wanted.info(&wanted.strategy).filter(|_| wanted.allows(incident))?;
-    let setup = adapted(incident, wanted);
+    let setup = adapted(incident, wanted, replicas.max(2));
     let schedule = setup.catalog().into_iter().next()?.name;
     let mut script = Script { setup, info, schedule, actions: Vec::new() };
     match incident {
@@ -37,7 +50,7 @@ pub fn script(incident: Incident, wanted: &Setup) -> Option<Scenario> {
     }
     Some(Scenario {
         name: incident.name().to_owned(),
-        title: incident.title().to_owned(),
+        title: incident.title_among(replicas).to_owned(),
         timed: false,
         setup: script.setup,
         steps: script.actions.into_iter().map(|action| Step { span: 0..0, action }).collect(),
@@ -46,12 +59,12 @@ pub fn script(incident: Incident, wanted: &Setup) -> Option<Scenario> {
     })
 }
 
-/// The wanted set-up, with what the story takes for granted: two equal replicas that do not wait for a busy lock, and
+/// The wanted set-up, with what the story takes for granted: equal replicas that do not wait for a busy lock, and
 /// a job that fits into its lease, unless the story needs a long one.
-fn adapted(incident: Incident, wanted: &Setup) -> Setup {
+fn adapted(incident: Incident, wanted: &Setup, replicas: usize) -> Setup {
     let patient = Setup::by_hand();
     let mut setup = Setup {
-        replicas: vec![A.to_owned(), B.to_owned()],
+        replicas: ('A'..='Z').take(replicas).map(String::from).collect(),
         replica: Default::default(),
         gated: Gated::Yes(Vec::new()),
         cron: false,
@@ -85,20 +98,25 @@ struct Script {
 
 impl Script {
     fn wake_together(&mut self) {
-        self.meet();
-        self.run(A, Milestone::Done);
+        if self.has_fleet() {
+            self.wake(All);
+            self.run(All, Milestone::Done);
+        } else {
+            self.meet();
+            self.run(A, Milestone::Done);
+        }
         self.retry(B, Milestone::Done);
     }
 
     fn late_timer(&mut self) {
-        self.wake(&[A]);
+        self.wake(A);
         self.run(A, Milestone::Done);
-        self.wake(&[B]);
+        self.wake(B);
         self.run(B, Milestone::Done);
     }
 
     fn long_job(&mut self) {
-        self.wake(&[A, B]);
+        self.wake(All);
         self.run(A, Milestone::Work);
         self.run(B, Milestone::Work);
         self.actions.push(Action::PassLease);
@@ -110,7 +128,7 @@ impl Script {
     fn crash(&mut self, at: Milestone) {
         self.meet();
         self.run(A, at);
-        self.actions.push(Action::Kill(vec![A.to_owned()]));
+        self.actions.push(Action::Kill(self.names(A)));
         if self.info.has_lease || self.setup.strategy.own().is_some() {
             self.actions.push(Action::PassLease);
         }
@@ -119,14 +137,14 @@ impl Script {
 
     fn long_pause(&mut self) {
         self.meet();
-        self.actions.extend([Action::Pause(vec![A.to_owned()]), Action::PassLease]);
+        self.actions.extend([Action::Pause(self.names(A)), Action::PassLease]);
         self.retry(B, Milestone::Done);
-        self.actions.push(Action::Resume(vec![A.to_owned()]));
+        self.actions.push(Action::Resume(self.names(A)));
         self.run(A, Milestone::Done);
     }
 
     fn lost_reply(&mut self) {
-        self.wake(&[A, B]);
+        self.wake(All);
         self.run(A, Milestone::Send);
         self.actions.push(Action::LoseReply(self.links_of_a()));
         self.step(A);
@@ -144,7 +162,7 @@ impl Script {
     /// A is cut off from the store during a long job, so its renewals fail. It works on, and the network is back only
     /// after the job.
     fn partition(&mut self) {
-        self.wake(&[A, B]);
+        self.wake(All);
         self.run(A, Milestone::Work);
         self.run(B, Milestone::Done);
         self.actions.extend([Action::Cut(self.links_of_a()), Action::PassLease]);
@@ -156,7 +174,7 @@ impl Script {
     }
 
     fn restart(&mut self, store: Endpoint) {
-        self.wake(&[A]);
+        self.wake(A);
         self.run(A, Milestone::Effect);
         if store == Endpoint::Postgres {
             self.actions.push(Action::Postgres(PostgresAction::Restart));
@@ -176,7 +194,7 @@ impl Script {
             _ => (Endpoint::Postgres, Endpoint::PostgresReplica),
         };
         self.actions.push(Action::Cut(Links { replica: Vec::new(), endpoint: vec![standby] }));
-        self.wake(&[A]);
+        self.wake(A);
         if self.setup.strategy.variant.as_deref() == Some(SYNC_STANDBY.name) {
             // Without its standby, Postgres confirms nothing, not even the release of a failed try.
             self.step(A);
@@ -189,42 +207,55 @@ impl Script {
 
     /// B gets the tick only now. If it gets the lock too, A pays first.
     fn challenge(&mut self) {
-        self.wake(&[B]);
+        self.wake(B);
         self.run(B, Milestone::Effect);
         self.run(A, Milestone::Done);
         self.run(B, Milestone::Done);
     }
 
-    /// Both get the tick. A is about to pay when B asks for the lock.
+    /// Both get the tick. A is about to pay when B asks for the lock. A fleet asks right after A.
     fn meet(&mut self) {
-        self.wake(&[A, B]);
-        self.run(A, Milestone::Effect);
+        self.wake(All);
+        self.run(if self.has_fleet() { All } else { A }, Milestone::Effect);
         self.run(B, Milestone::Done);
     }
 
     fn links_of_a(&self) -> Links {
-        Links { replica: vec![A.to_owned()], endpoint: self.info.uses.to_vec() }
+        Links { replica: self.names(A), endpoint: self.info.uses.to_vec() }
     }
 
-    fn wake(&mut self, replicas: &[&str]) {
-        let to = Some(replicas.iter().map(|name| (*name).to_owned()).collect());
+    fn has_fleet(&self) -> bool {
+        self.setup.replicas.len() > 2
+    }
+
+    fn names(&self, part: Part) -> Vec<String> {
+        let all = &self.setup.replicas;
+        match part {
+            A => all[..1].to_vec(),
+            B => all[1..].to_vec(),
+            All => all.clone(),
+        }
+    }
+
+    fn wake(&mut self, part: Part) {
+        let to = Some(self.names(part));
         let again = self.actions.iter().any(|action| matches!(action, Action::Fire(_)));
         self.actions.push(Action::Fire(Fire { schedule: self.schedule.clone(), to, again }));
     }
 
-    fn retry(&mut self, replica: &str, until: Milestone) {
+    fn retry(&mut self, part: Part, until: Milestone) {
         if self.setup.retry && self.info.lock_at != LockAt::Nowhere {
-            self.step(replica);
-            self.run(replica, until);
+            self.step(part);
+            self.run(part, until);
         }
     }
 
-    fn step(&mut self, replica: &str) {
-        self.actions.push(Action::Step { replica: replica.to_owned(), until: None });
+    fn step(&mut self, part: Part) {
+        self.actions.push(Action::step(&self.names(part), None));
     }
 
-    fn run(&mut self, replica: &str, until: Milestone) {
-        self.actions.push(Action::Step { replica: replica.to_owned(), until: Some(until) });
+    fn run(&mut self, part: Part, until: Milestone) {
+        self.actions.push(Action::step(&self.names(part), Some(until)));
     }
 }
 

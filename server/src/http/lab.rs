@@ -80,6 +80,7 @@ struct Choice {
     strategy: Option<String>,
     /// Whether the lab runs by hand.
     gated: Option<bool>,
+    replicas: Option<usize>,
     /// The name of an incident.
     #[serde(default)]
     fault: String,
@@ -89,7 +90,7 @@ impl Choice {
     async fn start(&self, app: &App, learner: &Learner, incident: Option<Incident>) -> Result<(), OpenError> {
         let set = SetupChange { strategy: self.strategy.as_deref().map(Into::into), ..SetupChange::default() };
         let ticks = self.gated.map(|gated| if gated { Ticks::ByHand } else { Ticks::OnTimers });
-        app.sessions.start(&learner.0, Start { set, ticks, incident, ..Start::default() }).await.map(drop)
+        app.sessions.start(&learner.0, Start { set, ticks, incident, replicas: self.replicas }).await.map(drop)
     }
 
     /// Leads to the lab. A learner who must wait for one posts this choice to `path` again.
@@ -97,12 +98,14 @@ impl Choice {
         let Err(error) = started else { return Redirect::to("/lab").into_response() };
         let gated = self.gated.map(|gated| ("gated", if gated { "true" } else { "false" }));
         let strategy = self.strategy.as_deref().map(|name| ("strategy", name));
-        let fields: Vec<_> = [gated, strategy, Some(("fault", &*self.fault))].into_iter().flatten().collect();
+        let count = self.replicas.map(|count| count.to_string());
+        let replicas = count.as_deref().map(|count| ("replicas", count));
+        let fields: Vec<_> = [gated, strategy, replicas, Some(("fault", &*self.fault))].into_iter().flatten().collect();
         not_opened(app, error, path, &fields)
     }
 }
 
-/// Starts the lab again with another lock, or by hand, or on timers. The old session is saved as a run.
+/// Starts the lab again with another lock or number of replicas, or by hand, or on timers. The old session is saved as a run.
 async fn change(State(app): State<App>, learner: Learner, headers: HeaderMap, Form(choice): Form<Choice>) -> Response {
     let started = match choice.gated {
         Some(gated) if !is_browser(&headers) => set_gated(&app.sessions, &learner.0, gated).await,

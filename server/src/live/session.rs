@@ -138,7 +138,8 @@ impl LiveSession {
         let chosen = match purpose {
             Purpose::Lab { chosen, incident: None } => *chosen,
             Purpose::Lab { chosen, incident: Some(incident) } => {
-                plan = Plan { name: incident.name().to_owned(), title: incident.title().to_owned(), ..plan };
+                let title = incident.title_among(first_setup.replicas.len()).to_owned();
+                plan = Plan { name: incident.name().to_owned(), title, ..plan };
                 *chosen
             }
             Purpose::Page(SessionLabel { id, tag, title }) => {
@@ -244,12 +245,21 @@ impl LiveSession {
 
     async fn make_moves(&self, script: Vec<Action>) -> Result<(), ActError> {
         for action in script {
-            let Action::Step { replica, until } = action else {
+            let Some((replicas, until)) = action.as_step() else {
                 self.perform(Decision::now(action), Some(0)).await?;
                 continue;
             };
-            while actions::has_move(&self.env(), &replica, until).await? {
-                self.perform(Decision::now(Action::Step { replica: replica.clone(), until: None }), Some(0)).await?;
+            loop {
+                let mut movers = Vec::new();
+                for name in replicas {
+                    if actions::has_move(&self.env(), name, until).await? {
+                        movers.push(name.clone());
+                    }
+                }
+                if movers.is_empty() {
+                    break;
+                }
+                self.perform(Decision::now(Action::step(&movers, None)), Some(0)).await?;
                 if until.is_none() {
                     break;
                 }

@@ -21,6 +21,7 @@ const OWN_LEASE_MS: u64 = 5000;
 #[serde(default, deny_unknown_fields)]
 pub struct Start {
     pub set: SetupChange,
+    /// Without this, an incident has two replicas, however many were chosen before.
     pub replicas: Option<usize>,
     pub ticks: Option<Ticks>,
     pub incident: Option<Incident>,
@@ -70,9 +71,10 @@ impl Start {
         if setup.strategy.own().is_some() {
             setup.lease_ms = setup.lease_ms.min(OWN_LEASE_MS);
         }
-        let scenario = scenario::incident::script(incident, &setup).ok_or_else(|| {
-            OpenError::Bad(format!("“{}” needs a lock in Postgres or Redis. Choose one first.", incident.title()))
-        })?;
+        let scenario =
+            scenario::incident::script_among(incident, &setup, self.replicas.unwrap_or(2)).ok_or_else(|| {
+                OpenError::Bad(format!("“{}” needs a lock in Postgres or Redis. Choose one first.", incident.title()))
+            })?;
         Ok((scenario.setup, scenario.steps.into_iter().map(|step| step.action).collect()))
     }
 }
