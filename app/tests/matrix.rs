@@ -12,7 +12,7 @@ fn open(strategy: &str) -> ShownCell {
 }
 
 fn result(outcome: TickOutcome) -> Measured {
-    let summary = Summary { outcome, notes: [TickNote::BothRan].into(), count: 1, ticks: 1 };
+    let summary = Summary::single(outcome, [TickNote::BothRan].into());
     let figures = Some(Figures { summary: Some(summary), ..Figures::default() });
     Measured { coverage: Coverage::NotCovered, why: None, figures, run: Some("c51e".to_owned()), outdated: false }
 }

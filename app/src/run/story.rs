@@ -74,9 +74,7 @@ impl Ending {
         }
         let result = match &result.outcome {
             Some(summary) if Some(summary.outcome) == opening.outcome && run.trouble.is_none() => return None,
-            Some(summary) => {
-                Conclusion::Paid(Summary { outcome: summary.outcome, notes: [].into(), count: 1, ticks: 1 })
-            }
+            Some(summary) => Conclusion::Paid(Summary::single(summary.outcome, [].into())),
             None => Conclusion::Inconclusive,
         };
         Some(Ending { result, sentence: headline.as_ref().map(|text| text.replace('`', "")) })

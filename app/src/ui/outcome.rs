@@ -9,6 +9,8 @@ use super::icons::Icon;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Chip {
     Tick(TickOutcome),
+    /// One tick was paid so often, which is more than twice.
+    Times(u32),
     /// The tick that a fault struck was paid, but the next was not.
     NextSkipped,
     Inconclusive,
@@ -17,11 +19,20 @@ pub enum Chip {
 }
 
 impl Chip {
+    /// The chip of one tick with so many payments.
+    pub fn counted(outcome: TickOutcome, payments: u32) -> Chip {
+        if outcome == TickOutcome::Twice && payments > 2 { Chip::Times(payments) } else { Chip::Tick(outcome) }
+    }
+
+    pub fn of(summary: &Summary) -> Chip {
+        Chip::counted(summary.outcome, summary.times.unwrap_or_default())
+    }
+
     pub fn icon(self) -> &'static str {
         match self {
             Chip::Tick(TickOutcome::Once) | Chip::NoFinding => "check",
             Chip::Tick(TickOutcome::Late) => "clock",
-            Chip::Tick(TickOutcome::Twice | TickOutcome::Overlap) | Chip::PromiseBroken => "oct",
+            Chip::Tick(TickOutcome::Twice | TickOutcome::Overlap) | Chip::Times(_) | Chip::PromiseBroken => "oct",
             Chip::Tick(TickOutcome::Never) | Chip::NextSkipped => "never",
             Chip::Tick(TickOutcome::Stopped | TickOutcome::Gone) => "stop",
             Chip::Inconclusive => "help",
@@ -36,11 +47,12 @@ impl Chip {
     /// The chip is drawn large inside an element with the class `oc-big`.
     pub fn view(self) -> AnyView {
         let (class, title) = match self {
-            Chip::Tick(outcome) => (outcome.name(), outcome.title()),
-            Chip::NextSkipped => ("skips", "Skips next"),
-            Chip::Inconclusive => ("unsure", "Inconclusive"),
-            Chip::PromiseBroken => ("broken", "Promise broken"),
-            Chip::NoFinding => ("kept", "No finding"),
+            Chip::Tick(outcome) => (outcome.name(), outcome.title().to_owned()),
+            Chip::Times(payments) => (TickOutcome::Twice.name(), TickOutcome::Twice.counted(payments)),
+            Chip::NextSkipped => ("skips", "Skips next".to_owned()),
+            Chip::Inconclusive => ("unsure", "Inconclusive".to_owned()),
+            Chip::PromiseBroken => ("broken", "Promise broken".to_owned()),
+            Chip::NoFinding => ("kept", "No finding".to_owned()),
         };
         view! { <span class=format!("oc oc-{class}")><Icon name=self.icon() />{title}</span> }.into_any()
     }
@@ -54,5 +66,5 @@ pub fn summary(summary: &Summary) -> AnyView {
 /// The chip of a summary, followed by `details`. Skipped ticks take the green from it.
 pub fn with_details(summary: &Summary, details: &[String]) -> AnyView {
     let class = if summary.notes.contains(&TickNote::TicksSkipped) { "oc-line oc-gaps" } else { "oc-line" };
-    Chip::Tick(summary.outcome).with_notes(class, details)
+    Chip::of(summary).with_notes(class, details)
 }

@@ -73,6 +73,14 @@ impl TickOutcome {
         }
     }
 
+    /// The title of one tick with so many payments.
+    pub fn counted(self, payments: u32) -> String {
+        match self {
+            TickOutcome::Twice if payments > 2 => format!("Paid {payments} times"),
+            _ => self.title().to_owned(),
+        }
+    }
+
     /// Whether there was exactly one payment, and nothing else went wrong.
     pub fn is_good(self) -> bool {
         matches!(self, TickOutcome::Once | TickOutcome::Late)
@@ -137,13 +145,27 @@ pub struct Summary {
     pub count: u32,
     /// How many ticks had any outcome.
     pub ticks: u32,
+    /// The number of payments, if the outcome is that of one tick, and "twice" would understate it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub times: Option<u32>,
 }
 
 impl Summary {
+    /// The summary of one tick.
+    pub fn single(outcome: TickOutcome, notes: BTreeSet<TickNote>) -> Summary {
+        Summary { outcome, notes, count: 1, ticks: 1, times: None }
+    }
+
+    /// Adds the number of payments of the worst tick.
+    pub fn with_payments(self, payments: u32) -> Summary {
+        Summary { times: (payments > 2 && self.count == 1).then_some(payments), ..self }
+    }
+
     /// Returns `None` if no tick has an outcome.
     pub fn of<'a>(ticks: impl IntoIterator<Item = &'a TickResult>) -> Option<Summary> {
-        let single =
-            |tick: &TickResult| Some(Summary { outcome: tick.outcome?, notes: tick.notes.clone(), count: 1, ticks: 1 });
+        let single = |tick: &TickResult| {
+            Some(Summary::single(tick.outcome?, tick.notes.clone()).with_payments(tick.payments.len() as u32))
+        };
         ticks.into_iter().filter_map(single).reduce(Summary::and)
     }
 
@@ -151,11 +173,17 @@ impl Summary {
     pub fn and(self, other: Summary) -> Summary {
         let outcome = self.outcome.max(other.outcome);
         let count = [&self, &other].iter().filter(|part| part.outcome == outcome).map(|part| part.count).sum();
-        Summary { outcome, notes: &self.notes | &other.notes, count, ticks: self.ticks + other.ticks }
+        let times = self.times.or(other.times).filter(|_| count == 1);
+        Summary { outcome, notes: &self.notes | &other.notes, count, ticks: self.ticks + other.ticks, times }
     }
 
     /// What stands beside the outcome: its count if there were several ticks, and the notes.
     pub fn details(&self) -> Vec<String> {
+        self.details_among(2)
+    }
+
+    /// Like [`Summary::details`], for a run with so many replicas.
+    pub fn details_among(&self, replicas: usize) -> Vec<String> {
         let count = match (self.count, self.ticks) {
             (_, ..=1) => None,
             (2, 2) => Some("both ticks".to_owned()),
@@ -167,16 +195,21 @@ impl Summary {
         if self.notes.contains(&TickNote::ByFormerHolder) {
             notes.sort_by_key(|note| *note == TickNote::RepeatIgnored);
         }
-        count.into_iter().chain(notes.iter().map(|note| note.title().to_owned())).collect()
+        let title = |note: TickNote| match note {
+            TickNote::BothRan if replicas > 2 || self.times.is_some() => "ran side by side",
+            _ => note.title(),
+        };
+        count.into_iter().chain(notes.into_iter().map(|note| title(note).to_owned())).collect()
     }
 }
 
 /// As in "paid twice (1 of 3 ticks, both ran)".
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let outcome = self.outcome.counted(self.times.unwrap_or_default()).to_ascii_lowercase();
         match self.details().as_slice() {
-            [] => write!(f, "{}", self.outcome),
-            details => write!(f, "{} ({})", self.outcome, details.join(", ")),
+            [] => f.write_str(&outcome),
+            details => write!(f, "{outcome} ({})", details.join(", ")),
         }
     }
 }

@@ -42,7 +42,7 @@ fn status(cell: &str) -> NightStatus {
     let outcome = TickOutcome::OF_A_TICK.into_iter().find(|outcome| cell.starts_with(outcome.name())).unwrap();
     let signs = [('¹', TickNote::BothRan), ('²', TickNote::RepeatIgnored), ('³', TickNote::ByFormerHolder)];
     let notes = signs.into_iter().filter(|(sign, _)| cell.contains(*sign)).map(|(_, note)| note).collect();
-    NightStatus::Measured { run: String::new(), last_event: 1, summary: Summary { outcome, notes, count: 1, ticks: 1 } }
+    NightStatus::Measured { run: String::new(), last_event: 1, summary: Summary::single(outcome, notes) }
 }
 
 fn page(goal: Goal, now: &Runs, before: &Runs) -> BenchPage {

@@ -101,7 +101,7 @@ pub(super) fn chip(cell: &ShownCell) -> AnyView {
         CellState::Pending(PendingRun::Runs) => ("mx-busy runs", "Running"),
         CellState::Measured(result) if result.coverage == Coverage::NotApplicable => ("og-none", "not possible here"),
         CellState::Measured(result) => {
-            return result.summary().map_or(Chip::Inconclusive, |summary| Chip::Tick(summary.outcome)).view();
+            return result.summary().map_or(Chip::Inconclusive, Chip::of).view();
         }
     };
     view! { <span class=class>{text}</span> }.into_any()

@@ -3,6 +3,7 @@
 
 use domain::event::{Closing, EndReason};
 use domain::ids::Slot;
+use domain::outcome::TickOutcome;
 use leptos::prelude::*;
 use serde_json::json;
 
@@ -155,8 +156,11 @@ fn late_repeat(state: ViewState) -> AnyView {
     let repeat =
         memo(move || state.with_live(|run| run.late_repeat.clone().filter(|_| !run.is_gated() && run.ended.is_none())));
     let announce = move |(_, slot): (u64, Slot)| {
-        let title =
-            format!("The tick of {} was paid twice", words::clock(slot.fire_ms - slot.fire_ms.rem_euclid(1000)));
+        let payments = state.peek(|run| {
+            run.verdict().ticks.iter().rfind(|tick| tick.slot == slot).map_or(0, |tick| tick.payments.len())
+        });
+        let paid = TickOutcome::Twice.counted(payments as u32).to_lowercase();
+        let title = format!("The tick of {} was {paid}", words::clock(slot.fire_ms - slot.fire_ms.rem_euclid(1000)));
         let watch = move |_| {
             seen.set(repeat.get());
             state.replay_tick(slot.clone());
@@ -165,7 +169,7 @@ fn late_repeat(state: ViewState) -> AnyView {
             <div class="msg-b" role="status">
                 <Icon name="oct" />
                 <p class="b">{title}</p>
-                <p>"The second payment came when the stage had already moved on to a later tick."</p>
+                <p>"The last payment came when the stage had already moved on to a later tick."</p>
                 <p class="row">
                     <button class="btn btn-s" on:click=watch>"Watch that tick"</button>
                     <button class="btn btn-s" on:click=move |_| seen.set(repeat.get())>"Close"</button>

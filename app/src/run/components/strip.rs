@@ -89,10 +89,11 @@ fn ticks(state: ViewState, slots: Memo<Vec<Slot>>) -> AnyView {
         let outcome = memo(move || {
             state.with_ticks(|ticks| {
                 let tick = ticks.iter().rfind(|tick| tick.slot == *slot.read_value())?;
+                let chip = |outcome| Chip::counted(outcome, tick.payments.len() as u32);
                 if state.is_live() {
-                    final_outcome(tick).map(Chip::Tick)
+                    final_outcome(tick).map(chip)
                 } else {
-                    Some(tick.outcome.map_or(Chip::Inconclusive, Chip::Tick))
+                    Some(tick.outcome.map_or(Chip::Inconclusive, chip))
                 }
             })
         });

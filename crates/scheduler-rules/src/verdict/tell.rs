@@ -48,7 +48,7 @@ pub(super) fn never_granted(history: &History, refused: &[&Request]) -> Verdict 
     if let Some(line) = &history.last_output {
         sentence += &format!(" The last line of output was {}.", quoted(line));
     }
-    let outcome = Summary { outcome: TickOutcome::Never, notes: BTreeSet::new(), count: 1, ticks: 1 };
+    let outcome = Summary::single(TickOutcome::Never, BTreeSet::new());
     Verdict { outcome: Some(outcome), causes: [Cause::NeverGranted].into(), ..Verdict::default() }
         .with(Word::Skipped, sentence)
 }
@@ -271,7 +271,7 @@ fn summary(run: &Run, verdict: &Verdict) -> Summary {
     // Without a fault, a repeat from before the judging counts too.
     ticks.extend(run.repeats().map(|repeat| (repeat.last.slot.fire_ms, Some(TickOutcome::Twice))));
     match ticks.values().filter(|worst| **worst == Some(outcome) && !outcome.is_good()).count() {
-        0 => Summary { outcome, notes, count: 1, ticks: 1 },
-        count => Summary { outcome, notes, count: count as u32, ticks: ticks.len() as u32 },
+        0 => Summary::single(outcome, notes),
+        count => Summary { outcome, notes, count: count as u32, ticks: ticks.len() as u32, times: None },
     }
 }

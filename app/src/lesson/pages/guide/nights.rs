@@ -55,7 +55,7 @@ impl Row {
     /// Narrows the row to one strike of its run.
     fn only(self, struck: &Struck) -> Row {
         let notes = struck.words.contains(&Word::Skipped).then_some(TickNote::TicksSkipped).into_iter().collect();
-        let summary = Summary { outcome: struck.nightly_outcome(), notes, count: 1, ticks: 1 };
+        let summary = Summary::single(struck.nightly_outcome(), notes);
         Row { result: Some((summary.clone(), summary.details())), ..self }
     }
 

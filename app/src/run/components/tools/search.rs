@@ -84,7 +84,7 @@ impl Searches {
             Harm::TwoHolders => (TickOutcome::Twice, Some(TickNote::BothRan)),
             Harm::Lost => (TickOutcome::Never, None),
         };
-        let goal = outcome::summary(&Summary { outcome, notes: note.into_iter().collect(), count: 1, ticks: 1 });
+        let goal = outcome::summary(&Summary::single(outcome, note.into_iter().collect()));
         view! {
             <div class="search-part" id=format!("search-{}", harm.name()) aria-live="polite" aria-atomic="true">
                 {goal}{reactive(content)}

@@ -126,7 +126,10 @@ fn outcome_of(run: &RunLine) -> AnyView {
     match (&run.outcome, run.ended) {
         _ if !run.judged => view! { <span class="muted">"Being judged. Reload in a moment."</span> }.into_any(),
         (_, Some(EndReason::Inconclusive | EndReason::LabFailed)) => Chip::Inconclusive.view(),
-        (Some(summary), _) => outcome::summary(summary),
+        // Earlier releases have stored their summaries without the number of payments.
+        (Some(summary), _) => {
+            outcome::summary(&summary.clone().with_payments(run.counted.map_or(0, |counted| counted.effects_per_slot)))
+        }
         (None, _) => view! { <span class="muted">"No finished tick"</span> }.into_any(),
     }
 }
