@@ -146,6 +146,8 @@ pub struct MovesPage {
     pub setup: String,
     /// The user's moves, still encoded as in the URL.
     pub moves: String,
+    /// The view of the stage that the link names, if any.
+    pub view: String,
     /// One short description per move.
     pub lines: Vec<String>,
 }

@@ -7,6 +7,7 @@ use domain::promise::Promise;
 use film::{AMOUNT, AuditRow, Cast, Frame, Part, Payment, Refusal, euros, time_of_day};
 use leptos::prelude::*;
 
+use super::View;
 use super::marks::{alarm, badge, capitalized, classes, header};
 use super::stage::Scene;
 use crate::ui::keyed::Keyed;
@@ -15,8 +16,10 @@ use crate::ui::{memo, reactive};
 
 /// The bank and the audit table show this many of their latest rows, and count the others.
 const ROWS: usize = 3;
+/// Beside the state machine, many payments shrink to their badges.
+const BADGES: usize = 24;
 
-pub(super) fn bank(scene: Scene) -> AnyView {
+pub(super) fn bank(scene: Scene, view: View) -> AnyView {
     let bank = memo(move || scene.frame.read().bank.clone());
     let outcome = memo(move || {
         // A script may stop a run in the middle of the job.
@@ -32,7 +35,7 @@ pub(super) fn bank(scene: Scene) -> AnyView {
     let owed = move || euros(AMOUNT * if is_on_timers { 1 } else { scene.frame.read().ticks.len().max(1) as u64 });
     let has_euros = scene.cast() == Cast::Jobs;
     let aside = move || match (outcome.get(), bank.read().accepted().count()) {
-        (Some(outcome), _) => Chip::Tick(outcome).view(),
+        (Some(outcome), _) => Chip::counted(outcome, bank.read().most_per_tick()).view(),
         (_, 0) => has_euros.then(|| view! { <span class="st-owed">"Owed " {reactive(owed)}</span> }).into_any(),
         (_, 1) => "1 payment".into_any(),
         (_, count) => format!("{count} payments").into_any(),
@@ -43,7 +46,8 @@ pub(super) fn bank(scene: Scene) -> AnyView {
         view! { <p class="st-check">{reactive(move || check.get().0)}<b>{reactive(move || check.get().1)}</b></p> }
             .into_any()
     });
-    let earlier = move || bank.read().payments.len().saturating_sub(ROWS);
+    let rows = if view == View::Machine { BADGES } else { ROWS };
+    let earlier = move || bank.read().payments.len().saturating_sub(rows);
     let payments = move || bank.get().payments.into_iter().skip(earlier());
     let has_several_ticks = move || bank.read().payments.windows(2).any(|pair| pair[0].tick != pair[1].tick);
     let paid = move || euros(AMOUNT * bank.read().accepted().count() as u64);

@@ -1,11 +1,15 @@
-//! A large state machine with labelled arrows, along which markers travel. It is narrow enough for a phone.
+//! A large state machine with labelled arrows, along which markers travel. Its standard layout is narrow enough for
+//! a phone. `fleet` has another, with room for many markers.
+
+mod marker;
 
 use leptos::prelude::*;
-use leptos::svg;
 
-use super::marks::{classes, colour};
+pub(crate) use self::marker::Marker;
+pub(super) use self::marker::travelling;
+use super::marks::classes;
 use crate::ui::keyed::Keyed;
-use crate::ui::{memo, reactive};
+use crate::ui::memo;
 
 pub(crate) type Point = (i32, i32);
 
@@ -15,34 +19,45 @@ const LINE_HEIGHT: i32 = 19;
 /// How far apart the markers on one state stand.
 const MARKER_GAP: i32 = 20;
 
-#[derive(Clone)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Chart {
-    half_width: i32,
-    states: Vec<(&'static str, Point)>,
-    arrows: Vec<Arrow>,
+    pub(super) states: Vec<State>,
+    pub(super) arrows: Vec<Arrow>,
 }
 
-#[derive(Clone)]
-struct Arrow {
-    from: &'static str,
-    to: &'static str,
-    points: Vec<Point>,
-    label: &'static str,
-    label_at: Label,
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) struct State {
+    pub name: &'static str,
+    /// The top left corner.
+    pub corner: Point,
+    pub size: Point,
+    pub name_at: Label,
 }
 
-#[derive(Clone, Copy)]
-enum Label {
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Arrow {
+    pub from: &'static str,
+    pub to: &'static str,
+    pub points: Vec<Point>,
+    pub label: &'static str,
+    pub label_at: Label,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Label {
     Centred(Point),
     From(Point),
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Marker {
-    /// Empty for a marker that belongs to no replica.
-    pub replica: String,
-    /// The states so far. While it is empty, the marker is not drawn.
-    pub path: Vec<&'static str>,
+impl Label {
+    fn view(self, text: &'static str) -> AnyView {
+        let (anchor, (x, y)) = match self {
+            Label::Centred(at) => ("middle", at),
+            Label::From(at) => ("start", at),
+        };
+        let row = |(line, row): (&'static str, i32)| view! { <text x=x y=y + row * LINE_HEIGHT text-anchor=anchor>{line}</text> };
+        text.lines().zip(0..).map(row).collect_view().into_any()
+    }
 }
 
 /// The centre of a state in a chart of two columns.
@@ -52,14 +67,27 @@ pub(crate) const fn cell(column: i32, row: i32) -> Point {
 
 impl Chart {
     pub(crate) fn new(state_width: i32, states: impl IntoIterator<Item = (&'static str, Point)>) -> Chart {
-        Chart { half_width: state_width / 2, states: states.into_iter().collect(), arrows: Vec::new() }
+        let state = |(name, (x, y))| State {
+            name,
+            corner: (x - state_width / 2, y - HALF_HEIGHT),
+            size: (state_width, 2 * HALF_HEIGHT),
+            name_at: Label::Centred((x, y + 5)),
+        };
+        Chart { states: states.into_iter().map(state).collect(), arrows: Vec::new() }
+    }
+
+    pub(crate) fn of_outline(outline: &film::Outline) -> Chart {
+        let chart = Chart::new(96, outline.states.iter().map(|&(name, (column, row), _)| (name, cell(column, row))));
+        outline.arrows.iter().fold(chart, |chart, &(from, label, to)| {
+            if to == outline.first() { chart.back(from, label, to) } else { chart.arrow(from, label, to) }
+        })
     }
 
     /// Adds an arrow that leads down, sideways, or sideways and then down. A label's second line stands below it.
     pub(crate) fn arrow(mut self, from: &'static str, label: &'static str, to: &'static str) -> Chart {
         let (x, y) = self.centre(from);
         let (to_x, to_y) = self.centre(to);
-        let side = self.half_width * (to_x - x).signum();
+        let side = self.half_width() * (to_x - x).signum();
         let top = (to_x, to_y - HALF_HEIGHT);
         if x == to_x {
             self.arrows.push(Arrow {
@@ -77,7 +105,7 @@ impl Chart {
     }
 
     /// Adds an arrow that leads back over the top.
-    pub(crate) fn back(self, from: &'static str, label: &'static str, to: &'static str) -> Chart {
+    fn back(self, from: &'static str, label: &'static str, to: &'static str) -> Chart {
         let (x, y) = self.centre(from);
         let (to_x, to_y) = self.centre(to);
         let level = to_y - 29;
@@ -98,8 +126,16 @@ impl Chart {
         self
     }
 
-    fn centre(&self, state: &str) -> Point {
-        self.states.iter().find(|(name, _)| *name == state).map_or((0, 0), |(_, centre)| *centre)
+    pub(super) fn state(&self, name: &str) -> Option<&State> {
+        self.states.iter().find(|state| state.name == name)
+    }
+
+    fn centre(&self, name: &str) -> Point {
+        self.state(name).map_or((0, 0), |State { corner, size, .. }| (corner.0 + size.0 / 2, corner.1 + size.1 / 2))
+    }
+
+    fn half_width(&self) -> i32 {
+        self.states.first().map_or(0, |state| state.size.0 / 2)
     }
 
     fn between(&self, states: &[&str]) -> Option<&Arrow> {
@@ -109,21 +145,12 @@ impl Chart {
     /// Where the marker with this index rests on a state.
     fn seat(&self, state: &str, index: usize) -> Point {
         let (x, y) = self.centre(state);
-        let seats = 2 * self.half_width / MARKER_GAP + 1;
+        let seats = 2 * self.half_width() / MARKER_GAP + 1;
         let index = index as i32;
         (
-            x - self.half_width + 6 + MARKER_GAP * (index % seats),
+            x - self.half_width() + 6 + MARKER_GAP * (index % seats),
             y + (HALF_HEIGHT + 2) * if index < seats { -1 } else { 1 },
         )
-    }
-
-    /// The way of a marker through these states, measured from where it ends.
-    fn route(&self, states: &[&str], index: usize) -> Option<String> {
-        let [first, .., last] = states else { return None };
-        let end = self.seat(last, index);
-        let arrows = states.windows(2).filter_map(|two| self.between(two)).flat_map(|arrow| arrow.points.clone());
-        let points = [self.seat(first, index)].into_iter().chain(arrows).chain([end]);
-        Some(line(points.map(|(x, y)| (x - end.0, y - end.1))))
     }
 
     fn in_words(&self, title: &str, markers: &[Marker]) -> String {
@@ -136,18 +163,33 @@ impl Chart {
         [format!("{title}.")].into_iter().chain(now).chain(arrows).collect()
     }
 
+    /// The arrows and the states, lit as far as the markers have come.
+    pub(super) fn drawing(&self, markers: Memo<Vec<Marker>>) -> AnyView {
+        let arrows = self.arrows.iter().map(|one| arrow(one.clone(), markers));
+        arrows.chain(self.states.iter().map(|one| state(*one, markers))).collect_view().into_any()
+    }
+
     pub(crate) fn view(self, title: String, markers: Memo<Vec<Marker>>) -> AnyView {
-        let height = self.states.iter().map(|(_, (_, y))| y + HALF_HEIGHT + 12).max().unwrap_or_default();
-        let arrows = self.arrows.iter().map(|one| arrow(one.clone(), markers)).collect_view();
-        let states =
-            self.states.iter().map(|&(name, centre)| state(name, centre, self.half_width, markers)).collect_view();
-        let chart = StoredValue::new(self);
-        let label = move || chart.read_value().in_words(&title, &markers.read());
+        let height = self.states.iter().map(|state| state.corner.1 + state.size.1 + 12).max().unwrap_or_default();
+        let drawing = self.drawing(markers);
+        let chart = memo(move || self.clone());
+        let label = move || chart.read().in_words(&title, &markers.read());
+        let badge = move |index: usize| {
+            let placed = memo(move || {
+                let marker = markers.read().get(index)?.clone();
+                let seat = chart.read().seat(marker.path.last()?, index);
+                Some((marker, seat))
+            });
+            let letter = |name: &str| {
+                view! { <rect x="-9" y="-9" width="18" height="18" rx="5" /><text y="5">{name.to_owned()}</text> }
+                    .into_any()
+            };
+            travelling(chart, placed, Callback::new(move |name: String| letter(&name)))
+        };
         view! {
             <svg class="chart" viewBox=format!("0 0 {WIDTH} {height}") role="img" aria-label=label>
-                {arrows}
-                {states}
-                <Keyed each=move || 0..markers.read().len() key=|index| *index children=move |index| marker(chart, markers, index) />
+                {drawing}
+                <Keyed each=move || 0..markers.read().len() key=|index| *index children=badge />
             </svg>
         }
         .into_any()
@@ -163,69 +205,28 @@ fn arrow(Arrow { from, to, points, label, label_at }: Arrow, markers: Memo<Vec<M
     let dx = (x - before.0).signum();
     let dy = (y - before.1).signum();
     let head = line([(x - 6 * dx - 4 * dy, y - 6 * dy - 4 * dx), (x, y), (x - 6 * dx + 4 * dy, y - 6 * dy + 4 * dx)]);
-    let (anchor, (label_x, label_y)) = match label_at {
-        Label::Centred(at) => ("middle", at),
-        Label::From(at) => ("start", at),
-    };
-    let words = label
-        .lines()
-        .zip(0..)
-        .map(|(text, row)| view! { <text x=label_x y=label_y + row * LINE_HEIGHT text-anchor=anchor>{text}</text> });
     let is_taken = move || markers.read().iter().any(|marker| marker.path.windows(2).any(|two| two == [from, to]));
-    view! { <g class=move || classes("st-edge", [("taken", is_taken())])><path d=line(points) + &head />{words.collect_view()}</g> }.into_any()
+    view! { <g class=move || classes("st-edge", [("taken", is_taken())])><path d=line(points) + &head />{label_at.view(label)}</g> }.into_any()
 }
 
-fn state(name: &'static str, (x, y): Point, half_width: i32, markers: Memo<Vec<Marker>>) -> AnyView {
+fn state(State { name, corner: (x, y), size: (width, height), name_at }: State, markers: Memo<Vec<Marker>>) -> AnyView {
     let class = move || {
         let markers = markers.read();
         let is_now = markers.iter().any(|marker| marker.path.last() == Some(&name));
+        let is_wrong = markers.iter().any(|marker| marker.is_overlapping && marker.path.last() == Some(&name));
         classes(
             "st-state c-none",
-            [("now", is_now), ("visited", markers.iter().any(|marker| marker.path.contains(&name)))],
+            [
+                ("now", is_now),
+                ("wrong", is_wrong),
+                ("visited", markers.iter().any(|marker| marker.path.contains(&name))),
+            ],
         )
     };
     view! {
         <g class=class>
-            <rect x=x - half_width y=y - HALF_HEIGHT width=2 * half_width height=2 * HALF_HEIGHT rx=HALF_HEIGHT />
-            <text x=x y=y + 5>{name}</text>
-        </g>
-    }
-    .into_any()
-}
-
-/// A marker travels if its path has grown, and jumps otherwise.
-fn marker(chart: StoredValue<Chart>, markers: Memo<Vec<Marker>>, index: usize) -> AnyView {
-    let replica = memo(move || markers.read().get(index).map(|marker| marker.replica.clone()).unwrap_or_default());
-    let path = memo(move || markers.read().get(index).map(|marker| marker.path.clone()).unwrap_or_default());
-    let trip = Memo::new(move |before: Option<&(Vec<&'static str>, Option<String>)>| {
-        let path = path.get();
-        let known = before.filter(|(known, _)| path.starts_with(known)).map_or(path.len(), |(known, _)| known.len());
-        let route = chart.read_value().route(&path[known.saturating_sub(1)..], index);
-        (path, route)
-    });
-    let draw = move |(path, route): (Vec<&'static str>, Option<String>)| {
-        path.last().map(|state| badge(replica, chart.read_value().seat(state, index), route))
-    };
-    view! { <Keyed each=move || [trip.get()] key=Clone::clone children=draw /> }.into_any()
-}
-
-fn badge(replica: Memo<String>, (x, y): Point, route: Option<String>) -> AnyView {
-    let badge = NodeRef::<svg::G>::new();
-    // The content security policy forbids a style attribute in the HTML.
-    Effect::new(move |_| {
-        if let Some((badge, route)) = badge.get().zip(route.as_ref()) {
-            _ = badge.style().set_property("offset-path", &format!("path('{route}')"));
-        }
-    });
-    let class = move || {
-        format!("st-owner {}", if replica.read().is_empty() { "c-none".to_owned() } else { colour(&replica.read()) })
-    };
-    view! {
-        <g transform=format!("translate({x} {y})")>
-            <g class=class node_ref=badge>
-                <rect x="-9" y="-9" width="18" height="18" rx="5" />
-                <text y="5">{reactive(move || replica.get())}</text>
-            </g>
+            <rect x=x y=y width=width height=height rx=HALF_HEIGHT />
+            {name_at.view(name)}
         </g>
     }
     .into_any()

@@ -3,6 +3,7 @@
 use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 
+use super::ViewChoice;
 use super::player::{Pace, Player};
 use crate::ui::icons::Icon;
 use crate::ui::reactive;
@@ -16,6 +17,7 @@ pub(crate) fn Controls(
     /// The id of the run whose listing is shown, once it has begun.
     #[prop(into)]
     run: Signal<Option<String>>,
+    #[prop(optional_no_strip)] view: Option<ViewChoice>,
 ) -> impl IntoView {
     let toggle = move || player.toggle(Pace::Reading, is_complete.get_untracked());
     Effect::new(move |_| {
@@ -35,6 +37,7 @@ pub(crate) fn Controls(
                 {reactive(move || player.caption())}
             </p>
             <p class="st-sketch"><span>"The code is a sketch. "</span>{reactive(commands)}</p>
+            {view.map(ViewChoice::switch)}
             {scrubber(player, is_complete)}
         </div>
     }

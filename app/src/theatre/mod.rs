@@ -4,6 +4,7 @@
 //! | module | what it holds |
 //! |---|---|
 //! | `stage` | lays out the parts, and has the slots for a page's controls |
+//! | `view`, `fleet` | the choice between code and state machine, and the stage of the latter |
 //! | `replica`, `others`, `store`, `bank`, `wires` | one part each |
 //! | `listing`, `journal` | the body of a replica's card: its code, or what a user's program has done |
 //! | `machine` | the small state machines on the cards |
@@ -14,12 +15,13 @@
 //! | `remote` | the requests of a page with a stage: its forms, and its polls during a run |
 //! | [`screening`] | one run that the server plays for a page outside the lesson's steps |
 //!
-//! The style sheets place everything, wires and messages included. Nothing is measured in the browser, so the picture
-//! is complete without scripts. The size of the stage's container decides on the layout.
+//! The style sheets place everything, wires and messages included. Only `fleet` measures its room in the browser, and
+//! every picture is complete without scripts. The size of the stage's container decides on the layout.
 
 mod bank;
 pub(crate) mod chart;
 pub(crate) mod controls;
+pub(crate) mod fleet;
 mod journal;
 mod listing;
 mod machine;
@@ -32,4 +34,8 @@ pub mod screening;
 mod script;
 pub(crate) mod stage;
 mod store;
+mod view;
 mod wires;
+
+pub use view::View;
+pub(crate) use view::ViewChoice;

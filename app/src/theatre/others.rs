@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use domain::setup::Setup;
 use leptos::prelude::*;
-use wasm_bindgen::JsCast;
 
 use super::marks::{badge, classes};
 use super::replica::standing;
@@ -13,14 +11,15 @@ use crate::ui::icons::Icon;
 use crate::ui::keyed::Keyed;
 use crate::ui::{memo, reactive, rebuilt};
 
+/// More replicas than this do not fit side by side.
+const MAX_UNGROUPED: usize = 9;
+
 pub(super) fn row(scene: Scene) -> AnyView {
     let names = memo(move || {
         let seats = scene.seats.get();
-        let frame = scene.frame.read();
-        let present = frame.present(&scene.scenery.read_value()).into_iter().map(|replica| replica.name.clone());
-        present.filter(|name| !seats.contains(name)).collect::<Vec<_>>()
+        scene.names().into_iter().filter(|name| !seats.contains(name)).collect::<Vec<_>>()
     });
-    let is_grouped = move || names.read().len() + scene.seats.read().len() > Setup::MAX_LIVE_REPLICAS;
+    let is_grouped = move || names.read().len() + scene.seats.read().len() > MAX_UNGROUPED;
     let list = move |is_grouped| match is_grouped {
         true => groups(scene, names),
         false => {
@@ -73,19 +72,9 @@ fn groups(scene: Scene, names: Memo<Vec<String>>) -> AnyView {
     view! { <Keyed each=move || groups.get().into_keys() key=|word| *word children=group /> }.into_any()
 }
 
-/// The button disappears when it is pressed, so the focus moves on to the replica's card.
 fn pin_button(scene: Scene, name: String, words: AnyView) -> AnyView {
     let title = format!("Show {name} on a card");
     let letter = badge(&name);
-    let pin = move |_| {
-        scene.toggle_pin(&name);
-        let selector = format!(".st-replica[data-replica={name:?}] .st-pin");
-        request_animation_frame(move || {
-            let pin = document().query_selector(&selector).ok().flatten();
-            if let Some(pin) = pin.and_then(|pin| pin.dyn_into::<web_sys::HtmlElement>().ok()) {
-                _ = pin.focus();
-            }
-        });
-    };
+    let pin = move |_| scene.give_card(name.clone());
     view! { <button type="button" class="st-seat" title=title on:click=pin>{letter}{words}</button> }.into_any()
 }

@@ -85,7 +85,7 @@ pub(super) fn standing(replica: &Replica, frame: &Frame, cast: Cast) -> (Option<
     }
 }
 
-fn condition(replica: &Replica, frame: &Frame, scenery: &Scenery) -> AnyView {
+pub(super) fn condition(replica: &Replica, frame: &Frame, scenery: &Scenery) -> AnyView {
     let (_, word) = standing(replica, frame, scenery.cast);
     let remark = match (replica.health, replica.restarted_ms) {
         (Health::Paused { since_ms }, _) => return paused(frame.time_ms.saturating_sub(since_ms)),

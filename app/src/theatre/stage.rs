@@ -6,8 +6,8 @@ use leptos::prelude::*;
 
 use super::marks::classes;
 use super::player::{Motion, Player};
-use super::{bank, listing, others, replica, store, wires};
-use crate::ui::{memo, reactive, rebuilt};
+use super::{View, ViewChoice, bank, fleet, listing, others, replica, store, wires};
+use crate::ui::{client, memo, reactive, rebuilt};
 
 /// Renders a page's controls for one part of the stage. It runs once for each card.
 type Slot<T> = Option<Callback<T, AnyView>>;
@@ -48,6 +48,9 @@ pub(super) struct Scene {
     /// Whether there are more replicas than cards.
     pub is_crowded: Memo<bool>,
     pub noun: &'static str,
+    pub view: ViewChoice,
+    /// The replica whose marker is selected.
+    pub selected: RwSignal<Option<String>>,
 }
 
 /// Draws the frame that the player shows of one reel.
@@ -65,11 +68,16 @@ pub(crate) fn Stage(
     #[prop(optional)]
     fills: bool,
     #[prop(optional)] slots: Slots,
+    /// Without this, the stage shows the code.
+    #[prop(optional_no_strip)]
+    view: Option<ViewChoice>,
+    #[prop(optional)] selected: RwSignal<Option<String>>,
     /// The promise that a user's lock has broken, and the event that shows it.
     #[prop(optional_no_strip)]
     breach: Option<(Promise, u64)>,
 ) -> impl IntoView {
     let frame = memo(move || player.frame(reel).unwrap_or_default());
+    let view = view.unwrap_or_else(|| ViewChoice::code_only(player));
     let pinned = RwSignal::new(Vec::<String>::new());
     let scenery = move || player.show.read().reels.get(reel).map(|reel| reel.scenery.clone());
     let draw = move |scenery: Option<Scenery>| {
@@ -78,8 +86,14 @@ pub(crate) fn Stage(
             frame.read().seats(&scenery.read_value(), &pinned.read(), seated.map_or(&[], Vec::as_slice))
         });
         let is_crowded = memo(move || frame.read().present(&scenery.read_value()).len() > seats.read().len());
-        let scene = Scene { scenery, frame, look, slots, seats, pinned, is_crowded, noun };
-        parts(scene, player, fills, breach)
+        let scene = Scene { scenery, frame, look, slots, seats, pinned, is_crowded, noun, view, selected };
+        rebuilt(
+            move || view.shown.get(),
+            move |view| match view {
+                View::Code => parts(scene, player, fills, breach),
+                View::Machine => fleet::stage(scene, player),
+            },
+        )
     };
     let stage = view! { <div class="st-box">{rebuilt(scenery, draw)}</div> }.into_any();
     if fills { view! { <div class="st-room">{stage}</div> }.into_any() } else { stage }
@@ -100,8 +114,8 @@ fn parts(scene: Scene, player: Player, fills: bool, breach: Option<(Promise, u64
         view! { <div class="st-card st-shared">{listing}</div> }
     };
     let books = match cast {
-        Cast::Jobs => (bank::bank(scene), bank::audit(scene)).into_any(),
-        Cast::Application => bank::bank(scene),
+        Cast::Jobs => (bank::bank(scene, View::Code), bank::audit(scene)).into_any(),
+        Cast::Application => bank::bank(scene, View::Code),
         Cast::Calls => bank::promise(scene, breach, Signal::derive(move || player.is_at_end())),
     };
     let time = move || (if cast == Cast::Calls { seconds } else { time_of_day })(scene.frame.read().time_ms);
@@ -159,6 +173,30 @@ impl Scene {
     pub(super) fn replica(self, name: String) -> Memo<Replica> {
         let absent = Replica { name, ..Replica::default() };
         memo(move || self.frame.read().replica(&absent.name).unwrap_or(&absent).clone())
+    }
+
+    /// The replicas that belong to the run.
+    pub(super) fn names(self) -> Vec<String> {
+        self.frame.read().present(&self.scenery.read_value()).into_iter().map(|replica| replica.name.clone()).collect()
+    }
+
+    /// The selected replica, unless it has left.
+    pub(super) fn selection(self) -> Option<String> {
+        self.selected.get().filter(|name| self.names().contains(name))
+    }
+
+    pub(super) fn is_selected(self, name: &str) -> bool {
+        self.selected.read().as_deref() == Some(name)
+    }
+
+    /// Pins a replica to a card. The button for that disappears, so the focus moves on to the card.
+    pub(super) fn give_card(self, name: String) {
+        if !self.pinned.read().contains(&name) {
+            self.toggle_pin(&name);
+        }
+        request_animation_frame(move || {
+            client::focus(&format!(".st-replica[data-replica={name:?}] button, .st-views button"))
+        });
     }
 
     /// Pins a replica to a card, or lets it go. If both cards are pinned, the older pin gives way.

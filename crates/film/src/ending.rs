@@ -89,7 +89,11 @@ impl Ending<'_> {
     fn turned_down(&self) -> Option<String> {
         let mut own = self.last.bank.payments.iter().rev().filter(|payment| Some(payment.tick) == self.tick);
         let (name, refusal) = own.find_map(|payment| Some((&payment.replica, payment.nth.err()?)))?;
+        let repeats = 1 + own.filter(|payment| payment.nth == Err(Refusal::Repeat)).count();
         Some(match refusal {
+            Refusal::Repeat if repeats > 1 => {
+                format!("The bank knew the idempotency key, and ignored {repeats} repeats.")
+            }
             Refusal::Repeat => format!("The bank knew the idempotency key, and ignored {name}’s repeat."),
             Refusal::OlderToken | Refusal::NotCurrent => format!("The bank refused {name}’s fencing token."),
             Refusal::CannotCheck => format!("The bank could not check {name}’s fencing token, and refused it."),

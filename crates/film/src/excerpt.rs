@@ -92,7 +92,7 @@ impl<'a> Subject<'a> {
 
     fn has(&self, event: &Event) -> bool {
         match (&event.kind, attempt_of(&event.kind), self.focus) {
-            (Kind::Strategy { .. } | Kind::LinkPassed { attempt: None, .. }, ..) => false,
+            (Kind::Strategy { attempt: None, .. } | Kind::LinkPassed { attempt: None, .. }, ..) => false,
             // The payments of other ticks raise the highest fencing token that the bank has seen.
             (Kind::EffectSettled { slot, .. }, ..) => slot.schedule == self.focus.job(),
             (_, Some(attempt), _) => self.follows(attempt),

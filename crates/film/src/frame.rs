@@ -8,7 +8,7 @@ use domain::outcome::TickOutcome;
 use domain::strategy::Anchor;
 use serde::{Deserialize, Serialize};
 
-use crate::Journal;
+use crate::{Journal, Tally};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Frame {
@@ -27,6 +27,9 @@ pub struct Frame {
     pub audit: Vec<AuditRow>,
     /// The planned times of the ticks that have fired, in order. Everything else names a tick by its index here.
     pub ticks: Vec<i64>,
+    /// What each of those ticks has cost so far.
+    #[serde(default)]
+    pub tallies: Vec<Tally>,
     /// The faults in force, the oldest first.
     pub faults: Vec<Fault>,
     /// The faults that begin or end with this frame.
@@ -54,8 +57,8 @@ pub enum Change {
     GivesUp,
     MarksDone,
     Ends,
-    /// Several replicas of a crowd skip.
-    Skips,
+    /// Replicas of a fleet move at once.
+    Together,
     /// A tick fires while the replica's previous attempt goes on.
     StillBusy,
     /// The replica's timer fires too late to run the tick.
@@ -130,6 +133,12 @@ pub struct Replica {
     /// The states of the current attempt, in order. Empty before the first tick.
     pub path: Vec<TaskState>,
     pub tick: Option<usize>,
+    /// The indices of the states in the lock's outline, since the replica last began to ask.
+    #[serde(default)]
+    pub route: Vec<usize>,
+    /// How often it has begun to ask.
+    #[serde(default)]
+    pub tries: u32,
     /// The next line to run. It stays on a call until that has returned.
     pub marker: Option<Anchor>,
     /// The line from which the wire to the store starts: the one that sent the latest command.

@@ -10,6 +10,8 @@
 //! | `seats` | which two replicas have a card |
 //! | `order` | puts causes before their results |
 //! | `director` | decides which events begin a frame, and which only complete one |
+//! | `fleet` | joins the frames in which many replicas do the same |
+//! | `outline`, `tally` | where a replica is in its lock's machine, and what a tick has cost |
 //! | `replicas`, `store`, `wires` | update one part of the picture from events |
 //! | `pills`, `caption`, `ending` | commands, replies, changes and outcomes in words |
 //! | `names` | the titles of locks, stores and the bank's checks |
@@ -24,6 +26,7 @@ mod clock;
 mod director;
 mod ending;
 mod excerpt;
+mod fleet;
 mod focus;
 mod frame;
 mod index;
@@ -31,6 +34,7 @@ mod journal;
 mod moves;
 mod names;
 mod order;
+mod outline;
 mod pills;
 mod replicas;
 mod scenery;
@@ -38,6 +42,7 @@ mod seats;
 mod show;
 mod store;
 mod summary;
+mod tally;
 #[cfg(test)]
 mod tests;
 mod wires;
@@ -50,6 +55,7 @@ use domain::judge::Judge;
 use domain::outcome::TickResult;
 use domain::setup::Setup;
 use excerpt::Excerpt;
+pub use fleet::FLEET;
 pub use focus::Focus;
 pub use frame::{
     Answer, AuditRow, Bank, Change, Claim, ClaimState, Frame, Health, Message, Node, Payment, Refusal, Replica,
@@ -58,10 +64,12 @@ pub use frame::{
 pub use index::Index;
 pub use journal::{Entry, EntryKind, Journal, Tail};
 pub use names::{LESSON_STRATEGIES, endpoint_title, guard_title, lock_title, strategy_title};
+pub use outline::Outline;
 pub use pills::{AMOUNT, euros, seconds, span, time_of_day};
 pub use scenery::{Cast, Line, Scenery, StoreKind};
 pub use show::{Beat, Cut, Moment, Part, Picture, Reel, Show};
 pub use summary::{Cost, RunResult};
+pub use tally::Tally;
 pub use wires::link_of;
 
 /// The frames of one job or one tick of a run, up to its latest event.

@@ -11,13 +11,15 @@ use crate::{AMOUNT, Answer, Replica, Scenery, StoreKind, Verb, euros, pills};
 impl Replica {
     /// Clears what the previous attempt has left on the card.
     pub(crate) fn clear(&mut self) {
-        let Replica { name, health, journal, .. } = std::mem::take(self);
-        *self = Replica { name, health, journal, ..Replica::default() };
+        let Replica { name, health, journal, tries, .. } = std::mem::take(self);
+        *self = Replica { name, health, journal, tries, ..Replica::default() };
     }
 
     pub(crate) fn begin(&mut self, tick: usize, is_retry: bool) {
         self.clear();
         self.path.push(TaskState::Scheduled);
+        self.route.push(0);
+        self.tries += 1;
         self.tick = Some(tick);
         self.marker = Some(Anchor::Tick);
         self.is_retry = is_retry;

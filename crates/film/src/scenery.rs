@@ -32,6 +32,9 @@ pub struct Scenery {
     pub guards: Vec<Guard>,
     pub cast: Cast,
     pub is_on_timers: bool,
+    /// Whether all replicas use the same lock, which is not broken on purpose.
+    #[serde(default)]
+    pub(crate) has_one_sound_lock: bool,
     /// The replicas whose code differs from the run's.
     exceptions: Vec<(String, Scenery)>,
 }
@@ -112,6 +115,7 @@ impl Scenery {
         };
 
         let checks = store != StoreKind::PlainKey && !setup.handler.is_stubborn();
+        let variant = setup.strategy.variant.as_ref().and_then(|name| info?.variant(name));
         let stores = info.map_or(&[][..], |info| info.uses);
         Scenery {
             strategy: setup.strategy.to_string(),
@@ -126,6 +130,8 @@ impl Scenery {
             cast,
             is_on_timers: setup.cron && setup.start_time.is_none(),
             keeps_lock: setup.lock_at_least_ms > 0,
+            has_one_sound_lock: variant.is_none_or(|variant| !variant.broken)
+                && setup.strategy_names().all(|name| *name == setup.strategy),
             exceptions: Vec::new(),
             guards: setup.guard.clone(),
         }

@@ -2,6 +2,7 @@
 
 use app::Page;
 use app::run::data::MovesPage;
+use app::theatre::View;
 use axum::extract::{Query, State};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
@@ -36,6 +37,9 @@ struct Moves {
     setup: String,
     #[serde(rename = "do", default)]
     moves: String,
+    /// The view of the stage. An unknown one is ignored.
+    #[serde(default)]
+    view: String,
 }
 
 impl Moves {
@@ -63,7 +67,7 @@ async fn moves(State(app): State<App>, Query(query): Query<Moves>) -> Response {
         Ok((_, actions)) => {
             let moves = actions.iter().filter(|action| !matches!(action, Action::PassTime { .. }));
             let lines = moves.map(decisions::short_form).collect();
-            show(Page::Moves(MovesPage { setup: query.setup, moves: query.moves, lines }))
+            show(Page::Moves(MovesPage { setup: query.setup, moves: query.moves, view: query.view, lines }))
         }
         Err(error) => problem(error),
     }
@@ -84,8 +88,10 @@ async fn play_moves(State(app): State<App>, learner: Learner, Form(form): Form<M
         Ok(())
     });
     match change.await {
-        Ok(Ok(())) => Redirect::to("/lab").into_response(),
-        Ok(Err(error)) => not_opened(&app, error, "/lab/moves", &[("setup", &form.setup), ("do", &form.moves)]),
+        Ok(Ok(())) => Redirect::to(&View::link(View::named(&form.view), "/lab")).into_response(),
+        Ok(Err(error)) => {
+            not_opened(&app, error, "/lab/moves", &[("setup", &form.setup), ("do", &form.moves), ("view", &form.view)])
+        }
         Err(error) => problem(ApiError::lab(error)),
     }
 }

@@ -9,11 +9,13 @@ use leptos::prelude::*;
 
 use self::state::Board;
 use super::button::when;
-use super::{controls, machine, menu};
+use super::{controls, menu};
 use crate::run::puzzle::PuzzleState;
+use crate::theatre::chart::{Chart, Marker};
 use crate::theatre::controls::is_shortcut;
+use crate::theatre::player::Player;
 use crate::theatre::stage::Stage;
-use crate::ui::memo;
+use crate::ui::{memo, rebuilt};
 
 /// How the page around a board takes part.
 #[derive(Clone, Copy, Default)]
@@ -36,7 +38,7 @@ pub(crate) fn board(id: &str, hooks: Hooks) -> AnyView {
         if !board.latest.read_untracked().shows_machine {
             return stage;
         }
-        view! { <div class="pz-beside">{stage}{machine::outline(machine::positions(state))}</div> }.into_any()
+        view! { <div class="pz-beside">{stage}{outline(state.player)}</div> }.into_any()
     };
     view! {
         <div class="lab pz with-scripts" data-puzzle=id.to_owned() data-ready=move || has_run() && board.is_at_rest()>
@@ -54,6 +56,23 @@ pub(crate) fn board(id: &str, hooks: Hooks) -> AnyView {
         </form>
     }
     .into_any()
+}
+
+/// The outline of the lock's machine, if it has one.
+fn outline(player: Player) -> AnyView {
+    let scenery = move || player.show.read().reels.first().map(|reel| reel.scenery.clone()).unwrap_or_default();
+    rebuilt(scenery, move |scenery| {
+        let Some(outline) = scenery.outline() else { return ().into_any() };
+        let marker = |replica: film::Replica| Marker {
+            path: outline.path(&replica),
+            tries: replica.tries,
+            replica: replica.name,
+            is_overlapping: false,
+        };
+        let markers = memo(move || player.frame(0).unwrap_or_default().replicas.into_iter().map(marker).collect());
+        let chart = Chart::of_outline(outline).view(film::lock_title(&scenery.strategy.as_str().into()), markers);
+        view! { <figure class="mach-outline">{chart}<figcaption>{outline.note}</figcaption></figure> }.into_any()
+    })
 }
 
 /// Brings the board to life in the browser.

@@ -3,10 +3,12 @@
 use leptos::prelude::*;
 
 use super::button::{button, face, when};
+use super::controls::control_button;
 use super::view_state::{ViewState, view_state};
 use crate::run::state::controls;
 use crate::run::state::menu::Start;
 use crate::run::story::{Conclusion, Ending};
+use crate::theatre::View;
 use crate::theatre::controls::scrubber;
 use crate::theatre::player::Pace;
 use crate::ui::outcome::{self, Chip};
@@ -32,8 +34,9 @@ pub(super) fn CaptionLine() -> impl IntoView {
     let has_time = move || state.tab.get().is_some() && state.setup.read().replicas.len() <= 2;
     view! {
         <div class="lab-line">
+            {when(move || state.view.has_machine.get(), move || state.view.switch())}
             <div class="lab-said oc-big" aria-atomic="true" aria-live=move || if is_read_out() { "polite" } else { "off" }>
-                {reactive(move || result.get().map(chip))}
+                {reactive(move || result.get().map(|result| chip(result, state.setup.read().replicas.len())))}
                 <p>{text}</p>
             </div>
             <div class="lab-tools with-scripts">
@@ -50,12 +53,16 @@ pub(super) fn CaptionLine() -> impl IntoView {
 fn invitation(state: ViewState) -> &'static str {
     let is_untouched =
         state.with_live(|run| run.is_gated() && run.incident.is_none() && run.steps <= 1 && !run.slots.is_empty());
-    if state.owner && is_untouched { " Step one of them, or play an incident." } else { "" }
+    match state.view.shown.get() {
+        _ if !state.owner || !is_untouched => "",
+        View::Code => " Step one of them, or play an incident.",
+        View::Machine => " Step all of them, or play an incident.",
+    }
 }
 
-pub(super) fn chip(result: Conclusion) -> AnyView {
+pub(super) fn chip(result: Conclusion, replicas: usize) -> AnyView {
     match result {
-        Conclusion::Paid(summary) => outcome::summary(&summary),
+        Conclusion::Paid(summary) => outcome::with_details(&summary, &summary.details_among(replicas)),
         Conclusion::Inconclusive => Chip::Inconclusive.view(),
         Conclusion::PromiseBroken => Chip::PromiseBroken.view(),
         Conclusion::NoFinding => Chip::NoFinding.view(),
@@ -87,7 +94,10 @@ fn by_hand(state: ViewState, ending: Memo<Option<Ending>>) -> AnyView {
             && state.with_live(|run| controls::next_tick(run, &state.schedule.read()).is_some())
     };
     let next = move || button("btn-main", || face("", "Next tick"), move || state.next_tick());
-    (replay, undo, again, when(move || is_over() || is_offered(), next)).into_any()
+    let step_all = move || control_button(state, "lab-all", || face("", "Step all"), controls::step_all);
+    // Step all comes last, so that it stays under the pointer while other buttons come and go.
+    let has_step_all = move || state.setup.read().replicas.len() > 1 && !state.is_replaying();
+    (replay, undo, again, when(move || is_over() || is_offered(), next), when(has_step_all, step_all)).into_any()
 }
 
 fn on_timers(state: ViewState) -> AnyView {

@@ -74,7 +74,7 @@ fn why_not(state: ViewState, control: impl FnOnce(&RunState) -> Control) -> Opti
     state.with_live(control).err().map(|why| capitalized(&why) + ".")
 }
 
-fn control_button(
+pub(super) fn control_button(
     state: ViewState,
     class: &'static str,
     look: impl Fn() -> Face + Send + Sync + 'static,

@@ -4,6 +4,8 @@
 
 use std::rc::Rc;
 
+use domain::action::Action;
+use domain::event::{Event, Kind};
 use leptos::prelude::*;
 
 use super::drawer::Tab;
@@ -20,6 +22,8 @@ const REDUCED_MOTION_INTERVAL_MS: f64 = 500.0;
 const FILM_INTERVAL_MS: f64 = 200.0;
 /// Minimum time between two batches of events, for each replica.
 const BATCH_MS_PER_REPLICA: f64 = 5.0;
+/// How long the film waits for the end of a move of several replicas, so that their markers set out together.
+const ROUND_LIMIT_MS: f64 = 1200.0;
 /// Playback fast-forwards through idle periods that are longer than this.
 const MAX_IDLE_MS: f64 = 500.0;
 
@@ -32,6 +36,8 @@ struct FrameLoop {
     frame_ms: f64,
     batch_ms: f64,
     film_ms: f64,
+    /// When the film last had all events.
+    current_ms: f64,
     text_ms: f64,
 }
 
@@ -52,7 +58,15 @@ pub(super) fn drive(state: ViewState) {
     on_cleanup(move || visibility.remove());
     let frame_ms = performance_ms();
     let offset_us = state.last_us() as f64 - frame_ms * 1000.0;
-    FrameLoop { state, listener, offset_us, frame_ms, batch_ms: 0.0, film_ms: 0.0, text_ms: 0.0 }.run();
+    FrameLoop { state, listener, offset_us, frame_ms, batch_ms: 0.0, film_ms: 0.0, current_ms: 0.0, text_ms: 0.0 }
+        .run();
+}
+
+fn is_within_round(log: &[Event]) -> bool {
+    let latest = log
+        .iter()
+        .rfind(|event| matches!(event.kind, Kind::StepBegan { step: 1.., .. } | Kind::StepEnded { step: 1.., .. }));
+    latest.is_some_and(|event| matches!(event.kind, Kind::StepBegan { action: Action::StepEach { .. }, .. }))
 }
 
 impl FrameLoop {
@@ -85,7 +99,15 @@ impl FrameLoop {
                 }
             }
         }
-        if state.is_film_outdated() && (state.is_by_hand.get() || now - self.film_ms >= FILM_INTERVAL_MS) {
+        if !state.is_film_outdated() {
+            self.current_ms = now;
+            return;
+        }
+        let is_due = match state.is_by_hand.get() {
+            true => now - self.current_ms >= ROUND_LIMIT_MS || !state.with_log(is_within_round),
+            false => now - self.film_ms >= FILM_INTERVAL_MS,
+        };
+        if is_due {
             self.film_ms = now;
             state.roll();
         }

@@ -1,33 +1,39 @@
 //! The row below the lab's stage: the incidents, and "How can this break?". Without scripts it is a plain form.
 
 use domain::incident::Incident;
-use domain::lack::Lack;
 use leptos::prelude::*;
 
 use super::menu::{Menu, opener, picker};
 use super::view_state::ViewState;
 use crate::run::state::menu::{Start, Target};
 use crate::ui::icons::Icon;
+use crate::ui::{memo, reactive};
 
 pub(super) fn incidents(state: ViewState) -> AnyView {
+    let replicas = memo(move || state.setup.read().replicas.len());
+    let fleet =
+        move || (replicas.get() > 2).then(|| view! { <input type="hidden" name="replicas" value=replicas.get() /> });
     let pill = move |incident: Incident| {
         let play = move |event: web_sys::MouseEvent| {
             event.prevent_default();
             state.start(Start::Incident(incident));
         };
         let lack = move || state.lack_of(&Start::Incident(incident));
+        let detail = move || {
+            format!("{}{}", incident.detail(), if replicas.get() > 2 { ". The others do what B does" } else { "" })
+        };
         view! {
             <button
                 class="btn lab-pill lab-wide"
                 name="fault"
                 value=incident.name()
-                title=move || lack().map_or(incident.detail(), Lack::text)
+                title=move || lack().map_or_else(detail, |lack| lack.text().to_owned())
                 aria-disabled=move || lack().is_some().then_some("true")
                 disabled=move || !state.setup.read().allows(incident)
                 aria-current=move || state.with_live(|run| run.incident == Some(incident)).then_some("true")
                 on:click=play
             >
-                {incident.title()}
+                {reactive(move || incident.title_among(replicas.get()))}
             </button>
         }
         .into_any()
@@ -35,6 +41,7 @@ pub(super) fn incidents(state: ViewState) -> AnyView {
     view! {
         <form class="lab-below" method="post" action="/lab/tick" aria-label="Incidents">
             <span class="lab-kicker lab-wide">"Play an incident"</span>
+            {reactive(fleet)}
             {Incident::ALL.map(pill)}
             {picker(state, Menu::Of(Target::Incidents), "btn lab-pick lab-narrow", "Play an incident".into_any())}
             {opener(state, Menu::Search, "btn lab-search with-scripts", view! { <Icon name="find" />"How can this break?" }.into_any())}

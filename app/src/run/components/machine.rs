@@ -1,17 +1,16 @@
-//! Renders a strategy's state machine and marks each replica's current state. Its outline comes first. The whole
-//! machine has three layouts: a horizontal diagram, a vertical diagram and a list.
+//! Renders a strategy's state machine and marks each replica's current state. The machine has three layouts:
+//! a horizontal diagram, a vertical diagram and a list.
 
 use domain::event::Event;
 use domain::strategy::{self, Info, label_in_words};
 use leptos::prelude::*;
 
-use super::button::when;
 use super::event_link::EventLink;
 use super::view_state::ViewState;
-use crate::run::machine::{Arrow, Drawing, Orientation, Outline, Positions, Row, StateBox, Trace};
+use crate::run::machine::{Arrow, Drawing, Orientation, Positions, Row, StateBox, Trace};
 use crate::ui::badge::Badge;
 use crate::ui::keyed::Keyed;
-use crate::ui::{hue, memo, reactive, rebuilt};
+use crate::ui::{hue, memo, reactive};
 
 /// The width available for replica badges inside a state's box, in pixels. Badges overlap if they do not fit.
 const BADGES_WIDTH: f64 = 44.0;
@@ -45,35 +44,17 @@ pub(super) fn positions(state: ViewState) -> Memo<Positions> {
     })
 }
 
-/// The outline of the strategy's machine, if it has one.
-pub(super) fn outline(positions: Memo<Positions>) -> AnyView {
-    let draw = move |strategy: Option<&'static str>| {
-        let Some((name, outline)) = strategy.zip(strategy.and_then(Outline::of)) else { return ().into_any() };
-        let chart = outline.chart().view(film::lock_title(&name.into()), memo(move || positions.read().markers()));
-        view! { <figure class="mach-outline">{chart}<figcaption>{outline.note}</figcaption></figure> }.into_any()
-    };
-    rebuilt(move || positions.read().strategy, draw)
-}
-
 /// Renders the state machine. Clicking a replica's button stores the replica's name in `selected`.
 #[component]
 pub(super) fn StateMachine(positions: Memo<Positions>, selected: RwSignal<Option<String>>) -> impl IntoView {
     let strategy = memo(move || positions.read().strategy);
     let machine = move |info: &'static Info| {
         let items = info.transitions.iter().map(|&transition| view! { <TransitionItem transition positions /> });
-        // A broken variant may not do what the outline's arrows say.
-        let has_outline = memo(move || {
-            Outline::of(info.name).is_some() && positions.read().variant().is_none_or(|variant| !variant.broken)
-        });
         view! {
-            {when(move || has_outline.get(), move || outline(positions))}
-            <details class="mach-all" open=move || !has_outline.get()>
-                <summary>"All states and transitions"</summary>
-                <ReplicaBar positions selected />
-                <div class="mach-a"><Diagram info orientation=Orientation::Across positions /></div>
-                <div class="mach-d"><Diagram info orientation=Orientation::Down positions /></div>
-                <ol class="mach-t">{items.collect_view()}</ol>
-            </details>
+            <ReplicaBar positions selected />
+            <div class="mach-a"><Diagram info orientation=Orientation::Across positions /></div>
+            <div class="mach-d"><Diagram info orientation=Orientation::Down positions /></div>
+            <ol class="mach-t">{items.collect_view()}</ol>
         }
     };
     reactive(move || strategy.get().and_then(strategy::info).map(machine))

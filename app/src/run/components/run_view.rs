@@ -56,7 +56,7 @@ fn run_view(mut page: RunPage) -> AnyView {
             <section class="panel theatre" class:lab-waits=move || state.busy_text().is_some() aria-label="The run">
                 {strip::job_tabs(state)}
                 {strip::strip(state)}
-                <Stage player=state.player fills=true slots=controls::slots(state) breach />
+                <Stage player=state.player fills=true slots=controls::slots(state) view=Some(state.view) selected=state.selected breach />
                 <CaptionLine />
             </section>
             {below}
@@ -71,6 +71,7 @@ fn run_view(mut page: RunPage) -> AnyView {
 
 /// Brings the page to life in the browser.
 fn connect(state: ViewState) {
+    state.view.keep_in_address();
     state.load();
     state.player.start();
     drive::drive(state);

@@ -1,5 +1,6 @@
 //! The lab's set-up: the bar above the stage, and the panel behind its button. Each change starts the lab again.
 
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use domain::lack::Lack;
@@ -11,19 +12,23 @@ use leptos::prelude::*;
 use super::button::{button, face};
 use super::menu::{Menu, link_to, opener, picker};
 use super::view_state::{Notice, ViewState};
-use crate::run::state::menu::setup::Ticks;
+use crate::run::state::menu::setup::{SIZES, Ticks};
 use crate::run::state::menu::{Start, Target};
 use crate::ui::icons::Icon;
+use crate::ui::keyed::Keyed;
 use crate::ui::{memo, reactive, words};
 
 pub(super) fn bar(state: ViewState) -> AnyView {
     let lock = reactive(move || lock_title(&state.setup.read().strategy));
+    let count = reactive(move || state.setup.read().replicas.len());
     let check = reactive(move || words::checks(&state.setup.read().guard));
     view! {
         <h1 class="sr">"The lab"</h1>
         <section class="lab-setup" aria-label="Set-up">
             {field("lab-wide", "Lock", locks(state))}
             {field("lab-narrow grow", "Lock", picker(state, Menu::Of(Target::AllLocks), "btn lab-pick", lock))}
+            {field("lab-wide", "Replicas", sizes(state))}
+            {field("lab-narrow", "Replicas", picker(state, Menu::Of(Target::Sizes), "btn lab-pick", count))}
             {field("lab-check", "Bank’s check", picker(state, Menu::Of(Target::Checks), "btn lab-pick", check))}
             {retry(state)}
             {opener(state, Menu::Setup, "btn lab-tune", view! { <Icon name="sliders" /><span>"Set-up"</span> }.into_any())}
@@ -40,13 +45,7 @@ fn field(class: &str, label: &'static str, control: AnyView) -> AnyView {
 }
 
 /// One button of a form that also works without scripts. `field` is its name and value there.
-fn segment(
-    state: ViewState,
-    title: &'static str,
-    field: [&'static str; 2],
-    start: Start,
-    is_chosen: Signal<bool>,
-) -> AnyView {
+fn segment(state: ViewState, title: &str, field: [&str; 2], start: Start, is_chosen: Signal<bool>) -> AnyView {
     let lack = untrack(|| state.lack_of(&start));
     let choose = move |event: web_sys::MouseEvent| {
         event.prevent_default();
@@ -54,7 +53,7 @@ fn segment(
             state.start(start.clone());
         }
     };
-    let [name, value] = field;
+    let [name, value] = field.map(str::to_owned);
     view! {
         <button
             name=name
@@ -64,7 +63,7 @@ fn segment(
             title=lack.map(Lack::text)
             on:click=choose
         >
-            {title}
+            {title.to_owned()}
         </button>
     }
     .into_any()
@@ -84,6 +83,17 @@ fn locks(state: ViewState) -> AnyView {
         </form>
     }
     .into_any()
+}
+
+/// A number that was chosen elsewhere gets a button too.
+fn sizes(state: ViewState) -> AnyView {
+    let count = move || state.setup.read().replicas.len();
+    let offered = move || SIZES.into_iter().chain([count()]).collect::<BTreeSet<_>>();
+    let button = move |size: usize| {
+        let text = size.to_string();
+        segment(state, &text, ["replicas", &text], Start::Replicas(size), Signal::derive(move || count() == size))
+    };
+    view! { <form class="seg lab-sizes" method="post" action="/lab"><Keyed each=offered key=|size| *size children=button /></form> }.into_any()
 }
 
 fn ticks(state: ViewState) -> AnyView {
@@ -107,16 +117,17 @@ fn retry(state: ViewState) -> AnyView {
     };
     view! {
         <div class="lab-field">
-            <span id="retry-label">"Retry"<span class="hide-s">" an unfinished tick"</span></span>
+            <span id="retry-label">"Retry"<span>" an unfinished tick"</span></span>
             <button
                 class="btn lab-retry"
                 role="switch"
                 aria-labelledby="retry-label"
+                title=note
                 aria-checked=move || is_on().to_string()
                 aria-disabled=move || is_fixed().then_some("true")
                 on:click=move |_| if !is_fixed() { state.start(Start::with(|set| set.retry = Some(!is_on()))) }
             >
-                <i class="lab-toggle"></i>{reactive(move || if is_on() { "On" } else { "Off" })}<small>{reactive(note)}</small>
+                <i class="lab-toggle"></i>{reactive(move || if is_on() { "On" } else { "Off" })}
             </button>
         </div>
     }

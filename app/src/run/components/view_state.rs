@@ -29,6 +29,7 @@ use crate::run::state::RunState;
 use crate::run::state::history::History;
 use crate::run::state::view::timeline::{DEFAULT_ZOOM, MIN_ZOOM, ShownSchedules};
 use crate::run::story::{Ending, Poster};
+use crate::theatre::ViewChoice;
 use crate::theatre::player::{Pace, Player};
 pub(crate) use crate::ui::client::http::Notice;
 use crate::ui::memo;
@@ -82,6 +83,7 @@ pub(super) struct ViewState {
     pub stream: RwSignal<Stream>,
 
     pub player: Player,
+    pub view: ViewChoice,
     pub focus: RwSignal<Focus>,
     /// The name of the job on the stage.
     pub schedule: Memo<String>,
@@ -135,6 +137,7 @@ impl ViewState {
         let live = RwSignal::new(run);
         let focus = RwSignal::new(poster.focus);
         let requests = RwSignal::new(Queue::default());
+        let player = Player::new(poster.show, if page.live { Pace::Live } else { Pace::Paused });
         ViewState {
             id: RwSignal::new(page.id),
             title,
@@ -147,7 +150,8 @@ impl ViewState {
             history,
             log_complete: RwSignal::new(false),
             stream: RwSignal::new(if page.live { Stream::Open } else { Stream::None }),
-            player: Player::new(poster.show, if page.live { Pace::Live } else { Pace::Paused }),
+            player,
+            view: ViewChoice::new(player),
             focus,
             schedule: memo(move || focus.read().job().to_owned()),
             film: RwSignal::new(None),

@@ -6,14 +6,12 @@
 //! | `graph` | turns the transition table into a graph, and finds its longest path and its columns |
 //! | `layout` | places states and transitions |
 //! | `draw` | computes boxes and arrows, horizontally for wide screens and vertically for phones |
-//! | `outline` | a view of the machine in at most seven states, for the five main locks |
 //! | `trace` | reads the state and path of each replica from the log |
 //! | `positions` | decides which states and transitions are highlighted |
 
 mod draw;
 mod graph;
 mod layout;
-mod outline;
 mod positions;
 mod trace;
 
@@ -24,7 +22,6 @@ mod tests;
 pub use super::components::machine::html;
 pub(crate) use draw::{Arrow, Drawing, StateBox};
 pub(crate) use layout::Orientation;
-pub(crate) use outline::Outline;
 pub use positions::Positions;
 pub use trace::{AttemptPath, ReplicaTrace, TakenTransition, Trace};
 

@@ -5,7 +5,6 @@ use domain::strategy::{self, Info, Variant};
 
 use super::graph::END;
 use super::trace::{AttemptPath, TakenTransition, Trace};
-use crate::theatre::chart::Marker;
 use crate::ui::{hue, words};
 
 #[derive(Clone, Debug, PartialEq)]
@@ -59,16 +58,6 @@ impl Positions {
             .filter(|(_, replica_trace)| replica_trace.process != Some(ProcessState::Gone))
             .map(|(name, _)| name);
         living.filter(|name| self.state_of(name) == key && self.uses_this_machine(name)).cloned().collect()
-    }
-
-    /// Each replica's way through the outline. It is empty if the replica is dead, or has another strategy.
-    pub(crate) fn markers(&self) -> Vec<Marker> {
-        let markers = self.trace.by_replica.iter().map(|(name, trace)| {
-            let is_shown = trace.process != Some(ProcessState::Gone) && self.uses_this_machine(name);
-            let attempt = trace.attempt_path.as_ref().filter(|_| is_shown);
-            Marker { replica: name.clone(), path: attempt.map(|attempt| attempt.outline.clone()).unwrap_or_default() }
-        });
-        markers.collect()
     }
 
     /// Looks up the transition `from` → `to` in the selected replica's path.

@@ -6,7 +6,6 @@ use domain::event::{Event, Kind, ProcessName, ProcessState, Source};
 use domain::ids::{AttemptId, Slot};
 use domain::setup::{Setup, StrategyName};
 
-use super::Outline;
 use super::graph::END;
 
 /// A transition that an attempt took.
@@ -31,8 +30,6 @@ pub struct AttemptPath {
     pub at: String,
     /// The taken transitions, in the order in which each was first taken.
     pub moves: Vec<TakenTransition>,
-    /// The states so far in the strategy's outline, if it has one.
-    pub outline: Vec<&'static str>,
 }
 
 /// A replica's process state, and the path of its latest attempt through the state machine.
@@ -89,14 +86,8 @@ impl Trace {
                     .is_none_or(|attempt_path| attempt_path.moves.is_empty() || attempt_path.at == END)
                 {
                     let (attempt, slot) = (attempt.clone(), slot.clone());
-                    replica_trace.attempt_path = Some(AttemptPath {
-                        attempt,
-                        slot,
-                        strategy,
-                        at: String::new(),
-                        moves: Vec::new(),
-                        outline: Vec::new(),
-                    });
+                    replica_trace.attempt_path =
+                        Some(AttemptPath { attempt, slot, strategy, at: String::new(), moves: Vec::new() });
                 }
             }
             (Source::Replica { name, .. }, Kind::Strategy { attempt: Some(id), from, to, .. }) => {
@@ -143,9 +134,6 @@ impl AttemptPath {
         match self.moves.iter_mut().find(|one| one.from == from && one.to == to) {
             Some(again) => (again.times, again.seq) = (again.times + 1, seq),
             None => self.moves.push(TakenTransition { from: from.to_owned(), to: to.to_owned(), times: 1, seq }),
-        }
-        if let Some(outline) = Outline::of(&self.strategy.strategy) {
-            outline.follow(&mut self.outline, to);
         }
         let ended = self.moves.first().is_some_and(|first| first.from == to);
         self.at = if ended { END.to_owned() } else { to.to_owned() };

@@ -24,6 +24,7 @@ pub fn of(run: &RunState, action: Action) -> Control {
 /// An action as the server reads it, which is as in a scenario file.
 pub fn request(action: &Action) -> Value {
     match action {
+        Action::StepEach { .. } => json!({ "step": json!(action)["step_each"] }),
         Action::PassLease => json!({ "pass_lease": true }),
         Action::Node(NodeAction::ClockShift { clock_shift, ms }) => {
             json!({ "node": { "clock_shift": clock_shift, "ms": ms } })
@@ -48,6 +49,15 @@ pub fn step(run: &RunState, name: &str) -> Control {
         Some(NextMove::Wait | NextMove::FinishJob) => of(run, Action::PassLease).and(Ok(action)),
         Some(_) => Ok(action),
     }
+}
+
+/// One move of each replica that has one, in order of name.
+pub fn step_all(run: &RunState) -> Control {
+    let movers: Vec<String> = run.replicas.keys().filter(|name| step(run, name).is_ok()).cloned().collect();
+    if movers.is_empty() {
+        return Err("no replica can move at present; fire the next tick, or end a fault".to_owned());
+    }
+    Ok(Action::step(&movers, None))
 }
 
 /// What stands beside "Step".

@@ -33,6 +33,8 @@ pub enum Target {
     MoreLocks,
     AllLocks,
     Checks,
+    /// The number of replicas.
+    Sizes,
     Incidents,
 }
 
@@ -95,6 +97,7 @@ impl Target {
             Target::Node(node) => format!("Node {node}"),
             Target::MoreLocks => "More locks".to_owned(),
             Target::AllLocks => "Lock".to_owned(),
+            Target::Sizes => "Replicas".to_owned(),
             Target::Checks => "Bank’s check".to_owned(),
             Target::Incidents => "Play an incident".to_owned(),
         }
@@ -110,8 +113,9 @@ impl Target {
             Target::Node(node) => store::entries(run, Endpoint::Redis(*node)),
             Target::MoreLocks => setup::more_locks(&run.setup),
             Target::AllLocks => setup::all_locks(&run.setup),
+            Target::Sizes => setup::sizes(),
             Target::Checks => setup::checks(),
-            Target::Incidents => setup::incidents(&run.setup),
+            Target::Incidents => setup::incidents(&run.setup, run.replicas.len()),
         }
     }
 }

@@ -2,9 +2,11 @@
 //! These functions are not called when the server renders a page.
 
 use leptos::prelude::*;
+pub(crate) use size::SizeWatch;
 
 mod changes;
 pub(crate) mod http;
+mod size;
 
 pub(crate) use changes::on_change;
 
@@ -58,6 +60,30 @@ pub(crate) fn track_width(element: &web_sys::HtmlElement, width: RwSignal<f64>) 
     read();
     let handle = window_event_listener(leptos::ev::resize, move |_| read());
     on_cleanup(move || handle.remove());
+}
+
+/// Changes or removes one parameter of the page's address, without a new entry in the history.
+pub(crate) fn set_query_parameter(name: &str, value: Option<&str>) {
+    let Ok(url) = window().location().href().and_then(|address| web_sys::Url::new(&address)) else { return };
+    match value {
+        Some(value) => url.search_params().set(name, value),
+        None => url.search_params().delete(name),
+    }
+    replace_address(&url.href());
+}
+
+pub(crate) fn replace_address(address: &str) {
+    _ = window()
+        .history()
+        .and_then(|history| history.replace_state_with_url(&wasm_bindgen::JsValue::NULL, "", Some(address)));
+}
+
+/// Moves the focus to the first match.
+pub(crate) fn focus(selector: &str) {
+    if let Ok(Some(element)) = document().query_selector(selector) {
+        // An element of a drawing has the same method.
+        _ = wasm_bindgen::JsCast::unchecked_into::<web_sys::HtmlElement>(element).focus();
+    }
 }
 
 /// Browsers offer the clipboard only on localhost and over HTTPS.

@@ -2,10 +2,11 @@
 //! anything that the picture does not show.
 //!
 //! This module has the course of an attempt. `commands` has the messages, `faults` the faults, and `programs` the calls
-//! to a user's lock.
+//! to a user's lock. `fleet` has the frames in which many replicas move.
 
 mod commands;
 mod faults;
+pub(crate) mod fleet;
 mod programs;
 
 use domain::ids::Endpoint;
@@ -77,7 +78,8 @@ impl Context<'_> {
             Change::GivesUp => self.gives_up(),
             Change::Ends => self.ends(),
             Change::MarksDone => format!("{name} marks the tick as done, so nobody needs to retry it."),
-            Change::Skips => format!("{all} {} this tick.", self.verb("skips", "skip")),
+            // This one was written when its frames were joined.
+            Change::Together => frame.caption.clone(),
             Change::StillBusy => {
                 format!("{all} {} still busy with the job, and cannot start it again.", self.verb("is", "are"))
             }

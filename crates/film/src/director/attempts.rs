@@ -7,8 +7,9 @@ use domain::log_model::Attempt;
 use domain::machine::{LockState, Outcome, TaskState};
 use domain::strategy::Anchor;
 
-use super::Director;
+use super::{Director, Stride};
 use crate::excerpt::attempt_of;
+use crate::outline::{GAVE_UP, SENT};
 use crate::replicas::{is_ignored_repeat, is_too_late_to_start};
 use crate::{AuditRow, Change, Health, StoreKind, Verb};
 
@@ -54,6 +55,7 @@ impl Director {
         let Some(tick) = self.tick_of_attempt(id).filter(|_| is_open(id)) else { return false };
         let is_retry = self.is_retry(id);
         self.replica(&id.replica).begin(tick, is_retry);
+        self.now.tallies[tick].retries += u32::from(is_retry);
         self.shown.insert(id.replica.clone(), id.clone());
         self.heard.remove(&id.replica);
         true
@@ -82,6 +84,12 @@ impl Director {
 
     fn follow_card(&mut self, id: &AttemptId, event: &Event) {
         let name = id.replica.as_str();
+        match &event.kind {
+            Kind::Strategy { to, .. } => return self.follow_machine(name, to),
+            // An attempt can end before its machine has moved, for example if its tick is too old.
+            Kind::Finished { .. } => self.follow_machine(name, "idle"),
+            _ => {}
+        }
         let tick = self.tick_of_attempt(id);
         let Some(attempt) = self.attempts.get(id) else { return };
         let Some(replica) = self.now.replicas.iter_mut().find(|replica| replica.name == name) else { return };
@@ -91,7 +99,7 @@ impl Director {
         }
         replica.tick = tick;
         replica.apply(&event.kind, attempt, self.film.scenery.of_replica(name), self.short_commands);
-        if self.extras.contains(id) {
+        if self.extras.contains(id) && self.stride != Stride::Single {
             return self.follow_extra(name, &event.kind);
         }
         // The bank's answer has had its frame, even if the replica leaves a moment before it reads that answer.
@@ -141,19 +149,56 @@ impl Director {
         }
     }
 
-    /// In a crowd, the replicas that only skip share their frames.
-    fn follow_extra(&mut self, name: &str, kind: &Kind) {
-        let is_announced = self.last().ticks == self.now.ticks && self.last().change != Change::Due;
-        match kind {
-            Kind::Task { to: TaskState::Due, .. } if !is_announced => self.join_frame(Change::Due, name, None),
-            Kind::Finished { .. } => self.join_frame(Change::Skips, name, None),
-            _ => {}
+    /// Moves a replica through the lock's outline, also in the last frame if that shows the cause.
+    fn follow_machine(&mut self, name: &str, real: &str) {
+        let Some(outline) = self.film.scenery.outline() else { return };
+        let Some(state) = outline.follow(self.replica(name), real) else { return };
+        let shows_cause = match self.last().change {
+            Change::Replied(..) | Change::TimedOut(_) => ![SENT, GAVE_UP, outline.first()].contains(&state),
+            Change::Sent(Verb::Pay) => state == SENT,
+            Change::GivesUp | Change::Ends => true,
+            _ => false,
+        };
+        if shows_cause && self.last().who == [name] && self.is_same_move() {
+            self.complete_replica(name);
         }
+    }
+
+    /// In a fleet, the replicas that only skip share their frames. A frame for each of their commands would copy the
+    /// whole fleet, only to be joined with the others in the end.
+    fn follow_extra(&mut self, name: &str, kind: &Kind) {
+        let is_news = match kind {
+            Kind::Task { to: TaskState::Due, .. } if !self.replica(name).is_retry => {
+                return self.join_frame(Change::Due, name, None);
+            }
+            Kind::Answered { name: command, .. } => command.known().and_then(Verb::of).is_some(),
+            kind => matches!(kind, Kind::Finished { .. }),
+        };
+        let is_shared = self.last().change == Change::Together && !self.breaks.contains_key(&self.film.frames.len());
+        if is_news {
+            self.wires.forget(name);
+            match self.film.frames.last_mut().filter(|_| is_shared) {
+                Some(last) => last.who.push(name.to_owned()),
+                None => self.begin_frame(Change::Together, Some(name), None),
+            }
+        }
+        if is_shared {
+            self.complete_replica(name);
+        }
+    }
+
+    /// Brings one replica and the counts of the last frame up to date.
+    fn complete_replica(&mut self, name: &str) {
+        let [_, .., last] = self.film.frames.as_mut_slice() else { return };
+        if let Some(index) = last.replicas.iter().position(|replica| replica.name == name) {
+            last.replicas[index].clone_from(&self.now.replicas[index]);
+        }
+        last.tallies.clone_from(&self.now.tallies);
     }
 
     /// Whether the last frame belongs to the move that is going on. Each move by hand gets a frame of its own.
     pub(super) fn is_same_move(&self) -> bool {
-        self.last().seq > self.step_seq || (self.is_last_recent() && !self.is_single_move)
+        self.last().seq > self.step_seq || (self.is_last_recent() && self.stride == Stride::Other)
     }
 
     pub(super) fn has_just_heard(&self, name: &str) -> bool {

@@ -6,7 +6,7 @@ use domain::action::{Action, NodeAction};
 use domain::event::{Fault, ProcessName, ProcessState};
 use domain::ids::Endpoint;
 
-use super::Director;
+use super::{Director, Stride};
 use crate::{Cast, Change, EntryKind, Health, Message, Node};
 
 impl Director {
@@ -135,7 +135,14 @@ impl Director {
     /// Shows the steps that disturb a run without being logged as a fault.
     pub(super) fn begin_step(&mut self, action: &Action, at_us: u64) {
         self.step_seq = self.now.seq;
-        self.is_single_move = matches!(action, Action::Step { until: None, .. });
+        self.stride = match action.as_step() {
+            Some(([_], None)) => Stride::Single,
+            Some((_, None)) => Stride::Round,
+            _ => Stride::Other,
+        };
+        if self.is_in_lockstep || self.stride != Stride::Other || matches!(action, Action::Fire(_)) {
+            self.breaks.insert(self.film.frames.len(), self.stride);
+        }
         self.is_dropping = matches!(action, Action::Heal { drop: true, .. });
         match action {
             Action::Elapse { ms } if self.film.clock.skips_within(at_us..=at_us) => {

@@ -25,21 +25,20 @@ use domain::ids::{AttemptId, LockName, Slot};
 use domain::log_model::{Attempt, Processes};
 use domain::machine::Outcome;
 use domain::outcome::{Summary, TickResult};
-use domain::setup::{Gated, Setup};
 use domain::strategy::Commands;
 
 use crate::clock::{Clock, OPENING_MS};
 use crate::excerpt::{Excerpt, covers};
+use crate::fleet::Stride;
 use crate::focus::slot_of;
 use crate::order::{MAX_LAG_US, in_order};
 use crate::store::{Shift, StoreReader};
 use crate::wires::Wires;
 use crate::{
-    Cast, Change, Film, Focus, Frame, Health, Message, Node, Replica, Scenery, StoreKind, Tail, Verb, caption,
+    Cast, Change, FLEET, Film, Focus, Frame, Health, Message, Node, Replica, Scenery, StoreKind, Tail, Tally, Verb,
+    caption, fleet,
 };
 
-/// More replicas than this are a crowd, unless a learner may be stepping them.
-const CROWD: usize = 3;
 /// A lease that runs out after this long without a change gets a frame halfway, in which it counts down.
 const LONG_WAIT_MS: i64 = 1000;
 
@@ -57,7 +56,7 @@ pub(crate) struct Director {
     processes: Processes,
     /// The attempt that each replica's card shows.
     shown: BTreeMap<String, AttemptId>,
-    /// The attempts of a crowd that find the lock taken.
+    /// The attempts of a fleet that find the lock taken.
     extras: BTreeSet<AttemptId>,
     /// The unanswered requests of a user's program, each with the `seq` of its entry in the journal.
     requests: BTreeMap<programs::RequestId, u64>,
@@ -68,8 +67,10 @@ pub(crate) struct Director {
     highest_tokens: BTreeMap<LockName, Option<u64>>,
     /// The event with which the latest step began.
     step_seq: u64,
-    /// Whether that step is one move by hand, which shares no frame with the move before, however soon it follows.
-    is_single_move: bool,
+    stride: Stride,
+    is_in_lockstep: bool,
+    /// The indices of the frames that must not be joined with earlier ones, each with the step that began there.
+    breaks: BTreeMap<usize, Stride>,
     /// Whether that step heals links without delivering what they held back.
     is_dropping: bool,
     /// The replies that a waiting replica has heard. A retry gets a frame only if its reply is new.
@@ -120,7 +121,9 @@ impl Director {
             default_lock: setup.catalog().into_iter().next().map(|job| job.name).unwrap_or_default(),
             highest_tokens: BTreeMap::new(),
             step_seq: 0,
-            is_single_move: false,
+            stride: Stride::Other,
+            is_in_lockstep: setup.is_in_lockstep(),
+            breaks: BTreeMap::new(),
             is_dropping: false,
             heard: BTreeMap::new(),
             trial: None,
@@ -156,6 +159,7 @@ impl Director {
         if let Some(id) = event.kind.attempt() {
             self.attempts.entry(id.clone()).or_default().apply(event);
         }
+        self.count(&event.kind);
         match &event.kind {
             Kind::StepBegan { action, .. } => self.begin_step(action, event.at_us),
             Kind::StepEnded { step, .. } => {
@@ -192,11 +196,15 @@ impl Director {
         } else if let ([_, .., last], false) = (self.film.frames.as_mut_slice(), is_application) {
             // Show where the replicas wait. A change in the store still waits for its reply, unless none will come.
             last.replicas.clone_from(&self.now.replicas);
+            last.tallies.clone_from(&self.now.tallies);
             if self.film.is_over || !self.wires.is_reply_due() {
                 self.complete();
             }
         }
         let Film { scenery, frames, .. } = &mut self.film;
+        if scenery.cast == Cast::Jobs && self.now.replicas.len() >= FLEET {
+            *frames = fleet::gather(scenery, std::mem::take(frames), &self.breaks);
+        }
         if let [opening, first, ..] = frames.as_mut_slice() {
             opening.time_ms = opening.time_ms.min(first.time_ms);
         }
@@ -214,6 +222,15 @@ impl Director {
         let Some(slot) = slot_of(kind).filter(|slot| self.tick_of(slot).is_none()) else { return };
         if covers(&self.focus, slot) || !matches!(kind, Kind::EffectSettled { .. }) {
             self.now.ticks.push(slot.fire_ms);
+            self.now.tallies.push(Tally::default());
+        }
+    }
+
+    /// A command between the attempts, such as a leader's renewal, counts towards the latest tick.
+    fn count(&mut self, kind: &Kind) {
+        let tick = kind.attempt().map_or(self.now.ticks.len().checked_sub(1), |id| self.tick_of_attempt(id));
+        if let Some(tick) = tick {
+            self.now.tallies[tick].count(kind);
         }
     }
 
@@ -365,7 +382,6 @@ fn cast(excerpt: &Excerpt) -> Cast {
 }
 
 fn extras(excerpt: &Excerpt) -> BTreeSet<AttemptId> {
-    let room = if excerpt.setup.gated == Gated::No { CROWD } else { Setup::MAX_LIVE_REPLICAS };
     let replicas: BTreeSet<&String> =
         excerpt.events.iter().filter_map(|event| Some(&event.kind.attempt()?.replica)).collect();
     let turned_away = excerpt.events.iter().filter_map(|event| match &event.kind {
@@ -375,5 +391,5 @@ fn extras(excerpt: &Excerpt) -> BTreeSet<AttemptId> {
         }
         _ => None,
     });
-    turned_away.filter(|_| replicas.len() > room).cloned().collect()
+    turned_away.filter(|_| replicas.len() >= FLEET).cloned().collect()
 }

@@ -2,6 +2,7 @@
 
 mod attempts;
 mod faults;
+mod fleet;
 mod log;
 mod parts;
 mod programs;

@@ -79,17 +79,6 @@ fn cards_go_to_the_pinned_the_struck_and_the_holder() {
 }
 
 #[test]
-fn a_crowd_skips_in_one_frame() {
-    let mut log = under("redis-set-nx");
-    log.holds(10, "A.1.1", 1);
-    for attempt in (10..59).map(|n| format!("R{n}.1.1")) {
-        log.due(20, &attempt, 1).command(20, &attempt, "acquire", Reply::Redis(Param::Null));
-        log.by(20, &attempt, "finished", json!({ "slot": slot(1), "outcome": "skipped", "why": "busy" }));
-    }
-    assert_eq!(last(&log).caption, "R10, R11 and 47 others skip this tick.");
-}
-
-#[test]
 fn every_strategy_has_a_title() {
     for info in domain::strategy::ALL {
         assert!(strategy_title(info.name).is_some(), "{}", info.name);

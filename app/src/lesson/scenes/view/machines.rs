@@ -10,6 +10,7 @@ use super::picture::{enlarge, result, runs};
 use crate::lesson::scenes::data::RunData;
 use crate::lesson::scenes::state::{Phase, SceneState};
 use crate::theatre::chart::{Chart, Marker, cell};
+use crate::theatre::fleet::TASK_ARROWS;
 use crate::theatre::marks::{classes, header, verdict};
 use crate::ui::{memo, reactive};
 
@@ -19,6 +20,7 @@ pub(super) fn machines(state: SceneState) -> AnyView {
         let marker = |replica: &film::Replica| Marker {
             replica: replica.name.clone(),
             path: replica.shown_path().into_iter().map(|state| state.name()).collect(),
+            ..Marker::default()
         };
         replicas.iter().take(1).map(marker).collect()
     });
@@ -69,7 +71,7 @@ fn lock_marker(frames: &[Frame]) -> Marker {
         }
     }
     let tenant = frames.last().and_then(|frame| frame.store.tenant.as_ref());
-    Marker { replica: tenant.map(|tenant| tenant.replica.clone()).unwrap_or_default(), path }
+    Marker { replica: tenant.map(|tenant| tenant.replica.clone()).unwrap_or_default(), path, ..Marker::default() }
 }
 
 fn task_chart() -> Chart {
@@ -84,21 +86,13 @@ fn task_chart() -> Chart {
         (Executed, 0, 4),
         (Failed, 1, 4),
     ];
-    Chart::new(96, states.map(|(state, column, row)| (state.name(), cell(column, row))))
-        .arrow(Scheduled.name(), "the timer fires", Due.name())
-        .arrow(Due.name(), "asks for the lock", Acquiring.name())
-        .arrow(Acquiring.name(), "the lock is busy", Skipped.name())
-        .arrow(Acquiring.name(), "gets it", Running.name())
-        .arrow(Running.name(), "leaves the job", Releasing.name())
-        .arrow(Releasing.name(), "saw its lease was over,\nand didn’t pay", Lost.name())
-        .arrow(Releasing.name(), "paid", Executed.name())
-        .bent(
-            Releasing.name(),
-            "the job or its\npayment failed",
-            Failed.name(),
-            &[(98, 250), (122, 274), (122, 302), (262, 302)],
-            (190, 297),
-        )
+    let chart = Chart::new(96, states.map(|(state, column, row)| (state.name(), cell(column, row))));
+    TASK_ARROWS.into_iter().fold(chart, |chart, (from, label, to)| match to {
+        Failed => {
+            chart.bent(from.name(), label, to.name(), &[(98, 250), (122, 274), (122, 302), (262, 302)], (190, 297))
+        }
+        _ => chart.arrow(from.name(), label, to.name()),
+    })
 }
 
 fn lock_chart() -> Chart {

@@ -45,7 +45,7 @@ pub(super) fn caption(board: Board) -> AnyView {
         <div class="lab-line" class:pz-stuck=move || setback().is_some()>
             {reactive(alert)}
             <div class="lab-said oc-big" aria-atomic="true" aria-live=move || if state.is_replaying() { "off" } else { "polite" }>
-                {reactive(move || result.get().map(chip))}
+                {reactive(move || result.get().map(|result| chip(result, 2)))}
                 <p><b>{reactive(setback)}</b>{text}</p>
             </div>
             <div class="lab-tools">

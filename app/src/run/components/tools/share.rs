@@ -4,6 +4,7 @@ use leptos::prelude::*;
 
 use crate::run::components::view_state::ViewState;
 use crate::run::data::MoveHistory;
+use crate::theatre::View;
 use crate::ui::client::http::{self, Body};
 use crate::ui::icons::Icon;
 use crate::ui::{client, memo, reactive};
@@ -25,6 +26,7 @@ pub(in super::super) fn panel(state: ViewState) -> AnyView {
     let run = format!("{origin}/runs/{id}");
     let schedule = js_sys::encode_uri_component(&state.schedule.read_untracked());
     let event = format!("{run}?at={seq}&schedule={schedule}");
+    let chosen = state.view.chosen.get_untracked();
     let is_local = matches!(location.hostname().as_deref(), Ok("localhost" | "127.0.0.1" | "[::1]"));
     let local_note = is_local.then(|| {
         view! {
@@ -38,18 +40,19 @@ pub(in super::super) fn panel(state: ViewState) -> AnyView {
     view! {
         <p>"Anyone with a link can watch this run, while it is live and afterwards. Nobody else can change it."</p>
         {state.owner.then(|| view! { <p>"They can also follow you to your next runs, until you press “End the run”."</p> })}
-        {link_field("The run", run)}
-        {link_field("This moment", event)}
-        {reactive(move || moves.get().map(|history| link_to_moves(&origin, &history)))}
+        {link_field("The run", View::link(chosen, &run))}
+        {link_field("This moment", View::link(chosen, &event))}
+        {reactive(move || moves.get().map(|history| link_to_moves(&origin, &history, chosen)))}
         {local_note}
         <p><a class="btn" href=format!("/api/runs/{id}/export") download><Icon name="file" />"Export as a file"</a></p>
     }
     .into_any()
 }
 
-fn link_to_moves(origin: &str, history: &MoveHistory) -> AnyView {
+fn link_to_moves(origin: &str, history: &MoveHistory, chosen: Option<View>) -> AnyView {
     if history.can_replay {
-        let link = link_field("These moves, to play again", format!("{origin}{}", history.address));
+        let link =
+            link_field("These moves, to play again", format!("{origin}{}", View::link(chosen, &history.address)));
         let warning = history.warning.clone().map(|text| view! { <p class="ink2" role="note">{text}</p> });
         return (link, warning).into_any();
     }

@@ -18,10 +18,11 @@ use crate::run::state::controls::Control;
 use crate::run::state::history::History;
 use crate::run::state::menu::Start;
 use crate::run::state::{RunState, controls};
+use crate::theatre::View;
 use crate::theatre::marks::capitalized;
 use crate::theatre::player::Pace;
 use crate::ui::client::http::{self, Body};
-use crate::ui::client::query_parameter;
+use crate::ui::client::{query_parameter, replace_address};
 
 /// The most events that the server sends in one answer.
 const EVENTS_PER_REQUEST: usize = 5000;
@@ -264,16 +265,19 @@ impl ViewState {
     }
 
     async fn start_again(self, start: &Start) -> Result<(), Notice> {
-        let answer: Value = http::json("POST", "/api/lab/start", Body::Json(&json!(start).to_string())).await?;
+        let body = start.body(self.peek(|run| run.replicas.len()));
+        let answer: Value = http::json("POST", "/api/lab/start", Body::Json(&body.to_string())).await?;
         let id = answer["run"].as_str().unwrap_or_default();
         self.replace_run(id, events_after(id, 0).await?);
         if matches!(start, Start::Incident(_)) {
             self.player.rewind(Pace::Quick);
         }
+        // Whoever asks for a fleet wants to see all of it.
+        if matches!(start, Start::Replicas(film::FLEET..)) {
+            self.view.chosen.update(|view| _ = view.take_if(|view| *view == View::Code));
+        }
         // The address may name the previous run, or one of its events.
-        _ = window()
-            .history()
-            .and_then(|history| history.replace_state_with_url(&wasm_bindgen::JsValue::NULL, "", Some("/lab")));
+        replace_address(&View::link(self.view.chosen.get_untracked(), "/lab"));
         Ok(())
     }
 

@@ -7,9 +7,13 @@ use domain::setup::{Gated, Setup, SetupChange};
 use domain::strategy;
 use film::lock_title;
 use serde::Serialize;
+use serde_json::{Value, json};
 
 use super::{DIVIDER, Entry, EntryKind, entry, stores_title, submenu};
 use crate::ui::words;
+
+/// The numbers of replicas that take one click.
+pub const SIZES: [usize; 4] = [2, 5, 12, Setup::MAX_LIVE_REPLICAS];
 
 /// The body of `POST /api/lab/start`. Everything else stays as the learner chose it.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -37,6 +41,14 @@ impl Start {
 
     pub fn lock(name: &str) -> Start {
         Start::with(|set| set.strategy = Some(name.into()))
+    }
+
+    /// The request of a lab with so many replicas. An incident keeps a fleet only if the request says so.
+    pub fn body(&self, replicas: usize) -> Value {
+        match self {
+            Start::Incident(incident) if replicas > 2 => json!({ "incident": incident, "replicas": replicas }),
+            _ => json!(self),
+        }
     }
 
     /// Why the server will refuse this choice.
@@ -89,6 +101,10 @@ pub(super) fn more_locks(setup: &Setup) -> Vec<Entry> {
     list
 }
 
+pub(super) fn sizes() -> Vec<Entry> {
+    SIZES.map(|size| choice(&format!("{size} replicas"), "", Start::Replicas(size))).into()
+}
+
 pub(super) fn checks() -> Vec<Entry> {
     let check = |guards: &[Guard], how| {
         choice(&words::checks(guards), how, Start::with(|set| set.guard = Some(guards.to_vec())))
@@ -101,10 +117,10 @@ pub(super) fn checks() -> Vec<Entry> {
     ]
 }
 
-pub(super) fn incidents(setup: &Setup) -> Vec<Entry> {
+pub(super) fn incidents(setup: &Setup, replicas: usize) -> Vec<Entry> {
     let offer = |incident: Incident| match setup.allows(incident) {
-        true => choice(incident.title(), "", Start::Incident(incident)),
-        false => entry(incident.title(), "not with this lock", EntryKind::Unavailable),
+        true => choice(incident.title_among(replicas), "", Start::Incident(incident)),
+        false => entry(incident.title_among(replicas), "not with this lock", EntryKind::Unavailable),
     };
     Incident::ALL.map(offer).into()
 }

@@ -1,19 +1,20 @@
 //! What is special about each of the five main locks, in at most seven states. Each of those stands for several states
 //! of the lock's real machine, so a real transition either follows an arrow or stays put.
 
-use super::Row;
-use crate::theatre::chart::{Chart, Point, cell};
+use crate::{Replica, Scenery};
 
-pub(crate) struct Outline {
+pub struct Outline {
     strategy: &'static str,
     pub note: &'static str,
     /// An attempt begins in the first.
-    states: &'static [State],
-    arrows: &'static [Row],
+    pub states: &'static [State],
+    pub arrows: &'static [Row],
 }
 
-/// The name, the place in the picture, and the real states that it stands for.
-type State = (&'static str, Point, &'static [&'static str]);
+/// The name, the column and row in the picture, and the real states that it stands for.
+type State = (&'static str, (i32, i32), &'static [&'static str]);
+/// An arrow: where it begins, its label, and where it ends.
+type Row = (&'static str, &'static str, &'static str);
 
 const READING: &str = "Reading";
 const OPENING: &str = "Opening";
@@ -21,10 +22,10 @@ const ASKING: &str = "Asking";
 const HOLDING: &str = "Holding";
 const CLAIMED: &str = "Claimed";
 const SENDING: &str = "Sending";
-const SENT: &str = "Sent";
+pub(crate) const SENT: &str = "Sent";
 const DONE: &str = "Done";
 const OUT: &str = "Stays out";
-const GAVE_UP: &str = "Gave up";
+pub(crate) const GAVE_UP: &str = "Gave up";
 
 const WITHOUT_LOCK: &[&str] = &["waiting", "rolling back", "releasing", "settling", "idle"];
 const WITH_LOCK: &[&str] = &["entering", "working", "effecting"];
@@ -32,12 +33,12 @@ const WITHOUT_PAYMENT: &[&str] = &["stopping", "leaving", "releasing", "settling
 const AFTER_PAYMENT: &[&str] = &["effect sent", "leaving", "releasing", "settling"];
 
 const LEASE: &[State] = &[
-    (ASKING, cell(0, 0), &["minting", "acquiring", "publishing"]),
-    (OUT, cell(1, 0), WITHOUT_LOCK),
-    (HOLDING, cell(0, 1), WITH_LOCK),
-    (GAVE_UP, cell(1, 1), WITHOUT_PAYMENT),
-    (SENT, cell(0, 2), AFTER_PAYMENT),
-    (DONE, cell(0, 3), &["idle"]),
+    (ASKING, (0, 0), &["minting", "acquiring", "publishing"]),
+    (OUT, (1, 0), WITHOUT_LOCK),
+    (HOLDING, (0, 1), WITH_LOCK),
+    (GAVE_UP, (1, 1), WITHOUT_PAYMENT),
+    (SENT, (0, 2), AFTER_PAYMENT),
+    (DONE, (0, 3), &["idle"]),
 ];
 const ASKS_AGAIN: Row = (OUT, "may ask again", ASKING);
 const STOPS: Row = (HOLDING, "sees its lease is over,\nor the job fails", GAVE_UP);
@@ -87,13 +88,13 @@ const ALL: [Outline; 5] = [
         strategy: "pg-claim",
         note: "The row records how far the tick got.",
         states: &[
-            (READING, cell(0, 0), &["looking"]),
-            (ASKING, cell(0, 1), &["acquiring", "looking it up"]),
-            (OUT, cell(1, 1), WITHOUT_LOCK),
-            (CLAIMED, cell(0, 2), &["entering", "working", "keying"]),
-            (GAVE_UP, cell(1, 2), WITHOUT_PAYMENT),
-            (SENDING, cell(0, 3), &["effecting", "effect sent", "leaving", "settling", "completing", "releasing"]),
-            (DONE, cell(0, 4), &["idle"]),
+            (READING, (0, 0), &["looking"]),
+            (ASKING, (0, 1), &["acquiring", "looking it up"]),
+            (OUT, (1, 1), WITHOUT_LOCK),
+            (CLAIMED, (0, 2), &["entering", "working", "keying"]),
+            (GAVE_UP, (1, 2), WITHOUT_PAYMENT),
+            (SENDING, (0, 3), &["effecting", "effect sent", "leaving", "settling", "completing", "releasing"]),
+            (DONE, (0, 4), &["idle"]),
         ],
         arrows: &[
             (READING, "it’s due, or its owner is silent", ASKING),
@@ -110,13 +111,13 @@ const ALL: [Outline; 5] = [
         strategy: "pg-row-lock",
         note: "There is no lease. The lock lasts as long as the transaction.",
         states: &[
-            (OPENING, cell(0, 0), &["minting", "ensuring", "beginning"]),
-            (ASKING, cell(0, 1), &["acquiring", "confirming", "publishing"]),
-            (OUT, cell(1, 1), WITHOUT_LOCK),
-            (HOLDING, cell(0, 2), WITH_LOCK),
-            (GAVE_UP, cell(1, 2), WITHOUT_PAYMENT),
-            (SENT, cell(0, 3), AFTER_PAYMENT),
-            (DONE, cell(0, 4), &["idle"]),
+            (OPENING, (0, 0), &["minting", "ensuring", "beginning"]),
+            (ASKING, (0, 1), &["acquiring", "confirming", "publishing"]),
+            (OUT, (1, 1), WITHOUT_LOCK),
+            (HOLDING, (0, 2), WITH_LOCK),
+            (GAVE_UP, (1, 2), WITHOUT_PAYMENT),
+            (SENT, (0, 3), AFTER_PAYMENT),
+            (DONE, (0, 4), &["idle"]),
         ],
         arrows: &[
             (OPENING, "BEGIN", ASKING),
@@ -132,24 +133,28 @@ const ALL: [Outline; 5] = [
 ];
 
 impl Outline {
-    pub(crate) fn of(strategy: &str) -> Option<&'static Outline> {
+    pub fn of(strategy: &str) -> Option<&'static Outline> {
         ALL.iter().find(|outline| outline.strategy == strategy)
     }
 
-    pub(crate) fn chart(&self) -> Chart {
-        let chart = Chart::new(96, self.states.iter().map(|&(name, place, _)| (name, place)));
-        self.arrows.iter().fold(chart, |chart, &(from, label, to)| {
-            if to == self.first() { chart.back(from, label, to) } else { chart.arrow(from, label, to) }
-        })
+    /// The states that a replica has gone through since it last began to ask.
+    pub fn path(&self, replica: &Replica) -> Vec<&'static str> {
+        replica.route.iter().filter_map(|index| Some(self.states.get(*index)?.0)).collect()
     }
 
-    /// Extends the path of an attempt whose real machine has entered the state `real`.
-    pub(super) fn follow(&self, path: &mut Vec<&'static str>, real: &str) {
-        let next = self.next(path.last().copied().unwrap_or(self.first()), real);
-        path.extend(next.filter(|next| path.last() != Some(next)));
+    /// Moves a replica whose real machine has entered the state `real`. Returns its new state, unless it stays put.
+    pub(crate) fn follow(&self, replica: &mut Replica, real: &str) -> Option<&'static str> {
+        let (state, ..) = *self.states.get(*replica.route.last()?)?;
+        let next = self.next(state, real).filter(|next| *next != state)?;
+        if next == self.first() {
+            replica.route.clear();
+            replica.tries += 1;
+        }
+        replica.route.extend(self.states.iter().position(|(name, ..)| *name == next));
+        Some(next)
     }
 
-    fn first(&self) -> &'static str {
+    pub fn first(&self) -> &'static str {
         self.states[0].0
     }
 
@@ -158,6 +163,13 @@ impl Outline {
         let stands_for_it =
             |state: &&str| self.states.iter().any(|(name, _, all)| name == state && all.contains(&real));
         [state].into_iter().chain(targets).find(stands_for_it)
+    }
+}
+
+impl Scenery {
+    /// `None` if the lock has no outline, or if a replica may not do what its arrows say.
+    pub fn outline(&self) -> Option<&'static Outline> {
+        Outline::of(self.strategy.split('/').next()?).filter(|_| self.has_one_sound_lock)
     }
 }
 

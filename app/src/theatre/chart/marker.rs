@@ -1,0 +1,89 @@
+//! A marker on a chart, and its way along the arrows.
+
+use leptos::prelude::*;
+use leptos::svg;
+
+use super::{Chart, Point, line};
+use crate::theatre::marks::colour;
+use crate::ui::rebuilt;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Marker {
+    /// Empty for a marker that belongs to no replica.
+    pub replica: String,
+    /// The states so far. While it is empty, the marker is not drawn.
+    pub path: Vec<&'static str>,
+    /// Rises whenever the path begins anew.
+    pub tries: u32,
+    /// Whether the replica runs the job while another one does.
+    pub is_overlapping: bool,
+}
+
+/// A marker, and where it rests.
+type Placed = Option<(Marker, Point)>;
+
+impl Marker {
+    /// The states that lead here from an earlier position. Empty if the marker has gone back.
+    fn way_from(&self, before: &Marker) -> Vec<&'static str> {
+        if self.tries > before.tries {
+            before.path.last().into_iter().chain(&self.path).copied().collect()
+        } else if self.tries == before.tries && self.path.starts_with(&before.path) {
+            self.path[before.path.len().saturating_sub(1)..].to_vec()
+        } else {
+            Vec::new()
+        }
+    }
+}
+
+/// The line that a marker follows, measured from where it ends. `None` if it jumps.
+fn route(chart: &Chart, before: &Placed, now: &Placed) -> Option<String> {
+    let ((old, start), (new, end)) = before.as_ref().zip(now.as_ref())?;
+    let states = new.way_from(old);
+    if states.is_empty() || (states.len() == 1 && start == end) {
+        return None;
+    }
+    let arrows = states.windows(2).filter_map(|two| chart.between(two)).flat_map(|arrow| arrow.points.clone());
+    Some(line([*start].into_iter().chain(arrows).chain([*end]).map(|(x, y)| (x - end.0, y - end.1))))
+}
+
+/// Draws a marker that travels to each new place. `face` draws it around the origin, given its replica's name.
+pub(in crate::theatre) fn travelling(
+    chart: Memo<Chart>,
+    placed: Memo<Placed>,
+    face: Callback<String, AnyView>,
+) -> AnyView {
+    let trip = Memo::new(move |before: Option<&(Placed, Option<String>)>| {
+        let now = placed.get();
+        let route = before.and_then(|(before, _)| route(&chart.read_untracked(), before, &now));
+        (now, route)
+    });
+    let key = move || trip.get().0.map(|(marker, seat)| (marker.replica, seat, marker.path, marker.tries));
+    rebuilt(key, move |key| {
+        let Some((replica, (x, y), ..)) = key else { return ().into_any() };
+        let route = trip.get().1;
+        let badge = NodeRef::<svg::G>::new();
+        // The content security policy forbids a style attribute in the HTML.
+        Effect::new(move |_| {
+            if let Some((badge, route)) = badge.get().zip(route.as_ref()) {
+                _ = badge.style().set_property("offset-path", &format!("path('{route}')"));
+            }
+        });
+        let class = format!("st-owner {}", if replica.is_empty() { "c-none".to_owned() } else { colour(&replica) });
+        view! { <g transform=format!("translate({x} {y})")><g class=class node_ref=badge>{face.run(replica)}</g></g> }
+            .into_any()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_marker_travels_forward_and_through_a_retry_but_jumps_back() {
+        let marker = |path: &[&'static str], tries| Marker { path: path.to_vec(), tries, ..Marker::default() };
+        let out = marker(&["Asking", "Stays out"], 1);
+        assert_eq!(out.way_from(&marker(&["Asking"], 1)), ["Asking", "Stays out"]);
+        assert_eq!(marker(&out.path, 2).way_from(&out), ["Stays out", "Asking", "Stays out"]);
+        assert!(marker(&["Asking"], 1).way_from(&out).is_empty());
+    }
+}

@@ -1,0 +1,226 @@
+//! The drawing of the machine, with a marker for each replica. If a state is too small for its crowd, its last seat
+//! counts the rest.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use leptos::ev::KeyboardEvent;
+use leptos::prelude::*;
+
+use super::layout::{Layout, MARKER_HEIGHT};
+use super::machine::Machine;
+use crate::theatre::chart::{Marker, Point, travelling};
+use crate::theatre::marks::classes;
+use crate::theatre::replica::standing;
+use crate::theatre::stage::Scene;
+use crate::ui::keyed::Keyed;
+use crate::ui::{client, memo, reactive, rebuilt};
+
+/// The room in a low desktop window. The server draws for this, and a larger room enlarges the drawing up to a point.
+const USUAL_ROOM: Point = (900, 332);
+const MAX_ZOOM: f64 = 1.2;
+/// A marker shows so many of the last letters of a name.
+const MAX_LETTERS: usize = 3;
+
+#[derive(Clone, Default, PartialEq)]
+struct Seating {
+    /// Each replica's seat, and whether it has that to itself.
+    seats: BTreeMap<String, (Point, bool)>,
+    /// The seats with a count, and the replicas that each stands for.
+    crowds: Vec<(Point, Vec<String>)>,
+}
+
+#[derive(Clone, Copy)]
+struct Plot {
+    scene: Scene,
+    markers: Memo<Vec<Marker>>,
+    seating: Memo<Seating>,
+    marker_width: Memo<i32>,
+}
+
+pub(super) fn plot(scene: Scene) -> AnyView {
+    let machine = memo(move || Machine::of(&scene.scenery.read_value(), &scene.frame.read()));
+    let markers = memo(move || machine.read().markers(&scene.scenery.read_value(), &scene.frame.read()));
+    let marker_width = memo(move || {
+        let letters = markers.read().iter().map(|marker| letters(&marker.replica).chars().count()).max();
+        17 + 7 * letters.unwrap_or(1) as i32
+    });
+    let room = RwSignal::new(USUAL_ROOM);
+    let element = NodeRef::<leptos::html::Div>::new();
+    Effect::new(move |_| element.get().map(|element| client::SizeWatch::new(&element, room)));
+    let layout =
+        memo(move || Layout::new(&machine.read(), zoomed(room.get()), markers.read().len(), marker_width.get()));
+    let chart = memo(move || layout.read().chart.clone());
+    let seating = memo(move || seating(scene, &layout.read(), &markers.read()));
+    let plot = Plot { scene, markers, seating, marker_width };
+    let marker = move |name: String| {
+        let own = name.clone();
+        let placed = memo(move || Some((plot.marker(&own)?, seating.read().seats.get(&own)?.0)));
+        plot.button(name, travelling(chart, placed, Callback::new(move |name| plot.face(name))))
+    };
+    let view_box = move || layout.with(|layout| format!("0 0 {} {}", layout.size.0, layout.size.1));
+    view! {
+        <div class="fleet-plot" node_ref=element data-rows=move || machine.read().rows()>
+            <ul class="sr" aria-label="States">{reactive(move || plot.in_words(&machine.read()))}</ul>
+            <svg class="chart" viewBox=view_box role="toolbar" aria-label="Replicas">
+                <g aria-hidden="true">{reactive(move || chart.get().drawing(markers))}</g>
+                <Keyed each=move || scene.names() key=Clone::clone children=marker />
+                <Keyed each=move || seating.get().crowds key=Clone::clone children=move |(seat, names)| plot.crowd(seat, names) />
+            </svg>
+        </div>
+    }
+    .into_any()
+}
+
+fn zoomed((width, height): Point) -> Point {
+    let zoom = (f64::from(width) / f64::from(USUAL_ROOM.0)).min(f64::from(height) / f64::from(USUAL_ROOM.1 + 60));
+    let scaled = |length: i32| (f64::from(length) / zoom.clamp(1.0, MAX_ZOOM)) as i32;
+    (scaled(width), scaled(height))
+}
+
+fn letters(name: &str) -> String {
+    name.chars().skip(name.chars().count().saturating_sub(MAX_LETTERS)).collect()
+}
+
+fn names_in(markers: &[Marker], state: &str) -> Vec<String> {
+    markers.iter().filter(|marker| marker.path.last() == Some(&state)).map(|marker| marker.replica.clone()).collect()
+}
+
+/// The icon and the word of a fault that has struck the replica.
+fn fault(scene: Scene, name: &str) -> Option<(&'static str, &'static str)> {
+    let frame = scene.frame.read();
+    let (icon, word) = standing(frame.replica(name)?, &frame, scene.cast());
+    let has_faulty_wire = frame.faults.iter().filter_map(film::link_of).any(|(from, _)| from == name);
+    icon.zip(Some(word)).or(has_faulty_wire.then_some(("cut", "Faulty wire")))
+}
+
+/// The selected replica is the last to disappear in a count, and then those that a fault has struck.
+fn seating(scene: Scene, layout: &Layout, markers: &[Marker]) -> Seating {
+    let mut seating = Seating::default();
+    for state in &layout.chart.states {
+        let mut names = names_in(markers, state.name);
+        let seats = layout.seats(state, names.len());
+        if let Some(last) = seats.last().filter(|_| seats.len() < names.len()) {
+            let mut ranked = names.clone();
+            ranked.sort_by_key(|name| Reverse((scene.is_selected(name), fault(scene, name).is_some())));
+            let counted = ranked.split_off(seats.len() - 1);
+            names.retain(|name| ranked.contains(name));
+            seating.seats.extend(counted.iter().map(|name| (name.clone(), (*last, false))));
+            seating.crowds.push((*last, counted));
+        }
+        seating.seats.extend(names.into_iter().zip(seats).map(|(name, seat)| (name, (seat, true))));
+    }
+    seating
+}
+
+impl Plot {
+    fn marker(self, name: &str) -> Option<Marker> {
+        self.markers.read().iter().find(|marker| marker.replica == name).cloned()
+    }
+
+    fn title(self, name: &str) -> String {
+        fault(self.scene, name).map_or_else(|| name.to_owned(), |(_, word)| format!("{name} ({})", word.to_lowercase()))
+    }
+
+    fn in_words(self, machine: &Machine) -> AnyView {
+        let item = |&(state, _): &(&str, Point)| {
+            let names: Vec<String> =
+                names_in(&self.markers.read(), state).iter().map(|name| self.title(name)).collect();
+            let names = if names.is_empty() { "nobody".to_owned() } else { names.join(", ") };
+            view! { <li>{format!("{state}: {names}")}</li> }.into_any()
+        };
+        machine.states.iter().map(item).collect_view().into_any()
+    }
+
+    /// The markers share one stop of the Tab key, and the arrow keys move among them.
+    fn button(self, name: String, content: AnyView) -> AnyView {
+        let scene = self.scene;
+        let replica = scene.replica(name.clone());
+        let name = StoredValue::new(name);
+        let marker = memo(move || self.marker(&name.read_value()).unwrap_or_default());
+        let class = move || {
+            let is_counted = self.seating.read().seats.get(&*name.read_value()).is_some_and(|(_, is_own)| !is_own);
+            let replica = replica.read();
+            classes(
+                "fleet-marker",
+                [
+                    ("paused", replica.is_paused()),
+                    ("crashed", !replica.is_alive()),
+                    ("wrong", marker.read().is_overlapping),
+                    ("counted", is_counted),
+                ],
+            )
+        };
+        let state = move || marker.read().path.last().copied().unwrap_or_default();
+        let is_tab_stop =
+            move || scene.selection().or_else(|| scene.names().into_iter().next()) == Some(name.get_value());
+        view! {
+            <g
+                class=class
+                role="button"
+                data-replica=name.get_value()
+                data-state=state
+                aria-label=move || format!("{}: {}", self.title(&name.read_value()), state())
+                aria-pressed=move || scene.is_selected(&name.read_value()).to_string()
+                tabindex=move || if is_tab_stop() { "0" } else { "-1" }
+                on:click=move |_| scene.selected.set(Some(name.get_value()))
+                on:keydown=move |event| on_key(scene, &name.get_value(), &event)
+            >
+                {content}
+            </g>
+        }
+        .into_any()
+    }
+
+    fn face(self, name: String) -> AnyView {
+        let text = letters(&name);
+        let draw = move |(width, fault): (i32, Option<(&'static str, &'static str)>)| {
+            let sign = fault.map(|(icon, _)| {
+                view! { <circle cx=width / 2 - 2 cy="-12" r="8" /><use class="fleet-sign" href=format!("#i-{icon}") x=width / 2 - 8 y="-18" width="12" height="12" /> }
+            });
+            (square("fleet-ring", width, 3), square("", width, 0), view! { <text y="5">{text.clone()}</text> }, sign)
+                .into_any()
+        };
+        rebuilt(move || (self.marker_width.get(), fault(self.scene, &name)), draw)
+    }
+
+    /// Each click selects the next of the replicas.
+    fn crowd(self, (x, y): Point, names: Vec<String>) -> AnyView {
+        let count = format!("+{}", names.len());
+        let select = move |_| {
+            let selected = self.scene.selection();
+            self.scene
+                .selected
+                .set(names.iter().filter(|name| Some(*name) > selected.as_ref()).min().or(names.first()).cloned());
+        };
+        view! {
+            <g class="fleet-crowd" transform=format!("translate({x} {y})") aria-hidden="true" on:click=select>
+                {square("", self.marker_width.get_untracked(), 1)}<text y="4">{count}</text>
+            </g>
+        }
+        .into_any()
+    }
+}
+
+fn square(class: &'static str, width: i32, margin: i32) -> AnyView {
+    let width = width + 2 * margin;
+    let height = MARKER_HEIGHT + 2 * margin;
+    view! { <rect class=class x=-width / 2 y=-height / 2 width=width height=height rx=6 + margin /> }.into_any()
+}
+
+fn on_key(scene: Scene, name: &str, event: &KeyboardEvent) {
+    let names = scene.names();
+    let Some(at) = names.iter().position(|other| other == name) else { return };
+    let to = match event.key().as_str() {
+        _ if event.alt_key() || event.ctrl_key() || event.meta_key() => return,
+        "Enter" | " " => at,
+        "ArrowRight" | "ArrowDown" => (at + 1) % names.len(),
+        "ArrowLeft" | "ArrowUp" => (at + names.len() - 1) % names.len(),
+        "Home" => 0,
+        "End" => names.len() - 1,
+        _ => return,
+    };
+    event.prevent_default();
+    scene.selected.set(Some(names[to].clone()));
+    client::focus(&format!(".fleet-marker[data-replica={:?}]", names[to]));
+}

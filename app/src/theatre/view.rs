@@ -1,0 +1,88 @@
+//! The two views of the stage, and the switch between them.
+
+use film::{Cast, FLEET};
+use leptos::prelude::*;
+
+use super::player::Player;
+use crate::ui::{client, memo};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum View {
+    Code,
+    Machine,
+}
+
+impl View {
+    const ALL: [View; 2] = [View::Code, View::Machine];
+
+    /// The name in `?view=`, and the title.
+    fn words(self) -> (&'static str, &'static str) {
+        match self {
+            View::Code => ("code", "Code"),
+            View::Machine => ("machine", "State machine"),
+        }
+    }
+
+    pub fn named(name: &str) -> Option<View> {
+        View::ALL.into_iter().find(|view| view.words().0.eq_ignore_ascii_case(name))
+    }
+
+    /// Adds the view to an address, if one was chosen.
+    pub fn link(chosen: Option<View>, address: &str) -> String {
+        let Some(view) = chosen else { return address.to_owned() };
+        format!("{address}{}view={}", if address.contains('?') { '&' } else { '?' }, view.words().0)
+    }
+}
+
+#[derive(Clone, Copy)]
+pub(crate) struct ViewChoice {
+    /// `None` leaves the choice to the number of replicas.
+    pub chosen: RwSignal<Option<View>>,
+    pub shown: Memo<View>,
+    /// The lab knows no machine of a user's application, nor of single calls to a lock.
+    pub has_machine: Memo<bool>,
+}
+
+impl ViewChoice {
+    pub(crate) fn new(player: Player) -> ViewChoice {
+        let chosen = RwSignal::new(None);
+        let has_machine = memo(move || player.show.read().reels.iter().all(|reel| reel.scenery.cast == Cast::Jobs));
+        let is_fleet = move || {
+            player
+                .show
+                .read()
+                .reels
+                .iter()
+                .filter_map(|reel| reel.frames.last())
+                .any(|frame| frame.replicas.len() >= FLEET)
+        };
+        let shown = memo(move || match chosen.get() {
+            _ if !has_machine.get() => View::Code,
+            Some(view) => view,
+            None if is_fleet() => View::Machine,
+            None => View::Code,
+        });
+        ViewChoice { chosen, shown, has_machine }
+    }
+
+    /// For a page that has no switch.
+    pub(super) fn code_only(player: Player) -> ViewChoice {
+        ViewChoice { shown: memo(|| View::Code), ..ViewChoice::new(player) }
+    }
+
+    /// Takes the view from the page's address, and keeps that up to date. Call this in the browser only.
+    pub(crate) fn keep_in_address(self) {
+        self.chosen.set(client::query_parameter("view").and_then(|name| View::named(&name)));
+        let name = move || self.chosen.get().map(|view| view.words().0);
+        Effect::watch(name, |name, _, _| client::set_query_parameter("view", *name), false);
+    }
+
+    pub(crate) fn switch(self) -> AnyView {
+        let button = move |view: View| {
+            let is_shown = move || (self.shown.get() == view).to_string();
+            view! { <button type="button" aria-pressed=is_shown on:click=move |_| self.chosen.set(Some(view))>{view.words().1}</button> }
+        };
+        view! { <span class="seg st-views with-scripts" role="group" aria-label="View">{View::ALL.map(button)}</span> }
+            .into_any()
+    }
+}

@@ -1,0 +1,148 @@
+//! Joins the frames in which many replicas do the same, so that a tick of twelve takes about as long to watch as a
+//! tick of two.
+//!
+//! Nothing is reordered. A fault, a move by hand, a new tick and a second holder each begin a new stretch of frames.
+//! Within a stretch, the picture is kept after the last frame of each phase, and when the most jobs run at once.
+//! One click on Step all counts as one phase, so that its caption tells all that it has done.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use domain::machine::TaskState;
+
+use crate::{Change, Frame, Message, Replica, Scenery, Verb, caption};
+
+/// This many replicas are a fleet.
+pub const FLEET: usize = 4;
+
+/// How a step moves the replicas. A move by hand shares no frame with the move before, however soon it follows.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Stride {
+    /// One move of one replica.
+    Single,
+    /// One move each of several replicas.
+    Round,
+    Other,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Phase {
+    Waking,
+    Asking,
+    Working,
+    Paying,
+    Leaving,
+    Round,
+}
+
+/// The frames with an index in `breaks` are not joined with earlier ones.
+pub(crate) fn gather(scenery: &Scenery, frames: Vec<Frame>, breaks: &BTreeMap<usize, Stride>) -> Vec<Frame> {
+    let ends = ends_of_groups(&frames, breaks);
+    let mut gathered: Vec<Frame> = Vec::new();
+    let mut group = Vec::new();
+    for (index, frame) in frames.into_iter().enumerate() {
+        group.push(frame);
+        if ends.contains(&index) {
+            if let Some(frame) = gathered.last().and_then(|before| joined(scenery, before, &group)) {
+                group = vec![frame];
+            }
+            gathered.append(&mut group);
+        }
+    }
+    gathered
+}
+
+fn ends_of_groups(frames: &[Frame], breaks: &BTreeMap<usize, Stride>) -> BTreeSet<usize> {
+    let mut ends = BTreeSet::from([0]);
+    let mut stretch = Stretch::default();
+    for (index, (before, frame)) in (1..).zip(frames.iter().zip(frames.iter().skip(1))) {
+        let is_next_holder = stretch.last_of.contains_key(&Phase::Paying) && has_new_grant(before, frame);
+        if breaks.contains_key(&index) || before.ticks.len() != frame.ticks.len() || is_next_holder {
+            ends.extend(stretch.end());
+        }
+        let running = [before, frame].map(Frame::running);
+        let is_round = breaks.range(..=index).next_back().is_some_and(|(_, stride)| *stride == Stride::Round);
+        match phase_of(frame, stretch.phase) {
+            Some(_) if is_round => stretch.add(index, Phase::Round, running),
+            Some(phase) => stretch.add(index, phase, running),
+            None => ends.extend(stretch.end().chain([index])),
+        }
+    }
+    ends.extend(stretch.end());
+    ends
+}
+
+#[derive(Default)]
+struct Stretch {
+    /// The phase of the latest frame.
+    phase: Option<Phase>,
+    last_of: BTreeMap<Phase, usize>,
+    most_running: usize,
+    /// The frame in which the jobs rose to that number, if they overlap.
+    peak: Option<usize>,
+}
+
+impl Stretch {
+    /// Takes the number of running jobs before the frame, and in it.
+    fn add(&mut self, index: usize, phase: Phase, [before, running]: [usize; 2]) {
+        let is_still_at_peak = phase == Phase::Round && self.peak.is_some() && running == self.most_running;
+        if running > self.most_running.max(before).max(1) || is_still_at_peak {
+            self.most_running = running;
+            self.peak = Some(index);
+        }
+        self.phase = Some(phase);
+        self.last_of.insert(phase, index);
+    }
+
+    /// Returns the indices of the frames to keep, and begins the next stretch.
+    fn end(&mut self) -> impl Iterator<Item = usize> + use<> {
+        let Stretch { last_of, peak, .. } = std::mem::take(self);
+        last_of.into_values().chain(peak)
+    }
+}
+
+fn has_new_grant(before: &Frame, frame: &Frame) -> bool {
+    before.replicas.iter().zip(&frame.replicas).any(|(old, new)| new.has_grant && !old.has_grant)
+}
+
+/// `None` if the frame must stand by itself.
+fn phase_of(frame: &Frame, previous: Option<Phase>) -> Option<Phase> {
+    let replica = frame.who.first().and_then(|name| frame.replica(name));
+    let was_inside = |replica: &Replica| replica.has_grant || replica.path.contains(&TaskState::Running);
+    let on_the_way_out = if replica.is_some_and(was_inside) { Phase::Leaving } else { Phase::Asking };
+    Some(match frame.change {
+        Change::Due if previous.is_none() && !replica?.is_retry => Phase::Waking,
+        Change::Due | Change::Together => Phase::Asking,
+        Change::Sent(verb) | Change::Replied(verb, _) | Change::TimedOut(verb) => match verb {
+            Verb::Upkeep(_) if verb.anchor().is_none() => return None,
+            Verb::Look | Verb::Acquire | Verb::Rescue | Verb::Upkeep(_) => Phase::Asking,
+            Verb::MarkSending => Phase::Working,
+            Verb::Pay => Phase::Paying,
+            Verb::Complete | Verb::Release => on_the_way_out,
+        },
+        Change::Starts | Change::Checked => Phase::Working,
+        Change::Ends => on_the_way_out,
+        Change::StoreChanged => previous?,
+        _ => return None,
+    })
+}
+
+/// One frame for the whole group. `None` if its frames tell it better, as they do for a single replica.
+fn joined(scenery: &Scenery, before: &Frame, group: &[Frame]) -> Option<Frame> {
+    let last = group.last()?;
+    let movers: BTreeSet<&String> = group.iter().flat_map(|frame| &frame.who).collect();
+    if (movers.len() < 2 || group.len() < 2) && group.iter().all(|frame| frame.change != Change::Together) {
+        return None;
+    }
+    let travelling = group.iter().flat_map(|frame| &frame.messages).filter(|message| !message.is_stuck);
+    let latest: BTreeMap<_, &Message> = travelling.map(|message| ((&message.replica, message.to), message)).collect();
+    let stuck = last.messages.iter().filter(|message| message.is_stuck);
+    let mut frame = Frame {
+        seq: group.first()?.seq,
+        change: Change::Together,
+        who: movers.into_iter().cloned().collect(),
+        messages: latest.into_values().chain(stuck).cloned().collect(),
+        ..last.clone()
+    };
+    frame.caption = caption::fleet::of(scenery, before, group, &frame);
+    Some(frame)
+}

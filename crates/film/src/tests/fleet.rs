@@ -1,0 +1,72 @@
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+
+use super::log::slot;
+use super::*;
+
+fn fleet(strategy: &str, size: usize) -> (Log, Vec<String>) {
+    let names: Vec<String> = (10..10 + size).map(|n| format!("R{n}")).collect();
+    let mut log = Log::new(json!({ "strategy": strategy, "replicas": names }));
+    let attempts: Vec<String> = names.iter().map(|name| format!("{name}.1.1")).collect();
+    for attempt in &attempts {
+        log.due(10, attempt, 1).task(10, attempt, TaskState::Due);
+    }
+    (log, attempts)
+}
+
+#[test]
+fn a_crowd_stays_out_in_one_frame() {
+    let (mut log, attempts) = fleet("redis-set-nx", 50);
+    for attempt in &attempts[1..] {
+        log.command(20, attempt, "acquire", Reply::Redis(Param::Null)).task(20, attempt, TaskState::Skipped);
+        log.by(20, attempt, "finished", json!({ "slot": slot(1), "outcome": "skipped", "why": "busy" }));
+    }
+    assert_eq!(changes(&log), [Change::Due, Change::Together]);
+    let last = last(&log);
+    assert_eq!(last.caption, "R11, R12 and 47 others have to stay out.");
+    assert_eq!(last.tallies[0].commands, 49);
+    assert_eq!(Outline::of("redis-set-nx").unwrap().path(&last.replicas[49]), ["Asking", "Stays out"]);
+}
+
+/// The replicas take turns in a seeded order, and one of them is paused at some point.
+#[test]
+fn any_order_gives_a_short_film_with_every_payment_the_fault_and_the_largest_overlap() {
+    for seed in 0..40_u64 {
+        let size = 4 + seed as usize % 21;
+        let (mut log, attempts) = fleet("none", size);
+        let mut turns: Vec<usize> = (0..3 * size).collect();
+        turns.sort_by_key(|turn| BuildHasherDefault::<DefaultHasher>::new().hash_one((seed, *turn)));
+        let mut progress = vec![0; size];
+        let mut most = 0;
+        for (ms, turn) in (20..).zip(turns) {
+            let attempt = &attempts[turn % size];
+            progress[turn % size] += 1;
+            match progress[turn % size] {
+                1 => log.entered(ms, attempt).task(ms, attempt, TaskState::Running),
+                2 => log.paying(ms, attempt, 1).settled(ms, attempt, 1, EffectAnswer::Accepted),
+                _ => log.left(ms, attempt).task(ms, attempt, TaskState::Executed).finished(
+                    ms,
+                    attempt,
+                    1,
+                    Outcome::Executed,
+                ),
+            };
+            most = most.max(progress.iter().filter(|moves| (1..3).contains(*moves)).count());
+            if turn == 0 {
+                log.strike(ms, "pause", "R10");
+            }
+        }
+        let frames = film(&log).frames;
+        assert!(frames.len() <= 14, "seed {seed}: {:?}", changes(&log));
+        assert_eq!(frames.iter().map(Frame::running).max(), Some(most), "seed {seed}");
+        assert!(frames.iter().any(|frame| frame.shows(Change::Paused, "R10")), "seed {seed}");
+        assert_eq!((last(&log).bank.payments.len(), last(&log).tallies[0].jobs as usize), (size, size));
+    }
+}
+
+#[test]
+fn a_lock_that_may_not_follow_its_outline_has_none() {
+    let has_outline = |setup| film(&Log::new(setup)).scenery.outline().is_some();
+    assert!(has_outline(json!({ "strategy": "redis-set-nx" })));
+    assert!(!has_outline(json!({ "strategy": "redis-set-nx/plain-del" })));
+    assert!(!has_outline(json!({ "strategy": "redis-set-nx", "replica": { "B": { "strategy": "redlock" } } })));
+}
