@@ -2,6 +2,7 @@
 //! differ in their frames, so they are kept in step by named beats, such as "A pays".
 
 use domain::event::{CommandName, Fault};
+use domain::machine::TaskState;
 use domain::strategy::Anchor;
 use serde::de::value::StrDeserializer;
 use serde::{Deserialize, Serialize};
@@ -53,6 +54,8 @@ pub enum Moment {
     Asks,
     Answered,
     Runs,
+    /// The replica has skipped the tick.
+    StaysOut,
     Renews,
     /// A renewal gets stuck on its way.
     Unheard,
@@ -95,6 +98,15 @@ pub enum Picture {
     Wires,
     /// The state machines of the first replica's task, and of each run's lock.
     Machines,
+    /// Like `Switches`, with a whole fleet in the lock's state machine.
+    Fleet,
+}
+
+impl Picture {
+    /// Whether the learner picks one run at a time.
+    pub fn has_switches(self) -> bool {
+        matches!(self, Picture::Switches | Picture::Fleet)
+    }
 }
 
 /// A part of the stage that a question points at.
@@ -206,6 +218,7 @@ impl Beat {
             Moment::Asks => is_about && matches!(frame.change, Change::Sent(Verb::Acquire | Verb::Rescue)),
             Moment::Answered => is_about && matches!(frame.change, Change::Replied(Verb::Acquire | Verb::Rescue, _)),
             Moment::Runs => replica.is_some_and(|replica| replica.is_running),
+            Moment::StaysOut => replica.is_some_and(|replica| replica.state() == TaskState::Skipped),
             Moment::Renews => is_about && matches!(frame.change, Change::Replied(Verb::Upkeep(CommandName::Renew), _)),
             Moment::Unheard => is_about && frame.change == Change::Sent(Verb::Upkeep(CommandName::Renew)),
             Moment::RetriesInVain => {

@@ -18,6 +18,9 @@ pub struct RunResult {
     /// `None` if the scene asks something else, and in the results that earlier releases stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outcome: Option<Summary>,
+    /// Only if the scene compares what its runs have cost.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tally: Option<crate::Tally>,
 }
 
 /// The measured cost of a strategy. A field is `None` if the run provided no measurement for it.

@@ -9,7 +9,7 @@ use domain::event::Blame;
 use domain::setup::Setup;
 use engine::clock;
 use engine::run::log::Log;
-use film::{Beat, Film, Picture, RunResult, Show};
+use film::{Beat, Film, RunResult, Show};
 use scenario::Scenario;
 
 use crate::live::REPORT_DELAY;
@@ -153,7 +153,7 @@ impl Playback {
 
     /// Empty if the learner watches one of several runs by itself, or a retired run.
     fn beats(&self) -> Vec<Beat> {
-        let is_whole = self.scene.picture == Picture::Switches
+        let is_whole = self.scene.picture.has_switches()
             || self.text.scene(self.scene.id).is_some_and(|scene| scene.runs.len() == self.runs.len());
         if !is_whole || self.runs.iter().any(|run| earlier::is_retired_run(run.record.script())) {
             return Vec::new();
@@ -172,7 +172,7 @@ impl Playback {
                 let show = Show::together(self.films(), beats);
                 match runs {
                     // Each of these runs has only some of the beats.
-                    _ if self.scene.picture == Picture::Switches => show,
+                    _ if self.scene.picture.has_switches() => show,
                     // The run of an earlier release may have had another script, which the beats do not describe.
                     [run] if run.status == RunStatus::Ended && show.cuts.len() < beats.len() => {
                         Show::of(run.film.clone())

@@ -129,7 +129,7 @@ impl Tutor {
 
         let with_scenario = |script: String| scripts::find(&script).map(|scenario| (script, scenario));
         let names = match scene.picture {
-            Picture::Switches => vec![earlier::run_today(script).to_owned()],
+            Picture::Switches | Picture::Fleet => vec![earlier::run_today(script).to_owned()],
             _ => self.scripts(learner, scene).await?,
         };
         let scripts = names.into_iter().map(with_scenario).collect::<Option<_>>();
@@ -291,7 +291,7 @@ impl Tutor {
     async fn scripts(&self, learner: &str, scene: &SceneData) -> Result<Vec<String>, LabError> {
         Ok(match scene.picture {
             Picture::Test => self.trial(learner).await?.scripts().into(),
-            Picture::Switches => scene.runs.iter().take(1).map(|run| run.script.clone()).collect(),
+            Picture::Switches | Picture::Fleet => scene.runs.iter().take(1).map(|run| run.script.clone()).collect(),
             _ => scene.runs.iter().map(|run| run.script.clone()).collect(),
         })
     }
@@ -336,8 +336,7 @@ fn replay(scene: &SceneData, learned: &LearnerState) -> Option<Take> {
         .runs
         .iter()
         .map(|run| Some(TakenRun { id: learned.results.get(&run.script)?.run.clone(), script: run.script.clone() }));
-    let runs =
-        runs.collect::<Option<_>>().filter(|_| learned.is_complete(scene) && scene.picture != Picture::Switches)?;
+    let runs = runs.collect::<Option<_>>().filter(|_| learned.is_complete(scene) && !scene.picture.has_switches())?;
     Some(Take { scene: scene.id.clone(), runs, state: TakeState::Replay })
 }
 

@@ -3,7 +3,7 @@
 //! only when the learner saves a result, never in the background.
 
 use app::lesson::pages::Text;
-use app::lesson::scenes::data::{Activity, Hints, LearnerState};
+use app::lesson::scenes::data::{Activity, Hints, LearnerState, SceneData};
 use chrono::Utc;
 use course::lesson::{Check, Evaluation, LessonStep};
 use engine::error::LabError;
@@ -54,7 +54,8 @@ impl Tutor {
             Some(Check::OwnRuns(check)) => check(&self.finished_runs(learner).await?),
             Some(Check::Quiz(check)) => {
                 let table = self.table(learner, step).await?;
-                check(text(step)?.quiz().filter(|question| table.is_right(question)).count())
+                let questions = text(step)?.scene(task).map_or(&[][..], SceneData::quiz);
+                check(questions.iter().filter(|question| table.is_right(question)).count())
             }
             Some(Check::Scenes | Check::Trial(_) | Check::Puzzle(_)) | None => {
                 return Err(bad("This step has no such activity. Reload the page."));

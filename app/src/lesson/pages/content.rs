@@ -10,7 +10,7 @@ use course::lesson::{GLOSSARY, STEPS, earlier};
 use film::Beat;
 
 use super::read;
-use crate::lesson::scenes::data::{Activity, Question, SceneData, ScenePage};
+use crate::lesson::scenes::data::{Question, SceneData, ScenePage};
 use crate::ui::markup::Claim;
 
 /// The texts of all steps, and the glossary.
@@ -110,10 +110,7 @@ impl Text {
     }
 
     pub fn quiz(&self) -> impl Iterator<Item = &Question> {
-        self.page.scenes.iter().flat_map(|scene| match &scene.activity {
-            Some(Activity::Quiz(questions)) => questions.as_slice(),
-            _ => &[],
-        })
+        self.page.scenes.iter().flat_map(SceneData::quiz)
     }
 }
 

@@ -5,7 +5,7 @@ use course::lesson::minutes::{Effort, WORDS_PER_CONCLUSION, WORDS_PER_MOVE, word
 use course::lesson::puzzle::{self, Puzzle};
 use course::lesson::scene::Ending;
 use course::lesson::trial::{BUGS, GAPS, PROMISES, STRIKES, Trial};
-use film::{Beat, Picture};
+use film::{Beat, Moment, Picture};
 
 use super::{Lesson, Text};
 use crate::lesson::scenes::data::{Activity, Question, RunData, SceneData};
@@ -18,6 +18,9 @@ const NEXT_WORDS: usize = 4;
 /// The two goals of the partition take three flips and two starts, and their runs have about five captions in common.
 const SWITCH_CLICKS: usize = 5;
 const REPEATED_BEATS: usize = 5;
+/// The fleet needs the four runs of its table. The guess starts one, and the others take a flip and a start each.
+const FLEET_RUNS: usize = 4;
+const FLEET_CLICKS: usize = 6;
 
 /// The minutes of a step without its extras, rounded.
 pub fn of_step(number: u8) -> u8 {
@@ -31,7 +34,8 @@ pub(super) fn step_seconds(text: &Text) -> f64 {
 pub(super) fn scene_seconds(text: &Text, scene: &SceneData) -> f64 {
     // With switches, only the runs that reach a goal are needed.
     let is_needed = |run: &&RunData| scene.picture != Picture::Switches || text.endings[&run.script] != Ending::Once;
-    let results = scene.runs.iter().filter(is_needed).map(|run| &run.after);
+    let most = if scene.picture == Picture::Fleet { FLEET_RUNS } else { usize::MAX };
+    let results = scene.runs.iter().filter(is_needed).take(most).map(|run| &run.after);
     let texts = [&scene.html, &scene.headline, &scene.after].into_iter().chain(&scene.strike).chain(results);
     let has_new_picture = !matches!(scene.activity, Some(Activity::Quiz(_)));
     let mut effort = Effort {
@@ -58,6 +62,12 @@ pub(super) fn scene_seconds(text: &Text, scene: &SceneData) -> f64 {
             effort.puzzles += 1;
             effort.clicks += SWITCH_CLICKS;
             beats.extend_from_within(..beats.len().min(REPEATED_BEATS));
+        }
+        None if scene.picture == Picture::Fleet => {
+            effort.clicks += FLEET_CLICKS;
+            // A wave either stays out or runs, and the former has the longer captions.
+            beats.retain(|beat| beat.moment != Moment::Runs);
+            beats = vec![beats; FLEET_RUNS].concat();
         }
         _ => {}
     }

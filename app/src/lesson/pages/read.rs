@@ -139,10 +139,12 @@ impl<'a> Reader<'a> {
             "explain" => self.prose(&body.join("\n")),
             "real" => self.prose(&format!("### In practice: {words}\n\n{}", body.join("\n"))),
             "meet" => self.profile(words, body),
-            "editor" => self.fill(Activity::Editor { example: body.join("\n") + "\n", strategies: strategy_names() }),
+            "editor" => {
+                self.fill(words, Activity::Editor { example: body.join("\n") + "\n", strategies: strategy_names() })
+            }
             "quiz" => {
                 let questions = self.quiz(body);
-                self.fill(Activity::Quiz(questions));
+                self.fill(words, Activity::Quiz(questions));
             }
             other => self.problems.push(format!(
                 "unknown embed type {other:?}; use scene, activity, prediction, key, task, explain, real, meet, \
@@ -231,9 +233,11 @@ impl<'a> Reader<'a> {
         });
     }
 
-    /// Copies the body of an `:::editor` or `:::quiz` block into every activity of that kind parsed so far.
-    fn fill(&mut self, content: Activity) {
-        for activity in self.text.page.scenes.iter_mut().filter_map(|scene| scene.activity.as_mut()) {
+    /// Copies the body of an `:::editor` or `:::quiz` block into every activity of that kind parsed so far, or
+    /// only into the one that its header names.
+    fn fill(&mut self, id: &str, content: Activity) {
+        let scenes = self.text.page.scenes.iter_mut().filter(|scene| id.is_empty() || scene.id == id);
+        for activity in scenes.filter_map(|scene| scene.activity.as_mut()) {
             if std::mem::discriminant(activity) == std::mem::discriminant(&content) {
                 activity.clone_from(&content);
             }
@@ -277,7 +281,8 @@ impl<'a> Reader<'a> {
         match Ending::named(ending) {
             Some(ending) => drop(self.text.endings.insert(script.to_owned(), ending)),
             None => self.problems.push(format!(
-                "run {script:?} must have a label and an ending: once, twice, missed, together, apart, taken-over, kept or open"
+                "run {script:?} must have a label and an ending: once, twice, missed, together, apart, taken-over, kept, open, \
+                 or counts such as `3 ran, 1 paid`"
             )),
         }
         RunData { script: script.to_owned(), label: label.to_owned(), after: self.line(after) }

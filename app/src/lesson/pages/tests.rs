@@ -45,6 +45,7 @@ fn a_step_that_was_finished_in_an_earlier_release_stays_finished() {
         ("0037a9c", ["abc", "abc", "abc", "abcd", "abc", "abcd", "abcd", "abcd"]),
         ("7439e9e9", ["abc", "ab", "abcd", "abcde", "bd", "ef", "ef", "bde"]),
         ("a46eec9e", ["bd", "de", "bc", "fp", "dep", "fghp", "ef", "dfp"]),
+        ("641179cc", ["bd", "de", "bc", "fp", "dep", "fhip", "ef", "dfp"]),
     ];
     for (release, required) in releases {
         for (step, letters) in STEPS.iter().zip(required) {

@@ -282,9 +282,16 @@ impl SceneData {
         }
     }
 
+    pub fn quiz(&self) -> &[Question] {
+        match &self.activity {
+            Some(Activity::Quiz(questions)) => questions,
+            _ => &[],
+        }
+    }
+
     /// Whether the learner decides what happens on the stage.
     pub fn is_hands_on(&self) -> bool {
-        self.puzzle().is_some() || self.strike.is_some() || matches!(self.picture, Picture::Test | Picture::Switches)
+        self.puzzle().is_some() || self.strike.is_some() || self.picture == Picture::Test || self.picture.has_switches()
     }
 }
 

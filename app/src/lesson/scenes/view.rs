@@ -7,6 +7,7 @@ mod costs;
 mod dock;
 mod editor;
 mod explanation;
+mod fleet;
 mod machines;
 mod orders;
 mod picture;

@@ -3,7 +3,7 @@
 //! A `:::scene` block in the step's `text.md` defines the texts and runs.
 
 use domain::outcome::TickOutcome;
-use film::{Film, Frame, Part, Picture, RunResult};
+use film::{Film, Frame, Part, Picture, RunResult, Tally};
 
 use super::Record;
 
@@ -70,6 +70,11 @@ pub enum Ending {
     /// A second replica got the lock.
     TakenOver,
     Kept,
+    /// Exactly so many jobs ran, and the bank accepted so many payments.
+    Counts {
+        jobs: u32,
+        payments: u32,
+    },
     /// The learner decides what happens.
     Open,
 }
@@ -85,7 +90,10 @@ impl Ending {
             "taken-over" => Ending::TakenOver,
             "kept" => Ending::Kept,
             "open" => Ending::Open,
-            _ => return None,
+            _ => {
+                let (jobs, payments) = name.strip_suffix(" paid")?.split_once(" ran, ")?;
+                Ending::Counts { jobs: jobs.parse().ok()?, payments: payments.parse().ok()? }
+            }
         })
     }
 
@@ -100,6 +108,9 @@ impl Ending {
             Ending::Apart => !film.has_overlap(),
             Ending::TakenOver => holders > 1,
             Ending::Kept => holders == 1,
+            Ending::Counts { jobs, payments } => {
+                tally(film).is_some_and(|tally| tally.jobs == jobs) && record.verdict().most_effects() == payments
+            }
             Ending::Open => true,
         }
     }
@@ -109,11 +120,21 @@ impl Ending {
 pub fn payments(_: &Film, record: &Record) -> RunResult {
     let Some(summary) = record.verdict().summary() else { return RunResult::default() };
     RunResult {
-        words: summary.outcome.to_string(),
+        words: summary.outcome.counted(summary.times.unwrap_or_default()).to_lowercase(),
         note: summary.details().join(", "),
         is_harm: !summary.outcome.is_good(),
         outcome: Some(summary),
+        tally: None,
     }
+}
+
+/// Like [`payments`], with what the last tick has cost.
+pub fn costs(film: &Film, record: &Record) -> RunResult {
+    RunResult { tally: tally(film), ..payments(film, record) }
+}
+
+fn tally(film: &Film) -> Option<Tally> {
+    film.frames.last()?.tallies.last().copied()
 }
 
 /// Summarizes a run that ends before anybody pays, by who was running the job.
@@ -124,5 +145,5 @@ pub fn entries(film: &Film, _: &Record) -> RunResult {
         [one] => format!("only {} running", one.name),
         _ => "both running".to_owned(),
     };
-    RunResult { words, note: String::new(), is_harm: film.has_overlap(), outcome: None }
+    RunResult { words, note: String::new(), is_harm: film.has_overlap(), ..RunResult::default() }
 }

@@ -109,7 +109,7 @@ async fn activity(learner: &Learner, step: u8, task: &str) {
         (7, "c") => editor::same_seed_twice(learner).await,
         (8, "a") => matrix::costs(learner).await,
         (8, "c") => matrix::lock_and_guard(learner).await,
-        (8, "d") => quiz(learner, step).await,
+        (8, "d" | "q") => quiz(learner, step, task).await,
         _ => panic!("the walk lacks activity {step}{task}"),
     }
     learner.sees(".dock [name=finish]").await;
@@ -118,10 +118,13 @@ async fn activity(learner: &Learner, step: u8, task: &str) {
     learner.at_moment("keep").await;
 }
 
-/// Skips the first quiz question. Answers each of the others first wrongly, then correctly.
-async fn quiz(learner: &Learner, step: u8) {
-    learner.press("Skip this question").await;
-    for question in Lesson::step(step).unwrap().quiz().skip(1) {
+/// Skips the first question of the main quiz. Answers each of the others first wrongly, then correctly.
+async fn quiz(learner: &Learner, step: u8, task: &str) {
+    let scene = Lesson::step(step).unwrap().scene(task).unwrap();
+    if !scene.is_extra {
+        learner.press("Skip this question").await;
+    }
+    for question in scene.quiz().iter().skip(usize::from(!scene.is_extra)) {
         learner.sees(&format!(".dock:not(:has([name=finish])) [value={}]", question.id)).await;
         learner.answer(question, false).await;
         learner.answer(question, true).await;

@@ -40,6 +40,9 @@ pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
         key_question(learner, key, &name("stop")).await;
     }
     learner.skip_to("keep").await;
+    if scene.picture == Picture::Fleet {
+        fleet(learner).await;
+    }
     if scene.id == "next" {
         learner.reads(".attempt.picked", "Lock the handler").await;
     }
@@ -73,6 +76,24 @@ async fn own_test(learner: &Learner, name: &impl Fn(&str) -> String) {
     learner.submit("test", "run").await;
     // The marker has left the first statement.
     learner.sees(".test-code .here:nth-child(n + 3)").await;
+}
+
+/// The guess has started the run with the lock alone.
+async fn fleet(learner: &Learner) {
+    learner.reads(".nights .lede", "The answer was “Three times”").await;
+    learner.reads(".nights td[aria-current]", "Paid 3 times").await;
+    for (switch, script, jobs) in [
+        ("Idempotency key", "late@pg-lease+unique-slot", "3"),
+        ("Lock", "late@none+unique-slot", "12"),
+        ("Idempotency key", "late@none", "12"),
+    ] {
+        learner.press(switch).await;
+        learner.submit("open", script).await;
+        learner.at_moment("watch").await;
+        learner.skip_to("keep").await;
+        learner.reads(".nights tr:has([aria-current]) .nights-jobs", jobs).await;
+        learner.reads(".fleet-counts", &format!("{jobs} calls to the bank")).await;
+    }
 }
 
 async fn partition(learner: &Learner) {

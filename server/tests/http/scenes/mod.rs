@@ -1,6 +1,7 @@
 //! Plays every scene of the lesson on real stores, and compares what the stage shows with the log of each run. The
 //! lab finds only Postgres and Redis, as after a plain `scripts/run`.
 
+mod fleet;
 pub mod frames;
 mod partition;
 
@@ -109,6 +110,10 @@ pub(super) fn play_step(lab: &Served, step: u8, is_extra: bool) {
         }
         if scene.picture == Picture::Switches {
             partition::fill_the_table(&learner, scene);
+            continue;
+        }
+        if scene.picture == Picture::Fleet {
+            fleet::fill_the_table(&learner, scene);
             continue;
         }
         if scene.picture == Picture::Test {

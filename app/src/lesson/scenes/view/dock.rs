@@ -6,7 +6,7 @@ use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 
 use super::controls::{MAIN, QUIET, actions, body, button, heading, intro, reveal, submit};
-use super::{activity, questions, result, scene_state, switches, test_form};
+use super::{activity, fleet, questions, result, scene_state, switches, test_form};
 use crate::lesson::scenes::state::{Phase, SceneState};
 use crate::theatre::controls::is_shortcut;
 use crate::theatre::player::Pace;
@@ -63,6 +63,10 @@ fn draw_attention(dock: web_sys::HtmlElement, phase: Phase, is_page_new: bool) {
 fn content(state: SceneState, phase: Phase) -> AnyView {
     if state.scene(|scene| scene.picture == Picture::Switches) && phase != Phase::Retry && !state.shows_retired_run() {
         return switches::dock(state, phase);
+    }
+    let is_guessing = phase == Phase::Predict && questions::open_prediction(state).is_some();
+    if state.scene(|scene| scene.picture == Picture::Fleet) && phase != Phase::Retry && !is_guessing {
+        return fleet::dock(state, phase);
     }
     let has_intro = matches!(phase, Phase::Predict | Phase::Watch | Phase::Activity);
     let content = match phase {

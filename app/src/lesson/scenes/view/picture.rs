@@ -6,6 +6,7 @@ use leptos::prelude::*;
 use super::{costs, editor, machines, orders, places, test_code, test_form};
 use crate::lesson::scenes::data::{Activity, RunData};
 use crate::lesson::scenes::state::{Phase, SceneState};
+use crate::theatre::ViewChoice;
 use crate::theatre::controls::Controls;
 use crate::theatre::marks::{classes, verdict};
 use crate::theatre::screening::RunStatus;
@@ -32,7 +33,9 @@ fn theatre(state: SceneState, reels: usize) -> AnyView {
     let look = Signal::derive(move || {
         state.scene(|scene| scene.look).filter(|_| state.phase() == Phase::Stop && player.is_at_end())
     });
+    let view = state.scene(|scene| scene.picture == Picture::Fleet).then(|| ViewChoice::new(player));
     let body = match (state.scene(|scene| scene.picture), reels) {
+        (Picture::Fleet, _) => view! { <Stage player fills=true view /> }.into_any(),
         (_, ..=1) => {
             // A stage that fills a low window leaves out the audit table, which a job without a lock is about.
             let fills = player
@@ -68,7 +71,7 @@ fn theatre(state: SceneState, reels: usize) -> AnyView {
     let is_complete = Signal::derive(move || state.status().is_none_or(|status| status.poll_ms().is_none()));
     let run =
         Signal::derive(move || state.run_id().filter(|_| state.status().as_ref().is_some_and(RunStatus::has_begun)));
-    view! { <section class="panel theatre" aria-label="The run">{body}<Controls player is_complete run /></section> }
+    view! { <section class="panel theatre" aria-label="The run">{body}<Controls player is_complete run view /></section> }
         .into_any()
 }
 

@@ -15,8 +15,7 @@ pub(super) fn predict(state: SceneState) -> AnyView {
     let earlier = scene.runs.iter().filter(|run| learned.results.contains_key(&run.script));
     let earlier = earlier.map(|run| submit(QUIET, "watch", &run.script, &format!("Your earlier run: {}", run.label)));
     let buttons = |start| actions(state, [start].into_iter().chain(earlier).collect());
-    let is_open = |question: &Question| !learned.answers.contains_key(&question.id) && !learned.has_result(&scene);
-    let Some(Question { id, html, choices, .. }) = scene.prediction.clone().filter(is_open) else {
+    let Some(Question { id, html, choices, .. }) = open_prediction(state) else {
         let content = buttons(submit(MAIN, "open", &script, "Run it"));
         return (heading("Before it runs", "Run it when you’re ready."), body(content)).into_any();
     };
@@ -41,6 +40,13 @@ pub(super) fn predict(state: SceneState) -> AnyView {
         </div>
     };
     (heading("Before it runs", &html), body(content)).into_any()
+}
+
+/// The scene's prediction, unless it is too late for that.
+pub(super) fn open_prediction(state: SceneState) -> Option<Question> {
+    let learned = state.learned.read();
+    let question = state.scene(|scene| scene.prediction.clone().filter(|_| !learned.has_result(scene)));
+    question.filter(|question| !learned.answers.contains_key(&question.id))
 }
 
 /// Adds the learner's prediction to the dock's label.

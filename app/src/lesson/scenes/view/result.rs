@@ -64,7 +64,7 @@ pub(super) fn retry(state: SceneState) -> AnyView {
 }
 
 /// Answers the learner's prediction, as HTML.
-fn correction(scene: &SceneData, learned: &LearnerState) -> Option<String> {
+pub(super) fn correction(scene: &SceneData, learned: &LearnerState) -> Option<String> {
     let question = scene.prediction.as_ref().filter(|question| learned.answers.contains_key(&question.id))?;
     Some(match learned.is_right(question) {
         true => "You called it.".to_owned(),

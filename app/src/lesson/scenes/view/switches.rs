@@ -1,7 +1,7 @@
 //! The dock of the partition: the learner picks a lock and two faults, and their runs fill a table. The scene lists its
 //! runs in the order of that table, row by row.
 
-use domain::outcome::TickOutcome;
+use domain::outcome::{Summary, TickOutcome};
 use leptos::prelude::*;
 
 use super::controls::{MAIN, actions, heading, intro};
@@ -50,8 +50,8 @@ pub(super) fn dock(state: SceneState, phase: Phase) -> AnyView {
     .into_any()
 }
 
-/// Says why the run ended as it did, and adds the scene's conclusion once both goals are reached.
-fn ending(state: SceneState, run: RunData, is_complete: bool) -> AnyView {
+/// Says why the run ended as it did, and adds the scene's conclusion once it is complete.
+pub(super) fn ending(state: SceneState, run: RunData, is_complete: bool) -> AnyView {
     let (head, conclusion) = match is_complete {
         true => state.scene(|scene| (heading("", &scene.headline), scene.after.clone())),
         false => (heading("What happened", &run.label), String::new()),
@@ -60,13 +60,15 @@ fn ending(state: SceneState, run: RunData, is_complete: bool) -> AnyView {
         .into_any()
 }
 
-fn outcome(state: SceneState, run: &RunData) -> Option<TickOutcome> {
-    Some(state.learned.read().results.get(&run.script)?.result.outcome.as_ref()?.outcome)
+fn outcome(state: SceneState, run: &RunData) -> Option<Summary> {
+    state.learned.read().results.get(&run.script)?.result.outcome.clone()
 }
 
 fn goals(state: SceneState) -> AnyView {
     let goal = |(wanted, title): (TickOutcome, &'static str)| {
-        let is_reached = state.scene(|scene| scene.runs.iter().any(|run| outcome(state, run) == Some(wanted)));
+        let is_reached = state.scene(|scene| {
+            scene.runs.iter().any(|run| outcome(state, run).is_some_and(|summary| summary.outcome == wanted))
+        });
         let (icon, label) = if is_reached { ("check", "Reached: ") } else { ("flag", "Your goal: ") };
         view! { <li class:reached=is_reached><Icon name=icon /><span class="sr">{label}</span>{title}</li> }
     };
@@ -99,7 +101,7 @@ fn form(state: SceneState, index: usize, is_complete: bool) -> AnyView {
     .into_any()
 }
 
-fn switch(label: &'static str, is_on: RwSignal<bool>) -> AnyView {
+pub(super) fn switch(label: &'static str, is_on: RwSignal<bool>) -> AnyView {
     view! {
         <button type="button" class="btn" role="switch" aria-checked=move || is_on.get().to_string() on:click=move |_| is_on.set(!is_on.get())>
             <i class="lab-toggle"></i>{label}
@@ -133,11 +135,11 @@ fn table(state: SceneState, shown: Option<usize>) -> AnyView {
 }
 
 /// Without scripts the switches cannot work, so an empty cell starts its run.
-fn cell(state: SceneState, run: &RunData) -> AnyView {
+pub(super) fn cell(state: SceneState, run: &RunData) -> AnyView {
     let script = run.script.clone();
     match outcome(state, run) {
-        Some(outcome) => {
-            view! { <button name="watch" value=script title="Watch again">{Chip::Tick(outcome).view()}</button> }
+        Some(summary) => {
+            view! { <button name="watch" value=script title="Watch again">{Chip::of(&summary).view()}</button> }
                 .into_any()
         }
         None => view! {

@@ -1,9 +1,10 @@
 //! Lesson step 2 compares three ways to protect a job: claim each scheduler tick, lock the job's handler, or reject
-//! duplicate payments. For each way, the learner runs three fixed interleavings (`m1` to `m3`).
+//! duplicate payments. For each way, the learner runs three fixed interleavings (`m1` to `m3`). The step ends with
+//! a fleet of twelve.
 
 use film::{Film, Frame, Part, Picture, RunResult};
 
-use super::scene::{self, Stop};
+use super::scene::{self, Ending, Stop};
 use super::{DONE_ONLY, LessonStep, Record, Scene, Task};
 
 const CELLS: &[&str] =
@@ -12,10 +13,16 @@ const CELLS: &[&str] =
 pub(super) const STEP: LessonStep = LessonStep {
     number: 2,
     text: include_str!("text.md"),
-    scripts: &[("m1", include_str!("m1.toml")), ("m2", include_str!("m2.toml")), ("m3", include_str!("m3.toml"))],
+    scripts: &[
+        ("m1", include_str!("m1.toml")),
+        ("m2", include_str!("m2.toml")),
+        ("m3", include_str!("m3.toml")),
+        ("late", include_str!("late.toml")),
+        ("together-lease", include_str!("together-lease.toml")),
+    ],
     tasks: TASKS,
-    required: &["d", "e"],
-    formerly_required: &[&["a", "b", "c"], &["a", "b"]],
+    required: &["d", "e", "f"],
+    formerly_required: &[&["a", "b", "c"], &["a", "b"], &["d", "e"]],
     scenes: SCENES,
 };
 
@@ -26,6 +33,17 @@ const SCENES: &[Scene] = &[
         ..places("again", &["a/tick-m2", "a/handler-m2", "a/effect-m2", "b/done"])
     },
     Scene { result: side_by_side, ..places("next", &["a/tick-m3", "a/handler-m3", "a/effect-m3", "d/next"]) },
+    Scene {
+        picture: Picture::Fleet,
+        result: scene::costs,
+        goals: &[
+            Ending::Counts { jobs: 3, payments: 3 },
+            Ending::Counts { jobs: 12, payments: 1 },
+            Ending::Counts { jobs: 3, payments: 1 },
+            Ending::Counts { jobs: 12, payments: 12 },
+        ],
+        ..Scene::new("fleet", &["f/lock", "f/key", "f/both", "f/neither"])
+    },
     Scene::new("combined", &["c/m1", "c/m2", "c/m3"]),
 ];
 
@@ -42,7 +60,7 @@ fn second_run_has_begun(frame: &Frame) -> bool {
 fn side_by_side(film: &Film, record: &Record) -> RunResult {
     let is_harm = film.has_overlap();
     let words = if is_harm { "ran side by side" } else { "kept apart" };
-    RunResult { words: words.to_owned(), note: scene::payments(film, record).words, is_harm, outcome: None }
+    RunResult { words: words.to_owned(), note: scene::payments(film, record).words, is_harm, ..RunResult::default() }
 }
 
 const TASKS: &[Task] = &[
@@ -51,4 +69,5 @@ const TASKS: &[Task] = &[
     Task::of_scenes("c", &["m1", "m2", "m3"]),
     Task::of_scenes("d", &["next"]),
     Task::of_puzzle("e", "taking-turns"),
+    Task::of_scenes("f", &["lock", "key", "both", "neither"]),
 ];

@@ -20,11 +20,11 @@ fn test_result(_: &Film, record: &Record) -> RunResult {
     };
     let words = if holds { "test passed" } else { "test failed" };
     let note = if record.has_hit() { "the fault hit the holder" } else { "the fault hit no holder" };
-    RunResult { words: words.to_owned(), note: note.to_owned(), is_harm: !holds, outcome: None }
+    RunResult { words: words.to_owned(), note: note.to_owned(), is_harm: !holds, ..RunResult::default() }
 }
 
 fn takeovers(_: &Film, record: &Record) -> RunResult {
     let times: Vec<u64> = record.verdict().takeover_ms.into_iter().flatten().collect();
     let note = times.iter().max().map(|ms| format!("the slowest took {ms} ms")).unwrap_or_default();
-    RunResult { words: format!("{} takeovers", times.len()), note, is_harm: false, outcome: None }
+    RunResult { words: format!("{} takeovers", times.len()), note, is_harm: false, ..RunResult::default() }
 }

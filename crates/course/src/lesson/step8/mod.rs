@@ -8,8 +8,10 @@ use super::{Check, DONE_ONLY, Evaluation, LessonStep, MatrixAnswer, Task};
 
 /// The number of matrix cells that must be predicted before they are measured.
 const MIN_PREDICTED: usize = 12;
-/// The number of correct answers needed to pass the quiz.
-const MIN_CORRECT: usize = 5;
+/// The number of correct answers needed to pass the quiz, which allows one miss.
+const MIN_CORRECT: usize = 3;
+/// The number of questions under More, which all have to be solved.
+const MORE_QUESTIONS: usize = 2;
 /// The faults that the learner's production set-up must withstand.
 const REQUIRED_FAULTS: [&str; 4] = ["crash-while-holding", "pause-past-lease", "work-longer-than-lease", "cut-off"];
 
@@ -40,10 +42,21 @@ const TASKS: &[Task] = &[
         hints: &["no-guard", "incomplete", "not-covered"],
         check: Check::Matrix(covers_required_faults),
     },
-    Task { id: "d", marks: DONE_ONLY, hints: &["unanswered", "too-few"], check: Check::Quiz(quiz) },
+    Task {
+        id: "d",
+        marks: DONE_ONLY,
+        hints: &["unanswered", "too-few"],
+        check: Check::Quiz(|right| quiz(right, MIN_CORRECT)),
+    },
     Task::of_scenes("e", &["token", "crash"]),
     Task::of_scenes("f", &["token"]),
     Task::of_puzzle("p", "late-payment"),
+    Task {
+        id: "q",
+        marks: DONE_ONLY,
+        hints: &["unanswered", "too-few"],
+        check: Check::Quiz(|right| quiz(right, MORE_QUESTIONS)),
+    },
 ];
 
 /// Checks that the learner predicted enough matrix cells before measuring them. Wrong predictions count too.
@@ -76,9 +89,9 @@ fn covers_required_faults(cells: &[MatrixAnswer]) -> Evaluation {
     Evaluation::hint(hint)
 }
 
-fn quiz(right_answers: usize) -> Evaluation {
+fn quiz(right_answers: usize, needed: usize) -> Evaluation {
     match right_answers {
-        MIN_CORRECT.. => Evaluation::proves(super::DONE, 0),
+        _ if right_answers >= needed => Evaluation::proves(super::DONE, 0),
         0 => Evaluation::hint("unanswered"),
         _ => Evaluation::hint("too-few"),
     }

@@ -33,7 +33,7 @@ fn one_strategy_with_one_guard_must_cover_all_required_faults() {
 }
 
 #[test]
-fn five_right_answers_pass_the_quiz() {
+fn three_right_answers_pass_the_quiz() {
     let Check::Quiz(quiz) = step(8).unwrap().task("d").unwrap().check else { panic!("no quiz") };
-    assert_eq!((quiz(0).hint, quiz(4).hint, quiz(5).proved.len()), (Some("unanswered"), Some("too-few"), 1));
+    assert_eq!((quiz(0).hint, quiz(2).hint, quiz(3).proved.len()), (Some("unanswered"), Some("too-few"), 1));
 }

@@ -1,0 +1,104 @@
+//! The dock of the fleet: the learner switches the lock and the idempotency key, and their runs fill a table. The scene
+//! lists the lock alone first, because the guess is about that run, and then the key, both, neither, and the control.
+
+use leptos::prelude::*;
+
+use super::controls::{MAIN, QUIET, actions, intro, submit};
+use super::switches::{cell, ending, switch};
+use super::{dock, result};
+use crate::lesson::scenes::data::RunData;
+use crate::lesson::scenes::state::{Phase, SceneState};
+use crate::ui::icons::Icon;
+
+/// A row of the table.
+#[derive(Clone, Copy)]
+struct Row {
+    has_lock: bool,
+    has_key: bool,
+    /// The index of its run in the scene.
+    run: usize,
+}
+
+const ROWS: [Row; 4] = [
+    Row { has_lock: false, has_key: false, run: 3 },
+    Row { has_lock: false, has_key: true, run: 1 },
+    Row { has_lock: true, has_key: false, run: GUESSED },
+    Row { has_lock: true, has_key: true, run: 2 },
+];
+const GUESSED: usize = 0;
+const CONTROL: usize = 4;
+
+pub(super) fn dock(state: SceneState, phase: Phase) -> AnyView {
+    let shown = state.single_run();
+    let index = state.scene(|scene| scene.runs.iter().position(|run| Some(run) == shown.as_ref()));
+    let is_complete = state.scene(|scene| state.learned.read().is_complete(scene));
+    let story = match shown.filter(|_| phase == Phase::Keep) {
+        Some(mut run) => {
+            if index == Some(GUESSED)
+                && !is_complete
+                && let Some(answer) = state.scene(|scene| result::correction(scene, &state.learned.read()))
+            {
+                run.after = format!("{answer} {}", run.after);
+            }
+            ending(state, run, is_complete && index != Some(CONTROL))
+        }
+        None => intro(state),
+    };
+    let buttons = match phase {
+        Phase::Watch => dock::playing(state, None),
+        _ if is_complete => (actions(state, result::onward(state)), form(state, index, "btn")).into_any(),
+        _ => {
+            let goal = view! { <ul class="nights-goals"><li><Icon name="flag" />"Flip the switches to fill the table"</li></ul> };
+            (goal, form(state, index, MAIN)).into_any()
+        }
+    };
+    view! { <div class="nights">{story}<div class="nights-play">{buttons}</div>{table(state, index)}</div> }.into_any()
+}
+
+fn run(state: SceneState, index: usize) -> RunData {
+    state.scene(|scene| scene.runs.get(index).cloned()).unwrap_or_default()
+}
+
+/// The switches begin as in the run that is shown.
+fn form(state: SceneState, shown: Option<usize>, class: &'static str) -> AnyView {
+    let row = ROWS.into_iter().find(|row| Some(row.run) == shown);
+    let has_lock = RwSignal::new(row.is_none_or(|row| row.has_lock));
+    let has_key = RwSignal::new(row.is_some_and(|row| row.has_key));
+    let script = move || {
+        let row = ROWS.into_iter().find(|row| row.has_lock == has_lock.get() && row.has_key == has_key.get())?;
+        Some(run(state, row.run).script)
+    };
+    view! {
+        <form class="acts with-scripts" method="post" action=state.address()>
+            {switch("Lock", has_lock)}
+            {switch("Idempotency key", has_key)}
+            <button class=class name="open" value=script><Icon name="play" />"Run the night"</button>
+        </form>
+        {actions(state, vec![submit(QUIET, "open", &run(state, CONTROL).script, "What if nobody is late?")])}
+    }
+    .into_any()
+}
+
+fn table(state: SceneState, shown: Option<usize>) -> AnyView {
+    let rows = ROWS.map(|row| {
+        let run = run(state, row.run);
+        let jobs = state.learned.read().results.get(&run.script).and_then(|stored| Some(stored.result.tally?.jobs));
+        view! {
+            <tr>
+                <th scope="row">{run.label.clone()}</th>
+                <td class="nights-jobs">{jobs.map_or_else(|| "–".to_owned(), |jobs| jobs.to_string())}</td>
+                <td aria-current=(shown == Some(row.run)).then_some("true")>{cell(state, &run)}</td>
+            </tr>
+        }
+        .into_any()
+    });
+    view! {
+        <form method="post" action=state.address()>
+            <table aria-label="Your runs">
+                <thead><tr><th scope="col">"With"</th><th scope="col">"Jobs run"</th><th scope="col">"Payments"</th></tr></thead>
+                <tbody>{rows}</tbody>
+            </table>
+        </form>
+    }
+    .into_any()
+}
