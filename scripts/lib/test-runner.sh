@@ -21,7 +21,7 @@ group_of() {
     *:own::lock_test::*_found* | *:own::histories::*_found* | *:own::homework::model_answer_passes) echo alone ;;
     *:compatibility::reports::lock_*) echo alone ;;
     # About two hundred runs in a row need the longest time limit.
-    *:one_outcome::lab_and_matrix_* | *:free_play::*) echo alone ;;
+    *:one_outcome::lab_and_matrix_* | *:free_play::* | *:fleet::every_incident_*) echo alone ;;
     # Fifty replicas take both cores.
     *:install::*_fifty_replicas) echo alone ;;
     # Twenty clients reach the bank at once, and it gives its database only three seconds for each.
@@ -30,7 +30,7 @@ group_of() {
     browser:* | *:install::* | *:http::homework::* | *:homework::answers::*) echo heavy ;;
     *:homework::choose::* | *:homework::moves::* | *:homework::shapes::* | *:homework::your_lock::*) echo heavy ;;
     *:homework::hostile::* | *:own::* | *:http::race::* | *:http::matrix::* | *:shared_connections::*) echo heavy ;;
-    *:portable::*) echo heavy ;;
+    *:portable::* | *:http::fleet::*) echo heavy ;;
     # Dozens of runs in a row, for which five minutes are too few on a slow machine.
     *:one_outcome::the_rest_* | *:finale::every_setting_* | *:scenes::extras | *:missing_stores::all_*) echo heavy ;;
     *) echo light ;;
@@ -44,7 +44,7 @@ part_of_ordinary() {
     commands::scenarios::* | data::stored::* | project::doctor::* | project::scripts::*) echo short ;;
     http::pages::* | http::missing_stores::start_*) echo short ;;
     http::scenes::* | http::puzzles::the_lease_* | http::finale::a_class_* | http::by_hand::a_double_*) echo short ;;
-    run::free_play::* | run::time::* | run::live::an_undo_*) echo short ;;
+    run::free_play::* | http::fleet::step_all_* | run::time::* | run::live::an_undo_*) echo short ;;
     homework::answers::* | homework::moves::* | homework::choose::sample_*) echo short ;;
     testers::matrix::retry_changes_* | testers::own::histories::generated_*) echo short ;;
     testers::application::verdicts::example_loses_*) echo short ;;

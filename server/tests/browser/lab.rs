@@ -123,11 +123,11 @@ async fn timers_fill_the_strip_and_a_tick_can_be_replayed() {
     one.key(ESCAPE).await;
     one.press("No lock").await;
     one.press("On timers").await;
-    one.reads(".lab-tick + .lab-tick", "Paid twice").await;
+    one.reads(".lab-tick + .lab-tick", "Paid 3 times").await;
     one.sees(".lab:not(:has([data-step], .lab-undo, #tab-panel))").await;
     one.press("Hold the picture").await;
     one.press_by(".lab-tick").await;
-    one.reads(".lab:has(.lab-tick:first-child[aria-pressed=true]) .lab-said", "Paid twice").await;
+    one.reads(".lab:has(.lab-tick:first-child[aria-pressed=true]) .lab-said", "Paid 3 times").await;
     one.inspect("lab-timers", true).await;
     one.press("Back to live").await;
     one.sees(".lab-tick:last-child[aria-pressed=true]").await;

@@ -23,15 +23,15 @@ async fn keys_make_moves_and_a_command_leads_to_its_state() {
         one.reads(&format!("[data-ready] [data-replica=A] .lab-{button}"), text).await;
     }
 
-    one.press_by("#tab-machine").await;
-    one.sees(".mach:not(:has([open])) .chart[aria-label*='A now: Holding']").await;
+    one.press("State machine").await;
+    one.sees(".fleet-marker[aria-label='A: Holding']").await;
     one.key('2').await;
-    one.sees(".chart[aria-label*='B now: Stays out'] .c-b[style*=offset-path]").await;
+    one.sees(".fleet-marker[aria-label='B: Stays out'] .c-b[style*=offset-path]").await;
     one.press_by("#tab-commands").await;
     let state =
         one.value("the command's state", "return document.querySelector('.commands-text .link').textContent").await;
     one.press_by(".commands-text .link").await;
     one.reads(".mach-svg[aria-label*=pg-row-lock] .sm-s.lit > text", state.as_str().unwrap()).await;
-    one.sees("[open] .mach-a .sm-e.took").await;
+    one.sees(".mach-a .sm-e.took").await;
     one.close().await;
 }

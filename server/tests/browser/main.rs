@@ -14,6 +14,7 @@ mod engines;
 mod every_page;
 mod faults;
 mod finale;
+mod fleet;
 mod homework;
 mod interrupted;
 mod lab;

@@ -12,7 +12,7 @@ use crate::common::served::Served;
 use crate::common::until_some;
 
 pub struct Run<'a> {
-    learner: &'a Learner<'a>,
+    pub learner: &'a Learner<'a>,
     pub id: String,
 }
 
@@ -24,13 +24,13 @@ impl<'a> Run<'a> {
         Run { learner, id: body["run"].as_str().unwrap().to_owned() }
     }
 
-    fn post(&self, route: &str, body: Value, status: u16) -> Value {
+    pub fn post(&self, route: &str, body: Value, status: u16) -> Value {
         let answer = self.learner.post(&format!("/api/runs/{}/{route}", self.id), &body);
         assert_eq!(answer.status, status, "{route} {body}: {}", answer.body);
         serde_json::from_str(&answer.body).unwrap()
     }
 
-    fn act(&self, action: Value) {
+    pub fn act(&self, action: Value) {
         self.post("actions", action, 202);
     }
 
@@ -38,7 +38,7 @@ impl<'a> Run<'a> {
         replicas.chars().for_each(|name| self.act(json!({ "step": name })));
     }
 
-    fn log(&self) -> Vec<Event> {
+    pub fn log(&self) -> Vec<Event> {
         self.learner.json(&format!("/api/runs/{}/log", self.id))
     }
 
@@ -47,7 +47,7 @@ impl<'a> Run<'a> {
         *setup
     }
 
-    fn verdict(&self) -> Verdict {
+    pub fn verdict(&self) -> Verdict {
         judged(&self.log())
     }
 

@@ -8,6 +8,7 @@ mod controls;
 mod diagnose;
 mod end;
 mod finale;
+mod fleet;
 mod guide;
 mod homework;
 mod incident;

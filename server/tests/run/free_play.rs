@@ -42,6 +42,10 @@ const THOUGHT_MS: u64 = SHORT_LEASE_MS / 3 + 700;
 const THOUGHTS: [u64; 3] = [1, 2, 1];
 const SHORT_MOVES: usize = 12;
 
+/// One game in so many has a fleet, unless its lease is short. This is prime to the number of locks, too.
+const FLEET_EVERY: u64 = 7;
+const FLEETS: [usize; 2] = [12, 5];
+
 /// The games mostly wait for timeouts.
 const AT_A_TIME: usize = 6;
 
@@ -110,8 +114,11 @@ impl Game {
             renew: is_short.then_some(seed.is_multiple_of(2 * SHORT_LEASE_EVERY)),
             ..SetupChange::default()
         };
-        let transcript = vec![to_toml_inline(&Action::Set(set.clone()))];
-        let live = sessions.start(&format!("learner-{seed}"), Start { set, ..Start::default() }).await.unwrap();
+        let has_fleet = seed.is_multiple_of(FLEET_EVERY) && !is_short;
+        let replicas = has_fleet.then_some(FLEETS[seed as usize % FLEETS.len()]);
+        let transcript = vec![to_toml_inline(&Action::Set(set.clone())), format!("{} replicas", replicas.unwrap_or(2))];
+        let live =
+            sessions.start(&format!("learner-{seed}"), Start { set, replicas, ..Start::default() }).await.unwrap();
         Game { transcript, ..Game::on(live, random) }
     }
 
@@ -206,6 +213,7 @@ impl Game {
         let entries = pick(&mut self.random, menus).entries(run, JOB);
         let kinds = [
             (20, steps),
+            (if run.replicas.len() > 2 { 15 } else { 0 }, controls::step_all(run).into_iter().collect()),
             (3, on_cards(controls::pause_or_resume)),
             (2, on_cards(controls::crash_or_start)),
             (3, controls::pass_lease(run).into_iter().collect()),
@@ -226,9 +234,9 @@ impl Game {
         timeout(LIMIT, self.live.act(received)).await.expect("the move hangs").expect("the move fails");
         self.receive();
         assert_eq!(self.state.trouble, None);
-        if let Action::Step { replica, .. } = action {
+        if let Some((replicas, _)) = action.as_step() {
             let has_moved = |event: &Event| matches!(event.kind, Kind::GatePassed { .. } | Kind::WorkEnded { .. });
-            assert!(self.events[before..].iter().any(has_moved), "Step is enabled, but does not move {replica}");
+            assert!(self.events[before..].iter().any(has_moved), "Step is enabled, but does not move {replicas:?}");
         }
     }
 
@@ -314,10 +322,11 @@ fn last_frame(film: &Film) -> Vec<String> {
     let frame = film.frames.last().unwrap();
     let mut lines = vec![format!("{} ticks, faults {:?}", frame.ticks.len(), frame.faults)];
     for replica in &frame.replicas {
-        let film::Replica { name, path, tick, marker, plans_retry, .. } = replica;
+        let film::Replica { name, path, tick, marker, plans_retry, route, .. } = replica;
         let health = (replica.is_alive(), replica.is_paused());
         let notes: Vec<_> = replica.notes.iter().filter(|(_, text)| !text.starts_with("token")).collect();
         lines.push(format!("{name} {health:?}: tick {tick:?}, {path:?} at {marker:?}, {notes:?}, retry {plans_retry}"));
+        lines.push(format!("{name} in the outline: {route:?}"));
     }
     let store = &frame.store;
     lines.push(format!("store {:?} by {:?}", store.state(), store.holder().map(|holder| &holder.replica)));

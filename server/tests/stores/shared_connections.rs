@@ -116,6 +116,8 @@ async fn undo_needs_no_further_connections() {
 
     let failed = run.learner.post("/api/lab/start", &json!({ "set": { "strategy": "etcd-lease" } }));
     assert!(failed.status == 409 && failed.body.contains("AEGIS_ETCD_URL"), "{}", failed.body);
+    let too_many = run.learner.post("/api/lab/start", &json!({ "replicas": 24 }));
+    assert!(too_many.status >= 400 && too_many.body.contains("Use fewer replicas"), "{}", too_many.body);
     run.steps("A");
     assert_eq!(run.payments(), 1);
     assert_eq!(run.learner.post("/api/lab/start", &json!({})).status, 201);

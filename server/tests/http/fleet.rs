@@ -1,0 +1,127 @@
+//! The lab with a fleet: Step all, incidents, and the films of both.
+
+use app::run::state::{RunState, controls};
+use domain::event::Kind;
+use domain::incident::Incident;
+use domain::strategy::FIRST_VIEW;
+use film::{Film, Frame, Tally};
+use serde_json::{Value, json};
+
+use super::by_hand::Run;
+use crate::common::learner::Learner;
+use crate::common::served::Served;
+use crate::common::until_some;
+
+impl Run<'_> {
+    fn step_all(&self) -> Frame {
+        self.act(controls::request(&controls::step_all(&RunState::of(&self.log())).unwrap()));
+        self.picture()
+    }
+
+    fn film(&self) -> Film {
+        Film::of(&self.log()).unwrap()
+    }
+
+    fn picture(&self) -> Frame {
+        self.film().frames.pop().unwrap()
+    }
+
+    /// The names of the replicas in a state of the lock's outline.
+    fn names_in(&self, state: &str) -> String {
+        let outline = self.film().scenery.outline().unwrap();
+        let there = self.picture().replicas.into_iter().filter(|one| outline.path(one).last() == Some(&state));
+        there.map(|one| one.name).collect()
+    }
+}
+
+#[test]
+fn step_all_is_one_move_for_undo_and_links() {
+    let served = Served::start();
+    let learner = Learner::new(&served);
+    let run = Run::start(&learner, json!({ "replicas": 12 }));
+    run.act(json!({ "pause": "A" }));
+    assert_eq!(run.step_all().caption, "B gets the lock. C, D and 8 others have to stay out.");
+    assert_eq!(["Asking", "Holding", "Stays out"].map(|state| run.names_in(state)), ["A", "B", "CDEFGHIJKL"]);
+
+    let retried = run.step_all();
+    assert_eq!(retried.caption, "B adds up the invoices. C, D and 8 others retry, and have to stay out.");
+    assert_eq!(retried.tallies, [Tally { jobs: 1, bank_calls: 0, commands: 21, retries: 10 }]);
+
+    assert_eq!(run.step_all().tallies[0].bank_calls, 1);
+    assert_eq!(run.post("back", json!({}), 202)["left"], 3);
+    assert_eq!(run.picture().tallies, retried.tallies);
+
+    let moves: Value = learner.json(&format!("/api/runs/{}/moves", run.id));
+    let (_, query) = moves["address"].as_str().unwrap().split_once('?').unwrap();
+    let other = Learner::new(&served);
+    assert_eq!(other.press("/lab/moves", query).status, 303);
+    let copy = Run { learner: &other, id: other.live_run() };
+    until_some("the link has made its moves", || (copy.picture().tallies == retried.tallies).then_some(()));
+}
+
+#[test]
+fn skipping_one_long_job_gives_the_others_no_second_move() {
+    let served = Served::start();
+    let learner = Learner::new(&served);
+    let run = Run::start(&learner, json!({ "replicas": 4, "set": { "strategy": "none", "work_ms": 60_000 } }));
+    assert_eq!(run.step_all().running(), 4);
+    assert_eq!(run.step_all().tallies[0].bank_calls, 0);
+    assert_eq!(run.step_all().caption, "All 4 replicas pay, so this tick is now paid 4 times.");
+}
+
+#[test]
+fn an_incident_keeps_the_fleet_only_if_the_request_names_it() {
+    let served = Served::start();
+    let learner = Learner::new(&served);
+    let run =
+        Run::start(&learner, json!({ "incident": "wake-together", "replicas": 12, "set": { "strategy": "none" } }));
+    assert_eq!(run.summary().to_string(), "paid 12 times (ran side by side)");
+    assert_eq!(json!(run.verdict().ticks[0].outcome), "twice");
+    assert!(learner.page("/lab").contains("Paid 12 times"));
+    let log = run.log();
+    let before_paying = log.iter().take_while(|event| !matches!(event.kind, Kind::EffectSent { .. }));
+    assert_eq!(before_paying.filter(|event| matches!(event.kind, Kind::Entered { .. })).count(), 12);
+
+    assert_eq!(Run::start(&learner, json!({ "incident": "wake-together" })).setup().replicas, ["A", "B"]);
+    assert_eq!(Run::start(&learner, json!({})).setup().replicas.len(), 12);
+    assert!(learner.post("/api/lab/start", &json!({ "replicas": 25 })).body.contains("1 to 24 replicas"));
+}
+
+#[test]
+fn some_incidents_end_with_twelve_as_with_two() {
+    compare([
+        ("pg-lease", Incident::LongPause),
+        ("pg-claim", Incident::WakeTogether),
+        ("redlock", Incident::LateTimer),
+    ]);
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn every_incident_ends_with_twelve_as_with_two() {
+    compare(FIRST_VIEW[1..].iter().flat_map(|lock| Incident::ALL.map(|incident| (*lock, incident))));
+}
+
+/// The outcome, its notes and the payers must be the same, and the film of twelve about as long.
+fn compare(cases: impl IntoIterator<Item = (&'static str, Incident)>) {
+    let served = Served::start();
+    let learner = Learner::new(&served);
+    let mut differences = Vec::new();
+    for (lock, incident) in cases {
+        let [(two, short), (twelve, long)] = [2, 12].map(|replicas| {
+            let run = Run::start(
+                &learner,
+                json!({ "incident": incident, "replicas": replicas, "set": { "strategy": lock } }),
+            );
+            let summary = run.summary();
+            let last = run.picture();
+            assert_eq!(last.replicas.iter().filter(|one| one.tick.is_some()).count(), replicas);
+            let payers: String = last.bank.accepted().map(|payment| payment.replica.as_str()).collect();
+            (format!("{summary} by {payers}"), run.film().frames.len())
+        });
+        if two != twelve || long > short + short / 4 {
+            differences.push(format!("{lock}, {incident:?}: {two} in {short} frames, but {twelve} in {long}"));
+        }
+    }
+    assert!(differences.is_empty(), "{differences:#?}");
+}
