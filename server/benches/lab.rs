@@ -14,6 +14,8 @@ mod by_hand;
 mod chrome;
 #[path = "lab/figures.rs"]
 mod figures;
+#[path = "lab/fleet.rs"]
+mod fleet;
 #[path = "lab/frames.rs"]
 mod frames;
 #[path = "lab/libraries/mod.rs"]
@@ -79,6 +81,7 @@ async fn main() -> ExitCode {
         table.add("libraries", STORES_LIMIT, libraries::measure(path.clone())).await;
         table.add("browser", BROWSER_LIMIT, in_browser(path.clone())).await;
         table.add("by hand", BUSY_LIMIT, by_hand::measure(path.clone())).await;
+        table.add("fleet", BUSY_LIMIT, fleet::measure(path.clone())).await;
         table.add("busy browser", BUSY_LIMIT, in_busy_browser(path)).await;
         table.add("wasm", START_LIMIT, wasm::measure()).await;
     };
@@ -137,7 +140,7 @@ async fn in_browser(data: PathBuf) -> Result<Vec<Figure>, Failure> {
     figures
 }
 
-/// Measures the busiest possible live session in the browser.
+/// Measures a busy live session in the browser.
 async fn in_busy_browser(data: PathBuf) -> Result<Vec<Figure>, Failure> {
     let visit = Visit::busiest(&data, frames::CATEGORIES).await?;
     let measured = async {

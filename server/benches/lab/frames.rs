@@ -1,4 +1,4 @@
-//! Measures how smoothly the browser draws the busiest page: nine replicas, five Redis nodes and about 200 events a
+//! Measures how smoothly the browser draws a busy page: nine replicas, five Redis nodes and about 200 events a
 //! second. Frame timings are read from Chromium's trace.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -28,12 +28,12 @@ impl Visit {
         Ok(visit)
     }
 
-    /// Opens the busiest possible live run: nine replicas that use `redlock`. Chromium traces the given `categories`.
+    /// Opens a busy live run: nine replicas that use `redlock`. Chromium traces the given `categories`.
     pub async fn busiest(data: &Path, categories: &str) -> Result<Visit, Failure> {
         let visit = Visit::begin(data, Chrome::traced(1440, 900, categories).await).await?;
         visit.act(r#"{"set":{"strategy":"redlock","every_s":5}}"#).await?;
         visit.act(r#"{"add":["D","E","F","G","H","I"]}"#).await?;
-        let nine = "return document.querySelectorAll('[data-menu*=Replica]').length === 9";
+        let nine = "return document.querySelectorAll('.fleet-marker').length === 9";
         visit.chrome.until("nine replicas", nine).await;
         Ok(visit)
     }
