@@ -70,6 +70,21 @@ fn skipping_one_long_job_gives_the_others_no_second_move() {
 }
 
 #[test]
+fn a_fleet_waits_for_a_crashed_store_side_by_side() {
+    let served = Served::start();
+    let learner = Learner::new(&served);
+    let run = Run::start(&learner, json!({ "replicas": 5 }));
+    run.act(json!({ "postgres": "kill" }));
+    let before = run.log().len();
+    run.step_all();
+    let unanswered =
+        run.log().into_iter().skip(before).take_while(|event| !matches!(event.kind, Kind::Answered { .. }));
+    assert_eq!(unanswered.filter(|event| matches!(event.kind, Kind::GatePassed { .. })).count(), 5);
+    run.act(json!({ "postgres": "start" }));
+    run.post("back", json!({}), 202);
+}
+
+#[test]
 fn an_incident_keeps_the_fleet_only_if_the_request_names_it() {
     let served = Served::start();
     let learner = Learner::new(&served);

@@ -4,7 +4,8 @@
 //! replica has no move. So the same steps fit every strategy.
 //!
 //! Several replicas move in rounds, one move each. A move ends before the next one begins, except that jobs which begin
-//! one after the other run side by side.
+//! one after the other run side by side. So do commands to a store that has crashed: their order decides nothing, and
+//! their timeouts would add up.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,6 +15,7 @@ use domain::event::CommandName;
 use domain::ids::{AttemptId, Endpoint, Gate};
 use domain::machine::LockState;
 use domain::setup::Setup;
+use domain::situation::Status;
 use futures_util::StreamExt;
 use futures_util::future::try_join_all;
 use futures_util::stream::FuturesUnordered;
@@ -62,15 +64,17 @@ async fn take_turns(env: &Environment, mut movers: Vec<Mover<'_>>) -> Result<(),
 async fn round(env: &Environment, movers: &mut [Mover<'_>]) -> Result<(), ActError> {
     let mut turns = Vec::new();
     for mover in movers.iter_mut().filter(|mover| !mover.is_done) {
+        mover.is_done = mover.until.is_none();
         match mover.next().await? {
             Some(resting) => turns.push((mover, resting)),
             None => mover.is_done = true,
         }
     }
+    let (in_vain, turns): (Vec<_>, Vec<_>) =
+        turns.into_iter().partition(|(mover, resting)| mover.asks_dead_store(resting));
     let mut working = Vec::new();
     let mut owes_rest = false;
     for (index, (mover, planned)) in turns.into_iter().enumerate() {
-        mover.is_done = mover.until.is_none();
         if planned.next != NextMove::Run {
             finish_jobs(std::mem::take(&mut working)).await?;
         }
@@ -87,7 +91,8 @@ async fn round(env: &Environment, movers: &mut [Mover<'_>]) -> Result<(), ActErr
     if owes_rest && working.is_empty() {
         lockstep::come_to_rest(env).await;
     }
-    finish_jobs(working).await
+    finish_jobs(working).await?;
+    try_join_all(in_vain.into_iter().map(|(mover, planned)| mover.ask_in_vain(planned))).await.map(drop)
 }
 
 async fn finish_jobs(working: Vec<&Mover<'_>>) -> Result<(), ActError> {
@@ -187,6 +192,21 @@ impl<'a> Mover<'a> {
                 && run.situation.links().all(|(from, _, link)| from != self.name || link.delay_ms == 0)
         };
         !self.may_be_held_up() && self.env.state_watch.look(is_clear)
+    }
+
+    fn asks_dead_store(&self, resting: &Resting) -> bool {
+        let stores = self.setup.info(&self.setup.strategy).map_or(&[][..], |info| info.uses);
+        let is_dead = |store: &Endpoint| self.env.state_watch.look(|run| run.situation.store(*store) == Status::Killed);
+        let only_asks =
+            matches!(resting.next, NextMove::Send(_) | NextMove::Retry) && self.setup.acquire_timeout_ms == 0;
+        only_asks && !stores.is_empty() && stores.iter().all(is_dead)
+    }
+
+    async fn ask_in_vain(&mut self, planned: Resting) -> Result<(), ActError> {
+        if let Some(resting) = self.still_at(&planned).await? {
+            self.take_turn(resting).await?;
+        }
+        Ok(())
     }
 
     async fn begin_job(&mut self, resting: Resting) -> Result<(), ActError> {
