@@ -53,6 +53,8 @@ pub enum Moment {
     Reply,
     Asks,
     Answered,
+    /// Each node that the replica has reached shows its key. The lab may read a node well after it has answered.
+    HasNodes,
     Runs,
     /// The replica has skipped the tick.
     StaysOut,
@@ -217,6 +219,10 @@ impl Beat {
             Moment::Reply => matches!(frame.change, Change::Replied(..)),
             Moment::Asks => is_about && matches!(frame.change, Change::Sent(Verb::Acquire | Verb::Rescue)),
             Moment::Answered => is_about && matches!(frame.change, Change::Replied(Verb::Acquire | Verb::Rescue, _)),
+            Moment::HasNodes => {
+                let stuck = frame.messages.iter().filter(|message| message.is_stuck && message.replica == self.replica);
+                frame.store.votes(&self.replica) + stuck.count() == frame.store.nodes.len()
+            }
             Moment::Runs => replica.is_some_and(|replica| replica.is_running),
             Moment::StaysOut => replica.is_some_and(|replica| replica.state() == TaskState::Skipped),
             Moment::Renews => is_about && matches!(frame.change, Change::Replied(Verb::Upkeep(CommandName::Renew), _)),
