@@ -84,5 +84,9 @@ fn counts(scene: Scene) -> AnyView {
             view! { <li><b>{count}</b>" "{noun(count, nouns)}<small>{note}</small></li> }.into_any()
         })
     };
-    view! { <ul class="st-card fleet-counts" aria-label="This tick">{reactive(items)}</ul> }.into_any()
+    // Markers may still be in an earlier tick.
+    let scope =
+        move || (scene.frame.read().ticks.len() > 1).then(|| view! { <p class="st-label">"In the latest tick"</p> });
+    view! { <div class="st-card fleet-counts">{reactive(scope)}<ul aria-label="This tick">{reactive(items)}</ul></div> }
+        .into_any()
 }

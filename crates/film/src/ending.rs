@@ -57,7 +57,12 @@ impl Ending<'_> {
     /// lock counts only if there is nothing else.
     fn setback(&self, frames: &[Frame]) -> Option<String> {
         let setbacks = frames.iter().enumerate().filter_map(|(index, frame)| {
-            let replica = frame.replica(frame.who.first()?).filter(|replica| self.is_of_tick(replica))?;
+            let has_given_up = |name: &&String| {
+                frame.change == Change::Together && frame.replica(name).is_some_and(|one| one.has_lost_lock)
+            };
+            let replica = frame
+                .replica(frame.who.iter().find(has_given_up).or(frame.who.first())?)
+                .filter(|replica| self.is_of_tick(replica))?;
             let was_its_turn =
                 !replica.state().is_final() && (replica.has_grant || replica.path.contains(&TaskState::Running));
             let what = match frame.change {
@@ -67,6 +72,7 @@ impl Ending<'_> {
                 Change::Struck(Blow::BankFails) => "got an error from the bank",
                 Change::Struck(Blow::RowLost) => "wrote a row that the failover lost",
                 Change::GivesUp => "gave up",
+                Change::Together if replica.has_lost_lock => "gave up",
                 Change::TimedOut(Verb::Acquire) if !replica.has_grant => "never heard whether it had the lock",
                 _ => return None,
             };

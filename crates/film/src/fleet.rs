@@ -63,6 +63,7 @@ fn ends_of_groups(frames: &[Frame], breaks: &BTreeMap<usize, Stride>) -> BTreeSe
         let is_round = breaks.range(..=index).next_back().is_some_and(|(_, stride)| *stride == Stride::Round);
         match phase_of(frame, stretch.phase) {
             Some(_) if is_round => stretch.add(index, Phase::Round, running),
+            None if is_round && frame.change == Change::GivesUp => stretch.add(index, Phase::Round, running),
             Some(phase) => stretch.add(index, phase, running),
             None => ends.extend(stretch.end().chain([index])),
         }

@@ -51,7 +51,7 @@ impl Layout {
                 name,
                 corner,
                 size,
-                name_at: Label::From((corner.0 + 12, corner.1 + name_y)),
+                name_at: Label::From((corner.0 + 9, corner.1 + name_y)),
             });
         }
         layout.chart.arrows = machine

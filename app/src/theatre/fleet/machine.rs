@@ -24,7 +24,7 @@ const ARROWS_WITHOUT_LOCK: [(TaskState, &str, TaskState); 6] = [
     (Scheduled, FIRES, Due),
     (Due, "starts the job, without asking anybody", Running),
     (Due, "never starts", Skipped),
-    (Running, "has sent its payment", Executed),
+    (Running, "returns, after it has paid", Executed),
     (Running, "the job or its\npayment failed", Failed),
     (Running, "is stopped", Lost),
 ];
@@ -91,6 +91,13 @@ impl Machine {
         let marker = |replica: &Replica| {
             let mut path = path(scenery, replica);
             path.retain(|state| self.cell(state).is_some());
+            // A replica that died in an earlier tick has no part in this one, unless the store still counts on it.
+            if !replica.is_alive()
+                && replica.tick < frame.ticks.len().checked_sub(1)
+                && !frame.store.is_held_by(&replica.name)
+            {
+                path.truncate(1);
+            }
             // A retry needs no timer. It takes the arrow that leads back, if there is one.
             if replica.is_retry && path.len() > 1 {
                 let back = self.arrows.iter().skip(1).find(|(.., to)| *to == path[1] && replica.tries > 1);
@@ -115,4 +122,19 @@ fn path(scenery: &Scenery, replica: &Replica) -> Vec<&'static str> {
     let states =
         if scenery.has_lock() || replica.path.is_empty() { replica.shown_path() } else { replica.path.clone() };
     states.into_iter().map(TaskState::name).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_dead_holder_leaves_its_state_with_the_next_tick() {
+        let scenery = Scenery::of(&domain::setup::Setup::by_hand());
+        let dead = Replica { health: film::Health::Crashed, tick: Some(0), route: vec![0, 2], ..Replica::default() };
+        for (ticks, state) in [(vec![1], "Holding"), (vec![1, 2], NOT_DUE)] {
+            let frame = Frame { replicas: vec![dead.clone()], ticks, ..Frame::default() };
+            assert_eq!(Machine::of(&scenery, &frame).markers(&scenery, &frame)[0].path.last(), Some(&state));
+        }
+    }
 }

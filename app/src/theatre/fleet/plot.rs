@@ -19,7 +19,7 @@ use crate::ui::{client, memo, reactive, rebuilt};
 /// The room in a low desktop window. The server draws for this, and a larger room enlarges the drawing up to a point.
 const USUAL_ROOM: Point = (900, 332);
 const MAX_ZOOM: f64 = 1.2;
-/// A marker shows so many of the last letters of a name.
+/// A marker shows at most so many letters of a name.
 const MAX_LETTERS: usize = 3;
 
 #[derive(Clone, Default, PartialEq)]
@@ -78,8 +78,14 @@ fn zoomed((width, height): Point) -> Point {
     (scaled(width), scaled(height))
 }
 
+/// Names mostly differ in their last word, or in a number at their end.
 fn letters(name: &str) -> String {
-    name.chars().skip(name.chars().count().saturating_sub(MAX_LETTERS)).collect()
+    let word = name.rsplit(['-', '_']).find(|word| !word.is_empty()).unwrap_or(name);
+    let number = &word[word.trim_end_matches(|letter: char| letter.is_ascii_digit()).len()..];
+    if word.len() > MAX_LETTERS && !number.is_empty() {
+        return number[number.len().saturating_sub(MAX_LETTERS)..].to_owned();
+    }
+    word.chars().take(MAX_LETTERS).collect()
 }
 
 fn names_in(markers: &[Marker], state: &str) -> Vec<String> {
@@ -176,7 +182,7 @@ impl Plot {
         let text = letters(&name);
         let draw = move |(width, fault): (i32, Option<(&'static str, &'static str)>)| {
             let sign = fault.map(|(icon, _)| {
-                view! { <circle cx=width / 2 - 2 cy="-12" r="8" /><use class="fleet-sign" href=format!("#i-{icon}") x=width / 2 - 8 y="-18" width="12" height="12" /> }
+                view! { <circle cx=width / 2 - 2 cy="-10" r="7" /><use class="fleet-sign" href=format!("#i-{icon}") x=width / 2 - 7 y="-15" width="10" height="10" /> }
             });
             (square("fleet-ring", width, 3), square("", width, 0), view! { <text y="5">{text.clone()}</text> }, sign)
                 .into_any()
@@ -223,4 +229,17 @@ fn on_key(scene: Scene, name: &str, event: &KeyboardEvent) {
     event.prevent_default();
     scene.selected.set(Some(names[to].clone()));
     client::focus(&format!(".fleet-marker[data-replica={:?}]", names[to]));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_marker_shows_the_telling_part_of_a_long_name() {
+        assert_eq!(
+            ["A", "R10", "pod-27", "worker7", "eu_paris", "x-"].map(letters),
+            ["A", "R10", "27", "7", "par", "x"]
+        );
+    }
 }

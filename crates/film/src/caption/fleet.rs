@@ -11,6 +11,7 @@ use crate::{Change, Frame, Refusal, Replica, Scenery, StoreKind, Verb};
 /// How far a replica has come. The sentences follow this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Deed {
+    GivesUp,
     GetsLock,
     Works,
     MarksSending,
@@ -63,6 +64,8 @@ fn deed(old: &Replica, replica: &Replica, group: &[Frame]) -> Deed {
     let is_new_grant = replica.has_grant && (!old.has_grant || replica.tries > old.tries);
     match replica.state() {
         TaskState::Executed => Deed::Finishes,
+        _ if changes.contains(&Change::GivesUp) => Deed::GivesUp,
+        TaskState::Skipped if replica.has_grant => Deed::GivesUp,
         state if is_new_grant && !state.is_final() => Deed::GetsLock,
         _ if changes.iter().any(|change| matches!(change, Change::TimedOut(_))) => Deed::HearsNothing,
         TaskState::Skipped => Deed::StaysOut,
@@ -83,6 +86,7 @@ fn deed(old: &Replica, replica: &Replica, group: &[Frame]) -> Deed {
 fn words(deed: Deed, store: StoreKind) -> [&'static str; 2] {
     let is_claim = store == StoreKind::Claim;
     match deed {
+        Deed::GivesUp => ["gives up", "give up"],
         Deed::GetsLock if is_claim => ["claims the tick", "each claim the tick"],
         Deed::GetsLock => ["gets the lock", "each get the lock"],
         Deed::Works => ["adds up the invoices", "add up the same invoices"],
