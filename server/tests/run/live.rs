@@ -225,8 +225,8 @@ async fn replicas_can_be_added_and_removed_and_schedules_changed() {
     let names: Vec<String> = ('E'..='J').map(String::from).collect();
     let many = live.act(Action::Add(names[..6].to_vec())).await.unwrap();
     assert!(many > 0);
-    let more = live.act(Action::Add(vec!["K".to_owned()])).await.unwrap_err();
-    assert!(matches!(more, ActError::TooMany { most: 9, .. }), "{more}");
+    let more = live.act(Action::Add(('K'..='Z').map(String::from).collect())).await.unwrap_err();
+    assert!(matches!(more, ActError::TooMany { most: 24, .. }), "{more}");
     sessions.close_all().await;
     lab.close().await;
 }
