@@ -60,13 +60,15 @@ fn step_all_is_one_move_for_undo_and_links() {
 }
 
 #[test]
-fn skipping_one_long_job_gives_the_others_no_second_move() {
+fn long_jobs_that_run_side_by_side_skip_their_time_once() {
     let served = Served::start();
     let learner = Learner::new(&served);
     let run = Run::start(&learner, json!({ "replicas": 4, "set": { "strategy": "none", "work_ms": 60_000 } }));
     assert_eq!(run.step_all().running(), 4);
+    let began_ms = run.picture().time_ms;
     assert_eq!(run.step_all().tallies[0].bank_calls, 0);
     assert_eq!(run.step_all().caption, "All 4 replicas pay, so this tick is now paid 4 times.");
+    assert!((50_000..120_000).contains(&(run.picture().time_ms - began_ms)));
 }
 
 #[test]

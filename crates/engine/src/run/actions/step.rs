@@ -216,7 +216,7 @@ impl<'a> Mover<'a> {
         Ok(())
     }
 
-    /// `None` if an earlier turn has taken this move away: it has skipped the time of the job, or paid the tick.
+    /// `None` if an earlier turn has taken this move away: it has ended a wait or a lease, or paid the tick.
     async fn still_at(&self, planned: &Resting) -> Result<Option<Resting>, ActError> {
         if planned.next == NextMove::Retry && !self.setup.is_in_lockstep() {
             wait_for_dropped_retries(self.env).await;
