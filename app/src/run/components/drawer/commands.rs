@@ -151,12 +151,6 @@ fn details(state: ViewState, line: Option<WireLine>) -> AnyView {
         state.selected.set(Some(replica.clone()));
         state.seek(seq);
         state.tab.set(Some(Tab::Machine));
-        // Only the whole machine has a state of that name.
-        request_animation_frame(|| {
-            if let Ok(Some(whole)) = document().query_selector(".mach-all") {
-                _ = whole.set_attribute("open", "");
-            }
-        });
     };
     let machine = (!machine.is_empty())
         .then(|| view! { " · sent in the state "<button class="link" on:click=show_state>{machine}</button> });
