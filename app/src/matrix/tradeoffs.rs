@@ -1,13 +1,14 @@
 //! The table that compares the lesson's locks, with links into the matrix. On a narrow screen, the style sheet turns
-//! each row into a card, whose cells show their `data-label`.
+//! each row into a card, whose cells show their `data-label`. The page has the table with and without Retry, and the
+//! style sheet shows the one that the switch asks for.
 
-use course::lesson::tradeoffs::{CAPTION, INCIDENTS, LOCKS, Lock, NOTES};
+use course::lesson::tradeoffs::{CAPTION, INCIDENTS, LOCKS, Lock, NOTES, WITH_RETRY, WITHOUT_RETRY};
 use domain::incident::Incident;
 use domain::outcome::TickOutcome;
 use film::lock_title;
 use leptos::prelude::*;
 
-use super::{CellName, MatrixQuery};
+use super::{CellName, MatrixQuery, Retry};
 use crate::ui::outcome::Chip;
 use crate::ui::{static_html, with_code};
 
@@ -15,44 +16,72 @@ const COSTS: &str = "What it costs";
 const USED_BY: &str = "Who uses it";
 
 /// Looks up how a strategy pays in an incident. `None` if the matrix has no such cell.
-pub type Outcomes = fn(&str, Incident) -> Option<TickOutcome>;
+pub type Outcomes = fn(&str, Incident, Retry) -> Option<TickOutcome>;
 
 pub fn html(outcomes: Outcomes) -> String {
     static_html(|| {
         let notes = NOTES.map(|note| view! { <p><b>{note.question}</b>" "{with_code(note.answer)}</p> }.into_any());
-        view! { <div class="tradeoffs">{table(outcomes)}<div class="to-notes">{notes}</div></div> }.into_any()
+        let tables = [Retry::On, Retry::Off].map(|retry| table(outcomes, retry));
+        view! { <div class="tradeoffs">{switch()}{tables}<div class="to-notes">{notes}</div></div> }.into_any()
     })
 }
 
-fn table(outcomes: Outcomes) -> AnyView {
+fn switch() -> AnyView {
+    view! {
+        <div class="to-switch">
+            <label class="btn">
+                <input type="checkbox" role="switch" class="sr" aria-describedby="to-retry" checked />
+                <i class="lab-toggle"></i>"Retry"
+            </label>
+            <p id="to-retry">
+                <b class="to-on">"Retry is on. "{WITH_RETRY}</b>
+                <b class="to-off">"Retry is off. "{WITHOUT_RETRY}</b>
+                {CAPTION}
+            </p>
+        </div>
+    }
+    .into_any()
+}
+
+fn table(outcomes: Outcomes, retry: Retry) -> AnyView {
+    let (class, label) = match retry {
+        Retry::On => ("to-on", "The locks with Retry"),
+        Retry::Off => ("to-off", "The locks without Retry"),
+    };
     let incidents = INCIDENTS.map(|incident| view! { <th scope="col" class="to-outcome">{incident.title()}</th> });
     view! {
-        <table>
-            <caption>{CAPTION}</caption>
+        <table class=class aria-label=label>
             <thead>
                 <tr><th scope="col">"The lock, and what it needs"</th><th scope="col">{COSTS}</th>{incidents}<th scope="col">{USED_BY}</th></tr>
             </thead>
-            <tbody>{LOCKS.map(|lock| row(&lock, outcomes))}</tbody>
+            <tbody>{LOCKS.map(|lock| row(&lock, outcomes, retry))}</tbody>
         </table>
     }
     .into_any()
 }
 
-fn row(lock: &Lock, outcomes: Outcomes) -> AnyView {
+fn row(lock: &Lock, outcomes: Outcomes, retry: Retry) -> AnyView {
     view! {
         <tr>
             <th scope="row">{lock_title(&lock.strategy.into())}<small>{lock.needs}</small></th>
             <td data-label=COSTS>{lock.costs}</td>
-            {INCIDENTS.map(|incident| cell(lock, incident, outcomes(lock.strategy, incident)))}
+            {INCIDENTS.map(|incident| cell(lock, incident, retry, outcomes(lock.strategy, incident, retry)))}
             <td data-label=USED_BY>{lock.used_by}</td>
         </tr>
     }
     .into_any()
 }
 
-fn cell(lock: &Lock, incident: Incident, outcome: Option<TickOutcome>) -> AnyView {
-    let href = MatrixQuery::default().with_cell(CellName::new(lock.strategy, incident.name())).href();
-    let caveat = lock.caveats.iter().find(|(of, _)| *of == incident).map(|&(_, text)| view! { <small>{text}</small> });
+fn cell(lock: &Lock, incident: Incident, retry: Retry, outcome: Option<TickOutcome>) -> AnyView {
+    let href =
+        MatrixQuery { retry, ..MatrixQuery::default() }.with_cell(CellName::new(lock.strategy, incident.name())).href();
+    let with_retry = if retry == Retry::On { lock.retry_caveats } else { &[] };
+    let caveat = lock
+        .caveats
+        .iter()
+        .chain(with_retry)
+        .find(|(of, _)| *of == incident)
+        .map(|&(_, text)| view! { <small>{text}</small> });
     let class = caveat.is_some().then_some("to-conditional");
     let link = outcome
         .map(|outcome| view! { <a href=href class=class target="_blank">{Chip::Tick(outcome).view()}{caveat}</a> });

@@ -12,7 +12,7 @@ use crate::lesson::scenes::data::{Activity, Question, RunData, SceneData};
 use crate::theatre::player::cut_ms;
 
 /// The words in the table of trade-offs. The server makes that table, and its test checks this number.
-pub const TRADEOFF_WORDS: usize = 340;
+pub const TRADEOFF_WORDS: usize = 370;
 /// The words on the button that leads on.
 const NEXT_WORDS: usize = 4;
 /// The two goals of the partition take three flips and two starts, and their runs have about five captions in common.

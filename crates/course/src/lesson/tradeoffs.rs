@@ -9,6 +9,8 @@ pub struct Lock {
     pub used_by: &'static str,
     /// What a good outcome depends on, where it would promise too much by itself.
     pub caveats: &'static [(Incident, &'static str)],
+    /// Further conditions, which matter only if B asks again.
+    pub retry_caveats: &'static [(Incident, &'static str)],
 }
 
 /// A question that the table raises. Its answer has code between backticks.
@@ -28,8 +30,10 @@ pub const INCIDENTS: [Incident; 7] = [
     Incident::StoreFailsOver,
 ];
 
-pub const CAPTION: &str = "Retry is on, and the bank checks nothing. In a failover, a standby without the latest writes \
-    takes over. A dashed outcome has a condition.";
+pub const WITH_RETRY: &str = "B asks again for an unfinished tick. That’s your own retry, which ShedLock lacks.";
+pub const WITHOUT_RETRY: &str = "Nobody asked again after being turned away, as with ShedLock alone.";
+pub const CAPTION: &str = "The bank checks nothing. In a failover, a standby without the latest writes takes over. A dashed \
+    outcome has a condition.";
 
 pub const LOCKS: [Lock; 5] = [
     Lock {
@@ -38,20 +42,26 @@ pub const LOCKS: [Lock; 5] = [
         costs: "After a crash, everybody waits out the lease.",
         used_by: "ShedLock on SQL. Kubernetes’ leases are similar.",
         caveats: &[],
+        retry_caveats: &[],
     },
     Lock {
         strategy: "pg-claim",
         needs: "One committed row per tick",
         costs: "After a crash, somebody may have to ask the bank.",
         used_by: "db-scheduler, but it reruns crashed jobs.",
-        caveats: &[(Incident::NetworkPartition, "unless A dies in “sending”")],
+        caveats: &[],
+        retry_caveats: &[(Incident::NetworkPartition, "unless A dies in “sending”")],
     },
     Lock {
         strategy: "pg-row-lock",
         needs: "An open transaction",
         costs: "Each running job ties up a connection.",
         used_by: "Quartz and Airflow, but only while scheduling.",
-        caveats: &[(Incident::LongPause, "if within its limit"), (Incident::NetworkPartition, "if A lives")],
+        caveats: &[],
+        retry_caveats: &[
+            (Incident::LongPause, "if within its limit"),
+            (Incident::NetworkPartition, "if A and its session live"),
+        ],
     },
     Lock {
         strategy: "redis-set-nx",
@@ -59,6 +69,7 @@ pub const LOCKS: [Lock; 5] = [
         costs: "After a crash, everybody waits out the lease.",
         used_by: "ShedLock on Redis. Sidekiq’s unique jobs are similar.",
         caveats: &[],
+        retry_caveats: &[],
     },
     Lock {
         strategy: "redlock",
@@ -69,6 +80,7 @@ pub const LOCKS: [Lock; 5] = [
             (Incident::StoreRestarts, "if A had 4 or 5 nodes"),
             (Incident::StoreFailsOver, "if A had 4 or 5 nodes"),
         ],
+        retry_caveats: &[],
     },
 ];
 
