@@ -86,6 +86,36 @@ fn each_switch_changes_the_nights_as_the_lesson_says() {
 }
 
 #[test]
+fn the_lease_ends_as_in_the_table_of_tradeoffs() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let table = learner.page("/lesson/8?scene=t");
+    for (form, query) in [("turn_on=lock", "retry=off&amp;"), ("turn_on=retry", "")] {
+        press(&learner, form);
+        let mut nights = measured(&learner).nights;
+        nights.retain(|line| course::lesson::tradeoffs::INCIDENTS.contains(&line.night));
+        assert_eq!(nights.len(), 4);
+        for line in nights {
+            let (_, rest) = table.split_once(&format!("/matrix?{query}cell=pg-lease/{}\"", line.night.name())).unwrap();
+            let (link, _) = rest.split_once("</a>").unwrap();
+            assert!(link.contains(line.status.summary().unwrap().outcome.title()), "{form}, {line:?}: {link}");
+        }
+    }
+}
+
+#[test]
+fn a_question_stays_open_while_its_switch_can_be_turned_on() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    for (form, is_open) in
+        [("turn_on=lock", false), ("consider=retry", true), ("turn_on=at-least", true), ("turn_off=lock", false)]
+    {
+        press(&learner, form);
+        assert_eq!(learner.json::<BenchPage>("/api/lesson/fix").question.is_some(), is_open, "{form}");
+    }
+}
+
+#[test]
 fn a_goal_must_be_reached_and_then_stays() {
     let mut lab = Served::start();
     let learner = Learner::new(&lab);

@@ -134,6 +134,7 @@ impl Finale {
             bench = Bench {
                 goal: bench.goal,
                 passed: bench.passed,
+                asked: bench.asked.filter(|open| switches.allows(open.switch()) && !switches.has(open.switch())),
                 before,
                 is_shown: request == Request::ShowMe,
                 ..self.new_bench(learner, switches).await?

@@ -33,7 +33,7 @@ fn job(switches: Switches) -> Vec<Line> {
     for mut text in method(JOB, "@Scheduled(cron").filter(|text| !text.contains("LockAssert")) {
         let mut switch = added_by(&text);
         if text.contains("bank.pay") && !switches.has(Switch::Key) {
-            text = text.replace(", key", "");
+            text = text.replace(", key);", "); // no key");
             switch = None;
         }
         if text == "  }" {
@@ -41,7 +41,7 @@ fn job(switches: Switches) -> Vec<Line> {
         } else if text.starts_with("  for (") {
             text = "  var tick = plannedTick();".to_owned();
             switch = None;
-        } else if text.ends_with(';') {
+        } else if text.contains(';') {
             text = format!("  {}", text.trim_start());
         }
         if switch.is_none_or(|switch| switches.has(switch)) {
@@ -77,7 +77,7 @@ fn provider(switches: Switches) -> Vec<Line> {
         (true, false) => Line { text: "  return table;".to_owned(), switch: Some(Switch::Lock) },
         (false, _) => Line { text, switch: Some(Switch::Lock) },
     };
-    let class = method(LOCKS, "@EnableSchedulerLock").take(2);
+    let class = method(LOCKS, "@Configuration").take(1).chain(method(LOCKS, "@EnableSchedulerLock").take(2));
     let bean = method(LOCKS, "@Bean").map(line).map(|line| Line { text: format!("  {}", line.text), ..line });
     class.map(line).chain(bean).chain([line("}".to_owned())]).collect()
 }
@@ -101,7 +101,8 @@ fn method(source: &'static str, annotation: &'static str) -> impl Iterator<Item 
 pub fn on_stage(switches: Switches) -> Vec<film::Line> {
     let timer =
         if switches.has(Switch::Retry) { "@Scheduled(…) // or from retry()" } else { "@Scheduled(cron = …)" };
-    let payment = if switches.has(Switch::Key) { "  bank.pay(tick, total, key);" } else { "  bank.pay(tick, total);" };
+    let payment =
+        if switches.has(Switch::Key) { "  bank.pay(tick, total, key);" } else { "  bank.pay(tick, total); // no key" };
     let lines = [
         (None, Some(Anchor::Tick), timer),
         (Some(Switch::Lock), Some(Anchor::Acquire), "@SchedulerLock(…)"),
