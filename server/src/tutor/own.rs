@@ -7,7 +7,7 @@ use std::time::Duration;
 use app::lesson::scenes::data::{OwnRun, OwnState};
 use course::lesson::{Record, ScenarioRun};
 use domain::action::Action;
-use domain::event::{Event, RunKind};
+use domain::event::{Event, Kind, RunKind};
 use domain::matrix::Figures;
 use domain::setup::StrategyName;
 use engine::error::LabError;
@@ -221,11 +221,29 @@ fn scenario_run(scenario: &Scenario, exit: u8, is_imported: bool, run: &str, eve
         replicas: scenario.setup.replicas.len(),
         is_holder_hit: record.has_hit(),
         has_chaos,
+        is_chaos_idle: has_chaos && !has_chaos_hit(&record, events),
         figures: figures(events),
         is_imported,
         run: run.to_owned(),
         event: record.seq,
     }
+}
+
+/// Whether a fault of a `chaos` step came while somebody held the lock.
+fn has_chaos_hit(record: &Record, events: &[Arc<Event>]) -> bool {
+    let mut open = None;
+    for event in events {
+        match (&event.kind, open) {
+            (Kind::StepBegan { step, action: Action::Chaos { .. } }, _) => open = Some((*step, event.seq)),
+            (Kind::StepEnded { step, .. }, Some((chaos, began)))
+                if *step == chaos && record.has_hit_within(began..event.seq) =>
+            {
+                return true;
+            }
+            _ => {}
+        }
+    }
+    false
 }
 
 /// Formats a run's counts of overlaps and other violations, for comparison with another run. Durations are omitted,

@@ -129,6 +129,9 @@ pub struct ScenarioRun {
     /// Whether the scenario has a `chaos` step, which generates random actions and faults from a seed.
     #[serde(rename = "chaos")]
     pub has_chaos: bool,
+    /// Whether all faults of its `chaos` steps came while nobody held the lock.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_chaos_idle: bool,
     /// The verdict's counts, formatted as text. Used to check whether two runs had the same result.
     pub figures: String,
     /// Whether the run was made on the command line and imported as a file.

@@ -38,28 +38,24 @@ pub async fn command_line(one: &Learner) {
 }
 
 pub async fn same_seed_twice(one: &Learner) {
-    one.write("#own-t", CHAOS).await;
+    let example = one.script("return document.getElementById('own-t').value").await;
+    let example = example.as_str().unwrap();
+    one.write("#own-t", &example.replace("[expect]", &format!("[[step]]\n{CHAOS}\n[expect]"))).await;
+    run_own_test(one, "pg-lease", "an expectation failed").await;
+    one.reads(".dock .reply", "tested nothing").await;
+
+    one.reads(".lede", CHAOS).await;
+    let (steps, _) = example.split_once("[[step]]\nresume").unwrap();
+    one.write("#own-t", &format!("{}[expect]\noverlaps = 0\n", steps.replace("pause = \"A\"", CHAOS))).await;
     one.reload().await;
-    let kept = "return document.getElementById('own-t').value.includes('a series')";
+    let kept = "return !document.getElementById('own-t').value.includes('resume')";
     one.until("the edited text is kept", kept).await;
     for _ in 0..2 {
         run_own_test(one, "pg-lease", "all expectations held").await;
     }
 }
 
-const CHAOS: &str = "name = 'own'
-title = 'a series'
-[setup]
-strategy = 'pg-lease'
-replicas = ['A', 'B']
-lease_ms = 1000
-work_ms = 50
-guard = 'current-epoch'
-[[step]]
-chaos = { seed = 3, faults = 2, limit_ms = 20000 }
-[expect]
-stale_effects = 0
-";
+const CHAOS: &str = "chaos = { seed = 3, faults = 3, limit_ms = 60000 }";
 
 /// Runs the scenario in the page's editor under `strategy`, and waits until the page shows `outcome`.
 async fn run_own_test(one: &Learner, strategy: &str, outcome: &str) {

@@ -52,7 +52,12 @@ impl Record {
 
     /// Whether any fault began while a replica held the lock, according to the store.
     pub fn has_hit(&self) -> bool {
-        self.faults.iter().any(|span| self.holder_at(span.began).is_some())
+        self.has_hit_within(0..u64::MAX)
+    }
+
+    /// Like [`Record::has_hit`], for the faults that began with one of these events.
+    pub fn has_hit_within(&self, events: std::ops::Range<u64>) -> bool {
+        self.faults.iter().any(|span| events.contains(&span.began.seq) && self.holder_at(span.began).is_some())
     }
 
     /// Returns the replica that held the lock at `at`, according to the store.

@@ -34,7 +34,12 @@ const TASKS: &[Task] = &[
         hints: &["nothing-imported", "other-script", "other-figures"],
         check: Check::OwnRuns(same_on_command_line),
     },
-    Task { id: "c", marks: DONE_ONLY, hints: &["no-chaos", "once", "differs"], check: Check::OwnRuns(same_seed_twice) },
+    Task {
+        id: "c",
+        marks: DONE_ONLY,
+        hints: &["no-chaos", "idle-chaos", "once", "differs"],
+        check: Check::OwnRuns(same_seed_twice),
+    },
     Task::of_scenes("d", DONE_ONLY),
     Task::of_scenes("e", &["green"]),
     Task {
@@ -108,8 +113,13 @@ fn same_on_command_line(runs: &[ScenarioRun]) -> Evaluation {
 
 /// Checks that two runs of the same seeded scenario gave the same results.
 fn same_seed_twice(runs: &[ScenarioRun]) -> Evaluation {
-    let chaos: Vec<&ScenarioRun> = runs.iter().filter(|one| one.has_chaos && one.exit <= 1).collect();
-    let mut hint = if chaos.is_empty() { "no-chaos" } else { "once" };
+    let with_chaos = || runs.iter().filter(|one| one.has_chaos && one.exit <= 1);
+    let chaos: Vec<&ScenarioRun> = with_chaos().filter(|one| !one.is_chaos_idle).collect();
+    let mut hint = match with_chaos().next_back() {
+        None => "no-chaos",
+        Some(last) if last.is_chaos_idle => "idle-chaos",
+        Some(_) => "once",
+    };
     for (n, one) in chaos.iter().enumerate() {
         for earlier in chaos[..n].iter().filter(|earlier| earlier.repeats(one)) {
             if earlier.figures == one.figures {

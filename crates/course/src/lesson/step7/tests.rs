@@ -13,6 +13,7 @@ fn run(script: &str, strategy: &str, exit: u8) -> ScenarioRun {
         replicas: 2,
         is_holder_hit: true,
         has_chaos: false,
+        is_chaos_idle: false,
         figures: format!("{exit}"),
         is_imported: false,
         run: format!("{script}-{strategy}"),
@@ -73,4 +74,10 @@ fn an_earlier_run_with_other_figures_blocks_no_task() {
         assert_eq!(check("b", &[first.clone(), own.clone(), file.clone()]).hint, None);
         assert_eq!(check("c", &[first, own.clone(), own.clone()]).hint, None);
     }
+}
+
+#[test]
+fn random_faults_that_hit_no_holder_do_not_count() {
+    let idle = ScenarioRun { has_chaos: true, is_chaos_idle: true, ..run("s", "pg-lease", 1) };
+    assert_eq!(super::same_seed_twice(&[idle.clone(), idle]).hint, Some("idle-chaos"));
 }
