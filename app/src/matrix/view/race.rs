@@ -50,7 +50,9 @@ fn lane(state: MatrixState, player: Player, reel: usize, strategy: &str) -> AnyV
         }
         let why = shown.shown_result().and_then(|result| result.why.clone());
         let why = why.or(shown.lack.map(|lack| lack.hint().replace('`', "")));
-        view! { <div id=shown.name.id() tabindex="-1">{cell::status(&shown)}<p class="oc-notes">{why}</p></div> }
+        let takeover_ms = shown.shown_result().and_then(|result| result.figures.as_ref()?.takeover_ms);
+        let takeover = takeover_ms.map(|ms| format!("The takeover took {}. ", film::span(ms)));
+        view! { <div id=shown.name.id() tabindex="-1">{cell::status(&shown)}<p class="oc-notes">{takeover}{why}</p></div> }
             .into_any()
     };
     let alone = move || {

@@ -107,6 +107,11 @@ pub struct RunState {
 }
 
 impl RunState {
+    /// How long the run has lasted, with the time that it has skipped.
+    pub fn ms_with_skips(&self) -> u64 {
+        self.judge.ms_between(self.origin_us, self.at_us)
+    }
+
     /// Compute a run's state from all of its events.
     pub fn of<'a>(events: impl IntoIterator<Item = &'a Event>) -> RunState {
         let mut run = RunState::default();

@@ -118,6 +118,11 @@ impl Judge {
         self.facts.timing.restarted_us
     }
 
+    /// The time between two moments of the log, with the time that was skipped in between.
+    pub fn ms_between(&self, from_us: u64, until_us: u64) -> u64 {
+        self.facts.timing.ms_between(from_us, until_us)
+    }
+
     /// The number of attempts in the log so far.
     pub fn attempts(&self) -> usize {
         self.facts.attempts.len()

@@ -111,7 +111,7 @@ impl Move {
     }
 
     fn sentence(&self, scope: &Scope) -> String {
-        let seconds = scope.pause_ms() / 1000;
+        // The search scales durations down, so a number of seconds would contradict the lease that the user has set.
         let limit = if scope.info.has_lease { "the lease" } else { "Postgres lets a lock's session stay idle" };
         match self {
             Move::Run { replica, activities, until, outcome } => {
@@ -130,13 +130,13 @@ impl Move {
                     [false, true] => "B is paused",
                     [true, true] => "A and B are paused",
                 };
-                format!("{what} for {seconds} s, longer than {limit}.")
+                format!("{what} for longer than {limit}.")
             }
             Move::Crash(r) => format!("{} crashes.", NAMES[*r]),
             Move::RestartRedis => "Redis restarts and loses its keys.".to_owned(),
             Move::NextSlot(r) => {
                 let replica = NAMES[*r];
-                format!("{seconds} s later, {replica} gets the next tick. The first tick stays unpaid.")
+                format!("Later, {replica} gets the next tick. The first tick stays unpaid.")
             }
         }
     }

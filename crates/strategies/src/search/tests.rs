@@ -21,7 +21,7 @@ fn a_paused_holder_is_the_shortest_path_to_two_holders() {
         counterexample(&setup("pg-lease", &[], Bank), Harm::TwoHolders).unwrap().moves,
         [
             "A gets the tick, takes the lock, does the work and is about to pay.",
-            "A is paused for 3 s, longer than the lease.",
+            "A is paused for longer than the lease.",
             "B gets the tick, takes the lock, does the work, pays and finishes.",
             "A wakes up, makes a second payment and finishes.",
         ]

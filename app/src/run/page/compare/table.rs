@@ -10,6 +10,16 @@ use crate::ui::agreement::{Agreement, AgreementSign};
 use crate::ui::icons::Icon;
 use crate::ui::{outcome, with_code, words};
 
+/// Counts skipped time, as the takeover does. The timelines leave it out.
+fn duration(run: &RunState) -> String {
+    let real_us = run.at_us.saturating_sub(run.origin_us);
+    let whole_us = run.ms_with_skips().saturating_mul(1000);
+    if whole_us <= real_us {
+        return words::short(real_us);
+    }
+    format!("{} with skipped time, and {} on the timeline", words::short(whole_us), words::short(real_us))
+}
+
 pub(super) fn table(runs: &[ComparedRun; 2]) -> AnyView {
     let of_both = |value: fn(&RunState) -> String| runs.each_ref().map(|run| value(&run.state));
     let mut rows = vec![
@@ -21,7 +31,7 @@ pub(super) fn table(runs: &[ComparedRun; 2]) -> AnyView {
     rows.extend(differences.into_iter().map(|(name, values)| setup_row(&format!("`{name}`"), values)));
     rows.extend([
         plain_row("replicas at the end", of_both(|state| state.replicas.len().to_string())),
-        plain_row("duration", of_both(|state| words::short(state.at_us.saturating_sub(state.origin_us)))),
+        plain_row("duration", of_both(duration)),
         plain_row("events", of_both(|state| words::grouped(state.seq))),
         group_heading("Verdict of the whole run"),
         outcome_row(runs),

@@ -17,6 +17,8 @@ impl MarkWriter<'_> {
             .map(|cause| (self.scale.x(cause.at_us), cause))
             .filter(|(x, _)| *x >= self.window.0 - 160.0 && *x <= self.window.1)
             .collect();
+        // The text of a cut that has no room for it. The next label takes it along, because no lane shows a cut.
+        let mut unlabelled_cut = None;
         for (i, (x, cause)) in seen.iter().enumerate() {
             let next = seen.get(i + 1).map_or(f64::INFINITY, |(next, _)| *next);
             let (text, icon) = match cause.kind {
@@ -38,8 +40,12 @@ impl MarkWriter<'_> {
                     x + 3.0
                 );
             }
-            if next - x >= text_width(&text) + 22.0 {
-                _ = write!(svg, r#"<text x="{:.1}" y="33" class="t">{}</text>"#, x + 18.0, escaped(&text));
+            let fits = |label: &String| next - x >= text_width(label) + 22.0;
+            let joined = unlabelled_cut.take().map(|cut| format!("{cut}, then {text}"));
+            if let Some(label) = joined.iter().chain([&text]).find(|label| fits(label)) {
+                _ = write!(svg, r#"<text x="{:.1}" y="33" class="t">{}</text>"#, x + 18.0, escaped(label));
+            } else if matches!(cause.kind, CauseKind::Cut) {
+                unlabelled_cut = Some(&cause.text);
             }
             _ = write!(svg, "<title>{}</title>", escaped(&text));
             self.add(1, format!("c{}", cause.seq), svg);
