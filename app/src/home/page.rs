@@ -81,6 +81,7 @@ pub(crate) fn page() -> AnyView {
                          that, right up to the night when a pod stalls, a reply goes missing or Redis restarts."
                     </p>
                     <a class="btn btn-main btn-l" href=LESSON.href>{LESSON.button}</a>
+                    <a class="hero-symptom" href=short_route::path_of(1)>{shorter.clone()}</a>
                     <a class="hero-symptom" href=crate::diagnose::PATH>"My job ran twice, never or late"</a>
                     <p class="hide-s">
                         "Aegis starts real replicas, Postgres and Redis on your machine, and breaks them in front of \
