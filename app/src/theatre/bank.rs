@@ -49,7 +49,14 @@ pub(super) fn bank(scene: Scene, view: View) -> AnyView {
     let rows = if view == View::Machine { BADGES } else { ROWS };
     let earlier = move || bank.read().payments.len().saturating_sub(rows);
     let payments = move || bank.get().payments.into_iter().skip(earlier());
-    let has_several_ticks = move || bank.read().payments.windows(2).any(|pair| pair[0].tick != pair[1].tick);
+    let unpaid = move || {
+        let tick = *bank.read().unpaid.last().filter(|_| outcome.get() == Some(TickOutcome::Never))?;
+        let text = format!("{} unpaid", scene.frame.read().tick_name(tick));
+        Some(view! { <p class="st-payment refused"><b>{text}</b></p> })
+    };
+    let has_several_ticks = move || {
+        !bank.read().unpaid.is_empty() || bank.read().payments.windows(2).any(|pair| pair[0].tick != pair[1].tick)
+    };
     let paid = move || euros(AMOUNT * bank.read().accepted().count() as u64);
     let total = has_euros
         .then(|| view! { <p class="st-total"><span>"Owed " {reactive(owed)}</span><span>"Paid " <b>{reactive(paid)}</b></span></p> });
@@ -58,6 +65,7 @@ pub(super) fn bank(scene: Scene, view: View) -> AnyView {
             {header("bank", "Bank", (move || hidden_rows(earlier()), aside).into_any())}
             <div class=move || classes("st-payments", [("of-ticks", has_several_ticks())])>
                 <Keyed each=payments key=Clone::clone children=move |one| payment(scene, one) />
+                {reactive(unpaid)}
                 {reactive(move || {
                     bank.read().payments.is_empty().then(|| view! { <p class="st-empty">{if outcome.get().is_some() { "No payment" } else { "No payment yet" }}</p> })
                 })}

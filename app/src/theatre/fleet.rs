@@ -11,28 +11,25 @@ mod layout;
 mod machine;
 mod plot;
 
-use film::{lock_title, time_of_day};
+use film::lock_title;
 use leptos::prelude::*;
 
 pub(crate) use self::machine::TASK_ARROWS;
 use super::marks::{alarm, badge, classes};
 use super::player::{Motion, Player};
 use super::stage::{Scene, foot};
-use super::{View, bank, replica, store};
+use super::{View, bank, clock, replica, store};
 use crate::ui::{memo, reactive, rebuilt};
 
 pub(super) fn stage(scene: Scene, player: Player) -> AnyView {
     let title = lock_title(&scene.scenery.read_value().strategy.as_str().into());
     let running = memo(move || scene.frame.read().running());
-    let news = move || match running.get() {
-        ..=1 => view! { <span class="num muted">{reactive(move || time_of_day(scene.frame.read().time_ms))}</span> }
-            .into_any(),
-        count => alarm(&format!("{count} in the job at once")),
-    };
+    let news = move || (running.get() > 1).then(|| alarm(&format!("{} in the job at once", running.get())));
+    let clock = clock::clock(player, None, scene.shows_rules.then(|| clock::rules(player)).into_any());
     view! {
         <div class=move || classes("fleet", [("jumped", player.motion.get() == Motion::Jumped)]) role="group" aria-label="The stage">
             <div class="st-card fleet-machine">
-                <p class="fleet-title"><b>{title}</b>{reactive(news)}</p>
+                <div class="fleet-title"><b>{title}</b>{reactive(news)}{clock}</div>
                 {plot::plot(scene)}
                 {rebuilt(move || scene.selection(), move |name| selection(scene, name))}
             </div>

@@ -12,6 +12,9 @@ use crate::ui::{highlight, memo, reactive};
 /// A check that lies further back than this is shown with its age.
 pub(super) const OLD_CHECK_MS: i64 = 500;
 
+/// What the call that asks for the lock does by itself after a timeout.
+const CLEAN_UP: &str = "  ↳ on timeout: cleanUp(JOB, me);";
+
 /// The listing with the markers of these replicas. If there are several, each marker is its replica's letter.
 pub(super) fn listing(scene: Scene, names: Vec<String>) -> AnyView {
     let scenery = scene.scenery.read_value().of_replica(names.first().map_or("", String::as_str)).clone();
@@ -60,9 +63,19 @@ fn line(scene: Scene, names: StoredValue<Vec<String>>, number: usize, Line { anc
     };
     let note = memo(move || {
         let frame = scene.frame.read();
-        let mut shown = frame.replicas.iter().filter(is_own).filter(|replica| !is_shared || replica.is_paused());
-        shown.find_map(|replica| note(replica, anchor?, frame.time_ms))
+        let mut own = frame.replicas.iter().filter(is_own);
+        if !is_shared {
+            return note(own.next()?, anchor?, frame.time_ms);
+        }
+        // A shared listing has room only for the check of a paused replica.
+        let paused = own.find(|replica| replica.is_paused() && anchor == Some(Anchor::Check))?;
+        note(paused, Anchor::Check, frame.time_ms).map(|(text, is_old)| (format!("{}: {text}", paused.name), is_old))
     });
+    let clean_up = move || {
+        let cleans_up = scene.frame.read().replicas.iter().filter(is_own).any(|replica| replica.cleans_up);
+        cleans_up
+            .then(|| view! { <div class="st-line inner"><span class="st-gutter"></span><code>{CLEAN_UP}</code></div> })
+    };
     view! {
         <div class=class data-anchor=anchor.map(|anchor| format!("{anchor:?}").to_lowercase())>
             {reactive(move || {
@@ -74,6 +87,7 @@ fn line(scene: Scene, names: StoredValue<Vec<String>>, number: usize, Line { anc
                 note.get().map(|(text, is_old)| view! { <span class=classes("st-note", [("old", is_old)])>{text}</span> })
             })}
         </div>
+        {(anchor == Some(Anchor::Acquire)).then(|| reactive(clean_up))}
     }
     .into_any()
 }

@@ -5,7 +5,8 @@
 //! |---|---|
 //! | `stage` | lays out the parts, and has the slots for a page's controls |
 //! | `view`, `fleet` | the choice between code and state machine, and the stage of the latter |
-//! | `replica`, `others`, `store`, `bank`, `wires` | one part each |
+//! | `replica`, `others`, `store`, `bank`, `wires`, `message`, `clock` | one part each |
+//! | `history` | what has happened to the store during this tick |
 //! | `listing`, `journal` | the body of a replica's card: its code, or what a user's program has done |
 //! | `machine` | the small state machines on the cards |
 //! | `chart` | a large state machine, with markers that travel along its arrows |
@@ -20,12 +21,15 @@
 
 mod bank;
 pub(crate) mod chart;
+pub(crate) mod clock;
 pub(crate) mod controls;
 pub(crate) mod fleet;
+pub(crate) mod history;
 mod journal;
 mod listing;
 mod machine;
 pub(crate) mod marks;
+mod message;
 mod others;
 pub(crate) mod player;
 pub(crate) mod remote;

@@ -39,7 +39,12 @@ pub(super) fn row(scene: Scene) -> AnyView {
 
 fn compact(scene: Scene, name: String) -> AnyView {
     let replica = scene.replica(name.clone());
-    let state = memo(move || standing(&replica.read(), &scene.frame.read(), scene.cast()));
+    let state = memo(move || match standing(&replica.read(), &scene.frame.read(), scene.cast()) {
+        (None, _) if replica.read().paused_ms.is_some() && replica.read().state().is_final() => {
+            (Some("snow"), "Was paused")
+        }
+        standing => standing,
+    });
     let class = move || {
         classes("st-card st-other", [("paused", replica.read().is_paused()), ("crashed", !replica.read().is_alive())])
     };

@@ -33,6 +33,7 @@ pub(super) fn card(scene: Scene, side: usize, replica: Memo<Replica>) -> AnyView
                 {badge(&name)}
                 <b>{format!("{} {name}", scene.noun)}</b>
                 {reactive(move || clock_shift(&replica.read(), &scene.frame.read()))}
+                {reactive(move || earlier_pause(&replica.read()))}
                 <span class="st-aside">{reactive(condition)}</span>
                 {reactive(move || scene.is_crowded.get().then(|| pin(scene, replica.get_untracked().name)))}
             </header>
@@ -103,6 +104,7 @@ pub(super) fn condition(replica: &Replica, frame: &Frame, scenery: &Scenery) -> 
             Some(holder) => format!("Will retry if {} does not finish", holder.replica),
             None => "Will retry".to_owned(),
         }),
+        _ if replica.is_draining => Some("Asked to shut down".to_owned()),
         (_, Some(ms)) if scenery.cast != Cast::Calls => Some(format!("Started again at {}", &time_of_day(ms)[..8])),
         _ => None,
     };
@@ -116,6 +118,12 @@ fn paused(for_ms: i64) -> AnyView {
         _ => view! { <span class="st-long">"Paused for "</span>{seconds(for_ms)} }.into_any(),
     };
     view! { <span class="st-chip solid"><Icon name="snow" /><span>{text}</span></span> }.into_any()
+}
+
+fn earlier_pause(replica: &Replica) -> Option<AnyView> {
+    let ms = replica.paused_ms.filter(|_| replica.health == Health::Up)?;
+    let length = (ms >= listing::OLD_CHECK_MS).then(|| format!(" {}", seconds(ms)));
+    Some(view! { <span class="st-chip st-thawed"><Icon name="snow" /><span>"Was paused"<span class="st-long">{length}</span></span></span> }.into_any())
 }
 
 fn clock_shift(replica: &Replica, frame: &Frame) -> Option<AnyView> {
@@ -146,6 +154,12 @@ fn progress(replica: &Replica, has_lock: bool) -> AnyView {
     let dots =
         steps.iter().map(|step| classes("", [("now", *step == state), ("visited", replica.path.contains(step))]));
     let dots = dots.chain([classes("", [("now", state.is_final())])]).map(|class| view! { <i class=class></i> });
-    let word = if replica.health == Health::Crashed { "Crashed" } else { state.name() };
+    let word = match replica.health {
+        Health::Crashed if replica.is_draining => "Killed",
+        Health::Crashed => "Crashed",
+        Health::Exited => "Shut down",
+        _ if replica.is_draining => "Asked to leave",
+        _ => state.name(),
+    };
     view! { <p class="st-progress"><b>{word}</b><span class="st-dots">{dots.collect_view()}</span></p> }.into_any()
 }

@@ -1,13 +1,13 @@
 //! The stage: two replicas with their code, the store, the bank, the audit table, and the wires between them.
 
 use domain::promise::Promise;
-use film::{Cast, Frame, Part, Replica, Scenery, StoreKind, seconds, time_of_day};
+use film::{Cast, Frame, Part, Replica, Scenery, StoreKind};
 use leptos::prelude::*;
 
 use super::marks::classes;
 use super::player::{Motion, Player};
-use super::{View, ViewChoice, bank, fleet, listing, others, replica, store, wires};
-use crate::ui::{client, memo, reactive, rebuilt};
+use super::{View, ViewChoice, bank, clock, fleet, listing, others, replica, store, wires};
+use crate::ui::{client, memo, rebuilt};
 
 /// Renders a page's controls for one part of the stage. It runs once for each card.
 type Slot<T> = Option<Callback<T, AnyView>>;
@@ -48,6 +48,7 @@ pub(super) struct Scene {
     /// Whether there are more replicas than cards.
     pub is_crowded: Memo<bool>,
     pub noun: &'static str,
+    pub shows_rules: bool,
     pub view: ViewChoice,
     /// The replica whose marker is selected.
     pub selected: RwSignal<Option<String>>,
@@ -68,6 +69,9 @@ pub(crate) fn Stage(
     #[prop(optional)]
     fills: bool,
     #[prop(optional)] slots: Slots,
+    /// Whether the job's rules stand beside the clock.
+    #[prop(optional)]
+    shows_rules: bool,
     /// Without this, the stage shows the code.
     #[prop(optional_no_strip)]
     view: Option<ViewChoice>,
@@ -86,11 +90,11 @@ pub(crate) fn Stage(
             frame.read().seats(&scenery.read_value(), &pinned.read(), seated.map_or(&[], Vec::as_slice))
         });
         let is_crowded = memo(move || frame.read().present(&scenery.read_value()).len() > seats.read().len());
-        let scene = Scene { scenery, frame, look, slots, seats, pinned, is_crowded, noun, view, selected };
+        let scene = Scene { scenery, frame, look, slots, seats, pinned, is_crowded, noun, shows_rules, view, selected };
         rebuilt(
             move || view.shown.get(),
             move |view| match view {
-                View::Code => parts(scene, player, fills, breach),
+                View::Code => parts(scene, player, reel, fills, breach),
                 View::Machine => fleet::stage(scene, player),
             },
         )
@@ -99,7 +103,7 @@ pub(crate) fn Stage(
     if fills { view! { <div class="st-room">{stage}</div> }.into_any() } else { stage }
 }
 
-fn parts(scene: Scene, player: Player, fills: bool, breach: Option<(Promise, u64)>) -> AnyView {
+fn parts(scene: Scene, player: Player, reel: usize, fills: bool, breach: Option<(Promise, u64)>) -> AnyView {
     let cast = scene.cast();
     let seat = move |side: usize| {
         let draw = move |name: Option<String>| {
@@ -118,9 +122,9 @@ fn parts(scene: Scene, player: Player, fills: bool, breach: Option<(Promise, u64
         Cast::Application => bank::bank(scene, View::Code),
         Cast::Calls => bank::promise(scene, breach, Signal::derive(move || player.is_at_end())),
     };
-    let time = move || (if cast == Cast::Calls { seconds } else { time_of_day })(scene.frame.read().time_ms);
     let pace =
         scene.slots.clock.map_or_else(|| "The run is real, and slowed down for you".into_any(), |slot| slot.run(()));
+    let beside = view! { {scene.shows_rules.then(|| clock::rules(player))}<span class="st-pace">{pace}</span> };
     view! {
         <div class=move || layout(scene, fills, player.motion.get()) role="group" aria-label="The stage">
             {(cast == Cast::Jobs).then(shared)}
@@ -128,7 +132,7 @@ fn parts(scene: Scene, player: Player, fills: bool, breach: Option<(Promise, u64
             {seat(1)}
             {store::card(scene)}
             {books}
-            <p class="st-clock"><b>{reactive(time)}</b><span>{pace}</span></p>
+            {clock::clock(player, Some(reel), beside.into_any())}
             {rebuilt(move || scene.is_crowded.get(), move |is_crowded| is_crowded.then(|| others::row(scene)).into_any())}
         </div>
     }
@@ -146,7 +150,6 @@ fn layout(scene: Scene, fills: bool, motion: Motion) -> String {
             ("no-lock", store == StoreKind::Catalog),
             ("quorum", is_quorum),
             ("of-1", is_alone),
-            ("solo", is_alone && !is_quorum && store != StoreKind::Catalog),
             ("crowded", scene.is_crowded.get()),
             ("of-app", scene.cast() == Cast::Application),
             ("of-calls", scene.cast() == Cast::Calls),

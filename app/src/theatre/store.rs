@@ -5,6 +5,7 @@ use domain::machine::LockState;
 use film::{Cast, Claim, ClaimState, Frame, Node, Part, Scenery, Store, StoreKind, Tenant, seconds, time_of_day};
 use leptos::prelude::*;
 
+use super::history;
 use super::machine::{CLAIM, LOCK, PLAIN_LOCK, machine};
 use super::marks::{alarm, badge, classes, colour, header};
 use super::stage::{Scene, foot};
@@ -50,7 +51,8 @@ pub(super) fn card(scene: Scene) -> AnyView {
     let icon = if matches!(endpoint, Endpoint::Redis(_)) { "node" } else { "db" };
     let name = if cast == Cast::Application && stores.is_empty() { "No store" } else { &store_name };
     let header = header(icon, name, reactive(move || with_code(&aside.get())));
-    view! { <div class=class>{header}{body}{foot(scene.slots.store, ())}</div> }.into_any()
+    let past = history::view(memo(move || history::lines(&scene.scenery.read_value(), &scene.frame.read())));
+    view! { <div class=class>{header}{body}{past}{foot(scene.slots.store, ())}</div> }.into_any()
 }
 
 /// How many commands each replica of an application has sent.
@@ -132,16 +134,9 @@ fn key(scene: Scene, schedule: String) -> AnyView {
 }
 
 fn lease(scene: Scene) -> AnyView {
-    let expired = memo(move || scene.frame.read().store.expired.clone());
-    let past = move || {
-        let (replica, at_ms) = expired.get()?;
-        let end = format!("expired at {}", time_of_day(at_ms));
-        Some(view! { <p class="st-past">{badge(&replica)}<span>{format!("{replica}’s lease ")}<b>{end}</b></span></p> })
-    };
     let fields = move || scene.scenery.with_value(|scenery| fields(scenery, &scene.frame.read()));
     view! {
         <div class="st-lease">{ring(scene)}<dl class="st-fields">{reactive(fields)}</dl></div>
-        {reactive(past)}
         {lock_state(scene)}
     }
     .into_any()
@@ -229,6 +224,7 @@ fn claim(scene: Scene) -> AnyView {
     };
     let remark = move || match claim.get() {
         _ if scene.frame.read().store.state() == LockState::Expired => "The owner’s heartbeat is overdue.".to_owned(),
+        Some(claim) if claim.state() == ClaimState::Doubtful => "A person has to ask the bank.".to_owned(),
         Some(Claim { version: version @ 1.., .. }) => {
             format!("An update that still expects version {} matches nothing.", version - 1)
         }

@@ -1,16 +1,17 @@
-//! The wires from a replica to the store and to the bank, and the messages on them. A filled pill is a command. An
-//! outlined pill is a reply, shown under the command that it answers.
+//! The wires from a replica to the store and to the bank. Messages travel beside a wire, so that none can cover a break
+//! in it.
 
 use domain::action::Direction;
-use domain::event::Fault;
+use domain::event::{CommandName, Fault};
 use domain::ids::Endpoint;
 use domain::strategy::Anchor;
-use film::{Cast, Frame, Message, Part, Replica, Scenery, StoreKind, link_of, span};
+use film::{Cast, Fate, Frame, Message, Part, Replica, Scenery, StoreKind, Verb, link_of, span};
 use leptos::prelude::*;
 
 use super::journal::JOB_ROW;
 use super::listing::marked_line;
 use super::marks::{classes, colour};
+use super::message::{Pill, as_one};
 use super::stage::{Scene, WireTo};
 use crate::ui::icons::Icon;
 use crate::ui::keyed::Keyed;
@@ -33,11 +34,21 @@ struct Wire {
     is_below_bar: bool,
     /// The wire carries a message, or the target has something of this replica.
     is_live: bool,
-    is_broken: bool,
+    obstacle: Option<Obstacle>,
     /// Names the latest fault on the wire.
     fault: Option<String>,
-    /// The message, with a number that changes whenever a new one sets off.
-    message: Option<(u64, Message)>,
+    /// The message that is on its way, or else the reply that has kept the replica out.
+    passing: Option<Pill>,
+    /// The message that a fault has stopped.
+    stopped: Option<Pill>,
+}
+
+/// What is drawn into a wire.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Obstacle {
+    Cut,
+    Hold,
+    Loss,
 }
 
 pub(super) fn of_replica(scene: Scene, side: usize, replica: Memo<Replica>) -> AnyView {
@@ -74,17 +85,35 @@ fn wire(scene: Scene, side: usize, replica: Memo<Replica>, target: Target) -> An
             &base,
             [
                 ("live", wire.is_live),
-                ("broken", wire.is_broken),
+                ("broken", wire.obstacle.is_some()),
+                ("cut", wire.obstacle == Some(Obstacle::Cut)),
                 ("below-bar", wire.is_below_bar),
                 ("look", is_looked_at),
             ],
         )
     };
+    let obstacle = move || {
+        let icon = match wire.read().obstacle? {
+            Obstacle::Cut => None,
+            Obstacle::Hold => Some("pause"),
+            Obstacle::Loss => Some("x"),
+        };
+        Some(view! { <i class="st-break">{icon.map(|name| view! { <Icon name /> })}</i> })
+    };
+    let pill = move |of: fn(Wire) -> Option<Pill>| {
+        view! { <Keyed each=move || of(wire.get()) key=Clone::clone children=Pill::view /> }.into_any()
+    };
     view! {
         <div class=class data-line=move || wire.read().line>
             {fitting}
-            {reactive(move || wire.get().fault.map(|text| view! { <span class="st-fault">{text}</span> }))}
-            <Keyed each=move || wire.get().message key=Clone::clone children=|(_, message)| pill(message) />
+            {reactive(obstacle)}
+            <div class="st-traffic">
+                <div class="st-passing">{pill(|wire| wire.passing)}</div>
+                <div class="st-stopped">
+                    {reactive(move || wire.get().fault.map(|text| view! { <span class="st-fault">{text}</span> }))}
+                    {pill(|wire| wire.stopped)}
+                </div>
+            </div>
         </div>
     }
     .into_any()
@@ -99,11 +128,11 @@ fn curves() -> AnyView {
 
 fn label(fault: &Fault) -> Option<String> {
     Some(match fault {
-        Fault::Cut { .. } => "cut".to_owned(),
+        Fault::Cut { .. } => "cut off".to_owned(),
         Fault::Delay { ms, jitter_ms, .. } => format!("+{}", span(ms.saturating_add(*jitter_ms))),
         Fault::Hold { direction: Direction::Request, .. } => "holds requests".to_owned(),
         Fault::Hold { direction: Direction::Reply, .. } => "holds replies".to_owned(),
-        Fault::LoseReply { .. } => "loses a reply".to_owned(),
+        Fault::LoseReply { .. } => "will lose a reply".to_owned(),
         Fault::ErrorReply { .. } => "error".to_owned(),
         Fault::Pause { .. }
         | Fault::Kill { .. }
@@ -115,103 +144,95 @@ fn label(fault: &Fault) -> Option<String> {
     })
 }
 
-fn pill(Message { command, reply, is_stuck, .. }: Message) -> AnyView {
-    let class = classes("st-message", [("reply", reply.is_some()), ("stuck", is_stuck)]);
-    let (text, answered) = match reply {
-        Some(reply) => (reply, Some(command).filter(|command| !command.is_empty())),
-        None => (command, None),
-    };
-    view! {
-        {answered.map(|command| view! { <span class="st-answered" aria-hidden="true"><span>{command}</span></span> })}
-        {is_stuck.then(|| view! { <span class=format!("st-break {class}")></span> })}
-        <span class=class aria-hidden="true">
-            <span class="st-pill"><span>{text}</span><Icon name="arrow" /></span>
-            {is_stuck.then(|| view! { <small>"stuck"</small> })}
-        </span>
+impl Target {
+    fn includes(self, endpoint: Endpoint) -> bool {
+        match self {
+            Target::Store => endpoint != Endpoint::Bank,
+            Target::Node(number) => endpoint == Endpoint::Redis(number),
+            Target::Bank => endpoint == Endpoint::Bank,
+        }
     }
-    .into_any()
 }
 
 impl Wire {
     fn of(scenery: &Scenery, frame: &Frame, replica: &Replica, target: Target) -> Wire {
         let name = &replica.name;
-        let leads_to = |endpoint: Endpoint| match target {
-            Target::Store => endpoint != Endpoint::Bank,
-            Target::Node(number) => endpoint == Endpoint::Redis(number),
-            Target::Bank => endpoint == Endpoint::Bank,
-        };
-        let messages: Vec<&Message> =
-            frame.messages.iter().filter(|one| one.replica == *name && leads_to(one.to)).collect();
-        let message = as_one(&messages);
-        let (anchor, has_something) = match target {
-            Target::Bank => (Anchor::Pay, frame.bank.has_paid(name)),
-            Target::Store if !scenery.has_lock() => (Anchor::Tick, false),
-            Target::Store => (replica.port.unwrap_or(Anchor::Look), frame.store.is_held_by(name)),
+        let (passing, stopped) = pills(frame, replica, target);
+        let has_something = match target {
+            Target::Bank => frame.bank.has_paid(name),
+            Target::Store => frame.store.is_held_by(name),
             Target::Node(number) => {
                 let tenant = frame.store.nodes.get(usize::from(number) - 1).and_then(|node| node.tenant.as_ref());
-                (Anchor::Acquire, tenant.is_some_and(|tenant| tenant.replica == *name))
+                tenant.is_some_and(|tenant| tenant.replica == *name)
             }
         };
-        let line = match (scenery.cast, target) {
-            (Cast::Jobs, _) => scenery.line_of(anchor),
-            (Cast::Application, Target::Bank) => JOB_ROW,
-            (Cast::Application, _) => 0,
-            (Cast::Calls, _) => replica.journal.traffic.entries.len().saturating_sub(1),
-        };
+        let line = line(scenery, replica, target, passing.as_ref().or(stopped.as_ref()));
         let is_drawn = |to: Endpoint| to == Endpoint::Bank || scenery.stores.is_empty() || scenery.stores.contains(&to);
-        let is_on_wire =
-            |fault: &&Fault| link_of(fault).is_some_and(|(from, to)| from == name && leads_to(to) && is_drawn(to));
-        let fault = frame.faults.iter().rfind(is_on_wire);
+        let is_on_wire = |fault: &&Fault| {
+            link_of(fault).is_some_and(|(from, to)| from == name && target.includes(to) && is_drawn(to))
+        };
+        let is_cut = |fault: &&Fault| is_on_wire(fault) && matches!(fault, Fault::Cut { .. });
+        let fault = frame.faults.iter().find(is_cut).or(frame.faults.iter().rfind(is_on_wire));
+        let obstacle = match (fault, &stopped) {
+            (Some(Fault::Cut { .. }), _) => Some(Obstacle::Cut),
+            (Some(Fault::Hold { .. }), _) | (_, Some(Pill { fate: None, .. })) => Some(Obstacle::Hold),
+            (_, Some(Pill { fate: Some(Fate::Lost), .. })) => Some(Obstacle::Loss),
+            _ => None,
+        };
+        let cut_nodes = frame.faults.iter().filter(is_cut).count();
+        let fault = match (fault, obstacle) {
+            (_, Some(Obstacle::Cut)) if target == Target::Store && cut_nodes < frame.store.nodes.len() => {
+                Some(format!("{cut_nodes} of {} cut off", frame.store.nodes.len()))
+            }
+            // The message says so itself.
+            (_, Some(Obstacle::Hold | Obstacle::Loss)) if stopped.is_some() => None,
+            (Some(fault), _) => label(fault),
+            (None, _) => frame.past_faults.iter().find(is_cut).map(|_| "was cut off".to_owned()),
+        };
         Wire {
             line,
             is_below_bar: replica.is_paused() && marked_line(scenery, replica).is_some_and(|marked| marked <= line),
-            is_live: has_something || message.is_some(),
-            is_broken: message.as_ref().is_some_and(|one| one.is_stuck) || fault.is_some(),
-            fault: fault.filter(|_| message.is_none()).and_then(label),
-            message: message.map(|message| (if message.is_stuck { 0 } else { frame.seq }, message)),
+            is_live: has_something || passing.is_some() || stopped.is_some(),
+            obstacle,
+            fault,
+            passing,
+            stopped,
         }
     }
 }
 
-/// Folds the messages to several nodes into one pill, such as `OK ×3, nil ×2`. Stuck ones show only if none travels.
-fn as_one(messages: &[&Message]) -> Option<Message> {
-    let first = *messages.iter().min_by_key(|message| message.is_stuck)?;
-    let alike: Vec<_> = messages.iter().filter(|one| one.is_stuck == first.is_stuck).collect();
-    if alike.len() == 1 {
-        return Some(first.clone());
-    }
-    let mut texts: Vec<&str> = alike.iter().map(|one| one.reply.as_deref().unwrap_or(&one.command)).collect();
-    // A script answers 1 where it has released or renewed the key, and 0 elsewhere.
-    if texts.iter().all(|text| matches!(*text, "0" | "1")) {
-        let done = texts.iter().filter(|text| **text == "1").count();
-        return Some(Message { reply: Some(format!("{done} of {}", texts.len())), ..first.clone() });
-    }
-    texts.sort_unstable();
-    let counted: Vec<String> =
-        texts.chunk_by(PartialEq::eq).map(|same| format!("{} ×{}", same[0], same.len())).collect();
-    Some(match first.reply {
-        Some(_) => Message { reply: Some(counted.join(", ")), ..first.clone() },
-        None => Message { command: counted.join(", "), ..first.clone() },
-    })
+/// The message that passes on a wire, and the one that has been stopped there.
+fn pills(frame: &Frame, replica: &Replica, target: Target) -> (Option<Pill>, Option<Pill>) {
+    let pill = |fate: Option<Fate>, is_stuck: bool| {
+        let kept = frame.kept.iter().map(|(fate, message)| (Some(*fate), message));
+        let all = frame.messages.iter().map(|message| (None, message)).chain(kept);
+        let alike = all.filter(|(of, one)| *of == fate && one.is_stuck == is_stuck).map(|(_, one)| one);
+        let own: Vec<&Message> = alike.filter(|one| one.replica == replica.name && target.includes(one.to)).collect();
+        let seq = if fate.is_none() && !is_stuck { frame.seq } else { 0 };
+        Some(Pill { seq, message: as_one(&own)?, fate, has_grant: replica.has_grant })
+    };
+    let moving = pill(None, false);
+    let refused = pill(Some(Fate::Refused), false);
+    let late = pill(Some(Fate::Late), false).filter(|late| !frame.messages.contains(&late.message));
+    // The reason for an ending matters more than the reply to the tidying up that followed it.
+    let passing = if replica.state().is_final() { refused.or(moving) } else { moving.or(refused) };
+    (passing, pill(None, true).or(pill(Some(Fate::Lost), false)).or(late))
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_replies_of_several_nodes_are_counted_in_words() {
-        let folded = |replies: [&str; 3]| {
-            let messages = replies.map(|reply| Message {
-                replica: "A".to_owned(),
-                to: Endpoint::Redis(1),
-                command: String::new(),
-                reply: Some(reply.to_owned()),
-                is_stuck: false,
-            });
-            as_one(&messages.each_ref()).unwrap().reply.unwrap()
-        };
-        assert_eq!(folded(["1", "0", "1"]), "2 of 3");
-        assert_eq!(folded(["OK", "nil", "OK"]), "OK ×2, nil ×1");
+/// The index of the row at which a wire starts.
+fn line(scenery: &Scenery, replica: &Replica, target: Target, pill: Option<&Pill>) -> usize {
+    let verb = pill.and_then(|pill| pill.message.verb);
+    let of_port = scenery.line_of(replica.port.unwrap_or(Anchor::Look));
+    // The row of the clean-up stands below the call that has timed out.
+    let inserted = usize::from(replica.cleans_up);
+    match (scenery.cast, target, verb) {
+        (Cast::Application, Target::Bank, _) => JOB_ROW,
+        (Cast::Application, ..) => 0,
+        (Cast::Calls, ..) => replica.journal.traffic.entries.len().saturating_sub(1),
+        (Cast::Jobs, Target::Bank, _) => scenery.line_of(Anchor::Pay) + inserted,
+        _ if !scenery.has_lock() => scenery.line_of(Anchor::Tick),
+        (.., Some(Verb::Upkeep(CommandName::Renew))) => scenery.line_of_renewal().unwrap_or(of_port),
+        (.., Some(Verb::Release)) => of_port + inserted,
+        _ => of_port,
     }
 }

@@ -1,4 +1,4 @@
-//! The clock on the stage. It also counts the time that a run has skipped since the film's first tick.
+//! The clock on the stage. It also counts the time that a run has skipped.
 
 use std::ops::RangeInclusive;
 
@@ -34,11 +34,14 @@ impl Clock {
         let wall = Clock { origin_us: began_us, origin_ms: wall_ms, ..Clock::default() };
         let setup = &excerpt.setup;
         let is_on_timers = setup.application.is_some() || (setup.cron && setup.start_time.is_none());
+        let before_first = excerpt.events.iter().take_while(|event| slot_of(&event.kind).is_none());
+        let earlier = excerpt.lead_in.iter().chain(before_first);
+        let earlier_ms = earlier.copied().map(skip_ms).fold(0, i64::saturating_add_unsigned);
         let of_first_move = excerpt.events.iter().find_map(|event| {
             let (origin_ms, is_scripted) = match (&event.kind, slot_of(&event.kind)) {
                 (Kind::StepBegan { action: Action::Call(_), .. }, _) => (0, false),
                 (_, Some(_)) if is_on_timers => (wall.ms(event.at_us), false),
-                (_, slot) => (slot?.fire_ms, true),
+                (_, slot) => (slot?.fire_ms.saturating_add(earlier_ms), true),
             };
             Some(Clock { origin_us: event.at_us, origin_ms, is_scripted, skips: Vec::new() })
         });
@@ -64,6 +67,14 @@ impl Clock {
     fn passed_ms(&self, at_us: u64) -> i64 {
         let skipped = self.skips.iter().filter(|(skip_us, _)| *skip_us <= at_us);
         skipped.fold((at_us / 1000).cast_signed(), |sum, (_, ms)| sum.saturating_add_unsigned(*ms))
+    }
+}
+
+/// The time that an event skips.
+pub(crate) fn skip_ms(event: &Event) -> u64 {
+    match event.kind {
+        Kind::StepBegan { action: Action::Elapse { ms }, .. } => ms,
+        _ => 0,
     }
 }
 

@@ -156,7 +156,7 @@ impl Ending<'_> {
         let skippers = self.skippers();
         match (self.turned_down(), self.setback(&self.film.frames)) {
             _ if claim.is_some_and(|claim| claim.state() == ClaimState::Doubtful) => {
-                "The row said “sending”, so nobody dared to run the tick again. But no payment had arrived.".into()
+                "The row said “sending”, so the tick became “doubtful”, and nobody ran it again. But no payment had arrived.".into()
             }
             (Some(refusal), _) => format!("{refusal} Nobody else paid."),
             (_, Some(cause)) => format!("{cause}, and nobody paid the tick afterwards."),

@@ -8,13 +8,16 @@ use domain::outcome::TickOutcome;
 use domain::strategy::Anchor;
 use serde::{Deserialize, Serialize};
 
-use crate::{Journal, Tally};
+use crate::{Answer, Fate, Journal, Message, Tally, Verb};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Frame {
     /// The sequence number of the event that began this frame, or 0 for the opening frame.
     pub seq: u64,
     pub time_ms: i64,
+    /// How much of the time since the first tick the run has skipped.
+    #[serde(default)]
+    pub skipped_ms: u64,
     pub change: Change,
     /// The replicas that the change is about.
     pub who: Vec<String>,
@@ -23,15 +26,24 @@ pub struct Frame {
     pub replicas: Vec<Replica>,
     pub store: Store,
     pub messages: Vec<Message>,
+    /// The messages that stay on their wires until the next attempt.
+    #[serde(default)]
+    pub kept: Vec<(Fate, Message)>,
     pub bank: Bank,
     pub audit: Vec<AuditRow>,
     /// The planned times of the ticks that have fired, in order. Everything else names a tick by its index here.
     pub ticks: Vec<i64>,
+    /// The times of those ticks on the stage's clock.
+    #[serde(default)]
+    pub tick_times: Vec<i64>,
     /// What each of those ticks has cost so far.
     #[serde(default)]
     pub tallies: Vec<Tally>,
     /// The faults in force, the oldest first.
     pub faults: Vec<Fault>,
+    /// The faults that have ended during this tick, each once.
+    #[serde(default)]
+    pub past_faults: Vec<Fault>,
     /// The faults that begin or end with this frame.
     pub news: Vec<Fault>,
 }
@@ -102,31 +114,6 @@ pub enum Change {
     Struck(crate::Blow),
 }
 
-/// What a message is for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum Verb {
-    Look,
-    Acquire,
-    /// Takes over a claim whose owner has gone silent.
-    Rescue,
-    /// Writes into the claim that the payment is about to leave.
-    MarkSending,
-    Pay,
-    /// Marks a claim or a queue entry as done.
-    Complete,
-    Release,
-    /// A command that has no line of its own, such as a renewal. It shares one frame with its reply.
-    Upkeep(CommandName),
-}
-
-/// Whether a command did what it asked for. For `Look`, `Yes` means that something was found.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Answer {
-    Error,
-    No,
-    Yes,
-}
-
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Replica {
     pub name: String,
@@ -157,6 +144,12 @@ pub struct Replica {
     /// The replica has left the job because it could no longer trust its lock.
     pub has_lost_lock: bool,
     pub restarted_ms: Option<i64>,
+    /// How long it was paused in this attempt, once it runs again.
+    #[serde(default)]
+    pub paused_ms: Option<i64>,
+    /// It never heard whether it got the lock, so it releases just in case.
+    #[serde(default)]
+    pub cleans_up: bool,
     /// A deployment has asked the replica to finish up.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_draining: bool,
@@ -200,6 +193,12 @@ pub struct Store {
     pub overwritten: Option<Tenant>,
     /// The last holder, while the lock is free.
     pub deleted: Option<Tenant>,
+    /// The holder whose lock went with its Postgres session, without a release.
+    #[serde(default)]
+    pub lost_session: Option<String>,
+    /// A replica whose release freed the lock of another, and that other one.
+    #[serde(default)]
+    pub foreign_release: Option<(String, String)>,
     /// The highest fencing token that the store has given out.
     pub fencing_token: Option<u64>,
     /// The rows of the ticks. The one that changed last is at the end.
@@ -250,17 +249,6 @@ pub struct Node {
     pub has_voted_twice: bool,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Message {
-    pub replica: String,
-    pub to: Endpoint,
-    /// The real command, shortened. May have two lines.
-    pub command: String,
-    /// `None` while the command is on its way.
-    pub reply: Option<String>,
-    pub is_stuck: bool,
-}
-
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Bank {
     /// Accepted and refused payments, in order of arrival.
@@ -269,6 +257,9 @@ pub struct Bank {
     pub highest_token: Option<u64>,
     /// The judge's outcome of the film's worst tick, once it cannot change any more.
     pub outcome: Option<TickOutcome>,
+    /// The ticks that were never paid, in a film that has several.
+    #[serde(default)]
+    pub unpaid: Vec<usize>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -316,15 +307,15 @@ impl Frame {
         self.replicas.iter().filter(|replica| replica.is_running).count()
     }
 
-    /// The name of a tick on the stage: its planned time. Ticks that a script fired within one second are counted.
+    /// The name of a tick on the stage: its time on the clock. Ticks that a script fired within one second are counted.
     pub fn tick_name(&self, tick: usize) -> String {
-        let second = |tick: usize| self.ticks.get(tick).map(|ms| ms.div_euclid(1000));
+        let second = |tick: usize| self.tick_times.get(tick).map(|ms| ms.div_euclid(1000));
         match tick {
             1 if second(1) == second(0) => "next".to_owned(),
             2.. if second(tick) == second(tick - 1) => format!("no. {}", tick + 1),
             _ => {
                 let time =
-                    super::time_of_day(self.ticks.get(tick).copied().unwrap_or(self.time_ms.saturating_add(1000)));
+                    super::time_of_day(self.tick_times.get(tick).copied().unwrap_or(self.time_ms.saturating_add(1000)));
                 time[..8].strip_suffix(":00").unwrap_or(&time[..8]).to_owned()
             }
         }
@@ -341,50 +332,6 @@ impl Frame {
     }
 }
 
-impl Verb {
-    /// The verb of a strategy's command, or `None` if the stage shows it by its result alone.
-    pub fn of(command: CommandName) -> Option<Verb> {
-        Some(match command {
-            CommandName::Look => Verb::Look,
-            CommandName::Acquire => Verb::Acquire,
-            CommandName::Rescue => Verb::Rescue,
-            CommandName::Key => Verb::MarkSending,
-            CommandName::Complete => Verb::Complete,
-            CommandName::Release => Verb::Release,
-            CommandName::Renew
-            | CommandName::Mint
-            | CommandName::Publish
-            | CommandName::Ensure
-            | CommandName::Begin
-            | CommandName::Rollback
-            | CommandName::Expire
-            | CommandName::Confirm
-            | CommandName::Reap
-            | CommandName::Wait => Verb::Upkeep(command),
-            CommandName::Cancel | CommandName::Audit | CommandName::Effect => return None,
-        })
-    }
-
-    /// The line that sends the command. `None` if it is sent in the background.
-    pub fn anchor(self) -> Option<Anchor> {
-        Some(match self {
-            Verb::Look => Anchor::Look,
-            Verb::Acquire | Verb::Rescue => Anchor::Acquire,
-            Verb::MarkSending => Anchor::Check,
-            Verb::Pay => Anchor::Pay,
-            Verb::Complete | Verb::Release => Anchor::Release,
-            Verb::Upkeep(CommandName::Renew | CommandName::Confirm | CommandName::Reap) => return None,
-            Verb::Upkeep(_) => Anchor::Acquire,
-        })
-    }
-}
-
-impl Message {
-    pub(crate) fn request(replica: &str, to: Endpoint, command: String) -> Message {
-        Message { replica: replica.to_owned(), to, command, reply: None, is_stuck: false }
-    }
-}
-
 impl Replica {
     pub fn is_alive(&self) -> bool {
         !matches!(self.health, Health::Crashed | Health::Exited)
@@ -398,6 +345,13 @@ impl Replica {
     /// reported that state.
     pub fn shown_path(&self) -> Vec<TaskState> {
         let mut path = if self.path.is_empty() { vec![TaskState::Scheduled] } else { self.path.clone() };
+        // A replica whose lease ran out before it could start has been shown at the job's first line all the same.
+        if self.has_grant && self.marker == Some(Anchor::Release) && !path.contains(&TaskState::Running) {
+            path.retain(|state| *state < TaskState::Running);
+            path.extend([TaskState::Running, TaskState::Releasing]);
+            path.extend(Some(self.state()).filter(|state| state.is_final()));
+            return path;
+        }
         let of_line = match self.marker {
             Some(Anchor::Look | Anchor::Acquire) => TaskState::Acquiring,
             Some(Anchor::Work | Anchor::Check | Anchor::Pay) => TaskState::Running,

@@ -1,9 +1,12 @@
 //! Lets a film of a long log skip most of it. Nearly all events are details of one attempt, such as its commands, and a
 //! film needs those of a few attempts only. The other events are the log's outline.
 
+use domain::action::Action;
 use domain::event::{Event, Kind};
+use domain::ids::Slot;
 
 use crate::Focus;
+use crate::clock::skip_ms;
 use crate::excerpt::{attempt_of, attempts_around};
 use crate::focus::slot_of;
 
@@ -15,6 +18,10 @@ pub struct Index {
     attempts: Vec<Option<u32>>,
     /// How many of the first events have been undone.
     undone: usize,
+    /// The time that has been skipped since the last reset.
+    skipped_ms: u64,
+    /// The planned time of each tick that was fired by hand, with the time that had been skipped by then.
+    fired: Vec<(i64, u64)>,
 }
 
 impl Index {
@@ -29,6 +36,17 @@ impl Index {
             self.undone = self.attempts.len();
         }
         self.attempts.push(detail_of(event));
+        match &event.kind {
+            Kind::Undone { .. } | Kind::StepBegan { action: Action::Reset, .. } => self.skipped_ms = 0,
+            Kind::SlotFired { slot, .. } => self.fired.push((slot.fire_ms, self.skipped_ms)),
+            _ => self.skipped_ms = self.skipped_ms.saturating_add(skip_ms(event)),
+        }
+    }
+
+    /// What the stage's clock reads when this tick fires.
+    pub fn time_of(&self, slot: &Slot) -> i64 {
+        let fired = self.fired.iter().find(|(fire_ms, _)| *fire_ms == slot.fire_ms);
+        slot.fire_ms.saturating_add_unsigned(fired.map_or(0, |(_, skipped_ms)| *skipped_ms))
     }
 
     pub(crate) fn outline<'a>(&self, log: &'a [Event]) -> Vec<&'a Event> {

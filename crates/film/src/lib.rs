@@ -6,7 +6,8 @@
 //! | `focus`, `excerpt`, `index` | which job or tick a film shows, and the events that it needs |
 //! | `clock` | the time on the stage |
 //! | `scenery` | what stays the same during a run: the listing, the kind of store, the bank's checks |
-//! | `frame`, `journal` | what the stage shows at one moment |
+//! | `rules` | whether the job checks its lease, renews and retries |
+//! | `frame`, `message`, `journal` | what the stage shows at one moment |
 //! | `seats` | which two replicas have a card |
 //! | `order` | puts causes before their results |
 //! | `director` | decides which events begin a frame, and which only complete one |
@@ -31,12 +32,14 @@ mod focus;
 mod frame;
 mod index;
 mod journal;
+mod message;
 mod moves;
 mod names;
 mod order;
 mod outline;
 mod pills;
 mod replicas;
+mod rules;
 mod scenery;
 mod seats;
 mod show;
@@ -58,14 +61,16 @@ use excerpt::Excerpt;
 pub use fleet::FLEET;
 pub use focus::Focus;
 pub use frame::{
-    Answer, AuditRow, Bank, Change, Claim, ClaimState, Frame, Health, Message, Node, Payment, Refusal, Replica,
-    ScriptCall, Store, Tenant, Verb,
+    AuditRow, Bank, Change, Claim, ClaimState, Frame, Health, Node, Payment, Refusal, Replica, ScriptCall, Store,
+    Tenant,
 };
 pub use index::Index;
 pub use journal::{Entry, EntryKind, Journal, Tail};
+pub use message::{Answer, Fate, Message, Verb};
 pub use names::{LESSON_STRATEGIES, endpoint_title, guard_title, lock_title, strategy_title};
 pub use outline::Outline;
 pub use pills::{AMOUNT, euros, seconds, span, time_of_day};
+pub use rules::{Rules, rules_in_words};
 pub use scenery::{Cast, Line, Scenery, StoreKind};
 pub use show::{Beat, Cut, Moment, Part, Picture, Reel, Show};
 pub use summary::{Cost, RunResult};

@@ -86,7 +86,7 @@ const ALL: [Outline; 5] = [
     },
     Outline {
         strategy: "pg-claim",
-        note: "The row records how far the tick got.",
+        note: "If its owner goes silent in “sending”, the row becomes “doubtful”, and waits for a person.",
         states: &[
             (READING, (0, 0), &["looking"]),
             (ASKING, (0, 1), &["acquiring", "looking it up"]),

@@ -115,6 +115,14 @@ pub(crate) fn two_lines(text: &str) -> String {
     lines.join("\n")
 }
 
+/// Like [`reply`], but knows that a commit counts no rows.
+pub(crate) fn reply_to(verb: Verb, command: &str, answer: &Reply) -> Option<(String, Answer)> {
+    if command.eq_ignore_ascii_case("commit") && matches!(answer, Reply::Rows { .. }) {
+        return Some(("ok".to_owned(), Answer::Yes));
+    }
+    reply(verb, answer)
+}
+
 /// The text of a reply, and what it means. `None` for a timeout.
 pub(crate) fn reply(verb: Verb, reply: &Reply) -> Option<(String, Answer)> {
     let answer = |is_yes| if is_yes { Answer::Yes } else { Answer::No };

@@ -134,6 +134,10 @@ impl Replica {
     }
 
     fn note_reply(&mut self, verb: Verb, reply: Option<(String, Answer)>, store: StoreKind) {
+        let is_lease = matches!(store, StoreKind::LeaseKey | StoreKind::LeaseRow);
+        if verb == Verb::Acquire && is_lease {
+            self.cleans_up = reply.is_none();
+        }
         let Some(anchor) = verb.anchor().filter(|_| !matches!(verb, Verb::Upkeep(_))) else { return };
         let note = match (verb, reply) {
             // One node's reply decides nothing.

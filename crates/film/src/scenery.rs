@@ -7,6 +7,9 @@ use domain::setup::Setup;
 use domain::strategy::{Anchor, LockAt, listing};
 use serde::{Deserialize, Serialize};
 
+use crate::Rules;
+
+const RENEWAL: &str = ".renewInBackground();";
 /// A lease of this length does not expire while anybody watches, so the stage leaves it out.
 const ENDLESS_LEASE_MS: u64 = 3_600_000;
 /// The most lines that fit a replica's card.
@@ -30,6 +33,8 @@ pub struct Scenery {
     /// Whether the lock stays taken for a while after a quick job.
     pub keeps_lock: bool,
     pub guards: Vec<Guard>,
+    #[serde(default)]
+    pub rules: Rules,
     pub cast: Cast,
     pub is_on_timers: bool,
     /// Whether all replicas use the same lock, which is not broken on purpose.
@@ -114,6 +119,11 @@ impl Scenery {
             _ => StoreKind::Holder,
         };
 
+        let rules = Rules {
+            checks: !setup.handler.is_stubborn() && body.iter().any(|(anchor, _)| *anchor == Anchor::Check),
+            renews: setup.renew,
+            retries: setup.retry,
+        };
         let checks = store != StoreKind::PlainKey && !setup.handler.is_stubborn();
         let variant = setup.strategy.variant.as_ref().and_then(|name| info?.variant(name));
         let stores = info.map_or(&[][..], |info| info.uses);
@@ -134,6 +144,7 @@ impl Scenery {
                 && setup.strategy_names().all(|name| *name == setup.strategy),
             exceptions: Vec::new(),
             guards: setup.guard.clone(),
+            rules,
         }
     }
 
@@ -150,6 +161,11 @@ impl Scenery {
             Anchor::Release | Anchor::Audit => self.lines.len().saturating_sub(1),
             Anchor::Tick | Anchor::Acquire | Anchor::Work | Anchor::Pay => 0,
         })
+    }
+
+    /// The index of the line that starts the renewals, if the listing has one.
+    pub fn line_of_renewal(&self) -> Option<usize> {
+        self.lines.iter().position(|line| line.text.ends_with(RENEWAL))
     }
 
     pub fn has_lock(&self) -> bool {
@@ -185,7 +201,7 @@ fn lines(job: &Schedule, setup: &Setup, body: listing::Listing, checks: bool, gu
     let renews = setup.renew && setup.info(&setup.strategy).is_some_and(|info| info.has_lease);
     let work = lines.iter().position(|line| line.anchor == Some(Anchor::Work));
     if let Some(work) = work.filter(|_| renews && lines.len() < MAX_LINES) {
-        lines.insert(work, Line { anchor: None, text: format!("  {lock}.renewInBackground();") });
+        lines.insert(work, Line { anchor: None, text: format!("  {lock}{RENEWAL}") });
     }
     lines
 }

@@ -63,6 +63,8 @@ pub enum Moment {
     Unheard,
     /// The replica asks again, and the lock is still taken.
     RetriesInVain,
+    /// A store has gone down.
+    Down,
     /// A store is back after a restart.
     Restarted,
     /// The replica has passed its last check.
@@ -96,7 +98,7 @@ pub enum Picture {
     Test,
     /// The learner picks one run at a time with switches, and the results fill a table.
     Switches,
-    /// Stages side by side, with long wires in place of the code.
+    /// Stages side by side, with the room of the code given to their commands.
     Wires,
     /// The state machines of the first replica's task, and of each run's lock.
     Machines,
@@ -232,6 +234,7 @@ impl Beat {
                     && frame.change == Change::Replied(Verb::Acquire, Answer::No)
                     && replica.is_some_and(|replica| replica.is_retry)
             }
+            Moment::Down => matches!(frame.change, Change::StoreDown(_)),
             Moment::Restarted => matches!(frame.change, Change::StoreBack(_)),
             Moment::Drains => is_about && frame.change == Change::Drains,
             Moment::Ready => replica.is_some_and(|replica| replica.note(Anchor::Check).is_some()),

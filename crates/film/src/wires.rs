@@ -16,19 +16,22 @@ pub(crate) struct Wires {
     unanswered: BTreeMap<Key, (Verb, Message)>,
     /// At most one message for each link. A message stays here after its sender has given up.
     stuck: Vec<Message>,
+    /// The unanswered commands whose reply a link has thrown away.
+    lost: Vec<Key>,
 }
 
 impl Wires {
     /// Returns the message that a link had held back, unless one of the remaining `faults` still does.
     pub fn let_go(&mut self, replica: &str, endpoint: Endpoint, faults: &[Fault]) -> Option<Message> {
-        let is_free =
-            |message: &Message| message.replica == replica && message.to == endpoint && !is_blocked(message, faults);
+        let is_free = |message: &Message| message.is_on(replica, endpoint) && !is_blocked(message, faults);
         let index = self.stuck.iter().position(is_free)?;
         Some(Message { is_stuck: false, ..self.stuck.remove(index) })
     }
 
     /// Returns the message if it travels, and `None` if it gets stuck.
     pub fn send(&mut self, key: Key, verb: Verb, message: Message, faults: &[Fault]) -> Option<Message> {
+        let message = Message { verb: Some(verb), ..message };
+        self.lost.retain(|lost| *lost != key);
         self.unanswered.insert(key, (verb, message.clone()));
         self.pass(message, faults)
     }
@@ -44,6 +47,25 @@ impl Wires {
         self.unanswered.remove(key)
     }
 
+    /// Returns the command that waits for a reply on this link, unless that reply is already known to be lost.
+    pub fn lose_reply(&mut self, replica: &str, to: Endpoint) -> Option<Message> {
+        let (key, (_, message)) = self.unanswered.iter().rfind(|(_, (_, message))| message.is_on(replica, to))?;
+        if self.is_lost(key) || self.is_stuck(replica, to) {
+            return None;
+        }
+        self.lost.push(key.clone());
+        Some(message.clone())
+    }
+
+    pub fn is_lost(&self, key: &Key) -> bool {
+        self.lost.contains(key)
+    }
+
+    /// Whether the sender of a message still waits for its reply.
+    pub fn is_awaited(&self, message: &Message) -> bool {
+        self.unanswered.values().any(|(_, command)| is_same_link(command, message))
+    }
+
     pub fn forget(&mut self, replica: &str) {
         self.unanswered.retain(|(sender, _), _| sender != replica);
     }
@@ -51,7 +73,9 @@ impl Wires {
     /// Whether a store is about to answer a command.
     pub fn is_reply_due(&self) -> bool {
         let is_stuck = |message: &Message| self.stuck.iter().any(|stuck| is_same_link(stuck, message));
-        self.unanswered.values().any(|(_, message)| message.to != Endpoint::Bank && !is_stuck(message))
+        self.unanswered
+            .iter()
+            .any(|(key, (_, message))| message.to != Endpoint::Bank && !self.is_lost(key) && !is_stuck(message))
     }
 
     pub fn stuck(&self) -> &[Message] {
@@ -59,7 +83,7 @@ impl Wires {
     }
 
     pub fn is_stuck(&self, replica: &str, to: Endpoint) -> bool {
-        self.stuck.iter().any(|stuck| stuck.replica == replica && stuck.to == to)
+        self.stuck.iter().any(|stuck| stuck.is_on(replica, to))
     }
 
     pub fn stick(&mut self, message: Message) {

@@ -34,7 +34,8 @@ pub(crate) fn board(id: &str, hooks: Hooks) -> AnyView {
     Effect::new(move |_| untrack(|| connect(board, hooks)));
     let has_run = move || state.log_complete.get();
     let stage = move || {
-        let stage = view! { <Stage player=state.player fills=true slots=controls::slots(state) /> }.into_any();
+        let stage =
+            view! { <Stage player=state.player fills=true shows_rules=true slots=controls::slots(state) /> }.into_any();
         if !board.latest.read_untracked().shows_machine {
             return stage;
         }

@@ -30,8 +30,6 @@ pub(super) fn CaptionLine() -> impl IntoView {
     let result = memo(move || ending.get().map(|ending| ending.result));
     // A screen reader hears what the learner's own move has caused, and is not interrupted during playback.
     let is_read_out = move || player.pace.get() == Pace::Paused || (state.is_by_hand.get() && !state.is_replaying());
-    let time = move || player.frame(0).map(|frame| film::time_of_day(frame.time_ms));
-    let has_time = move || state.tab.get().is_some() && state.setup.read().replicas.len() <= 2;
     view! {
         <div class="lab-line">
             {when(move || state.view.has_machine.get(), move || state.view.switch())}
@@ -40,7 +38,6 @@ pub(super) fn CaptionLine() -> impl IntoView {
                 <p>{text}</p>
             </div>
             <div class="lab-tools with-scripts">
-                {when(has_time, move || view! { <span class="lab-time hide-s">{reactive(time)}</span> }.into_any())}
                 {when(move || !state.is_live() || state.is_behind(), move || scrubber(player, Signal::stored(true)))}
                 {when(move || state.is_live() && state.is_by_hand.get(), move || by_hand(state, ending))}
                 {when(move || state.is_live() && !state.is_by_hand.get(), move || on_timers(state))}

@@ -51,7 +51,7 @@ fn run_view(mut page: RunPage) -> AnyView {
     };
     let is_ready = move || state.log_complete.get() && !state.is_busy();
     view! {
-        <div class="lab" data-ready=is_ready data-seq=move || state.with_live(|run| run.seq)>
+        <div class="lab" data-ready=is_ready data-at-end=move || state.player.is_at_end() data-seq=move || state.with_live(|run| run.seq)>
             {above}
             <section class="panel theatre" class:lab-waits=move || state.busy_text().is_some() aria-label="The run">
                 {strip::job_tabs(state)}

@@ -98,8 +98,10 @@ fn ticks(state: ViewState, slots: Memo<Vec<Slot>>) -> AnyView {
             })
         });
         let strike = state.subject.read_value().strike_at(fire_ms);
-        let time =
-            move || if spans_days() { words::date(fire_ms) } else { words::clock(fire_ms - fire_ms.rem_euclid(1000)) };
+        let time = move || {
+            let time_ms = state.time_of(&slot.read_value());
+            if spans_days() { words::date(time_ms) } else { words::clock(time_ms - time_ms.rem_euclid(1000)) }
+        };
         view! {
             <button class="lab-tick" aria-pressed=move || (current.get() == Some(fire_ms)).to_string() on:click=move |_| state.replay_tick(slot.get_value())>
                 <span>{reactive(time)}{strike.map(|label| view! { <b>{format!(" · {label}")}</b> })}</span>

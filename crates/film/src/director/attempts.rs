@@ -9,9 +9,10 @@ use domain::strategy::Anchor;
 
 use super::{Director, Stride};
 use crate::excerpt::attempt_of;
+use crate::message::UNREAD;
 use crate::outline::{GAVE_UP, SENT};
 use crate::replicas::{is_ignored_repeat, is_too_late_to_start};
-use crate::{AuditRow, Change, Health, StoreKind, Verb};
+use crate::{AuditRow, Change, Fate, Health, StoreKind, Verb};
 
 impl Director {
     pub(super) fn follow_attempt(&mut self, event: &Event) {
@@ -29,8 +30,7 @@ impl Director {
                 self.complete_if_about(name);
             }
             Kind::LinkPassed { command: Some(command), direction: Direction::Request, .. } => {
-                // The log does not say what a reply contains until the replica has read it.
-                if let Some(verb) = self.wires.holds_reply(&(name.clone(), Some(*command)), "reply", &self.now.faults) {
+                if let Some(verb) = self.wires.holds_reply(&(name.clone(), Some(*command)), UNREAD, &self.now.faults) {
                     self.join_frame(Change::ReplyStuck(verb), name, None);
                 }
             }
@@ -58,6 +58,7 @@ impl Director {
         self.now.tallies[tick].retries += u32::from(is_retry);
         self.shown.insert(id.replica.clone(), id.clone());
         self.heard.remove(&id.replica);
+        self.now.kept.retain(|(fate, message)| message.replica != id.replica || (is_retry && *fate != Fate::Refused));
         true
     }
 
@@ -118,6 +119,7 @@ impl Director {
                 let until_ms = self.now.time_ms.saturating_add_unsigned(trusted_ms);
                 self.reader.note_grant(&mut self.now, name, nodes, until_ms);
                 self.heard.remove(name);
+                self.now.kept.retain(|(fate, message)| message.replica != name || *fate != Fate::Refused);
                 self.complete_if_about(name);
             }
             kind if is_too_late_to_start(kind, attempt) => self.begin_frame(Change::GivesUp, Some(name), None),

@@ -7,7 +7,7 @@ use domain::event::{Fault, ProcessName, ProcessState};
 use domain::ids::Endpoint;
 
 use super::{Director, Stride};
-use crate::{Cast, Change, EntryKind, Health, Message, Node};
+use crate::{Cast, Change, EntryKind, Fate, Health, Message, Node};
 
 impl Director {
     pub(super) fn begin_fault(&mut self, fault: &Fault) {
@@ -52,6 +52,13 @@ impl Director {
 
     pub(super) fn end_fault(&mut self, fault: &Fault) {
         self.now.faults.retain(|other| other != fault);
+        self.now.past_faults.retain(|other| other != fault);
+        self.now.past_faults.push(fault.clone());
+        if let Fault::LoseReply { replica, endpoint } = fault
+            && let Some(command) = self.wires.lose_reply(replica, *endpoint)
+        {
+            self.lose_reply_to(command);
+        }
         let mut late = None;
         let change = match fault {
             // The process reports by itself that it runs again.
@@ -67,9 +74,15 @@ impl Director {
             | Fault::Restart { process: ProcessName::Store(store) } => Change::StoreBack(*store),
             Fault::Cut { replica, endpoint } | Fault::Hold { replica, endpoint, .. } => {
                 match self.wires.let_go(replica, *endpoint, &self.now.faults) {
-                    Some(_) if self.is_dropping => Change::Dropped,
+                    Some(message) if self.is_dropping => {
+                        self.keep(Fate::Lost, message);
+                        Change::Dropped
+                    }
                     Some(message) => {
                         self.note_arrival(replica);
+                        if self.film.scenery.cast == Cast::Jobs && !self.wires.is_awaited(&message) {
+                            self.keep(if message.reply.is_some() { Fate::Lost } else { Fate::Late }, message.clone());
+                        }
                         late = message.reply.is_none().then_some(message);
                         if late.is_some() { Change::ArrivesLate } else { Change::FaultEnds }
                     }
@@ -112,7 +125,8 @@ impl Director {
             (ProcessState::Started, _) if is_new => Change::Joined,
             // The fault has the frame.
             (ProcessState::Stopped, Health::Up) => return replica.health = Health::Paused { since_ms },
-            (ProcessState::Continued, Health::Paused { .. }) => {
+            (ProcessState::Continued, Health::Paused { since_ms: began_ms }) => {
+                replica.paused_ms = Some(since_ms.saturating_sub(began_ms));
                 replica.health = Health::Up;
                 Change::Resumed
             }
@@ -146,6 +160,7 @@ impl Director {
         self.is_dropping = matches!(action, Action::Heal { drop: true, .. });
         match action {
             Action::Elapse { ms } if self.film.clock.skips_within(at_us..=at_us) => {
+                self.now.skipped_ms = self.now.skipped_ms.saturating_add(*ms);
                 self.begin_frame(Change::TimeSkips(*ms), None, None)
             }
             Action::Cancel(names) => names.iter().for_each(|name| self.join_frame(Change::Cancelled, name, None)),

@@ -9,7 +9,7 @@ use domain::strategy::your_lock::Script;
 use super::Director;
 use crate::ScriptCall;
 use crate::replicas::bank_reply;
-use crate::{AMOUNT, Answer, Cast, Change, Message, Payment, Refusal, StoreKind, Verb, euros, pills};
+use crate::{AMOUNT, Answer, Cast, Change, Fate, Message, Payment, Refusal, StoreKind, Verb, euros, pills};
 
 const RENEW: Verb = Verb::Upkeep(CommandName::Renew);
 
@@ -44,7 +44,11 @@ impl Director {
             return self.begin_frame(Change::ReportsLoss, Some(name), None);
         }
         let Some((verb, command)) = self.wires.answer(&(name.to_owned(), Some(id))) else { return };
-        let (text, answer) = pills::reply(verb, reply).unzip();
+        let (text, answer) = pills::reply_to(verb, &command.command, reply).unzip();
+        // The replica may notice the loss before the link reports it.
+        if answer.is_none() && self.will_lose_reply(name, command.to) && !self.wires.is_stuck(name, command.to) {
+            self.lose_reply_to(command.clone());
+        }
         if let Some(script) = &mut self.replica(name).script {
             script.reply.clone_from(&text);
         }
@@ -54,6 +58,12 @@ impl Director {
             return;
         }
         let message = Message { reply: text, ..command };
+        if let Some(answer) = answer {
+            self.keep_refusal(verb, answer, &message);
+        }
+        if verb == Verb::Release && answer == Some(Answer::Yes) {
+            self.note_release(name);
+        }
         if verb == RENEW && answer == Some(Answer::Yes) && self.replica(name).is_running {
             return self.renew(name, message);
         }
@@ -132,7 +142,12 @@ impl Director {
         }
         let message =
             Message { reply: Some(reply.to_owned()), ..Message::request(name, Endpoint::Bank, String::new()) };
-        let message = self.replica(name).is_alive().then_some(message);
+        let is_lost = self.will_lose_reply(name, Endpoint::Bank) || self.wires.is_lost(&(name.clone(), None));
+        if is_lost {
+            self.wires.lose_reply(name, Endpoint::Bank);
+            self.keep(Fate::Lost, message.clone());
+        }
+        let message = (self.replica(name).is_alive() && !is_lost).then_some(message);
         let answer = if matches!(nth, Ok(_) | Err(Refusal::Repeat)) { Answer::Yes } else { Answer::No };
         self.begin_frame(Change::Replied(Verb::Pay, answer), Some(name), message);
     }

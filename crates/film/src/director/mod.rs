@@ -8,10 +8,12 @@
 //! | `messages` | commands and payments, and their answers |
 //! | `programs` | what a user's application or lock does |
 //! | `faults` | pauses, crashes, link faults and failing stores |
+//! | `evidence` | what stays on the stage after it has happened |
 //! | `blows` | the faults that only an application's run has |
 
 mod attempts;
 mod blows;
+mod evidence;
 mod faults;
 mod messages;
 mod programs;
@@ -24,7 +26,7 @@ use domain::event::{Event, Kind, LoggedWhy, ProcessName, Why};
 use domain::ids::{AttemptId, LockName, Slot};
 use domain::log_model::{Attempt, Processes};
 use domain::machine::Outcome;
-use domain::outcome::{Summary, TickResult};
+use domain::outcome::{Summary, TickOutcome, TickResult};
 use domain::strategy::Commands;
 
 use crate::clock::{Clock, OPENING_MS};
@@ -138,6 +140,8 @@ impl Director {
             replica.restarted_ms = None;
             replica.journal.job = Tail::default();
         }
+        self.clear_evidence();
+        self.now.skipped_ms = 0;
         let clock = &self.film.clock;
         let (change, time_ms) = match clock.is_scripted && !is_sequel {
             true => (Change::Opening, clock.origin_ms.saturating_sub(OPENING_MS)),
@@ -201,7 +205,12 @@ impl Director {
                 self.complete();
             }
         }
+        let unpaid = results.iter().filter(|result| result.outcome == Some(TickOutcome::Never));
+        let unpaid = unpaid.filter_map(|result| self.tick_of(&result.slot)).collect();
         let Film { scenery, frames, .. } = &mut self.film;
+        if let Some(last) = frames.last_mut().filter(|_| is_decided && !is_unpaid) {
+            last.bank.unpaid = unpaid;
+        }
         if scenery.cast == Cast::Jobs && self.now.replicas.len() >= FLEET {
             *frames = fleet::gather(scenery, std::mem::take(frames), &self.breaks);
         }
@@ -221,6 +230,12 @@ impl Director {
     fn note_tick(&mut self, kind: &Kind) {
         let Some(slot) = slot_of(kind).filter(|slot| self.tick_of(slot).is_none()) else { return };
         if covers(&self.focus, slot) || !matches!(kind, Kind::EffectSettled { .. }) {
+            if !self.now.ticks.is_empty() {
+                self.clear_evidence();
+            }
+            // A tick that is fired by hand takes its time from a clock that knows nothing of skipped time.
+            let follows_clock = self.film.clock.is_scripted && !matches!(kind, Kind::SlotDue { by_timer: true, .. });
+            self.now.tick_times.push(if follows_clock { self.now.time_ms.max(slot.fire_ms) } else { slot.fire_ms });
             self.now.ticks.push(slot.fire_ms);
             self.now.tallies.push(Tally::default());
         }
@@ -245,11 +260,14 @@ impl Director {
     fn read_store(&mut self, event: &Event) {
         let before = self.now.store.clone();
         let Some(shift) = self.reader.apply(&mut self.now, event, &self.film.clock) else { return };
+        self.name_lost_grants();
+        self.note_lost_session(&before);
         let is_recent = self.is_last_recent();
         let explains_it = matches!(
             self.last().change,
             Change::Replied(..)
                 | Change::ReplyStuck(_)
+                | Change::TimedOut(_)
                 | Change::ArrivesLate
                 | Change::StoreChanged
                 | Change::StoreDown(_)

@@ -1,6 +1,7 @@
 //! Tests that make films from small logs. The server's tests compare films with the logs of real runs.
 
 mod attempts;
+mod evidence;
 mod faults;
 mod fleet;
 mod log;

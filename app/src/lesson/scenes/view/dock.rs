@@ -8,6 +8,7 @@ use wasm_bindgen::JsCast;
 use super::controls::{MAIN, QUIET, actions, body, button, heading, intro, reveal, submit};
 use super::{activity, fleet, questions, result, scene_state, switches, test_form};
 use crate::lesson::scenes::state::{Phase, SceneState};
+use crate::theatre::clock::rules;
 use crate::theatre::controls::is_shortcut;
 use crate::theatre::player::Pace;
 use crate::theatre::screening::RunStatus;
@@ -32,6 +33,7 @@ pub(super) fn Dock() -> impl IntoView {
     });
     view! {
         <section class="panel dock" node_ref=dock tabindex="-1" aria-label="What to do now" aria-describedby="lede dock-h">
+            {rules(state.player)}
             {rebuilt(move || shown.get(), move |(phase, ..)| content(state, phase))}
             {state.remote.alert()}
         </section>

@@ -3,7 +3,7 @@
 use domain::event::CommandName;
 use domain::machine::LockState::{Expired, Free, Held};
 use domain::machine::TaskState::{Acquiring, Due, Executed, Failed, Lost, Releasing, Running, Scheduled, Skipped};
-use film::{Answer, Change, Frame, Verb};
+use film::{Answer, Change, Frame, Show, Verb};
 use leptos::prelude::*;
 
 use super::picture::{enlarge, result, runs};
@@ -11,7 +11,8 @@ use crate::lesson::scenes::data::RunData;
 use crate::lesson::scenes::state::{Phase, SceneState};
 use crate::theatre::chart::{Chart, Marker, cell};
 use crate::theatre::fleet::TASK_ARROWS;
-use crate::theatre::marks::{classes, header, verdict};
+use crate::theatre::history;
+use crate::theatre::marks::{badge, classes, header, verdict};
 use crate::ui::{memo, reactive};
 
 pub(super) fn machines(state: SceneState) -> AnyView {
@@ -38,12 +39,18 @@ pub(super) fn machines(state: SceneState) -> AnyView {
 
 fn lock(state: SceneState, reel: usize, run: RunData) -> AnyView {
     let player = state.player;
-    let markers = memo(move || {
+    let markers = memo(move || vec![lock_marker(frames_so_far(&player.show.read(), reel, player.at.get()))]);
+    let past = memo(move || {
         let show = player.show.read();
-        let last = show.cuts.get(player.at.get()).and_then(|cut| cut.frames.get(reel));
-        let frames = show.reels.get(reel).zip(last).and_then(|(reel, last)| reel.frames.get(..=*last));
-        vec![lock_marker(frames.unwrap_or_default())]
+        let frames = frames_so_far(&show, reel, player.at.get()).iter();
+        let mut lines: Vec<_> = frames.flat_map(|frame| history::lines(&show.reels[reel].scenery, frame)).collect();
+        lines.dedup();
+        lines
     });
+    let payers = move || {
+        let badges: Vec<_> = player.frame(reel)?.bank.accepted().map(|payment| badge(&payment.replica)).collect();
+        (!badges.is_empty()).then(|| view! { <p class="machines-paid">"Paid by"{badges}</p> })
+    };
     let result = result(state, reel);
     let title = run.label.clone();
     let aside = move || result.read().as_ref().map_or_else(|| "what Postgres knows".into_any(), verdict);
@@ -53,11 +60,17 @@ fn lock(state: SceneState, reel: usize, run: RunData) -> AnyView {
     view! {
         <section class=move || classes("st-card", [("look", reel == 0 && state.phase() == Phase::Stop)])>
             {header("lock", &title, reactive(aside))}
+            <div class="machines-facts">{history::view(past)}{reactive(payers)}</div>
             {lock_chart().view(title.clone(), markers)}
             <div class="attempt-end">{reactive(ending)}</div>
         </section>
     }
     .into_any()
+}
+
+fn frames_so_far(show: &Show, reel: usize, cut: usize) -> &[Frame] {
+    let last = show.cuts.get(cut).and_then(|cut| cut.frames.get(reel));
+    show.reels.get(reel).zip(last).and_then(|(reel, last)| reel.frames.get(..=*last)).unwrap_or_default()
 }
 
 /// The lock's states in these frames. A renewal leads from Held to Held.

@@ -7,6 +7,7 @@ use super::{costs, editor, machines, orders, places, test_code, test_form};
 use crate::lesson::scenes::data::{Activity, RunData};
 use crate::lesson::scenes::state::{Phase, SceneState};
 use crate::theatre::ViewChoice;
+use crate::theatre::clock::{clock, rules};
 use crate::theatre::controls::Controls;
 use crate::theatre::marks::{classes, verdict};
 use crate::theatre::screening::RunStatus;
@@ -35,7 +36,7 @@ fn theatre(state: SceneState, reels: usize) -> AnyView {
     });
     let view = state.scene(|scene| scene.picture == Picture::Fleet).then(|| ViewChoice::new(player));
     let body = match (state.scene(|scene| scene.picture), reels) {
-        (Picture::Fleet, _) => view! { <Stage player fills=true view /> }.into_any(),
+        (Picture::Fleet, _) => view! { <Stage player fills=true shows_rules=true view /> }.into_any(),
         (_, ..=1) => {
             // A stage that fills a low window leaves out the audit table, which a job without a lock is about.
             let fills = player
@@ -44,7 +45,7 @@ fn theatre(state: SceneState, reels: usize) -> AnyView {
                 .reels
                 .iter()
                 .all(|reel| reel.scenery.has_lock() && reel.scenery.replicas.len() > 1);
-            view! { <Stage player look fills /> }.into_any()
+            view! { <Stage player look fills shows_rules=true /> }.into_any()
         }
         (Picture::Places, _) => places::places(state),
         (Picture::Machines, _) => machines::machines(state),
@@ -58,20 +59,22 @@ fn theatre(state: SceneState, reels: usize) -> AnyView {
                 let look = Signal::derive(move || look.get().filter(|_| reel == 0 || is_strike));
                 view! { <section class="lane">{lane_header(state, reel, run)}<Stage player reel look /></section> }
             });
-            let has_long_wires = state.scene(|scene| scene.picture == Picture::Wires);
+            let shows_commands = state.scene(|scene| scene.picture == Picture::Wires);
             let is_same_code =
                 player.show.read_untracked().reels.windows(2).all(|two| two[0].scenery.lines == two[1].scenery.lines);
             let class = classes(
                 &format!("lanes of-{reels}"),
-                [("long-wires", has_long_wires), ("no-code", has_long_wires || is_same_code)],
+                [("of-commands", shows_commands), ("no-code", shows_commands || is_same_code)],
             );
             view! { <div class=class>{test}{lanes.collect_view()}</div> }.into_any()
         }
     };
+    // Runs that are shown together share one clock.
+    let clock = (reels > 1).then(|| clock(player, None, rules(player)));
     let is_complete = Signal::derive(move || state.status().is_none_or(|status| status.poll_ms().is_none()));
     let run =
         Signal::derive(move || state.run_id().filter(|_| state.status().as_ref().is_some_and(RunStatus::has_begun)));
-    view! { <section class="panel theatre" aria-label="The run">{body}<Controls player is_complete run view /></section> }
+    view! { <section class="panel theatre" aria-label="The run">{body}{clock}<Controls player is_complete run view /></section> }
         .into_any()
 }
 

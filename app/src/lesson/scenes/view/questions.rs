@@ -109,7 +109,7 @@ pub(super) fn with_replies(
     });
     let options = (1..).zip(choices).map(|(number, choice)| option(number, choice, chosen)).collect_view();
     let content = view! {
-        <form method="post" action=state.address() aria-labelledby="dock-h">
+        <form class="judged" data-right=is_right method="post" action=state.address() aria-labelledby="dock-h">
             <input type="hidden" name="predict" value=id />
             <div class="opts">{options}</div>
         </form>

@@ -22,14 +22,14 @@ pub(super) fn caption(board: Board) -> AnyView {
         Stand::Open | Stand::Solved | Stand::Prevented => None,
     };
     let text = memo(move || {
-        // The frames of a move pass quickly, so its sentence stands from the first of them on.
-        let latest = board.latest.read();
+        // The frames of a move pass too quickly to be read, so one sentence sums them up once they have been shown.
+        let shown = board.shown.read();
         let sentence = if state.is_behind() {
             None
-        } else if latest.is_won() || latest.text.is_none() {
-            latest.last_move.clone()
+        } else if shown.is_won() || shown.text.is_none() {
+            shown.last_move.clone()
         } else {
-            latest.text.clone()
+            shown.text.clone()
         };
         board.busy_text().or(sentence).unwrap_or_else(|| state.player.caption())
     });

@@ -107,6 +107,12 @@ impl ViewState {
         Focus::of_job_at(history.events(), history.index(), seq, job.unwrap_or(current.job()), &current)
     }
 
+    /// What the stage's clock reads when this tick fires. Until the log has arrived, that is its planned time.
+    pub(crate) fn time_of(self, slot: &Slot) -> i64 {
+        self.log_complete.track();
+        self.history.read_value().index().time_of(slot)
+    }
+
     /// Puts the frame that shows an event on the stage.
     pub(super) fn show_frame_of(self, seq: u64, focus: Focus) {
         self.project(focus);

@@ -1,0 +1,98 @@
+//! Keeps on the stage what explains a tick's ending: lost and refused messages, and faults that are over.
+
+use domain::event::{CommandName, Fault};
+use domain::ids::Endpoint;
+use domain::strategy::Anchor;
+
+use super::Director;
+use crate::message::UNREAD;
+use crate::{Answer, Fate, Message, Store, StoreKind, Verb};
+
+impl Director {
+    /// A link keeps its latest message of each fate.
+    pub(super) fn keep(&mut self, fate: Fate, message: Message) {
+        self.now.kept.retain(|(other, kept)| *other != fate || !kept.is_on(&message.replica, message.to));
+        self.now.kept.push((fate, message));
+    }
+
+    /// Keeps a reply that may be the reason why a replica stays out or gives up. A grant takes it away again.
+    pub(super) fn keep_refusal(&mut self, verb: Verb, answer: Answer, reply: &Message) {
+        let has_grant = self.replica(&reply.replica).has_grant;
+        let is_refusal = match verb {
+            Verb::Look | Verb::Acquire | Verb::Rescue => !has_grant,
+            // One node's no decides nothing.
+            _ if !self.now.store.nodes.is_empty() => false,
+            Verb::Upkeep(command) if command != CommandName::Renew => false,
+            _ => has_grant && answer == Answer::No,
+        };
+        if is_refusal {
+            self.keep(Fate::Refused, reply.clone());
+        }
+    }
+
+    pub(super) fn will_lose_reply(&self, replica: &str, endpoint: Endpoint) -> bool {
+        self.now.faults.contains(&Fault::LoseReply { replica: replica.to_owned(), endpoint })
+    }
+
+    pub(super) fn lose_reply_to(&mut self, command: Message) {
+        self.keep(Fate::Lost, Message { reply: Some(UNREAD.to_owned()), ..command });
+        self.name_lost_grants();
+    }
+
+    /// Nobody has read a lost reply. But if the store has the replica's token, the reply was a yes.
+    pub(super) fn name_lost_grants(&mut self) {
+        let store = &self.now.store;
+        for (_, message) in &mut self.now.kept {
+            if message.verb != Some(Verb::Acquire) || message.reply.as_deref() != Some(UNREAD) {
+                continue;
+            }
+            let tenant = match message.to {
+                Endpoint::Redis(number) if !store.nodes.is_empty() => {
+                    store.nodes.get(usize::from(number).wrapping_sub(1)).and_then(|node| node.tenant.as_ref())
+                }
+                _ => store.holder(),
+            };
+            let yes = match self.film.scenery.store {
+                StoreKind::LeaseRow | StoreKind::Claim => "1 row",
+                _ if message.command.starts_with("SET ") => "OK",
+                _ => continue,
+            };
+            if tenant.is_some_and(|tenant| tenant.replica == message.replica) {
+                message.reply = Some(yes.to_owned());
+            }
+        }
+    }
+
+    /// Notes if the release that has just been answered has freed the lock of another replica.
+    pub(super) fn note_release(&mut self, name: &str) {
+        let Some(freed) = self.now.store.deleted.as_ref().map(|tenant| tenant.replica.clone()) else { return };
+        if freed != name && self.last().store.is_held_by(&freed) && self.replica(&freed).is_running {
+            self.now.store.foreign_release = Some((name.to_owned(), freed));
+        }
+    }
+
+    /// Notes if the latest reading has taken a lock without a lease from a holder that has not released it.
+    pub(super) fn note_lost_session(&mut self, before: &Store) {
+        let scenery = &self.film.scenery;
+        let lives_in_session =
+            scenery.store == StoreKind::Holder && !scenery.has_lease && scenery.stores == [Endpoint::Postgres];
+        let Some(holder) = before.holder().and_then(|holder| self.now.replica(&holder.replica)) else { return };
+        if lives_in_session
+            && holder.has_grant
+            && holder.port != Some(Anchor::Release)
+            && !self.now.store.is_held_by(&holder.name)
+        {
+            self.now.store.lost_session = Some(holder.name.clone());
+        }
+    }
+
+    /// Clears the stage for a new tick, unless a job of an earlier one is still running.
+    pub(super) fn clear_evidence(&mut self) {
+        if self.now.running() == 0 {
+            self.now.kept.clear();
+            self.now.past_faults.clear();
+            self.now.store.foreign_release = None;
+            self.now.store.lost_session = None;
+        }
+    }
+}

@@ -1,0 +1,125 @@
+//! A command or a reply on a wire: what it is for, and what has become of it.
+
+use domain::event::CommandName;
+use domain::ids::Endpoint;
+use domain::strategy::Anchor;
+use serde::{Deserialize, Serialize};
+
+/// The log does not say what a reply contains until the replica has read it.
+pub(crate) const UNREAD: &str = "reply";
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Message {
+    pub replica: String,
+    pub to: Endpoint,
+    /// `None` for the traffic of a user's program.
+    #[serde(default)]
+    pub verb: Option<Verb>,
+    /// The real command, shortened. May have two lines.
+    pub command: String,
+    /// `None` while the command is on its way.
+    pub reply: Option<String>,
+    pub is_stuck: bool,
+}
+
+/// Why a message stays on its wire after its trip.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Fate {
+    /// The reply has kept the replica out, or has told it that the lock is no longer its own.
+    Refused,
+    Lost,
+    /// The request arrived after the replica had stopped waiting.
+    Late,
+}
+
+/// What a message is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Verb {
+    Look,
+    Acquire,
+    /// Takes over a claim whose owner has gone silent.
+    Rescue,
+    /// Writes into the claim that the payment is about to leave.
+    MarkSending,
+    Pay,
+    /// Marks a claim or a queue entry as done.
+    Complete,
+    Release,
+    /// A command that has no line of its own, such as a renewal. It shares one frame with its reply.
+    Upkeep(CommandName),
+}
+
+/// Whether a command did what it asked for. For `Look`, `Yes` means that something was found.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Answer {
+    Error,
+    No,
+    Yes,
+}
+
+impl Verb {
+    /// The verb of a strategy's command, or `None` if the stage shows it by its result alone.
+    pub fn of(command: CommandName) -> Option<Verb> {
+        Some(match command {
+            CommandName::Look => Verb::Look,
+            CommandName::Acquire => Verb::Acquire,
+            CommandName::Rescue => Verb::Rescue,
+            CommandName::Key => Verb::MarkSending,
+            CommandName::Complete => Verb::Complete,
+            CommandName::Release => Verb::Release,
+            CommandName::Renew
+            | CommandName::Mint
+            | CommandName::Publish
+            | CommandName::Ensure
+            | CommandName::Begin
+            | CommandName::Rollback
+            | CommandName::Expire
+            | CommandName::Confirm
+            | CommandName::Reap
+            | CommandName::Wait => Verb::Upkeep(command),
+            CommandName::Cancel | CommandName::Audit | CommandName::Effect => return None,
+        })
+    }
+
+    /// What a message is for, in a word or two. A replica without a grant releases only just in case.
+    pub fn purpose(self, has_grant: bool) -> &'static str {
+        match self {
+            Verb::Look => "look",
+            Verb::Acquire => "acquire",
+            Verb::Rescue => "take over",
+            Verb::MarkSending => "mark sending",
+            Verb::Pay => "pay",
+            Verb::Complete => "complete",
+            Verb::Release if has_grant => "release",
+            Verb::Release => "clean up",
+            Verb::Upkeep(CommandName::Mint) => "draw token",
+            Verb::Upkeep(CommandName::Publish) => "record token",
+            Verb::Upkeep(CommandName::Ensure) => "prepare",
+            Verb::Upkeep(command) => command.as_str(),
+        }
+    }
+
+    /// The line that sends the command. `None` if it is sent in the background.
+    pub fn anchor(self) -> Option<Anchor> {
+        Some(match self {
+            Verb::Look => Anchor::Look,
+            Verb::Acquire | Verb::Rescue => Anchor::Acquire,
+            Verb::MarkSending => Anchor::Check,
+            Verb::Pay => Anchor::Pay,
+            Verb::Complete | Verb::Release => Anchor::Release,
+            Verb::Upkeep(CommandName::Renew | CommandName::Confirm | CommandName::Reap) => return None,
+            Verb::Upkeep(_) => Anchor::Acquire,
+        })
+    }
+}
+
+impl Message {
+    pub(crate) fn request(replica: &str, to: Endpoint, command: String) -> Message {
+        let verb = (to == Endpoint::Bank).then_some(Verb::Pay);
+        Message { replica: replica.to_owned(), to, verb, command, reply: None, is_stuck: false }
+    }
+
+    pub(crate) fn is_on(&self, replica: &str, to: Endpoint) -> bool {
+        self.replica == replica && self.to == to
+    }
+}
