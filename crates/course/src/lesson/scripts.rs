@@ -9,7 +9,8 @@ use domain::catalog::Schedule;
 use domain::guard::Guard;
 use domain::ids::Endpoint;
 use domain::incident::Incident;
-use domain::setup::StrategyName;
+use domain::setup::{Handler, StrategyName};
+use domain::strategy::pg_claim;
 use scenario::Scenario;
 
 use super::STEPS;
@@ -43,6 +44,10 @@ pub fn find(name: &str) -> Option<Scenario> {
             guard => vec![guard.parse().ok()?],
         };
     }
+    // A claim's check is a part of the strategy, so a file that leaves the check out means only the other locks.
+    if scenario.setup.strategy == pg_claim::INFO.name.into() {
+        scenario.setup.handler = Handler::Cooperative;
+    }
     domain::strategy::find(&scenario.setup.strategy).ok()?;
     let stores = scenario.setup.info(&scenario.setup.strategy)?.uses;
     scenario.steps.retain(|step| match &step.action {
@@ -73,8 +78,10 @@ const INCIDENTS: [(&str, Incident); 11] = [
     ("lost-reply", Incident::LostReply),
 ];
 
-/// The files whose script hands B the tick again after A has held the lock for too long, as a retry would.
-const RETRIED: [&str; 12] = [
+/// The files whose script hands out an unfinished tick again, as a retry would.
+const RETRIED: [&str; 14] = [
+    "lost-answer",
+    "split-retry",
     "long-job",
     "long-job-renewed",
     "holder-dies",
@@ -118,8 +125,8 @@ pub fn incidents() -> Vec<Told> {
     STEPS.iter().flat_map(|step| step.text.lines().filter_map(move |line| told(step.number, line))).collect()
 }
 
-/// Whether another replica retries the tick in this run.
-fn retries(script: &str) -> bool {
+/// Whether the script retries the tick in this run.
+pub fn retries(script: &str) -> bool {
     RETRIED.contains(&file_name(script))
 }
 

@@ -8,6 +8,7 @@ use app::run::state::RunState;
 use course::lesson::puzzle::{Move, Puzzle, Remedy, Standing, Way};
 use domain::action::Action;
 use domain::ids::Endpoint;
+use domain::setup::Handler;
 use domain::tool::Tool;
 use scenario::{Expect, Scenario, Step};
 use serde::{Deserialize, Serialize};
@@ -25,6 +26,8 @@ pub(super) struct Game {
     /// The time that has passed between moves, each with its place among all actions of the run.
     pub times: Vec<(usize, Action)>,
     pub round: Round,
+    /// The job with which the moves were made. In earlier releases every job checked its lease, which is the default.
+    handler: Handler,
     /// The ids of the ways that the learner has found, and of those that "Show me" has played.
     found: BTreeSet<String>,
     shown: BTreeSet<String>,
@@ -57,6 +60,7 @@ impl Game {
         let solution =
             self.next_way(puzzle).solution.ok_or_else(|| bad("An exercise shows no solution. Try its hints."))?;
         self.begin(Round::Shown, solution());
+        self.handler = (puzzle.setup)().handler;
         Ok(())
     }
 
@@ -133,9 +137,13 @@ impl Game {
         self.moves.iter().flat_map(|one| &one.actions)
     }
 
-    /// Sets the scene, and makes the moves.
-    pub fn scenario(&self, puzzle: &'static Puzzle) -> Scenario {
+    /// Sets the scene, and makes the moves. A game without moves takes the puzzle's present job.
+    pub fn scenario(&mut self, puzzle: &'static Puzzle) -> Scenario {
         let mut setup = (puzzle.setup)();
+        if self.moves.is_empty() {
+            self.handler = setup.handler;
+        }
+        setup.handler = self.handler;
         if let Some(remedy) = self.remedy(puzzle) {
             setup.guard = vec![remedy.guard];
         }
@@ -201,5 +209,22 @@ impl Game {
         let goal = (self.round != Round::Second && !self.knows(&puzzle.ways[0])).then_some(Sequel::SecondGoal);
         let remedy = puzzle.remedy.as_ref().filter(|_| !self.has_seen_remedy).map(Sequel::Remedy);
         goal.or(remedy).filter(|_| self.is_done())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn moves_of_an_earlier_release_keep_their_job_until_the_learner_starts_again() {
+        let puzzle = course::lesson::puzzle::find("taking-turns").unwrap();
+        let moves = puzzle.ways[0].solution.unwrap()();
+        let mut game: Game = serde_json::from_value(serde_json::json!({ "moves": moves })).unwrap();
+        assert_eq!(game.scenario(puzzle).setup.handler, Handler::Cooperative);
+        game.begin_again(puzzle);
+        assert_eq!(game.scenario(puzzle).setup.handler, Handler::Stubborn);
+        game.moves = moves;
+        assert_eq!(game.scenario(puzzle).setup.handler, Handler::Stubborn);
     }
 }

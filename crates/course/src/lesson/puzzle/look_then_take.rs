@@ -5,7 +5,7 @@ use domain::machine::Outcome;
 use domain::setup::Setup;
 
 use super::moves::{ACQUIRE, LOOK, fire, neck_and_neck, steps};
-use super::{A, Play, Puzzle, Standing, Way, with_look, without_retry};
+use super::{A, Play, Puzzle, Standing, Way, with_look, without_check, without_retry};
 
 const TWO_COMMANDS: &str = "redis-set-nx/look-then-take";
 
@@ -13,7 +13,7 @@ pub(super) const BOTH_INSIDE: Puzzle = Puzzle {
     id: "both-inside",
     goal: "Get both replicas into the critical section",
     situation: "Both replicas are about to look at the key.",
-    setup: || with_look(TWO_COMMANDS),
+    setup: || without_check(with_look(TWO_COMMANDS)),
     opening: || vec![fire()],
     tools: &[],
     ways: &[GAP],
@@ -50,7 +50,7 @@ pub(super) const ONE_COMMAND: Puzzle = Puzzle {
     id: "one-command",
     goal: "Try your trick again, and let both ask",
     situation: "Both replicas are about to ask for the lock.",
-    setup: || without_retry("redis-set-nx"),
+    setup: || without_check(without_retry("redis-set-nx")),
     opening: || vec![fire()],
     tools: &[],
     ways: &[REFUSAL],
@@ -91,7 +91,7 @@ pub(super) const WHOLE_TICK: Puzzle = Puzzle {
     id: "whole-tick",
     goal: "Take A through one tick",
     situation: "A has the tick, and nobody to compete with.",
-    setup: || Setup { replicas: vec![A.to_owned()], ..with_look(TWO_COMMANDS) },
+    setup: || Setup { replicas: vec![A.to_owned()], ..without_check(with_look(TWO_COMMANDS)) },
     opening: || vec![fire()],
     tools: &[],
     ways: &[ALONE],

@@ -7,7 +7,7 @@ use domain::ids::Endpoint;
 use domain::tool::Tool;
 
 use super::moves::{ACQUIRE, fire};
-use super::{A, B, Move, Play, Puzzle, Standing, Way, without_retry};
+use super::{A, B, Move, Play, Puzzle, Standing, Way, without_check, without_retry};
 
 const REDIS: &[Endpoint] = &[Endpoint::Redis(1)];
 
@@ -15,7 +15,7 @@ pub(super) const PUZZLE: Puzzle = Puzzle {
     id: "lost-message",
     goal: "Lose one message, so that nobody pays",
     situation: "Step lets a message through, and the other two buttons lose it on its way there or back.",
-    setup: || without_retry("redis-set-nx"),
+    setup: || without_check(without_retry("redis-set-nx")),
     opening: || vec![fire()],
     tools: &[Tool::LoseMessage],
     ways: &[REPLY, PAYMENT],
@@ -33,7 +33,11 @@ const REPLY: Way = Way {
         "From the start: lose A’s reply, step B, and then step A.",
     ],
     solution: Some(|| {
-        vec![Move::lose(A, ACQUIRE, Direction::Reply, REDIS), Move::step(B, ACQUIRE), Move::step(A, Release)]
+        vec![
+            Move::lose(A, ACQUIRE, Direction::Reply, REDIS),
+            Move::step(B, ACQUIRE),
+            Move { label: "clean up".to_owned(), ..Move::step(A, Release) },
+        ]
     }),
 };
 

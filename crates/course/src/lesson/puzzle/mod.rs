@@ -20,7 +20,7 @@ mod tests;
 use domain::action::Action;
 use domain::event::{CommandName, RunKind};
 use domain::guard::Guard;
-use domain::setup::{Gated, Setup};
+use domain::setup::{Gated, Handler, Setup};
 use domain::tool::Tool;
 pub use moves::Move;
 use play::Play;
@@ -158,6 +158,11 @@ fn nightly() -> Setup {
 
 fn without_retry(strategy: &str) -> Setup {
     Setup { strategy: strategy.into(), retry: false, ..nightly() }
+}
+
+/// The job checks its lease only from step 5's puzzle on.
+fn without_check(setup: Setup) -> Setup {
+    Setup { handler: Handler::Stubborn, ..setup }
 }
 
 /// For a lock that reads before it writes. The read is a move of its own.

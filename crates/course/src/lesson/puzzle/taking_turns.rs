@@ -4,13 +4,13 @@ use domain::action::NextMove::{Pay, Release, Run};
 use domain::machine::Outcome;
 
 use super::moves::{ACQUIRE, fire, steps};
-use super::{A, B, Play, Puzzle, Standing, Way, without_retry};
+use super::{A, B, Play, Puzzle, Standing, Way, without_check, without_retry};
 
 pub(super) const PUZZLE: Puzzle = Puzzle {
     id: "taking-turns",
     goal: "Get this tick paid twice, in spite of the lock",
     situation: "Nothing will crash tonight. You only decide who moves next.",
-    setup: || without_retry("pg-lease"),
+    setup: || without_check(without_retry("pg-lease")),
     opening: || vec![fire()],
     tools: &[],
     ways: &[TIMER],
