@@ -26,9 +26,9 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Form, Json, Router};
-use course::lesson::LessonStep;
 use course::lesson::advice::Job;
 use course::lesson::trial::Trial;
+use course::lesson::{LessonStep, earlier};
 use engine::run::log::RunId;
 use engine::text;
 use tokio::time::timeout;
@@ -170,7 +170,14 @@ async fn step(
     Path(step): Path<String>,
     Query(query): Query<BTreeMap<String, String>>,
     learner: Learner,
+    headers: HeaderMap,
 ) -> Response {
+    if let Some((number, scene)) = progress::number(&step).zip(query.get("scene"))
+        && let Some(main) = earlier::repeated_scene(number, scene)
+        && is_browser(&headers)
+    {
+        return Redirect::to(&format!("/lesson/{number}?scene={main}")).into_response();
+    }
     let page = async {
         let step = find_step(&step)?;
         if let Some(scene) = query.get("scene") {
@@ -208,6 +215,12 @@ async fn parts(State(app): State<App>, Path(step): Path<String>, learner: Learne
 
 fn find_step(number: &str) -> Result<&'static LessonStep, TutorError> {
     progress::number(number).and_then(course::lesson::step).ok_or(TutorError::NoStep)
+}
+
+/// Only a browser asks for XHTML. Some HTTP libraries ask for `text/html` by default.
+fn is_browser(headers: &HeaderMap) -> bool {
+    let accept = headers.get(header::ACCEPT).and_then(|accept| accept.to_str().ok());
+    accept.is_some_and(|accept| accept.contains("application/xhtml+xml"))
 }
 
 pub(super) fn wants_json(headers: &HeaderMap) -> bool {

@@ -46,6 +46,13 @@ impl Recording {
         Some(Recording { film, record, status })
     }
 
+    /// Adds what only the name of its scenario tells: a script may retry in the place of the job.
+    pub(super) fn of_script(mut self, script: &str) -> Recording {
+        let is_test = Trial::of_script(script).or_else(|| Trial::of_script(self.record.script())).is_some();
+        self.film.scenery.rules.retries |= is_test || scripts::retries(script);
+        self
+    }
+
     /// Fails a run that has ended in another way than its text says.
     pub(crate) fn expect(&mut self, ending: Ending) {
         if self.status == RunStatus::Ended && !ending.holds(&self.film, &self.record) {
@@ -87,6 +94,11 @@ impl Playback {
         // The captions of beats come from the text, and are only true of runs that went as planned.
         if self.beats().len() > 1 && matches!(status, RunStatus::Failed(_)) {
             show.end_at(0);
+        }
+        if let Some((measure, last)) = self.scene.measurement.zip(show.cuts.last_mut())
+            && status == RunStatus::Ended
+        {
+            last.caption = measure(&self.runs[0].record);
         }
         let stop = self.stop_in(&show);
         if let Some((cut, caption)) = stop.zip(self.text.stop_captions.get(self.scene.id)) {

@@ -269,7 +269,7 @@ impl Tutor {
             }
             // A stored test has its choices only in its log.
             playback.trial = Trial::of_script(&run.script).or_else(|| Trial::of_script(recording.record.script()));
-            playback.runs.push(recording);
+            playback.runs.push(recording.of_script(&run.script));
         }
         Ok(playback)
     }
@@ -281,8 +281,10 @@ impl Tutor {
         step: &'static LessonStep,
         scene: &SceneData,
     ) -> Result<Playback, TutorError> {
-        let scenarios = self.scripts(learner, scene).await?.into_iter().filter_map(|script| scripts::find(&script));
-        let runs = scenarios.map(|scenario| Recording::before(&scenario.setup, RunStatus::Starting)).collect();
+        let before = |script: &String| {
+            Some(Recording::before(&scripts::find(script)?.setup, RunStatus::Starting).of_script(script))
+        };
+        let runs = self.scripts(learner, scene).await?.iter().filter_map(before).collect();
         let trial = if scene.picture == Picture::Test { Some(self.trial(learner).await?) } else { None };
         Ok(Playback { step, text: text(step)?, scene: *step.scene(&scene.id).ok_or(TutorError::NoRun)?, trial, runs })
     }

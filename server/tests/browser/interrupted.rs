@@ -14,8 +14,8 @@ async fn learner_continues_after_interruptions_and_is_isolated() {
     for chrome in [&one, &other] {
         chrome.to_step(&lab, 3).await;
     }
-    one.to_scene("alone").await;
-    crate::walk::puzzles::play(&one, "whole-tick").await;
+    one.to_scene("atomic").await;
+    crate::walk::puzzles::play(&one, "one-command").await;
     one.to_scene("both").await;
     one.make_moves("A", &["look"]).await;
     let has_looked = async || one.reads("[data-ready] [data-step=A]", "acquire").await;

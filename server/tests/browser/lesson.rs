@@ -40,7 +40,6 @@ async fn terms_and_explanation_open_in_place() {
     one.key(ESCAPE).await;
 
     // The animation plays to its end without further input, and the run's result is saved.
-    one.to_scene("one").await;
     one.press("Just run it").await;
     one.sees("[data-moment=keep] .dock:focus").await;
     assert!((1000..MAX_BYTES).contains(&bytes), "{bytes} bytes transferred");
@@ -52,8 +51,8 @@ async fn terms_and_explanation_open_in_place() {
 async fn stage_and_question_fit_a_phone_and_a_low_window() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Mouse, 390, 844).await;
-    one.to_step(&lab, 5).await;
-    one.to_scene("pause").await;
+    one.to_step(&lab, 6).await;
+    one.to_scene("node").await;
     let has_text = async || one.script("return document.querySelector('.scene-tabs').checkVisibility()").await;
     assert_eq!(has_text().await, true, "the tabs come before the prediction");
     one.press("Just run it").await;
@@ -74,7 +73,6 @@ async fn click_while_a_result_is_saved_is_not_lost() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Keyboard, 1440, 900).await;
     one.to_step(&lab, 1).await;
-    one.to_scene("one").await;
     let hold_saving = "const send = window.fetch;
         window.fetch = async request => {
             const form = await request.clone().text();
@@ -84,11 +82,11 @@ async fn click_while_a_result_is_saved_is_not_lost() {
     one.script(hold_saving).await;
     one.press("Just run it").await;
     one.until("the result is being saved", "return window.letGo").await;
-    let next = &Lesson::step(1).unwrap().page.scenes[0].id;
+    let next = &Lesson::step(1).unwrap().page.scenes[1].id;
     one.press_by(&format!("button[name=scene][value={next}]")).await;
     one.script("window.letGo()").await;
-    one.at_moment("predict").await;
-    one.reads(".scene-tab[value=one]", "Paid once").await;
+    one.at_moment("activity").await;
+    one.reads(".scene-tab[value=two]", "Paid twice").await;
     one.close().await;
 }
 
@@ -98,16 +96,16 @@ async fn scene_with_a_question_works_without_scripts() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
     one.forbid_scripts().await;
-    one.client.goto(&format!("{}/lesson/4?scene=reply", lab.url)).await.unwrap();
+    one.client.goto(&format!("{}/lesson/6?scene=node", lab.url)).await.unwrap();
     one.navigate_by(".btn-quiet[name=open]").await;
-    for button in [".dock [value=stop]", "[name=go_on]", "[name=seen]"] {
+    for button in [".dock [value=three]", "[name=go_on]", "[name=seen]"] {
         while one.script(&format!("return document.querySelector('{button}') === null")).await == true {
             one.navigate_by(".dock .without-scripts [name=scene]").await;
         }
         one.navigate_by(button).await;
     }
-    let cell = one.script("return document.querySelector('.scene-tab[value=reply]').textContent").await;
-    assert!(cell.as_str().unwrap().contains("Never paid"), "{cell}");
+    let cell = one.script("return document.querySelector('.scene-tab[value=node]').textContent").await;
+    assert!(cell.as_str().unwrap().contains("Paid twice"), "{cell}");
     one.close().await;
 }
 
@@ -121,7 +119,7 @@ async fn messages_travel_and_states_change_smoothly_unless_motion_is_reduced() {
     for (device, moves) in [(InputDevice::Mouse, true), (InputDevice::Keyboard, false)] {
         let one = Learner::open(device, 1440, 900).await;
         one.to_step(&lab, 5).await;
-        one.to_scene("dies").await;
+        one.to_scene("owner").await;
         one.script(WATCH).await;
         one.press("Just run it").await;
         one.at_moment("keep").await;
@@ -206,11 +204,13 @@ async fn back_and_forward_go_from_scene_to_scene() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
-async fn no_card_covers_the_code_in_half_a_window() {
+async fn the_address_of_a_repeat_leads_a_browser_to_its_main_scene() {
     let lab = Served::start();
-    let one = Learner::open(InputDevice::Mouse, 720, 800).await;
-    one.to_step(&lab, 1).await;
-    let gap = "return card('A').getBoundingClientRect().left - document.querySelector('.st-shared').getBoundingClientRect().right";
-    assert!(one.script(gap).await.as_f64().unwrap() >= 0.0);
+    let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
+    one.client.goto(&format!("{}/lesson/6?scene=calm", lab.url)).await.unwrap();
+    one.sees(".scene-tabs:not(:has([value=calm])) [value=race][aria-current=true]").await;
+    let program = crate::common::learner::Learner::new(&lab);
+    program.page("/lesson/6?scene=calm");
+    assert_eq!(program.json::<Value>("/api/lesson/steps/6")["scene"], "calm");
     one.close().await;
 }

@@ -57,9 +57,9 @@ async fn shoot_lab(chrome: &Chrome, lab: &Served) {
     chrome.shoot("lab-nine").await;
 }
 
-/// Takes screenshots of the lesson where a paused holder is about to wake up.
+/// Takes screenshots of the lesson where a node of Redlock has forgotten its holder.
 async fn shoot_stage(chrome: &Chrome, lab: &Served) {
-    chrome.client.goto(&format!("{}/lesson/5?scene=pause", lab.url)).await.unwrap();
+    chrome.client.goto(&format!("{}/lesson/6?scene=node", lab.url)).await.unwrap();
     chrome.press("Just run it").await;
     chrome.until_within(LONG, "the question", "return document.querySelector('[data-moment=stop]') !== null").await;
     chrome.shoot("stage").await;

@@ -152,8 +152,8 @@ async fn check_program(program: &Path) {
 
 /// Completes the first lesson task by skipping the prediction and letting the scene play to its end.
 async fn complete_first_task(chrome: &Chrome, learner: &Learner<'_>) {
-    let is_done = || learner.page("/api/lesson/progress").contains("1/a/done");
-    chrome.client.goto(&format!("{}/lesson/1?scene=one", learner.lab.url)).await.unwrap();
+    let is_done = || learner.page("/api/lesson/progress").contains("1/b/done");
+    chrome.client.goto(&format!("{}/lesson/1?scene=two", learner.lab.url)).await.unwrap();
     chrome.until("the hydrated lesson", "return document.querySelector('#scenes[data-hydrated]') !== null").await;
     assert!(!is_done());
     chrome.client.find(Locator::Css(".dock .btn-quiet[name=open]")).await.unwrap().click().await.unwrap();

@@ -4,8 +4,8 @@
 
 use course::homework::exercises_of_step;
 use course::lesson::scene::Ending;
-use course::lesson::{Check, LessonStep};
-use film::{Beat, Moment, Picture};
+use course::lesson::{Check, LessonStep, earlier, scripts};
+use film::{Beat, Film, Moment, Picture, Show};
 use pulldown_cmark::{Event, Options, Parser};
 
 use super::content::{TaskText, Term, Text};
@@ -160,7 +160,7 @@ impl<'a> Reader<'a> {
     }
 
     fn scene(&mut self, step: &LessonStep, words: &str, body: &[&str]) {
-        let row = self.row(step, words, body);
+        let mut row = self.row(step, words, body);
         let Some(rules) = step.scene(&row.id).filter(|_| !row.runs.is_empty() && !row.headline.is_empty()) else {
             let id = row.id;
             return self.problems.push(format!(
@@ -173,6 +173,10 @@ impl<'a> Reader<'a> {
             rules.picture == Picture::Test || self.text.beats.get(&row.id).is_some_and(|beats| beats.len() > 1);
         if row.runs.len() > 1 && !has_beats {
             self.problems.push(format!("scene {:?} has several runs, so it must have several beats", row.id));
+        }
+        for run in row.runs.iter_mut().filter(|_| rules.picture.has_switches()) {
+            run.opening =
+                scripts::find(&run.script).map(|script| Show::of(Film::before(&script.setup, scripts::TICK_MS)));
         }
         self.text.page.scenes.push(SceneData { look: rules.stop.map(|stop| stop.look), picture: rules.picture, ..row });
     }
@@ -254,7 +258,14 @@ impl<'a> Reader<'a> {
     /// - `! headline` and `= text` for the conclusion. A puzzle brings its own.
     fn row(&mut self, step: &LessonStep, words: &str, body: &[&str]) -> SceneData {
         let [id, title, subtitle] = columns(words).map(str::to_owned);
-        let mut row = SceneData { is_extra: step.is_extra(&id), id, title, subtitle, ..SceneData::default() };
+        let mut row = SceneData {
+            is_extra: step.is_extra(&id),
+            is_repeat: earlier::repeated_scene(step.number, &id).is_some(),
+            id,
+            title,
+            subtitle,
+            ..SceneData::default()
+        };
         let mut story = Vec::new();
         for line in body {
             match line.split_at_checked(2) {
@@ -285,7 +296,7 @@ impl<'a> Reader<'a> {
                  or counts such as `3 ran, 1 paid`"
             )),
         }
-        RunData { script: script.to_owned(), label: label.to_owned(), after: self.line(after) }
+        RunData { script: script.to_owned(), label: label.to_owned(), after: self.line(after), opening: None }
     }
 
     fn beat(&mut self, scene: &str, line: &str) {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use course::lesson::{Check, SHORT_ROUTE, STEPS, finale, scripts};
+use course::lesson::{Check, SHORT_ROUTE, STEPS, earlier, finale, puzzle, scripts};
 use film::Picture;
 
 use super::{Lesson, LessonProgress, ProofAt, minutes, short_route};
@@ -134,6 +134,31 @@ fn the_scenes_of_earlier_releases_keep_their_addresses() {
     for ((number, text), ids) in lesson().steps.iter().zip(steps) {
         assert_eq!(ids.split(' ').find(|id| text.scene(id).is_none()), None, "step {number}");
     }
+}
+
+#[test]
+fn an_extra_that_no_menu_offers_leads_to_a_main_scene() {
+    for (number, text) in &lesson().steps {
+        for scene in text.page.scenes.iter().filter(|scene| scene.is_repeat) {
+            let main = text.scene(earlier::repeated_scene(*number, &scene.id).unwrap()).unwrap();
+            assert!(scene.is_extra && scene.profile.is_none() && !main.is_extra, "{}", scene.id);
+        }
+    }
+}
+
+#[test]
+fn only_a_claim_is_checked_before_the_learner_breaks_the_lease() {
+    let scenes = lesson().steps.values().flat_map(|text| &text.page.scenes);
+    for scene in scenes.take_while(|scene| scene.puzzle() != Some("pay-twice")) {
+        let setups = match scene.puzzle() {
+            Some(id) => vec![(puzzle::find(id).unwrap().setup)()],
+            None => scene.runs.iter().map(|run| scripts::find(&run.script).unwrap().setup).collect(),
+        };
+        for setup in setups.iter().filter(|setup| setup.strategy != "none".into()) {
+            assert_eq!(setup.handler.is_stubborn(), setup.strategy != "pg-claim".into(), "{}", scene.id);
+        }
+    }
+    assert!(!(puzzle::find("pay-twice").unwrap().setup)().handler.is_stubborn());
 }
 
 #[test]

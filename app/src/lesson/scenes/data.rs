@@ -62,6 +62,8 @@ pub struct SceneData {
     pub strike: Option<String>,
     /// Whether this is a side trip, which does not count for finishing the step.
     pub is_extra: bool,
+    /// Whether this extra repeats a main scene, so that no menu offers it.
+    pub is_repeat: bool,
     pub prediction: Option<Question>,
     /// The question at which the scene stops.
     pub key: Option<Question>,
@@ -112,6 +114,8 @@ pub struct RunData {
     pub label: String,
     /// The explanation of this run's result, as HTML. May be empty.
     pub after: String,
+    /// What the stage shows while the scene's switches are set to this run.
+    pub opening: Option<Show>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

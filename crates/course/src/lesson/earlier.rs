@@ -68,3 +68,20 @@ pub fn scene_today(step: u8, scene: &str) -> &str {
         _ => scene,
     }
 }
+
+/// The main scene that shows the same as this extra. No menu offers such an extra, and its address leads a browser to
+/// that main scene. Programs can still play it, and its results stay.
+pub fn repeated_scene(step: u8, scene: &str) -> Option<&'static str> {
+    Some(match (step, scene) {
+        (1, "one") => "two",
+        (1, "checked") => "key",
+        (2, "both") => "next",
+        (2, "again") => "turn",
+        (3, "alone") => "both",
+        (4, "clean" | "rows") => "stores",
+        (4, "reply") | (5, "dies" | "pause" | "early") => "p",
+        (5, "ends") => "renew",
+        (6, "earlier" | "calm") => "race",
+        _ => return None,
+    })
+}

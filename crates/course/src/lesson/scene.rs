@@ -15,6 +15,8 @@ pub struct Scene {
     pub stop: Option<Stop>,
     /// Summarizes a run for the scene's tab.
     pub result: fn(&Film, &Record) -> RunResult,
+    /// Takes the place of the last caption, if the scene is about something that was measured.
+    pub measurement: Option<fn(&Record) -> String>,
     /// The marks that the scene's runs prove, each as `task/subgoal`.
     pub proves: &'static [&'static str],
     /// If the learner chooses the run: for each mark, how a run must end to prove it.
@@ -25,7 +27,7 @@ pub struct Scene {
 impl Scene {
     /// Creates a scripted scene that plays without stopping and reports how often each tick was paid.
     pub const fn new(id: &'static str, proves: &'static [&'static str]) -> Scene {
-        Scene { id, stop: None, result: payments, proves, goals: &[], picture: Picture::Stages }
+        Scene { id, stop: None, result: payments, measurement: None, proves, goals: &[], picture: Picture::Stages }
     }
 
     /// The task and the subgoal of each mark that the scene proves.

@@ -52,7 +52,7 @@ async fn walk(device: InputDevice, steps: &[u8], (width, height): (u32, u32)) {
     for &step in steps {
         learner.follow_step(&format!("/lesson/{step}")).await;
         first_answer_is_near(&learner).await;
-        let scenes = Lesson::step(step).unwrap().page.scenes.iter();
+        let scenes = Lesson::step(step).unwrap().page.scenes.iter().filter(|scene| !scene.is_repeat);
         for (index, scene) in scenes.filter(|scene| !scene.is_extra || device == InputDevice::Keyboard).enumerate() {
             if scene.is_extra {
                 learner.to_scene(&scene.id).await;
@@ -67,7 +67,7 @@ async fn walk(device: InputDevice, steps: &[u8], (width, height): (u32, u32)) {
                     learner.reads(&format!(".scene-tab[value={}]", scene.id), "Solved").await;
                 }
                 Some(Activity::Tradeoffs(_)) => {
-                    learner.sees(".playhouse table a[href^='/matrix']").await;
+                    tradeoffs(&learner).await;
                     learner.inspect("tradeoffs", true).await;
                 }
                 Some(_) => activity(&learner, step, &scene.id).await,
@@ -85,6 +85,21 @@ async fn walk(device: InputDevice, steps: &[u8], (width, height): (u32, u32)) {
         learner.sees(is_done).await;
     }
     learner.close().await;
+}
+
+async fn tradeoffs(learner: &Learner) {
+    let shown = "return [...document.querySelectorAll('.tradeoffs a[href$=\"pg-lease/crash-before-paying\"]')]
+        .filter(link => link.checkVisibility()).map(link => link.textContent).join()";
+    for outcome in ["Paid late", "Never paid"] {
+        assert_eq!(learner.script(shown).await, outcome);
+        match learner.device {
+            InputDevice::Mouse => learner.press_by(".to-switch label").await,
+            InputDevice::Keyboard => {
+                learner.tab_to(&crate::device::by(".to-switch input")).await;
+                learner.key(' ').await;
+            }
+        }
+    }
 }
 
 async fn first_answer_is_near(learner: &Learner) {

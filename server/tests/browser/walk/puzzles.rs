@@ -15,9 +15,9 @@ pub async fn play(one: &Learner, id: &str) {
         "taking-turns" => watch(one, ".pz-show").await,
         "both-inside" => neck_and_neck(one, &["look", "acquire"]).await,
         "one-command" => neck_and_neck(one, &["acquire"]).await,
-        "whole-tick" => one.make_moves("A", &["look", "acquire", "run", "pay", "release"]).await,
         "same-version" => {
             neck_and_neck(one, &["look", "acquire"]).await;
+            one.reads(".from-1 .st-pill.refused", "version = 0 0 rows").await;
             one.sees(".chart[aria-label*='A now: Claimed. B now: Stays out.']").await;
         }
         "lost-message" => lost_message(one).await,
@@ -63,6 +63,8 @@ async fn lost_message(one: &Learner) {
     one.make_moves("B", &["acquire"]).await;
     one.make_moves("A", &["clean up"]).await;
     one.reads(".lab-said", "Never paid").await;
+    one.reads(".from-0 .st-pill.lost samp", "OK").await;
+    one.reads("[data-replica=A] .st-listing", "cleanUp").await;
     press(one, ".pz-another").await;
     watch(one, ".pz-show").await;
     one.reads(".pz-moral", "the payment never arrived").await;

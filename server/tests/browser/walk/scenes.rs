@@ -12,6 +12,21 @@ const PAUSE: &str = "const button = document.querySelector('.dock .pause');
     if (button?.textContent.includes('Pause') && scrubber.max > 1) button.click();
     return button?.textContent.includes('Play')";
 
+/// What the last picture of a scene must show, and where.
+const EVIDENCE: [(&str, &str, &str); 11] = [
+    ("next", ".attempt.picked", "Lock the handler"),
+    ("combined", ".lane:last-child .st-bank", "unpaid"),
+    ("stores", ".lane:first-child .st-store", "lost its keys"),
+    ("stores", ".lane:last-child .st-fields", "ownerA"),
+    ("stores", ".lane:last-child .from-1 .refused", "0 rows"),
+    ("request", ".st-pill.late", "SET"),
+    ("payment", ".to-bank .st-pill.lost", "accepted"),
+    ("release", ".st-store", "A’s release freed B’s lock"),
+    ("race", ".st-rules", "and retries"),
+    ("cut", ".lane:first-child .cut", "cut off"),
+    ("kills", ".st-caption", " s, "),
+];
+
 pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
     let name = |moment: &str| format!("{step}-{}-{moment}", scene.id);
     // Accessibility checks are slow, so run them only for scenes that show something that no other scene has.
@@ -43,8 +58,8 @@ pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
     if scene.picture == Picture::Fleet {
         fleet(learner).await;
     }
-    if scene.id == "next" {
-        learner.reads(".attempt.picked", "Lock the handler").await;
+    for (.., css, text) in EVIDENCE.iter().filter(|(id, ..)| *id == scene.id) {
+        learner.reads(css, text).await;
     }
     let is_visible = "return document.querySelector('.dock .btn-main').getBoundingClientRect().bottom <= innerHeight";
     learner.until("the next button is on the screen", is_visible).await;
@@ -105,10 +120,14 @@ async fn partition(learner: &Learner) {
         for switch in switches {
             learner.press(switch).await;
         }
+        learner.reads(".st-store", if script.contains("row-lock") { "Postgres" } else { "Redis" }).await;
+        learner.reads(".nights .lede", "FOR UPDATE NOWAIT").await;
         learner.submit("open", script).await;
         learner.at_moment("watch").await;
         learner.skip_to("keep").await;
         learner.reads(".nights td[aria-current]", outcome).await;
+        learner.sees(".to-store.from-0.cut .st-break").await;
+        learner.reads(".st-clock", "min skipped").await;
         learner.inspect(&format!("6-partition-{outcome}"), true).await;
     }
 }

@@ -94,6 +94,17 @@ fn check_matrix(learner: &Learner, step: u8, scene: &SceneData) {
     }
 }
 
+/// Both stores go down, and then differ until the end.
+fn check_restart(show: &film::Show) {
+    let frames = |cut: usize| [0, 1].map(|reel| show.frame(reel, cut).unwrap());
+    let is_down =
+        |cut: &usize| frames(*cut).iter().zip(&show.reels).all(|(frame, reel)| frame.is_down(reel.scenery.stores[0]));
+    let down = (0..show.cuts.len()).find(is_down).expect("a cut shows the outage");
+    for cut in down + 1..show.cuts.len() {
+        assert_eq!(frames(cut).map(|frame| frame.store.is_held_by("A")), [false, true], "{}", show.cuts[cut].caption);
+    }
+}
+
 fn build_test(learner: &Learner, [bug, strike, gap, promise]: [&str; 4]) {
     press(learner, 7, &[("bug", bug), ("strike", strike), ("gap", gap), ("promise", promise)]);
 }
@@ -128,6 +139,9 @@ pub(super) fn play_step(lab: &Served, step: u8, is_extra: bool) {
         let beats = Lesson::step(step).unwrap().beats.get(&scene.id).filter(|_| !is_extra);
         if let Some(beats) = beats {
             assert_eq!(show.cuts.len(), beats.len(), "each caption of {} happens: {:#?}", scene.id, show.cuts);
+        }
+        if scene.picture == Picture::Wires {
+            check_restart(&show);
         }
         check_matrix(&learner, step, scene);
     }

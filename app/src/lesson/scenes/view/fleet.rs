@@ -3,8 +3,8 @@
 
 use leptos::prelude::*;
 
-use super::controls::{MAIN, QUIET, actions, intro, submit};
-use super::switches::{cell, ending, switch};
+use super::controls::{MAIN, QUIET, actions, submit};
+use super::switches::{cell, follow_switches, story, switch};
 use super::{dock, result};
 use crate::lesson::scenes::data::RunData;
 use crate::lesson::scenes::state::{Phase, SceneState};
@@ -32,18 +32,13 @@ pub(super) fn dock(state: SceneState, phase: Phase) -> AnyView {
     let shown = state.single_run();
     let index = state.scene(|scene| scene.runs.iter().position(|run| Some(run) == shown.as_ref()));
     let is_complete = state.scene(|scene| state.learned.read().is_complete(scene));
-    let story = match shown.filter(|_| phase == Phase::Keep) {
-        Some(mut run) => {
-            if index == Some(GUESSED)
-                && !is_complete
-                && let Some(answer) = state.scene(|scene| result::correction(scene, &state.learned.read()))
-            {
-                run.after = format!("{answer} {}", run.after);
-            }
-            ending(state, run, is_complete && index != Some(CONTROL))
-        }
-        None => intro(state),
-    };
+    let mut ended = shown.filter(|_| phase == Phase::Keep);
+    if let Some(run) = ended.as_mut().filter(|_| index == Some(GUESSED) && !is_complete)
+        && let Some(answer) = state.scene(|scene| result::correction(scene, &state.learned.read()))
+    {
+        run.after = format!("{answer} {}", run.after);
+    }
+    let story = story(state, ended, is_complete && index != Some(CONTROL));
     let buttons = match phase {
         Phase::Watch => dock::playing(state, None),
         _ if is_complete => (actions(state, result::onward(state)), form(state, index, "btn")).into_any(),
@@ -68,6 +63,7 @@ fn form(state: SceneState, shown: Option<usize>, class: &'static str) -> AnyView
         let row = ROWS.into_iter().find(|row| row.has_lock == has_lock.get() && row.has_key == has_key.get())?;
         Some(run(state, row.run).script)
     };
+    follow_switches(state, script);
     view! {
         <form class="acts with-scripts" method="post" action=state.address()>
             {switch("Lock", has_lock)}

@@ -10,6 +10,7 @@ use crate::lesson::scenes::data::RunData;
 use crate::lesson::scenes::state::{Phase, SceneState};
 use crate::ui::icons::Icon;
 use crate::ui::outcome::Chip;
+use crate::ui::rebuilt;
 
 const LOCKS: usize = 2;
 const GOALS: [(TickOutcome, &str); 2] =
@@ -31,10 +32,8 @@ pub(super) fn dock(state: SceneState, phase: Phase) -> AnyView {
     let shown = state.single_run();
     let index = state.scene(|scene| scene.runs.iter().position(|run| Some(run) == shown.as_ref()));
     let is_complete = state.scene(|scene| state.learned.read().is_complete(scene));
-    let story = match shown.filter(|_| phase == Phase::Keep) {
-        Some(run) => ending(state, run, is_complete),
-        None => intro(state),
-    };
+    let has_cut = index.is_some_and(|index| ROWS[index / LOCKS].0.is_cut);
+    let story = story(state, shown.filter(|_| phase == Phase::Keep), is_complete && has_cut);
     let buttons = match phase {
         Phase::Watch => dock::playing(state, None),
         _ => form(state, index.unwrap_or(0), is_complete),
@@ -50,8 +49,32 @@ pub(super) fn dock(state: SceneState, phase: Phase) -> AnyView {
     .into_any()
 }
 
+/// The ending of the run on the stage, and the introduction before a run or once the switches have chosen another.
+pub(super) fn story(state: SceneState, ended: Option<RunData>, is_complete: bool) -> AnyView {
+    let has_ended = ended.is_some();
+    rebuilt(
+        move || has_ended && state.player.last() > 0,
+        move |is_shown| match ended.clone().filter(|_| is_shown) {
+            Some(run) => ending(state, run, is_complete),
+            None => intro(state),
+        },
+    )
+}
+
+/// Sets the stage for the run that the switches choose.
+pub(super) fn follow_switches(state: SceneState, script: impl Fn() -> Option<String> + 'static) {
+    let set_stage = move |script: &Option<String>| {
+        let opening =
+            state.scene(|scene| scene.runs.iter().find(|run| Some(&run.script) == script.as_ref())?.opening.clone());
+        if let Some(opening) = opening {
+            state.player.update(opening);
+        }
+    };
+    Effect::watch(script, move |script, _, _| untrack(|| set_stage(script)), false);
+}
+
 /// Says why the run ended as it did, and adds the scene's conclusion once it is complete.
-pub(super) fn ending(state: SceneState, run: RunData, is_complete: bool) -> AnyView {
+fn ending(state: SceneState, run: RunData, is_complete: bool) -> AnyView {
     let (head, conclusion) = match is_complete {
         true => state.scene(|scene| (heading("", &scene.headline), scene.after.clone())),
         false => (heading("What happened", &run.label), String::new()),
@@ -86,6 +109,7 @@ fn form(state: SceneState, index: usize, is_complete: bool) -> AnyView {
         let row = ROWS.iter().position(|(faults, _)| *faults == chosen)?;
         state.scene(|scene| Some(scene.runs.get(row * LOCKS + lock.get())?.script.clone()))
     };
+    follow_switches(state, script);
     let locks = lock_names(state).into_iter().enumerate().map(|(column, name)| {
         let is_pressed = move || (lock.get() == column).to_string();
         view! { <button type="button" aria-pressed=is_pressed on:click=move |_| lock.set(column)>{name}</button> }

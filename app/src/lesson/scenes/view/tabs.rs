@@ -17,8 +17,9 @@ const MENU: &str = "extras";
 pub(super) fn Tabs() -> impl IntoView {
     let state = scene_state();
     let scenes = state.page(|page| page.scenes.clone());
-    let (extras, required): (Vec<_>, Vec<_>) = scenes.into_iter().partition(|scene| scene.is_extra);
+    let (mut extras, required): (Vec<_>, Vec<_>) = scenes.into_iter().partition(|scene| scene.is_extra);
     let ids: Vec<String> = extras.iter().map(|scene| scene.id.clone()).collect();
+    extras.retain(|scene| !scene.is_repeat);
     let is_in_extra = memo(move || ids.contains(&state.learned.read().scene));
     let selected = memo(move || state.learned.read().scene.clone());
     Effect::new(move |_| {
