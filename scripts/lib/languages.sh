@@ -147,5 +147,5 @@ lint_javascript() {
     cp "$ROOT/scripts/lib/eslint.config.mjs" "$ESLINT_FOLDER"
     "$ESLINT_FOLDER/node_modules/.bin/eslint" --config "$ESLINT_FOLDER/eslint.config.mjs" \
         gallery/schedulers/*/*.mjs examples/*/node/*.mjs examples/tests/drivers/*.mjs \
-        style/static/{hydrate,load,status,translation}.js
+        style/static/{hydrate,load,status,translation}.js server/tests/browser/layout/*.js
 }

@@ -18,6 +18,7 @@ mod fleet;
 mod homework;
 mod interrupted;
 mod lab;
+mod layout;
 mod learner;
 mod lesson;
 mod loading;

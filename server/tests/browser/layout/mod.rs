@@ -1,0 +1,223 @@
+//! Looks at every offered scene, and at the lab after each step, in four sizes. `problems.js` says what is wrong with a
+//! layout. Each test reports all that it finds.
+
+use std::time::Duration;
+
+use app::lesson::pages::Lesson;
+use app::lesson::scenes::data::{Activity, Question, SceneData};
+use film::Picture;
+use serde_json::json;
+
+use crate::common::served::Served;
+use crate::device::{InputDevice, by};
+use crate::learner::Learner;
+
+/// The walk itself goes on in the last size.
+const SIZES: [(u32, u32); 4] = [(390, 844), (720, 900), (1920, 1080), (1366, 657)];
+/// After a resize, components measure themselves in one frame, and draw in the next.
+const LOOK: &str = "const [width, done] = arguments;
+    requestAnimationFrame(() => requestAnimationFrame(() => done(layoutProblems(width))))";
+
+const INCIDENT_LIMIT: Duration = Duration::from_secs(120);
+
+struct Walk {
+    lab: Served,
+    learner: Learner,
+    problems: Vec<String>,
+}
+
+macro_rules! steps {
+    ($($name:ident: $steps:expr,)*) => {$(
+        #[tokio::test(flavor = "multi_thread")]
+        #[ignore = "needs the page and a browser: scripts/test --all runs it"]
+        async fn $name() {
+            let mut walk = Walk::begin().await;
+            for step in $steps {
+                walk.step(step).await;
+            }
+            walk.end().await;
+        }
+    )*};
+}
+
+steps! { steps_1_to_3: 1..=3, steps_4_and_5: 4..=5, step_6: [6], steps_7_and_8: 7..=8, }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn main_locks_of_the_lab() {
+    let mut walk = Walk::begin().await;
+    walk.learner.to_lab(&walk.lab).await;
+    for strategy in domain::strategy::FIRST_VIEW {
+        let start = json!({ "set": { "strategy": strategy } }).to_string();
+        walk.learner.fetched("/api/lab/start", "POST", &start).await;
+        walk.learner.to_lab(&walk.lab).await;
+        walk.tick_by_hand(strategy).await;
+    }
+    walk.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn incidents_of_the_lab() {
+    let mut walk = Walk::begin().await;
+    walk.learner.to_lab(&walk.lab).await;
+    for strategy in ["pg-lease", "pg-claim", "redlock"] {
+        for incident in ["long-pause", "lost-reply", "network-partition", "store-fails-over"] {
+            let start = json!({ "set": { "strategy": strategy, "guard": ["max-seen"] }, "incident": incident });
+            walk.learner.fetched("/api/lab/start", "POST", &start.to_string()).await;
+            walk.learner.to_lab(&walk.lab).await;
+            walk.learner
+                .until_within(INCIDENT_LIMIT, incident, &format!("return {}", by("[data-at-end] .lab-said .oc")))
+                .await;
+            walk.look(&format!("lab-{strategy}-{incident}")).await;
+        }
+    }
+    walk.end().await;
+}
+
+impl Walk {
+    async fn begin() -> Walk {
+        let learner = Learner::open(InputDevice::Mouse, 1366, 657).await;
+        learner.before_each_page(&format!("{{ {} }}", include_str!("problems.js"))).await;
+        Walk { lab: Served::start(), learner, problems: Vec::new() }
+    }
+
+    async fn end(self) {
+        assert!(self.problems.is_empty(), "{} problems:\n{}", self.problems.len(), self.problems.join("\n"));
+        self.learner.close().await;
+    }
+
+    async fn look(&mut self, name: &str) {
+        for (width, height) in SIZES {
+            self.learner.resize(width, height).await;
+            let found = self.learner.client.execute_async(LOOK, vec![json!(width)]).await.expect(name);
+            let found: Vec<String> = serde_json::from_value(found).unwrap();
+            self.learner.save_screenshot(&format!("layout-{name}-{width}")).await;
+            self.problems.extend(found.iter().map(|problem| format!("{name} at {width}: {problem}")));
+        }
+    }
+
+    async fn has(&self, css: &str) -> bool {
+        self.learner.script(&format!("return {} !== null", by(css))).await == true
+    }
+
+    /// Presses a button even if something covers it, so that the walk gets to report that.
+    async fn click(&self, css: &str) {
+        self.learner.until(css, &format!("{}.click(); return true", by(css))).await;
+        self.learner.sees("body:not(:has(.playhouse[data-busy]))").await;
+    }
+
+    async fn step(&mut self, step: u8) {
+        self.learner.to_step(&self.lab, step).await;
+        for scene in Lesson::step(step).unwrap().page.scenes.iter().filter(|scene| !scene.is_repeat) {
+            let name = format!("{step}-{}", scene.id);
+            self.click(&format!(".scene-tab[value={}]", scene.id)).await;
+            if let Some(id) = scene.puzzle() {
+                self.puzzle(&name, id).await;
+                continue;
+            }
+            self.look(&name).await;
+            match &scene.activity {
+                None if scene.picture.has_switches() => self.each_run(step, &name, scene).await,
+                None => self.scene(&name, scene).await,
+                Some(Activity::Quiz(questions)) => {
+                    for question in questions {
+                        self.wrong_answers(&name, question).await;
+                        self.learner.press("Skip this question").await;
+                    }
+                }
+                Some(Activity::Tradeoffs(_)) => {
+                    self.click(".to-switch input").await;
+                    self.look(&format!("{name}-off")).await;
+                }
+                Some(_) => {
+                    self.open_hints().await;
+                    self.look(&format!("{name}-hints")).await;
+                }
+            }
+        }
+    }
+
+    async fn scene(&mut self, name: &str, scene: &SceneData) {
+        let wrong_guess = scene.prediction.iter().flat_map(|question| &question.choices).find(|choice| !choice.right);
+        match wrong_guess {
+            Some(choice) => self.click(&format!(".opt[value='{}']", choice.value)).await,
+            None if scene.picture == Picture::Test => self.click("[name=test][value=run]").await,
+            None => self.click(".dock [name=open]").await,
+        }
+        if scene.key.is_some() || scene.strike.is_some() {
+            self.learner.skip_to("stop").await;
+            self.look(&format!("{name}-stop")).await;
+            if let Some(question) = &scene.key {
+                self.wrong_answers(name, question).await;
+            }
+            self.click(".dock :is([name=skip], [name=go_on])").await;
+        }
+        self.ending(name).await;
+        if !scene.is_extra {
+            self.each_caption(name).await;
+        }
+    }
+
+    async fn each_run(&mut self, step: u8, name: &str, scene: &SceneData) {
+        for (index, run) in scene.runs.iter().enumerate() {
+            let form = format!("new URLSearchParams({{ open: {:?} }})", run.script);
+            let post = format!("await fetch('/lesson/{step}', {{ method: 'POST', body: {form} }})");
+            self.learner.script(&post).await;
+            self.learner.reload().await;
+            self.ending(&format!("{name}-{index}")).await;
+        }
+    }
+
+    async fn ending(&mut self, name: &str) {
+        self.learner.skip_to("keep").await;
+        self.open_hints().await;
+        self.look(&format!("{name}-end")).await;
+    }
+
+    /// Goes back through a scene that has ended.
+    async fn each_caption(&mut self, name: &str) {
+        let last = self.learner.script("return Number(document.querySelector('.st-track input').max)").await;
+        for cut in (1..last.as_u64().unwrap()).rev() {
+            self.click(".st-prev").await;
+            self.look(&format!("{name}-cut-{cut}")).await;
+        }
+    }
+
+    async fn wrong_answers(&mut self, name: &str, question: &Question) {
+        for choice in question.choices.iter().filter(|choice| !choice.right) {
+            self.click(&format!("form:has([value={}]) .opt[value='{}']", question.id, choice.value)).await;
+            self.open_hints().await;
+            self.look(&format!("{name}-{}-{}", question.id, choice.value)).await;
+        }
+    }
+
+    async fn open_hints(&self) {
+        self.learner.script("document.querySelectorAll('.dock details').forEach(hint => hint.open = true)").await;
+    }
+
+    async fn puzzle(&mut self, name: &str, id: &str) {
+        self.click(&format!("[data-puzzle={id}][data-ready] .pz-next-hint")).await;
+        self.look(name).await;
+        self.click(".pz-show").await;
+        self.learner.sees(".pz-goal:not(.won) + .theatre .lab-replay").await;
+        self.click(".pz .lab-replay").await;
+        self.learner.sees(".pz[data-ready] .pz-goal.won .pz-moral p").await;
+        self.look(&format!("{name}-end")).await;
+    }
+
+    /// A and B take turns, until neither has a move left.
+    async fn tick_by_hand(&mut self, strategy: &str) {
+        const MOST_MOVES: usize = 6;
+        self.look(&format!("lab-{strategy}")).await;
+        for (number, replica) in ["A", "B"].repeat(MOST_MOVES).into_iter().enumerate() {
+            let button = format!("[data-step={replica}]:not([aria-disabled])");
+            if self.has(&button).await {
+                self.click(&button).await;
+                self.learner.sees(".lab[data-ready][data-at-end]").await;
+                self.look(&format!("lab-{strategy}-{number}")).await;
+            }
+        }
+        self.learner.sees(".lab-said .oc").await;
+    }
+}
