@@ -14,7 +14,7 @@ const TARGET_WIDTH: f64 = 1314.0;
 const SPACE_BEFORE: f64 = 26.0;
 const SPACE_AFTER: f64 = 110.0;
 const MIN_PX_PER_S: f64 = 20.0;
-const MAX_PX_PER_S: f64 = 600.0;
+const MAX_PX_PER_S: f64 = 2000.0;
 /// Idle periods wider than this many pixels are compressed.
 const MAX_GAP: f64 = 140.0;
 /// The maximum width of a timeline, in pixels. It overrides `MIN_PX_PER_S`, because an imported log may span any length
