@@ -48,6 +48,9 @@ function texts() {
     const element = node.parentElement;
     if (!node.data.trim() || !isShown(element) || element.closest("textarea, select, .skip, [popover]")) continue;
     if (element.matches("details:not([open])")) continue;
+    // The markers for which a state has no room lie under their count.
+    const isUnder = (count) => common(boxOf(count), boxOf(element));
+    if (element.closest(".fleet-marker") && shown(".fleet-crowd").some(isUnder)) continue;
     const clips = [...ancestors(element)].filter((one) => getComputedStyle(one).overflow !== "visible");
     const isForScreenReaders = clips.some((one) => boxOf(one).width <= 1);
     if (isForScreenReaders || element.closest(MAY_BE_SHORTENED)) continue;
