@@ -26,11 +26,7 @@ pub(crate) fn lines(scenery: &Scenery, frame: &Frame) -> Vec<Line> {
         lines.push(("help", "Doubtful: it may have been paid".to_owned()));
     } else if let Some((owner, at_ms)) = &store.expired {
         let what = if scenery.store == StoreKind::Claim { "claim" } else { "lease" };
-        let when = if scenery.cast == Cast::Calls {
-            String::new()
-        } else {
-            format!(" at {}", &time_of_day(at_ms.saturating_add(500))[..8])
-        };
+        let when = if scenery.cast == Cast::Calls { String::new() } else { format!(" at {}", time_of_day(*at_ms)) };
         lines.push(("clock", format!("{owner}’s {what} expired{when}")));
     }
     lines.extend(frame.past_faults.iter().rev().find_map(|fault| of_fault(scenery, frame, fault)));
@@ -45,6 +41,9 @@ pub(crate) fn lines(scenery: &Scenery, frame: &Frame) -> Vec<Line> {
 
 fn of_fault(scenery: &Scenery, frame: &Frame, fault: &Fault) -> Option<Line> {
     let (store, icon, what) = match fault {
+        Fault::Kill { process: ProcessName::Store(Endpoint::Redis(_)) } if !frame.store.nodes.is_empty() => {
+            return restarted_nodes(frame);
+        }
         Fault::Kill { process: ProcessName::Store(store @ Endpoint::Redis(_)) } => {
             (*store, "power", "restarted, and lost its keys")
         }
@@ -74,6 +73,26 @@ fn of_fault(scenery: &Scenery, frame: &Frame, fault: &Fault) -> Option<Line> {
         _ => film::endpoint_title(store).to_owned(),
     };
     Some((icon, format!("{name} {what}")))
+}
+
+/// Names the nodes that have lost a key in their restart, or else those that had none to lose.
+fn restarted_nodes(frame: &Frame) -> Option<Line> {
+    let is_back = |number: u8| {
+        let store = Endpoint::Redis(number);
+        frame.past_faults.contains(&Fault::Kill { process: ProcessName::Store(store) }) && !frame.is_down(store)
+    };
+    let back = || (1..).zip(&frame.store.nodes).filter(|(number, _)| is_back(*number));
+    let has_loss = back().any(|(_, node)| node.forgot.is_some());
+    let numbers: Vec<String> =
+        back().filter(|(_, node)| node.forgot.is_some() == has_loss).map(|(number, _)| number.to_string()).collect();
+    let text = match numbers.as_slice() {
+        [] => return None,
+        [one] if has_loss => format!("Node {one} restarted, and lost its key"),
+        [one] => format!("Node {one} was down"),
+        all if has_loss => format!("Nodes {} lost their keys", all.join(", ")),
+        all => format!("Nodes {} were down", all.join(", ")),
+    };
+    Some(("power", text))
 }
 
 #[cfg(test)]

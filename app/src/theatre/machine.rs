@@ -60,7 +60,6 @@ pub(super) const TASK: Diagram<TaskState> = Diagram {
         edge(Acquiring, Skipped, "M148 23v21m-3-4 3 4 3-4"),
         edge(Releasing, Failed, "M326 23v21m-3-4 3 4 3-4"),
         edge(Releasing, Lost, "M314 23v6q0 5-5 5h-30q-5 0-5 5v5m-3-4 3 4 3-4"),
-        edge(Releasing, Skipped, "M302 23v1q0 5-5 5h-134q-5 0-5 5v10m-3-4 3 4 3-4"),
         edge(Releasing, Executed, "M302 23v1q0 5-5 5h-79q-5 0-5 5v10m-3-4 3 4 3-4"),
     ],
 };

@@ -25,7 +25,7 @@ impl Pill {
             (None, None) if is_stuck => ("stuck", Some("stuck")),
             (None, Some(_)) if is_stuck => ("stuck", Some("reply stuck")),
             (None, _) => ("moving", None),
-            (Some(Fate::Refused), _) => ("refused", None),
+            (Some(Fate::Decisive), _) => ("refused", None),
             (Some(Fate::Late), _) => ("late", Some("arrived too late")),
             (Some(Fate::Lost), None) => ("lost", Some("request lost")),
             (Some(Fate::Lost), Some(_)) => ("lost", Some("reply lost")),

@@ -212,7 +212,7 @@ fn pills(frame: &Frame, replica: &Replica, target: Target) -> (Option<Pill>, Opt
         Some(Pill { seq, message: as_one(&own)?, fate, has_grant: replica.has_grant })
     };
     let moving = pill(None, false);
-    let refused = pill(Some(Fate::Refused), false);
+    let refused = pill(Some(Fate::Decisive), false);
     let late = pill(Some(Fate::Late), false).filter(|late| !frame.messages.contains(&late.message));
     // The reason for an ending matters more than the reply to the tidying up that followed it.
     let passing = if replica.state().is_final() { refused.or(moving) } else { moving.or(refused) };

@@ -345,11 +345,10 @@ impl Replica {
     /// reported that state.
     pub fn shown_path(&self) -> Vec<TaskState> {
         let mut path = if self.path.is_empty() { vec![TaskState::Scheduled] } else { self.path.clone() };
-        // A replica whose lease ran out before it could start has been shown at the job's first line all the same.
-        if self.has_grant && self.marker == Some(Anchor::Release) && !path.contains(&TaskState::Running) {
+        if self.was_too_late_to_start() {
             path.retain(|state| *state < TaskState::Running);
             path.extend([TaskState::Running, TaskState::Releasing]);
-            path.extend(Some(self.state()).filter(|state| state.is_final()));
+            path.extend(self.state().is_final().then_some(TaskState::Lost));
             return path;
         }
         let of_line = match self.marker {
@@ -362,6 +361,15 @@ impl Replica {
             path.push(of_line);
         }
         path
+    }
+
+    /// Whether its lease ran out while it stood at the job's first line. The log calls that skipped. The stage has shown
+    /// it as running, so there it ends as lost.
+    pub(crate) fn was_too_late_to_start(&self) -> bool {
+        self.has_grant
+            && self.state() != TaskState::Failed
+            && self.marker == Some(Anchor::Release)
+            && !self.path.contains(&TaskState::Running)
     }
 
     pub fn is_paused(&self) -> bool {

@@ -25,8 +25,8 @@ pub struct Message {
 /// Why a message stays on its wire after its trip.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Fate {
-    /// The reply has kept the replica out, or has told it that the lock is no longer its own.
-    Refused,
+    /// The reply explains how the attempt went on. Mostly it has kept the replica out.
+    Decisive,
     Lost,
     /// The request arrived after the replica had stopped waiting.
     Late,

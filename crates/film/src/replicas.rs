@@ -148,6 +148,8 @@ impl Replica {
             (Verb::Release, Some((_, Answer::Yes))) => "released".to_owned(),
             // A commit, which ends a row lock, counts no rows.
             (Verb::Release, Some((_, Answer::No))) if store == StoreKind::Holder => "done".to_owned(),
+            // The row may still have the token, because a release leaves an expired lease alone.
+            (Verb::Release, Some((_, Answer::No))) if store == StoreKind::LeaseRow => "too late".to_owned(),
             (Verb::Release, Some((_, Answer::No))) => "not mine".to_owned(),
             (Verb::MarkSending, Some((_, answer))) => (answer == Answer::Yes).to_string(),
             (_, Some((text, _))) => text,

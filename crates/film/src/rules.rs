@@ -34,7 +34,7 @@ pub fn rules_in_words(runs: &[&Scenery]) -> Option<[String; 3]> {
     for (counts, does, to_do) in [
         (checks, format!("checks {lock}"), format!("check {lock}")),
         (renews, format!("renews {lease}"), format!("renew {lease}")),
-        (count(&locks, |rules| rules.retries), "retries".to_owned(), "retry".to_owned()),
+        (count(&locks, |rules| rules.retries), "retries a tick".to_owned(), "retry a tick".to_owned()),
     ] {
         match counts {
             (_, 0) => {}
@@ -74,15 +74,15 @@ mod tests {
         let under = |strategy: &str| Setup { strategy: strategy.into(), ..Setup::by_hand() };
         let careless = |renew| Setup { handler: Handler::Stubborn, retry: false, renew, ..under("pg-lease") };
         assert_eq!(sentence([under("none")]), "");
-        assert_eq!(sentence([under("pg-claim")]), "This job checks its claim and retries.");
+        assert_eq!(sentence([under("pg-claim")]), "This job checks its claim and retries a tick.");
         assert_eq!(
             sentence([under("pg-lease")]),
-            "This job checks its lease and retries, but doesn’t renew its lease."
+            "This job checks its lease and retries a tick, but doesn’t renew its lease."
         );
-        assert_eq!(sentence([careless(false)]), "This job doesn’t check its lease, renew it or retry.");
+        assert_eq!(sentence([careless(false)]), "This job doesn’t check its lease, renew it or retry a tick.");
         assert_eq!(
             sentence([careless(false), careless(true)]),
-            "This job renews its lease in 1 of 2 runs, but doesn’t check its lease or retry."
+            "This job renews its lease in 1 of 2 runs, but doesn’t check its lease or retry a tick."
         );
     }
 }

@@ -5,9 +5,15 @@ use crate::{Cast, Frame, Health, Replica, Scenery};
 const SEATS: usize = 2;
 
 impl Frame {
-    /// The replicas that belong to the run. An application's replica that has exited is expected back.
+    /// The replicas that belong to the run. An application's replica that has exited is expected back, and one
+    /// that has left during this tick stays if there is a card to spare.
     pub fn present(&self, scenery: &Scenery) -> Vec<&Replica> {
-        let stays = |replica: &&Replica| replica.health != Health::Exited || scenery.cast == Cast::Application;
+        let has_just_left = |replica: &Replica| {
+            self.replicas.len() <= SEATS && replica.has_grant && replica.tick == self.ticks.len().checked_sub(1)
+        };
+        let stays = |replica: &&Replica| {
+            replica.health != Health::Exited || has_just_left(replica) || scenery.cast == Cast::Application
+        };
         self.replicas.iter().filter(stays).collect()
     }
 

@@ -44,7 +44,7 @@ async fn learner_continues_after_interruptions_and_is_isolated() {
     one.reads(".puzzle [role=alert]", "not answer").await;
     lab.start_again();
     one.sees(".puzzle:not(:has([role=alert]))").await;
-    one.reads(".scene-tab[value=alone]", "Solved").await;
+    one.reads(".scene-tab[value=atomic]", "Solved").await;
     one.make_moves("B", &["look", "acquire"]).await;
     one.make_moves("A", &["acquire"]).await;
     one.sees(".pz-goal.won").await;

@@ -25,7 +25,12 @@ impl Director {
             Kind::Audited { slot, outcome, .. } => {
                 let Some(tick) = self.tick_of(slot) else { return };
                 let is_ignored_repeat = self.attempts.get(id).is_some_and(is_ignored_repeat);
-                let outcome = if is_ignored_repeat { Outcome::Executed } else { *outcome };
+                let is_lost = self.shown.get(name) == Some(id) && self.replica(name).was_too_late_to_start();
+                let outcome = match outcome {
+                    _ if is_ignored_repeat => Outcome::Executed,
+                    Outcome::Skipped if is_lost => Outcome::Lost,
+                    _ => *outcome,
+                };
                 self.now.audit.push(AuditRow { replica: name.clone(), tick, outcome, is_ignored_repeat });
                 self.complete_if_about(name);
             }
@@ -58,7 +63,7 @@ impl Director {
         self.now.tallies[tick].retries += u32::from(is_retry);
         self.shown.insert(id.replica.clone(), id.clone());
         self.heard.remove(&id.replica);
-        self.now.kept.retain(|(fate, message)| message.replica != id.replica || (is_retry && *fate != Fate::Refused));
+        self.now.kept.retain(|(fate, message)| message.replica != id.replica || (is_retry && *fate != Fate::Decisive));
         true
     }
 
@@ -119,7 +124,7 @@ impl Director {
                 let until_ms = self.now.time_ms.saturating_add_unsigned(trusted_ms);
                 self.reader.note_grant(&mut self.now, name, nodes, until_ms);
                 self.heard.remove(name);
-                self.now.kept.retain(|(fate, message)| message.replica != name || *fate != Fate::Refused);
+                self.now.kept.retain(|(fate, message)| message.replica != name || *fate != Fate::Decisive);
                 self.complete_if_about(name);
             }
             kind if is_too_late_to_start(kind, attempt) => self.begin_frame(Change::GivesUp, Some(name), None),

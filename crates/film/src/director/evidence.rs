@@ -1,7 +1,8 @@
 //! Keeps on the stage what explains a tick's ending: lost and refused messages, and faults that are over.
 
-use domain::event::{CommandName, Fault};
+use domain::event::{CommandName, Fault, ProcessName};
 use domain::ids::Endpoint;
+use domain::machine::LockState;
 use domain::strategy::Anchor;
 
 use super::Director;
@@ -16,17 +17,23 @@ impl Director {
     }
 
     /// Keeps a reply that may be the reason why a replica stays out or gives up. A grant takes it away again.
-    pub(super) fn keep_refusal(&mut self, verb: Verb, answer: Answer, reply: &Message) {
+    pub(super) fn keep_if_decisive(&mut self, verb: Verb, answer: Answer, reply: &Message) {
         let has_grant = self.replica(&reply.replica).has_grant;
-        let is_refusal = match verb {
+        let is_lost_release = |(fate, kept): &(Fate, Message)| {
+            *fate == Fate::Lost && kept.verb == Some(Verb::Release) && kept.is_on(&reply.replica, reply.to)
+        };
+        let is_decisive = match verb {
+            Verb::Acquire if self.now.store.nodes.is_empty() => answer != Answer::Yes,
+            // Without its repeat, a lost release would seem to have left the lock taken.
+            Verb::Release if self.now.kept.iter().any(is_lost_release) => true,
             Verb::Look | Verb::Acquire | Verb::Rescue => !has_grant,
             // One node's no decides nothing.
             _ if !self.now.store.nodes.is_empty() => false,
             Verb::Upkeep(command) if command != CommandName::Renew => false,
             _ => has_grant && answer == Answer::No,
         };
-        if is_refusal {
-            self.keep(Fate::Refused, reply.clone());
+        if is_decisive {
+            self.keep(Fate::Decisive, reply.clone());
         }
     }
 
@@ -71,18 +78,25 @@ impl Director {
         }
     }
 
-    /// Notes if the latest reading has taken a lock without a lease from a holder that has not released it.
-    pub(super) fn note_lost_session(&mut self, before: &Store) {
+    /// Notes if the latest reading has taken the lock from a holder that has not released it.
+    pub(super) fn note_lost_lock(&mut self, before: &Store) {
         let scenery = &self.film.scenery;
         let lives_in_session =
             scenery.store == StoreKind::Holder && !scenery.has_lease && scenery.stores == [Endpoint::Postgres];
         let Some(holder) = before.holder().and_then(|holder| self.now.replica(&holder.replica)) else { return };
-        if lives_in_session
-            && holder.has_grant
-            && holder.port != Some(Anchor::Release)
-            && !self.now.store.is_held_by(&holder.name)
-        {
+        if !holder.has_grant || holder.port == Some(Anchor::Release) || self.now.store.is_held_by(&holder.name) {
+            return;
+        }
+        if lives_in_session {
             self.now.store.lost_session = Some(holder.name.clone());
+        }
+        let is_wiped = matches!(
+            self.last().news.first(),
+            Some(Fault::Kill { process: ProcessName::Store(_) } | Fault::Failover { .. })
+        );
+        // The lock's machine begins anew, because its only arrow from Held to Free is the release.
+        if (lives_in_session || is_wiped) && self.now.store.state() == LockState::Free {
+            self.now.store.path.clear();
         }
     }
 
@@ -91,6 +105,7 @@ impl Director {
         if self.now.running() == 0 {
             self.now.kept.clear();
             self.now.past_faults.clear();
+            self.now.replicas.iter_mut().for_each(|replica| replica.paused_ms = None);
             self.now.store.foreign_release = None;
             self.now.store.lost_session = None;
         }

@@ -59,7 +59,7 @@ impl Director {
         }
         let message = Message { reply: text, ..command };
         if let Some(answer) = answer {
-            self.keep_refusal(verb, answer, &message);
+            self.keep_if_decisive(verb, answer, &message);
         }
         if verb == Verb::Release && answer == Some(Answer::Yes) {
             self.note_release(name);

@@ -261,7 +261,7 @@ impl Director {
         let before = self.now.store.clone();
         let Some(shift) = self.reader.apply(&mut self.now, event, &self.film.clock) else { return };
         self.name_lost_grants();
-        self.note_lost_session(&before);
+        self.note_lost_lock(&before);
         let is_recent = self.is_last_recent();
         let explains_it = matches!(
             self.last().change,

@@ -48,8 +48,16 @@ fn a_request_behind_a_cut_ends_as_late_or_lost() {
 fn a_refusal_stays_until_the_replica_gets_the_lock() {
     let mut log = under("redis-set-nx");
     log.due(10, "B.1.1", 1).command(20, "B.1.1", "acquire", Reply::Redis(Param::Null));
-    assert_eq!(kept(log.pays(900, "A.1.1", 1, EffectAnswer::Accepted)), [(Fate::Refused, "nil".into())]);
+    assert_eq!(kept(log.pays(900, "A.1.1", 1, EffectAnswer::Accepted)), [(Fate::Decisive, "nil".into())]);
     assert_eq!(kept(log.granted(1000, "B.1.1", &[Endpoint::Redis(1)])), []);
+}
+
+#[test]
+fn a_lock_that_a_restart_has_wiped_was_not_released() {
+    let crash = json!({ "fault_kind": "kill", "process": { "store": "redis-1" } });
+    let mut log = under("redis-set-nx");
+    log.holds(10, "A.1.1", 1).fault(20, &crash).heal(30, &crash).store_reports(40, LockState::Free, None);
+    assert_eq!(last(&log).store.path, []);
 }
 
 #[test]
@@ -78,11 +86,11 @@ fn a_tick_after_skipped_time_is_named_by_the_clock() {
 
 #[test]
 fn a_state_that_was_shown_stays_visited() {
-    use TaskState::{Acquiring, Releasing, Running, Skipped};
+    use TaskState::{Acquiring, Lost, Releasing, Running, Skipped};
     let at = |marker, path: &[TaskState]| {
         Replica { has_grant: true, marker: Some(marker), path: path.to_vec(), ..Replica::default() }.shown_path()
     };
     assert_eq!(at(Anchor::Work, &[Acquiring]), [Acquiring, Running]);
     assert_eq!(at(Anchor::Release, &[Acquiring]), [Acquiring, Running, Releasing]);
-    assert_eq!(at(Anchor::Release, &[Acquiring, Skipped]), [Acquiring, Running, Releasing, Skipped]);
+    assert_eq!(at(Anchor::Release, &[Acquiring, Skipped]), [Acquiring, Running, Releasing, Lost]);
 }

@@ -86,12 +86,14 @@ async fn pay_twice(one: &Learner) {
 }
 
 async fn forgetful_node(one: &Learner) {
+    one.reads(".st-past", "Nodes 4, 5 were down").await;
     one.make_moves("B", &["acquire"]).await;
     one.reads(".lab-said", "dead end").await;
     press(one, ".lab-undo").await;
     press(one, "[aria-label='Restart node 2']").await;
     one.make_moves("B", &["acquire", "run", "pay"]).await;
     one.reads(".st-nodes", "Voted twice").await;
+    one.reads(".st-past", "Node 2 restarted").await;
     one.make_moves("A", &["pay"]).await;
 }
 

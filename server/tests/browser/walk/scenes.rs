@@ -13,7 +13,7 @@ const PAUSE: &str = "const button = document.querySelector('.dock .pause');
     return button?.textContent.includes('Play')";
 
 /// What the last picture of a scene must show, and where.
-const EVIDENCE: [(&str, &str, &str); 11] = [
+const EVIDENCE: [(&str, &str, &str); 12] = [
     ("next", ".attempt.picked", "Lock the handler"),
     ("combined", ".lane:last-child .st-bank", "unpaid"),
     ("stores", ".lane:first-child .st-store", "lost its keys"),
@@ -22,6 +22,7 @@ const EVIDENCE: [(&str, &str, &str); 11] = [
     ("request", ".st-pill.late", "SET"),
     ("payment", ".to-bank .st-pill.lost", "accepted"),
     ("release", ".st-store", "A’s release freed B’s lock"),
+    ("deploy", ".lane:last-child [data-replica=A]", "Shut down"),
     ("race", ".st-rules", "and retries"),
     ("cut", ".lane:first-child .cut", "cut off"),
     ("kills", ".st-caption", " s, "),
@@ -122,6 +123,7 @@ async fn partition(learner: &Learner) {
         }
         learner.reads(".st-store", if script.contains("row-lock") { "Postgres" } else { "Redis" }).await;
         learner.reads(".nights .lede", "FOR UPDATE NOWAIT").await;
+        learner.sees(".nights:not(:has([aria-current]))").await;
         learner.submit("open", script).await;
         learner.at_moment("watch").await;
         learner.skip_to("keep").await;

@@ -4,7 +4,7 @@
 use leptos::prelude::*;
 
 use super::controls::{MAIN, QUIET, actions, submit};
-use super::switches::{cell, follow_switches, story, switch};
+use super::switches::{cell, current, follow_switches, story, switch};
 use super::{dock, result};
 use crate::lesson::scenes::data::RunData;
 use crate::lesson::scenes::state::{Phase, SceneState};
@@ -83,7 +83,7 @@ fn table(state: SceneState, shown: Option<usize>) -> AnyView {
             <tr>
                 <th scope="row">{run.label.clone()}</th>
                 <td class="nights-jobs">{jobs.map_or_else(|| "–".to_owned(), |jobs| jobs.to_string())}</td>
-                <td aria-current=(shown == Some(row.run)).then_some("true")>{cell(state, &run)}</td>
+                <td aria-current=current(state, shown == Some(row.run))>{cell(state, &run)}</td>
             </tr>
         }
         .into_any()

@@ -143,7 +143,7 @@ fn table(state: SceneState, shown: Option<usize>) -> AnyView {
     let rows = ROWS.into_iter().enumerate().map(|(row, (_, name))| {
         let cells = (row * LOCKS..(row + 1) * LOCKS).map(|index| {
             let content = state.scene(|scene| scene.runs.get(index).map(|run| cell(state, run)));
-            view! { <td aria-current=(shown == Some(index)).then_some("true")>{content}</td> }
+            view! { <td aria-current=current(state, shown == Some(index))>{content}</td> }
         });
         view! { <tr><th scope="row">{name}</th>{cells.collect_view()}</tr> }.into_any()
     });
@@ -156,6 +156,11 @@ fn table(state: SceneState, shown: Option<usize>) -> AnyView {
         </form>
     }
     .into_any()
+}
+
+/// Marks the cell of the open run, for as long as that run is on the stage.
+pub(super) fn current(state: SceneState, is_open: bool) -> impl Fn() -> Option<&'static str> {
+    move || (is_open && state.player.last() > 0).then_some("true")
 }
 
 /// Without scripts the switches cannot work, so an empty cell starts its run.
