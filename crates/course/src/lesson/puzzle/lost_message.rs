@@ -33,11 +33,7 @@ const REPLY: Way = Way {
         "From the start: lose A’s reply, step B, and then step A.",
     ],
     solution: Some(|| {
-        vec![
-            Move::lose(A, ACQUIRE, Direction::Reply, REDIS),
-            Move::step(B, ACQUIRE),
-            Move { label: "clean up".to_owned(), ..Move::step(A, Release) },
-        ]
+        vec![Move::lose(A, ACQUIRE, Direction::Reply, REDIS), Move::step(B, ACQUIRE), Move::step(A, Release)]
     }),
 };
 
