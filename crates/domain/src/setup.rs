@@ -2,6 +2,7 @@
 //! that the action `set` may change while the run goes on.
 
 use borsh::{BorshDeserialize, BorshSerialize};
+mod change;
 mod minimum;
 
 use std::collections::BTreeMap;
@@ -15,6 +16,7 @@ use crate::ids::{CommandName, Endpoint, Gate, SinkName};
 use crate::incident::Incident;
 use crate::strategy::own::Profile;
 use crate::strategy::{self, Info, LockAt, redlock};
+pub use change::SetupChange;
 pub use minimum::MinimumError;
 
 /// How the handler reacts when it is asked to stop because the grant has expired.
@@ -183,6 +185,9 @@ pub struct Setup {
     /// Whether a replica that skipped a slot asks again, until the slot is marked as done or the replica has run it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub retry: bool,
+    /// Whether every attempt reads its slot's done mark once it has the lock, and sets it after the effect.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub done_mark: bool,
     /// The checks that the sink runs before it accepts a side effect, such as a fencing token check.
     pub guard: Vec<Guard>,
     pub sink: SinkName,
@@ -244,6 +249,7 @@ impl Default for Setup {
             acquire_timeout_ms: 0,
             lock_at_least_ms: 0,
             retry: false,
+            done_mark: false,
             guard: Vec::new(),
             sink: SinkName::Bank,
             clock: Clock::Store,
@@ -324,6 +330,11 @@ impl Setup {
         self.info(&self.strategy).is_some_and(|info| matches!(info.lock_at, LockAt::JobRow | LockAt::Queue))
     }
 
+    /// Whether `done_mark` is in force. A queue would keep handing out a slot that nobody runs.
+    pub fn has_done_mark(&self) -> bool {
+        self.done_mark && !self.retries_by_itself()
+    }
+
     /// Whether the incident can happen to this lock. Only Postgres and Redis have a standby.
     pub fn allows(&self, incident: Incident) -> bool {
         let Some(info) = self.info(&self.strategy) else { return false };
@@ -395,94 +406,6 @@ impl Setup {
     pub fn host_of(&self, name: &str) -> String {
         self.replica.get(name).and_then(|own| own.host.clone()).unwrap_or_else(|| name.to_owned())
     }
-
-    /// Apply a change. Settings that are not in the change stay as they are.
-    pub fn apply(&mut self, change: &SetupChange) {
-        if let Some(strategy) = &change.strategy {
-            self.strategy = strategy.clone();
-        }
-        self.lease_ms = change.lease_ms.unwrap_or(self.lease_ms);
-        self.work_ms = change.work_ms.unwrap_or(self.work_ms);
-        self.handler = change.handler.unwrap_or(self.handler);
-        self.renew = change.renew.unwrap_or(self.renew);
-        self.acquire_timeout_ms = change.acquire_timeout_ms.unwrap_or(self.acquire_timeout_ms);
-        self.lock_at_least_ms = change.lock_at_least_ms.unwrap_or(self.lock_at_least_ms);
-        self.retry = change.retry.unwrap_or(self.retry);
-        if let Some(guard) = &change.guard {
-            self.guard = guard.clone();
-        }
-        self.sink = change.sink.unwrap_or(self.sink);
-        self.clock = change.clock.unwrap_or(self.clock);
-        self.cron = change.cron.unwrap_or(self.cron);
-        self.every_s = change.every_s.unwrap_or(self.every_s);
-        self.store_timeout_ms = change.store_timeout_ms.unwrap_or(self.store_timeout_ms);
-        self.node_timeout_ms = change.node_timeout_ms.unwrap_or(self.node_timeout_ms);
-        self.margin_ms = change.margin_ms.unwrap_or(self.margin_ms);
-    }
-
-    /// Returns the change that turns this set-up into `to`. Ignores settings that cannot change during a run.
-    pub fn change_to(&self, to: &Setup) -> SetupChange {
-        fn of<T: PartialEq + Clone>(from: &T, to: &T) -> Option<T> {
-            (from != to).then(|| to.clone())
-        }
-        SetupChange {
-            strategy: of(&self.strategy, &to.strategy),
-            lease_ms: of(&self.lease_ms, &to.lease_ms),
-            work_ms: of(&self.work_ms, &to.work_ms),
-            handler: of(&self.handler, &to.handler),
-            renew: of(&self.renew, &to.renew),
-            acquire_timeout_ms: of(&self.acquire_timeout_ms, &to.acquire_timeout_ms),
-            lock_at_least_ms: of(&self.lock_at_least_ms, &to.lock_at_least_ms),
-            retry: of(&self.retry, &to.retry),
-            guard: of(&self.guard, &to.guard),
-            sink: of(&self.sink, &to.sink),
-            clock: of(&self.clock, &to.clock),
-            cron: of(&self.cron, &to.cron),
-            every_s: of(&self.every_s, &to.every_s),
-            store_timeout_ms: of(&self.store_timeout_ms, &to.store_timeout_ms),
-            node_timeout_ms: of(&self.node_timeout_ms, &to.node_timeout_ms),
-            margin_ms: of(&self.margin_ms, &to.margin_ms),
-        }
-    }
-}
-
-/// The settings that the action `set` may change during a run. Current attempts keep the settings that they started
-/// with. See [`Setup`] for the meaning of each field.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
-#[serde(default, deny_unknown_fields)]
-pub struct SetupChange {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub strategy: Option<StrategyName>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub lease_ms: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub work_ms: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub handler: Option<Handler>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub renew: Option<bool>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub acquire_timeout_ms: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub lock_at_least_ms: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub retry: Option<bool>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub guard: Option<Vec<Guard>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub sink: Option<SinkName>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub clock: Option<Clock>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub cron: Option<bool>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub every_s: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub store_timeout_ms: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub node_timeout_ms: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub margin_ms: Option<u64>,
 }
 
 /// Returns how long a restarted Redis node must stay offline, in milliseconds. Under `redlock/delayed-restart`, this is

@@ -103,6 +103,7 @@ fn clause(event: &Event) -> String {
         Kind::Application { note } => format!("{who} noted: {note}"),
         Kind::RetryPlanned { slot, .. } => format!("{who} planned to retry the tick {slot}"),
         Kind::RetryDropped { slot, .. } => format!("{who} stopped retrying the tick {slot}"),
+        Kind::FoundDone { slot, .. } => format!("{who} found the done mark of the tick {slot}"),
         Kind::MarkedDone { slot, .. } => format!("{who} marked the tick {slot} as done"),
         Kind::AdapterOutput { text } => format!("{who}'s adapter wrote: {text}"),
         Kind::AdapterFailed { name, text, .. } => format!("{name}'s adapter failed: {text}"),

@@ -112,7 +112,7 @@ prop_compose! {
         maxmemory_policy in of(select(vec!["noeviction", "allkeys-lru"])), cluster in any::<bool>(),
         variant in subsequence(BROKEN_PARTS.iter().map(|part| part.name).collect::<Vec<_>>(), 0..=1),
     ) -> Setup {
-        let mut setup = Setup { seed, lockstep: seed % 2 == 0, end_limit_ms, ..Setup::default() };
+        let mut setup = Setup { seed, lockstep: seed % 2 == 0, done_mark: seed % 3 == 0, end_limit_ms, ..Setup::default() };
         setup.apply(&change);
         setup.replicas = NAMES.map(str::to_owned).to_vec();
         setup.gated = if is_gated { Gated::Yes(gated) } else { Gated::No };

@@ -96,6 +96,7 @@ fn setup(setup: &Setup) -> TomlTable {
     table.add_some("acquire_timeout_ms", number(setup.acquire_timeout_ms, default.acquire_timeout_ms));
     table.add_some("lock_at_least_ms", number(setup.lock_at_least_ms, default.lock_at_least_ms));
     table.add_some("retry", flag(setup.retry, default.retry));
+    table.add_some("done_mark", flag(setup.done_mark, default.done_mark));
     table.add_some("guard", (setup.guard != default.guard).then(|| guard(&setup.guard)));
     table.add_some("sink", (setup.sink != default.sink).then(|| quoted(&setup.sink.to_string())));
     table.add_some("clock", (setup.clock != default.clock).then(|| quoted(setup.clock.into())));

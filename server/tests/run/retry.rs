@@ -1,4 +1,4 @@
-//! Tests of the setting `retry`, and of the moves `step`, `pass_lease` and `lose_reply`.
+//! Tests of the settings `retry` and `done_mark`, and of the moves `step`, `pass_lease` and `lose_reply`.
 
 use domain::event::{Fault, Kind, Why};
 use domain::outcome::TickOutcome;
@@ -88,4 +88,15 @@ async fn a_lease_passes_although_a_redis_node_is_dead() {
     let redlock = "set = { strategy = 'redlock' }";
     let kill_node = "node = { kill = 'redis-3' }";
     play("", &[redlock, FIRE, "A", kill_node, "pass_lease = true", "assert = { lock = 'expired' }"]).await;
+}
+
+#[tokio::test]
+async fn only_the_done_mark_stops_a_late_first_try_and_a_crash_can_come_before_it() {
+    let late = [FIRE, "A done", "B done"];
+    assert_eq!(outcome(&play("", &late).await), TickOutcome::Twice);
+    let run = play("done_mark = true", &late).await;
+    assert_eq!(outcome(&run), TickOutcome::Once);
+    assert_eq!(count(&run.events, |kind| matches!(kind, Kind::FoundDone { .. })), 1);
+    let crash = [FIRE, "A leave", "kill = 'A'", "elapse = { ms = 600000 }", "B done"];
+    assert_eq!(outcome(&play("done_mark = true", &crash).await), TickOutcome::Twice);
 }

@@ -422,6 +422,11 @@ pub enum Kind {
         attempt: AttemptId,
         slot: Slot,
     },
+    /// The attempt has the lock, and finds its slot marked as done. So it does not enter.
+    FoundDone {
+        attempt: AttemptId,
+        slot: Slot,
+    },
 
     // Events of runs that a learner plays.
     /// The learner has taken a move back. No earlier event counts any more: the run begins again on new stores, as after

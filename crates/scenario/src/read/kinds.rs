@@ -52,6 +52,7 @@ pub(super) const KINDS: &[(&str, &[&str])] = &[
     ("retry_planned", &["attempt", "slot"]),
     ("retry_dropped", &["attempt", "slot", "is_done"]),
     ("marked_done", &["attempt", "slot"]),
+    ("found_done", &["attempt", "slot"]),
     ("undone", &["wall_ms", "setup", "catalog"]),
     ("broken_off", &["cause"]),
     ("time_passed", &["action"]),

@@ -4,7 +4,7 @@ use super::node::Table;
 use super::problems::Problems;
 
 const TOP: [&str; 8] = ["schedule", "name", "title", "timed", "setup", "step", "expect", "homework"];
-const SETUP: [&str; 25] = [
+const SETUP: [&str; 26] = [
     "strategy",
     "lease_ms",
     "work_ms",
@@ -25,6 +25,7 @@ const SETUP: [&str; 25] = [
     "gated",
     "seed",
     "lockstep",
+    "done_mark",
     "end_limit_ms",
     "mutant",
     "start_time",

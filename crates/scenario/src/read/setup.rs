@@ -60,6 +60,7 @@ pub(super) fn setup(node: &Node, problems: &mut Problems) -> Setup {
         setup.seed = seed;
     }
     setup.lockstep = table.flag("lockstep", problems).unwrap_or(false);
+    setup.done_mark = table.flag("done_mark", problems).unwrap_or(false);
     setup.end_limit_ms = table.ms("end_limit_ms", 1, problems).unwrap_or(setup.end_limit_ms);
     if let Some(parts) = table.get("mutant").and_then(|node| broken_parts(node, problems)) {
         setup.broken_parts = parts;
@@ -92,8 +93,18 @@ pub(super) fn setup(node: &Node, problems: &mut Problems) -> Setup {
 
 /// Parses the settings that a `set` step changes.
 pub(crate) fn set(node: &Node, problems: &mut Problems) -> Option<SetupChange> {
-    const FIXED: [&str; 9] =
-        ["start_time", "replicas", "gated", "seed", "lockstep", "end_limit_ms", "mutant", "replica", "node"];
+    const FIXED: [&str; 10] = [
+        "start_time",
+        "replicas",
+        "gated",
+        "seed",
+        "lockstep",
+        "done_mark",
+        "end_limit_ms",
+        "mutant",
+        "replica",
+        "node",
+    ];
     let mut table = Table::of(node, "`set`", problems)?;
     let change = change(&mut table, problems);
     for key in FIXED {

@@ -121,7 +121,7 @@ fn wrong_keys_and_values_name_what_is_allowed() {
     "#);
     assert_snapshot!(script("strateg = \"none\"", &[FIRE]), @r#"
     bad.toml:4:1: `setup` has no key `strateg`, did you mean `strategy`?
-        allowed: `strategy`, `lease_ms`, `work_ms`, `handler`, `renew`, `acquire_timeout_ms`, `lock_at_least_ms`, `retry`, `guard`, `sink`, `clock`, `cron`, `every_s`, `store_timeout_ms`, `node_timeout_ms`, `margin_ms`, `replicas`, `gated`, `seed`, `lockstep`, `end_limit_ms`, `mutant`, `start_time`, `replica`, `node`
+        allowed: `strategy`, `lease_ms`, `work_ms`, `handler`, `renew`, `acquire_timeout_ms`, `lock_at_least_ms`, `retry`, `guard`, `sink`, `clock`, `cron`, `every_s`, `store_timeout_ms`, `node_timeout_ms`, `margin_ms`, `replicas`, `gated`, `seed`, `lockstep`, `done_mark`, `end_limit_ms`, `mutant`, `start_time`, `replica`, `node`
     "#);
     assert_snapshot!(script("handler = \"stuborn\"\nsink = 3\nrenew = \"yes\"", &[FIRE]), @r#"
     bad.toml:4:11: `handler` is "stuborn", did you mean `stubborn`?

@@ -300,7 +300,7 @@ impl Table<'_> {
         self.get(key).and_then(|node| number(node, key, least..=DAY_MS, problems))
     }
 
-    pub(crate) fn flag(&mut self, key: &'static str, problems: &mut Problems) -> Option<bool> {
+    pub fn flag(&mut self, key: &'static str, problems: &mut Problems) -> Option<bool> {
         self.get(key).and_then(|node| flag(node, key, problems))
     }
 

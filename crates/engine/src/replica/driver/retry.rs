@@ -6,6 +6,8 @@
 //! The mark is set before the lock is released, and a retry reads it again once it has the lock. So a retry never
 //! repeats a slot whose holder finished undisturbed. The exception is an effect in the lock's own transaction: one
 //! commit makes it count and frees the lock, so its mark comes a moment later.
+//!
+//! With the setting `done_mark`, first attempts read the mark too.
 
 use std::collections::VecDeque;
 use std::path::Path;
@@ -33,7 +35,7 @@ const LOOK_EVERY_MS: u64 = 50;
 pub(super) enum Try {
     First,
     Retry,
-    /// A retry that got the lock, and then found its slot marked as done.
+    /// An attempt that got the lock, and then found its slot marked as done.
     Needless,
 }
 
@@ -129,7 +131,7 @@ impl Driver {
     }
 
     fn mark_done(&self, attempt: &RunningAttempt) {
-        if !self.setup.retry {
+        if !self.setup.retry && !self.setup.has_done_mark() {
             return;
         }
         self.context.emit(Kind::MarkedDone { attempt: attempt.id.clone(), slot: attempt.slot.clone() });
@@ -139,11 +141,13 @@ impl Driver {
         }
     }
 
-    /// Reads the mark for a retry that has just got the lock. Returns whether the retry must not enter.
+    /// Reads the mark for an attempt that has just got the lock. Returns whether it must not enter.
     pub(super) fn finds_slot_done(&mut self) -> bool {
         let Some(attempt) = self.attempt.as_mut() else { return false };
-        if attempt.kind == Try::Retry && self.retries.marks.has(&attempt.slot) {
+        let reads_mark = attempt.kind == Try::Retry || self.setup.has_done_mark();
+        if reads_mark && self.retries.marks.has(&attempt.slot) {
             attempt.kind = Try::Needless;
+            self.context.emit(Kind::FoundDone { attempt: attempt.id.clone(), slot: attempt.slot.clone() });
         }
         attempt.kind == Try::Needless
     }

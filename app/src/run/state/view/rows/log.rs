@@ -103,6 +103,7 @@ fn describe(kind: &Kind) -> (&'static str, String) {
         Kind::AdapterTraffic { text, .. } => ("store replied", text.clone()),
         Kind::RetryPlanned { slot, .. } => ("retry planned", format!("will retry {slot}")),
         Kind::RetryDropped { slot, .. } => ("retry dropped", format!("no longer retries {slot}")),
+        Kind::FoundDone { slot, .. } => ("found done", format!("{slot} is done")),
         Kind::MarkedDone { slot, .. } => ("marked done", format!("{slot} is done")),
         Kind::Application { note: Note::Output { text } } => ("output", text.clone()),
         Kind::Application { note } => ("application", note.to_string()),
