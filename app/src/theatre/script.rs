@@ -19,9 +19,13 @@ pub(super) fn script(scene: Scene, names: StoredValue<Vec<String>>) -> AnyView {
 }
 
 fn card(ScriptCall { name, text, reply }: ScriptCall) -> AnyView {
-    // The starter's comments would take the room of the code.
-    let code: Vec<_> = text.lines().filter(|line| !line.trim().is_empty() && !line.starts_with("-- ")).collect();
+    let mut code = String::new();
+    for (number, (line, html)) in (1..).zip(text.lines().zip(highlight::html("lua", &text).lines())) {
+        // The starter's comments would take the room of the code.
+        if !line.trim().is_empty() && !line.starts_with("-- ") {
+            code += &format!("<span class=\"st-script-line\" data-number=\"{number}\">{html}</span>");
+        }
+    }
     let title = reply.map_or_else(|| format!("Sends {name}"), |reply| format!("The reply of {name}: {reply}"));
-    view! { <div class="st-script"><b>{title}</b><pre inner_html=highlight::html("lua", &code.join("\n"))></pre></div> }
-        .into_any()
+    view! { <div class="st-script"><b>{title}</b><pre inner_html=code></pre></div> }.into_any()
 }

@@ -160,6 +160,7 @@ pub(crate) fn attempt_of(kind: &Kind) -> Option<&AttemptId> {
         | Kind::RetryPlanned { attempt, .. }
         | Kind::RetryDropped { attempt, .. }
         | Kind::Application { note: Note::BankFailed { attempt, .. } | Note::RowLost { attempt, .. } }
+        | Kind::FoundDone { attempt, .. }
         | Kind::MarkedDone { attempt, .. } => Some(attempt),
         Kind::LinkPassed { attempt, .. } => attempt.as_ref(),
         kind => kind.attempt(),

@@ -68,6 +68,7 @@ pub enum Change {
     /// The replica leaves the job before the bank has answered a payment.
     GivesUp,
     MarksDone,
+    FindsDone,
     Ends,
     /// Replicas of a fleet move at once.
     Together,
@@ -141,6 +142,14 @@ pub struct Replica {
     pub next: Option<String>,
     pub is_retry: bool,
     pub plans_retry: bool,
+    /// The replica does not retry by itself, and somebody has fired an unpaid tick on it again.
+    #[serde(default)]
+    pub is_fired_again: bool,
+    #[serde(default)]
+    pub wait: Wait,
+    /// It got the lock, and found the tick's done mark.
+    #[serde(default)]
+    pub has_found_mark: bool,
     /// The replica has left the job because it could no longer trust its lock.
     pub has_lost_lock: bool,
     pub restarted_ms: Option<i64>,
@@ -158,6 +167,15 @@ pub struct Replica {
     /// The latest call of a script that the learner has written.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub script: Option<ScriptCall>,
+}
+
+/// Whether an attempt has waited for a busy lock.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Wait {
+    #[default]
+    None,
+    GoesOn,
+    Over,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -352,8 +370,9 @@ impl Replica {
             return path;
         }
         let of_line = match self.marker {
-            Some(Anchor::Look | Anchor::Acquire) => TaskState::Acquiring,
-            Some(Anchor::Work | Anchor::Check | Anchor::Pay) => TaskState::Running,
+            _ if self.has_found_mark => return path,
+            Some(Anchor::Look | Anchor::Acquire | Anchor::ReadMark) => TaskState::Acquiring,
+            Some(Anchor::Work | Anchor::Check | Anchor::Pay | Anchor::Mark) => TaskState::Running,
             Some(Anchor::Release) => TaskState::Releasing,
             Some(Anchor::Tick | Anchor::Skip | Anchor::Audit) | None => return path,
         };
@@ -367,6 +386,7 @@ impl Replica {
     /// it as running, so there it ends as lost.
     pub(crate) fn was_too_late_to_start(&self) -> bool {
         self.has_grant
+            && !self.has_found_mark
             && self.state() != TaskState::Failed
             && self.marker == Some(Anchor::Release)
             && !self.path.contains(&TaskState::Running)

@@ -62,7 +62,7 @@ pub use fleet::FLEET;
 pub use focus::Focus;
 pub use frame::{
     AuditRow, Bank, Change, Claim, ClaimState, Frame, Health, Node, Payment, Refusal, Replica, ScriptCall, Store,
-    Tenant,
+    Tenant, Wait,
 };
 pub use index::Index;
 pub use journal::{Entry, EntryKind, Journal, Tail};
@@ -100,18 +100,18 @@ impl Film {
 
     /// Judges a short run, and films its first job. Returns `None` if the log does not begin with its run's set-up.
     pub fn of<'a>(events: impl IntoIterator<Item = &'a Event>) -> Option<Film> {
-        Film::of_short_run(events.into_iter().collect(), is_in_listing)
+        Film::of_short_run(events.into_iter().collect(), drop_unlisted_marks)
     }
 
     /// Like [`Film::of`], for a caller whose own listing has a line that marks the tick as done.
     pub fn with_done_marks<'a>(events: impl IntoIterator<Item = &'a Event>) -> Option<Film> {
-        Film::of_short_run(events.into_iter().collect(), |_| true)
+        Film::of_short_run(events.into_iter().collect(), |_| ())
     }
 
-    fn of_short_run(mut log: Vec<&Event>, is_shown: fn(&&Event) -> bool) -> Option<Film> {
+    fn of_short_run(mut log: Vec<&Event>, select: fn(&mut Vec<&Event>)) -> Option<Film> {
         let mut judge = Judge::default();
         log.iter().for_each(|event| judge.push(event));
-        log.retain(is_shown);
+        select(&mut log);
         let log = in_force(&log);
         Film::of_part(log, &Focus::first_job(log), &judge.verdict().ticks)
     }
@@ -124,7 +124,7 @@ impl Film {
     /// Like [`Film::focused`], for a caller that films one log many times.
     pub fn indexed(log: &[Event], index: &Index, focus: &Focus, results: &[TickResult]) -> Option<Film> {
         let mut part = index.part_for(log, focus);
-        part.retain(is_in_listing);
+        drop_unlisted_marks(&mut part);
         Film::of_part(&part, focus, results)
     }
 
@@ -168,7 +168,10 @@ impl Film {
     }
 }
 
-/// The mark that tells retries that a tick is done has no line in the strategies' listings.
-fn is_in_listing(event: &&Event) -> bool {
-    !matches!(event.kind, Kind::MarkedDone { .. })
+/// A mark that only retries read has no line in the strategies' listings.
+fn drop_unlisted_marks(log: &mut Vec<&Event>) {
+    let first = log.first().map(|event| &event.kind);
+    if !matches!(first, Some(Kind::Began { setup, .. } | Kind::Undone { setup, .. }) if setup.has_done_mark()) {
+        log.retain(|event| !matches!(event.kind, Kind::MarkedDone { .. }));
+    }
 }

@@ -6,7 +6,7 @@ use domain::log_model::Attempt;
 use domain::machine::TaskState;
 use domain::strategy::{Anchor, Commands};
 
-use crate::{AMOUNT, Answer, Replica, Scenery, StoreKind, Verb, euros, pills};
+use crate::{AMOUNT, Answer, Replica, Scenery, StoreKind, Verb, Wait, euros, pills};
 
 impl Replica {
     /// Clears what the previous attempt has left on the card.
@@ -28,12 +28,23 @@ impl Replica {
         }
     }
 
+    pub(crate) fn fire_again(&mut self) {
+        self.is_retry = false;
+        self.is_fired_again = true;
+        self.set_note(Anchor::Tick, "again".to_owned());
+    }
+
+    pub(crate) fn keep_waiting(&mut self) {
+        self.wait = Wait::GoesOn;
+        self.set_note(Anchor::Acquire, "waiting".to_owned());
+    }
+
     /// Applies an event of the replica's current attempt, which the tracker has already seen.
     pub(crate) fn apply(&mut self, kind: &Kind, attempt: &Attempt, scenery: &Scenery, short_commands: Commands) {
         self.has_grant = attempt.granted.is_some();
         self.fencing_token = attempt.epoch();
         self.is_running = attempt.is_inside() && self.is_alive();
-        if is_too_late_to_start(kind, attempt) {
+        if is_too_late_to_start(kind, attempt) && !self.has_found_mark {
             self.has_lost_lock = true;
             if scenery.has_line(Anchor::Check) {
                 self.set_note(Anchor::Check, false.to_string());
@@ -45,11 +56,20 @@ impl Replica {
             }
             Kind::RetryPlanned { .. } => self.plans_retry = true,
             Kind::RetryDropped { .. } => self.plans_retry = false,
+            Kind::MarkedDone { .. } => self.set_note(Anchor::Mark, "marked".to_owned()),
+            Kind::FoundDone { .. } => {
+                self.has_found_mark = true;
+                self.marker = Some(Anchor::ReadMark);
+                self.set_note(Anchor::ReadMark, "already done".to_owned());
+            }
             Kind::Task { to, .. } => {
                 self.path.push(*to);
+                if to.is_final() && self.wait != Wait::None && !self.has_grant {
+                    self.set_note(Anchor::Acquire, "gave up".to_owned());
+                }
                 // A replica that was granted the lock has passed the line that skips. Its lease was over before it could
                 // start the job.
-                let is_too_late = *to == TaskState::Skipped && self.has_grant;
+                let is_too_late = *to == TaskState::Skipped && self.has_grant && !self.has_found_mark;
                 if is_too_late && scenery.has_line(Anchor::Check) {
                     self.set_note(Anchor::Check, false.to_string());
                 }
@@ -68,7 +88,7 @@ impl Replica {
                         self.next = Some(pills::command(Some(*name), text, params, short_commands));
                     }
                 }
-                Gate::Enter => self.marker = Some(Anchor::Work),
+                Gate::Enter => self.reach_work(scenery),
                 Gate::Effect => {
                     self.reach_payment(scenery);
                     self.next = Some(format!("pay {}", euros(AMOUNT)));
@@ -91,14 +111,16 @@ impl Replica {
                 let note = match (scenery.store, epoch) {
                     (_, Some(token)) if scenery.is_fenced() => format!("token {token}"),
                     (StoreKind::Nodes(all), _) => format!("{} of {all}", nodes.len()),
+                    _ if self.wait != Wait::None => "waited".to_owned(),
                     _ => "got it".to_owned(),
                 };
                 self.set_note(Anchor::Acquire, note);
                 if attempt.entered.is_none() {
-                    self.marker = Some(Anchor::Work);
+                    self.marker =
+                        Some(if scenery.has_line(Anchor::ReadMark) { Anchor::ReadMark } else { Anchor::Work });
                 }
             }
-            Kind::Entered { .. } => self.marker = Some(Anchor::Work),
+            Kind::Entered { .. } => self.reach_work(scenery),
             Kind::WorkEnded { how: WorkEnd::Done, .. } => {
                 self.marker = Some(Anchor::Check);
                 self.set_note(Anchor::Work, euros(AMOUNT));
@@ -107,6 +129,9 @@ impl Replica {
             Kind::EffectAnswered { answer, .. } => {
                 self.set_note(Anchor::Pay, bank_reply(answer).to_owned());
                 self.marker = Some(if scenery.has_lock() { Anchor::Release } else { Anchor::Audit });
+                if scenery.has_line(Anchor::Mark) && *answer == EffectAnswer::Accepted {
+                    self.marker = Some(Anchor::Mark);
+                }
             }
             Kind::Left { why, .. } => {
                 self.has_lost_lock = !matches!(why, LoggedWhy::Known(Why::Cancelled | Why::HandlerFailed))
@@ -125,6 +150,13 @@ impl Replica {
         if verb == Verb::Release && !self.has_grant { Some(Anchor::Acquire) } else { verb.anchor() }
     }
 
+    fn reach_work(&mut self, scenery: &Scenery) {
+        self.marker = Some(Anchor::Work);
+        if scenery.has_line(Anchor::ReadMark) {
+            self.set_note(Anchor::ReadMark, "no mark".to_owned());
+        }
+    }
+
     /// The payment lies behind the last check, so that check has passed.
     fn reach_payment(&mut self, scenery: &Scenery) {
         self.marker = Some(Anchor::Pay);
@@ -134,6 +166,9 @@ impl Replica {
     }
 
     fn note_reply(&mut self, verb: Verb, reply: Option<(String, Answer)>, store: StoreKind) {
+        if verb == Verb::Acquire && self.wait == Wait::GoesOn {
+            self.wait = Wait::Over;
+        }
         let is_lease = matches!(store, StoreKind::LeaseKey | StoreKind::LeaseRow);
         if verb == Verb::Acquire && is_lease {
             self.cleans_up = reply.is_none();

@@ -10,9 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::Rules;
 
 const RENEWAL: &str = ".renewInBackground();";
-/// A lease of this length does not expire while anybody watches, so the stage leaves it out.
-const ENDLESS_LEASE_MS: u64 = 3_600_000;
-/// The most lines that fit a replica's card.
+/// The most lines that fit a replica's card, without those of the done mark.
 const MAX_LINES: usize = 8;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -32,6 +30,9 @@ pub struct Scenery {
     pub has_lease: bool,
     /// Whether the lock stays taken for a while after a quick job.
     pub keeps_lock: bool,
+    /// How long a replica may wait for a busy lock.
+    #[serde(default)]
+    pub wait_ms: u64,
     pub guards: Vec<Guard>,
     #[serde(default)]
     pub rules: Rules,
@@ -107,10 +108,9 @@ impl Scenery {
         let body = info.map_or(listing::GENERAL, |info| info.listing(setup.strategy.variant.as_deref()));
         // What goes wrong with a key that is read before it is written has nothing to do with its expiry.
         let looks_first = body.iter().any(|(anchor, _)| *anchor == Anchor::Look);
-        let is_endless = setup.lease_ms >= ENDLESS_LEASE_MS;
         let store = match info.map_or(LockAt::Hidden, |info| info.lock_at) {
             LockAt::Nowhere => StoreKind::Catalog,
-            LockAt::Keys { nodes: 1, .. } if is_endless || looks_first || cast == Cast::Calls => StoreKind::PlainKey,
+            LockAt::Keys { nodes: 1, .. } if looks_first || cast == Cast::Calls => StoreKind::PlainKey,
             LockAt::Keys { nodes: 1, .. } => StoreKind::LeaseKey,
             LockAt::Keys { nodes, .. } => StoreKind::Nodes(nodes),
             LockAt::LocksRow => StoreKind::LeaseRow,
@@ -139,6 +139,7 @@ impl Scenery {
             has_lease: info.is_some_and(|info| info.has_lease),
             cast,
             is_on_timers: setup.cron && setup.start_time.is_none(),
+            wait_ms: setup.acquire_timeout_ms,
             keeps_lock: setup.lock_at_least_ms > 0,
             has_one_sound_lock: variant.is_none_or(|variant| !variant.broken)
                 && setup.strategy_names().all(|name| *name == setup.strategy),
@@ -156,9 +157,9 @@ impl Scenery {
     pub fn line_of(&self, anchor: Anchor) -> usize {
         let found = self.lines.iter().position(|line| line.anchor == Some(anchor));
         found.unwrap_or_else(|| match anchor {
-            Anchor::Look | Anchor::Skip => self.line_of(Anchor::Acquire),
+            Anchor::Look | Anchor::Skip | Anchor::ReadMark => self.line_of(Anchor::Acquire),
             Anchor::Check => self.line_of(Anchor::Pay),
-            Anchor::Release | Anchor::Audit => self.lines.len().saturating_sub(1),
+            Anchor::Mark | Anchor::Release | Anchor::Audit => self.lines.len().saturating_sub(1),
             Anchor::Tick | Anchor::Acquire | Anchor::Work | Anchor::Pay => 0,
         })
     }
@@ -202,6 +203,35 @@ fn lines(job: &Schedule, setup: &Setup, body: listing::Listing, checks: bool, gu
     let work = lines.iter().position(|line| line.anchor == Some(Anchor::Work));
     if let Some(work) = work.filter(|_| renews && lines.len() < MAX_LINES) {
         lines.insert(work, Line { anchor: None, text: format!("  {lock}{RENEWAL}") });
+    }
+    if setup.acquire_timeout_ms > 0 {
+        let call = format!("acquire(JOB, \"{}\")", crate::span(setup.acquire_timeout_ms));
+        lines.iter_mut().for_each(|line| line.text = line.text.replace("acquire(JOB)", &call));
+    }
+    if setup.has_done_mark() { with_done_mark(lines) } else { lines }
+}
+
+/// Puts the work and the payment between the two lines of the done mark. A card has no room for lines of braces.
+fn with_done_mark(plain: Vec<Line>) -> Vec<Line> {
+    let mut lines = Vec::new();
+    let mut mark = "    markDone(tick); }";
+    for Line { anchor, text } in plain {
+        let mut add = |anchor, text: &str| lines.push(Line { anchor, text: text.to_owned() });
+        match anchor {
+            Some(Anchor::Work) => {
+                add(Some(Anchor::ReadMark), "  if (!isDone(tick)) {");
+                add(anchor, &format!("  {text}"));
+            }
+            Some(Anchor::Check) => {
+                add(anchor, &format!("  {text} {{"));
+                mark = "      markDone(tick); } }";
+            }
+            Some(Anchor::Pay) => {
+                add(anchor, &format!("  {text}"));
+                add(Some(Anchor::Mark), mark);
+            }
+            _ => add(anchor, &text),
+        }
     }
     lines
 }

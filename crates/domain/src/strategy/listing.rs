@@ -12,10 +12,13 @@ pub enum Anchor {
     Look,
     Acquire,
     Skip,
+    /// Reads the done mark. Only a set-up with `done_mark` adds this line, and that of `Mark`.
+    ReadMark,
     Work,
     /// The last check before the payment.
     Check,
     Pay,
+    Mark,
     Release,
     /// Takes the place of `Release` if there is no lock.
     Audit,

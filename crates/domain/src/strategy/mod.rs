@@ -31,6 +31,9 @@ pub mod redlock;
 pub mod your_lock;
 pub mod zookeeper;
 
+/// The state in which a strategy does nothing until its timer ends.
+pub const WAITING: &str = "waiting";
+
 /// The name of the `redis-set-nx` variant that waits until the Redis replica has acknowledged the write of the lock.
 pub const WAITS_FOR_REPLICA: &str = "wait-1";
 

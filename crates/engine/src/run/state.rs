@@ -21,6 +21,7 @@ use domain::machine::{LockState, Outcome};
 use domain::setup::Setup;
 use domain::situation::Situation;
 use domain::strategy::LockAt;
+use domain::strategy::WAITING;
 
 use self::adapters::{AdapterState, OpenRequest};
 pub use self::callers::Caller;
@@ -28,8 +29,6 @@ pub use self::deadlines::{Deadline, Deadlines, Expiring};
 
 /// The action `step` skips a job or a strategy's wait that takes longer than this.
 pub(super) const SHORT_WAIT_MS: u64 = 1000;
-/// The state in which a strategy does nothing until its timer ends.
-const WAITING: &str = "waiting";
 
 #[derive(Clone, Debug, Default)]
 pub struct RunState {

@@ -6,7 +6,10 @@ use domain::outcome::TickOutcome;
 use domain::strategy::Anchor;
 
 use super::{Context, listed};
-use crate::{Answer, ClaimState, Payment, Refusal, StoreKind, Verb};
+use crate::{Answer, ClaimState, Payment, Refusal, StoreKind, Verb, Wait, span};
+
+/// Two readings of one expiry differ by less than this.
+const SAME_EXPIRY_MS: i64 = 1000;
 
 impl Context<'_> {
     pub(super) fn sent(&self, verb: Verb) -> String {
@@ -42,7 +45,7 @@ impl Context<'_> {
             Verb::MarkSending => format!("{name} notes in the row that the payment is about to leave."),
             Verb::Pay => match self.replica.fencing_token.filter(|_| self.scenery.is_fenced()) {
                 Some(token) => format!("{name} sends the payment, together with its fencing token {token}."),
-                None if frame.bank.accepted().any(|paid| Some(paid.tick) == self.replica.tick) => {
+                None if self.is_paid() => {
                     format!("{name} sends its own payment for the same tick.")
                 }
                 None => format!("{name} sends the payment."),
@@ -70,9 +73,7 @@ impl Context<'_> {
                 Answer::No,
                 _,
             ) => format!("{name} tries to {}, but {store} says no.", purpose(command).0),
-            (Verb::Upkeep(CommandName::Renew), ..) if self.replica.script.is_some() && self.rival().is_some() => {
-                format!("The lock was no longer {name}’s, but your script tells {name} that it is renewed.")
-            }
+            (Verb::Upkeep(CommandName::Renew), ..) if self.replica.script.is_some() => self.renewed_by_script(),
             (Verb::Upkeep(command), ..) if frame.running() > self.before.running() => {
                 format!("{name} {}, and starts the job.", purpose(command).1)
             }
@@ -114,11 +115,33 @@ impl Context<'_> {
         }
     }
 
+    /// A learner's script may say yes, whatever it has done.
+    fn renewed_by_script(&self) -> String {
+        let Context { name, frame, before, .. } = self;
+        let Some(old) = before.store.holder().filter(|holder| holder.replica == *name) else {
+            return format!("The lock was no longer {name}’s, but your script tells {name} that it is renewed.");
+        };
+        match (old.until_ms, frame.store.holder().map(|holder| holder.until_ms)) {
+            (_, None) => format!("Your script tells {name} yes, but {name}’s key is gone."),
+            (_, Some(None)) => format!("Your script tells {name} yes, but the key has no expiry."),
+            (Some(old_ms), Some(Some(new_ms))) if new_ms.saturating_sub(old_ms) < SAME_EXPIRY_MS => {
+                format!("Your script tells {name} yes, but the key lasts no longer than before.")
+            }
+            _ => format!("{name} renews its lease."),
+        }
+    }
+
     fn acquired(&self, answer: Answer) -> String {
         let Context { name, store, frame, .. } = self;
         let is_leased = frame.store.holder().is_some_and(|holder| holder.until_ms.is_some());
         let start = if self.replica.is_running { ", and starts the job" } else { "" };
         match (&frame.store.overwritten, is_leased) {
+            _ if self.replica.wait == Wait::GoesOn => {
+                format!(
+                    "{store} tells {name} no, so {name} waits. It keeps asking for up to {}.",
+                    span(self.scenery.wait_ms)
+                )
+            }
             _ if !self.replica.has_grant && answer == Answer::No => match self.rival() {
                 Some(rival) => format!("{rival} holds the lock, so {store} tells {name} no."),
                 None => format!("{store} tells {name} no."),
@@ -148,6 +171,7 @@ impl Context<'_> {
             _ if self.before.store.state() == LockState::Expired => {
                 format!("The old lease is over, so {name} gets a new one{start}.")
             }
+            _ if self.replica.wait == Wait::Over => format!("{name} has kept asking, and now it gets the lock."),
             (_, true) => format!("{name} gets the lock, with a time limit{start}."),
             _ => format!("{name} gets the lock{start}."),
         }
@@ -197,6 +221,9 @@ impl Context<'_> {
             }
             (_, Some(_)) if self.scenery.keeps_lock => {
                 format!("{name} is done, but the lock is kept for its minimum time.")
+            }
+            (None, _) if self.replica.script.is_some() && frame.store.state() == LockState::Held => {
+                format!("{name}’s release has run, but the key is still there.")
             }
             (_, Some(_)) | (Some(_), None) => format!("{} has answered {name}’s release.", self.store),
             _ if self.is_quorum() && has_key_left => format!("{name} deletes its own keys wherever it can reach them."),

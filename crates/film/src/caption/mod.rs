@@ -13,7 +13,7 @@ use domain::ids::Endpoint;
 use domain::machine::{LockState, TaskState};
 use domain::strategy::Anchor;
 
-use crate::{Cast, Change, ClaimState, Frame, Health, Refusal, Replica, Scenery, StoreKind, Verb, seconds, span};
+use crate::{Cast, Change, ClaimState, Frame, Health, Refusal, Replica, Scenery, StoreKind, Verb, Wait, seconds, span};
 
 struct Context<'a> {
     scenery: &'a Scenery,
@@ -73,10 +73,20 @@ impl Context<'_> {
             }
             Change::ArrivesLate => format!("The request that {name} sent earlier finally arrives."),
             Change::Starts if frame.who.len() > 1 => format!("{all} start adding up the same invoices."),
+            Change::Starts if self.scenery.has_line(Anchor::ReadMark) => {
+                format!("This tick has no done mark, so {name} starts adding up the invoices.")
+            }
+            Change::Starts if self.replica.wait == Wait::Over && self.is_paid() => {
+                format!("The lock doesn’t say that this tick is already paid, so {name} starts the job.")
+            }
             Change::Starts => format!("{name} starts adding up the invoices."),
             Change::Checked => self.checked(),
             Change::GivesUp => self.gives_up(),
             Change::Ends => self.ends(),
+            Change::FindsDone => format!("{name} finds the done mark of this tick, so it doesn’t pay again."),
+            Change::MarksDone if self.scenery.has_line(Anchor::Mark) => {
+                format!("{name} writes the done mark of this tick.")
+            }
             Change::MarksDone => format!("{name} marks the tick as done, so nobody needs to retry it."),
             // This one was written when its frames were joined.
             Change::Together => frame.caption.clone(),
@@ -124,6 +134,11 @@ impl Context<'_> {
         if self.frame.who.len() > 1 { several } else { one }
     }
 
+    /// Whether the bank has a payment for the replica's tick.
+    fn is_paid(&self) -> bool {
+        self.frame.bank.accepted().any(|paid| Some(paid.tick) == self.replica.tick)
+    }
+
     fn is_quorum(&self) -> bool {
         matches!(self.scenery.store, StoreKind::Nodes(_))
     }
@@ -142,6 +157,12 @@ impl Context<'_> {
         let is_repeat = self.before.replicas.iter().any(|other| other.tick == Some(tick));
         match tick {
             _ if self.replica.is_retry => format!("{all} {} the tick.", self.verb("retries", "retry")),
+            _ if self.replica.is_fired_again => {
+                format!("Somebody sees that the tick is unpaid, and fires it again on {all}.")
+            }
+            _ if is_repeat && self.frame.replicas.iter().any(|other| other.script.is_some()) => {
+                format!("{all} is late, and only now gets the same tick.")
+            }
             _ if is_repeat => format!("Now {all} {} the same tick.", self.verb("gets", "get")),
             0 => format!("It is {}, and the tick fires on {all}.", self.frame.tick_name(0)),
             _ => format!("The next tick fires on {all}."),
@@ -189,6 +210,9 @@ impl Context<'_> {
                 format!("The tick is paid, which is all that {name} wanted.")
             }
             TaskState::Skipped if is_doubtful => format!("{name} leaves the tick for a person to look at."),
+            TaskState::Skipped if self.replica.wait == Wait::Over && !self.replica.has_grant => {
+                format!("{name} has waited as long as it may, so it gives up, and skips this tick.")
+            }
             TaskState::Skipped => format!("{name} skips this tick."),
             TaskState::Executed if payment.is_some_and(|payment| payment.nth.is_ok_and(|nth| nth > 1)) => {
                 format!("{name} records a success as well, and no error appears anywhere.")

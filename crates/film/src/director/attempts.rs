@@ -5,14 +5,14 @@ use domain::event::{EffectAnswer, Event, Kind, LoggedWhy, Why};
 use domain::ids::{AttemptId, Endpoint, Gate};
 use domain::log_model::Attempt;
 use domain::machine::{LockState, Outcome, TaskState};
-use domain::strategy::Anchor;
+use domain::strategy::{Anchor, WAITING};
 
 use super::{Director, Stride};
 use crate::excerpt::attempt_of;
 use crate::message::UNREAD;
 use crate::outline::{GAVE_UP, SENT};
 use crate::replicas::{is_ignored_repeat, is_too_late_to_start};
-use crate::{AuditRow, Change, Fate, Health, StoreKind, Verb};
+use crate::{AuditRow, Change, Fate, Health, StoreKind, Verb, Wait};
 
 impl Director {
     pub(super) fn follow_attempt(&mut self, event: &Event) {
@@ -60,6 +60,9 @@ impl Director {
         let Some(tick) = self.tick_of_attempt(id).filter(|_| is_open(id)) else { return false };
         let is_retry = self.is_retry(id);
         self.replica(&id.replica).begin(tick, is_retry);
+        if is_retry && self.has_scripts && !self.film.scenery.rules.retries {
+            self.replica(&id.replica).fire_again();
+        }
         self.now.tallies[tick].retries += u32::from(is_retry);
         self.shown.insert(id.replica.clone(), id.clone());
         self.heard.remove(&id.replica);
@@ -91,6 +94,11 @@ impl Director {
     fn follow_card(&mut self, id: &AttemptId, event: &Event) {
         let name = id.replica.as_str();
         match &event.kind {
+            Kind::Strategy { to, .. } if to == WAITING && self.film.scenery.of_replica(name).wait_ms > 0 => {
+                self.replica(name).keep_waiting();
+                self.complete_if_about(name);
+                return self.follow_machine(name, to);
+            }
             Kind::Strategy { to, .. } => return self.follow_machine(name, to),
             // An attempt can end before its machine has moved, for example if its tick is too old.
             Kind::Finished { .. } => self.follow_machine(name, "idle"),
@@ -105,6 +113,9 @@ impl Director {
         }
         replica.tick = tick;
         replica.apply(&event.kind, attempt, self.film.scenery.of_replica(name), self.short_commands);
+        let has_found_mark = replica.has_found_mark;
+        // After a wait, or with a done mark, it matters why the job starts.
+        let has_own_start = replica.wait != Wait::None || replica.note(Anchor::ReadMark).is_some();
         if self.extras.contains(id) && self.stride != Stride::Single {
             return self.follow_extra(name, &event.kind);
         }
@@ -115,7 +126,9 @@ impl Director {
             attempt.effect_answer.is_none() && (self.wires.is_stuck(name, Endpoint::Bank) || !has_arrived);
         match &event.kind {
             Kind::Task { to: TaskState::Due, .. } => self.join_frame(Change::Due, name, None),
-            Kind::Task { to: TaskState::Running, .. } if self.has_just_heard(name) && self.is_same_move() => {
+            Kind::Task { to: TaskState::Running, .. }
+                if !has_own_start && self.has_just_heard(name) && self.is_same_move() =>
+            {
                 self.complete()
             }
             Kind::Task { to: TaskState::Running, .. } => self.join_frame(Change::Starts, name, None),
@@ -127,7 +140,9 @@ impl Director {
                 self.now.kept.retain(|(fate, message)| message.replica != name || *fate != Fate::Decisive);
                 self.complete_if_about(name);
             }
-            kind if is_too_late_to_start(kind, attempt) => self.begin_frame(Change::GivesUp, Some(name), None),
+            kind if is_too_late_to_start(kind, attempt) && !has_found_mark => {
+                self.begin_frame(Change::GivesUp, Some(name), None)
+            }
             Kind::GateReached { gate: Gate::Effect, .. } => self.check(name),
             Kind::EffectSent { epoch, .. } => self.pay(name, *epoch),
             Kind::EffectAnswered { answer, .. } => {
@@ -138,6 +153,7 @@ impl Director {
                 }
             }
             Kind::Left { .. } if is_unanswered => self.begin_frame(Change::GivesUp, Some(name), None),
+            Kind::FoundDone { .. } => self.begin_frame(Change::FindsDone, Some(name), None),
             Kind::MarkedDone { .. } => self.begin_frame(Change::MarksDone, Some(name), None),
             Kind::Finished { why: LoggedWhy::Known(Why::Missed), .. } => self.join_frame(Change::Misses, name, None),
             Kind::Finished { .. } => match self.last().change {

@@ -148,6 +148,10 @@ impl Director {
 
     /// Shows the steps that disturb a run without being logged as a fault.
     pub(super) fn begin_step(&mut self, action: &Action, at_us: u64) {
+        // A night has read the key by now, so the frame can show what the script has really done to it.
+        if self.has_scripts && matches!(self.last().change, Change::Replied(..)) {
+            self.complete();
+        }
         self.step_seq = self.now.seq;
         self.stride = match action.as_step() {
             Some(([_], None)) => Stride::Single,

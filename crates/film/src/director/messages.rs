@@ -67,7 +67,10 @@ impl Director {
         if verb == RENEW && answer == Some(Answer::Yes) && self.replica(name).is_running {
             return self.renew(name, message);
         }
-        if self.has_heard(name, |heard, reply| heard == verb && reply.to == message.to && reply.reply == message.reply)
+        // A night gives a waiting replica only a few tries, and a wrong script may change the key in any of them.
+        if !self.has_scripts
+            && self
+                .has_heard(name, |heard, reply| heard == verb && reply.to == message.to && reply.reply == message.reply)
         {
             return;
         }

@@ -224,6 +224,12 @@ impl Director {
             frames[index].bank.outcome = outcome.filter(|_| shows_repeat || (is_decided && index + 1 == frames.len()));
             frames[index].caption = caption::of(scenery, &frames[index.saturating_sub(1)], &frames[index]);
         }
+        // The last picture explains the ending by the results beside the lines, which a script would cover.
+        for replica in frames.last_mut().into_iter().flat_map(|last| &mut last.replicas) {
+            if replica.state().is_final() {
+                replica.script = None;
+            }
+        }
         self.film
     }
 
