@@ -170,14 +170,14 @@ pub fn ended(why: EndReason) -> &'static str {
     }
 }
 
-/// A shift of a clock, always with a sign: `+ 1,000 ms`.
+/// A shift of a clock, always with a sign: `+ 5 s`.
 pub fn signed(ms: i64) -> String {
     let sign = match ms {
         0 => "±",
         1.. => "+",
         _ => "−",
     };
-    format!("{sign} {} ms", grouped(ms.unsigned_abs()))
+    format!("{sign} {}", film::span(ms.unsigned_abs()))
 }
 
 /// The heading of an error message, which says who caused the error.

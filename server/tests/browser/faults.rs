@@ -20,14 +20,14 @@ const UNDER_LEASE: [Case; 11] = [
     ("Replica(B)", &["Its wires", "The bank", "Let the requests go"], ENDED, "hold"),
     ("BankWire(A)", &["Lose the next reply"], BEGAN, "lose_reply"),
     ("Replica(B)", &["End its Postgres sessions"], BEGAN, "terminate"),
-    ("Replica(B)", &["Shift its clock", "+ 5,000 ms"], BEGAN, "clock"),
+    ("Replica(B)", &["Shift its clock", "+ 5 s"], BEGAN, "clock"),
     ("Store", &["Restart"], ENDED, "restart"),
     ("Store", &["Let its standby fall behind"], BEGAN, "cut"),
     ("Store", &["Fail over"], ENDED, "failover"),
 ];
 
 const UNDER_REDLOCK: [Case; 5] = [
-    ("Node(1)", &["Let its clock jump", "+ 1,000 ms"], BEGAN, "node_clock"),
+    ("Node(1)", &["Let its clock jump", "+ 1 s"], BEGAN, "node_clock"),
     ("Node(2)", &["Crash"], BEGAN, "kill"),
     ("Store", &["Node 2", "Start"], ENDED, "kill"),
     ("StoreWire(B)", &["Node 3", "Cut"], BEGAN, "cut"),
