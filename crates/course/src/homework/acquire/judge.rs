@@ -22,6 +22,7 @@ impl LuaJudge for Model {
         if let Some(name) = untouchable.find(|name| is_changed(&before, name, seen)) {
             let rule = match (before.get(name), seen.keys.get(name)) {
                 _ if *name != key => Rule::OtherKey,
+                (Some((old, None)), Some((new, _))) if old == new => Rule::AddedExpiry,
                 (Some((old, _)), Some((new, _))) if old == new => Rule::ChangedLease,
                 _ => Rule::Overwritten,
             };

@@ -11,6 +11,7 @@ pub enum Rule {
     WrongLease,
     Overwritten,
     ChangedLease,
+    AddedExpiry,
     OtherKey,
     FalseSuccess,
     FalseRefusal,
@@ -49,6 +50,11 @@ impl Explain for Rule {
                 "changed another's lease",
                 "The lock was busy, but your script changed its expiry. If every loser does that, the lock of a \
                  crashed holder never runs out.",
+            ),
+            (_, Rule::AddedExpiry) => (
+                "changed another's lease",
+                "The lock was busy, and your script gave the holder's key an expiry. A loser must change nothing: that \
+                 holder may still be working, and would lose its lock without knowing.",
             ),
             (_, Rule::OtherKey) => (
                 "changed another lock",

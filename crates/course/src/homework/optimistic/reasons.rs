@@ -1,7 +1,7 @@
 //! The mistakes that the judge of `optimistic` can find, and what the learner reads about each.
 
 use crate::homework::conditions::Condition;
-use crate::homework::reason::{Explain, Reason};
+use crate::homework::reason::{Explain, Reason, uses};
 
 #[derive(Clone, Copy, Debug)]
 pub enum Rule {
@@ -13,7 +13,7 @@ pub enum Rule {
 }
 
 impl Explain for Rule {
-    fn reason(&self, condition: Condition, _: &str) -> Reason {
+    fn reason(&self, condition: Condition, sql: &str) -> Reason {
         match (condition, self) {
             (
                 Condition::RivalUncommitted | Condition::RivalAfterRead | Condition::BothBeforeWrite,
@@ -22,6 +22,12 @@ impl Explain for Rule {
                 "claimed twice",
                 "Both replicas got the tick. B compared the version before A's claim was committed, and never again. \
                  Compare it in the update's own `where`, which Postgres checks again after it has waited.",
+            ),
+            (Condition::RowRewritten, Rule::ClaimedChanged) if uses(sql, &["select"]) && uses(sql, &["$2"]) => (
+                "claimed a changed tick",
+                "The tick was claimed and given back after A had read it, and your statement claimed it all the same. \
+                 A sub-select sees the row as it was when the statement began. Compare the version in the update's own \
+                 `where`, which Postgres checks again on the latest row.",
             ),
             (Condition::RowRewritten, Rule::ClaimedChanged) => (
                 "claimed a changed tick",
@@ -37,6 +43,11 @@ impl Explain for Rule {
                 "free slot not claimed",
                 "A's claim was rolled back, but B had already given up, so nobody pays the tick. Wait for a locked \
                  row instead of skipping it.",
+            ),
+            (_, Rule::NotClaimed) if uses(sql, &["returning"]) => (
+                "free slot not claimed",
+                "The tick still had the version that the replica had read, but your `where` matched no row. Check each \
+                 of its conditions: the id is $1, the version is $2, and the state of a free tick is 'due'.",
             ),
             (_, Rule::NotClaimed) => (
                 "free slot not claimed",
