@@ -227,7 +227,11 @@ impl Play<'_> {
             }
             Ok(Response::Error(words)) => {
                 let earlier: String = scripts.parts[..pending.next].iter().map(|(script, _)| script.as_str()).collect();
-                Err(Stop::Mistake(lua_error::of_run(mistake(&words, *first_line), &earlier)))
+                Err(Stop::Mistake(lua_error::of_run(
+                    mistake(&words, *first_line),
+                    &scripts.parts[pending.next].0,
+                    &earlier,
+                )))
             }
             Ok(Response::Closed | Response::TooLong) => {
                 if self.sandbox.ends_within(END_LIMIT).await {

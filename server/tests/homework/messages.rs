@@ -22,6 +22,13 @@ async fn a_beginners_error_in_lua_is_explained_at_its_line() {
         ("\n\nreturn 5 < ARGV[1]", 3, "tonumber"),
         ("\n\nreturn redis.call('GET', KEYS[0])", 3, "count from 1"),
         ("\nreturn redis.call('EXPIRE', KEYS[1], 1.5)", 2, "whole number"),
+        ("redis.call('PSETEX', KEYS[1], ARGV[1], 100)", 1, "time before the value"),
+        ("redis.call('PEXPIRE', KEYS[1], ARGV[1])", 1, "ARGV[1] is the token"),
+        ("return 'lock:' || ARGV[1]", 1, "two dots"),
+        ("return ARGV[1] == 'a' || false", 1, "“or”"),
+        ("\nreturn min(1, 2)", 2, "math.min"),
+        ("if ARGV[1] <> 'a' then return 0 end", 1, "~= instead of <>"),
+        ("if ARGV[1] then\n  print(1)\nend if;\nreturn 0", 3, "just “end”"),
         ("return redis.get(KEYS[1])", 1, "redis.call"),
         ("local mine = 1\n---\nreturn mine", 3, "three dashes"),
         ("return 1 end local function other()", 1, "expected"),
@@ -85,6 +92,37 @@ async fn only_the_clock_in_the_key_fails_however_rarely_it_changes() {
         let log = grader::play_case(&lab, pay, &text, case.clone()).await.unwrap().unwrap();
         let why = steps(log.iter()).unwrap().pop().unwrap().violation;
         assert_eq!(why.map(|why| why.contains("from the clock")), is_wrong.then_some(true), "{text}");
+    }
+    lab.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_failure_names_its_cause_and_not_a_similar_one() {
+    let data = data_dir();
+    let lab = lab(data.path()).await;
+    let set = "redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2]) then";
+    for (slug, right, wrong, says) in [
+        (
+            "acquire",
+            "return 0",
+            "if redis.call('TTL', KEYS[1]) < 0 then redis.call('PEXPIRE', KEYS[1], 9000) end return 0",
+            "gave the holder's key an expiry",
+        ),
+        (
+            "acquire",
+            set,
+            "redis.call('SETNX', KEYS[1], ARGV[1]) then redis.call('PEXPIRE', KEYS[1], ARGV[2])",
+            "0 counts as true",
+        ),
+        ("renew", "'PEXPIRE'", "'EXPIRE'", "EXPIRE counts seconds"),
+        ("renew", "'PEXPIRE', KEYS[1], ", "'PEXPIREAT', KEYS[1], ARGV[3] + ", "not the replica's clock"),
+        ("optimistic", "version = $2", "version = $2 and state = 'free'", "matched no row"),
+        ("optimistic", "version = $2", "state = 'due' and $2 = (select version from slot where id = $1)", "sub-select"),
+    ] {
+        let exercise = exercise(slug).unwrap();
+        let graded = grade(&lab, exercise, exercise.model.replace(right, wrong).as_bytes()).await;
+        let Graded::Failed(failure) = graded else { panic!("{wrong}: {graded:?}") };
+        assert!(failure.why.contains(says), "{wrong}: {}", failure.why);
     }
     lab.close().await;
 }

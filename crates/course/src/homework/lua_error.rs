@@ -6,10 +6,12 @@ use super::Mistake;
 use super::lua::split;
 
 /// What is never valid in Lua, and what Lua has instead. The first match counts.
-const HABITS: [(&str, &str); 9] = [
+const HABITS: [(&str, &str); 11] = [
     ("//", "A comment begins with -- in Lua, not with //"),
     ("/*", "A comment begins with -- in Lua, not with /*"),
     ("!=", "Lua writes ~= instead of !="),
+    ("<>", "Lua writes ~= instead of <>"),
+    ("elsif ", "Lua writes “elseif”, with a second e"),
     ("===", "Lua compares with ==, not with ==="),
     ("&&", "Lua writes “and” instead of &&"),
     ("||", "Lua writes “or” instead of ||"),
@@ -25,7 +27,7 @@ const MISSING_KEY: &str =
 const MISSING_VALUE: &str = "A value is nil here: KEYS and ARGV count from 1, and hold only what the task lists";
 
 /// Parts of the messages of a running script, and their causes. The first match counts.
-const CAUSES: [(&str, &str); 23] = [
+const CAUSES: [(&str, &str); 22] = [
     ("readonly table", NEEDS_LOCAL),
     ("create global variable", NEEDS_LOCAL),
     ("global variable 'null'", "Lua has no null, and GET returns false for a missing key"),
@@ -44,7 +46,6 @@ const CAUSES: [(&str, &str); 23] = [
     ("with nil", MISSING_VALUE),
     ("must be strings or integers", MISSING_VALUE),
     ("perform arithmetic", "+ only adds numbers, and Lua joins strings with two dots"),
-    ("not an integer", "Redis needs a whole number here, and 1500 / 1000 is 1.5 in Lua, so stay in milliseconds"),
     ("syntax error", "Redis does not understand these options, each of which must be an argument of its own"),
     ("Unknown Redis command", "The first argument must be just the name of a command, such as GET, SET or DEL"),
     ("keys mentioned", "The lock's key is KEYS[1], without quotes"),
@@ -56,7 +57,8 @@ pub fn of_compiler(mistake: Mistake, answer: &str) -> Mistake {
     let words = own_words(&mistake.message);
     let code = without_texts(answer);
     let lines = || (1..=mistake.line.unwrap_or(u32::MAX)).zip(code.lines());
-    if let Some((line, advice)) = lines().find_map(|(number, line)| Some((number, habit(line)?))) {
+    let found = lines().zip(answer.lines()).find_map(|((number, line), whole)| Some((number, habit(line, whole)?)));
+    if let Some((line, advice)) = found {
         return Mistake { message: advice.to_owned(), line: Some(line), ..mistake };
     }
     let last_with = |is_meant: fn(&str) -> bool| lines().filter(|(_, line)| is_meant(line)).last().map(|(at, _)| at);
@@ -78,16 +80,53 @@ pub fn of_compiler(mistake: Mistake, answer: &str) -> Mistake {
 }
 
 /// Explains why a script has failed while it ran. `earlier` holds the scripts that stand before it in the answer.
-pub fn of_run(mistake: Mistake, earlier: &str) -> Mistake {
+pub fn of_run(mistake: Mistake, script: &str, earlier: &str) -> Mistake {
     let words = own_words(&mistake.message);
     let unknown = words.split_once("global variable '").and_then(|(_, rest)| rest.split('\'').next());
     let advice = if unknown.is_some_and(|name| earlier.contains(&format!("local {name}"))) {
         Some("The line of three dashes splits your answer into separate scripts, which share no variables")
+    } else if matches!(unknown, Some("max" | "min" | "floor" | "ceil" | "abs" | "greatest" | "least")) {
+        Some("Lua keeps these functions in “math”, so write math.max, math.min, math.floor and so on")
+    } else if words.contains("not an integer") {
+        Some(why_no_integer(script))
     } else {
         CAUSES.iter().find(|(part, _)| words.contains(part)).map(|(_, advice)| *advice)
     };
     let message = advice.map_or_else(|| words.to_owned(), |advice| format!("{advice} (Redis says: {words})"));
     Mistake { message, ..mistake }
+}
+
+fn why_no_integer(script: &str) -> &'static str {
+    let code = without_texts(script);
+    let has_fraction = code.as_bytes().windows(2).any(|pair| pair[0] == b'.' && pair[1].is_ascii_digit());
+    if code.contains('/') || has_fraction {
+        "Redis needs a whole number here, and 1500 / 1000 is 1.5 in Lua, so stay in milliseconds"
+    } else if compact_lines(script).any(|line| line.contains("setex'")) {
+        "PSETEX and SETEX take the time before the value, so your token must come last"
+    } else {
+        "The time must be a whole number, so check which argument stands there: ARGV[1] is the token, and no number"
+    }
+}
+
+/// The lines without comments and blanks, in lower case and with single quotes.
+fn compact_lines(script: &str) -> impl Iterator<Item = String> {
+    let code = script.lines().filter_map(|line| line.split("--").next());
+    code.map(|line| line.to_lowercase().replace('"', "'").split_whitespace().collect())
+}
+
+/// Points out a command of Redis that is used for something that it does not do.
+fn misused_command(line: &str) -> Option<&'static str> {
+    let condition = line.strip_prefix("if").and_then(|rest| rest.split("then").next()).unwrap_or_default();
+    let is_a_number = ["('setnx'", "('exists'"].iter().any(|call| condition.contains(call));
+    if is_a_number && !condition.contains(['=', '<', '>']) {
+        Some("SETNX and EXISTS reply with 1 or 0, and 0 counts as true in Lua. So compare the reply, as in `== 1`.")
+    } else if line.contains("('expire'") {
+        Some("EXPIRE counts seconds, and the lease is in milliseconds, so use PEXPIRE.")
+    } else if line.contains("expireat'") {
+        Some("PEXPIREAT takes a time on Redis's clock, which is not the replica's clock. Use PEXPIRE with the lease.")
+    } else {
+        None
+    }
 }
 
 /// Points out valid Lua that does not mean what it seems to. Only for a script that has failed a test case.
@@ -104,7 +143,7 @@ pub fn pitfall(answer: &str) -> Option<&'static str> {
             "Nothing calls your function. Redis runs the script from its first line, so it needs no function around it.",
         )
     } else {
-        None
+        compact_lines(answer).find_map(|line| misused_command(&line))
     }
 }
 
@@ -114,7 +153,15 @@ fn own_words(message: &str) -> &str {
     own.map_or(message, |(_, words)| words).trim_end()
 }
 
-fn habit(line: &str) -> Option<&'static str> {
+/// `whole` is the same line with its strings.
+fn habit(line: &str, whole: &str) -> Option<&'static str> {
+    let is_beside_string = compact_lines(whole).any(|whole| whole.contains("'||") || whole.contains("||'"));
+    if line.contains("||") && is_beside_string && !["==", "~=", "!="].iter().any(|sign| line.contains(sign)) {
+        return Some("Lua joins strings with two dots instead of ||, as in 'a' .. b");
+    }
+    if line.trim_end().trim_end_matches(';').ends_with("end if") {
+        return Some("An “if” ends with just “end” in Lua, not with “end if”");
+    }
     if let Some((_, advice)) = HABITS.iter().find(|(habit, _)| line.contains(habit)) {
         return Some(advice);
     }
