@@ -11,6 +11,7 @@
 //! |---|---|
 //! | `keep`, `redlock`, `break_it`, `choose`, `own_lock` | grading of the exercise of the same name |
 //! | `your_lock`, `night` | grading of the learner's whole lock, and one of its runs |
+//! | `passed_scripts` | remembers which scripts need no test cases any more |
 //! | `queue` | lets submissions take turns |
 //! | `sql`, `lua` | grading of SQL statements and Redis scripts |
 //! | `series`, `progress` | plays all schedules, reduces a random one that failed, and reports progress |
@@ -31,6 +32,7 @@ mod keep;
 mod lua;
 mod night;
 pub mod own_lock;
+mod passed_scripts;
 mod play_lua;
 mod play_sql;
 mod progress;
@@ -52,7 +54,7 @@ use course::homework::{Exercise, Graded, LUA_EXERCISES, Language, Mistake, SQL_E
 use engine::error::LabError;
 use engine::lab::Lab;
 pub use graded::commented;
-pub use progress::Progress;
+pub use progress::{Progress, SaveRun};
 pub use replay::{play_case, run_scenario};
 use sandbox::{postgres, redis};
 use tokio::sync::OnceCell;
@@ -61,6 +63,7 @@ use tokio::sync::OnceCell;
 #[derive(Default)]
 pub struct Homework {
     queue: queue::Queue,
+    passed_scripts: passed_scripts::PassedScripts,
     postgres: OnceCell<postgres::SandboxFactory>,
     redis: OnceCell<redis::SandboxFactory>,
 }
@@ -79,37 +82,46 @@ pub async fn grade_with_progress(
         Ok(text) => text,
         Err(mistake) => return Graded::YourError(mistake),
     };
-    match grade_text(lab, exercise, text, progress).await {
-        Graded::YourError(mistake) if mistake.script.is_none() => Graded::YourError(mistake.explain_typography(text)),
-        graded => graded,
+    // Grade in a separate task, so that a sandbox is removed even if this future is dropped.
+    match tokio::spawn(grade_in_turn(lab.clone(), exercise, text.to_owned(), progress.clone())).await {
+        Ok(Ok(Graded::YourError(mistake))) if mistake.script.is_none() => {
+            Graded::YourError(mistake.explain_typography(text))
+        }
+        Ok(Ok(graded)) => graded,
+        Ok(Err(error)) => Graded::LabFailed { why: error.to_string() },
+        Err(error) => Graded::LabFailed { why: format!("grading failed: {error}") },
     }
 }
 
-async fn grade_text(lab: &Arc<Lab>, exercise: &'static Exercise, text: &str, progress: &Progress) -> Graded {
-    // Submissions to these exercises are data, not code for a store, so they need no sandbox.
-    match exercise.slug {
-        "keep" => return keep::grade(text),
-        "redlock" => return redlock::grade(lab, text, progress).await,
-        "break" => return break_it::grade(lab, text, progress).await,
-        "choose" => return choose::grade(lab, text, progress).await,
-        _ => {}
-    }
-    let failed = |why: String| Graded::LabFailed { why };
+async fn grade_in_turn(
+    lab: Arc<Lab>,
+    exercise: &'static Exercise,
+    text: String,
+    progress: Progress,
+) -> Result<Graded, LabError> {
     let homework = lab.extension::<Homework>();
-    let _turn = match homework.queue.turn(progress).await {
-        Ok(turn) => turn,
-        Err(error) => return failed(error.to_string()),
-    };
-    if exercise.language == Language::Program {
-        return Box::pin(own_lock::grade(lab, text, progress)).await;
+    let _turn = homework.queue.turn(&progress).await?;
+    match exercise.language {
+        Language::Lua => lua::grade(&lab, homework.redis().await?, lua_task(exercise)?, &text, &progress).await,
+        Language::Sql => {
+            let task = sql_task(exercise)
+                .ok_or_else(|| LabError::Lab(format!("the exercise {} has no tables", exercise.slug)))?;
+            sql::grade(&lab, homework.postgres(&lab).await?, task, &text, &progress).await
+        }
+        Language::Lock => Box::pin(your_lock::grade(&lab, homework.redis().await?, &text, &progress)).await,
+        Language::Toml => Ok(compute(keep::grade, &text).await),
+        Language::Expression => Ok(redlock::grade(&lab, &text, &progress).await),
+        Language::Moves => Ok(Box::pin(break_it::grade(&lab, &text, &progress)).await),
+        Language::Choice => Ok(choose::grade(&lab, &text, &progress).await),
+        Language::Program => Ok(Box::pin(own_lock::grade(&lab, &text, &progress)).await),
     }
-    let (lab, text, progress) = (lab.clone(), text.to_owned(), progress.clone());
-    // Grade in a separate task, so that the sandbox is removed even if this future is dropped.
-    match tokio::spawn(async move { grade_in_sandbox(&lab, exercise, &text, &progress).await }).await {
-        Ok(Ok(graded)) => graded,
-        Ok(Err(error)) => failed(error.to_string()),
-        Err(error) => failed(format!("grading failed: {error}")),
-    }
+}
+
+/// Runs a grading that only computes on a thread of its own, where it holds up no request.
+async fn compute(grade: fn(&str) -> Graded, text: &str) -> Graded {
+    let text = text.to_owned();
+    let graded = tokio::task::spawn_blocking(move || grade(&text)).await;
+    graded.unwrap_or_else(|error| Graded::LabFailed { why: format!("grading failed: {error}") })
 }
 
 /// Returns the grading task of a SQL exercise, or `None` if the exercise does not use SQL.
@@ -120,22 +132,6 @@ fn sql_task(exercise: &Exercise) -> Option<&'static SqlExercise> {
 fn lua_task(exercise: &Exercise) -> Result<&'static LuaExercise, LabError> {
     let task = LUA_EXERCISES.into_iter().find(|task| task.exercise.slug == exercise.slug);
     task.ok_or_else(|| LabError::Lab(format!("the exercise {} is neither a SQL nor a Lua exercise", exercise.slug)))
-}
-
-async fn grade_in_sandbox(
-    lab: &Lab,
-    exercise: &'static Exercise,
-    text: &str,
-    progress: &Progress,
-) -> Result<Graded, LabError> {
-    let homework = lab.extension::<Homework>();
-    if exercise.language == Language::Lock {
-        return Box::pin(your_lock::grade(lab, homework.redis().await?, text, progress)).await;
-    }
-    match sql_task(exercise) {
-        Some(task) => sql::grade(lab, homework.postgres(lab).await?, task, text, progress).await,
-        None => lua::grade(lab, homework.redis().await?, lua_task(exercise)?, text, progress).await,
-    }
 }
 
 impl Homework {

@@ -7,13 +7,13 @@ use domain::event::Event;
 use engine::error::LabError;
 use engine::lab::Lab;
 
-use super::Progress;
 use super::evidence::Evidence;
 use super::graded::{Stopwatch, result_of, within_limit};
 use super::play_lua::{Scripts, play};
 use super::sandbox::redis::{Sandbox, SandboxFactory};
 use super::series::{Played, Player, play_all, play_promptly};
 use super::stop::Stop;
+use super::{Homework, Progress};
 
 /// Runs the learner's scripts through all test schedules.
 pub(super) async fn grade(
@@ -32,6 +32,9 @@ pub(super) async fn grade(
     let mut player = LuaPlayer { sandbox: &mut sandbox, task, text, watch: &watch };
     let graded = within_limit(&watch, play_all(&mut player, schedules, progress)).await;
     sandbox.close().await;
+    if let Ok(Graded::Passed { schedules, .. }) = graded {
+        lab.extension::<Homework>().passed_scripts.add(task.exercise, text, schedules);
+    }
     match graded {
         Ok(Graded::Failed(mut failure)) => {
             failure.why.extend(lua_error::pitfall(text).map(|hint| format!(" {hint}")));

@@ -2,43 +2,62 @@
 
 use std::sync::Arc;
 
+use domain::event::Event;
 use domain::grading::{Grading, NightResult, RunningSchedule};
+use engine::error::LabError;
+use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 
 /// A shared handle to the grading progress. The grader writes the progress, and request handlers read it.
 #[derive(Clone, Default)]
-pub struct Progress(Arc<Mutex<Grading>>);
+pub struct Progress {
+    grading: Arc<Mutex<Grading>>,
+    save_run: Option<SaveRun>,
+}
+
+/// Stores a run's log, and returns the run's id.
+pub type SaveRun = Arc<dyn Fn(Vec<Arc<Event>>) -> BoxFuture<'static, Result<String, LabError>> + Send + Sync>;
 
 impl Progress {
+    /// Each night is stored as soon as it ends, so that the learner can watch it while the grading goes on.
+    pub fn saving_nights(save_run: SaveRun) -> Progress {
+        Progress { save_run: Some(save_run), ..Progress::default() }
+    }
+
+    pub(super) async fn save_run(&self, log: Vec<Arc<Event>>) -> Result<Option<String>, LabError> {
+        let Some(save) = &self.save_run else { return Ok(None) };
+        save(log).await.map(Some)
+    }
+
     pub fn get(&self) -> Grading {
-        self.0.lock().clone()
+        self.grading.lock().clone()
     }
 
     pub(super) fn set_total(&self, schedules: usize) {
-        self.0.lock().total = schedules;
+        self.grading.lock().total = schedules;
     }
 
     pub(super) fn set_place(&self, place: Option<usize>) {
-        self.0.lock().place = place;
+        self.grading.lock().place = place;
     }
 
     pub(super) fn is(&self, other: &Progress) -> bool {
-        Arc::ptr_eq(&self.0, &other.0)
+        Arc::ptr_eq(&self.grading, &other.grading)
     }
 
     pub(super) fn add_night(&self, night: NightResult) {
-        self.0.lock().nights.push(night);
+        self.grading.lock().nights.push(night);
     }
 
     pub(super) fn start_reducing(&self) {
-        self.0.lock().is_reducing = true;
+        self.grading.lock().is_reducing = true;
     }
 
     /// Lists a test schedule as running until the future `play` completes, and then counts it as done.
     pub(super) async fn track<T>(&self, name: &str, title: &str, play: impl Future<Output = T>) -> T {
-        self.0.lock().running.push(RunningSchedule { name: name.to_owned(), title: title.to_owned() });
+        self.grading.lock().running.push(RunningSchedule { name: name.to_owned(), title: title.to_owned() });
         let result = play.await;
-        let mut state = self.0.lock();
+        let mut state = self.grading.lock();
         state.running.retain(|schedule| schedule.name != name);
         state.done += 1;
         result

@@ -15,7 +15,7 @@ use engine::run::runner::{Finished, Outcome, run};
 use scenario::{Problem, Scenario};
 
 use super::graded::last_move;
-use super::{Progress, commented};
+use super::{Progress, commented, compute};
 
 /// The maximum number of times that a scenario is run to get the expected result.
 const MAX_TRIES: usize = 3;
@@ -26,7 +26,7 @@ const LEASE_MS: u64 = 1500;
 const MAX_NODE_TIMEOUT_MS: u64 = 5000;
 
 pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded {
-    let graded = redlock::grade(text);
+    let graded = compute(redlock::grade, text).await;
     let Ok(answer) = Formulas::read(text) else { return graded };
     progress.set_total(1);
     progress.track("real", "a run on five real nodes", Box::pin(confirm(lab, graded, &answer))).await

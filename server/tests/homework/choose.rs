@@ -2,7 +2,9 @@
 
 use common::{Part, data_dir, lab};
 use course::homework::{Graded, choose, exercise};
+use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
+use grader::{Progress, grade_with_progress};
 
 use crate::common;
 
@@ -82,4 +84,20 @@ async fn a_wrong_timeout_is_shown_in_a_run_on_real_nodes() {
         }
     }
     lab.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "scripts/test --all"]
+async fn thirty_right_answers_at_once_all_pass() {
+    let data = data_dir();
+    let lab = lab(data.path()).await;
+    let class: [Progress; 30] = Default::default();
+    let answer = choose::EXERCISE.model.as_bytes();
+    let gradings = class.iter().map(|progress| grade_with_progress(&lab, &choose::EXERCISE, answer, progress));
+    let queue = common::until("a long queue", || class.iter().any(|progress| progress.get().place > Some(20)));
+    let (results, ()) = tokio::join!(join_all(gradings), queue);
+    lab.close().await;
+    for graded in results {
+        assert!(graded.is_passed(), "{:?}", graded.stored_as(None));
+    }
 }
