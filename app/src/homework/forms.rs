@@ -44,10 +44,7 @@ pub(super) fn input(exercise: &Exercise, answer: &str) -> Input {
             };
             Input::Stage { parts: parts.collect(), question }
         }
-        Language::Lock => Input::Lock(vec![
-            setting("lease_ms", "Lease", answer::LEASES_MS),
-            setting("wait_ms", "Acquire may wait", answer::WAITS_MS),
-        ]),
+        Language::Lock => Input::Lock(settings(answer)),
         _ => Input::Code,
     }
 }
@@ -57,16 +54,29 @@ fn option(value: impl serde::Serialize, label: &str) -> (String, String) {
     (json!(value).to_string(), label.to_owned())
 }
 
-fn setting(key: &str, label: &str, values_ms: [u64; 3]) -> Field {
-    let in_words = |ms| match ms {
+const WAIT: &str = "settings.wait_ms";
+const DONE_MARK: &str = "settings.done_mark";
+
+fn settings(answer: &str) -> Vec<Field> {
+    let field = |name: &str, label: &str, options| Field { name: name.to_owned(), label: label.to_owned(), options };
+    let durations = |all: &[u64]| all.iter().map(|ms| option(ms, &duration_label(*ms))).collect();
+    // The longest wait is shown only in an answer that already has it.
+    let [offered @ .., longest] = &answer::WAITS_MS;
+    let wait = find(&Node::of_toml(answer, &mut Problems::default()), WAIT).and_then(Node::to_json);
+    let waits: &[u64] = if wait == Some(json!(longest)) { &answer::WAITS_MS } else { offered };
+    vec![
+        field("settings.lease_ms", "Lease", durations(&answer::LEASES_MS)),
+        field(WAIT, "Acquire may wait", durations(waits)),
+        field(DONE_MARK, "Done mark", vec![option(false, "Off"), option(true, "On")]),
+    ]
+}
+
+/// A lease or a wait of `your-lock`, in words.
+pub(crate) fn duration_label(ms: u64) -> String {
+    match ms {
         0 => "not at all".to_owned(),
         1..60_000 => film::span(ms),
         _ => format!("{} min", ms / 60_000),
-    };
-    Field {
-        name: format!("settings.{key}"),
-        label: label.to_owned(),
-        options: values_ms.map(|ms| option(ms, &in_words(ms))).into(),
     }
 }
 
@@ -103,6 +113,7 @@ pub fn sheet(exercise: &Exercise, text: &str) -> Option<Sheet> {
         sheet.fields.extend(entry(name).filter(|(_, value)| options.iter().any(|(offered, _)| offered == value)));
     }
     if exercise.language == Language::Lock {
+        sheet.fields.entry(DONE_MARK.to_owned()).or_insert_with(|| false.to_string());
         for name in Script::ALL.map(Script::name) {
             let script = find(&root, &format!("scripts.{name}")).and_then(Node::to_json).unwrap_or_default();
             sheet.scripts.insert(name.to_owned(), script.as_str().unwrap_or_default().replace("\r\n", "\n"));

@@ -1,8 +1,10 @@
 //! How far the grading of a homework submission is. The grader reports it, and the browser shows it.
 
+use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
 use crate::event::Event;
+use crate::outcome::TickOutcome;
 
 /// The progress of a submission that is being graded.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -26,7 +28,7 @@ pub struct RunningSchedule {
 }
 
 /// A run of the exercise `your-lock`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Night {
     WakeTogether,
@@ -54,19 +56,19 @@ impl Night {
             Night::LongJob => "A job of 1.5 leases",
             Night::LateRenewal => "A’s renewal is held up until B has taken over",
             Night::LateRelease => "A’s release arrives while B holds the lock for the next tick",
-            Night::BusyLock => "An earlier tick keeps the lock for 10 s, and later for 5 minutes",
+            Night::BusyLock => "The earlier tick needs 10 s more",
             Night::LongPause => "A long pause, just before the payment",
         }
     }
 
     pub fn rule(self) -> &'static str {
         match self {
-            Night::WakeTogether => "Exactly one of them must get in.",
-            Night::Crash => "Somebody must take over within 10 minutes.",
+            Night::WakeTogether => "They must not run the job side by side.",
+            Night::Crash => "B must stop waiting within a minute, and take over within 10 minutes of the crash.",
             Night::LongJob => "The lock must not be lost meanwhile.",
             Night::LateRenewal => "B’s key and its expiry must not change, and A must be told no.",
             Night::LateRelease => "C must not get in while B works.",
-            Night::BusyLock => "B must not skip the first time, and must give up within a minute the second.",
+            Night::BusyLock => "B must run the next tick, but not while A works.",
             Night::LongPause => "The tick should be paid once.",
         }
     }
@@ -80,10 +82,13 @@ pub struct NightResult {
     pub finding: String,
     /// The highest number of payments for one tick.
     pub payments: usize,
+    /// The outcome of the worst tick. Results of earlier releases have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outcome: Option<TickOutcome>,
     /// The id of the stored run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub run: Option<String>,
-    /// The run's log, until it is stored.
+    /// The run's log. It is no part of a stored result.
     #[serde(skip)]
     pub log: Vec<Event>,
 }

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use course::homework::lua_error;
 use course::homework::your_lock::answer::Lock;
-use course::homework::your_lock::{judge, nights};
+use course::homework::your_lock::judge::judge;
+use course::homework::your_lock::nights::{self, Story};
 use domain::event::{Blame, EndReason, Event, Kind, Param, Problem, Reply};
 use domain::grading::{Night, NightResult};
 use domain::ids::Endpoint;
@@ -13,6 +14,7 @@ use domain::strategy::your_lock::Script;
 use engine::error::LabError;
 use engine::lab::Lab;
 use engine::run::environment::Environment;
+use engine::run::error::ActError;
 use engine::run::export::judged;
 use engine::run::sandboxed;
 use scenario::Scenario;
@@ -35,46 +37,56 @@ enum Early {
 }
 
 pub(super) async fn play(lab: &Lab, night: Night, lock: &Lock, progress: &Progress) -> Result<NightResult, LabError> {
-    let scenario = nights::scenario(night, lock);
+    let story = Story::of(night, lock);
+    let scenario = story.scenario();
     let env = sandboxed::open(lab, &scenario, lock.scripts.clone(), nights::tag(night))
         .await
         .map_err(|error| LabError::Lab(error.to_string()))?;
     let early = tokio::select! {
         biased;
-        text = bad_reply(&env) => Some(Early::Script(text)),
+        text = bad_reply(&env, lock) => Some(Early::Script(text)),
         early = watch_redis(&env) => Some(early),
-        early = play_steps(&env, &scenario) => early,
+        early = play_steps(&env, &story, &scenario) => early,
     };
     if let Some(Early::Script(text)) = &early {
-        env.recorder.note(Kind::Trouble { problem: Problem { whose: Blame::Answer, text: text.replace('`', "") } });
+        env.recorder.note(Kind::Trouble { problem: Problem { whose: Blame::Answer, text: text.clone() } });
         env.recorder.note(Kind::BrokenOff { cause: None });
     }
     // This kills Redis, even in the middle of a script.
     env.end(if early.is_some() { EndReason::Inconclusive } else { EndReason::Done }).await;
 
+    if let Some(Early::Lab(why)) = early {
+        return Err(LabError::Lab(format!("night {}: {why}", night.number())));
+    }
+
     let events = env.recorder.log().after(0);
-    let payments = judged(&events).most_effects() as usize;
+    let verdict = judged(&events);
     let log: Vec<Event> = events.iter().map(|event| (**event).clone()).collect();
-    let found = match &early {
-        None => judge::judge(night, &log, payments),
-        Some(Early::Script(text)) => Err(text.as_str()),
-        Some(Early::Lab(why)) => return Err(LabError::Lab(format!("night {}: {why}", night.number()))),
-    };
-    let (Ok(finding) | Err(finding)) = found;
+    let finding = judge(night, &scenario.setup, &log, &verdict);
     let result = NightResult {
         night,
-        is_passed: found.is_ok(),
-        finding: finding.to_owned(),
-        payments,
-        run: None,
+        is_passed: finding.is_passed,
+        finding: finding.text(),
+        payments: verdict.most_effects() as usize,
+        outcome: verdict.summary().map(|summary| summary.outcome),
+        run: progress.save_run(events).await?,
         log: Vec::new(),
     };
     progress.add_night(result.clone());
     Ok(NightResult { log, ..result })
 }
 
-async fn play_steps(env: &Environment, scenario: &Scenario) -> Option<Early> {
-    let error = sandboxed::play(env, scenario).await.err()?;
+async fn play_steps(env: &Environment, story: &Story, scenario: &Scenario) -> Option<Early> {
+    let played = async {
+        let mut player = sandboxed::Player::new(env, scenario).await?;
+        for (when, action) in &story.steps {
+            if when.holds(env.recorder.log().after(0).iter().map(Arc::as_ref)) {
+                player.play(action).await?;
+            }
+        }
+        Ok::<(), ActError>(())
+    };
+    let error = played.await.err()?;
     // A step also fails if a script has taken Redis away from it.
     Some(check_redis(env).await.unwrap_or_else(|| Early::Lab(error.to_string())))
 }
@@ -121,14 +133,14 @@ fn unanswered(log: &[Arc<Event>]) -> Option<Script> {
 }
 
 /// Waits until a script gives a reply that its contract does not have.
-async fn bad_reply(env: &Environment) -> String {
+async fn bad_reply(env: &Environment, lock: &Lock) -> String {
     let log = env.recorder.log();
     let mut changed = log.changed();
     let mut seen = 0;
     loop {
         for event in log.after(seen) {
             seen = event.seq;
-            if let Some(text) = complaint(&event) {
+            if let Some(text) = complaint(&event, lock) {
                 return text;
             }
         }
@@ -137,7 +149,7 @@ async fn bad_reply(env: &Environment) -> String {
     }
 }
 
-fn complaint(event: &Event) -> Option<String> {
+fn complaint(event: &Event, lock: &Lock) -> Option<String> {
     let Kind::Answered { name, reply, .. } = &event.kind else { return None };
     let script = Script::of(name.known()?)?;
     let returned = match reply {
@@ -147,7 +159,8 @@ fn complaint(event: &Event) -> Option<String> {
         Reply::Redis(Param::Text(text)) => format!("the text “{}”", engine::text::shortened(text, 40)),
         Reply::Redis(_) => "nothing".to_owned(),
         Reply::Refused { code, message } => {
-            let mistake = lua_error::of_run(play_lua::mistake(&format!("{code} {message}"), 1), "");
+            let mistake =
+                lua_error::of_run(play_lua::mistake(&format!("{code} {message}"), 1), lock.scripts.text(script), "");
             let place = mistake.line.map(|line| format!(" in line {line}")).unwrap_or_default();
             return Some(format!("Your `{name}` failed{place}: {}.", mistake.message));
         }

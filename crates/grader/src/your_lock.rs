@@ -2,6 +2,7 @@
 //! its own exercise. A lock that passes also plays the seventh night.
 
 use course::homework::your_lock::answer::{Lock, exercise_of};
+use course::homework::your_lock::take_home::ADD_MARK;
 use course::homework::{Failure, Graded, Mistake, lua_error};
 use domain::grading::{Night, NightResult};
 use domain::strategy::your_lock::Script;
@@ -11,7 +12,7 @@ use futures_util::future::join_all;
 use tokio::sync::Semaphore;
 
 use super::sandbox::redis::{Sandbox, SandboxFactory};
-use super::{Progress, lua, night, play_lua};
+use super::{Homework, Progress, lua, night, play_lua};
 
 /// The number of nights of one submission that run at the same time.
 const CONCURRENT_NIGHTS: usize = 2;
@@ -33,10 +34,18 @@ pub(super) async fn grade(
         return Ok(Graded::YourError(mistake));
     }
 
-    progress.set_total(Night::GRADED.len() + Script::ALL.len());
-    let mut nights = play_nights(lab, &lock, progress).await?;
     let mut cases = 0;
+    let mut untested = Vec::new();
     for script in Script::ALL {
+        match lab.extension::<Homework>().passed_scripts.cases(exercise_of(script).exercise, lock.scripts.text(script))
+        {
+            Some(passed) => cases += passed,
+            None => untested.push(script),
+        }
+    }
+    progress.set_total(Night::GRADED.len() + untested.len());
+    let mut nights = play_nights(lab, &lock, progress).await?;
+    for script in untested {
         let title = format!("the test cases of {}", script.name());
         let unseen = Progress::default();
         let grading = lua::grade(lab, factory, exercise_of(script), lock.scripts.text(script), &unseen);
@@ -53,10 +62,10 @@ pub(super) async fn grade(
         let schedule = format!("{}-{}", script.name(), failure.schedule);
         return Ok(Graded::Failed(Box::new(Failure { schedule, title, nights, ..failure })));
     }
-    if let Some(failure) = nights.iter().find(|night| !night.is_passed).map(failed_night) {
+    if let Some(failure) = nights.iter().find(|night| !night.is_passed).map(|night| failed_night(night, &lock)) {
         return Ok(Graded::Failed(Box::new(Failure { nights, ..failure })));
     }
-    nights.push(night::play(lab, Night::LongPause, &lock, &Progress::default()).await?);
+    nights.push(night::play(lab, Night::LongPause, &lock, progress).await?);
     Ok(Graded::Passed { schedules: cases, score: None, details: None, nights })
 }
 
@@ -97,14 +106,15 @@ fn error_in_case(mistake: Mistake) -> Failure {
     }
 }
 
-fn failed_night(NightResult { night, finding, .. }: &NightResult) -> Failure {
+fn failed_night(NightResult { night, finding, payments, .. }: &NightResult, lock: &Lock) -> Failure {
+    let remedy = if *payments > 1 && lock.waits_without_mark() { format!(" {ADD_MARK}") } else { String::new() };
     Failure {
         schedule: name(*night),
         title: night.title().to_owned(),
         reason: format!("night {}", night.number()),
         why: format!("Your scripts pass their test cases, but your lock did not get through night {}.", night.number()),
-        expected: night.rule().to_owned(),
-        observed: finding.clone(),
+        expected: format!("{} Each tick must be paid exactly once.", night.rule()),
+        observed: format!("{finding}{remedy}"),
         ..Failure::default()
     }
 }

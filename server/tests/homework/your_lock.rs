@@ -2,10 +2,18 @@
 
 use app::homework::forms;
 use course::homework::your_lock::EXERCISE;
-use course::homework::{Graded, release, renew};
-use domain::event::{CommandName, Kind};
+use course::homework::your_lock::answer::{LEASES_MS, Lock, WAITS_MS};
+use course::homework::your_lock::nights::{Story, tag};
+use course::homework::{Graded, acquire, release, renew};
+use domain::event::{CommandName, EndReason, Kind};
+use domain::grading::Night;
+use domain::setup::{Gated, Setup};
+use engine::run::export::judged;
+use engine::run::sandboxed;
+use film::Film;
+use grader::{Progress, grade_with_progress};
 
-use crate::common::{data_dir, grade, lab, processes_of};
+use crate::common::{data_dir, grade, lab, processes_of, until};
 
 /// The model answer with other values in some fields of its form.
 fn lock(changes: &[(&str, &str)]) -> String {
@@ -22,6 +30,115 @@ fn failed_nights(graded: &Graded) -> Vec<u8> {
 
 fn findings(graded: &Graded) -> String {
     serde_json::to_string(&graded.clone().stored_as(None)).unwrap()
+}
+
+/// Checks that the stage says these things in this order.
+#[track_caller]
+fn assert_tells(graded: &Graded, night: usize, parts: &[&str]) {
+    let film = Film::of(&graded.nights()[night - 1].log).unwrap();
+    let captions: Vec<_> = film.frames.iter().map(|frame| &frame.caption).collect();
+    let mut rest = captions.iter();
+    for part in parts {
+        assert!(rest.any(|caption| caption.contains(part)), "{part}: {captions:#?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_wait_saves_night_6_and_breaks_night_1_until_the_mark_is_on() {
+    let folder = data_dir();
+    let lab = lab(folder.path()).await;
+    let first = [("settings.lease_ms", "3600000"), ("settings.wait_ms", "0"), ("settings.done_mark", "false")];
+    let graded = grade(&lab, &EXERCISE, lock(&first).as_bytes()).await;
+    assert_eq!(failed_nights(&graded), [2, 6], "{}", findings(&graded));
+    assert!(graded.nights()[1].finding.contains("The lease is 60 min"));
+    assert_eq!(Film::of(&graded.nights()[1].log).unwrap().scenery.store, film::StoreKind::LeaseKey);
+
+    let graded = grade(&lab, &EXERCISE, EXERCISE.model.replace("done_mark = true\n", "").as_bytes()).await;
+    let text = findings(&graded);
+    assert_eq!(failed_nights(&graded), [1, 3, 5], "{text}");
+    assert!(text.contains("`done_mark = true`") && !text.contains("Your `release`"), "{text}");
+    assert_tells(
+        &graded,
+        1,
+        &["so B waits", "accepts A’s", "B has kept asking", "already paid, so B starts", "paid twice"],
+    );
+
+    let progress = Progress::default();
+    let graded = grade_with_progress(&lab, &EXERCISE, EXERCISE.model.as_bytes(), &progress).await;
+    assert!(matches!(graded, Graded::Passed { schedules: 300.., .. }), "{}", findings(&graded));
+    assert_eq!(progress.get().done, Night::GRADED.len(), "unchanged scripts run no test cases");
+    assert_tells(&graded, 1, &["no done mark", "A writes the done mark", "A releases", "B finds the done mark"]);
+    assert_tells(&graded, 2, &["A renews", "A crashes", "gives up", "lease runs out", "fires it again on B"]);
+    assert_tells(&graded, 4, &["A sees that its lease is over", "fires it again on B", "Redis says no"]);
+    assert_tells(&graded, 7, &["no done mark", "pauses", "fires it again", "B writes the done mark", "paid twice"]);
+    let frames = Film::of(&graded.nights()[6].log).unwrap().frames;
+    let mut before_repeat = frames.iter().take_while(|frame| !frame.caption.contains("A sends its own payment"));
+    assert!(before_repeat.all(|frame| !frame.caption.contains("renew")), "A pays without asking Redis");
+    lab.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "scripts/test --all"]
+async fn two_of_the_eighteen_settings_pass_and_each_failed_night_names_its_setting() {
+    let folder = data_dir();
+    let lab = lab(folder.path()).await;
+    let mut passed = Vec::new();
+    for lease_ms in LEASES_MS {
+        for (wait_ms, has_mark) in WAITS_MS.into_iter().flat_map(|ms| [(ms, false), (ms, true)]) {
+            let text = lock(&[
+                ("settings.lease_ms", &lease_ms.to_string()),
+                ("settings.wait_ms", &wait_ms.to_string()),
+                ("settings.done_mark", &has_mark.to_string()),
+            ]);
+            let graded = grade(&lab, &EXERCISE, text.as_bytes()).await;
+            for result in &graded.nights()[..6] {
+                let cause = match result.night.number() {
+                    1 | 3 | 5 if wait_ms > 0 && !has_mark => Some("again. The done mark is off"),
+                    2 if lease_ms == 3_600_000 => Some("never paid. The lease is 60 min"),
+                    2 if wait_ms == 600_000 => Some("a minute. Acquire may wait 10 min"),
+                    6 if wait_ms == 0 => Some("never paid. Acquire may not wait"),
+                    _ => None,
+                };
+                assert_eq!(result.is_passed, cause.is_none(), "{text}{}", result.finding);
+                assert!(result.finding.contains(cause.unwrap_or_default()), "{text}{}", result.finding);
+                assert!(!result.is_passed || result.outcome.unwrap().is_good());
+            }
+            passed.extend(graded.is_passed().then_some((lease_ms, wait_ms, has_mark)));
+        }
+    }
+    assert_eq!(passed, [(60_000, 30_000, true), (300_000, 30_000, true)]);
+    lab.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "scripts/test --all"]
+async fn five_free_running_replicas_pay_each_tick_once_only_with_the_mark() {
+    const TICKS: usize = 20;
+    let folder = data_dir();
+    let lab = lab(folder.path()).await;
+    let payments = async |lease_ms, done_mark| {
+        let lock = Lock { lease_ms, done_mark, ..Lock::read(EXERCISE.model).unwrap() };
+        let mut scenario = Story::of(Night::WakeTogether, &lock).scenario();
+        let replicas = ["A", "B", "C", "D", "E"].map(str::to_owned).into();
+        scenario.setup = Setup { replicas, gated: Gated::No, cron: true, every_s: 2, work_ms: 100, ..scenario.setup };
+        let env = sandboxed::open(&lab, &scenario, lock.scripts, tag(Night::WakeTogether)).await.unwrap();
+        let log = env.recorder.log();
+        let finished = || log.after(0).iter().filter(|event| matches!(event.kind, Kind::Finished { .. })).count();
+        // The first tick may fire while replicas are still starting, and the last is cut short.
+        for ticks in 1..=TICKS + 2 {
+            until("the next tick", || finished() >= 5 * ticks).await;
+        }
+        env.end(EndReason::Done).await;
+        let verdict = judged(&log.after(0));
+        assert!(verdict.overlaps.is_empty(), "{:?}", verdict.overlaps);
+        verdict.ticks[1..=TICKS].iter().map(|tick| tick.payments.len()).collect::<Vec<_>>()
+    };
+    for lease_ms in [60_000, 300_000] {
+        let (with_mark, without) = tokio::join!(payments(lease_ms, true), payments(lease_ms, false));
+        assert_eq!(with_mark, [1; TICKS]);
+        assert!(without.iter().all(|payments| *payments > 1), "{without:?}");
+    }
+    lab.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -68,28 +185,40 @@ async fn each_night_fails_its_wrong_locks() {
     let folder = data_dir();
     let lab = lab(folder.path()).await;
     let claims_success = renew::EXERCISE.model.replace("return 0", "return 1");
-    let cases: [(_, _, &[u8], _); 13] = [
-        ("scripts.acquire", "return redis.call('SETNX', 'lock:job', 1)", &[2, 3, 4, 5, 6], "no key of the name"),
-        ("scripts.acquire", "redis.call('PSETEX', KEYS[1], ARGV[2], ARGV[1]) return 1", &[1, 3, 5, 6], "Both got in"),
-        ("scripts.acquire", "return 0", &[1, 2, 3, 4, 5, 6], "The lock was free"),
-        ("scripts.acquire", "return redis.call('SETNX', KEYS[1], ARGV[1])", &[2, 4, 5], "never expires"),
-        ("settings.lease_ms", "3600000", &[2], "After 10 minutes"),
-        ("scripts.renew", "return redis.call('GET', KEYS[1]) == ARGV[1] and 1 or 0", &[3], "key was gone"),
-        ("scripts.renew", "return 0", &[3], "had lost the lock"),
-        ("scripts.renew", renew::EXERCISE.starter, &[4], "changed the expiry"),
-        ("scripts.renew", &claims_success, &[4], "still held the lock"),
-        ("scripts.release", release::EXERCISE.starter, &[5], "freed B’s lock"),
-        ("scripts.release", "return 0", &[6], "Did `release` free it"),
-        ("settings.wait_ms", "0", &[6], "skipped its tick"),
-        ("settings.wait_ms", "600000", &[6], "still waiting"),
+    let never_expires = renew::EXERCISE.model.replace("'PEXPIRE', KEYS[1], lease", "'SET', KEYS[1], ARGV[1]");
+    let loser_extends =
+        "local got = redis.call('SETNX', KEYS[1], ARGV[1]) redis.call('PEXPIRE', KEYS[1], ARGV[2]) return got";
+    let acquire_with = |right, wrong| acquire::EXERCISE.model.replace(right, wrong);
+    let cases: [(_, _, &[u8], _); 14] = [
+        ("acquire", "return redis.call('SETNX', 'lock:job', 1)", &[2, 3, 4, 5, 6], "no key of the name"),
+        ("acquire", &acquire_with("'NX', ", ""), &[1, 2, 3, 5, 6], "overwrite"),
+        ("acquire", &acquire_with("ARGV[1]", "'taken'"), &[3, 6], "did not store the caller’s token"),
+        ("acquire", &acquire_with("ARGV[2]", "45000"), &[2, 3], "but the lease is 5 min"),
+        ("acquire", loser_extends, &[2], "let B change the expiry of A’s key"),
+        ("acquire", "return 0", &[1, 2, 3, 4, 5, 6], "the lock was free"),
+        ("acquire", "return redis.call('SETNX', KEYS[1], ARGV[1])", &[4, 5], "never expires"),
+        ("renew", "return redis.call('GET', KEYS[1]) == ARGV[1] and 1 or 0", &[3], "but the lease is 5 min"),
+        ("renew", &never_expires, &[2], "never expires"),
+        ("renew", "return 0", &[3], "the lock was its own"),
+        ("renew", renew::EXERCISE.starter, &[4], "let A change the expiry of B’s key"),
+        ("renew", &claims_success, &[4], "told A yes"),
+        ("release", release::EXERCISE.starter, &[5], "let A delete B’s key"),
+        ("release", "return 0", &[6], "left A’s key in Redis"),
     ];
     let mut wrong = Vec::new();
-    for (field, value, nights, says) in cases {
-        let graded = grade(&lab, &EXERCISE, lock(&[(field, value)]).as_bytes()).await;
-        if graded.is_passed() || failed_nights(&graded) != nights || !findings(&graded).contains(says) {
+    for (script, value, nights, says) in cases {
+        let graded = grade(&lab, &EXERCISE, lock(&[(&format!("scripts.{script}"), value)]).as_bytes()).await;
+        let blames_only_it = graded.nights().iter().filter(|night| !night.is_passed).all(|night| {
+            let blamed: Vec<_> = night.finding.split("Your `").skip(1).collect();
+            matches!(blamed[..], [only] if only.starts_with(script) && only.contains(says))
+        });
+        if graded.is_passed() || failed_nights(&graded) != nights || !blames_only_it {
             wrong.push(format!("{value}: {:?}, {}", failed_nights(&graded), findings(&graded)));
         }
     }
+    let idle = [("scripts.renew", "return 1"), ("scripts.release", "return 1")];
+    let graded = grade(&lab, &EXERCISE, lock(&idle).as_bytes()).await;
+    assert_tells(&graded, 3, &["the key lasts no longer than before", "the key is still there"]);
     lab.close().await;
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
@@ -109,7 +238,7 @@ async fn a_hostile_script_ends_its_night_with_a_message_and_a_small_log() {
         ("local text = 'x' while true do text = text .. text end", "our `renew`"),
     ] {
         let graded = grade(&lab, &EXERCISE, lock(&[("scripts.renew", script)]).as_bytes()).await;
-        assert_eq!(failed_nights(&graded), [3, 4, 6], "{script}: {}", findings(&graded));
+        assert_eq!(failed_nights(&graded), [2, 3, 4], "{script}: {}", findings(&graded));
         let night = &graded.nights()[2];
         assert!(night.finding.contains(says), "{script}: {}", night.finding);
         assert!(serde_json::to_string(&night.log).unwrap().len() < 100_000, "{script}");

@@ -1,6 +1,6 @@
 //! What every exercise consists of.
 
-/// The language in which the learner writes a submission.
+/// The language in which the learner writes a submission. It decides how the submission is graded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Language {
     /// Lua scripts that run in Redis.
@@ -15,7 +15,7 @@ pub enum Language {
     Moves,
     /// A lock configuration for each of several use cases, as TOML.
     Choice,
-    /// Three Lua scripts and two settings, as TOML.
+    /// Three Lua scripts and three settings, as TOML.
     Lock,
     /// An external program that implements a lock, in any language. The submission is not the program's code, but the
     /// name under which the program was registered on the command line.

@@ -4,9 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use domain::action::Action;
 use domain::event::Param;
 use domain::ids::Endpoint;
 use domain::strategy::your_lock::Scripts;
+use redis::aio::MultiplexedConnection;
 use scenario::Scenario;
 
 use super::environment::{Environment, Plan};
@@ -38,19 +40,32 @@ pub async fn open(lab: &Lab, scenario: &Scenario, scripts: Scripts, tag: String)
     Environment::around(Arc::new(arena), plan, lab.new_reservation(), BTreeMap::new()).await?.started().await
 }
 
-/// Plays the steps. Before the next one begins, the log has each reply that a step has caused, and the lock's key.
-pub async fn play(env: &Environment, scenario: &Scenario) -> Result<(), ActError> {
-    let mut redis = env.arena.connect_redis(1).await.map_err(ActError::lab)?;
-    for (number, step) in (1..).zip(&scenario.steps) {
-        actions::step(env, number, &step.action).await?;
+/// Plays a run's steps one by one, so that the caller can choose each by what has happened.
+pub struct Player<'a> {
+    env: &'a Environment,
+    redis: MultiplexedConnection,
+    key: String,
+    steps: u32,
+}
+
+impl<'a> Player<'a> {
+    pub async fn new(env: &'a Environment, scenario: &Scenario) -> Result<Player<'a>, ActError> {
+        let redis = env.arena.connect_redis(1).await.map_err(ActError::lab)?;
+        Ok(Player { env, redis, key: key(scenario), steps: 0 })
+    }
+
+    /// When this returns, the log has each reply that the step has caused, and the lock's key.
+    pub async fn play(&mut self, action: &Action) -> Result<(), ActError> {
+        let env = self.env;
+        self.steps += 1;
+        actions::step(env, self.steps, action).await?;
         for name in env.replicas.names().iter().filter(|name| env.runs(name)) {
             come_to_rest(env, name).await?;
         }
-        observer::keys::read(&mut redis, 1, &key(scenario), &env.recorder, &mut BTreeSet::new())
+        observer::keys::read(&mut self.redis, 1, &self.key, &env.recorder, &mut BTreeSet::new())
             .await
-            .map_err(ActError::lab)?;
+            .map_err(ActError::lab)
     }
-    Ok(())
 }
 
 fn key(scenario: &Scenario) -> String {

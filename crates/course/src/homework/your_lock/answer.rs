@@ -1,4 +1,5 @@
-//! Reads an answer: `[settings]` with `lease_ms` and `wait_ms`, and `[scripts]` with `acquire`, `release` and `renew`.
+//! Reads an answer: `[settings]` with `lease_ms`, `wait_ms` and `done_mark`, and `[scripts]` with `acquire`, `release` and
+//! `renew`.
 
 use domain::strategy::your_lock::{Script, Scripts};
 use scenario::read::node::{Node, Table};
@@ -9,6 +10,7 @@ use crate::homework::lua::{LuaExercise, split};
 use crate::homework::{Language, Mistake, acquire, release, renew};
 
 pub const LEASES_MS: [u64; 3] = [60_000, 300_000, 3_600_000];
+/// The page does not offer the last of these.
 pub const WAITS_MS: [u64; 3] = [0, 30_000, 600_000];
 
 #[derive(Clone, Debug)]
@@ -16,6 +18,7 @@ pub struct Lock {
     pub lease_ms: u64,
     /// How long a replica may wait for the lock.
     pub wait_ms: u64,
+    pub done_mark: bool,
     pub scripts: Scripts,
 }
 
@@ -41,6 +44,11 @@ impl Lock {
         }
         Ok(lock)
     }
+
+    /// Such a lock pays twice without any fault. Earlier releases let it pass.
+    pub fn waits_without_mark(&self) -> bool {
+        self.wait_ms > 0 && !self.done_mark
+    }
 }
 
 /// The exercise whose test cases the script must pass.
@@ -58,6 +66,7 @@ fn tables(root: &Node, problems: &mut Problems) -> Option<Lock> {
     let mut scripts = Table::of(all.need("scripts", problems)?, "[scripts]", problems)?;
     let lease_ms = one_of(&mut settings, "lease_ms", LEASES_MS, problems);
     let wait_ms = one_of(&mut settings, "wait_ms", WAITS_MS, problems);
+    let done_mark = settings.flag("done_mark", problems).unwrap_or(false);
     let [acquire, release, renew] =
         Script::ALL.map(Script::name).map(|name| values::text(scripts.need(name, problems)?, name, problems));
     for table in [all, settings, scripts] {
@@ -66,6 +75,7 @@ fn tables(root: &Node, problems: &mut Problems) -> Option<Lock> {
     Some(Lock {
         lease_ms: lease_ms?,
         wait_ms: wait_ms?,
+        done_mark,
         scripts: Scripts { acquire: acquire?, release: release?, renew: renew? },
     })
 }
@@ -99,6 +109,7 @@ mod tests {
     fn a_wrong_file_is_refused_with_its_remedy() {
         for (right, wrong, says) in [
             ("300000", "5", "60000, 300000, 3600000"),
+            ("= true", "= 'on'", "done_mark"),
             ("renew =", "extend =", "renew"),
             ("  return redis.call('DEL'", "---\n", "three dashes"),
             ("return 1", &" ".repeat(5000), "4096 bytes"),

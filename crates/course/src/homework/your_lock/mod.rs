@@ -5,11 +5,15 @@
 //! |---|---|
 //! | [`answer`] | reads the scripts and the settings |
 //! | [`nights`] | the steps of each night |
-//! | [`judge`] | finds in a night's log whether its rule held |
+//! | [`judge`] | finds in a night's log whether it has passed, and which setting is to blame if not |
+//! | `calls` | finds in that log where a script has broken its contract |
+//! | [`take_home`] | what a lock that has passed covers, and its file |
 
 pub mod answer;
+mod calls;
 pub mod judge;
 pub mod nights;
+pub mod take_home;
 
 use super::definition::{Exercise, Language};
 
@@ -17,11 +21,11 @@ pub const EXERCISE: Exercise = Exercise {
     number: 4,
     slug: "your-lock",
     title: "Run your lock",
-    minutes: 10,
+    minutes: 15,
     step: 5,
     language: Language::Lock,
     starter: concat!(
-        "[settings]\nlease_ms = 3600000\nwait_ms = 0\n[scripts]\n",
+        "[settings]\ndone_mark = false\nlease_ms = 3600000\nwait_ms = 0\n[scripts]\n",
         "acquire = '''\n",
         include_str!("../acquire/starter.lua"),
         "'''\n",
@@ -33,7 +37,7 @@ pub const EXERCISE: Exercise = Exercise {
         "'''\n"
     ),
     model: concat!(
-        "[settings]\nlease_ms = 300000\nwait_ms = 30000\n[scripts]\n",
+        "[settings]\ndone_mark = true\nlease_ms = 300000\nwait_ms = 30000\n[scripts]\n",
         "acquire = '''\n",
         include_str!("../acquire/model.lua"),
         "'''\n",
@@ -47,31 +51,8 @@ pub const EXERCISE: Exercise = Exercise {
     text: include_str!("text.md"),
     hints: [
         "Open a night that failed, and watch what your scripts reply. Is a script wrong, or a setting?",
-        "After a crash, nobody gets the lock until its lease ends. And B must wait longer than 10 s, but less than a \
-         minute.",
-        "Take the three scripts that passed their exercises, a lease of 1 or 5 minutes, and a wait of 30 s.",
+        "After a crash, nobody gets the lock until its lease ends. And a replica that waits gets the lock right \
+         after the holder has paid. How could it tell whether that payment was for its own tick?",
+        "Take the three scripts that passed their exercises, a lease of 1 or 5 minutes, a wait of 30 s, and the done mark.",
     ],
 };
-
-/// The failures that a lock has been through when it passes.
-pub const COVERED: [&str; 5] = [
-    "Replicas that wake together: only one gets in.",
-    "A crashed holder: its key expires, and another replica takes over.",
-    "A job that outlasts the lease: the holder renews it.",
-    "A late renewal or release: the token keeps it away from the next holder’s lock.",
-    "A lock that stays busy: the next tick waits a little, and then gives up.",
-];
-
-/// The failures that no such lock covers, each with the exercise that does.
-pub const NOT_COVERED: [(&str, &Exercise); 2] = [
-    (
-        "A tick that runs again, because its holder crashed after paying or a timer fired late. That takes an \
-         idempotency key.",
-        &super::pay::EXERCISE,
-    ),
-    (
-        "A former holder that still pays, after a long pause or after Redis has lost the key. An idempotency key \
-         stops its second payment too, but refusing any other late write takes a fencing token.",
-        &super::fence::EXERCISE,
-    ),
-];

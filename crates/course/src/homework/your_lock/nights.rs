@@ -1,18 +1,20 @@
-//! The steps of the nights. A step does nothing if its replica has no move, so the same steps fit right and wrong locks.
+//! The steps of the nights. All replicas have the learner's settings, and the same story fits right and wrong locks.
+//!
+//! Each try of a waiting replica stops at a gate, so the story decides when it asks. It never skips past the end of a
+//! wait without such a try, because the replica could then get a lock that it would have given up on.
 
 use domain::action::{Action, Direction, Fire, Links, Milestone};
-use domain::event::{CommandName, RunKind};
+use domain::event::{CommandName, Event, Kind, RunKind};
 use domain::grading::Night;
 use domain::ids::Endpoint;
-use domain::incident::Incident;
-use domain::setup::{Gated, Handler, ReplicaSetup, Setup};
+use domain::setup::{Gated, ReplicaSetup, Setup};
 use domain::strategy::your_lock;
 use scenario::{Expect, Scenario, Step};
 
 use super::answer::Lock;
 
-/// After this time, somebody must have taken over from a crashed holder.
-const TAKEOVER_MS: u64 = 600_000;
+/// This long after a crash, somebody must have taken over.
+pub(super) const TAKEOVER_MS: u64 = 600_000;
 
 /// After this time, a replica must have stopped waiting for the lock.
 pub(super) const PATIENCE_MS: u64 = 60_000;
@@ -20,161 +22,257 @@ pub(super) const PATIENCE_MS: u64 = 60_000;
 /// A request that is held up must not time out, even on a busy machine.
 const STORE_TIMEOUT_MS: u64 = 30_000;
 
+/// Shorter than any wait, and than the time between two renewals.
+const MOMENT_MS: u64 = 10_000;
+
+/// How far a skip goes beyond the end of a lease.
+const SLACK_MS: u64 = 1000;
+
 /// The tag of a night's run.
 pub fn tag(night: Night) -> String {
     RunKind::Homework.tag(format!("{}/{}", super::EXERCISE.slug, night.number()))
 }
 
-pub fn scenario(night: Night, lock: &Lock) -> Scenario {
-    let setup = Setup {
-        strategy: your_lock::INFO.name.into(),
-        lease_ms: lock.lease_ms,
-        renew: true,
-        retry: matches!(night, Night::Crash | Night::LateRenewal | Night::LongPause),
-        work_ms: 20,
-        store_timeout_ms: STORE_TIMEOUT_MS,
-        ..Setup::by_hand()
-    };
-    let mut story = Story { setup, actions: Vec::new() };
-    match night {
-        Night::WakeTogether => story.wake_together(),
-        Night::Crash => story.crash(),
-        Night::LongJob => story.long_job(),
-        Night::LateRenewal => story.late_renewal(),
-        Night::LateRelease => story.late_release(),
-        Night::BusyLock => story.busy_lock(lock.wait_ms),
-        Night::LongPause => {
-            let incident = scenario::incident::script(Incident::LongPause, &story.setup);
-            story.actions.extend(incident.into_iter().flat_map(|incident| incident.steps).map(|step| step.action));
+/// Whether a stored night was played as the judge expects. Earlier releases let only one replica of one night wait.
+pub fn is_current(setup: &Setup) -> bool {
+    setup.gated != Gated::Yes(Vec::new()) && setup.replica.values().all(|own| own.acquire_timeout_ms.is_none())
+}
+
+/// What must be true for a step to be played.
+#[derive(Clone, Copy, Debug)]
+pub enum When {
+    Always,
+    /// The replica has a tick, and has neither got the lock nor given up.
+    Asking(&'static str),
+    /// The replica has got the lock, and has not finished.
+    Holding(&'static str),
+    /// Nobody has paid, and B is free to.
+    Unpaid,
+}
+
+impl When {
+    pub fn holds<'a>(self, mut log: impl DoubleEndedIterator<Item = &'a Event> + Clone) -> bool {
+        let latest = |name: &str| {
+            let own = log.clone().filter(|event| event.replica() == Some(name));
+            own.map(|event| &event.kind)
+                .rfind(|kind| matches!(kind, Kind::SlotDue { .. } | Kind::Granted { .. } | Kind::Finished { .. }))
+        };
+        match self {
+            When::Always => true,
+            When::Asking(name) => matches!(latest(name), Some(Kind::SlotDue { .. })),
+            When::Holding(name) => matches!(latest(name), Some(Kind::Granted { .. })),
+            When::Unpaid => {
+                matches!(latest("B"), None | Some(Kind::Finished { .. }))
+                    && !log.any(|event| matches!(event.kind, Kind::EffectSent { .. }))
+            }
         }
-    }
-    Scenario {
-        name: format!("your-lock-{}", night.number()),
-        title: night.title().to_owned(),
-        timed: false,
-        setup: story.setup,
-        steps: story.actions.into_iter().map(|action| Step { span: 0..0, action }).collect(),
-        expect: Expect::default(),
-        homework: None,
     }
 }
 
-struct Story {
+pub struct Story {
+    night: Night,
     setup: Setup,
-    actions: Vec<Action>,
+    pub steps: Vec<(When, Action)>,
 }
 
 impl Story {
-    fn wake_together(&mut self) {
-        self.tick(&["A", "B"]);
-        self.run(&["A", "B"], Milestone::Effect);
-        self.run(&["A", "B"], Milestone::Done);
+    pub fn of(night: Night, lock: &Lock) -> Story {
+        let setup = Setup {
+            strategy: your_lock::INFO.name.into(),
+            lease_ms: lock.lease_ms,
+            acquire_timeout_ms: lock.wait_ms,
+            done_mark: lock.done_mark,
+            renew: true,
+            retry: false,
+            work_ms: 20,
+            store_timeout_ms: STORE_TIMEOUT_MS,
+            gated: Gated::Yes(vec![CommandName::Acquire]),
+            ..Setup::by_hand()
+        };
+        let mut story = Story { night, setup, steps: Vec::new() };
+        match night {
+            Night::WakeTogether => story.wake_together(),
+            Night::Crash => story.crash(),
+            Night::LongJob => story.long_job(),
+            Night::LateRenewal => story.late_renewal(),
+            Night::LateRelease => story.late_release(),
+            Night::BusyLock => story.busy_lock(),
+            Night::LongPause => story.long_pause(),
+        }
+        story
     }
 
-    fn crash(&mut self) {
+    /// The set-up, with all steps that may be played.
+    pub fn scenario(&self) -> Scenario {
+        Scenario {
+            name: format!("your-lock-{}", self.night.number()),
+            title: format!("Night {}: {}", self.night.number(), self.night.title()),
+            timed: false,
+            setup: self.setup.clone(),
+            steps: self.steps.iter().map(|(_, action)| Step { span: 0..0, action: action.clone() }).collect(),
+            expect: Expect::default(),
+            homework: None,
+        }
+    }
+
+    fn wake_together(&mut self) {
         self.tick(&["A", "B"]);
-        self.run(&["A", "B"], Milestone::Effect);
-        self.actions.push(Action::Kill(vec!["A".to_owned()]));
-        self.pass(TAKEOVER_MS, 1);
-        self.step("B", 1);
-        self.run(&["B"], Milestone::Done);
+        self.ask("A", Milestone::Effect);
+        self.ask("B", Milestone::Effect);
+        self.run("A", Milestone::Done);
+        self.wait_out("B", 0, Milestone::Done);
+    }
+
+    /// B begins to wait shortly before the crash. So it also asks after the crash, and even the shortest lease outlasts
+    /// the minute that B may wait.
+    fn crash(&mut self) {
+        const LEAD_MS: u64 = 20_000;
+        let lease_ms = self.setup.lease_ms;
+        self.begin_job(lease_ms);
+        self.pass(lease_ms / 3 - LEAD_MS);
+        self.same_tick_on_b(When::Always);
+        self.ask("B", Milestone::Done);
+        self.pass(LEAD_MS);
+        self.always(Action::Kill(vec!["A".to_owned()]));
+
+        let rest_of_wait_ms = self.setup.acquire_timeout_ms.min(PATIENCE_MS).saturating_sub(LEAD_MS);
+        self.pass(rest_of_wait_ms);
+        self.ask("B", Milestone::Done);
+        self.pass((lease_ms + SLACK_MS).min(TAKEOVER_MS) - rest_of_wait_ms);
+        self.ask("B", Milestone::Done);
+        self.same_tick_on_b(When::Unpaid);
+        self.wait_out("B", 0, Milestone::Done);
     }
 
     fn long_job(&mut self) {
-        self.setup.handler = Handler::Stubborn;
-        self.begin_long_job();
-        self.pass(self.setup.lease_ms / 3, 4);
-        self.fire(&["B"], true);
-        self.run(&["B"], Milestone::Effect);
-        self.run(&["A", "B"], Milestone::Done);
+        let lease_ms = self.setup.lease_ms;
+        self.begin_job(lease_ms / 2 * 3);
+        for _ in 0..4 {
+            self.pass(lease_ms / 3);
+        }
+        self.pass(lease_ms / 6 - MOMENT_MS);
+        self.same_tick_on_b(When::Always);
+        self.end_job_before_b();
     }
 
     fn late_renewal(&mut self) {
-        self.begin_long_job();
+        let lease_ms = self.setup.lease_ms;
+        self.begin_job(lease_ms / 2 * 3);
         self.hold_a();
-        self.pass(self.setup.lease_ms / 3, 1);
-        self.pass(self.setup.lease_ms, 1);
-        self.fire(&["B"], true);
-        self.run(&["B"], Milestone::Effect);
+        self.pass(lease_ms / 3);
+        self.pass(lease_ms / 3 * 2 + SLACK_MS);
+        self.same_tick_on_b(When::Unpaid);
+        self.wait_out("B", 0, Milestone::Effect);
         // B uses some of its lease, so that it shows if A's script starts that lease again.
-        self.pass(self.setup.lease_ms / 6, 1);
-        self.let_a_go();
-        self.run(&["B", "A"], Milestone::Done);
+        self.pass(MOMENT_MS);
+        self.always(let_go());
+        self.run("B", Milestone::Done);
+        self.run("A", Milestone::Done);
     }
 
     fn late_release(&mut self) {
         self.setup.replicas.push("C".to_owned());
         self.tick(&["A"]);
-        self.run(&["A"], Milestone::Leave);
-        self.run(&["A"], Milestone::Send);
+        self.wait_out("A", 0, Milestone::Leave);
+        self.run("A", Milestone::Send);
         self.hold_a();
-        self.step("A", 1);
-        self.pass(self.setup.lease_ms + 1000, 1);
+        self.steps.push((When::Holding("A"), step("A", None)));
+        self.pass(self.setup.lease_ms + SLACK_MS);
         self.tick(&["B", "C"]);
-        self.run(&["B"], Milestone::Effect);
-        self.let_a_go();
-        self.run(&["C"], Milestone::Effect);
-        self.run(&["B", "C"], Milestone::Done);
+        self.wait_out("B", 0, Milestone::Effect);
+        self.steps.push((When::Holding("B"), let_go()));
+        self.ask("C", Milestone::Effect);
+        self.run("B", Milestone::Done);
+        self.wait_out("C", 0, Milestone::Done);
     }
 
-    /// Each of B's tries stops at a gate. B moves step by step, because it would never be done with a lock that stays busy.
-    fn busy_lock(&mut self, wait_ms: u64) {
-        const MOVES_OF_A_JOB: usize = 5;
-        self.setup.gated = Gated::Yes(vec![CommandName::Acquire]);
-        self.setup.replica.entry("B".to_owned()).or_default().acquire_timeout_ms = Some(wait_ms);
-        for (tries, apart_ms, rest_ms) in [(1, 10_000, 0), (3, PATIENCE_MS / 3, 240_000)] {
-            self.tick(&["A"]);
-            self.run(&["A"], Milestone::Effect);
-            self.tick(&["B"]);
-            self.step("B", 1);
-            for _ in 0..tries {
-                self.pass(apart_ms, 1);
-                self.step("B", 1);
-            }
-            // A gets to renew well within each lease.
-            let pieces = u64::div_ceil(rest_ms, self.setup.lease_ms / 2);
-            self.pass(rest_ms / pieces.max(1), pieces as usize);
-            self.run(&["A"], Milestone::Done);
-            self.step("B", MOVES_OF_A_JOB);
-        }
+    fn busy_lock(&mut self) {
+        const PERIOD_MS: u64 = 20_000;
+        self.begin_job(PERIOD_MS + MOMENT_MS);
+        self.pass(PERIOD_MS);
+        self.tick(&["B"]);
+        self.end_job_before_b();
     }
 
-    fn begin_long_job(&mut self) {
-        let work_ms = Some(self.setup.lease_ms / 2 * 3);
-        self.setup.replica.insert("A".to_owned(), ReplicaSetup { work_ms, ..ReplicaSetup::default() });
+    fn long_pause(&mut self) {
+        // After the pause, the payment races with the overdue renewal. This gate lets the payment win.
+        self.setup.gated = Gated::Yes(vec![CommandName::Acquire, CommandName::Renew]);
         self.tick(&["A"]);
-        self.run(&["A"], Milestone::Work);
+        self.ask("A", Milestone::Effect);
+        self.always(Action::Pause(vec!["A".to_owned()]));
+        self.pass(self.setup.lease_ms + SLACK_MS);
+        self.same_tick_on_b(When::Unpaid);
+        self.ask("B", Milestone::Done);
+        self.always(Action::Resume(vec!["A".to_owned()]));
+        self.run("A", Milestone::Done);
+    }
+
+    fn begin_job(&mut self, work_ms: u64) {
+        self.setup.replica.insert("A".to_owned(), ReplicaSetup { work_ms: Some(work_ms), ..ReplicaSetup::default() });
+        self.tick(&["A"]);
+        self.wait_out("A", 0, Milestone::Work);
+    }
+
+    /// B asks a moment before A's job ends.
+    fn end_job_before_b(&mut self) {
+        self.ask("B", Milestone::Effect);
+        self.pass(MOMENT_MS);
+        self.run("A", Milestone::Done);
+        self.wait_out("B", MOMENT_MS, Milestone::Done);
+    }
+
+    /// Gives the replica one try, and lets it run if it has the lock then.
+    fn ask(&mut self, name: &'static str, until: Milestone) {
+        self.steps.push((When::Asking(name), step(name, None)));
+        self.run(name, until);
+    }
+
+    /// Like `ask`, with another try at the end of the wait.
+    fn wait_out(&mut self, name: &'static str, waited_ms: u64, until: Milestone) {
+        if let ms @ 1.. = self.setup.acquire_timeout_ms.saturating_sub(waited_ms) {
+            self.steps.extend([step(name, None), Action::Elapse { ms }].map(|action| (When::Asking(name), action)));
+        }
+        self.ask(name, until);
+    }
+
+    fn run(&mut self, name: &'static str, until: Milestone) {
+        self.steps.push((When::Holding(name), step(name, Some(until))));
     }
 
     fn tick(&mut self, replicas: &[&str]) {
-        self.fire(replicas, false);
+        self.always(Action::Fire(self.fire(replicas)));
     }
 
-    fn fire(&mut self, replicas: &[&str], again: bool) {
+    fn same_tick_on_b(&mut self, when: When) {
+        self.steps.push((when, Action::Fire(Fire { again: true, ..self.fire(&["B"]) })));
+    }
+
+    fn fire(&self, replicas: &[&str]) -> Fire {
         let to = Some(replicas.iter().map(|name| (*name).to_owned()).collect());
-        self.actions.push(Action::Fire(Fire { schedule: self.setup.schedules[0].name.clone(), to, again }));
+        Fire { schedule: self.setup.schedules[0].name.clone(), to, again: false }
     }
 
-    fn run(&mut self, replicas: &[&str], until: Milestone) {
-        self.actions
-            .extend(replicas.iter().map(|name| Action::Step { replica: (*name).to_owned(), until: Some(until) }));
-    }
-
-    fn step(&mut self, replica: &str, times: usize) {
-        self.actions.extend(vec![Action::Step { replica: replica.to_owned(), until: None }; times]);
-    }
-
-    fn pass(&mut self, ms: u64, times: usize) {
-        self.actions.extend(vec![Action::Elapse { ms }; times]);
+    fn pass(&mut self, ms: u64) {
+        if ms > 0 {
+            self.always(Action::Elapse { ms });
+        }
     }
 
     fn hold_a(&mut self) {
-        self.actions.push(Action::Hold { links: link_of_a(), what: Direction::Request, nth: None });
+        self.always(Action::Hold { links: link_of_a(), what: Direction::Request, nth: None });
     }
 
-    fn let_a_go(&mut self) {
-        self.actions.push(Action::LetGo { links: link_of_a(), what: Some(Direction::Request) });
+    fn always(&mut self, action: Action) {
+        self.steps.push((When::Always, action));
     }
+}
+
+fn step(name: &str, until: Option<Milestone>) -> Action {
+    Action::Step { replica: name.to_owned(), until }
+}
+
+fn let_go() -> Action {
+    Action::LetGo { links: link_of_a(), what: Some(Direction::Request) }
 }
 
 fn link_of_a() -> Links {
@@ -189,12 +287,19 @@ mod tests {
 
     /// An exported run contains its scenario, which an import reads again.
     #[test]
-    fn every_night_is_a_valid_scenario_file() {
+    fn every_night_is_a_valid_scenario_file_with_one_lock_for_all() {
         for (lease_ms, wait_ms) in LEASES_MS.into_iter().zip(WAITS_MS) {
             let lock = Lock { lease_ms, wait_ms, ..Lock::read(EXERCISE.model).unwrap() };
             for night in Night::GRADED.into_iter().chain([Night::LongPause]) {
-                let text = scenario(night, &lock).to_toml();
-                assert!(!Scenario::parse(&text).expect(&text).steps.is_empty());
+                let text = Story::of(night, &lock).scenario().to_toml();
+                let setup = Scenario::parse(&text).expect(&text).setup;
+                assert!(is_current(&setup));
+                for own in setup.replicas.iter().map(|name| setup.of_replica(name)) {
+                    assert_eq!(
+                        (own.lease_ms, own.acquire_timeout_ms, own.done_mark, own.retry),
+                        (lease_ms, wait_ms, true, false)
+                    );
+                }
             }
         }
     }

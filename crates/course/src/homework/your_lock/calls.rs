@@ -1,0 +1,144 @@
+//! Compares each call of a script with the lock's key before and after it. So a failed night blames the script that
+//! has broken its contract, and not one that has only met the consequences.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+
+use domain::action::Action;
+use domain::event::{CommandName, Event, Kind, Param, Reply};
+use domain::strategy::your_lock::Script;
+use film::span;
+
+/// Two readings of the same expiry differ by less than this. A script that starts a lease again moves it much further.
+const SAME_EXPIRY_MS: u64 = 3000;
+
+/// Times are milliseconds on the log's clock, plus the time that the night has skipped.
+pub(super) struct Call<'a> {
+    pub script: Script,
+    pub replica: &'a str,
+    /// The event of the reply.
+    pub seq: u64,
+    token: &'a str,
+    says_yes: bool,
+    /// When the script may have run.
+    during_ms: RangeInclusive<u64>,
+    before: Option<Key<'a>>,
+    after: Option<Key<'a>>,
+    /// Whose token the key held before.
+    holder: Option<&'a str>,
+}
+
+#[derive(Clone, Copy)]
+struct Key<'a> {
+    token: &'a str,
+    expiry_ms: Option<u64>,
+}
+
+/// The calls that have a step to themselves, as nearly all have. The key is read after each step.
+pub(super) fn calls(log: &[Event]) -> Vec<Call<'_>> {
+    let mut all = Vec::new();
+    let mut tokens = BTreeMap::new();
+    let mut skipped_ms = 0_u64;
+    let mut key = None;
+    for step in log.chunk_by(|_, next| !matches!(next.kind, Kind::StepBegan { step: 1.., .. })) {
+        let mut replies = Vec::new();
+        for event in step {
+            match &event.kind {
+                Kind::StepBegan { action: Action::Elapse { ms }, .. } => skipped_ms = skipped_ms.saturating_add(*ms),
+                Kind::Sent { attempt: Some(attempt), command, .. } if command.name == CommandName::Acquire => {
+                    if let [_, Param::Text(token), ..] = command.params.as_slice() {
+                        tokens.insert(attempt, token.as_str());
+                    }
+                }
+                Kind::Answered { attempt: Some(attempt), name, reply: Reply::Redis(Param::Int(reply)), .. } => {
+                    replies
+                        .extend(name.known().and_then(Script::of).map(|script| (event, attempt, script, *reply > 0)));
+                }
+                _ => {}
+            }
+        }
+        let time_ms = |event: &Event| (event.at_us / 1000).saturating_add(skipped_ms);
+        let readings = step.iter().filter(|event| matches!(event.kind, Kind::Key { .. }));
+        let Some(reading) = readings.max_by_key(|event| event.at_us) else { continue };
+        let before = std::mem::replace(&mut key, Key::of(reading, time_ms(reading)));
+        if let [(event, attempt, script, says_yes)] = replies[..] {
+            let holder = tokens.iter().find(|(_, token)| before.is_some_and(|key| key.token == **token));
+            all.push(Call {
+                script,
+                replica: &attempt.replica,
+                seq: event.seq,
+                token: tokens.get(attempt).copied().unwrap_or_default(),
+                says_yes,
+                during_ms: time_ms(&step[0])..=time_ms(event),
+                before: before.filter(|key| key.expiry_ms.is_none_or(|ms| ms > time_ms(event))),
+                after: key,
+                holder: holder.map(|(attempt, _)| attempt.replica.as_str()),
+            });
+        }
+    }
+    all
+}
+
+impl Key<'_> {
+    fn of(reading: &Event, time_ms: u64) -> Option<Key<'_>> {
+        let Kind::Key { value, pttl_ms, .. } = &reading.kind else { return None };
+        let expiry_ms = u64::try_from(*pttl_ms).ok().map(|ms| time_ms.saturating_add(ms));
+        Some(Key { token: value.as_deref()?, expiry_ms })
+    }
+
+    fn expires_with(self, other: Key) -> bool {
+        self.expiry_ms.unwrap_or(u64::MAX).abs_diff(other.expiry_ms.unwrap_or(u64::MAX)) <= SAME_EXPIRY_MS
+    }
+}
+
+impl Call<'_> {
+    /// What the script has done wrong, as a sentence for the learner.
+    pub fn mistake(&self, lease_ms: u64) -> Option<String> {
+        let name = self.replica;
+        let what = match (self.script, self.before) {
+            (_, Some(key)) if key.token != self.token => self.on_foreign_key(key)?,
+            (Script::Acquire, None) if !self.says_yes => format!("told {name} no, although the lock was free"),
+            (Script::Acquire, None) => self.in_own_key(lease_ms)?,
+            (Script::Renew, Some(_)) if !self.says_yes => format!("told {name} no, although the lock was its own"),
+            // A renewal need not shorten a key that lasts too long.
+            (Script::Renew, Some(key)) if self.is_too_long(key, lease_ms) => return None,
+            (Script::Renew, Some(_)) => self.in_own_key(lease_ms)?,
+            (Script::Renew, None) if self.says_yes => format!("told {name} yes, although its key had expired"),
+            (Script::Release, Some(_)) if self.after.is_some() => format!("left {name}’s key in Redis"),
+            _ => return None,
+        };
+        Some(format!("Your `{}` {what}.", self.script.name()))
+    }
+
+    fn on_foreign_key(&self, before: Key) -> Option<String> {
+        let name = self.replica;
+        let key = self.holder.map_or_else(|| "a key with another token".to_owned(), |holder| format!("{holder}’s key"));
+        Some(match self.after {
+            None => format!("let {name} delete {key}"),
+            Some(after) if after.token != before.token => format!("let {name} overwrite {key}"),
+            Some(after) if !after.expires_with(before) => format!("let {name} change the expiry of {key}"),
+            Some(_) if self.says_yes => format!("told {name} yes, although it found {key}"),
+            Some(_) => return None,
+        })
+    }
+
+    /// After a yes, the key must hold the caller's token for one lease.
+    fn in_own_key(&self, lease_ms: u64) -> Option<String> {
+        let Some(key) = self.after else {
+            return Some("said yes, but left no key of the name in `KEYS[1]`".to_owned());
+        };
+        if key.token != self.token {
+            return Some("did not store the caller’s token, so nobody can renew or release the lock".to_owned());
+        }
+        let Some(expiry_ms) = key.expiry_ms else { return Some("left a key that never expires".to_owned()) };
+        let left_ms = expiry_ms.saturating_sub(*self.during_ms.start());
+        let is_wrong = left_ms.saturating_add(SAME_EXPIRY_MS) < lease_ms || self.is_too_long(key, lease_ms);
+        let left = span(left_ms.saturating_add(500) / 1000 * 1000);
+        is_wrong.then(|| format!("left the key with an expiry of {left}, but the lease is {}", span(lease_ms)))
+    }
+
+    fn is_too_long(&self, key: Key, lease_ms: u64) -> bool {
+        key.expiry_ms
+            .is_none_or(|ms| ms.saturating_sub(*self.during_ms.end()).saturating_sub(SAME_EXPIRY_MS) > lease_ms)
+    }
+}
