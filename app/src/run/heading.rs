@@ -1,6 +1,7 @@
 //! What kind of run a page shows, and the facts that stand above its stage. The server reads both from the log.
 
 use borsh::{BorshDeserialize, BorshSerialize};
+use domain::grading::Night;
 use domain::outcome::TickResult;
 use domain::promise::Promise;
 
@@ -22,14 +23,14 @@ pub struct Heading {
     pub subject: Subject,
     /// What helps against the run's finding.
     pub advice: Option<String>,
-    /// For a night of `your-lock`: whether its rule held, and what happened.
-    pub night: Option<(bool, String)>,
 }
 
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
 pub enum Subject {
     /// The lab's own replicas run jobs.
     Jobs,
+    /// They do so in a night of `your-lock`.
+    Night(NightFinding),
     Application {
         result: Box<AppResult>,
         /// The ticks that count. Those during the application's start do not.
@@ -52,6 +53,18 @@ pub struct Breach {
     pub promise: Promise,
     pub seq: u64,
     pub sentence: String,
+}
+
+/// In its texts, backticks mark code.
+#[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
+pub struct NightFinding {
+    pub night: Night,
+    pub is_passed: bool,
+    pub what: String,
+    /// Empty if the night has passed.
+    pub why: String,
+    /// The event at which the night went wrong.
+    pub at: Option<u64>,
 }
 
 impl Subject {

@@ -1,6 +1,7 @@
 //! Which part of a run the stage shows, and how that part has ended.
 
 use domain::event::{Blame, EndReason};
+use domain::grading::Night;
 use domain::outcome::{Summary, TickNote, TickOutcome, TickResult};
 use film::{Film, Focus, Show};
 use serde::{Deserialize, Serialize};
@@ -30,6 +31,8 @@ pub enum Conclusion {
     Inconclusive,
     PromiseBroken,
     NoFinding,
+    /// A night of `your-lock`, whether it has passed, and the outcome of its worst tick.
+    Night(Night, bool, Option<TickOutcome>),
 }
 
 #[cfg(feature = "ssr")]
@@ -84,6 +87,11 @@ impl Ending {
     pub fn of(film: &Film, focus: &Focus, run: &RunState, subject: &Subject) -> Option<Ending> {
         if let Some(breach) = subject.first_breach() {
             return Some(Ending { result: Conclusion::PromiseBroken, sentence: Some(breach.sentence.clone()) });
+        }
+        if let (Subject::Night(found), Focus::Job(_)) = (subject, focus) {
+            let outcome = run.verdict().ticks.iter().filter_map(|tick| tick.outcome).max();
+            let result = Conclusion::Night(found.night, found.is_passed, outcome);
+            return Some(Ending { result, sentence: Some(found.what.replace('`', "")) });
         }
         if let Some((_, problem)) = run.trouble.as_ref().filter(|(_, problem)| problem.whose == Blame::Answer) {
             return Some(Ending { result: Conclusion::PromiseBroken, sentence: Some(problem.text.replace('`', "")) });

@@ -1,5 +1,6 @@
 //! The chip that shows an outcome. It always has an icon and a text, and green means exactly one payment.
 
+use domain::grading::Night;
 use domain::outcome::{Summary, TickNote, TickOutcome};
 use leptos::prelude::*;
 
@@ -16,6 +17,8 @@ pub enum Chip {
     Inconclusive,
     PromiseBroken,
     NoFinding,
+    Passed,
+    Failed,
 }
 
 impl Chip {
@@ -30,9 +33,12 @@ impl Chip {
 
     pub fn icon(self) -> &'static str {
         match self {
-            Chip::Tick(TickOutcome::Once) | Chip::NoFinding => "check",
+            Chip::Tick(TickOutcome::Once) | Chip::NoFinding | Chip::Passed => "check",
             Chip::Tick(TickOutcome::Late) => "clock",
-            Chip::Tick(TickOutcome::Twice | TickOutcome::Overlap) | Chip::Times(_) | Chip::PromiseBroken => "oct",
+            Chip::Tick(TickOutcome::Twice | TickOutcome::Overlap)
+            | Chip::Times(_)
+            | Chip::PromiseBroken
+            | Chip::Failed => "oct",
             Chip::Tick(TickOutcome::Never) | Chip::NextSkipped => "never",
             Chip::Tick(TickOutcome::Stopped | TickOutcome::Gone) => "stop",
             Chip::Inconclusive => "help",
@@ -52,6 +58,8 @@ impl Chip {
             Chip::NextSkipped => ("skips", "Skips next".to_owned()),
             Chip::Inconclusive => ("unsure", "Inconclusive".to_owned()),
             Chip::PromiseBroken => ("broken", "Promise broken".to_owned()),
+            Chip::Passed => ("kept", "Passed".to_owned()),
+            Chip::Failed => ("broken", "Failed".to_owned()),
             Chip::NoFinding => ("kept", "No finding".to_owned()),
         };
         view! { <span class=format!("oc oc-{class}")><Icon name=self.icon() />{title}</span> }.into_any()
@@ -67,4 +75,15 @@ pub fn summary(summary: &Summary) -> AnyView {
 pub fn with_details(summary: &Summary, details: &[String]) -> AnyView {
     let class = if summary.notes.contains(&TickNote::TicksSkipped) { "oc-line oc-gaps" } else { "oc-line" };
     Chip::of(summary).with_notes(class, details)
+}
+
+/// The result of a night of `your-lock`, followed by the outcome of its worst tick if that agrees with it.
+pub fn of_night(night: Night, is_passed: bool, outcome: Option<TickOutcome>) -> AnyView {
+    let outcome = outcome.filter(|outcome| outcome.is_good() == is_passed);
+    let notes: Vec<String> = outcome.iter().map(ToString::to_string).collect();
+    match outcome {
+        Some(outcome) if night == Night::LongPause => Chip::Tick(outcome).view(),
+        _ if is_passed => Chip::Passed.with_notes("oc-line", &notes),
+        _ => Chip::Failed.with_notes("oc-line", &notes),
+    }
 }

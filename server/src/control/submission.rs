@@ -18,12 +18,8 @@ pub async fn store_submission(
     learner: &str,
     exercise: &Exercise,
     text: &str,
-    mut graded: Graded,
+    graded: Graded,
 ) -> Result<(i64, Graded), RunArchiveError> {
-    for night in graded.nights_mut().iter_mut().filter(|night| !night.log.is_empty()) {
-        let events: Vec<_> = night.log.drain(..).map(Arc::new).collect();
-        night.run = Some(archive.save(Some(learner), &events).await?);
-    }
     let run = match &graded {
         Graded::Failed(failure) if !failure.evidence.is_empty() => {
             let events: Vec<_> = failure.evidence.iter().cloned().map(Arc::new).collect();

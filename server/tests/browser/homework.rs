@@ -347,19 +347,24 @@ async fn own_scripts_pay_twice_on_the_stage_and_then_pass() {
     one.reads(".editor:has(#h-renew) .mark", "!=").await;
     one.write_in("h-renew", renew::EXERCISE.model).await;
     grade(&one, "Failed").await;
-    one.reads(".lock-nights", "Paid twice").await;
+    one.reads(".lock-nights", "paid twice").await;
     check_no_box_scrolls(&one).await;
     one.press_by("[aria-label='Watch night 5']").await;
     one.sees(".lab[data-ready]").await;
+    one.reads(".lab-said", "the tick fires on A").await;
     let step_to_reply = "const card = document.querySelector('.st-script')?.textContent ?? '';
         if (card.includes('The reply of your release: 1') && card.includes('EXISTS')) return true;
         document.body.dispatchEvent(new KeyboardEvent('keydown', { key: 'ArrowRight', bubbles: true }))";
     one.until("the script and its reply", step_to_reply).await;
-    one.press("Back to the exercise").await;
+    one.press("On to night 6").await;
+    one.reads("[data-ready] h1", "Night 6").await;
+    one.press("Where it went wrong").await;
+    one.reads(".lab-said", "Redis tells B no").await;
+    one.press("To the result").await;
     one.until("the editors", LIVE).await;
 
     one.write_in("h-release", release::EXERCISE.model).await;
-    for (name, label) in [("lease_ms", "1 min"), ("wait_ms", "30 s")] {
+    for (name, label) in [("lease_ms", "1 min"), ("wait_ms", "30 s"), ("done_mark", "On")] {
         let select = one.client.find(Locator::Css(&format!("[name='settings.{name}']"))).await.unwrap();
         select.select_by_label(label).await.unwrap();
     }

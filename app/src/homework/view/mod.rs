@@ -161,7 +161,7 @@ fn attempts(session: Session) -> Option<AnyView> {
     (count > 0).then(|| list.into_any())
 }
 
-fn code_block(label: &'static str, extension: &str, code: &str) -> AnyView {
+pub(super) fn code_block(label: &'static str, extension: &str, code: &str) -> AnyView {
     let html = highlight::html(extension, code);
     view! { <pre class="code" role="group" aria-label=label><code inner_html=html></code></pre> }.into_any()
 }

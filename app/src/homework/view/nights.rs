@@ -1,16 +1,18 @@
 //! The six nights of `your-lock`, whose results appear as they finish, and the seventh, which follows a guess.
 
+use domain::outcome::TickOutcome;
 use leptos::prelude::*;
 
 use crate::homework::data::{Night, NightResult};
 use crate::homework::session::Session;
 use crate::ui::icons::Icon;
-use crate::ui::{client, memo, reactive, with_code};
+use crate::ui::{client, memo, outcome, reactive, with_code};
 
 /// Each guess with the reply to it.
-const GUESSES: [(&str, &str); 3] = [
+const GUESSES: [(&str, &str); 4] = [
     ("Once, because A renews its lease", "A paused process renews nothing."),
     ("Once, because A’s token is no longer valid", "Only Redis checks that token, and A pays without asking Redis."),
+    ("Once, because of the done mark", "A is already past the line that checks it."),
     ("Twice", "That’s right."),
 ];
 
@@ -26,7 +28,7 @@ pub(super) fn six(session: Session) -> AnyView {
     let note = move || (session.is_outdated.get() && !session.is_grading.get()).then_some(" (before your changes)");
     view! {
         <section class="panel lock-nights">
-            <header class="panel-h"><h2>"Six bad nights"{reactive(note)}</h2></header>
+            <header class="panel-h"><h2>"Six bad nights, with each tick to be paid exactly once"{reactive(note)}</h2></header>
             {rows}
         </section>
     }
@@ -34,18 +36,19 @@ pub(super) fn six(session: Session) -> AnyView {
 }
 
 fn row(night: Night, result: Option<NightResult>, is_grading: bool) -> AnyView {
-    let chip = |class, icon, text| view! { <span class=class><Icon name=icon />{text}</span> }.into_any();
     let status = match &result {
-        Some(result) if result.is_passed => chip("oc oc-kept", "check", "Passed"),
-        Some(result) if result.payments > 1 => chip("oc oc-twice", "oct", "Paid twice"),
-        Some(_) => chip("oc oc-broken", "oct", "Failed"),
+        Some(result) => outcome::of_night(
+            night,
+            result.is_passed,
+            result.outcome.or((result.payments > 1).then_some(TickOutcome::Twice)),
+        ),
         None if is_grading => view! { <span class="oc fix-busy">"Waiting"</span> }.into_any(),
         None => view! { <span class="muted">"Not run"</span> }.into_any(),
     };
     let finding = result.as_ref().map(|result| view! { <p>{with_code(&result.finding)}</p> });
     let watch = result.and_then(|result| result.run).map(|run| {
         let label = format!("Watch night {}", night.number());
-        view! { <a class="btn btn-s" href=format!("/runs/{run}?at=1") aria-label=label><Icon name="play" />"Watch"</a> }
+        view! { <a class="btn btn-s" href=format!("/runs/{run}?play=1") aria-label=label><Icon name="play" />"Watch"</a> }
     });
     view! {
         <div class="night">
@@ -66,8 +69,8 @@ pub(super) fn seventh(result: &NightResult, proved_html: String, footer: AnyView
             <div class="hw-part" role="radiogroup" aria-labelledby="h-seventh" aria-live="polite">
                 <div id="h-seventh">
                     <b class="b">"There is a seventh night. "</b>
-                    "A holds your lock, and is about to pay when it freezes for longer than its lease. B has Retry on, \
-                     and the bank checks nothing. How often is the tick paid?"
+                    "A holds your lock, and is about to pay when it freezes for longer than its lease. Somebody fires the \
+                     unpaid tick again on B, and the bank checks nothing. How often is the tick paid?"
                 </div>
                 {guesses}
             </div>

@@ -1,11 +1,13 @@
 //! What stands above and below the stage of a run that the reader cannot change.
 
+use domain::grading::Night;
 use leptos::prelude::*;
 
 use super::app_result::{AppSentences, AppSummary};
+use super::button::{button, face};
 use super::menu::{Menu, picker};
 use super::view_state::ViewState;
-use crate::run::heading::{Heading, Subject};
+use crate::run::heading::{Heading, NightFinding, Subject};
 use crate::ui::icons::Icon;
 use crate::ui::with_code;
 
@@ -26,8 +28,8 @@ pub(super) fn header(state: ViewState, heading: &Heading) -> AnyView {
     .into_any()
 }
 
-/// The verdict on an application's whole run, and what helps against a finding.
-pub(super) fn findings(heading: Heading) -> AnyView {
+/// The verdict on an application's whole run or on a night, and what helps against a finding.
+pub(super) fn findings(state: ViewState, heading: Heading) -> AnyView {
     let row = |title: &'static str, content: AnyView| {
         view! { <div class="run-finding"><h2 class="lab-kicker">{title}</h2>{content}</div> }
     };
@@ -36,11 +38,22 @@ pub(super) fn findings(heading: Heading) -> AnyView {
             "The whole run",
             view! { <AppSummary result=(*result).clone() /><div><AppSentences result=*result /></div> }.into_any(),
         )),
+        Subject::Night(found) => Some(row(if found.why.is_empty() { "The rule" } else { "Why" }, night(state, found))),
         _ => None,
     };
     let advice = heading.advice.map(|advice| row("What helps", view! { <p>{with_code(&advice)}</p> }.into_any()));
-    let night = heading.night.map(|(has_held, text)| {
-        row(if has_held { "Rule kept" } else { "Rule broken" }, view! { <p>{with_code(&text)}</p> }.into_any())
-    });
-    (verdict, night, advice).into_any()
+    (verdict, advice).into_any()
+}
+
+fn night(state: ViewState, NightFinding { night, why, at, .. }: NightFinding) -> AnyView {
+    let text = with_code(if why.is_empty() { night.rule() } else { &why });
+    let jump = at.map(|seq| button("btn-s with-scripts", || face("", "Where it went wrong"), move || state.seek(seq)));
+    let (next, label) = match night {
+        Night::BusyLock => ("#h-result".to_owned(), "To the result".to_owned()),
+        Night::LongPause => ("#h-told".to_owned(), "What you proved".to_owned()),
+        _ => (format!("/after/{}", state.id.get_untracked()), format!("On to night {}", night.number() + 1)),
+    };
+    let next = format!("/homework/your-lock{next}");
+    view! { <div class="night-foot"><p>{text}</p>{jump}<a class="btn btn-s btn-main" href=next>{label}</a></div> }
+        .into_any()
 }

@@ -1,7 +1,7 @@
 //! Notices: a refused action, a problem in the run, a lost connection, the end of a run. Each says what happened and
 //! what to do. Notices are overlays, so they do not shift the layout.
 
-use domain::event::{Closing, EndReason};
+use domain::event::{Blame, Closing, EndReason};
 use domain::ids::Slot;
 use domain::outcome::TickOutcome;
 use leptos::prelude::*;
@@ -26,7 +26,9 @@ pub(crate) fn Notices(previous_run: Option<PreviousRun>, has_successor: bool) ->
         },
         false,
     );
-    let trouble = memo(move || state.with_live(|run| run.trouble.clone()));
+    // A mistake in a learner's answer is the run's ending, and stands below the stage.
+    let trouble =
+        memo(move || state.with_live(|run| run.trouble.clone().filter(|(_, problem)| problem.whose != Blame::Answer)));
     let ended = memo(move || state.with_live(|run| run.ended));
     view! {
         <div class="notices">

@@ -47,7 +47,7 @@ fn run_view(mut page: RunPage) -> AnyView {
     let breach = heading.subject.first_breach().map(|breach| (breach.promise, breach.seq));
     let (above, below) = match state.owner {
         true => (setup::bar(state), incidents::incidents(state)),
-        false => (heading::header(state, &heading), heading::findings(heading)),
+        false => (heading::header(state, &heading), heading::findings(state, heading)),
     };
     let is_ready = move || state.log_complete.get() && !state.is_busy();
     view! {

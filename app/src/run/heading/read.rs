@@ -1,14 +1,16 @@
 //! Reads the heading of a run from its log.
 
 use course::homework::your_lock;
+use course::homework::your_lock::judge::{Finding, judge};
 use course::lesson::advice::recipe::Form;
-use domain::event::{Blame, Event, Kind, RunKind};
+use domain::event::{Event, Kind, RunKind};
 use domain::grading::Night;
 use lock_rules::transcript::Transcript;
 use scheduler_rules::history::History;
 use scheduler_rules::verdict::Verdict;
 
-use super::{Breach, Heading, Subject};
+use super::{Breach, Heading, NightFinding, Subject};
+use crate::homework::forms::duration_label;
 use crate::run::data::AppResult;
 use crate::run::state::RunState;
 use crate::run::test_case;
@@ -17,7 +19,10 @@ use crate::ui::words;
 impl Heading {
     pub fn of(log: &[Event], run: &RunState) -> Heading {
         let back = log.first().and_then(origin).unwrap_or_else(|| pair("/runs", "All runs"));
-        let plain = Heading { back, facts: Vec::new(), subject: Subject::Jobs, advice: None, night: night(log, run) };
+        let plain = Heading { back, facts: Vec::new(), subject: Subject::Jobs, advice: None };
+        if let Some(night) = log.first().and_then(night_of).filter(|_| your_lock::nights::is_current(&run.setup)) {
+            return plain.of_night(log, run, night);
+        }
         if let Some(history) = History::of(log) {
             return plain.of_application(log, run, &history);
         }
@@ -27,6 +32,22 @@ impl Heading {
         match run.slots.is_empty().then(|| Transcript::of(log)).filter(Transcript::has_calls) {
             Some(transcript) => plain.of_calls(run, &transcript),
             None => Heading { facts: facts_of_jobs(log, run), ..plain },
+        }
+    }
+
+    fn of_night(self, log: &[Event], run: &RunState, night: Night) -> Heading {
+        let setup = &run.setup;
+        let facts = vec![
+            pair("Lease", &duration_label(setup.lease_ms)),
+            pair("Acquire may wait", &duration_label(setup.acquire_timeout_ms)),
+            pair("Done mark", if setup.done_mark { "On" } else { "Off" }),
+            pair("Retry", "Off"),
+        ];
+        let Finding { is_passed, what, causes, at } = judge(night, setup, log, run.verdict());
+        Heading {
+            facts,
+            subject: Subject::Night(NightFinding { night, is_passed, what, why: causes.join(" "), at }),
+            ..self
         }
     }
 
@@ -61,7 +82,7 @@ impl Heading {
             headline: verdict.sentences.first().cloned(),
             ticks: verdict.ticks,
         };
-        Heading { back, facts, subject, advice, night: None }
+        Heading { back, facts, subject, advice }
     }
 
     fn of_calls(self, run: &RunState, transcript: &Transcript) -> Heading {
@@ -106,24 +127,12 @@ fn scripted_retry(log: &[Event]) -> Option<&str> {
     })
 }
 
-/// The page that started the run whose first event this is.
-/// A night has a rule of its own, which the payments on the stage do not show.
-fn night(log: &[Event], run: &RunState) -> Option<(bool, String)> {
-    let night = night_of(log.first()?)?;
-    let stopped = log.iter().find_map(|event| match &event.kind {
-        Kind::Trouble { problem } if problem.whose == Blame::Answer => Some(problem.text.as_str()),
-        _ => None,
-    });
-    let found = stopped.map_or_else(|| your_lock::judge::judge(night, log, run.verdict().most_effects() as usize), Err);
-    let (Ok(finding) | Err(finding)) = found;
-    Some((found.is_ok(), format!("{} {finding}", night.rule())))
-}
-
 fn night_of(first: &Event) -> Option<Night> {
     let Kind::Began { tag: Some(tag), .. } = &first.kind else { return None };
     Night::GRADED.into_iter().chain([Night::LongPause]).find(|night| your_lock::nights::tag(*night) == *tag)
 }
 
+/// The page that started the run whose first event this is.
 fn origin(first: &Event) -> Option<(String, String)> {
     let Kind::Began { tag, setup, .. } = &first.kind else { return None };
     let kind = RunKind::of(tag.as_deref())?;

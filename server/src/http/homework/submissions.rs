@@ -9,7 +9,7 @@ use app::homework::data::Grading;
 use course::homework::Exercise;
 use engine::error::LabError;
 use engine::lab::Lab;
-use grader::Progress;
+use grader::{Progress, SaveRun};
 use parking_lot::Mutex;
 use tokio::task::JoinHandle;
 
@@ -74,7 +74,7 @@ impl Submissions {
     ) -> Result<JoinHandle<Result<(), RunArchiveError>>, SubmitError> {
         // Save the draft first, so that the text is not lost if another submission is still being graded.
         self.control().await?.save_draft(learner, exercise.slug, &text).await?;
-        let progress = Progress::default();
+        let progress = Progress::saving_nights(save_run(archive.clone(), learner.to_owned()));
         match self.grading.lock().entry(learner.to_owned()) {
             Entry::Occupied(other) => return Err(SubmitError::UnderWay(other.get().0.title)),
             Entry::Vacant(place) => _ = place.insert((exercise, progress.clone())),
@@ -88,4 +88,14 @@ impl Submissions {
             stored.map(drop).inspect_err(|error| tracing::error!(%error, "a homework result could not be stored"))
         }))
     }
+}
+
+fn save_run(archive: RunArchive, learner: String) -> SaveRun {
+    Arc::new(move |log| {
+        let archive = archive.clone();
+        let learner = learner.clone();
+        Box::pin(
+            async move { archive.save(Some(&learner), &log).await.map_err(|error| LabError::Lab(error.to_string())) },
+        )
+    })
 }

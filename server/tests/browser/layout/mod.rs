@@ -1,10 +1,11 @@
-//! Looks at every offered scene, and at the lab after each step, in four sizes. `problems.js` says what is wrong with a
-//! layout. Each test reports all that it finds.
+//! Looks at every offered scene, at the lab after each step, and at the homework's nights, in four sizes. `problems.js`
+//! says what is wrong with a layout. Each test reports all that it finds.
 
 use std::time::Duration;
 
 use app::lesson::pages::Lesson;
 use app::lesson::scenes::data::{Activity, Question, SceneData};
+use course::homework::your_lock;
 use film::Picture;
 use serde_json::json;
 
@@ -71,6 +72,25 @@ async fn incidents_of_the_lab() {
                 .await;
             walk.look(&format!("lab-{strategy}-{incident}")).await;
         }
+    }
+    walk.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn nights_of_your_lock() {
+    let mut walk = Walk::begin().await;
+    let exercise = format!("{}/homework/your-lock", walk.lab.url);
+    walk.learner.client.goto(&exercise).await.unwrap();
+    walk.learner.fetched("/api/homework/your-lock/grading", "POST", your_lock::EXERCISE.model).await;
+    walk.learner.client.goto(&exercise).await.unwrap();
+    walk.learner.until_within(INCIDENT_LIMIT, "the pass", &format!("return {}", by(".seventh"))).await;
+    let runs =
+        walk.learner.script("return [...document.querySelectorAll('.night a')].map(link => link.pathname)").await;
+    for (number, run) in (1..).zip(serde_json::from_value::<[String; 7]>(runs).unwrap()) {
+        walk.learner.client.goto(&format!("{}{run}", walk.lab.url)).await.unwrap();
+        walk.learner.sees(".lab[data-ready]").await;
+        walk.look(&format!("night-{number}")).await;
     }
     walk.end().await;
 }

@@ -35,7 +35,9 @@ impl Tab {
         match subject {
             Subject::Application { .. } => &[Timeline, Commands, Output, Log],
             Subject::Calls(_) => &[Timeline, Commands, Rows, Output, Log, Scenario],
-            Subject::Jobs | Subject::Steps(_) => &[Timeline, Commands, Rows, Machine, Schedules, Log, Scenario],
+            Subject::Jobs | Subject::Night(_) | Subject::Steps(_) => {
+                &[Timeline, Commands, Rows, Machine, Schedules, Log, Scenario]
+            }
         }
     }
 

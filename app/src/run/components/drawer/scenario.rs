@@ -29,8 +29,9 @@ pub(super) fn Scenario() -> impl IntoView {
         });
     });
     let export = format!("/api/runs/{}/export", state.id.get_untracked());
+    let needs_scripts = state.peek(|run| run.setup.needs_scripts());
     // A strategy comparison replays the run's scenario. While the run is live, only its owner may start one.
-    let can_race = state.owner || state.stream.get_untracked() == Stream::None;
+    let can_race = !needs_scripts && (state.owner || state.stream.get_untracked() == Stream::None);
     let race = move || {
         steps.track();
         let guard = state.with_live(|run| run.setup.guard.first().map(ToString::to_string));
@@ -58,7 +59,7 @@ pub(super) fn Scenario() -> impl IntoView {
             {can_race.then(|| view! { <a class="btn btn-s" href=race rel="external">"Run under every lock"</a> })}
             <span class="muted hide-s">
                 "Repeat this run with "
-                <code>"aegis run live.toml"</code>
+                <code>{if needs_scripts { "aegis grade your-lock your-lock.toml" } else { "aegis run live.toml" }}</code>
             </span>
         </div>
         <pre class="code toml" tabindex="0">

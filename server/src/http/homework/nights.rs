@@ -1,0 +1,27 @@
+//! Leads from one night of `your-lock` to the next. A run does not know its submission, so that is looked up here.
+
+use axum::extract::{Path, State};
+use axum::response::{IntoResponse, Redirect, Response};
+use course::homework::your_lock::EXERCISE;
+use domain::grading::NightResult;
+
+use super::{ApiError, App, Learner, load, problem};
+
+/// Goes to the exercise instead if the next night has not ended yet, or if the run is somebody else's.
+pub(super) async fn next(State(app): State<App>, Path(run): Path<String>, learner: Learner) -> Response {
+    let page = match load(&app, &learner, &EXERCISE).await {
+        Ok(page) => page,
+        Err(error) => return problem(ApiError::lab(error)),
+    };
+    let under_way = page.grading.iter().map(|grading| grading.nights.as_slice());
+    let mut all = under_way.chain(page.attempts.iter().map(|attempt| attempt.graded.nights()));
+    match all.find_map(|nights| run_after(nights, &run)) {
+        Some(next) => Redirect::to(&format!("/runs/{next}?play=1")).into_response(),
+        None => Redirect::to("/homework/your-lock#h-result").into_response(),
+    }
+}
+
+fn run_after<'a>(nights: &'a [NightResult], run: &str) -> Option<&'a str> {
+    let number = nights.iter().find(|result| result.run.as_deref() == Some(run))?.night.number();
+    nights.iter().find(|result| result.night.number() == number + 1)?.run.as_deref()
+}
