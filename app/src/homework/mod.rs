@@ -41,7 +41,7 @@ pub(crate) mod view;
 #[cfg(feature = "ssr")]
 pub use page::ExercisePage;
 #[cfg(feature = "ssr")]
-pub use state::{ExerciseProgress, HomeworkProgress, Passed, SubmissionView};
+pub use state::{ExerciseProgress, HomeworkProgress, Passed, PassedAnswers, SubmissionView};
 
 #[cfg(feature = "ssr")]
 #[derive(Clone, Debug)]

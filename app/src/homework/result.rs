@@ -4,7 +4,7 @@ use course::homework::{EXERCISES, Failure, Graded, Language, Mistake, named_case
 
 use super::data::{Counterexample, Evidence, Report, ResultKind, belongs_to};
 use super::page::ExercisePage;
-use super::state::SubmissionView;
+use super::state::{PassedAnswers, SubmissionView};
 use super::{forms, proved, trace};
 use crate::ui::{static_html, words};
 
@@ -20,14 +20,15 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
         Graded::Passed { .. } if page.exercise.language == Language::Lock => Report {
             kind: ResultKind::Passed,
             headline: "Your lock got through all six nights, and your scripts pass their test cases.".to_owned(),
-            proved_html: Some(static_html(|| proved::view(Some(attempt.number)))),
+            proved_html: Some(static_html(|| proved::view(attempt.number, &attempt.text, &PassedAnswers::new()))),
             links: vec![next_link(page)],
+            notes: proved::warning(&attempt.text).into_iter().collect(),
             ..base
         },
         Graded::Passed { schedules, score, details, .. } => {
-            let headline = match (page.exercise.slug, page.exercise.language) {
-                (_, Language::Moves) => "Your moves reached the goal in every part of the exercise.".to_owned(),
-                ("keep", _) => format!("No violation in {} states.", words::grouped(u64::from(*schedules))),
+            let headline = match page.exercise.language {
+                Language::Moves => "Your moves reached the goal in every part of the exercise.".to_owned(),
+                Language::Toml => format!("No violation in {} states.", words::grouped(u64::from(*schedules))),
                 _ => no_violation(*schedules),
             };
             let score = score.map(|score| format!("Score: {score} moves. Fewer are better."));
@@ -80,7 +81,7 @@ fn next_link(page: &ExercisePage) -> (String, String) {
         .filter(|later| later.is_extra() == page.exercise.is_extra());
     match later.find(|exercise| page.progress.of(exercise).passed.is_none()).or_else(|| page.progress.next()) {
         Some(next) => (format!("/homework/{}", next.slug), format!("Next exercise: {}", next.title)),
-        None => ("/lesson/certificate".to_owned(), "All passed: see what you proved".to_owned()),
+        None => ("/lesson/certificate#homework".to_owned(), "All passed: see what you proved".to_owned()),
     }
 }
 
@@ -115,7 +116,7 @@ fn later_note(page: &ExercisePage, failure: &Failure) -> String {
 fn counterexample(page: &ExercisePage, attempt: &SubmissionView, failure: &Failure) -> Counterexample {
     let check = check_of(page, failure);
     let later = failure.later.as_ref().map(|all| all.iter().filter_map(|later| check_of(page, later)).collect());
-    let evidence = match (page.exercise.slug == "keep").then(|| trace::html(&attempt.text)).flatten() {
+    let evidence = match (page.exercise.language == Language::Toml).then(|| trace::html(&attempt.text)).flatten() {
         Some(html) => Evidence::Trace(html),
         None if page.exercise.language.has_form() => Evidence::Text(String::new()),
         None if page.steps.is_empty() => Evidence::Text(failure.steps.clone()),

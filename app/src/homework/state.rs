@@ -69,3 +69,6 @@ impl SubmissionView {
         self.counted.map_or_else(|| "not counted".to_owned(), |number| format!("attempt {number}"))
     }
 }
+
+/// The number and text of the latest submission that has passed, by the exercise's slug.
+pub type PassedAnswers = BTreeMap<String, (u32, String)>;

@@ -49,6 +49,17 @@ pub struct ExerciseSummary {
 
 from_row!(ExerciseSummary: exercise, submissions, attempts, best, schedules, score, passed_at);
 
+/// A submission without the details of its result.
+pub struct Answer {
+    pub exercise: String,
+    /// Its number among the learner's submissions to the exercise, from 1.
+    pub number: i64,
+    pub text: String,
+    pub is_passed: bool,
+}
+
+from_row!(Answer: exercise, number, text, is_passed);
+
 struct SubmissionRow {
     id: i64,
     exercise: String,
@@ -126,6 +137,25 @@ impl Control {
              where learner = $1 and id = $2",
         );
         row.bind(learner).bind(id).fetch_optional(self.pool()).await?.map(read).transpose()
+    }
+
+    /// The text of the submission with this number.
+    pub async fn submitted_text(&self, learner: &str, exercise: &str, number: u32) -> Result<Option<String>, LabError> {
+        let Some(earlier) = number.checked_sub(1) else { return Ok(None) };
+        let text = sqlx::query_scalar(
+            "select text from homework_submissions where learner = $1 and exercise = $2 order by id offset $3 limit 1",
+        );
+        Ok(text.bind(learner).bind(exercise).bind(i64::from(earlier)).fetch_optional(self.pool()).await?)
+    }
+
+    /// For each exercise, the latest submission that has passed, or else the latest one.
+    pub async fn final_answers(&self, learner: &str) -> Result<Vec<Answer>, LabError> {
+        let answers = sqlx::query_as(
+            "select distinct on (exercise) exercise, text, result = 'passed' as is_passed, \
+                    row_number() over (partition by exercise order by id) as number \
+             from homework_submissions where learner = $1 order by exercise, is_passed desc, submitted_at desc",
+        );
+        Ok(answers.bind(learner).fetch_all(self.pool()).await?)
     }
 
     /// The progress of a learner with each exercise that has submissions.

@@ -309,13 +309,19 @@ fn your_lock_begins_with_the_latest_answers_and_keeps_its_own_changes() {
     let learner = Learner::new(&lab);
     learner.grade("acquire", "return 41");
     assert!(learner.page("/homework/your-lock").contains("return 41"));
-    let fields = [("scripts.acquire", "return 41"), ("scripts.release", "return 42"), ("do", "keep")];
+    let fields = [
+        ("scripts.acquire", "return 41"),
+        ("scripts.release", "return 42"),
+        ("settings.wait_ms", "30000"),
+        ("do", "keep"),
+    ];
     assert_eq!(learner.ask("POST", "/homework/your-lock", FORM, &learner::form(&fields)).status, 303);
     learner.grade("acquire", "return 43");
     learner.grade("release", "return 44");
     let page = learner.page("/homework/your-lock");
     assert!(page.contains("return 43") && page.contains("return 42") && !page.contains("return 44"));
-    assert!(learner.page("/homework/your-lock?text=starter").contains("return 44"));
+    let page = learner.page("/homework/your-lock?text=starter");
+    assert!(page.contains("return 44") && page.contains("wait_ms = 30000") && !page.contains(">10 min<"));
 }
 
 #[test]
@@ -324,20 +330,62 @@ fn the_nights_are_the_learners_runs_and_never_run_outside_the_homework() {
     let learner = Learner::new(&lab);
     let report = learner.report_on("your-lock", your_lock::EXERCISE.model);
     assert_eq!((report.kind, report.nights.len()), (ResultKind::Passed, 7), "{report:?}");
-    assert_eq!(learner.ask("GET", "/api/homework/your-lock/attempts/1", FORM, "").body, your_lock::EXERCISE.model);
-    assert!(learner.page("/lesson/certificate").contains("It does not cover"));
+    let file = learner.ask("GET", "/api/homework/your-lock/attempts/1", FORM, "").body;
+    assert!(file.ends_with(your_lock::EXERCISE.model) && file.contains("markDone(tick)"), "{file}");
+    let ids: Vec<_> = report.nights.iter().filter_map(|night| night.run.as_ref()).collect();
+    let after_first = |who: &Learner| who.ask("GET", &format!("/homework/your-lock/after/{}", ids[0]), FORM, "");
+    assert_eq!(after_first(&learner).header("location").unwrap(), format!("/runs/{}?play=1", ids[1]));
+    assert_eq!(after_first(&Learner::new(&lab)).header("location"), Some("/homework/your-lock#h-result"));
     for run in report.nights.iter().map(|night| night.run.as_ref().unwrap()) {
-        assert!(learner.page("/runs").contains(run) && learner.page(&format!("/runs/{run}")).contains("Your lock"));
+        assert!(learner.page("/runs").contains(run) && learner.page(&format!("/runs/{run}")).contains("Done mark"));
         let file = learner.ask("GET", &format!("/api/runs/{run}/export"), FORM, "").body;
         let imported = Learner::new(&lab).ask("POST", "/api/runs/import", "application/json", &file);
         assert!(imported.status < 400, "{}", imported.body);
     }
-    for (night, says) in [(5, "Rule kept"), (6, "Rule broken")] {
+    for (night, says) in [(5, "Passed"), (6, "The done mark did not help")] {
         assert!(learner.page(&format!("/runs/{}", report.nights[night].run.as_ref().unwrap())).contains(says));
     }
     let link = learner::form(&[("setup", "strategy = 'your-lock'"), ("do", "pause = 'A'")]);
     let refused = learner.ask("GET", &format!("/lab/moves?{link}"), FORM, "");
     assert!(refused.body.contains("only in the homework"), "{}", refused.status);
+}
+
+#[test]
+fn a_night_can_be_watched_while_the_grading_goes_on() {
+    const PATH: &str = "/api/homework/your-lock/grading";
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    // Night 1 renews nothing, and the later ones hang until their Redis is killed.
+    let answer = your_lock::EXERCISE.model.replace("local lease", "while true do end local lease");
+    assert_eq!(learner.ask("POST", PATH, "text/plain", &answer).status, 202);
+    let night = until_some("the first night", || learner.json::<Option<Grading>>(PATH).unwrap().nights.pop());
+    assert!(learner.page(&format!("/runs/{}", night.run.unwrap())).contains("On to night"));
+}
+
+#[test]
+fn an_old_pass_stays_with_a_warning_and_the_final_page_has_the_learners_answers() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let progress = include_str!("../stored-v6/progress.json");
+    assert!(learner.ask("POST", "/api/lesson/progress", "application/json", progress).status < 400);
+    let warns = |path| learner.ask("GET", path, FORM, "").body.contains("This lock waits, but has no done mark");
+    let places = ["/lesson/certificate", "/homework/your-lock", "/api/homework/answers.zip"];
+    assert_eq!(places.map(warns), [true; 3]);
+    assert!(!learner.page(places[0]).contains("closes this gap"));
+
+    learner.grade("your-lock", your_lock::EXERCISE.model);
+    learner.grade("pay", &format!("-- <b>my own key\n{}", pay::EXERCISE.model));
+    learner.grade("pay", "select 'a later failure'");
+    learner.grade("fence", fence::EXERCISE.starter);
+    assert_eq!(places.map(warns), [false; 3]);
+    let page = learner.page(places[0]);
+    assert_eq!(page.matches("closes this gap").count(), 1);
+    assert!(page.contains("my own key") && !page.contains("<b>my own") && !page.contains("a later failure"));
+    // The archive is not compressed.
+    let archive = learner.ask("GET", places[2], FORM, "").body;
+    for part in ["aegis-homework/pay.sql", "my own key", "not-passed/fence.sql", "markDone(tick)"] {
+        assert!(archive.contains(part), "{part}");
+    }
 }
 
 #[test]

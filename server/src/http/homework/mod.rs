@@ -5,17 +5,21 @@
 //! |---|---|
 //! | `GET /homework`, `/homework/{exercise}` | pages |
 //! | `GET /homework/{exercise}?attempt=N`, `?text=starter` | the page with an earlier attempt or the original text |
+//! | `GET /homework/your-lock/after/{run}` | a redirect to the night that follows this one |
 //! | `POST /homework/{exercise}` | a form with `text` and `do`: `grade`, or `keep` to save the draft |
 //! | `PUT /api/homework/{exercise}/draft` | save the body (UTF-8 text) as the draft |
 //! | `POST /api/homework/{exercise}/grading` | start grading the body (UTF-8 text) |
 //! | `GET /api/homework/{exercise}/grading` | the progress of the grading, or `null` when it has ended |
 //! | `GET /api/homework/{exercise}/results` | the latest result and the list of attempts |
 //! | `GET /api/homework/{exercise}/attempts/{number}` | that answer as a file for `aegis grade` |
+//! | `GET /api/homework/answers.zip` | such a file for each exercise |
 //! | `POST /api/homework/{exercise}/cases/{case}` | the steps of one test case, run with the body (UTF-8 text) |
 //! | `POST /api/homework/{exercise}/sheet` | the form, filled in from the body (UTF-8 text) |
 //! | `GET /api/homework/break/played/{part}/{run}` | the form, with the moves of a run as that part |
 
+mod downloads;
 mod form;
+mod nights;
 mod scripts;
 mod sheets;
 mod submissions;
@@ -25,7 +29,9 @@ pub use submissions::Submissions;
 use app::Page;
 use app::homework::content::Text;
 use app::homework::data::{Grading, Results};
-use app::homework::{ExercisePage, ExerciseProgress, HomeworkPage, HomeworkProgress, Passed, SubmissionView};
+use app::homework::{
+    ExercisePage, ExerciseProgress, HomeworkPage, HomeworkProgress, Passed, PassedAnswers, SubmissionView,
+};
 use app::run::test_case;
 use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
@@ -74,7 +80,9 @@ pub fn router() -> Router<App> {
         .route("/homework/{exercise}", get(page))
         .route("/api/homework/{exercise}/grading", get(grading))
         .route("/api/homework/{exercise}/results", get(results))
-        .route("/api/homework/{exercise}/attempts/{number}", get(download))
+        .route("/api/homework/{exercise}/attempts/{number}", get(downloads::one))
+        .route("/api/homework/answers.zip", get(downloads::all))
+        .route("/homework/your-lock/after/{run}", get(nights::next))
         .merge(submissions)
         .merge(drafts)
 }
@@ -126,6 +134,7 @@ async fn page(
             (None, Some("starter")) => {
                 let control = app.homework.control().await.map_err(ApiError::lab)?;
                 let text = scripts::opening_text(&control, &learner.0, exercise, None).await.map_err(ApiError::lab)?;
+                let text = scripts::with_settings_of(&page.text, exercise, text);
                 Ok(ExercisePage { text, kept_ms: None, shown: None, ..page })
             }
             (None, _) => Ok(page),
@@ -216,19 +225,6 @@ async fn results(
     Ok(Json(with_steps(&app, page).await.results()))
 }
 
-async fn download(
-    State(app): State<App>,
-    Path((name, number)): Path<(String, u32)>,
-    learner: Learner,
-) -> Result<impl IntoResponse, ApiError> {
-    let exercise = find_exercise(&name)?;
-    let page = load(&app, &learner, exercise).await.map_err(ApiError::lab)?;
-    let attempt =
-        page.attempts.into_iter().find(|attempt| attempt.number == number).ok_or(ApiError::NotFound("attempt"))?;
-    let file = format!("attachment; filename=\"{}.{}\"", exercise.slug, exercise.language.extension());
-    Ok(([(header::CONTENT_DISPOSITION, file)], attempt.text))
-}
-
 /// Adds the steps of the failed test schedule to the page. If the stored run cannot be loaded, the page shows the
 /// scenario file instead.
 async fn with_steps(app: &App, mut page: ExercisePage) -> ExercisePage {
@@ -261,6 +257,14 @@ async fn store_draft(app: &App, learner: &Learner, exercise: &Exercise, text: &s
 /// The learner's progress with all exercises.
 pub(super) async fn homework_progress(app: &App, learner: &Learner) -> Result<HomeworkProgress, LabError> {
     Ok(to_progress(app.homework.control().await?.homework(&learner.0).await?))
+}
+
+pub(super) async fn passed_answers(app: &App, learner: &Learner) -> Result<PassedAnswers, LabError> {
+    let answers = app.homework.control().await?.final_answers(&learner.0).await?;
+    let passed = answers.into_iter().filter(|answer| answer.is_passed);
+    Ok(passed
+        .map(|answer| (answer.exercise, (u32::try_from(answer.number).unwrap_or_default(), answer.text)))
+        .collect())
 }
 
 fn to_progress(rows: Vec<Row>) -> HomeworkProgress {

@@ -32,3 +32,13 @@ pub(super) async fn opening_text(
     }
     Ok(sheet.text())
 }
+
+/// Starting `your-lock` again replaces only its scripts.
+pub(super) fn with_settings_of(draft: &str, exercise: &Exercise, text: String) -> String {
+    if exercise.language != Language::Lock {
+        return text;
+    }
+    let mut sheet = forms::sheet(exercise, &text).unwrap_or_default();
+    sheet.fields.extend(forms::sheet(exercise, draft).unwrap_or_default().fields);
+    sheet.text()
+}

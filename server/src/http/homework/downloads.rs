@@ -1,0 +1,61 @@
+//! Hands out a learner's answers as the files that `aegis grade` reads.
+
+use std::io::{Cursor, Write};
+
+use axum::extract::{Path, State};
+use axum::http::header;
+use axum::response::IntoResponse;
+use course::homework::your_lock::take_home;
+use course::homework::{Exercise, Language, exercise};
+use zip::ZipWriter;
+use zip::result::ZipResult;
+use zip::write::SimpleFileOptions;
+
+use super::{ApiError, App, Learner, find_exercise};
+use crate::control::homework::Answer;
+
+pub(super) async fn one(
+    State(app): State<App>,
+    Path((name, number)): Path<(String, u32)>,
+    learner: Learner,
+) -> Result<impl IntoResponse, ApiError> {
+    let exercise = find_exercise(&name)?;
+    let control = app.homework.control().await.map_err(ApiError::lab)?;
+    let text = control.submitted_text(&learner.0, exercise.slug, number).await.map_err(ApiError::lab)?;
+    let (name, content) = file(exercise, text.ok_or(ApiError::NotFound("attempt"))?);
+    Ok(([(header::CONTENT_DISPOSITION, format!("attachment; filename=\"{name}\""))], content))
+}
+
+pub(super) async fn all(State(app): State<App>, learner: Learner) -> Result<impl IntoResponse, ApiError> {
+    let control = app.homework.control().await.map_err(ApiError::lab)?;
+    let answers = control.final_answers(&learner.0).await.map_err(ApiError::lab)?;
+    if answers.is_empty() {
+        return Err(ApiError::NotFound("attempt"));
+    }
+    let headers = [
+        (header::CONTENT_TYPE, "application/zip"),
+        (header::CONTENT_DISPOSITION, "attachment; filename=\"aegis-homework.zip\""),
+    ];
+    Ok((headers, zip(answers).map_err(ApiError::lab)?))
+}
+
+fn zip(answers: Vec<Answer>) -> ZipResult<Vec<u8>> {
+    let mut zip = ZipWriter::new(Cursor::new(Vec::new()));
+    for answer in answers {
+        // The answer to `own-lock` only names a program.
+        let Some(exercise) = exercise(&answer.exercise).filter(|one| one.language != Language::Program) else {
+            continue;
+        };
+        let folder = if answer.is_passed { "" } else { "not-passed/" };
+        let (name, content) = file(exercise, answer.text);
+        zip.start_file(format!("aegis-homework/{folder}{name}"), SimpleFileOptions::default())?;
+        zip.write_all(content.as_bytes())?;
+    }
+    Ok(zip.finish()?.into_inner())
+}
+
+/// The file's name and content.
+fn file(exercise: &Exercise, answer: String) -> (String, String) {
+    let content = if exercise.language == Language::Lock { take_home::file(&answer) } else { answer };
+    (format!("{}.{}", exercise.slug, exercise.language.extension()), content)
+}
