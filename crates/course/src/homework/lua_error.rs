@@ -99,30 +99,32 @@ pub fn of_run(mistake: Mistake, script: &str, earlier: &str) -> Mistake {
 fn why_no_integer(script: &str) -> &'static str {
     let code = without_texts(script);
     let has_fraction = code.as_bytes().windows(2).any(|pair| pair[0] == b'.' && pair[1].is_ascii_digit());
-    if code.contains('/') || has_fraction {
-        "Redis needs a whole number here, and 1500 / 1000 is 1.5 in Lua, so stay in milliseconds"
-    } else if compact_lines(script).any(|line| line.contains("setex'")) {
+    if compact_lines(script).any(|line| line.contains("setex',keys[1],argv[1]") || line.contains("setex',key,token")) {
         "PSETEX and SETEX take the time before the value, so your token must come last"
+    } else if code.contains('/') || has_fraction {
+        "Redis needs a whole number here, and 1500 / 1000 is 1.5 in Lua, so stay in milliseconds"
     } else {
-        "The time must be a whole number, so check which argument stands there: ARGV[1] is the token, and no number"
+        "The time must be a whole number, so check which argument stands there: ARGV[1] is the token, and ARGV[2], without quotes, the lease"
     }
 }
 
 /// The lines without comments and blanks, in lower case and with single quotes.
 fn compact_lines(script: &str) -> impl Iterator<Item = String> {
-    let code = script.lines().filter_map(|line| line.split("--").next());
+    let mut blocks = script.split("--[[");
+    let outside = blocks.next().into_iter().chain(blocks.filter_map(|block| Some(block.split_once("]]")?.1)));
+    let code = outside.flat_map(str::lines).filter_map(|line| line.split("--").next());
     code.map(|line| line.to_lowercase().replace('"', "'").split_whitespace().collect())
 }
 
 /// Points out a command of Redis that is used for something that it does not do.
-fn misused_command(line: &str) -> Option<&'static str> {
-    let condition = line.strip_prefix("if").and_then(|rest| rest.split("then").next()).unwrap_or_default();
+fn misused_command(line: &str, script: &str) -> Option<&'static str> {
+    let condition = line.strip_prefix("if").and_then(|rest| Some(rest.split_once("then")?.0)).unwrap_or_default();
     let is_a_number = ["('setnx'", "('exists'"].iter().any(|call| condition.contains(call));
     if is_a_number && !condition.contains(['=', '<', '>']) {
         Some("SETNX and EXISTS reply with 1 or 0, and 0 counts as true in Lua. So compare the reply, as in `== 1`.")
-    } else if line.contains("('expire'") {
+    } else if line.contains("('expire'") && !script.contains("1000") {
         Some("EXPIRE counts seconds, and the lease is in milliseconds, so use PEXPIRE.")
-    } else if line.contains("expireat'") {
+    } else if line.contains("expireat'") && !script.to_lowercase().contains("pexpiretime") {
         Some("PEXPIREAT takes a time on Redis's clock, which is not the replica's clock. Use PEXPIRE with the lease.")
     } else {
         None
@@ -143,7 +145,7 @@ pub fn pitfall(answer: &str) -> Option<&'static str> {
             "Nothing calls your function. Redis runs the script from its first line, so it needs no function around it.",
         )
     } else {
-        compact_lines(answer).find_map(|line| misused_command(&line))
+        compact_lines(answer).find_map(|line| misused_command(&line, answer))
     }
 }
 
@@ -157,9 +159,9 @@ fn own_words(message: &str) -> &str {
 fn habit(line: &str, whole: &str) -> Option<&'static str> {
     let is_beside_string = compact_lines(whole).any(|whole| whole.contains("'||") || whole.contains("||'"));
     if line.contains("||") && is_beside_string && !["==", "~=", "!="].iter().any(|sign| line.contains(sign)) {
-        return Some("Lua joins strings with two dots instead of ||, as in 'a' .. b");
+        return Some("Lua joins strings with two dots instead of ||, as in 'a' .. b. For a default value, write “or”");
     }
-    if line.trim_end().trim_end_matches(';').ends_with("end if") {
+    if line.trim_end().ends_with("end if") || line.contains("end if;") {
         return Some("An “if” ends with just “end” in Lua, not with “end if”");
     }
     if let Some((_, advice)) = HABITS.iter().find(|(habit, _)| line.contains(habit)) {
@@ -208,7 +210,14 @@ mod tests {
         for wrong in ["return ARGV[0]", "if not redis.call('GET', k) == t then", "local function take() return 1 end"] {
             assert!(pitfall(wrong).is_some(), "{wrong}");
         }
-        for right in ["-- ARGV[0]", "if not (redis.call('GET', k) == t) then", "local function take() end take()"] {
+        for right in [
+            "-- ARGV[0]",
+            "--[[\nredis.call('EXPIRE', k, t)\n]]",
+            "redis.call('EXPIRE', k, t / 1000)",
+            "if redis.call('SETNX', k, v)\n== 1 then",
+            "if not (redis.call('GET', k) == t) then",
+            "local function take() end take()",
+        ] {
             assert_eq!(pitfall(right), None, "{right}");
         }
     }

@@ -1,7 +1,7 @@
 //! The mistakes that the judge of `optimistic` can find, and what the learner reads about each.
 
 use crate::homework::conditions::Condition;
-use crate::homework::reason::{Explain, Reason, uses};
+use crate::homework::reason::{Explain, Reason, uses, without_comments_and_quotes};
 
 #[derive(Clone, Copy, Debug)]
 pub enum Rule {
@@ -23,7 +23,7 @@ impl Explain for Rule {
                 "Both replicas got the tick. B compared the version before A's claim was committed, and never again. \
                  Compare it in the update's own `where`, which Postgres checks again after it has waited.",
             ),
-            (Condition::RowRewritten, Rule::ClaimedChanged) if uses(sql, &["select"]) && uses(sql, &["$2"]) => (
+            (Condition::RowRewritten, Rule::ClaimedChanged) if has_sub_select(sql) && uses(sql, &["$2"]) => (
                 "claimed a changed tick",
                 "The tick was claimed and given back after A had read it, and your statement claimed it all the same. \
                  A sub-select sees the row as it was when the statement began. Compare the version in the update's own \
@@ -71,4 +71,8 @@ impl Explain for Rule {
             ),
         }
     }
+}
+
+fn has_sub_select(sql: &str) -> bool {
+    without_comments_and_quotes(sql).to_lowercase().split_whitespace().collect::<String>().contains("(select")
 }
