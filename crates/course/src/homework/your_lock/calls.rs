@@ -12,6 +12,9 @@ use film::span;
 /// Two readings of the same expiry differ by less than this. A script that starts a lease again moves it much further.
 const SAME_EXPIRY_MS: u64 = 3000;
 
+/// How long it may take to read the key.
+const READING_LAG_MS: u64 = 500;
+
 /// Times are milliseconds on the log's clock, plus the time that the night has skipped.
 pub(super) struct Call<'a> {
     pub script: Script,
@@ -61,6 +64,12 @@ pub(super) fn calls(log: &[Event]) -> Vec<Call<'_>> {
         let readings = step.iter().filter(|event| matches!(event.kind, Kind::Key { .. }));
         let Some(reading) = readings.max_by_key(|event| event.at_us) else { continue };
         let before = std::mem::replace(&mut key, Key::of(reading, time_ms(reading)));
+        // If the key was about to expire, the log cannot tell what the script has found or removed.
+        let around_ms =
+            time_ms(&step[0]).saturating_sub(READING_LAG_MS)..=time_ms(reading).saturating_add(READING_LAG_MS);
+        if before.and_then(|key| key.expiry_ms).is_some_and(|ms| around_ms.contains(&ms)) {
+            continue;
+        }
         if let [(event, attempt, script, says_yes)] = replies[..] {
             let holder = tokens.iter().find(|(_, token)| before.is_some_and(|key| key.token == **token));
             all.push(Call {
@@ -125,7 +134,7 @@ impl Call<'_> {
     /// After a yes, the key must hold the caller's token for one lease.
     fn in_own_key(&self, lease_ms: u64) -> Option<String> {
         let Some(key) = self.after else {
-            return Some("said yes, but left no key of the name in `KEYS[1]`".to_owned());
+            return Some("said yes, but soon afterwards Redis had no key of the name in `KEYS[1]`".to_owned());
         };
         if key.token != self.token {
             return Some("did not store the caller’s token, so nobody can renew or release the lock".to_owned());
@@ -133,7 +142,8 @@ impl Call<'_> {
         let Some(expiry_ms) = key.expiry_ms else { return Some("left a key that never expires".to_owned()) };
         let left_ms = expiry_ms.saturating_sub(*self.during_ms.start());
         let is_wrong = left_ms.saturating_add(SAME_EXPIRY_MS) < lease_ms || self.is_too_long(key, lease_ms);
-        let left = span(left_ms.saturating_add(500) / 1000 * 1000);
+        let left =
+            if left_ms < 1000 { "less than 1 s".to_owned() } else { span(left_ms.saturating_add(500) / 1000 * 1000) };
         is_wrong.then(|| format!("left the key with an expiry of {left}, but the lease is {}", span(lease_ms)))
     }
 
