@@ -28,7 +28,15 @@ impl Lock {
         let root = Node::of_toml(text, &mut problems);
         let lock = if problems.is_empty() { tables(&root, &mut problems) } else { None };
         if let Some(problem) = problems.in_text(text).into_iter().next() {
-            return Err(Mistake::of(problem));
+            let line = text.lines().nth(problem.line.saturating_sub(1)).unwrap_or_default();
+            let mut mistake = Mistake::of(problem);
+            // This line is added by hand to the files of earlier releases.
+            if line.trim_start().to_ascii_lowercase().starts_with("done_mark") {
+                mistake.message =
+                    "`done_mark` must stand once under `[settings]`, and be `true` or `false`, without quotes"
+                        .to_owned();
+            }
+            return Err(mistake);
         }
         let refusal = |message: &str, line| Mistake { message: message.to_owned(), line, ..Mistake::default() };
         let lock = lock.ok_or_else(|| refusal("the answer contains no lock", None))?;
@@ -109,7 +117,8 @@ mod tests {
     fn a_wrong_file_is_refused_with_its_remedy() {
         for (right, wrong, says) in [
             ("300000", "5", "60000, 300000, 3600000"),
-            ("= true", "= 'on'", "done_mark"),
+            ("= true", "= on", "`true` or `false`"),
+            ("[scripts]\n", "[scripts]\ndone_mark = true\n", "under `[settings]`"),
             ("renew =", "extend =", "renew"),
             ("  return redis.call('DEL'", "---\n", "three dashes"),
             ("return 1", &" ".repeat(5000), "4096 bytes"),

@@ -34,13 +34,14 @@ pub const GAPS: [Gap; 2] = [
         failure: "A holder that crashes after paying, but before it writes the done mark. If that tick is fired again, \
                   it is paid twice.",
         exercise: &pay::EXERCISE,
-        remedy: "With an idempotency key, the bank can ignore the repeat.",
+        remedy: "With an idempotency key, the bank can ignore the repeat. If a tick is one payment, use the job’s name \
+                 and the tick’s planned time as the key.",
     },
     Gap {
         failure: "A former holder that still writes, after a long pause or after Redis has lost the key.",
         exercise: &fence::EXERCISE,
         remedy: "An idempotency key stops its second payment, but refusing any other late write takes a fencing token. \
-                 That is a number that grows with each holder, so your lock’s random token won’t do.",
+                 Your Redis lock has none, so you also need a lock that numbers its holders, like the lease in Postgres.",
     },
 ];
 
@@ -48,6 +49,13 @@ pub const ADD_MARK: &str = "Turn the done mark on. In a file, that is the line `
 
 pub const WARNING: &str = "This lock waits, but has no done mark. A replica that waits for the same tick gets the lock \
     right after the payment, and pays again, without any fault.";
+
+const NOTES_BEGIN: &str = "# ---- How to use this lock ----\n";
+const NOTES_END: &str = "# ---- Your answer ----\n";
+
+const TERMS: &str = "KEYS[1] is the lock's key. ARGV holds a random token, the lease in ms, and the replica's clock, \
+    as far as a script needs them. lock.valid() compares that clock with the end of the lease. For a tested job in \
+    Spring, see “Your own job” at the end of the lesson.\n";
 
 const JOB: &str = r#"
   var lock = acquire(JOB, lease_ms, wait_ms);  // repeats your acquire until the wait is over
@@ -67,23 +75,22 @@ const JOB: &str = r#"
 /// The answer with comments on how to use it. It is left as it is if `aegis grade` could not read it then.
 pub fn file(answer: &str) -> String {
     let answer = answer.trim_start_matches('\u{feff}');
+    // The notes of an earlier download may no longer be true.
+    let answer =
+        answer.split_once(NOTES_END).filter(|_| answer.starts_with(NOTES_BEGIN)).map_or(answer, |(_, own)| own);
     let Ok(lock) = Lock::read(answer) else { return answer.to_owned() };
     let mut notes = Vec::new();
     if lock.waits_without_mark() {
         notes.extend(["WARNING", WARNING, ADD_MARK, ""]);
     }
-    notes.extend(["With the done mark, the job around these scripts looks like this:", JOB]);
+    notes.extend(["With the done mark, the job around these scripts looks like this:", JOB, TERMS]);
     notes.extend(DUTIES);
     notes.extend(["", "The lock does not cover:"]);
     notes.extend(GAPS.iter().flat_map(|gap| ["", gap.failure, gap.remedy]));
     let lines = notes.join("\n").replace(". ", ".\n");
     let comment: String = lines.lines().map(|line| format!("# {line}").trim_end().to_owned() + "\n").collect();
-    let file = format!("{comment}\n{answer}");
-    if answer.starts_with(&comment) || file.len() > super::EXERCISE.language.max_bytes() {
-        answer.to_owned()
-    } else {
-        file
-    }
+    let file = format!("{NOTES_BEGIN}{comment}\n{NOTES_END}{answer}");
+    if file.len() > super::EXERCISE.language.max_bytes() { answer.to_owned() } else { file }
 }
 
 #[cfg(test)]
@@ -101,5 +108,7 @@ mod tests {
             assert_eq!(Lock::read(&text).unwrap().done_mark, has_mark);
             assert_eq!(file(&text), text);
         }
+        let mended = file(&old).replace("[settings]\n", "[settings]\ndone_mark = true\n");
+        assert_eq!(file(&mended), file(EXERCISE.model));
     }
 }
