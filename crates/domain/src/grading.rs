@@ -63,7 +63,7 @@ impl Night {
 
     pub fn rule(self) -> &'static str {
         match self {
-            Night::WakeTogether => "They must not run the job side by side.",
+            Night::WakeTogether => "A and B must not run the job side by side.",
             Night::Crash => "B must stop waiting within a minute, and take over within 10 minutes of the crash.",
             Night::LongJob => "The lock must not be lost meanwhile.",
             Night::LateRenewal => "B’s key and its expiry must not change, and A must be told no.",

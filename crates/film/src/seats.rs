@@ -36,6 +36,10 @@ impl Frame {
                 self.store.is_held_by(name),
                 replica.is_running,
                 moves,
+                self.bank
+                    .payments
+                    .iter()
+                    .any(|payment| payment.replica == *name && payment.tick + 1 == self.ticks.len()),
                 self.bank.payments.iter().any(|payment| payment.replica == *name),
                 seated.contains(name),
             ];

@@ -113,7 +113,7 @@ fn failed_night(NightResult { night, finding, payments, .. }: &NightResult, lock
         title: night.title().to_owned(),
         reason: format!("night {}", night.number()),
         why: format!("Your scripts pass their test cases, but your lock did not get through night {}.", night.number()),
-        expected: format!("{} Each tick must be paid exactly once.", night.rule()),
+        expected: format!("Each tick must be paid exactly once. {}", night.rule()),
         observed: format!("{finding}{remedy}"),
         ..Failure::default()
     }

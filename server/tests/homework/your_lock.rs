@@ -67,7 +67,11 @@ async fn the_wait_saves_night_6_and_breaks_night_1_until_the_mark_is_on() {
     let graded = grade_with_progress(&lab, &EXERCISE, EXERCISE.model.as_bytes(), &progress).await;
     assert!(matches!(graded, Graded::Passed { schedules: 300.., .. }), "{}", findings(&graded));
     assert_eq!(progress.get().done, Night::GRADED.len(), "unchanged scripts run no test cases");
-    assert_tells(&graded, 1, &["no done mark", "A writes the done mark", "A releases", "B finds the done mark"]);
+    assert_tells(
+        &graded,
+        1,
+        &["no done mark", "A writes the done mark", "A sends its release", "B finds the done mark"],
+    );
     assert_tells(&graded, 2, &["A renews", "A crashes", "gives up", "lease runs out", "fires it again on B"]);
     assert_tells(&graded, 4, &["A sees that its lease is over", "fires it again on B", "Redis says no"]);
     assert_tells(&graded, 7, &["no done mark", "pauses", "fires it again", "B writes the done mark", "paid twice"]);
@@ -216,6 +220,10 @@ async fn each_night_fails_its_wrong_locks() {
             wrong.push(format!("{value}: {:?}, {}", failed_nights(&graded), findings(&graded)));
         }
     }
+    let in_seconds =
+        lock(&[("settings.lease_ms", "60000"), ("scripts.acquire", &acquire_with("ARGV[2]", "ARGV[2] / 1000"))]);
+    let text = findings(&grade(&lab, &EXERCISE, in_seconds.as_bytes()).await);
+    assert!(text.contains("Your `acquire`") && !text.contains("Your `release`") && !text.contains("of 0 ms"), "{text}");
     let idle = [("scripts.renew", "return 1"), ("scripts.release", "return 1")];
     let graded = grade(&lab, &EXERCISE, lock(&idle).as_bytes()).await;
     assert_tells(&graded, 3, &["the key lasts no longer than before", "the key is still there"]);

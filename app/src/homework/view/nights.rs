@@ -10,9 +10,12 @@ use crate::ui::{client, memo, outcome, reactive, with_code};
 
 /// Each guess with the reply to it.
 const GUESSES: [(&str, &str); 4] = [
-    ("Once, because A renews its lease", "A paused process renews nothing."),
-    ("Once, because A’s token is no longer valid", "Only Redis checks that token, and A pays without asking Redis."),
-    ("Once, because of the done mark", "A is already past the line that checks it."),
+    ("Once, because A renews its lease", "No, a paused process renews nothing."),
+    (
+        "Once, because A’s token is no longer valid",
+        "No, only Redis checks that token, and A pays without asking Redis.",
+    ),
+    ("Once, because of the done mark", "No, A is already past the line that checks it."),
     ("Twice", "That’s right."),
 ];
 

@@ -92,7 +92,7 @@ fn report(session: Session, report: Report) -> AnyView {
         None => footer,
     };
     view! {
-        <section class=if kind == ResultKind::Failed { "panel res harm" } else { "panel res" } aria-label="Result">
+        <section class=if kind == ResultKind::Failed { "panel res harm" } else { "panel res" } id="h-report" aria-label="Result">
             {reactive(outdated)}
             <header class="res-h">
                 <span class=class><Icon name=icon />{kind_name}</span>

@@ -49,7 +49,7 @@ fn night(state: ViewState, NightFinding { night, why, at, .. }: NightFinding) ->
     let text = with_code(if why.is_empty() { night.rule() } else { &why });
     let jump = at.map(|seq| button("btn-s with-scripts", || face("", "Where it went wrong"), move || state.seek(seq)));
     let (next, label) = match night {
-        Night::BusyLock => ("#h-result".to_owned(), "To the result".to_owned()),
+        Night::BusyLock => ("#h-report".to_owned(), "To the result".to_owned()),
         Night::LongPause => ("#h-told".to_owned(), "What you proved".to_owned()),
         _ => (format!("/after/{}", state.id.get_untracked()), format!("On to night {}", night.number() + 1)),
     };

@@ -41,7 +41,6 @@ impl Heading {
             pair("Lease", &duration_label(setup.lease_ms)),
             pair("Acquire may wait", &duration_label(setup.acquire_timeout_ms)),
             pair("Done mark", if setup.done_mark { "On" } else { "Off" }),
-            pair("Retry", "Off"),
         ];
         let Finding { is_passed, what, causes, at } = judge(night, setup, log, run.verdict());
         Heading {

@@ -51,6 +51,7 @@ impl Context<'_> {
                 None => format!("{name} sends the payment."),
             },
             Verb::Complete => format!("{name} tells {store} that its job has ended."),
+            Verb::Release if self.replica.script.is_some() => format!("{name} sends its release."),
             Verb::Release if self.replica.has_grant => format!("{name} releases the lock."),
             Verb::Release if self.is_quorum() => format!("{name} has no majority, so it hands back whatever it got."),
             Verb::Release => format!("{name} stays out, and sends a release in case the lock is its own."),

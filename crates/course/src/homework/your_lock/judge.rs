@@ -165,7 +165,7 @@ impl Run<'_> {
         match self.night {
             Night::WakeTogether => format!("A paid. {}.", stayed_out("B")),
             Night::Crash => format!(
-                "B gave up in time, and paid the tick once A’s lease of {} was over.",
+                "B gave up in time. After A’s lease of {}, somebody fired the tick again, and B paid.",
                 span(self.setup.lease_ms)
             ),
             Night::LongJob => format!("A kept the lock by renewing it. {}.", stayed_out("B")),
