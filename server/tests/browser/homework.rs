@@ -379,7 +379,8 @@ async fn own_scripts_pay_twice_on_the_stage_and_then_pass() {
     one.until("the ending in view", is_in_view).await;
     // `scripts/shots --readme` names a file for the README's picture.
     if let Some(file) = std::env::var_os("AEGIS_ENDING") {
-        one.resize(1440, 1600).await;
+        one.resize(1440, 2000).await;
+        one.script("scrollTo({ top: 0, behavior: 'instant' })").await;
         let ending = one.client.find(Locator::Css("#h-result [aria-label=Result]")).await.unwrap();
         std::fs::write(file, ending.screenshot().await.unwrap()).unwrap();
     }
