@@ -24,6 +24,7 @@
 //! | [`role`] | which replica holds a lock and which ones wait for it, computed from the event log |
 //! | [`matrix`] | whether a lock covers a failure, computed from a verdict |
 //! | [`promise`] | what every lock promises, whatever its kind |
+//! | [`lock_request`] | what a request of a user's program does to its lock |
 //! | [`application`] | what the log says about a user's application |
 //! | [`item`] | the several payments or jobs of an application's tick |
 //! | [`harm`] | what the search "How can this break?" looks for |
@@ -44,6 +45,7 @@ pub mod incident;
 pub mod item;
 pub mod judge;
 pub mod lack;
+pub mod lock_request;
 pub mod log_model;
 pub mod machine;
 pub mod matrix;
