@@ -7,8 +7,9 @@ use serde::{Deserialize, Serialize};
 
 pub use change::{CatalogError, Change, Edit, apply};
 
-/// The limit is low because each replica opens separate connections for every schedule.
-pub const MAX_SCHEDULES: usize = 20;
+/// Leaves room for a crontab of 50 jobs beside the lab's own schedules. Each replica opens separate connections for
+/// every schedule, so a run also limits their product.
+pub const MAX_SCHEDULES: usize = 60;
 /// The maximum length of a schedule's name, in bytes. Postgres' `application_name` must hold both the replica's name
 /// and this name.
 pub const MAX_NAME: usize = 30;

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use domain::catalog::MAX_SCHEDULES;
 use domain::event::{Event, Kind};
 use domain::judge::{Judge, Verdict};
 use domain::setup::Setup;
@@ -26,8 +27,6 @@ const MAX_WALL_MS: i64 = 253_402_300_799_000;
 const MAX_EVENTS: usize = 250_000;
 /// The maximum number of attempts in an imported run. Real runs stay below this limit.
 const MAX_ATTEMPTS: usize = 20_000;
-/// The maximum number of schedules in an imported run. Real runs stay below this limit.
-const MAX_SCHEDULES: usize = 50;
 /// Longest allowed name or title, in characters.
 const MAX_TEXT: usize = 200;
 

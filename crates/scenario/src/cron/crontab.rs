@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 use domain::catalog::{CatalogError, Dialect, Imported, MAX_SCHEDULES, Schedule};
 
 use super::InvalidSchedule;
-use super::foreign::{Foreign, is_kubernetes};
+use super::file_kind::{self, Line, OtherFile};
+use super::foreign::Foreign;
 use super::job_name::{self, USERS, unquoted};
 use super::timetable::Timetable;
 use super::words::{is_field, is_interval_offset, zone_after_fields};
@@ -20,6 +21,9 @@ const DEBIAN_NOTE: &str = "the cron of Debian and Ubuntu has no CRON_TZ, and run
     The import follows CRON_TZ, as cronie does; if this file is from Debian or Ubuntu, remove the CRON_TZ lines and \
     import it with the machine's zone";
 
+const NO_JOB: &str = "a job must begin with five time fields, as in `0 6 * * * backup.sh`, or with a word such as \
+    @daily; if this line is a comment, put # in front";
+
 /// The key of a `[[schedule]]` table that holds the hash of the imported command.
 pub const HASH_KEY: &str = "command_hash";
 
@@ -27,8 +31,8 @@ pub const HASH_KEY: &str = "command_hash";
 pub type Hashes = BTreeMap<String, String>;
 
 /// Refuses a file that is known to be something else, and whose lines would each get a misleading message.
-pub fn check_format(text: &str) -> Result<(), InvalidSchedule> {
-    if is_kubernetes(text) { Err(InvalidSchedule::Foreign(Foreign::Kubernetes)) } else { Ok(()) }
+pub fn check_format(text: &str) -> Result<(), OtherFile> {
+    file_kind::of(text).map_or(Ok(()), Err)
 }
 
 /// Parses a crontab. Its lines use `time_zone` until `CRON_TZ` sets another zone. `existing` lists the schedules that
@@ -86,14 +90,11 @@ struct Reader<'a> {
 
 impl Reader<'_> {
     fn line(&mut self, line: &str) -> Result<(), String> {
-        let is_variable = |name: &str| name.trim().chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
-        match line.split_once('=') {
-            _ if line.is_empty() || line.starts_with('#') => Ok(()),
-            _ if line.eq_ignore_ascii_case("[[schedule]]") => {
-                Err("this file is a catalog, not a crontab; choose the output of `crontab -l`".to_owned())
-            }
-            Some((name, value)) if is_variable(name) => self.variable(name.trim(), unquoted(value.trim())),
-            _ => self.job(&line.split_whitespace().collect::<Vec<_>>()),
+        match Line::of(line) {
+            Line::Blank => Ok(()),
+            Line::Variable { name, value } => self.variable(name, unquoted(value)),
+            Line::Job => self.job(&line.split_whitespace().collect::<Vec<_>>()),
+            Line::Other => Err(NO_JOB.to_owned()),
         }
     }
 
@@ -143,6 +144,10 @@ impl Reader<'_> {
             }
             _ => words.len().min(5),
         };
+        // With too few fields, an error would quote the start of the command.
+        if words[..fields].iter().skip(1).any(|word| word.contains(['=', '@', '$']) || word.contains("://")) {
+            return Err(NO_JOB.to_owned());
+        }
         let (cron, command) = (words[..fields].join(" "), &words[fields..]);
 
         let zone = match self.cron_tz() {

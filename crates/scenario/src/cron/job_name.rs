@@ -20,7 +20,8 @@ const WITH_LOCK_COMMAND: &str = "consul etcdctl";
 /// Further words that stand before a job's name: keywords of the shell, and the commands of task runners.
 const FILLERS: &str = "artisan console do else exec manage.py rails rake run runner then time";
 /// Options whose value does not name the job, each with the wrapper that it belongs to.
-const OPTIONS: [(&str, &str); 10] = [
+const OPTIONS: [(&str, &str); 11] = [
+    ("kubectl", "-c -n --container --namespace"),
     ("consul", "-name -timeout -token -token-file -http-addr -datacenter"),
     ("etcdctl", "--endpoints --user --cacert --cert --key"),
     ("sudo", "-u -g --user"),
@@ -34,6 +35,10 @@ const OPTIONS: [(&str, &str); 10] = [
 ];
 /// Wrappers whose first argument is a lock file or a user.
 const WITH_OPERAND: &str = "flock lckdo lockf setlock su with-lock-ex zk-flock";
+/// Programs that are wrappers only as `PROGRAM exec CONTAINER COMMAND`, or with `run`, and their options without a value.
+const CONTAINER_TOOLS: &str = "docker docker-compose podman kubectl";
+const CONTAINER_FLAGS: &str = "-- -d -i -t -T -q -it -ti -itd -dit --detach --init --interactive --no-deps --no-TTY \
+    --privileged --quiet --read-only --rm --stdin --tty";
 /// Programs whose job is named after the address that they request.
 const HTTP_CLIENTS: &str = "curl wget";
 /// A longer word in an address may be a secret.
@@ -56,7 +61,8 @@ pub(super) fn of(command: &[&str], variables: &BTreeMap<String, String>) -> Stri
 fn without_user<'a>(command: &'a [&'a str]) -> &'a [&'a str] {
     let [first, rest @ ..] = command else { return command };
     let is_plain = first.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
-    let is_known = is_wrapper(first) || [PREPARATIONS, FILLERS, HTTP_CLIENTS].iter().any(|list| has(list, first));
+    let is_known =
+        is_wrapper(first) || [PREPARATIONS, FILLERS, HTTP_CLIENTS, CONTAINER_TOOLS].iter().any(|list| has(list, first));
     let begins_command = match rest {
         [".", file, ..] => file.contains('/') || file.starts_with('.'),
         ["." | "export" | "set" | "test" | "type"] | ["export" | "set" | "type", ..] | [] => false,
@@ -70,6 +76,7 @@ fn without_user<'a>(command: &'a [&'a str]) -> &'a [&'a str] {
                 is_wrapper(word) || (is_wrapper(file) && rest.get(1).is_some_and(|next| next.starts_with('/')));
             runs_another
                 || has(HTTP_CLIENTS, word)
+                || has(CONTAINER_TOOLS, word)
                 || has(PREPARATIONS, word)
                 || word.contains("bin/")
                 || (is_script && word.contains('/'))
@@ -83,6 +90,8 @@ fn program<'a>(command: &'a str, variables: &'a BTreeMap<String, String>) -> Opt
     let mut words = command.split_whitespace().take_while(|word| !word.trim_start_matches(['1', '2']).starts_with('>'));
     let mut wrapper = "";
     let mut expects_operand = false;
+    // The name of the job, unless a better one follows.
+    let mut fallback = None;
     while let Some(word) = words.next() {
         let file = file_name(word, variables);
         if OPTIONS.iter().any(|(owner, options)| *owner == wrapper && has(options, word)) {
@@ -94,6 +103,12 @@ fn program<'a>(command: &'a str, variables: &'a BTreeMap<String, String>) -> Opt
             continue;
         } else if expects_operand {
             expects_operand = false;
+        } else if has(CONTAINER_TOOLS, file) && words.clone().any(|word| has("exec run", word)) {
+            words.find(|word| has("exec run", word));
+            fallback = container(&mut words).or(Some(file));
+            wrapper = file;
+        } else if word == "cron" && has(FILLERS, wrapper) {
+            fallback = Some(word);
         } else if has(WITH_LOCK_COMMAND, file) && words.clone().any(|word| word == "lock") {
             wrapper = file;
         } else if has(WITH_LOCK_COMMAND, wrapper) && word == "lock" {
@@ -110,7 +125,30 @@ fn program<'a>(command: &'a str, variables: &'a BTreeMap<String, String>) -> Opt
             return wrapped.filter(|_| is_own_wrapper(file)).or(Some(file));
         }
     }
-    None
+    fallback
+}
+
+/// Skips the options of `exec` or `run`, and returns the name of the container or image.
+fn container<'a>(words: &mut impl Iterator<Item = &'a str>) -> Option<&'a str> {
+    loop {
+        let word = words.next()?;
+        if !word.starts_with('-') {
+            skip_enclosed(word, words);
+            let name = unquoted(word).rsplit('/').next()?.split(':').next()?;
+            return (!word.contains(['$', '`'])).then_some(name);
+        }
+        let value = if word.contains('=') || has(CONTAINER_FLAGS, word) { word } else { words.next()? };
+        skip_enclosed(value, words);
+    }
+}
+
+/// Skips the words up to the end of a quotation or a substitution that `first` has opened.
+fn skip_enclosed<'a>(first: &str, words: &mut impl Iterator<Item = &'a str>) {
+    let quote = ['"', '\'', '`'].into_iter().find(|quote| first.matches(*quote).count() % 2 == 1);
+    let bracket = (first.contains('(') && !first.contains(')')).then_some(')');
+    if let Some(end) = quote.or(bracket) {
+        words.find(|word| word.contains(end));
+    }
 }
 
 /// The last part of a URL's path. Addresses often hold secrets, so the path counts only as long as it has plain words.

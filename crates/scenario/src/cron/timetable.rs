@@ -202,8 +202,9 @@ pub fn check(catalog: &[Schedule]) -> Result<(), InvalidCatalog> {
 
 /// Parses an RFC 3339 time, or a date, which means midnight in UTC. Returns milliseconds since the Unix epoch.
 pub fn parse_time(text: &str) -> Result<i64, InvalidSchedule> {
-    let time =
-        DateTime::parse_from_rfc3339(text).or_else(|_| DateTime::parse_from_rfc3339(&format!("{text}T00:00:00Z")));
+    let time = DateTime::parse_from_rfc3339(text)
+        .or_else(|_| DateTime::parse_from_str(text, "%Y-%m-%dT%H:%M:%S%.f%#z"))
+        .or_else(|_| DateTime::parse_from_rfc3339(&format!("{text}T00:00:00Z")));
     // The time zone data ends with the year 2099.
     let time = time.ok().filter(|time| (1970..2100).contains(&time.year()));
     time.map(|time| time.timestamp_millis()).ok_or_else(|| InvalidSchedule::Time(text.to_owned()))

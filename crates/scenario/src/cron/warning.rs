@@ -36,6 +36,11 @@ pub enum Warning {
         zone: String,
         hours: i32,
     },
+    /// A step such as `*/90` is longer than its field, which starts again every `cycle`.
+    LongStep {
+        text: String,
+        cycle: &'static str,
+    },
     Over,
 }
 
@@ -72,6 +77,11 @@ impl fmt::Display for Warning {
                  Greenwich, write UTC{:+03}:00.",
                 -hours
             ),
+            Warning::LongStep { text, cycle } => write!(
+                f,
+                "A step starts again every {cycle}, so `{text}` matches only once in each. For a longer period, write an \
+                 interval such as `@every 90m`."
+            ),
             Warning::Over => f.write_str("This schedule has no further fire times. Check its year."),
         }
     }
@@ -89,6 +99,7 @@ pub fn warnings(schedule: &Schedule, from_ms: i64) -> Vec<Warning> {
         warnings.extend(either_day(schedule, &timetable, from_ms));
     }
     warnings.extend(timetable.ignored().map(|text| Warning::Ignored(text.to_ascii_uppercase())));
+    warnings.extend(long_step(schedule));
     let zone = timetable.zone.to_string();
     let hours = timetable.zone.offset_s(from_ms) / 3600;
     if zone.starts_with("Etc/GMT") && hours != 0 {
@@ -96,6 +107,19 @@ pub fn warnings(schedule: &Schedule, from_ms: i64) -> Vec<Warning> {
     }
     warnings.extend(timetable.after(from_ms).is_none().then_some(Warning::Over));
     warnings
+}
+
+fn long_step(schedule: &Schedule) -> Option<Warning> {
+    const CYCLES: [(u32, &str); 6] =
+        [(60, "minute"), (60, "hour"), (24, "day"), (31, "month"), (12, "year"), (7, "week")];
+    let (_, text) = split_prefix(&schedule.cron).ok()?;
+    let fields: Vec<&str> = text.split_whitespace().collect();
+    let cycles = if fields.len() == 5 { &CYCLES[1..] } else { &CYCLES };
+    fields.iter().zip(cycles).find_map(|(field, &(length, cycle))| {
+        let step = |item: &str| item.split_once('/')?.1.parse::<u32>().ok();
+        let text = field.split(',').find(|item| step(item) > Some(length))?.to_owned();
+        Some(Warning::LongStep { text, cycle })
+    })
 }
 
 /// Only for five fields. With six, the comparison with Spring finds the same difference.

@@ -1,4 +1,5 @@
 mod dialects;
+mod files;
 
 use domain::catalog::*;
 use proptest::prelude::*;
@@ -119,6 +120,14 @@ fn job_is_named_after_the_program_that_does_the_work() {
         ("curl https://shop.example", "curl"),
         ("backup.sh --lock /run/a.lock /srv/data", "backup"),
         ("israel /usr/bin/report UTC", "report"),
+        ("apache cd /srv; python26 manage.py cron count_apples", "count-apples"),
+        ("python manage.py cron --all", "cron"),
+        ("deploy docker exec -it -u www -e 'KEY=my secret' shop php artisan mail:send", "mail-send"),
+        ("docker compose -f /srv/shop.yml exec -T db pg_dump shop", "pg-dump"),
+        ("docker exec $(docker ps -qf name=shop) prune", "prune"),
+        ("docker run --rm -v /a:/b shop/backup:2", "backup"),
+        ("kubectl -n shop exec deploy/web -c app -- reindex", "reindex"),
+        ("docker system prune", "docker"),
         ("etc/rotate", "rotate"),
         ("sat-solver", "sat-solver"),
         ("/opt/mon", "mon"),
@@ -249,6 +258,21 @@ fn offsets_are_read_as_in_java() {
 }
 
 #[test]
+fn offset_of_a_time_needs_no_colon() {
+    assert_eq!(parse_time("2027-03-28T02:30:00+0200").unwrap(), parse_time("2027-03-28T00:30:00Z").unwrap());
+}
+
+#[test]
+fn step_beyond_its_field_gets_a_warning() {
+    for (cron, is_long) in
+        [("*/90 * * * *", true), ("0 0 */36 * * *", true), ("*/60 * * * *", false), ("0 */36 * * * *", false)]
+    {
+        let warnings = super::warnings(&Schedule::new("a", cron), 0);
+        assert_eq!(warnings.iter().any(|one| matches!(one, super::Warning::LongStep { .. })), is_long, "{cron}");
+    }
+}
+
+#[test]
 fn zone_is_suggested_only_beyond_doubt() {
     for (written, meant) in
         [("Europe/Berln", "Europe/Berlin"), ("new york", "America/New_York"), ("Aisa/Tokyo", "Asia/Tokyo")]
@@ -289,6 +313,7 @@ proptest! {
 
     #[test]
     fn any_crontab_gives_a_valid_catalog(text in r"((([*1-5] ){4}[*1-7]|([*0-9,/LW#é-]{1,4} ){5}|@daily) \PC{0,40}\n){0,30}") {
+        prop_assume!(crontab::check_format(&text).is_ok());
         let imported = crontab::read(&text, "UTC", &defaults());
         prop_assert_eq!(imported.schedules.len() + imported.skipped.len(), text.lines().filter(|line| !line.starts_with('#')).count());
         let catalog = apply(defaults(), &imported.schedules.iter().map(Change::adding).collect::<Vec<_>>()).unwrap();

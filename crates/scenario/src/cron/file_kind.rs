@@ -1,0 +1,125 @@
+//! Tells a crontab from other files in which people keep schedules. Those may hold passwords, so a refusal names the
+//! kind of file, and quotes none of it.
+
+use super::InvalidSchedule;
+use super::foreign::{Foreign, is_kubernetes};
+use super::words::nickname;
+
+const ADD: &str = "into the form for a new schedule, or into `aegis schedule add FILE NAME --cron '...'`";
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum OtherFile {
+    #[error("{}", InvalidSchedule::Foreign(*.0))]
+    Foreign(Foreign),
+    #[error("this file is a catalog, not a crontab; choose the output of `crontab -l`")]
+    Catalog,
+    #[error("this is a GitHub Actions workflow, not a crontab; copy the value of each `cron:` {ADD}")]
+    Workflow,
+    #[error("this is Spring source code, not a crontab; copy each expression {ADD}, with the dialect `spring`")]
+    SpringCode,
+    #[error("this is a Spring configuration, not a crontab; copy each expression {ADD}, with the dialect `spring`")]
+    SpringSettings,
+    #[error("this looks like {0}, not a crontab; copy each cron expression {ADD}")]
+    Named(&'static str),
+    #[error(
+        "this is not a crontab, because no line is a job such as `0 6 * * * backup.sh`; choose the output of `crontab -l`"
+    )]
+    Unknown,
+}
+
+/// What a line of a crontab is meant to be, whether or not it is valid.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Line<'a> {
+    Blank,
+    Variable { name: &'a str, value: &'a str },
+    Job,
+    Other,
+}
+
+impl Line<'_> {
+    pub(super) fn of(line: &str) -> Line<'_> {
+        let is_name = |name: &str| name.trim().chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+        match line.split_once('=') {
+            _ if line.is_empty() || line.starts_with('#') => Line::Blank,
+            Some((name, value)) if is_name(name) => Line::Variable { name: name.trim(), value: value.trim() },
+            _ if is_job(line) => Line::Job,
+            _ => Line::Other,
+        }
+    }
+}
+
+fn is_job(line: &str) -> bool {
+    let words: Vec<&str> = line.split_whitespace().take(5).collect();
+    let is_numeric = |word: &&str| {
+        let is_short = word.split(|c: char| !c.is_ascii_digit()).all(|number| number.len() <= 4);
+        is_short && word.chars().all(|c| c.is_ascii_digit() || "*?,-/~#()HLW–—−“”‘’\"'".contains(c))
+    };
+    match words[..] {
+        [first, ..] if first.starts_with('@') => {
+            nickname(first).is_some() || ["@every", "@reboot"].iter().any(|name| name.eq_ignore_ascii_case(first))
+        }
+        // A list in YAML begins with a hyphen.
+        [] | ["-", ..] => false,
+        [first, ..] => is_numeric(&first) && words.into_iter().filter(is_numeric).count() >= 3,
+    }
+}
+
+/// `None` if the text is a crontab. Another file may have a few lines that look like jobs, as in a comment.
+pub(super) fn of(text: &str) -> Option<OtherFile> {
+    if is_kubernetes(text) {
+        return Some(OtherFile::Foreign(Foreign::Kubernetes));
+    }
+    let all = text.trim_start_matches('\u{feff}').split(['\n', '\r']).map(str::trim);
+    let (jobs, rest): (Vec<&str>, Vec<&str>) =
+        all.filter(|line| Line::of(line) != Line::Blank).partition(|line| Line::of(line) == Line::Job);
+    let others = rest.iter().filter(|line| Line::of(line) == Line::Other).count();
+    if !jobs.is_empty() {
+        return by_lines(&rest).filter(|_| others > 2 * jobs.len());
+    }
+    match by_lines(&rest) {
+        Some(kind) => Some(kind),
+        None if others > 0 && text.starts_with("#!") => Some(OtherFile::Named("a script")),
+        None if others > 0 => Some(OtherFile::Unknown),
+        None if rest.is_empty() || rest.iter().any(|line| line.starts_with("CRON_TZ")) => None,
+        None => Some(OtherFile::Named("a list of variables without any job")),
+    }
+}
+
+fn by_lines(lines: &[&str]) -> Option<OtherFile> {
+    let begins = |starts: &[&str]| lines.iter().any(|line| starts.iter().any(|start| line.starts_with(start)));
+    let mostly_have_key = |separator: char| {
+        let is_key = |key: &str| key.trim_matches(['-', ' ']).chars().all(|c| c.is_alphanumeric() || "._-".contains(c));
+        let entries = lines.iter().filter(|line| line.split_once(separator).is_some_and(|(key, _)| is_key(key)));
+        2 * entries.count() >= lines.len()
+    };
+    let first = lines.first()?;
+    Some(if lines.iter().any(|line| line.eq_ignore_ascii_case("[[schedule]]")) {
+        OtherFile::Catalog
+    } else if begins(&["OnCalendar", "[Timer]"]) {
+        OtherFile::Foreign(Foreign::Systemd)
+    } else if begins(&["@Scheduled", "import org.springframework"]) {
+        OtherFile::SpringCode
+    } else if begins(&["spring.", "spring:"]) {
+        OtherFile::SpringSettings
+    } else if begins(&["runs-on:"]) || (begins(&["on:"]) && begins(&["jobs:", "- cron:"])) {
+        OtherFile::Workflow
+    } else if begins(&["pipeline {"]) {
+        OtherFile::Named("a Jenkinsfile")
+    } else if begins(&["import ", "from ", "package ", "using ", "const ", "class ", "public ", "def ", "<?php"]) {
+        OtherFile::Named("source code")
+    } else if first.starts_with('<') {
+        OtherFile::Named("an XML file")
+    } else if first.starts_with('{') || first.starts_with("[{") || *first == "[" {
+        OtherFile::Named("a JSON file")
+    } else if first.starts_with("FROM ") {
+        OtherFile::Named("a Dockerfile")
+    } else if mostly_have_key(':') {
+        OtherFile::Named("a YAML file")
+    } else if mostly_have_key('=')
+        && lines.iter().any(|line| Line::of(line) == Line::Other && line.contains(['=', '[']))
+    {
+        OtherFile::Named("a file of settings")
+    } else {
+        return None;
+    })
+}
