@@ -257,7 +257,7 @@ impl Table {
                 || state.runs.contains_key(trial)
                 || state.recorded.contains_key(trial)
         };
-        let advice = Advice::of(&state.verdicts, &self.application.profile);
+        let advice = Advice::of(&state.verdicts, &self.application.profile, self.application.replicas, "");
         let caution = state.caution();
         ApplicationPage {
             name: self.application.name.clone(),

@@ -7,14 +7,22 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use domain::application::{Profile, Section, Trial};
+use domain::outcome::TickOutcome;
 
-use crate::verdict::{Cause, Early, Verdict, Word};
+use crate::verdict::{Cause, Early, RunResult, Verdict, Word};
 use crate::words::{capitalised, listed};
 
 const MISSING: [Word; 3] = [Word::Lost, Word::Skipped, Word::Gap];
 
-pub const BY_ARRIVAL: &str = "The job sends neither `slot` nor `key` in its URL, so the time of each call decided its \
+pub(crate) const ONE_REPLICA: &str = "With one replica, the old and the new process never ran side by side, as with \
+     Kubernetes' `Recreate`. An ordinary rollout starts the new pod before it stops the old one, so it needs the test \
+     with `--replicas 2`.";
+
+const BY_ARRIVAL: &str = "The job sends neither `slot` nor `key` in its URL, so the time of each call decided its \
      tick. A correct retry in a later period then looks like one lost tick and one that was paid twice.";
+
+const LONG_JOB: &str = "A lock that works makes the replicas skip the ticks that come during a long job. That is the \
+     price of never running two jobs at once, unless the job makes up for those ticks.";
 
 const UNCHECKED: &str = "The run without a fault was inconclusive, so the period and the keys were not checked. These results may be wrong.";
 
@@ -31,13 +39,20 @@ pub struct Advice {
 }
 
 impl Advice {
-    pub fn of(verdicts: &BTreeMap<Trial, Verdict>, profile: &Profile) -> Advice {
+    /// Links begin with `lab_url`, which is empty on the lab's own pages.
+    pub fn of(verdicts: &BTreeMap<Trial, Verdict>, profile: &Profile, replicas: usize, lab_url: &str) -> Advice {
         let measured = Measured(verdicts.iter().filter(|(_, verdict)| verdict.is_measured()).collect());
         if measured.0.is_empty() {
             return Advice::default();
         }
         let mut answer = vec![measured.held()];
-        answer.extend(measured.findings());
+        if replicas == 1 {
+            answer.push(ONE_REPLICA.to_owned());
+        }
+        answer.extend(measured.findings(lab_url));
+        if !measured.0.values().any(|verdict| verdict.first_cause.is_some_and(Cause::is_wrong_release)) {
+            answer.extend(verdicts.values().find_map(|verdict| verdict.wrong_release.clone()));
+        }
         answer.extend(measured.lasting_harm());
         let early = verdicts.values().filter_map(|verdict| verdict.early).reduce(Early::plus);
         answer.extend(early.map(|early| early.to_string()));
@@ -65,10 +80,17 @@ fn notes(verdicts: &BTreeMap<Trial, Verdict>, measured: &Measured) -> Vec<String
     }
     let mut sentences = Vec::from_iter(measured.guarantee());
     sentences.extend(measured.price());
+    if verdicts
+        .get(&Trial::LongJob)
+        .is_some_and(|long| long.has(Word::Overlap) || long.first_cause == Some(Cause::NotMadeUp))
+    {
+        sentences.push(LONG_JOB.to_owned());
+    }
     let never_back = measured.names(|verdict| !verdict.never_back.is_empty());
     sentences.extend(never_back.map(|names| format!("A replica never came back under {names}.")));
     sentences.extend(measured.idempotency());
-    if measured.0.values().any(|verdict| verdict.is_by_arrival) {
+    let may_be_retry = |verdict: &Verdict| verdict.has(Word::Twice) && MISSING.iter().any(|word| verdict.has(*word));
+    if measured.0.values().any(|verdict| verdict.is_by_arrival && may_be_retry(verdict)) {
         sentences.push(BY_ARRIVAL.to_owned());
     }
     let in_part = measured.names(|verdict| verdict.untried > 0);
@@ -85,9 +107,17 @@ fn notes(verdicts: &BTreeMap<Trial, Verdict>, measured: &Measured) -> Vec<String
     sentences
 }
 
-/// What to change because of one run. `None` if the run went well, or its log shows no cause.
-pub fn remedy(verdict: &Verdict) -> Option<String> {
-    verdict.causes.first().map(|cause| capitalised(changes::against(*cause, verdict)))
+/// What to change because of one run, or else where to look for the cause. `None` unless the run has failed.
+pub fn remedy(verdict: &Verdict, lab_url: &str) -> Option<String> {
+    if let Some(cause) = verdict.first_cause {
+        return Some(capitalised(changes::against(cause, verdict)));
+    }
+    let symptom = match verdict.result() {
+        RunResult::Failed(TickOutcome::Twice | TickOutcome::Overlap) => "twice",
+        RunResult::Failed(_) => "never",
+        _ => return None,
+    };
+    Some(format!("The log does not show why, so compare the run with the usual causes: {lab_url}/diagnose/{symptom}"))
 }
 
 /// The order in which harm is best mended. What happens on an ordinary day goes before what needs an accident.
@@ -105,6 +135,8 @@ impl Urgency {
     fn of(trial: Trial, verdict: &Verdict) -> Urgency {
         match (trial.section(), verdict.section(trial)) {
             _ if trial == Trial::Healthy => Urgency::WithoutFault,
+            // A fault only brings out what such a release does in every tick.
+            _ if verdict.first_cause.is_some_and(Cause::is_wrong_release) => Urgency::Everyday,
             (Section::Everyday, _) => Urgency::Everyday,
             (_, Section::Lasting) if trial.loses_data() => Urgency::RareButLasting,
             (_, Section::Lasting) => Urgency::Lasting,
@@ -180,7 +212,7 @@ impl Measured<'_> {
     fn price(&self) -> Option<String> {
         let under = |cause| {
             let usual = self.0.iter().filter(|(trial, verdict)| {
-                verdict.section(***trial) == Section::Design && verdict.causes.first() == Some(&cause)
+                verdict.section(***trial) == Section::Design && verdict.first_cause == Some(cause)
             });
             listed(usual.map(|(trial, _)| trial.name()))
         };
@@ -206,12 +238,12 @@ impl Measured<'_> {
     }
 
     /// The most important finding and its change. One change for each other cause of everyday or lasting harm follows.
-    fn findings(&self) -> Vec<String> {
+    fn findings(&self, lab_url: &str) -> Vec<String> {
         let mut failed: Vec<(Trial, &Verdict)> = self.0.iter().map(|(trial, verdict)| (**trial, *verdict)).collect();
         failed.retain(|(_, verdict)| !verdict.is_good());
         failed.sort_by_key(|(trial, verdict)| {
             let outcome = verdict.words.first().and_then(|word| word.outcome());
-            (Urgency::of(*trial, verdict), Reverse(outcome), verdict.causes.is_empty(), verdict.causes.first().copied())
+            (Urgency::of(*trial, verdict), Reverse(outcome), verdict.first_cause.is_none(), verdict.first_cause)
         });
         let Some(&(trial, first)) = failed.first() else { return Vec::new() };
         let seen: Vec<&str> = first.sentences.first().into_iter().chain(&first.evidence).map(String::as_str).collect();
@@ -221,20 +253,22 @@ impl Measured<'_> {
             trial.title(),
             seen.join(" ")
         )];
-        if first.causes.is_empty() {
-            sentences.push(
-                "The log does not show why, so open this run first, and compare what the replicas did. The lab's page \
-                 /diagnose lists the usual causes."
-                    .to_owned(),
-            );
+        if first.first_cause.is_none() {
+            sentences.extend(remedy(first, lab_url));
         }
         let mut told = BTreeSet::new();
         for (nth, (trial, verdict)) in failed.into_iter().enumerate() {
-            let Some(&cause) = verdict.causes.first() else { continue };
+            let Some(cause) = verdict.first_cause else { continue };
             if (told.is_empty() || Urgency::of(trial, verdict) <= Urgency::RareButLasting) && told.insert(cause) {
-                let opening = if nth == 0 { "Change this first" } else { "After that" };
-                let names = self.names(|other| other.causes.first() == Some(&cause)).unwrap_or_default();
-                sentences.push(format!("{opening}: {} This showed under {names}.", changes::against(cause, verdict)));
+                let names = self.names(|other| other.first_cause == Some(cause)).unwrap_or_default();
+                let change = changes::against(cause, verdict);
+                // The evidence of the first finding stands above its change.
+                sentences.push(if nth == 0 {
+                    format!("Change this first: {change} This showed under {names}.")
+                } else {
+                    let evidence = verdict.evidence.as_deref().unwrap_or_default();
+                    format!("After that: {change} This showed under {names}. {evidence}")
+                });
             }
         }
         sentences

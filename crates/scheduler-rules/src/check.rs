@@ -8,8 +8,8 @@ use domain::application::{Mishap, Naming, Profile, Store, StoreSet, Trial};
 use domain::event::EndReason;
 
 use crate::history::{Claim, History, Job, Request};
-use crate::load;
 use crate::words::{listed, quoted, seconds};
+use crate::{holds, load};
 
 /// A `slot` this long before the run is no backlog. Time zones differ by half an hour or more.
 const OTHER_ZONE_MS: i64 = 25 * 60_000;
@@ -57,7 +57,7 @@ pub(crate) fn always_refused(history: &History) -> Option<Vec<&Request>> {
 }
 
 /// A request for a lock in a period without a job, which the store refused although it had granted an earlier one.
-pub(crate) fn still_locked(history: &History) -> Option<&Request> {
+fn still_locked(history: &History) -> Option<&Request> {
     let half_ms = history.profile.period_ms() / 2;
     let jobs = history.jobs();
     let refused = history.requests_in(jobs.first()?.began_ms..history.now_ms - half_ms).find(|request| {
@@ -231,8 +231,9 @@ fn never_runs(history: &History) -> String {
         ),
         _ if !jobs.iter().any(Job::has_paid) => {
             "The job begins, but never gets to its payment. /run answers with redirects, so the HTTP client must follow \
-             them (curl -L) and have no timeout. After /begin, the job must call /effect itself, or insert \
-             into aegis.payments."
+             them (curl -L) and have no timeout. Spring's RestClient and Java's HttpClient may not follow them by \
+             default, so in Java, call `URI.create(url).toURL().openStream().close()`. After /begin, the job must call \
+             /effect itself, or insert into aegis.payments."
                 .to_owned()
         }
         _ if !jobs.iter().any(|job| job.is_complete) => {
@@ -294,6 +295,11 @@ fn constant_key(history: &History) -> Option<String> {
 
 fn runs_too_rarely(history: &History) -> String {
     let period = seconds(history.profile.period_ms());
+    if let Some(failure) =
+        holds::all(history).iter().find_map(|hold| Some(hold.describe_failure(hold.failed_release()?)))
+    {
+        return format!("The job ran, but not again although several periods of {period} passed. {failure}");
+    }
     format!(
         "The job ran, but not again although several periods of {period} passed. Either the schedule has stopped, \
          perhaps behind a lock that was never freed, or `period_s` is wrong.{}",

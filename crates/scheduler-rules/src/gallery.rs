@@ -9,6 +9,7 @@ use domain::application::{Profile, Trial};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
+use crate::history::History;
 use crate::verdict::{Verdict, Word};
 use crate::version::{self, RULES};
 
@@ -58,6 +59,19 @@ pub struct Recorded {
 impl Recorded {
     pub fn new(verdict: &Verdict, date: String) -> Recorded {
         Recorded { rules: RULES, date, verdict: Verdict { ticks: Vec::new(), ..verdict.clone() } }
+    }
+
+    /// Judges a result of older rules again from the `history` of its recorded run. If that gives another outcome, the
+    /// result becomes inconclusive, so that it is measured again.
+    pub fn judge_again(&mut self, history: &History) {
+        if self.rules == RULES || self.is_outdated(history.trial, &history.profile) {
+            return;
+        }
+        let mut verdict = Verdict::of(history);
+        if verdict.label() != self.verdict.label() {
+            verdict = Verdict::inconclusive("Today's rules give the recorded run another outcome.");
+        }
+        *self = Recorded::new(&verdict, self.date.clone());
     }
 
     pub fn is_outdated(&self, trial: Trial, profile: &Profile) -> bool {

@@ -2,10 +2,10 @@
 //! it. All times are wall-clock milliseconds.
 
 mod disturbances;
+mod job;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use domain::action::Direction;
 use domain::application::{Mishap, Naming, Note, Profile, Strike, Target, Trial, Untried, Witness};
 use domain::event::{EffectAnswer, EndReason, Event, Kind, LoggedWhy, ProcessName, ProcessState, Source, Why};
 use domain::ids::{AttemptId, Endpoint, SinkName, Slot};
@@ -14,7 +14,8 @@ use domain::judge::{Judge, Verdict};
 use domain::log_model::Attempt;
 
 pub(crate) use self::disturbances::{Claim, Request, SlowRestart, Span, Starved};
-use crate::{requests, ticks};
+pub use self::job::Job;
+use crate::ticks;
 
 /// A schedule has stopped if the last periods, this many, had no effect.
 const SILENT_PERIODS: i64 = 3;
@@ -25,7 +26,7 @@ pub struct History {
     pub trial: Trial,
     /// The version of the rules by which the run was played.
     pub rules: u32,
-    /// Whether the gallery has cut requests from the log, so that their absence proves nothing.
+    /// Whether requests are missing from the log, as in the gallery, so that their absence proves nothing.
     pub(crate) is_excerpt: bool,
     /// The start of the run on the monotonic clock and on the wall clock.
     origin: (u64, i64),
@@ -117,49 +118,6 @@ struct Life {
     gone_ms: Option<i64>,
 }
 
-/// One execution of the job.
-#[derive(Clone, Debug)]
-pub struct Job<'a> {
-    pub replica: &'a str,
-    pub tick: i64,
-    /// The item that it named when it began.
-    pub item: Option<&'a str>,
-    pub began_ms: i64,
-    /// `None` while the job runs.
-    pub ended_ms: Option<i64>,
-    pub paid_ms: &'a [i64],
-    /// Whether the bank refused its effect as a repeat.
-    pub is_refused: bool,
-    /// Whether it has paid, and called `/end`.
-    pub is_complete: bool,
-    pub naming: Naming,
-    pub has_idempotency_key: bool,
-    /// Equal for equal idempotency keys.
-    pub(crate) key_number: Option<usize>,
-    /// The number of the event with which it began.
-    pub(crate) seq: u64,
-    pub(crate) attempt: &'a AttemptId,
-    pub(crate) slot: &'a Slot,
-}
-
-impl Job<'_> {
-    pub(crate) fn shares_key_with(&self, other: &Job) -> bool {
-        self.has_idempotency_key && other.has_idempotency_key && self.key_number == other.key_number
-    }
-
-    /// How long before its planned time it began. It is negative for a job that began after it.
-    pub(crate) fn early_ms(&self) -> i64 {
-        match self.naming {
-            Naming::Slot { given_ms } => given_ms - self.began_ms,
-            Naming::Key | Naming::Arrival => self.tick - self.began_ms,
-        }
-    }
-
-    pub fn has_paid(&self) -> bool {
-        !self.paid_ms.is_empty()
-    }
-}
-
 impl History {
     /// Reads a log. Returns `None` unless it begins like the log of an application.
     pub fn of<'a>(events: impl IntoIterator<Item = &'a Event>) -> Option<History> {
@@ -216,24 +174,9 @@ impl History {
             (Kind::Ready, Source::Replica { name, incarnation }) => {
                 self.lives.entry((name.clone(), *incarnation)).or_default().ready_ms = Some(at_ms);
             }
-            (Kind::AdapterTraffic { connection, nth, direction, text, .. }, Source::Link { replica, endpoint }) => {
-                self.stores_used.insert(*endpoint);
-                let id = (replica.clone(), *endpoint, *connection, *nth);
-                if *direction == Direction::Reply {
-                    if let Some(index) = self.unanswered.remove(&id) {
-                        self.requests[index].reply = Some(text.clone());
-                    }
-                } else if !requests::is_plumbing(*endpoint, text) {
-                    self.unanswered.insert(id, self.requests.len());
-                    self.requests.push(Request {
-                        replica: replica.clone(),
-                        store: *endpoint,
-                        text: text.clone(),
-                        reply: None,
-                        at_ms,
-                    });
-                }
-            }
+            (Kind::AdapterTraffic { .. }, _) => self.push_traffic(event),
+            // The lab itself writes such a line only when it begins to leave out requests.
+            (Kind::AdapterOutput { .. }, Source::Runner) => self.is_excerpt = true,
             (Kind::FaultBegan { fault, what }, _) => {
                 let done_ms = self.wall_ms(event.until_us.unwrap_or(event.at_us));
                 self.faults.insert(*fault, Span { what: what.clone(), asked_ms: at_ms, done_ms, until_ms: i64::MAX });

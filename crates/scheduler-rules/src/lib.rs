@@ -8,6 +8,8 @@
 //! | [`start`], [`pace`] | when a replica is up, and how many runs fit on the machine |
 //! | [`strikes`], [`requests`] | the strikes of each fault with their witnesses, and the store requests that `--thorough` disturbs |
 //! | [`history`] | what the log says so far, and whether the run may go on to its next phase |
+//! | `holds` | who held which lock, and what became of it |
+//! | [`waiting`] | what a run is waiting for |
 //! | [`load`] | whether the machine's load can explain a finding |
 //! | [`check`] | what is wrong with the set-up |
 //! | [`verdict`] | once, late, twice, lost and so on, for one run |
@@ -21,6 +23,7 @@ pub mod advice;
 pub mod check;
 pub mod gallery;
 pub mod history;
+mod holds;
 pub mod load;
 pub mod manifest;
 pub mod pace;
@@ -32,4 +35,5 @@ mod tests;
 pub mod ticks;
 pub mod verdict;
 pub mod version;
+pub mod waiting;
 mod words;

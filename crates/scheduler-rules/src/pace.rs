@@ -4,7 +4,7 @@
 use std::fmt;
 use std::num::NonZeroUsize;
 
-use crate::start::{Sign, Start};
+use crate::start::{Sign, Start, UP_AFTER_MS};
 use crate::words::seconds;
 
 /// Shares of the CPU are counted in thousandths of a core.
@@ -158,9 +158,16 @@ impl fmt::Display for Forecast {
             (jobs, Limit::Machine) => write!(f, "This machine has room for {jobs} faults at once. ")?,
         }
         match (self.ms + 45_000) / 60_000 {
-            ..=1 => f.write_str("The test should take about a minute."),
-            minutes => write!(f, "The test should take about {minutes} minutes."),
+            ..=1 => f.write_str("The test should take about a minute.")?,
+            minutes => write!(f, "The test should take about {minutes} minutes.")?,
         }
+        if start.sign == Sign::Activity && start.took_ms >= UP_AFTER_MS {
+            f.write_str(
+                " Each restart is given the time of the first start. The test is quicker if a replica calls \
+                 $AEGIS_JOB_URL/ready once it has started.",
+            )?;
+        }
+        Ok(())
     }
 }
 
@@ -193,6 +200,15 @@ mod tests {
         assert_eq!(8 * CORE / roomy.share_of_restart(1), 7);
         assert_eq!(computes.share_of_restart(9), 2 * CORE);
         assert!(computes.forecast(RUNS.into()).ms > 12 * 30_000);
+    }
+
+    #[test]
+    fn the_estimate_names_ready_unless_the_application_calls_it() {
+        for sign in [Sign::Ready, Sign::Activity] {
+            let needs = Needs { start: Start { took_ms: 9000, sign }, ..needs(9000, 50, 20) };
+            let text = Pace::new(needs, MACHINE, None).forecast(RUNS.into()).to_string();
+            assert_eq!(text.contains("/ready"), sign == Sign::Activity, "{text}");
+        }
     }
 
     #[test]

@@ -17,11 +17,13 @@ mod causes;
 mod early;
 mod findings;
 mod tell;
+mod unexplained;
 
 use std::collections::BTreeSet;
 
 use domain::application::{Mishap, Note, Profile, Section, Store, Strike, Trial, Witness};
 use domain::event::EndReason;
+use domain::lock_request::LockKind;
 use domain::outcome::{Summary, TickNote, TickOutcome, TickResult};
 use serde::{Deserialize, Serialize};
 
@@ -153,7 +155,17 @@ pub struct Verdict {
     pub is_under_load: bool,
     pub uses_shedlock: bool,
     pub causes: BTreeSet<Cause>,
-    /// The one of the `sentences` that says what the log shows of the first cause.
+    /// The cause to remove first. `None` if the log does not explain the worst harm.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub first_cause: Option<Cause>,
+    /// The kind of lock that the jobs took, if the log shows just one.
+    #[serde(skip)]
+    pub lock: Option<LockKind>,
+    /// A wrong release that has done no harm in this run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub wrong_release: Option<String>,
+    /// The one of the `sentences` that says what the log shows of the first cause, or else quotes the requests around
+    /// the harm.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub evidence: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -14,6 +14,11 @@ pub(crate) fn seconds(ms: i64) -> String {
     }
 }
 
+/// Like [`seconds`], but in milliseconds below a second.
+pub(crate) fn short_time(ms: i64) -> String {
+    if ms < 1000 { format!("{ms} ms") } else { seconds(ms) }
+}
+
 /// The time of day in UTC.
 pub(crate) fn clock(unix_ms: i64) -> String {
     DateTime::from_timestamp_millis(unix_ms).unwrap_or_default().format("%H:%M:%S").to_string()

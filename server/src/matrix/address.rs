@@ -24,13 +24,17 @@ fn announced(data_dir: &Path) -> Option<String> {
     io::read_to_string(file).ok().filter(|url| is_served && !url.is_empty())
 }
 
-/// The URL prefix of the recorded runs. If no server runs, it is the one that a plain `aegis serve` would have.
-pub fn recorded_url(data_dir: &Path) -> String {
-    let url = announced(data_dir).unwrap_or_else(|| {
+/// The address of the lab. If no server runs, it is the one that a plain `aegis serve` would have.
+pub fn lab_url(data_dir: &Path) -> String {
+    announced(data_dir).unwrap_or_else(|| {
         let port = std::env::var("AEGIS_PORT").ok().and_then(|port| port.parse().ok());
         format!("http://localhost:{}", port.map_or(3000, NonZeroU16::get))
-    });
-    format!("{url}/matrix/recorded/")
+    })
+}
+
+/// The URL prefix of the recorded runs.
+pub fn recorded_url(data_dir: &Path) -> String {
+    format!("{}/matrix/recorded/", lab_url(data_dir))
 }
 
 #[cfg(test)]

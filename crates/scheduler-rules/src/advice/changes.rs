@@ -1,16 +1,59 @@
-//! What to change for each cause that a log has shown.
+//! What to change for each cause that a log has shown, in the terms of the lock that it has shown.
+
+use domain::lock_request::LockKind;
 
 use crate::verdict::{Cause, Verdict};
 
 pub(super) fn against(cause: Cause, verdict: &Verdict) -> &'static str {
+    let is = |kind| verdict.lock == Some(kind);
     match cause {
+        Cause::NeverGranted if !is(LockKind::Row) && verdict.lock.is_some() => {
+            "find out what holds that lock, because no job does. The application's start or `setup` may have taken it."
+        }
         Cause::NeverGranted => {
             "find out why the store refuses that request. The lock's row may be missing, or an old lock may still stand. \
              If the request only polls for due jobs, check that the job is scheduled at all."
         }
+        Cause::OtherConnection => {
+            "unlock on the connection that locked, because an advisory lock belongs to it. Take one connection from the \
+             pool, keep it from the lock to the unlock, and give it back only then."
+        }
+        Cause::ReleaseRefused => {
+            "the release does not recognise its own lock. Pass it the same name, and the same token or owner, that the \
+             lock was taken with."
+        }
+        Cause::FreedOthersLock if is(LockKind::Key) => {
+            "release the lock only if it was granted, and only while it is still yours. Store a random token in the key, \
+             and compare the token and delete in one script."
+        }
+        Cause::FreedOthersLock => {
+            "release the lock only if it was granted, and only while it is still yours. Store a random token with it, \
+             and make that token a condition of the release."
+        }
+        Cause::ReleasedEarly if verdict.uses_shedlock => {
+            "the lock is released before the work ends, because ShedLock unlocks when the method returns. Let the method \
+             wait for every thread or future that it starts."
+        }
+        Cause::ReleasedEarly => {
+            "the lock is released before the work ends. Wait for every thread, task or promise that the job starts, and \
+             release the lock only then."
+        }
+        Cause::NeverReleased if is(LockKind::Advisory) => {
+            "an advisory lock has no lease, and stays held while its connection is open. Unlock it on that connection \
+             when the job ends, also after an error."
+        }
+        Cause::NeverReleased if is(LockKind::Transaction) => {
+            "this lock stays held while its transaction is open. Commit or roll back when the job ends, also after an error."
+        }
+        Cause::NeverReleased => {
+            "the lock still stands when the next tick is due. Release it when the job ends, also after an error."
+        }
+        Cause::StillLocked if verdict.uses_shedlock => {
+            "the lock of one tick still stands when the next is due. Keep lockAtLeastFor below the job's period."
+        }
         Cause::StillLocked => {
-            "the lock of one tick still stands when the next is due. Let it end before then, with a shorter lease or \
-             lockAtLeastFor, or put the planned time of the tick into its name."
+            "the lock of one tick still stands when the next is due. Shorten the time for which it is kept to less than \
+             the job's period."
         }
         Cause::TinyLease => {
             "the lock expires almost at once. Check the unit of its lease: PX counts milliseconds, and EX seconds."
@@ -20,13 +63,21 @@ pub(super) fn against(cause: Cause, verdict: &Verdict) -> &'static str {
              its name. If these are two different jobs, name each with `item` in its request."
         }
         Cause::IgnoredRefusal => "look at the lock's answer, and run the job only if the lock was granted.",
+        Cause::OwnInterval if !verdict.uses_shedlock => {
+            "each replica counts its own interval, and finds the lock free when its turn comes. Use a cron expression, so \
+             that all replicas have the same ticks."
+        }
         Cause::OwnInterval => {
             "each replica counts its own interval, and finds the lock free when its turn comes. Use a cron expression, so \
              that all replicas have the same ticks, or keep the lock for nearly the whole interval (lockAtLeastFor)."
         }
+        Cause::LongLease if verdict.uses_shedlock => {
+            "the lock of a dead replica blocks the job until its lease ends. Shorten the lease (lockAtMostFor) to little \
+             more than the job's longest run, and keep `recover_s` above it."
+        }
         Cause::LongLease => {
-            "the lock of a dead replica blocks the job until its lease ends. Shorten the lease (lockAtMostFor, or the \
-             key's expiry) to little more than the job's longest run, and keep `recover_s` above it."
+            "the lock of a dead replica blocks the job until its lease ends. Shorten the lease to little more than the \
+             job's longest run, and keep `recover_s` above it."
         }
         Cause::NoExpiry => {
             "the lock of a dead replica blocks the job for good. Take it with an expiry, as in SET NX PX."
@@ -45,11 +96,10 @@ pub(super) fn against(cause: Cause, verdict: &Verdict) -> &'static str {
         }
         Cause::EndlessRepeats => {
             "one fault makes the job run more than once in every period from then on. Look in the run for what the \
-             recovery leaves behind, such as a second schedule or a second leader."
+             recovery leaves behind."
         }
         Cause::FailedRestart => {
-            "a replica does not come up again after it was stopped. Its output in the run may say why: look for what the \
-             old process left behind, such as a lock file."
+            "a replica does not come up again after it was stopped. Its output in the run may say why."
         }
         Cause::SeveralPayments => {
             "one replica pays several times in each tick. If these are different payments or jobs, name each with `item` \
@@ -69,22 +119,26 @@ pub(super) fn against(cause: Cause, verdict: &Verdict) -> &'static str {
         }
         Cause::BothTook => {
             "two replicas can both find a tick free before either takes it. Check and take it in one step, such as SET \
-             with NX, or an insert with a unique key."
+             with NX in Redis, or an insert with a unique key in a database."
         }
         Cause::CurrentTime => {
             "send the planned time of the tick as `slot`, so that a retry can be told from the next tick."
-        }
-        Cause::CatchUp => {
-            "a replica that has just started runs a tick that is already paid. Record each finished tick in the store, \
-             and keep that record for longer than a period."
         }
         Cause::FinishedTick if verdict.uses_shedlock => {
             "a replica that gets to a tick late runs it again, although another has finished it. Set lockAtLeastFor \
              above the longest delay that you expect, or claim each tick under its planned time."
         }
+        Cause::FinishedTick | Cause::CatchUp if is(LockKind::Advisory) || is(LockKind::Transaction) => {
+            "a replica runs a tick again that another has finished, because an advisory lock remembers nothing. Keep the \
+             last finished tick in a table, and check it while you hold the lock."
+        }
+        Cause::CatchUp => {
+            "a replica that has just started runs a tick that is already paid. Record each finished tick in the store, \
+             and keep that record for longer than a period."
+        }
         Cause::FinishedTick => {
             "a replica that gets to a tick late runs it again, although another has finished it. Record each tick in the \
-             store under its planned time, and keep that record after the job."
+             store under its planned time, and keep that record after the job, for longer than a timer can be late."
         }
         Cause::OtherSlot => {
             "two jobs of one period have different planned times. Let all replicas compute the same time for a tick, \
@@ -157,6 +211,16 @@ pub(super) fn against(cause: Cause, verdict: &Verdict) -> &'static str {
         Cause::NotMadeUp => {
             "a tick that no replica could take at its time is never made up for. If it must run, record the last \
              finished tick, and run all ticks since then. The recipes in examples/ show how."
+        }
+        Cause::LeaseRanOut if verdict.uses_shedlock => {
+            "the job outlasts its lease. Set lockAtMostFor well above its longest run, or renew the lease with \
+             KeepAliveLockProvider."
+        }
+        Cause::LeaseRanOut => {
+            "the job outlasts its lease. Renew the lease while the job runs, or set it well above the longest run."
+        }
+        Cause::TicksOverlap if is(LockKind::Advisory) || is(LockKind::Transaction) => {
+            "if two ticks must not run at once, hold one lock for the whole job, with the same number at every tick."
         }
         Cause::TicksOverlap => {
             "if two ticks must not run at once, hold one lock for the whole job, and renew it while the job runs."

@@ -2,8 +2,10 @@
 
 use std::ops::RangeBounds;
 
-use domain::event::Fault;
+use domain::action::Direction;
+use domain::event::{Event, Fault, Kind, Source};
 use domain::ids::Endpoint;
+use domain::lock_request::{LockRequest, Operation};
 
 use super::History;
 use crate::requests::{self, Pattern};
@@ -34,6 +36,12 @@ pub(crate) struct Request {
     pub text: String,
     pub reply: Option<String>,
     pub at_ms: i64,
+    pub connection: u64,
+    /// The numbers of its event and of that of its reply, which is `u64::MAX` until it comes.
+    pub seq: u64,
+    pub reply_seq: u64,
+    /// What it does to a lock, if it has one of the usual forms.
+    pub lock: Option<LockRequest>,
 }
 
 /// The store's answer to a request that checks and writes in one step.
@@ -67,7 +75,33 @@ impl Request {
                 _ => None,
             };
         }
+        if self.is(Operation::Take) && self.has_succeeded() == Some(false) {
+            return Some(Claim::Refused);
+        }
         Some(if self.rows_written()? == 0 { Claim::Refused } else { Claim::Granted })
+    }
+
+    pub fn is(&self, operation: Operation) -> bool {
+        self.lock.as_ref().is_some_and(|lock| lock.operation == operation)
+    }
+
+    /// Whether the store has done to the lock what was asked, if the reply tells.
+    pub fn has_succeeded(&self) -> Option<bool> {
+        self.lock.as_ref()?.has_succeeded(self.reply.as_deref()?)
+    }
+
+    pub fn lease_ms(&self) -> Option<i64> {
+        self.lock.as_ref()?.lease_ms
+    }
+
+    pub fn has_failed(&self) -> bool {
+        let errors = ["error: ", "ERR ", "NOSCRIPT ", "READONLY ", "LOADING "];
+        self.reply.as_deref().is_some_and(|reply| errors.iter().any(|error| reply.starts_with(error)))
+    }
+
+    /// As in "A sent `SETNX a 1`, and got `0`".
+    pub fn in_words(&self) -> String {
+        format!("{} sent {}", self.replica, self.with_reply())
     }
 
     pub fn rows_written(&self) -> Option<u64> {
@@ -107,6 +141,38 @@ pub(crate) struct SlowRestart {
 }
 
 impl History {
+    pub(super) fn push_traffic(&mut self, event: &Event) {
+        let Kind::AdapterTraffic { connection, nth, direction, text, .. } = &event.kind else { return };
+        let Source::Link { replica, endpoint } = &event.source else { return };
+        self.stores_used.insert(*endpoint);
+        let id = (replica.clone(), *endpoint, *connection, *nth);
+        if *direction == Direction::Reply {
+            if let Some(index) = self.unanswered.remove(&id) {
+                self.requests[index].reply = Some(text.clone());
+                self.requests[index].reply_seq = event.seq;
+            }
+        } else if !requests::is_plumbing(*endpoint, text) {
+            self.unanswered.insert(id, self.requests.len());
+            self.requests.push(Request {
+                replica: replica.clone(),
+                store: *endpoint,
+                text: text.clone(),
+                reply: None,
+                at_ms: self.wall_ms(event.at_us),
+                connection: *connection,
+                seq: event.seq,
+                reply_seq: u64::MAX,
+                lock: LockRequest::read(*endpoint, text),
+            });
+        }
+    }
+
+    /// Whether a fault concerned this replica or a store in that time.
+    pub(crate) fn has_fault(&self, replica: &str, from_ms: i64, until_ms: i64) -> bool {
+        let mut faults = self.faults.values().filter(|span| span.overlaps(from_ms, until_ms));
+        faults.any(|span| span.what.replica().is_none_or(|name| name == replica))
+    }
+
     pub(crate) fn requests_in(&self, times_ms: impl RangeBounds<i64>) -> impl Iterator<Item = &Request> {
         self.requests.iter().filter(move |request| times_ms.contains(&request.at_ms))
     }

@@ -7,16 +7,17 @@ use crate::advice::remedy;
 
 /// `log` writes the run with the evidence, or without it.
 #[track_caller]
-fn assert_advice(words: &str, log: impl Fn(bool) -> Log) {
+pub(super) fn assert_advice(words: &str, log: impl Fn(bool) -> Log) {
     for has_evidence in [true, false] {
         let verdict = log(has_evidence).verdict();
         assert!(verdict.is_measured(), "{verdict:?}");
-        let advice = remedy(&verdict).unwrap_or_default();
+        let advice = remedy(&verdict, "").unwrap_or_default();
         assert_eq!(advice.contains(words), has_evidence, "{advice:?} for {:?}", verdict.sentences);
+        assert!(!has_evidence || verdict.evidence.is_some(), "{verdict:?}");
     }
 }
 
-fn summed_up(trial: Trial, log: &Log) -> String {
+pub(super) fn summed_up(trial: Trial, log: &Log) -> String {
     sentences(&[(trial, log.verdict())].into()).join(" ")
 }
 
@@ -64,12 +65,15 @@ fn a_rare_stop_is_told_and_mended_after_an_everyday_bug() {
     );
     assert!(told[4].contains("stopped under store-emptied") && !told.concat().contains("missed a tick"), "{told:?}");
     assert!(told[2].starts_with("Change this first") && told[2].ends_with("under late-timer."), "{told:?}");
-    assert!(told[3].starts_with("After that") && told[3].ends_with("under store-emptied."), "{told:?}");
+    assert!(
+        told[3].starts_with("After that") && told[3].contains("under store-emptied. Since the store lost data"),
+        "{told:?}"
+    );
 }
 
 #[test]
 fn a_restart_has_failed_only_if_the_replica_is_not_up() {
-    assert_advice("lock file", |is| {
+    assert_advice("does not come up again", |is| {
         without(Trial::KillAfterEffect, &[]).restart("B", 25.0..if is { 99.0 } else { 26.0 }).clone()
     });
 }
@@ -194,7 +198,7 @@ fn repeats_are_endless_only_if_they_last_to_the_end() {
         let ticks = if is_endless { &TICKS[..] } else { &TICKS[..5] };
         named(Trial::KillAfterEffect, &[]).strike(20.0, Strike::InJob, "A").on_time(ticks).clone()
     };
-    assert_advice("second schedule", with);
+    assert_advice("from then on", with);
     assert_eq!(
         [true, false].map(|is| with(is).verdict().section(Trial::KillAfterEffect)),
         [Section::Lasting, Section::Design]
@@ -204,7 +208,7 @@ fn repeats_are_endless_only_if_they_last_to_the_end() {
 
 #[test]
 fn repeats_that_begin_with_the_second_replica_are_not_blamed_on_its_slow_start() {
-    assert_advice("second schedule", |were_both_up| {
+    assert_advice("from then on", |were_both_up| {
         let trial = if were_both_up { Trial::KillAfterEffect } else { Trial::SlowStart };
         named(trial, &[]).strike(20.0, Strike::InJob, "A").on_time(&TICKS).clone()
     });
@@ -322,14 +326,17 @@ fn replicas_count_their_own_intervals_only_if_each_runs_in_every_period() {
 #[test]
 fn a_double_payment_in_a_deployment_goes_first_even_without_a_cause() {
     let stop = stopping(Trial::StoreRestart, "SET ran:20 A NX", Fate::Pays).verdict();
-    let twice = Verdict { causes: [].into(), ..repeated(Trial::RollingRestart, 22.0).verdict() };
+    let twice = Verdict { first_cause: None, ..repeated(Trial::RollingRestart, 22.0).verdict() };
     let told = sentences(
         &[(Trial::StoreRestart, stop), (Trial::RollingRestart, twice), (Trial::Cut, named(Trial::Cut, &[]).verdict())]
             .into(),
     );
     assert_eq!(told[0], "The job passed 1 of 3 runs: cut.");
     assert!(told[1].contains("under rolling-restart") && told[1].contains("paid twice, by A and B"), "{told:?}");
-    assert!(told[3].starts_with("After that") && told[3].ends_with("under store-restart."), "{told:?}");
+    assert!(
+        told[3].starts_with("After that") && told[3].contains("under store-restart. All replicas are up"),
+        "{told:?}"
+    );
 }
 
 #[test]
@@ -344,7 +351,7 @@ fn a_job_that_sends_a_key_is_not_told_to_send_one() {
     use crate::verdict::Cause;
     for cause in [Cause::Retried, Cause::Forgotten, Cause::NotRetried, Cause::PartlyPaid] {
         for sends_idempotency_key in [true, false] {
-            let advice = remedy(&Verdict { causes: [cause].into(), sends_idempotency_key, ..Verdict::default() });
+            let advice = remedy(&Verdict { first_cause: Some(cause), sends_idempotency_key, ..Verdict::default() }, "");
             assert_ne!(advice.unwrap().contains("end an idempotency key"), sends_idempotency_key, "{cause:?}");
         }
     }
@@ -354,7 +361,10 @@ fn a_job_that_sends_a_key_is_not_told_to_send_one() {
 fn thorough_is_named_only_where_it_would_add_something() {
     let is_named = |store, trial| {
         let profile = Profile { store: StoreSet::of(store), ..PROFILE };
-        Advice::of(&[(trial, named(trial, &[]).verdict())].into(), &profile).notes.concat().contains("--thorough")
+        Advice::of(&[(trial, named(trial, &[]).verdict())].into(), &profile, 2, "")
+            .notes
+            .concat()
+            .contains("--thorough")
     };
     assert!(is_named(Store::Postgres, Trial::Cut));
     assert!(!is_named(Store::Other, Trial::Cut) && !is_named(Store::Postgres, Trial::RequestFails));

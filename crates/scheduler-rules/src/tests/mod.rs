@@ -3,6 +3,7 @@
 mod advice;
 mod check;
 mod manifest;
+mod releases;
 mod report;
 mod ticks;
 mod verdict;
@@ -54,6 +55,8 @@ struct Log {
     profile: Profile,
     events: Vec<(f64, Source, Kind)>,
     jobs: u32,
+    /// The connection of the next requests.
+    connection: u64,
     /// The replica whose next jobs run in its second process.
     restarted: Option<&'static str>,
     /// The item of the next jobs.
@@ -87,6 +90,7 @@ impl Log {
             profile,
             events: Vec::new(),
             jobs: 0,
+            connection: 1,
             restarted: None,
             item: None,
             due: &[],
@@ -209,10 +213,17 @@ impl Log {
     }
 
     fn request(&mut self, at_s: f64, replica: &str, text: &str) -> &mut Log {
-        let endpoint = if text.starts_with("update") { Endpoint::Postgres } else { Endpoint::Redis(1) };
+        let is_sql = ["update", "select", "insert", "delete"].iter().any(|word| text.starts_with(word));
+        let endpoint = if is_sql { Endpoint::Postgres } else { Endpoint::Redis(1) };
         let source = Source::Link { replica: replica.to_owned(), endpoint };
         let text = text.to_owned();
-        let kind = Kind::AdapterTraffic { connection: 1, nth: 1, direction: Direction::Request, text, is_held: false };
+        let kind = Kind::AdapterTraffic {
+            connection: self.connection,
+            nth: 1,
+            direction: Direction::Request,
+            text,
+            is_held: false,
+        };
         self.events.push((at_s, source, kind));
         self
     }
@@ -221,7 +232,13 @@ impl Log {
     fn reply(&mut self, text: &str) -> &mut Log {
         let (at_s, source, _) = self.events.last().unwrap().clone();
         let text = text.to_owned();
-        let kind = Kind::AdapterTraffic { connection: 1, nth: 1, direction: Direction::Reply, text, is_held: false };
+        let kind = Kind::AdapterTraffic {
+            connection: self.connection,
+            nth: 1,
+            direction: Direction::Reply,
+            text,
+            is_held: false,
+        };
         self.events.push((at_s, source, kind));
         self
     }
@@ -272,7 +289,7 @@ fn cut_thrice(missing: &[f64]) -> Log {
 }
 
 fn sentences(verdicts: &BTreeMap<Trial, Verdict>) -> Vec<String> {
-    Advice::of(verdicts, &PROFILE).sentences()
+    Advice::of(verdicts, &PROFILE, 2, "").sentences()
 }
 
 #[track_caller]

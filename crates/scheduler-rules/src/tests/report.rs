@@ -5,6 +5,7 @@ use proptest::prelude::*;
 use proptest::test_runner::{Config, RngSeed};
 
 use super::*;
+use crate::gallery::Recorded;
 use crate::verdict::{Cause, Verdict, Word};
 
 #[test]
@@ -170,4 +171,43 @@ proptest! {
         prop_assert_eq!(verdict.has(Word::Twice), payments.contains(&2));
         prop_assert_eq!(verdict.skipped, payments.iter().filter(|count| **count == 0).count());
     }
+}
+
+#[test]
+fn a_pass_with_one_replica_names_its_limit_at_once() {
+    let verdicts = [(Trial::RollingRestart, named(Trial::RollingRestart, &[]).verdict())].into();
+    assert!(Advice::of(&verdicts, &PROFILE, 1, "").answer[1].contains("`Recreate`"));
+    assert!(!sentences(&verdicts).concat().contains("Recreate"));
+}
+
+#[test]
+fn a_missing_slot_is_named_only_where_it_could_change_the_result() {
+    for is_retried in [true, false] {
+        let mut log = without(Trial::KillInJob, &[20.0]);
+        log.job("A", 20.0, 20.0..20.5, Fate::Cancelled).on_time(if is_retried { &[30.0] } else { &[] });
+        assert_eq!(sentences(&[(Trial::KillInJob, log.verdict())].into()).concat().contains("`slot`"), is_retried);
+    }
+}
+
+#[test]
+fn a_run_says_what_it_is_waiting_for() {
+    let mut log = without(Trial::Cut, &[]);
+    log.strike(20.0, Strike::InJob, "A").note(35.0, Note::Healed);
+    for (at_s, words) in [(0.5, "A and B to come up"), (5.0, "a job"), (25.0, "end of strike 1"), (40.0, "recovery")] {
+        let text = crate::waiting::of(&log.until(at_s));
+        assert!(text.contains(words), "{text}");
+    }
+}
+
+#[test]
+fn an_older_result_is_judged_again_unless_its_outcome_has_changed() {
+    let log = cut_thrice(&[40.0]);
+    let fresh = Recorded::new(&log.verdict(), "2020-01-01".to_owned());
+    let older = Recorded { rules: 3, verdict: Verdict { sentences: Vec::new(), ..log.verdict() }, ..fresh.clone() };
+    let mut same = older.clone();
+    same.judge_again(&log.until(82.0));
+    assert_eq!(same, fresh);
+    let mut changed = older;
+    changed.judge_again(&cut_thrice(&[]).until(82.0));
+    assert!(!changed.verdict.is_measured());
 }

@@ -9,6 +9,7 @@
 //! ```
 
 mod misses;
+pub(super) mod releases;
 mod repeats;
 mod stops;
 
@@ -24,7 +25,17 @@ use super::findings::{Finding, Run};
 pub enum Cause {
     /// No job ever began, and the store refused the request of each period.
     NeverGranted,
-    /// Without a fault, the store refused all replicas in a period after a job.
+    /// An advisory lock stayed held, because its unlock came on another connection.
+    OtherConnection,
+    /// The store refused the holder's release, and the lock stayed held.
+    ReleaseRefused,
+    /// A release freed the lock of a running job that was not its own.
+    FreedOthersLock,
+    /// A job's own release came before its payment.
+    ReleasedEarly,
+    /// The holder sent no release after its job, although the lock relies on one.
+    NeverReleased,
+    /// The lease or the minimum hold of a job that had ended kept all replicas from the next tick.
     StillLocked,
     /// The others keep asking for a lock that a dead replica took with an expiry.
     LongLease,
@@ -95,20 +106,37 @@ pub enum Cause {
     NotRetried,
     /// Nobody began a tick during or after a fault, although later ticks ran.
     NotMadeUp,
-    /// A tick began while the job of an earlier one was running.
+    /// A tick began while the job of an earlier one was running, whose lease had not been renewed.
+    LeaseRanOut,
+    /// The same, for jobs that had no lock in common.
     TicksOverlap,
 }
 
-/// A cause, with a sentence that gives its evidence unless a finding or a remark already does.
-type Found = (Cause, Option<String>);
+impl Cause {
+    pub(crate) fn is_wrong_release(self) -> bool {
+        matches!(self, Cause::OtherConnection | Cause::ReleaseRefused | Cause::FreedOthersLock | Cause::ReleasedEarly)
+    }
+}
 
-pub(super) fn of(run: &Run, findings: &[Finding]) -> BTreeMap<Cause, Option<String>> {
+/// A cause, with a sentence that says what the log shows of it.
+type Found = (Cause, String);
+
+pub(super) fn of(run: &Run, findings: &[Finding]) -> BTreeMap<Cause, String> {
     let mut causes = BTreeMap::new();
     for (cause, sentence) in [stops::of(run, findings), repeats::of(run, findings), misses::of(run, findings)].concat()
     {
         causes.entry(cause).or_insert(sentence);
     }
-    causes.extend(misses::still_locked(run, findings));
     causes.extend(repeats::keys_differ(run, findings));
     causes
+}
+
+/// Which of `all` causes to remove first: a wrong release, or else one of the worst harm. The remedy for a skipped tick
+/// would not help against a double payment in the same run.
+pub(super) fn first(run: &Run, findings: &[Finding], all: &BTreeMap<Cause, String>) -> Option<Cause> {
+    let worst = findings.chunk_by(|one, other| one.word.outcome() == other.word.outcome()).next()?;
+    let of_worst = of(run, worst);
+    all.keys()
+        .copied()
+        .find(|cause| of_worst.contains_key(cause) || cause.is_wrong_release() || *cause == Cause::CurrentTime)
 }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::history::{History, Job};
 use crate::strikes::EARLY_MS;
-use crate::words::{counted, seconds};
+use crate::words::{counted, short_time};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Early {
@@ -27,7 +27,7 @@ impl Early {
 
 impl fmt::Display for Early {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let lead = if self.longest_ms < 1000 { format!("{} ms", self.longest_ms) } else { seconds(self.longest_ms) };
+        let lead = short_time(self.longest_ms);
         write!(
             f,
             "{} began early, up to {lead} before the tick. That matters if your job reads the clock to decide what is due.",

@@ -10,6 +10,7 @@
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 use domain::application::Trial;
 use domain::ids::Slot;
@@ -18,6 +19,7 @@ use domain::outcome::{TickOutcome, TickResult};
 
 use super::Word;
 use crate::history::{History, Job, Request, Settled};
+use crate::holds::{self, Hold};
 use crate::strikes::EARLY_MS;
 use crate::words::{clock, listed, seconds, tick_of};
 
@@ -38,6 +40,7 @@ pub(super) struct Run<'a> {
     /// When judging began. Under a fault, that is at the first strike or the first job of a new tick.
     pub watching_ms: i64,
     pub jobs: Vec<Job<'a>>,
+    pub holds: Vec<Hold<'a>>,
     /// The judge's results for the ticks that count, one for each item.
     pub results: Vec<TickResult>,
     /// The earliest tick whose first job came after judging began.
@@ -66,7 +69,15 @@ impl<'a> Run<'a> {
         judged.ticks.retain(|tick| {
             if tick.payments.is_empty() { tick.slot.fire_ms < until_ms } else { new.contains(&tick.slot.fire_ms) }
         });
-        Run { history, watching_ms, jobs, results: judged.ticks, first_tick_ms, overlaps: judged.overlaps }
+        Run {
+            history,
+            watching_ms,
+            jobs,
+            holds: holds::all(history),
+            results: judged.ticks,
+            first_tick_ms,
+            overlaps: judged.overlaps,
+        }
     }
 
     /// The worst come first.
@@ -107,9 +118,23 @@ impl<'a> Run<'a> {
 
     /// What a job's replica has asked the stores between the tick and the job.
     pub fn requests_before(&self, job: &Job) -> impl Iterator<Item = &'a Request> {
+        self.history.requests_in(self.lead_up_ms(job)).filter(|request| request.replica == job.replica)
+    }
+
+    /// The locks that it was granted in that time.
+    pub fn holds_of(&self, job: &Job) -> Vec<&Hold<'a>> {
+        let times_ms = self.lead_up_ms(job);
+        let own = self.holds.iter().filter(|hold| hold.holder() == job.replica && times_ms.contains(&hold.grant.at_ms));
+        let mut names = BTreeSet::new();
+        let mut newest: Vec<&Hold> = own.rev().filter(|hold| names.insert(&hold.lock.name)).collect();
+        newest.reverse();
+        newest
+    }
+
+    fn lead_up_ms(&self, job: &Job) -> RangeInclusive<i64> {
         // Without alignment, a tick may be dated by the job's own call.
         let early_ms = if self.history.profile.is_aligned { EARLY_MS } else { USUAL_DELAY_MS };
-        self.history.requests_in(job.tick - early_ms..=job.began_ms).filter(|request| request.replica == job.replica)
+        job.tick - early_ms..=job.began_ms
     }
 
     /// The longest delay of a tick that was paid once. Time for which the bank held a job counts only if it made the
@@ -261,11 +286,15 @@ impl<'a> Run<'a> {
     }
 
     /// Overlaps of different ticks count only under `long-job`. Other faults hold the job for long, and so cause them.
-    pub fn ticks_overlap(&self) -> Option<Finding> {
+    pub fn overlapping_ticks(&self) -> Option<(&Job<'a>, &Job<'a>)> {
         let pays_by_rows = self.history.pays_by_rows();
         let is_rolled_back = |job: &Job| pays_by_rows && !job.has_paid();
         let mut pairs = self.at_once().filter(|(one, other)| !is_rolled_back(one) && !is_rolled_back(other));
-        let (long, next) = pairs.find(|(one, other)| one.tick != other.tick)?;
+        pairs.find(|(one, other)| one.tick != other.tick).filter(|_| self.history.trial == Trial::LongJob)
+    }
+
+    fn ticks_overlap(&self) -> Option<Finding> {
+        let (long, next) = self.overlapping_ticks()?;
         let sentence = format!(
             "{} began the {} while {} was still running that of {}.",
             next.replica,
@@ -273,8 +302,7 @@ impl<'a> Run<'a> {
             long.replica,
             clock(long.tick)
         );
-        let finding = Finding { word: Word::Overlap, tick_ms: long.tick, at_ms: next.began_ms, sentence };
-        (self.history.trial == Trial::LongJob).then_some(finding)
+        Some(Finding { word: Word::Overlap, tick_ms: long.tick, at_ms: next.began_ms, sentence })
     }
 
     /// The latest comes first.

@@ -10,11 +10,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use domain::application::{Design, Naming, Trial, Untried, Witness};
 use domain::event::Fault;
 use domain::item;
+use domain::lock_request::LockKind;
 use domain::outcome::{Summary, TickNote, TickOutcome};
 
 use super::blame::Blame;
 use super::findings::{Finding, Run};
-use super::{Cause, IDLE_MACHINE, Verdict, Word, causes};
+use super::{Cause, IDLE_MACHINE, Verdict, Word, causes, unexplained};
+use crate::advice::ONE_REPLICA;
 use crate::history::{History, Request};
 use crate::load;
 use crate::strikes::witness;
@@ -24,6 +26,7 @@ const REPEAT_AT_START: &str =
     "While the replicas started, a tick was paid more than once. That was before the fault, so it does not count here.";
 /// ShedLock's table, and the start of its keys in Redis.
 const SHEDLOCK_NAMES: [&str; 2] = ["shedlock", "job-lock:"];
+const WRONG_RELEASE: &str = "The release is wrong, although no tick came to harm in the run without a fault.";
 const EXCUSED: &str = "A plain restart or kill, with no request disturbed, also harmed a tick. Harm of that kind does not \
      count here: rolling-restart and kill-in-job judge it.";
 
@@ -48,9 +51,16 @@ pub(super) fn never_granted(history: &History, refused: &[&Request]) -> Verdict 
     if let Some(line) = &history.last_output {
         sentence += &format!(" The last line of output was {}.", quoted(line));
     }
+    let lock = refused.last().and_then(|last| Some(last.lock.as_ref()?.kind));
     let outcome = Summary::single(TickOutcome::Never, BTreeSet::new());
-    Verdict { outcome: Some(outcome), causes: [Cause::NeverGranted].into(), ..Verdict::default() }
-        .with(Word::Skipped, sentence)
+    Verdict {
+        outcome: Some(outcome),
+        causes: [Cause::NeverGranted].into(),
+        first_cause: Some(Cause::NeverGranted),
+        lock,
+        ..Verdict::default()
+    }
+    .with(Word::Skipped, sentence)
 }
 
 pub(super) fn verdict(run: &Run) -> Verdict {
@@ -63,7 +73,7 @@ pub(super) fn verdict(run: &Run) -> Verdict {
     if run.results.is_empty() && blame.findings.is_empty() {
         return Verdict::inconclusive("The run ended before any tick could be judged.");
     }
-    let causes = causes::of(run, &blame.findings);
+    let mut causes = causes::of(run, &blame.findings);
 
     let mut verdict = Verdict {
         ticks: run.results.clone(),
@@ -82,6 +92,8 @@ pub(super) fn verdict(run: &Run) -> Verdict {
         untried: history.untried.iter().fold(0, |sum, (strikes, _)| sum.saturating_add(*strikes)),
         timer_late_ms: history.late_timers.iter().map(|timer| timer.late_ms).max(),
         causes: causes.keys().copied().collect(),
+        first_cause: causes::first(run, &blame.findings, &causes),
+        lock: kind_of_lock(run),
         ..Verdict::default()
     };
     for alike in blame.findings.chunk_by(|one, other| one.word == other.word) {
@@ -100,27 +112,28 @@ pub(super) fn verdict(run: &Run) -> Verdict {
             return Verdict { ticks, strikes, worst_tick, untried, sends_idempotency_key, ..doubt };
         }
         verdict.delay_ms = run.delay_ms();
+        if history.trial == Trial::Healthy {
+            verdict.wrong_release = causes::releases::habit(run).map(|seen| format!("{WRONG_RELEASE} {seen}"));
+        }
+    } else {
+        verdict.evidence = match verdict.first_cause {
+            Some(cause) => causes.remove(&cause),
+            None => blame.findings.first().and_then(|worst| unexplained::requests_around(run, worst)),
+        };
     }
-    let mut evidence: Vec<Option<String>> = causes.into_values().collect();
-    if evidence.is_empty() && verdict.has(Word::Twice) {
-        evidence.push(requests_of_repeat(run));
-    }
-    verdict.evidence = evidence.first().cloned().flatten();
-    verdict.sentences.extend(evidence.into_iter().flatten());
+    verdict.sentences.extend(verdict.evidence.clone());
+    verdict.sentences.extend(causes.into_values());
+    verdict.sentences.extend(verdict.wrong_release.clone());
     verdict.sentences.extend(blame.load.clone());
     verdict.sentences.extend(circumstances(run, &blame, &verdict));
     verdict.sentences.extend(witnesses(history, &verdict));
     Verdict { outcome: Some(summary(run, &verdict)), ..verdict }
 }
 
-/// What there is to say about a repeat whose cause the log does not show.
-fn requests_of_repeat(run: &Run) -> Option<String> {
-    let repeat = run.repeats().next()?;
-    let last_request = |payment| {
-        let request = run.requests_before(run.job_of(payment)?).last()?;
-        Some(format!("{} sent {}.", request.replica, request.with_reply()))
-    };
-    Some(format!("Just before the job, {} {}", last_request(repeat.first)?, last_request(repeat.last)?))
+fn kind_of_lock(run: &Run) -> Option<LockKind> {
+    let mut kinds = run.jobs.iter().flat_map(|job| run.holds_of(job)).map(|hold| hold.lock.kind);
+    let first = kinds.next()?;
+    kinds.all(|kind| kind == first).then_some(first)
 }
 
 /// The inconclusive verdict of a run that shows no certain harm, but does not prove that there is none.
@@ -224,6 +237,9 @@ fn all_paid(run: &Run, blame: &Blame) -> String {
 fn circumstances(run: &Run, blame: &Blame, verdict: &Verdict) -> Vec<String> {
     let history = run.history;
     let mut sentences = Vec::new();
+    if history.trial == Trial::RollingRestart && history.replicas() == 1 {
+        sentences.push(ONE_REPLICA.to_owned());
+    }
     if verdict.repeated_during_start {
         sentences.push(REPEAT_AT_START.to_owned());
     }
@@ -257,7 +273,7 @@ fn summary(run: &Run, verdict: &Verdict) -> Summary {
     let notes = [
         (TickNote::BothRan, run.results.iter().any(|tick| tick.notes.contains(&TickNote::BothRan))),
         (TickNote::RepeatIgnored, verdict.refused > 0),
-        (TickNote::TicksOverlap, run.ticks_overlap().is_some()),
+        (TickNote::TicksOverlap, run.overlapping_ticks().is_some()),
         (TickNote::TicksSkipped, verdict.has(Word::Skipped) || verdict.has(Word::Gap)),
     ];
     let notes = notes.into_iter().filter(|(_, holds)| *holds).map(|(note, _)| note).collect();

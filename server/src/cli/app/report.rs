@@ -29,6 +29,7 @@ pub(super) struct Report<'a> {
     /// A link to each run, or its file.
     pub runs: BTreeMap<Trial, String>,
     pub how_to_open: &'static str,
+    pub lab_url: String,
 }
 
 impl<'a> Report<'a> {
@@ -43,7 +44,12 @@ impl<'a> Report<'a> {
             required: &[],
             runs: BTreeMap::new(),
             how_to_open: "",
+            lab_url: String::new(),
         }
+    }
+
+    fn advice(&self) -> Advice {
+        Advice::of(&self.verdicts, &self.application.profile, self.application.replicas, &self.lab_url)
     }
 
     fn finished(&self, section: Section) -> impl Iterator<Item = (&Trial, &Verdict)> {
@@ -101,6 +107,9 @@ impl<'a> Report<'a> {
         for (trial, verdict) in Section::ALL.into_iter().flat_map(|section| self.finished(section)) {
             lines.push(format!("{}: {}.", trial.name(), trial.detail()));
             lines.extend(verdict.sentences.iter().map(|sentence| format!("    {sentence}")));
+            if verdict.first_cause.is_none() {
+                lines.extend(advice::remedy(verdict, &self.lab_url).map(|link| format!("    {link}")));
+            }
             let remarks = verdict.remarks.iter().filter(|remark| said.insert(*remark)).cloned();
             lines.extend(remarks.chain(self.run_line(*trial)).map(|line| format!("    {line}")));
         }
@@ -122,7 +131,7 @@ impl tester::Report for Report<'_> {
             );
             return lines.join("\n");
         }
-        let advice = Advice::of(&self.verdicts, &self.application.profile);
+        let advice = self.advice();
         lines.extend(advice.answer.into_iter().chain(self.warning_lines()).map(|paragraph| paragraph + "\n"));
         if !self.broken_off.is_empty() {
             let names = Vec::from_iter(self.broken_off.iter().map(|trial| trial.name())).join(",");
@@ -171,7 +180,7 @@ impl tester::Report for Report<'_> {
             "flaw": self.flaw,
             "warnings": self.warnings,
             "faults": faults.collect::<Value>(),
-            "advice": Advice::of(&self.verdicts, &self.application.profile).sentences(),
+            "advice": self.advice().sentences(),
         })
     }
 
@@ -203,7 +212,7 @@ impl tester::Report for Report<'_> {
                 lines: [first]
                     .into_iter()
                     .chain(remarks)
-                    .chain(advice::remedy(verdict))
+                    .chain(advice::remedy(verdict, &self.lab_url))
                     .chain(self.run_line(*trial))
                     .collect(),
             }

@@ -24,6 +24,25 @@ check_then_set() {
 slow_released_lock() { wins lock && sleep 0.9 && pay "$1" && redis DEL claimed:lock; }
 slow_claim() { wins "$1" && sleep 0.9 && pay "$1"; }
 
+loser_releases() {
+    wins lock && pay "$1"
+    redis DEL claimed:lock
+}
+work_not_awaited() {
+    wins lock || return
+    pay "$1" &
+    sleep 0.1
+    redis DEL claimed:lock
+}
+
+# The connection that has locked stays open, as in a pool.
+unlocks_elsewhere() {
+    { echo 'select pg_try_advisory_lock(7);' && sleep 600; } | psql -Atq | {
+        read -r granted
+        [ "$granted" = t ] && pay "$1" && psql -c 'select pg_advisory_unlock(7)'
+    }
+}
+
 # B's read comes later than any race can wait for it.
 check_far_apart() {
     b_waits 1.4

@@ -196,3 +196,23 @@ fn a_job_that_gives_up_between_two_steps_does_not_hold_up_the_next_strike() {
     let text = folder.run(0, "app test --faults pause");
     assert!(text.contains("did not pay") && !text.contains("left out"), "{text}");
 }
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn a_long_job_finds_a_wrong_release_and_does_not_blame_a_right_one() {
+    for (design, cause) in [
+        ("loser_releases", "freed_others_lock"),
+        ("work_not_awaited", "released_early"),
+        ("released_lock", "not_made_up"),
+    ] {
+        let result = &results(REDIS, design, "long-job")[0];
+        assert_eq!(result["causes"][0], cause, "{result:#}");
+    }
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn an_unlock_on_another_connection_is_named_and_the_wait_is_not_silent() {
+    let text = application(POSTGRES, "unlocks_elsewhere").run(1, "app test --require healthy");
+    assert_says(&text, &["and got `f`", "Change this first: unlock on the connection that locked", "s] waiting for "]);
+}

@@ -189,7 +189,6 @@ fn replicas_without_a_store_pay_twice() {
             "--require healthy fails, because the result is: paid twice",
             "paid 3 times, by A, B and C",
             "even without a fault",
-            "neither `slot` nor",
         ],
     );
     assert_says(&text, &["Run: runs/healthy--app."]);

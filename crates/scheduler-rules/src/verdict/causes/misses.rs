@@ -6,10 +6,9 @@ use domain::application::{Mishap, Naming, Trial};
 use domain::event::Fault;
 use domain::item;
 
-use super::{Cause, Found};
-use crate::check;
-use crate::history::Span;
-use crate::strikes::witness;
+use super::{Cause, Found, releases};
+use crate::history::{Claim, Request, Span};
+use crate::strikes::{EARLY_MS, witness};
 use crate::verdict::Word;
 use crate::verdict::findings::{Finding, Run};
 use crate::words::{clock, listed, seconds};
@@ -19,23 +18,16 @@ const MAX_ITEMS_NAMED: usize = 5;
 pub(super) fn of(run: &Run, findings: &[Finding]) -> Vec<Found> {
     let cause = |finding: &Finding| match finding.word {
         Word::Lost => of_loss(run, finding.tick_ms),
-        Word::Skipped => of_items(run, finding.tick_ms).or_else(|| of_skip(run, finding.tick_ms)),
-        Word::Gap => unknown_item(run).or_else(|| of_gap(run, finding.tick_ms)),
-        Word::Overlap => run.ticks_overlap().map(|_| (Cause::TicksOverlap, None)),
+        Word::Skipped => releases::left_held(run, finding)
+            .or_else(|| of_items(run, finding.tick_ms))
+            .or_else(|| of_skip(run, finding.tick_ms)),
+        Word::Gap => {
+            releases::left_held(run, finding).or_else(|| unknown_item(run)).or_else(|| of_gap(run, finding.tick_ms))
+        }
+        Word::Overlap => run.overlapping_ticks().and_then(|(long, next)| releases::of_overlap(run, long, next)),
         _ => None,
     };
     findings.iter().filter_map(cause).collect()
-}
-
-pub(super) fn still_locked(run: &Run, findings: &[Finding]) -> Option<Found> {
-    let has_missed = findings.iter().any(|finding| matches!(finding.word, Word::Skipped | Word::Gap | Word::Stopped));
-    if run.history.trial != Trial::Healthy || !has_missed {
-        return None;
-    }
-    let refused = check::still_locked(run.history)?;
-    let sentence =
-        format!("At {}, nobody got the lock: {} sent {}.", clock(refused.at_ms), refused.replica, refused.with_reply());
-    Some((Cause::StillLocked, Some(sentence)))
 }
 
 fn of_loss(run: &Run, tick_ms: i64) -> Option<Found> {
@@ -44,18 +36,26 @@ fn of_loss(run: &Run, tick_ms: i64) -> Option<Found> {
     let Some(job) = run.jobs.iter().rfind(|job| job.tick == tick_ms && !job.is_complete) else {
         return of_items(run, tick_ms);
     };
+    let replica = job.replica;
+    let tick = clock(tick_ms);
     let ended_ms = job.ended_ms?;
     let is_sigterm = |span: &Span| matches!(span.what, Fault::Restart { .. }) && span.overlaps(ended_ms, ended_ms);
     if job.is_refused && has(Mishap::KeyReused) {
-        return Some((Cause::KeyReused, None));
+        return Some((
+            Cause::KeyReused,
+            format!("The bank ignored {replica}'s payment of {tick}, because it knew its idempotency key."),
+        ));
     }
     if history.faults_on(job.replica).any(is_sigterm) {
         return Some(if has(Mishap::SigtermNotPassedOn) {
-            (Cause::SigtermNotPassedOn, None)
+            (
+                Cause::SigtermNotPassedOn,
+                format!("SIGTERM did not reach the child processes of {replica}, whose job ended unpaid."),
+            )
         } else if has(Mishap::IgnoredSigterm) {
-            (Cause::IgnoredSigterm, None)
+            (Cause::IgnoredSigterm, format!("{replica} went on after SIGTERM, and was killed before its job had paid."))
         } else {
-            (Cause::JobCutShort, Some(format!("{}'s job ended after SIGTERM, before it had paid.", job.replica)))
+            (Cause::JobCutShort, format!("{}'s job ended after SIGTERM, before it had paid.", job.replica))
         });
     }
     if let Some(found) = of_items(run, tick_ms) {
@@ -65,25 +65,51 @@ fn of_loss(run: &Run, tick_ms: i64) -> Option<Found> {
     // The retry of a job that does not name its tick shows as the repeat of a later one.
     let may_be_retried = job.naming == Naming::Arrival && run.repeats().next().is_some();
     let is_retried = may_be_retried || !witness::retries_ms(history, tick_ms).is_empty();
-    (is_struck && !is_retried).then_some((Cause::NotRetried, None))
+    let sentence = format!("The fault broke off {replica}'s job, and no replica began the tick of {tick} again.");
+    (is_struck && !is_retried).then_some((Cause::NotRetried, sentence))
 }
 
 fn of_skip(run: &Run, tick_ms: i64) -> Option<Found> {
     let history = run.history;
     let period_ms = history.profile.period_ms();
     let at_tick = || history.faults.values().filter(|span| span.overlaps(tick_ms, tick_ms + period_ms / 2));
-    let cause = match history.trial {
-        Trial::Healthy | Trial::LateTimer => return None,
+    let tick = clock(tick_ms);
+    let claims: Vec<Claim> =
+        history.requests_in(tick_ms - EARLY_MS..tick_ms + period_ms / 2).filter_map(Request::claim).collect();
+    let was_locked = !claims.is_empty() && !claims.contains(&Claim::Granted);
+    match history.trial {
+        Trial::Healthy | Trial::LateTimer => None,
         Trial::Race => {
             let holds = at_tick().filter(|span| matches!(span.what, Fault::Hold { .. }));
-            let writers: BTreeSet<_> = holds.map(|span| span.what.replica()).collect();
-            (writers.len() > 1).then_some(Cause::BothYielded)?
+            let writers: BTreeSet<&str> = holds.filter_map(|span| span.what.replica()).collect();
+            let have_met = writers.len() > 1 && !was_locked;
+            let sentence =
+                format!("{} wrote to the store together at {tick}, and none began the job.", listed(writers));
+            have_met.then_some((Cause::BothYielded, sentence))
         }
-        Trial::RollingRestart if history.replicas() > 1 => at_tick().next().map(|_| Cause::NoHandover)?,
-        _ if follows_fault(run, tick_ms) => Cause::NotMadeUp,
-        _ => return None,
-    };
-    Some((cause, None))
+        Trial::RollingRestart if history.replicas() > 1 => {
+            let replaced = at_tick().next()?.what.replica()?;
+            Some((
+                Cause::NoHandover,
+                format!("{replaced} was being replaced at {tick}, and no other replica began the job."),
+            ))
+        }
+        _ if follows_fault(run, tick_ms) => {
+            let later = run.jobs.iter().find(|job| job.tick > tick_ms)?;
+            let running = run.jobs.iter().find(|job| (job.began_ms..job.worked_until_ms()).contains(&tick_ms));
+            let when = match running {
+                Some(job) => format!("while {}'s earlier job was still running", job.replica),
+                None => "during the fault or the recovery from it".to_owned(),
+            };
+            let sentence = format!(
+                "The tick of {tick} came {when}, and {} went on with that of {}.",
+                later.replica,
+                clock(later.tick)
+            );
+            Some((Cause::NotMadeUp, sentence))
+        }
+        _ => None,
+    }
 }
 
 /// Whether the tick came during a strike, or while the application could still be recovering from one.
@@ -110,7 +136,7 @@ fn of_gap(run: &Run, since_ms: i64) -> Option<Found> {
         return None;
     }
     let sentence = format!("{} ran its first job {} after its start.", next.replica, seconds(after_ms));
-    Some((Cause::IntervalFromStart, Some(sentence)))
+    Some((Cause::IntervalFromStart, sentence))
 }
 
 fn of_items(run: &Run, tick_ms: i64) -> Option<Found> {
@@ -118,7 +144,7 @@ fn of_items(run: &Run, tick_ms: i64) -> Option<Found> {
         return Some(found);
     }
     let is_partly_paid = run.history.payments.iter().any(|payment| payment.slot.fire_ms == tick_ms);
-    is_partly_paid.then(|| (Cause::PartlyPaid, Some(format!("The tick of {} was paid in part.", clock(tick_ms)))))
+    is_partly_paid.then(|| (Cause::PartlyPaid, format!("The tick of {} was paid in part.", clock(tick_ms))))
 }
 
 fn unknown_item(run: &Run) -> Option<Found> {
@@ -131,5 +157,5 @@ fn unknown_item(run: &Run) -> Option<Found> {
     if !unlisted.is_empty() {
         sentence += &format!(" It did pay {}.", listed(unlisted.iter().map(String::as_str)));
     }
-    Some((Cause::UnknownItem, Some(sentence)))
+    Some((Cause::UnknownItem, sentence))
 }

@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 use domain::application::{Naming, Trial};
 use domain::event::{Fault, ProcessName};
 
-use super::stops::lease_ms;
-use super::{Cause, Found};
+use super::{Cause, Found, releases};
 use crate::history::{Claim, Job, Request};
 use crate::requests::{is_lookup, may_be_atomic};
 use crate::verdict::Word;
@@ -30,15 +29,16 @@ pub(super) fn of(run: &Run, findings: &[Finding]) -> Vec<Found> {
         let sentence = format!(
             "The repeats never ended: ticks were paid once before the fault, and each of the last {in_a_row} more often."
         );
-        causes.push((Cause::EndlessRepeats, Some(sentence)));
+        causes.push((Cause::EndlessRepeats, sentence));
     }
     if run.history.trial == Trial::Healthy && repeats.len() > 1 && repeats.iter().all(has_same_payer) {
-        return vec![(Cause::SeveralPayments, None)];
+        let sentence = format!("In each of {} ticks, one replica paid more than once.", repeats.len());
+        return vec![(Cause::SeveralPayments, sentence)];
     }
     if findings.iter().any(|finding| finding.word == Word::Lost) && sends_current_time(run) {
         let sentence = "Each `slot` was the time of its call. If your job sends the current time, a correct retry looks \
                         just like this.";
-        causes.push((Cause::CurrentTime, Some(sentence.to_owned())));
+        causes.push((Cause::CurrentTime, sentence.to_owned()));
     }
     for repeat in &repeats {
         let (Some(first), Some(second)) = (run.job_of(repeat.first), run.job_of(repeat.last)) else { continue };
@@ -65,7 +65,7 @@ pub(super) fn keys_differ(run: &Run, findings: &[Finding]) -> Option<Found> {
         other.replica,
         tick_of(one.slot)
     );
-    Some((Cause::KeysDiffer, Some(sentence)))
+    Some((Cause::KeysDiffer, sentence))
 }
 
 fn has_same_payer(repeat: &Repeat) -> bool {
@@ -83,13 +83,16 @@ fn why_accepted(run: &Run, first: &Job, second: &Job) -> Option<Found> {
             tick_of(first.slot),
             one.abs_diff(other)
         );
-        Some((Cause::OtherSlot, Some(sentence)))
+        Some((Cause::OtherSlot, sentence))
     } else if may_be_older_tick(run, first, second) {
         None
     } else if run.history.pays_by_rows() {
-        Some((Cause::RowRepeated, None))
+        Some((Cause::RowRepeated, format!("Both jobs of the {} committed their row.", tick_of(first.slot))))
     } else if first.has_idempotency_key && second.has_idempotency_key {
-        Some((Cause::OtherKey, None))
+        Some((
+            Cause::OtherKey,
+            format!("The two payments of the {} had different idempotency keys.", tick_of(first.slot)),
+        ))
     } else {
         None
     }
@@ -108,18 +111,25 @@ fn why_run_again(run: &Run, first: &Job, second: &Job) -> Option<Found> {
         // An excerpt may keep only the requests of an earlier tick, so all ticks that were watched count.
         let watched = run.jobs.iter().map(|job| job.tick).filter(|tick| *tick >= run.watching_ms);
         if is_sure && history.requests_in(watched.fold(first.tick, i64::min)..).next().is_none() {
-            return Some((Cause::NoLock, Some(format!("Neither {one} nor {other} asked a store before the {tick}."))));
+            return Some((Cause::NoLock, format!("Neither {one} nor {other} asked a store before the {tick}.")));
         }
+    }
+    // The later grant can be the first to begin its job.
+    if let Some(found) = releases::let_in(run, first, second).or_else(|| releases::let_in(run, second, first)) {
+        return Some(found);
     }
     let is_struck_between =
         history.strikes.iter().any(|aimed| (first.began_ms..=second.began_ms).contains(&aimed.at_ms));
     let is_at_once = second.began_ms - first.began_ms < history.profile.work_ms_under(history.trial);
     if history.trial.loses_data() && is_struck_between && !is_at_once {
-        return Some((Cause::Forgotten, None));
+        return Some((
+            Cause::Forgotten,
+            format!("The store lost data after {one} had begun the {tick}, and {other} then began it again."),
+        ));
     }
     if let Some([key, other_key]) = other_lock(run, first, second) {
         let sentence = format!("{one} and {other} locked different keys: {} and {}.", quoted(key), quoted(other_key));
-        return Some((Cause::OtherLock, Some(sentence)));
+        return Some((Cause::OtherLock, sentence));
     }
     if let Some(refused) = ignored_refusal(run, second, first).or_else(|| ignored_refusal(run, first, second)) {
         let sentence = format!(
@@ -127,39 +137,43 @@ fn why_run_again(run: &Run, first: &Job, second: &Job) -> Option<Found> {
             refused.replica,
             refused.with_reply()
         );
-        return Some((Cause::IgnoredRefusal, Some(sentence)));
+        return Some((Cause::IgnoredRefusal, sentence));
     }
     if let Some([name, other_name]) = other_claim(run, first, second) {
         let sentence = format!("{one} claimed the {tick} as `{name}`, and {other} as `{other_name}`.");
-        return Some((Cause::OtherClaim, Some(sentence)));
+        return Some((Cause::OtherClaim, sentence));
     }
     // Jobs whose claims differ in more than a number may be two jobs that lack an `item`.
     let claim_of =
         |job: &Job| run.requests_before(job).filter(|one| one.claimed().is_some()).last().map(Request::pattern);
-    if claim_of(first).zip(claim_of(second)).is_some_and(|(one, other)| !one.text.eq_ignore_ascii_case(&other.text)) {
-        return (history.trial == Trial::Healthy).then_some((Cause::SeveralJobs, None));
+    if let Some((claim, other_claim)) = claim_of(first).zip(claim_of(second))
+        && !claim.text.eq_ignore_ascii_case(&other_claim.text)
+    {
+        let sentence = format!(
+            "One job of the {tick} followed {}, and the other {}.",
+            quoted(&claim.text),
+            quoted(&other_claim.text)
+        );
+        return (history.trial == Trial::Healthy).then_some((Cause::SeveralJobs, sentence));
     }
     if let Some((claim, ms)) = tiny_lease(run, first) {
         let sentence = format!("{one} took the {tick} for only {ms} ms, with {}.", quoted(&claim.text));
-        return Some((Cause::TinyLease, Some(sentence)));
+        return Some((Cause::TinyLease, sentence));
     }
     if is_at_once {
         let is_race = matches!(history.trial, Trial::Healthy | Trial::Race) && one != other;
         let check = quoted(&separate_check(run, first).and(separate_check(run, second))?.text);
         let sentence = format!("{one} and {other} both asked the store, as with {check}, and both began the {tick}.");
-        return is_race.then_some((Cause::BothTook, Some(sentence)));
+        return is_race.then_some((Cause::BothTook, sentence));
     }
     if is_disturbed(run, first) {
-        return Some((
-            Cause::Retried,
-            Some(format!("{other} ran the {tick} again after a fault had struck {one}'s job.")),
-        ));
+        return Some((Cause::Retried, format!("{other} ran the {tick} again after a fault had struck {one}'s job.")));
     }
     if !history.profile.is_aligned && one != other && keeps_own_interval(run, first) && keeps_own_interval(run, second)
     {
         let apart = seconds(second.began_ms - first.began_ms);
         let sentence = format!("{one} and {other} each ran the job once in every period, {apart} apart.");
-        return Some((Cause::OwnInterval, Some(sentence)));
+        return Some((Cause::OwnInterval, sentence));
     }
     if may_be_older_tick(run, first, second) || first.naming != second.naming {
         return None;
@@ -167,17 +181,17 @@ fn why_run_again(run: &Run, first: &Job, second: &Job) -> Option<Found> {
     let ended_ms = first.ended_ms.filter(|ended_ms| first.is_complete && *ended_ms <= second.began_ms)?;
     if history.started_ms(second.attempt) > Some(first.began_ms) {
         let sentence = format!("{one} had finished the {tick}, and {other} ran it again after its start.");
-        return Some((Cause::CatchUp, Some(sentence)));
+        return Some((Cause::CatchUp, sentence));
     }
     let delay = seconds(second.began_ms - ended_ms);
     let sentence = format!("{one} finished the {tick}, and {other} began it again {delay} later.");
-    (one != other).then_some((Cause::FinishedTick, Some(sentence)))
+    (one != other).then_some((Cause::FinishedTick, sentence))
 }
 
 /// The claim before an undisturbed job and its lease, if that was under a second and never renewed.
 fn tiny_lease<'a>(run: &Run<'a>, job: &Job) -> Option<(&'a Request, i64)> {
     let claim = run.requests_before(job).filter(|request| request.claimed().is_some()).last()?;
-    let ms = lease_ms(&claim.text)?;
+    let ms = claim.lease_ms()?;
     let key = claim.claimed()?;
     let mut meanwhile = run.history.requests_in(claim.at_ms + 1..job.ended_ms?);
     let is_renewed = meanwhile.any(|request| request.replica == job.replica && request.text.contains(key));

@@ -4,19 +4,22 @@ use domain::application::Trial;
 use domain::event::Fault;
 use domain::ids::Endpoint;
 
-use super::{Cause, Found};
-use crate::history::{Job, Request};
+use super::{Cause, Found, releases};
+use crate::history::{Claim, Job, Request};
 use crate::verdict::Word;
 use crate::verdict::findings::{Finding, Run};
-use crate::words::seconds;
+use crate::words::{listed, quoted, seconds};
 
 /// Parts of the names of columns that hold the end of a lease.
 const LEASE_COLUMNS: [&str; 3] = ["until", "lease", "expire"];
 
 pub(super) fn of(run: &Run, findings: &[Finding]) -> Vec<Found> {
     let cause = |finding: &Finding| match finding.word {
-        Word::Gone => Some((Cause::FailedRestart, None)),
-        Word::Stopped if run.history.down().is_empty() => of_stop(run),
+        Word::Gone => Some((
+            Cause::FailedRestart,
+            format!("After the restart, the lab saw no sign of life from {}.", listed(run.history.down())),
+        )),
+        Word::Stopped if run.history.down().is_empty() => releases::left_held(run, finding).or_else(|| of_stop(run)),
         _ => None,
     };
     findings.iter().filter_map(cause).collect()
@@ -31,7 +34,11 @@ fn of_stop(run: &Run) -> Option<Found> {
         return stuck_lock(run, last, &recent);
     }
     if history.trial.loses_data() && !recent.is_empty() {
-        return Some((Cause::ScheduleLost, Some("The replicas still talk to the store, but begin no job.".to_owned())));
+        // A lock that still stands, or a request that keeps failing, is no lost schedule.
+        let is_blocked =
+            recent.iter().any(|one| one.has_failed()) || recent.iter().all(|one| one.claim() == Some(Claim::Refused));
+        let sentence = "Since the store lost data, the replicas still talk to it, but begin no job.";
+        return (!is_blocked).then(|| (Cause::ScheduleLost, sentence.to_owned()));
     }
     let has_ended = match run.requests_before(last).next() {
         Some(first) => recent.iter().all(|request| request.pattern() != first.pattern()),
@@ -45,7 +52,7 @@ fn of_stop(run: &Run) -> Option<Found> {
         Trial::StoreRestart | Trial::ConnectionReset | Trial::RequestFails => Cause::StoreErrorEndsTimer,
         _ => return None,
     };
-    Some((cause, Some("All replicas are up, but none asks for a tick any more.".to_owned())))
+    Some((cause, "All replicas are up, but none asks for a tick any more.".to_owned()))
 }
 
 /// Looks for the request with which a killed job took its lock, among those that the replicas keep sending.
@@ -57,7 +64,7 @@ fn stuck_lock(run: &Run, killed: &Job, recent: &[&Request]) -> Option<Found> {
         {
             let own = run.history.requests_in(taken.at_ms..=killed.ended_ms?).filter(|one| one.replica == replica);
             let of_key: Vec<&Request> = own.filter(|one| one.text.split(' ').any(|word| word == key)).collect();
-            let (cause, lease) = match of_key.iter().rev().find_map(|request| lease_ms(&request.text)) {
+            let (cause, lease) = match of_key.iter().rev().find_map(|request| request.lease_ms()) {
                 Some(ms) if ms > run.history.now_ms - taken.at_ms => (Cause::LongLease, format!("for {}", seconds(ms))),
                 None if of_key.len() == 1 && taken.text.split(' ').count() <= 4 => {
                     (Cause::NoExpiry, "without an expiry".to_owned())
@@ -65,26 +72,18 @@ fn stuck_lock(run: &Run, killed: &Job, recent: &[&Request]) -> Option<Found> {
                 _ => continue,
             };
             let sentence = format!("{replica} took `{key}` {lease} and was killed. The replicas keep asking for it.");
-            return Some((cause, Some(sentence)));
+            return Some((cause, sentence));
         }
         let sql = taken.text.to_lowercase();
         let sets_lease = sql.contains("update ") && LEASE_COLUMNS.iter().any(|part| sql.contains(part));
         if taken.store == Endpoint::Postgres && sets_lease && recent.iter().any(|one| one.pattern() == taken.pattern())
         {
-            let sentence = format!("{replica} took a lease and was killed. The replicas keep asking for it.");
-            return Some((Cause::LongLease, Some(sentence)));
+            let sentence = format!(
+                "{replica} took a lease with {}, and was killed. The replicas keep asking for it.",
+                quoted(&taken.text)
+            );
+            return Some((Cause::LongLease, sentence));
         }
     }
     None
-}
-
-/// The expiry that a `SET`, an `EXPIRE` or a `PEXPIRE` gives its key.
-pub(super) fn lease_ms(request: &str) -> Option<i64> {
-    let request = request.to_ascii_uppercase();
-    let words: Vec<&str> = request.split(' ').collect();
-    words.windows(3).find_map(|three| match three {
-        [_, "EX", seconds] | ["EXPIRE", _, seconds] => seconds.parse::<i64>().ok()?.checked_mul(1000),
-        [_, "PX", ms] | ["PEXPIRE", _, ms] => ms.parse().ok(),
-        _ => None,
-    })
 }

@@ -1,0 +1,51 @@
+//! One execution of the job, as the bank has seen it.
+
+use domain::application::Naming;
+use domain::ids::{AttemptId, Slot};
+
+#[derive(Clone, Debug)]
+pub struct Job<'a> {
+    pub replica: &'a str,
+    pub tick: i64,
+    /// The item that it named when it began.
+    pub item: Option<&'a str>,
+    pub began_ms: i64,
+    /// `None` while the job runs.
+    pub ended_ms: Option<i64>,
+    pub paid_ms: &'a [i64],
+    /// Whether the bank refused its effect as a repeat.
+    pub is_refused: bool,
+    /// Whether it has paid, and called `/end`.
+    pub is_complete: bool,
+    pub naming: Naming,
+    pub has_idempotency_key: bool,
+    /// Equal for equal idempotency keys.
+    pub(crate) key_number: Option<usize>,
+    /// The number of the event with which it began.
+    pub(crate) seq: u64,
+    pub(crate) attempt: &'a AttemptId,
+    pub(crate) slot: &'a Slot,
+}
+
+impl Job<'_> {
+    pub(crate) fn shares_key_with(&self, other: &Job) -> bool {
+        self.has_idempotency_key && other.has_idempotency_key && self.key_number == other.key_number
+    }
+
+    /// How long before its planned time it began. It is negative for a job that began after it.
+    pub(crate) fn early_ms(&self) -> i64 {
+        match self.naming {
+            Naming::Slot { given_ms } => given_ms - self.began_ms,
+            Naming::Key | Naming::Arrival => self.tick - self.began_ms,
+        }
+    }
+
+    /// When it made its last payment. Without one, when it ended, or `i64::MAX` while it runs.
+    pub(crate) fn worked_until_ms(&self) -> i64 {
+        self.paid_ms.last().copied().or(self.ended_ms).unwrap_or(i64::MAX)
+    }
+
+    pub fn has_paid(&self) -> bool {
+        !self.paid_ms.is_empty()
+    }
+}

@@ -1,0 +1,190 @@
+//! A release is blamed only if the log shows what it did, and the advice fits the kind of lock.
+
+use super::advice::{assert_advice, summed_up};
+use super::*;
+use crate::verdict::Cause;
+
+/// The requests of a lock, each with its replies for yes and for no.
+#[derive(Clone, Copy)]
+struct Lock {
+    take: [&'static str; 3],
+    release: [&'static str; 3],
+}
+
+const KEY: Lock = Lock { take: ["SET job 7 NX PX 60000", "OK", "(nil)"], release: ["DEL job", "1", "0"] };
+const SCRIPT: Lock = Lock { release: ["EVALSHA 5f 1 job 7", "1", "0"], ..KEY };
+const ADVISORY: Lock =
+    Lock { take: ["select pg_try_advisory_lock(7)", "t", "f"], release: ["select pg_advisory_unlock(7)", "t", "f"] };
+const ROW: Lock = Lock {
+    take: ["insert into locks values ('job')", "INSERT 0 1", "error: duplicate key"],
+    release: ["delete from locks where name = 'job'", "DELETE 1", "DELETE 0"],
+};
+const SHEDLOCK: Lock = Lock {
+    take: ["update shedlock set lock_until = 9 where name = 'job' and lock_until <= 1", "UPDATE 1", "UPDATE 0"],
+    release: ["update shedlock set lock_until = 3 where name = 'job'", "UPDATE 1", "UPDATE 0"],
+};
+
+impl Log {
+    fn asks(&mut self, at_s: f64, name: &str, [text, yes, no]: [&str; 3], succeeds: bool) -> &mut Log {
+        self.request(at_s, name, text).reply(if succeeds { yes } else { no })
+    }
+}
+
+/// A's job of 20 s is still running when B gets the lock for the next tick.
+fn overlap(lock: Lock) -> Log {
+    let mut log = named(Trial::LongJob, &[20.0, 30.0]);
+    log.asks(20.0, "A", lock.take, true).job("A", 20.0, 20.1..35.0, Fate::Pays);
+    log.asks(30.0, "B", lock.take, true).job("B", 30.0, 30.1..31.0, Fate::Pays).clone()
+}
+
+/// After A's job of 20 s, everybody is refused.
+fn blocked(lock: Lock) -> Log {
+    let mut log = named(Trial::Healthy, &TICKS[1..]);
+    for tick_s in TICKS {
+        log.asks(tick_s, "A", lock.take, tick_s == 20.0).asks(tick_s, "B", lock.take, false);
+    }
+    log
+}
+
+#[test]
+fn the_release_of_a_refused_replica_is_blamed_only_if_it_freed_the_lock() {
+    for lock in [KEY, SCRIPT, ROW] {
+        for name in ["A", "B"] {
+            assert_advice("only if it was granted", |is| {
+                overlap(lock).asks(25.0, name, lock.take, false).asks(25.1, name, lock.release, is).clone()
+            });
+        }
+    }
+}
+
+#[test]
+fn clearing_the_lock_of_a_silent_holder_is_no_wrong_release() {
+    assert_advice("only if it was granted", |is| {
+        let at_s = if is { 25.0 } else { 29.9 };
+        overlap(KEY).asks(at_s, "B", KEY.take, false).asks(at_s, "B", KEY.release, true).clone()
+    });
+    assert_advice("only while it is still yours", |is| {
+        let mut log = named(Trial::Pause, &[30.0]);
+        log.job("B", 20.0, 21.5..if is { 30.3 } else { 22.0 }, Fate::Cancelled);
+        log.asks(30.0, "A", KEY.take, true).job("A", 30.0, 30.1..33.0, Fate::Pays).asks(30.4, "B", KEY.release, true);
+        log.asks(31.0, "B", KEY.take, true).job("B", 30.0, 31.1..32.0, Fate::Pays).clone()
+    });
+}
+
+#[test]
+fn a_release_is_early_only_before_the_payment() {
+    let minimum = Lock { release: ["SET job 7 XX PX 3000", "OK", "(nil)"], ..KEY };
+    for lock in [KEY, SCRIPT, ADVISORY, ROW, SHEDLOCK, minimum] {
+        assert_advice("before the work ends", |is| {
+            overlap(lock).asks(if is { 20.05 } else { 35.1 }, "A", lock.release, true).clone()
+        });
+    }
+}
+
+#[test]
+fn an_early_release_explains_a_repeat_only_during_the_work() {
+    assert_advice("before the work ends", |is| {
+        let at_s = if is { 20.2 } else { 23.0 };
+        let mut log = named(Trial::LateTimer, &[]);
+        log.asks(20.0, "A", KEY.take, true).asks(20.1, "A", KEY.release, true).asks(at_s, "B", KEY.take, true);
+        log.job("B", 20.0, at_s..at_s + 1.0, Fate::Pays).clone()
+    });
+}
+
+#[test]
+fn a_lock_that_only_guards_the_claim_may_be_released_before_the_job() {
+    assert_advice("before the work ends", |is| {
+        let name = if is { "B" } else { "A" };
+        overlap(ADVISORY)
+            .request(20.02, name, "update ticks set last = 1797")
+            .asks(20.05, "A", ADVISORY.release, true)
+            .clone()
+    });
+}
+
+#[test]
+fn a_script_is_no_release_if_the_key_lasted_for_its_lease() {
+    assert_advice("before the work ends", |is| {
+        let take = if is { KEY.take } else { ["SET job 7 NX PX 5000", "OK", ""] };
+        overlap(Lock { take, ..KEY }).asks(22.0, "A", SCRIPT.release, true).clone()
+    });
+}
+
+#[test]
+fn only_a_lease_that_has_run_out_is_to_be_renewed() {
+    let short = Lock { take: ["SET job 7 NX PX 5000", "OK", ""], ..KEY };
+    assert_advice("Renew the lease", |is| overlap(if is { short } else { KEY }));
+    assert_advice("lockAtMostFor", |is| overlap(if is { SHEDLOCK } else { short }));
+}
+
+#[test]
+fn an_unlock_on_another_connection_is_quoted() {
+    let unlocked = |is_other| {
+        let mut log = Log { connection: 1 + u64::from(is_other), ..blocked(ADVISORY) };
+        log.asks(21.1, "A", ADVISORY.release, false).clone()
+    };
+    assert_advice("on the connection that locked", unlocked);
+    let text = summed_up(Trial::Healthy, &unlocked(true));
+    assert!(text.contains("`select pg_advisory_unlock(7)`, and got `f`") && !text.contains(" lease"), "{text}");
+}
+
+#[test]
+fn a_refused_release_counts_only_if_it_is_that_of_the_holder() {
+    for lock in [KEY, SCRIPT, ROW] {
+        assert_advice("does not recognise", |is| {
+            blocked(lock).asks(21.1, if is { "A" } else { "B" }, lock.release, false).clone()
+        });
+        assert_advice("does not recognise", |is| {
+            blocked(lock).asks(if is { 21.1 } else { 30.1 }, "A", lock.release, false).clone()
+        });
+    }
+}
+
+#[test]
+fn the_advice_for_a_lock_that_still_stands_fits_its_kind() {
+    let minimum = blocked(SHEDLOCK).asks(21.1, "A", SHEDLOCK.release, true).clone();
+    let cases = [
+        (blocked(KEY), "Shorten the time"),
+        (blocked(ADVISORY), "Unlock it on that"),
+        (blocked(ROW), "Release it when"),
+        (minimum, "lockAtLeastFor"),
+    ];
+    for (log, own) in &cases {
+        let text = summed_up(Trial::Healthy, log);
+        assert!(cases.iter().all(|(_, words)| text.contains(words) == (words == own)), "{text}");
+    }
+}
+
+#[test]
+fn without_a_cause_the_report_quotes_requests_and_prescribes_nothing() {
+    let unknown = blocked(KEY).request(21.1, "A", "EVALSHA 5f 2 job queue").clone();
+    for (trial, log, quote, link) in [
+        (Trial::LongJob, overlap(ADVISORY), "At 00:00:30, B sent `select pg_try_advisory_lock(7)`", "/diagnose/twice"),
+        (Trial::Healthy, unknown, "At 00:00:21, A sent `EVALSHA 5f 2 job queue`", "/diagnose/never"),
+    ] {
+        let text = summed_up(trial, &log);
+        assert!(text.contains(quote) && text.contains(link) && !text.contains("Change this"), "{text}");
+    }
+}
+
+#[test]
+fn the_cause_of_a_skipped_tick_is_no_remedy_for_a_double_payment() {
+    let mut log = named(Trial::AllDown, &[40.0]);
+    log.strike(40.0, Strike::AcrossTick, "A").request(60.0, "A", "FCALL take").job("B", 60.0, 60.1..61.1, Fate::Pays);
+    assert_eq!((log.verdict().causes, log.verdict().first_cause), ([Cause::NotMadeUp].into(), None));
+}
+
+#[test]
+fn a_pass_names_the_lock_that_each_tick_leaks() {
+    for leaks in [true, false] {
+        let mut log = named(Trial::Healthy, &[]);
+        for tick_s in TICKS {
+            log.connection = 1;
+            log.request(tick_s, "A", &format!("select pg_try_advisory_lock({tick_s})")).reply("t");
+            log.connection += u64::from(leaks);
+            log.asks(tick_s + 1.1, "A", [&format!("select pg_advisory_unlock({tick_s})"), "t", "f"], !leaks);
+        }
+        assert!(log.verdict().is_good());
+        assert_eq!(summed_up(Trial::Healthy, &log).contains("the lock stayed held"), leaks);
+    }
+}

@@ -1,0 +1,27 @@
+//! Says what a run that is under way is waiting for, so that a long test is never silent.
+
+use crate::history::History;
+use crate::words::listed;
+
+pub const STORES: &str = "the stores to start";
+
+/// Completes the words "waiting for".
+pub fn of(history: &History) -> String {
+    let down = history.down();
+    if history.replicas() == 0 {
+        return STORES.to_owned();
+    }
+    if !down.is_empty() {
+        return format!("{} to come up", listed(down));
+    }
+    if history.watching_ms().is_none() {
+        return "a job after all replicas of the test have started".to_owned();
+    }
+    let number = history.strikes.len();
+    match (history.strikes.last(), history.healed_ms) {
+        (None, None) => "the moment of the first strike".to_owned(),
+        (None, Some(_)) => format!("{} ticks in a row", history.ticks_to_see()),
+        (Some(last), Some(healed_ms)) if healed_ms >= last.at_ms => format!("the recovery from strike {number}"),
+        (Some(_), _) => format!("the end of strike {number}"),
+    }
+}
