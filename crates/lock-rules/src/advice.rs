@@ -1,10 +1,12 @@
 //! Says how locks avoid a breach. A symptom can have many causes, so `evidence` chooses advice only if the run's log
-//! shows its cause. Each piece has a test with a log that gets it, and a similar one that does not.
+//! shows its cause, and `facts` says what that log shows. Each piece has a test with a log that gets it, and a similar
+//! one that does not.
 
 mod evidence;
+mod facts;
 
 use self::evidence::Case;
-use crate::judge::{Breach, Part};
+use crate::judge::{Breach, Harm, Part};
 use crate::transcript::Transcript;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,6 +30,9 @@ pub(crate) enum Advice {
     TieToSession,
     KeepTokenForRetry,
     PassOnReleaseError,
+    UnlockOnSameConnection,
+    ReleaseWithOwnToken,
+    SendRelease,
     StopRenewalsOnError,
     ReleaseLateGrant,
     StopRenewalsFirst,
@@ -46,12 +51,22 @@ impl Breach {
     pub fn remedy(&self, transcript: &Transcript) -> Option<String> {
         let case = Case::of(self, transcript);
         let advice = case.advice()?;
-        match (advice, case.requests_of_call()) {
-            (Advice::TakeAtomically | Advice::CompareToken(_), count @ 2..=4) => {
-                Some(format!("The {} takes {count} requests. {}", self.part.name(), advice.text()))
-            }
-            _ => Some(advice.text().to_owned()),
-        }
+        Some(format!("{} {}", case.fact(advice)?, advice.text()))
+    }
+}
+
+impl Harm {
+    /// What to say in place of a remedy. `lab_url` is empty on the lab's own pages.
+    pub fn without_remedy(self, lab_url: &str) -> String {
+        let symptom = match self {
+            Harm::RunsTwice => "/twice",
+            Harm::DoesNotRun => "/never",
+            Harm::RunsLate => "/late",
+            Harm::Noise => "",
+        };
+        format!(
+            "The log does not show what to change, so compare the finding's requests with the usual causes: {lab_url}/diagnose{symptom}"
+        )
     }
 }
 
@@ -77,13 +92,12 @@ impl Advice {
             Advice::CompareToken(Part::Acquire) => {
                 "When an acquire fails or gives up, change only what carries its own token."
             }
-            Advice::ReportRefusal => "The store turned the renewal down. Read that reply, and report the lock as lost.",
+            Advice::ReportRefusal => "Read that reply, and report the lock as lost.",
             Advice::NeverRetake => {
-                "The store accepted a renewal of a lost lock. A renewal that does not find its own token must report \
-                 the lock as lost, and must not take it again."
+                "A renewal that does not find its own token must report the lock as lost, and must not take it again."
             }
             Advice::WatchOwnClock => {
-                "No renewal got through. Report the lock as lost when a lease has passed since the last confirmed \
+                "Report the lock as lost when a lease has passed since the last confirmed \
                  renewal was sent, also while a request is unanswered."
             }
             Advice::KeepLockOnFailure => {
@@ -97,13 +111,11 @@ impl Advice {
                  adapter answer null."
             }
             Advice::DistrustRepeatedRelease => {
-                "The store ran the release twice. A repeated release that finds no lock proves no loss: report the \
+                "A repeated release that finds no lock proves no loss: report the \
                  connection's error instead, or let the store remember the first result."
             }
             Advice::SetExpiryAtOnce => "Take the lock and set its expiry in one command, such as SET with NX and PX.",
-            Advice::UseMilliseconds => {
-                "The request passes milliseconds where Redis expects seconds. Use PX or PEXPIRE."
-            }
+            Advice::UseMilliseconds => "Use PX or PEXPIRE.",
             Advice::ReplaceExpiry => {
                 "Let a renewal set the expiry to one lease from now. It must not add to the time that is left."
             }
@@ -117,11 +129,18 @@ impl Advice {
             Advice::PassOnReleaseError => {
                 "When the store answers a release with an error, try again or pass the error on."
             }
-            Advice::StopRenewalsOnError => "Stop the renewals on every way out of a call, also after an error.",
-            Advice::ReleaseLateGrant => {
-                "The acquire answered that it had not got the lock, but renewals followed. If a try succeeds after \
-                 wait_ms, report the grant or release the lock."
+            Advice::UnlockOnSameConnection => {
+                "An advisory lock belongs to its connection, so unlock on the connection that locked. Take one from the \
+                 pool, and keep it from the acquire to the release."
             }
+            Advice::ReleaseWithOwnToken => {
+                "Release with the same name, and the same token or owner, that the acquire has stored."
+            }
+            Advice::SendRelease => {
+                "Let the release free the lock in the store, and wait for the reply before it returns."
+            }
+            Advice::StopRenewalsOnError => "Stop the renewals on every way out of a call, also after an error.",
+            Advice::ReleaseLateGrant => "If a try succeeds after wait_ms, report the grant or release the lock.",
             Advice::StopRenewalsFirst => "Stop the renewals before the release, and wait for one that is under way.",
             Advice::IgnoreCrossingRenewal => {
                 "Ignore the result of a renewal that was under way when the release began."
@@ -133,9 +152,7 @@ impl Advice {
             Advice::ListenBeforeLooking => {
                 "Listen for the release before the last look at the lock, and keep a notice that overtakes the reply."
             }
-            Advice::LookAfterExpiry => {
-                "Do not rely on notices alone: look at the lock again when the holder's lease ends."
-            }
+            Advice::LookAfterExpiry => "Do not rely on notices alone: also look at the lock from time to time.",
             Advice::CheckLimit => {
                 "Compare the time with the caller's limit after every try, also after one that failed, and give up \
                  then."
@@ -149,7 +166,7 @@ impl Advice {
             }
             Advice::SendScriptAgain => "When Redis answers NOSCRIPT, send the script again with EVAL or SCRIPT LOAD.",
             Advice::ResetClient => {
-                "The call sent nothing to the store. Reset the client's own state when a call fails, and do not \
+                "Reset the client's own state when a call fails, and do not \
                  report a broken connection as a busy lock."
             }
         }

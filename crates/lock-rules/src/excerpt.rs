@@ -212,10 +212,11 @@ fn brief(text: &str) -> String {
     words.join(" ")
 }
 
-/// Tokens differ at their start, and paths and keys at their end.
+/// Tokens differ at their start, and paths and keys at their end. The functions of Postgres differ in the middle.
 fn short(word: &str) -> String {
     let length = word.chars().count();
-    if length <= MAX_WORD {
+    let is_function = word.starts_with("pg_") && length <= 3 * MAX_WORD;
+    if length <= MAX_WORD || is_function {
         return word.to_owned();
     }
     let tail = if word.contains(['/', ':']) { MAX_WORD - 9 } else { 0 };

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use domain::ids::Endpoint;
+use domain::lock_request::LockRequest;
 
 use crate::transcript::{Call, Message, Transcript};
 
@@ -84,6 +85,13 @@ impl Message {
     pub fn has_deleted(&self) -> bool {
         self.is_one_of(&["DEL", "UNLINK", "DELETE", "DeleteRange"])
             && self.reply.as_ref().is_some_and(|(_, text)| is_among(text, YES))
+    }
+
+    /// What the request does to a lock and whether it has succeeded, if it has one of the usual forms.
+    pub fn outcome(&self) -> Option<(LockRequest, bool)> {
+        let lock = LockRequest::read(self.to, &self.text)?;
+        let has_succeeded = lock.has_succeeded(&self.reply.as_ref()?.1)?;
+        Some((lock, has_succeeded))
     }
 
     pub fn was_turned_down(&self) -> bool {

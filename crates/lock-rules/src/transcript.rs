@@ -77,6 +77,7 @@ pub(crate) struct Answer {
 pub(crate) struct Message {
     pub replica: String,
     pub to: Endpoint,
+    pub connection: u64,
     pub seq: u64,
     pub at_us: u64,
     pub text: String,

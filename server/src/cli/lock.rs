@@ -12,8 +12,8 @@ use engine::protocol::adapter::Program;
 use tokio_util::sync::CancellationToken;
 
 use super::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK, EXIT_USAGE};
-use super::gallery;
 use super::lock_options::{self, Programs};
+use super::{gallery, waiting};
 
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
@@ -83,24 +83,31 @@ fn install(names: &[String]) -> Result<(), String> {
 }
 
 async fn check(program: Program, lab: Arc<Lab>, cancel: CancellationToken) -> u8 {
-    let report = cancel.run_until_cancelled(probe::check(&lab, &program)).await;
+    let report = cancel.run_until_cancelled(await_check(probe::check(&lab, &program))).await;
     lab.close().await;
-    let Report { passed, problems, failure, .. } = match report {
+    let Report { passed, problems, failure, is_never_freed, .. } = match report {
         Some(Ok(report)) => report,
         Some(Err(error)) => return print_error(&error),
         None => return EXIT_INCONCLUSIVE,
     };
     passed.iter().for_each(|text| output::line(format_args!("ok     {text}")));
     problems.iter().chain(&failure).for_each(|text| output::line(format_args!("WRONG  {text}")));
+    let words = [&program.command].into_iter().chain(&program.args).map(String::as_str);
+    let command = shlex::try_join(words).unwrap_or_default();
+    if is_never_freed {
+        output::line(format_args!("\nThis looks for the cause:\n    aegis lock test -- {command}"));
+    }
     if failure.is_some() || !problems.is_empty() {
         return EXIT_MISMATCH;
     }
-    let words = [&program.command].into_iter().chain(&program.args).map(String::as_str);
-    let command = shlex::try_join(words).unwrap_or_default();
     output::line(format_args!(
         "\nThe adapter follows the protocol. Now look for bugs in the lock:\n    aegis lock test -- {command}"
     ));
     EXIT_OK
+}
+
+pub(super) fn await_check<T>(check: impl Future<Output = T>) -> impl Future<Output = T> {
+    waiting::tell(|| "the protocol check to end".to_owned(), Box::pin(check))
 }
 
 /// The value of `--lock` that gives a command the name `mine`, quoted for a shell.
@@ -111,7 +118,7 @@ pub(super) fn as_option<'a>(words: impl Iterator<Item = &'a str>) -> String {
 /// Loads the user-supplied locks given on the command line. On failure, prints the error, closes the lab and returns
 /// the exit code.
 pub async fn load_or_close(lab: &Lab, programs: &Programs, cancel: &CancellationToken) -> Result<(), u8> {
-    let status = match cancel.run_until_cancelled(engine::own::load_all(lab, programs)).await {
+    let status = match cancel.run_until_cancelled(await_check(engine::own::load_all(lab, programs))).await {
         _ if programs.is_empty() => return Ok(()),
         Some(Ok(())) => return Ok(()),
         Some(Err(error)) => print_error(&error),

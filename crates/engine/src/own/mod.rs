@@ -1,4 +1,4 @@
-//! Registers user-supplied locks ("own locks"). Only [`load`] adds one, and only the command line calls it, so no web
+//! Registers user-supplied locks ("own locks"). Only the command line loads one, so no web
 //! page or uploaded file can choose a program to run. See `docs/own-lock.md`.
 
 pub mod probe;
@@ -11,6 +11,7 @@ use domain::setup::StrategyName;
 use domain::strategy::own::Profile;
 use parking_lot::Mutex;
 
+use crate::adapter::check::Report;
 use crate::error::LabError;
 use crate::lab::Lab;
 use crate::protocol::adapter::Program;
@@ -25,6 +26,8 @@ pub struct OwnLock {
     pub outlives_holder: bool,
     /// The mistakes that the protocol check found.
     pub problems: Vec<String>,
+    /// What the check has seen, if the release does not free the lock. Only [`load_to_test`] accepts such a lock.
+    pub never_freed: Option<String>,
     /// The program's [`version`] at the time of the check.
     checked_version: u64,
 }
@@ -49,8 +52,27 @@ type Registry = Mutex<BTreeMap<String, Arc<OwnLock>>>;
 
 /// Runs the protocol check on an adapter, and registers its lock for all later runs of the lab.
 pub async fn load(lab: &Lab, name: &str, program: &Program) -> Result<Arc<OwnLock>, OwnError> {
-    let (name, checked_version) = (name.to_owned(), version(program));
-    let report = probe::check(lab, program).await?;
+    let checked_version = version(program);
+    register(lab, name, program, checked_version, probe::check(lab, program).await?, None)
+}
+
+/// Like [`load`], but also accepts a lock that its release does not free, so that a test can report that bug.
+pub async fn load_to_test(lab: &Lab, name: &str, program: &Program) -> Result<Arc<OwnLock>, OwnError> {
+    let checked_version = version(program);
+    let mut report = probe::check(lab, program).await?;
+    let never_freed = report.failure.take_if(|_| report.is_never_freed);
+    register(lab, name, program, checked_version, report, never_freed)
+}
+
+fn register(
+    lab: &Lab,
+    name: &str,
+    program: &Program,
+    checked_version: u64,
+    report: Report,
+    never_freed: Option<String>,
+) -> Result<Arc<OwnLock>, OwnError> {
+    let name = name.to_owned();
     if let Some(mistake) = report.failure {
         return Err(OwnError::Adapter { name, mistake });
     }
@@ -60,6 +82,7 @@ pub async fn load(lab: &Lab, name: &str, program: &Program) -> Result<Arc<OwnLoc
         profile: report.profile,
         outlives_holder: report.outlives_holder,
         problems: report.problems,
+        never_freed,
         checked_version,
     });
     lab.extension::<Registry>().lock().insert(lock.name.clone(), lock.clone());

@@ -60,9 +60,10 @@ async fn check_in(arena: &Arena, program: &Program) -> Result<Report, Box<dyn st
     BufReader::new(checker.stdout).read_line(&mut line).await?;
     let mut report: Report = serde_json::from_str(&line)?;
 
-    let messages = std::iter::from_fn(|| messages.try_recv().ok());
+    let messages: Vec<_> = std::iter::from_fn(|| messages.try_recv().ok()).collect();
+    report.explain_kept_lock(&messages);
     let used: BTreeSet<_> =
-        messages.filter(|message| message.decoded.is_some()).map(|message| message.endpoint).collect();
+        messages.iter().filter(|message| message.decoded.is_some()).map(|message| message.endpoint).collect();
     if report.failure.is_none() && !report.profile.info().uses.iter().any(|store| used.contains(store)) {
         let text = "The adapter sent nothing to the store that it names in \"uses\". Connect to the address given in \
             the hello request, because the lab injects faults only at that address.";

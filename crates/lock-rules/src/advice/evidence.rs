@@ -12,6 +12,7 @@
 
 use domain::action::{Direction, Request};
 use domain::ids::Endpoint;
+use domain::lock_request::{LockKind, Operation};
 
 use super::Advice;
 use crate::judge::{Breach, Part, SETTLE_US, Symptom};
@@ -20,12 +21,12 @@ use crate::transcript::{Call, FaultKind, LinkState, MAX_LAG_US, Message, Transcr
 const SUBSCRIPTIONS: &[&str] = &["SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE", "LISTEN", "Watch"];
 
 pub(super) struct Case<'a> {
-    breach: &'a Breach,
+    pub breach: &'a Breach,
     transcript: &'a Transcript,
     /// The call that is to blame. `None` if it is the library's own renewals.
     call: Option<&'a Call>,
     /// What the part that is to blame sent to one node.
-    requests: Vec<&'a Message>,
+    pub requests: Vec<&'a Message>,
 }
 
 impl<'a> Case<'a> {
@@ -54,7 +55,7 @@ impl<'a> Case<'a> {
         let advice = match self.breach.symptom {
             TwoHolders | RenewsLostLock | RenewalDoesNotLast if self.relies_on_minority() => Advice::CountMajority,
             RenewsLostLock | RenewalDoesNotLast | SilentLoss if self.has_lost_session() => Advice::AskAfterReconnect,
-            TwoHolders if self.repeats_lost_request() => Advice::RenewInheritedLease,
+            TwoHolders if self.repeats_lost_request() && self.has_lease() => Advice::RenewInheritedLease,
             TwoHolders if self.writes_blindly() && !self.has_condition() => Advice::TakeAtomically,
             FreesOthersLock | OverwritesOthersLock if self.writes_blindly() => Advice::CompareToken(self.breach.part),
             RenewsLostLock | SilentLoss | SilentDuringFault => self.for_hidden_loss()?,
@@ -73,6 +74,9 @@ impl<'a> Case<'a> {
             DoesNotExpire if self.outlives_session() => Advice::TieToSession,
             NotReleased if self.suffered(FaultKind::Cancel) && self.sent_nothing() => Advice::KeepTokenForRetry,
             NotReleased if self.ends_with_error_reply() => Advice::PassOnReleaseError,
+            NotReleased | DoesNotExpire if self.stray_unlock().is_some() => Advice::UnlockOnSameConnection,
+            NotReleased if self.is_faultless() && self.refused_release().is_some() => Advice::ReleaseWithOwnToken,
+            NotReleased if self.is_faultless() && self.sent_nothing() && self.has_lease() => Advice::SendRelease,
             KeptAfterFailure if self.call?.is_error() && self.renews_after_call() => Advice::StopRenewalsOnError,
             KeptAfterFailure if self.ran_out_of_time() && self.renews_after_call() => Advice::ReleaseLateGrant,
             StillSends if self.renews_after_call() => Advice::StopRenewalsFirst,
@@ -80,7 +84,8 @@ impl<'a> Case<'a> {
             Oversleeps => self.for_missed_notice()?,
             Overwaits if self.tries_after_limit() => Advice::CheckLimit,
             GivesUpEarly if !self.call?.is_error() && !self.requests.is_empty() => Advice::KeepTrying,
-            WaitsInStore if self.has_open_transaction() => Advice::AvoidOpenTransaction,
+            // Without a lease, the open transaction may be the lock itself.
+            WaitsInStore if self.has_open_transaction() && self.has_lease() => Advice::AvoidOpenTransaction,
             MissesScripts if !self.sends_script() => Advice::SendScriptAgain,
             RefusedForGood if self.sent_nothing() && self.has_failed_before() => Advice::ResetClient,
             _ => return None,
@@ -89,7 +94,7 @@ impl<'a> Case<'a> {
     }
 
     /// Those of the requests that are for the lock itself, and not for some other key of the library.
-    fn on_lock(&self) -> impl Iterator<Item = &'a Message> {
+    pub fn on_lock(&self) -> impl Iterator<Item = &'a Message> {
         self.requests.iter().copied().filter(|one| self.transcript.concerns(one, &self.breach.lock))
     }
 
@@ -147,10 +152,39 @@ impl<'a> Case<'a> {
         granted.any(|call| (1..=nodes.len() / 2).contains(&nodes.iter().filter(|node| agrees(call, **node)).count()))
     }
 
+    fn has_lease(&self) -> bool {
+        let mut answers = self.transcript.calls.iter().filter_map(|call| call.answer.as_ref());
+        !answers.any(|answer| answer.reply.never_expires)
+    }
+
+    fn is_faultless(&self) -> bool {
+        self.transcript.hits.iter().all(|hit| hit.at_us > self.breach.at_us)
+    }
+
+    /// The last request of the release, if the store turned it down and accepted no other.
+    pub fn refused_release(&self) -> Option<&'a Message> {
+        let last = *self.requests.last()?;
+        let is_refused = last.outcome().is_some_and(|(_, has_succeeded)| !has_succeeded);
+        (is_refused && !self.requests.iter().any(|one| one.was_accepted())).then_some(last)
+    }
+
+    /// The replica's refused unlock of an advisory lock that it was granted on another connection, which is still open.
+    pub fn stray_unlock(&self) -> Option<&'a Message> {
+        let advisory = |message: &Message, operation, has_succeeded| {
+            let (lock, outcome) = message.outcome()?;
+            (lock.kind == LockKind::Advisory && lock.operation == operation && outcome == has_succeeded)
+                .then_some(lock.name)
+        };
+        let mut earlier = self.traffic().rev();
+        let (unlock, name) = earlier.find_map(|one| Some((one, advisory(one, Operation::Release, false)?)))?;
+        let grant = earlier.find(|one| advisory(one, Operation::Take, true).as_ref() == Some(&name))?;
+        let is_of_breach = unlock.at_us >= self.breach.from_us && !self.suffered(FaultKind::Reset);
+        (is_of_breach && grant.connection != unlock.connection).then_some(unlock)
+    }
+
     /// Only a session of Postgres ends with its connection.
     fn has_lost_session(&self) -> bool {
-        let mut answers = self.transcript.calls.iter().filter_map(|call| call.answer.as_ref());
-        answers.any(|answer| answer.reply.never_expires)
+        !self.has_lease()
             && self.requests.iter().any(|one| one.to == Endpoint::Postgres)
             && self.suffered(FaultKind::Reset)
     }

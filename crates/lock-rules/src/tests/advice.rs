@@ -135,6 +135,23 @@ fn for_a_release_that_frees_nothing() {
 }
 
 #[test]
+fn for_a_release_that_misses_its_lock() {
+    let released = |traffic| holding(GRANTED).talks("A", Release, traffic, RELEASED).call("B", LONG, REFUSED);
+    assert_needs(Advice::ReleaseWithOwnToken, &[("DEL job", "0")][..], &[("DEL job", "1")], released);
+    assert_needs(Advice::SendRelease, &[][..], &[("DEL job", "1")], released);
+
+    let store = Endpoint::Postgres;
+    let unlock = "select pg_advisory_unlock(7)";
+    let asked = Log::default().send("A", SHORT).exchange("A", store, "select pg_try_advisory_lock(7)", "t");
+    let releasing = asked.answer("A", SHORT, r#"{"granted":true,"lease_ms":null}"#).send("A", Release);
+    let on_other =
+        releasing.clone().half("A", store, Direction::Request, unlock).half("A", store, Direction::Reply, "f");
+    assert_needs(Advice::UnlockOnSameConnection, on_other, releasing.exchange("A", store, unlock, "f"), |log| {
+        log.answer("A", Release, RELEASED).call("B", LONG, REFUSED)
+    });
+}
+
+#[test]
 fn for_renewals_that_go_on() {
     assert_needs(Advice::StopRenewalsOnError, "PEXPIRE job 2000", "GET job", |text| {
         stays_taken(holding(ERROR).sleep(700).says("A", text))

@@ -361,6 +361,7 @@ impl<'a> Reader<'a> {
         self.transcript.messages.push(Message {
             replica: replica.clone(),
             to: *endpoint,
+            connection: *connection,
             seq: event.seq,
             at_us: event.at_us,
             text: text.clone(),

@@ -72,6 +72,8 @@ pub enum TestError {
     LongLease(LongLease),
     #[error("the lock cannot be tested, because a run without faults did not work: {0}")]
     Rehearsal(String),
+    #[error("No fault was tried, because the release does not free the lock. Fix that, and test again.")]
+    NeverFreed,
 }
 
 #[derive(Debug, Default)]
@@ -191,7 +193,12 @@ pub async fn test(
 
 async fn search(tester: &Tester<'_>, confirmer: &mut Confirmer) -> Result<(), TestError> {
     let profile = &tester.lock.profile;
-    let rehearsed = strikes::rehearse(tester).await?;
+    let rehearsed = strikes::rehearse(tester).await;
+    // Every further run would only show what follows from this bug.
+    if tester.lock.never_freed.is_some() {
+        return Err(TestError::NeverFreed);
+    }
+    let rehearsed = rehearsed?;
     let rehearsed = std::array::from_fn(|index| &rehearsed[index]);
     if tester.options.only != Some(Source::History) {
         strikes::play(tester, &plan::strikes(profile, rehearsed).map_err(TestError::LongLease)?).await;

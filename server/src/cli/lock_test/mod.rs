@@ -31,6 +31,7 @@ use self::report::{Report, Saved};
 use super::command::{self, EXIT_INCONCLUSIVE};
 use super::tester::{self, Recordings, TesterOptions};
 use super::{gallery, lock_options};
+use crate::matrix::address::lab_url;
 
 /// The name of a lock that is given by its command.
 const NAME: &str = "mine";
@@ -152,7 +153,8 @@ impl Args {
 async fn test(args: Args, program: Program, options: Options, lab: Arc<Lab>, cancel: CancellationToken) -> u8 {
     let name = args.lock.as_deref().unwrap_or(NAME);
     output::error("checking the protocol ...");
-    let lock = match cancel.run_until_cancelled(own::load(&lab, name, &program)).await {
+    let lock = match cancel.run_until_cancelled(super::lock::await_check(own::load_to_test(&lab, name, &program))).await
+    {
         Some(Ok(lock)) => lock,
         failed => {
             lab.close().await;
@@ -175,6 +177,8 @@ async fn test(args: Args, program: Program, options: Options, lab: Arc<Lab>, can
         strategy: lock.strategy(),
         lock_option: args.lock_option(),
         mistakes: &lock.problems,
+        never_freed: lock.never_freed.as_deref(),
+        lab_url: lab_url(lab.data_dir().root()),
         options: &options,
         allowed: &args.allow,
         tested: &tested,

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use domain::promise::Promise;
 use domain::setup::StrategyName;
 use domain::strategy::own::Profile;
+use lock_rules::judge::Harm;
 use lock_rules::warning::Warning;
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -22,6 +23,9 @@ pub(super) struct Report<'a> {
     pub lock_option: String,
     /// What the protocol check has found.
     pub mistakes: &'a [String],
+    /// What it has seen of a release that does not free the lock.
+    pub never_freed: Option<&'a str>,
+    pub lab_url: String,
     pub options: &'a Options,
     /// The promises whose findings do not fail the test.
     pub allowed: &'a [Promise],
@@ -50,8 +54,24 @@ enum Standing {
 
 impl Report<'_> {
     fn standing(&self, promise: Promise) -> Standing {
+        if self.broken_along_with(promise).is_some() { Standing::Broken } else { self.own_standing(promise) }
+    }
+
+    /// The promise of a finding whose run has broken this one too.
+    fn broken_along_with(&self, promise: Promise) -> Option<Promise> {
+        Some(self.tested.findings.iter().find(|finding| finding.also_broken.contains(&promise))?.promise)
+    }
+
+    /// The protocol check's proof that a promise is broken, unless a finding has a better one.
+    fn broken_in_check(&self, promise: Promise) -> Option<String> {
+        let has_finding = self.tested.findings.iter().any(|finding| finding.promise == promise);
+        self.never_freed.filter(|_| promise == Promise::Freed && !has_finding).map(str::to_owned)
+    }
+
+    /// Leaves out the breaches that count as part of another promise's finding.
+    fn own_standing(&self, promise: Promise) -> Standing {
         let is_among = |findings: &[Finding]| findings.iter().any(|finding| finding.promise == promise);
-        if is_among(&self.tested.findings) {
+        if is_among(&self.tested.findings) || self.broken_in_check(promise).is_some() {
             Standing::Broken
         } else if is_among(&self.tested.unconfirmed) || !self.gaps().is_empty() {
             Standing::Inconclusive
@@ -63,7 +83,7 @@ impl Report<'_> {
     /// What a promise contributes to the exit code. `--allow` accepts its findings, but not an incomplete test.
     fn counted_standing(&self, promise: Promise) -> Standing {
         if !self.allowed.contains(&promise) {
-            self.standing(promise)
+            self.own_standing(promise)
         } else if self.gaps().is_empty() {
             Standing::Ok
         } else {
@@ -72,7 +92,7 @@ impl Report<'_> {
     }
 
     fn is_excused(&self, promise: Promise) -> bool {
-        self.counted_standing(promise) != self.standing(promise)
+        self.counted_standing(promise) != self.own_standing(promise)
     }
 
     fn overall(&self) -> Standing {
@@ -113,7 +133,7 @@ impl Report<'_> {
             let names = Vec::from_iter(finding.also_broken.iter().map(|promise| promise.name())).join(", ");
             lines.push(format!("Also broken in this run, and counted as part of this finding: {names}."));
         }
-        lines.extend(finding.remedy.iter().map(|remedy| format!("What helps: {remedy}")));
+        lines.push(self.remedy_line("What helps", finding));
         if let Some(saved) = self.saved.get(&finding.scenario.name) {
             let file = shlex::try_quote(&saved.scenario).unwrap_or_default();
             lines.push(format!("Run: {}", saved.run));
@@ -121,6 +141,13 @@ impl Report<'_> {
             lines.push(reliability(finding.replays));
         }
         lines
+    }
+
+    fn remedy_line(&self, label: &str, finding: &Finding) -> String {
+        match &finding.remedy {
+            Some(remedy) => format!("{label}: {remedy}"),
+            None => finding.harm.without_remedy(&self.lab_url),
+        }
     }
 
     fn finding_lines(&self, finding: &Finding) -> Vec<String> {
@@ -208,7 +235,11 @@ impl Report<'_> {
 
     /// Explains the verdict, so an allowed finding leads only if the lock has passed.
     fn most_important(&self) -> Vec<String> {
-        if let Some(mistake) = self.mistakes.first() {
+        if let Some(seen) = self.broken_in_check(Promise::Freed) {
+            return vec![format!("Most important: {seen}"), Harm::DoesNotRun.without_remedy(&self.lab_url)];
+        }
+        // A release that fails is a mistake in the check too, but its finding says more.
+        if let Some(mistake) = self.mistakes.first().filter(|_| self.never_freed.is_none()) {
             return vec![format!("Fix this mistake in the protocol check first: {mistake}")];
         }
         if self.overall() == Standing::Inconclusive {
@@ -222,11 +253,7 @@ impl Report<'_> {
         let Some(&finding) = self.ranked_findings().first() else {
             return vec!["No finding. A larger --budget or another --seed looks further.".to_owned()];
         };
-        let change = match &finding.remedy {
-            Some(remedy) => format!("What to change: {remedy}"),
-            None => "The log does not show what to change. Start with the requests under finding 1.".to_owned(),
-        };
-        vec![format!("Most important: {}", finding.sentence), change]
+        vec![format!("Most important: {}", finding.sentence), self.remedy_line("What to change", finding)]
     }
 
     fn marked(&self, text: &str, promise: Promise) -> String {
@@ -273,13 +300,20 @@ impl Report<'_> {
         let findings = self.tested.findings.iter().filter(is_ours).flat_map(|one| self.finding_lines(one));
         let unconfirmed = self.tested.unconfirmed.iter().filter(is_ours).flat_map(|one| self.unconfirmed_lines(one));
         let (verdict, lines) = match self.counted_standing(promise) {
-            Standing::Broken => (Verdict::Failure, findings.chain(unconfirmed).collect()),
+            Standing::Broken => {
+                (Verdict::Failure, findings.chain(self.broken_in_check(promise)).chain(unconfirmed).collect())
+            }
             Standing::Inconclusive => (Verdict::Error, unconfirmed.chain(self.gaps()).chain(findings).collect()),
             Standing::Ok if self.is_excused(promise) => {
                 let reason = format!("Skipped because of --allow {}.", promise.name());
                 (Verdict::Skipped, findings.chain(unconfirmed).chain([reason]).collect())
             }
-            Standing::Ok => (Verdict::Passed, vec![promise.meaning().to_owned(), self.scope()]),
+            Standing::Ok => match self.broken_along_with(promise) {
+                Some(other) => {
+                    (Verdict::Skipped, vec![format!("Broken, and counted as part of a finding of {}.", other.name())])
+                }
+                None => (Verdict::Passed, vec![promise.meaning().to_owned(), self.scope()]),
+            },
         };
         self.case(promise.name(), verdict, &lines)
     }
@@ -349,7 +383,7 @@ impl tester::Report for Report<'_> {
             "inconclusive": Value::from_iter(tested.unconfirmed.iter().map(unconfirmed_sentence).chain(self.gaps())),
             "warnings": Value::from_iter(self.warnings().map(warning_json)),
             "conditions": Value::from_iter(tested.conditions.iter().map(|condition| condition.name())),
-            "check_problems": self.mistakes,
+            "check_problems": Value::from_iter(self.mistakes.iter().cloned().chain(self.broken_in_check(Promise::Freed))),
             "interrupted": tested.interrupted,
             "seed": self.options.seed,
             "budget_s": self.options.budget.as_secs(),

@@ -13,10 +13,21 @@ fn a_token_may_be_random_bytes() {
 
 #[test]
 #[ignore = "scripts/test --all"]
-fn a_minimum_time_is_named_only_if_the_lock_is_kept_again() {
-    assert!(check(1, "keeps").contains("lockAtLeastFor"));
-    let text = check(1, "keeps-settle-invoices");
-    assert!(text.contains("B did not get the lock") && !text.contains("lockAtLeastFor"), "{text}");
+fn a_minimum_time_is_named_only_if_the_release_shows_one() {
+    for (flag, seen) in [("minimum", "has only set a new end"), ("frees-later", "came free later")] {
+        let text = Folder::new().run(2, &format!("lock test -- python3 lock.py {flag}"));
+        assert!(text.contains(seen) && text.contains("lockAtLeastFor"), "{text}");
+    }
+    let text = check(1, "keeps");
+    assert!(text.contains("does not free the lock") && !text.contains("lockAtLeastFor"), "{text}");
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn a_release_that_frees_nothing_breaks_a_promise() {
+    let report = Folder::new().lock_test(1, "-- python3 lock.py other-token");
+    let remedy = super::finding(&report, "freed")["remedy"].as_str().unwrap();
+    assert!(remedy.contains("answered `0`") && remedy.contains("same token"), "{report:#}");
 }
 
 #[test]

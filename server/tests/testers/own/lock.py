@@ -125,6 +125,13 @@ def renew(ask):
 
 
 def release(ask):
+    if "minimum" in flags:
+        return {"released": redis("PEXPIRE", key, 60000) == ":1"}
+    if "frees-later" in flags:
+        threading.Timer(8, redis, ("DEL", key)).start()
+        return {"released": True}
+    if "other-token" in flags:
+        return {"released": redis("EVAL", IF_OURS % "'del', KEYS[1]", 1, key, "other") == ":1" or None}
     if "plain-del" in flags:
         return {"released": redis("DEL", key) == ":1"}
     if "look-then-del" in flags:

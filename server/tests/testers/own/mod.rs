@@ -61,7 +61,7 @@ impl Folder {
     fn cells(&self, status: i32, flags: &str, options: &str) -> Vec<Value> {
         let text =
             self.run(status, &format!("matrix --json --lock x='python3 lock.py {flags}' --strategies own/x {options}"));
-        serde_json::from_str::<Value>(&text).unwrap()["cells"].as_array().unwrap().clone()
+        serde_json::from_str::<Value>(text.lines().next().unwrap()).unwrap()["cells"].as_array().unwrap().clone()
     }
 }
 

@@ -1,45 +1,77 @@
-//! Finds out why B did not get a lock that A had released. A setting that keeps the lock does so every time, and for
-//! more than a moment. A race in the library does not.
+//! Finds out why B did not get a lock that A had released. A minimum hold explains it if the lock comes free before its
+//! lease ends, or if the release has only set a new end. Otherwise the release does not free the lock.
 
-use domain::strategy::own::protocol::AdapterReply;
+use std::ops::Range;
+
+use domain::action::Direction;
+use domain::lock_request::{LockRequest, Operation};
+use serde::{Deserialize, Serialize};
 
 use super::client::Client;
 use super::mistake::Mistake;
-use super::{GRANTED, LONG_MS, SHORT_MS};
-use crate::protocol::adapter::{Addresses, Program};
+use super::{LONG_MS, Report, SHORT_MS};
+use crate::clock::now_us;
+use crate::link::Passed;
+use crate::text::shortened;
 
 pub(super) const LATE: &str =
     "Replica B did not get the lock right after replica A's release had returned, but only at a later try.";
-const KEPT: &str = "Replica B did not get the lock after replica A had released it.";
-const MINIMUM: &str = "The same happened with new processes and another name. If the library keeps a lock for a \
-    minimum time, as ShedLock's lockAtLeastFor does, set that time to 0 in the adapter.";
-const UNUSED_NAME: &str = "close-accounts";
+pub(super) const KEPT: &str = "Replica B did not get the lock after replica A had released it.";
+const MINIMUM: &str = "If the library keeps a lock for a minimum time, as ShedLock's lockAtLeastFor does, set that time \
+    to 0 in the adapter.";
+const NOT_FREED: &str = "Nothing shows a minimum hold, so the release does not free the lock.";
+const MAX_QUOTED: usize = 4;
 
-/// Returns B's grant, if a short wait brings one. Otherwise the check cannot go on.
-pub(super) async fn try_again(
-    b: &mut Client,
-    program: &Program,
-    addresses: &Addresses,
-) -> Result<AdapterReply, Mistake> {
-    let answer = b.acquire(LONG_MS, SHORT_MS).await?;
-    if answer.success == Some(true) {
-        return Ok(answer);
-    }
-    match is_kept_again(program, addresses).await {
-        Ok(true) => Err(b.mistake(&format!("{KEPT} {MINIMUM}"), GRANTED)),
-        Ok(false) | Err(_) => Err(b.mistake(KEPT, GRANTED)),
-    }
+/// What the check has seen of a lock that stayed held after its release.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Kept {
+    pub release_us: Range<u64>,
+    pub is_freed_before_expiry: bool,
 }
 
-async fn is_kept_again(program: &Program, addresses: &Addresses) -> Result<bool, Mistake> {
-    let mut a = Client::start('A', program, addresses).await?;
-    let mut b = Client::start('B', program, addresses).await?;
-    if a.on(UNUSED_NAME).acquire(LONG_MS, 0).await?.success != Some(true) {
-        return Ok(false);
+/// Lets B try until shortly before A's lease ends at `expiry_us`.
+pub(super) async fn is_freed_before(b: &mut Client, expiry_us: u64) -> Result<bool, Mistake> {
+    while now_us() + 2000 * SHORT_MS < expiry_us {
+        let answer = b.acquire(LONG_MS, SHORT_MS).await?;
+        if answer.success != Some(false) {
+            return Ok(answer.success == Some(true) && now_us() < expiry_us);
+        }
     }
-    let released = a.release().await?;
-    if released.is_error || released.success == Some(false) {
-        return Ok(false);
+    Ok(false)
+}
+
+impl Report {
+    /// Adds the release's requests to the failure. Only the process with the links knows this `traffic`.
+    pub(crate) fn explain_kept_lock(&mut self, traffic: &[Passed]) {
+        let (Some(kept), Some(failure)) = (&self.kept, &mut self.failure) else { return };
+        let during = || traffic.iter().filter(|message| kept.release_us.contains(&message.at_us));
+        let mut lines = Vec::new();
+        let mut sets_end = false;
+        let mut is_refused = false;
+        for message in during().filter(|message| message.direction == Direction::Request) {
+            let Some(request) = &message.decoded else { continue };
+            let replies =
+                during().filter(|one| one.direction == Direction::Reply && one.connection == message.connection);
+            let reply = replies.filter_map(|one| one.decoded.as_ref()).find(|one| one.nth == request.nth);
+            let reply = reply.map_or("no reply", |reply| &reply.text);
+            lines.push(format!("\n    release:  {} → {reply}", shortened(&request.text, 200)));
+            let Some(lock) = LockRequest::read(message.endpoint, &request.text) else { continue };
+            match lock.has_succeeded(reply) {
+                Some(true) => {
+                    sets_end |= matches!(lock.operation, Operation::SetExpiry | Operation::ReleaseAfterMinimum)
+                }
+                Some(false) => is_refused = true,
+                None => {}
+            }
+        }
+        failure.extend(lines.drain(lines.len().saturating_sub(MAX_QUOTED)..));
+        *failure += &if sets_end {
+            format!("\nThe release has only set a new end for the lock. {MINIMUM}")
+        } else if kept.is_freed_before_expiry && !is_refused {
+            format!("\nThe lock came free later, before its lease had ended. {MINIMUM}")
+        } else {
+            self.is_never_freed = true;
+            format!("\n{NOT_FREED}")
+        };
     }
-    Ok(b.on(UNUSED_NAME).acquire(LONG_MS, SHORT_MS).await?.success == Some(false))
 }

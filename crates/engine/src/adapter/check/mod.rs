@@ -18,7 +18,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use self::client::{Client, LOCK};
+use self::handover::Kept;
 use self::mistake::Mistake;
+use crate::clock::now_us;
 use crate::output;
 use crate::protocol::adapter::{Addresses, Program};
 use crate::text::shortened;
@@ -43,6 +45,9 @@ pub struct Report {
     pub problems: Vec<String>,
     /// The protocol error that aborted the check. The lab cannot run an adapter with such an error.
     pub failure: Option<String>,
+    /// Whether that error is a release which does not free the lock, and no minimum hold explains it.
+    pub is_never_freed: bool,
+    kept: Option<Kept>,
 }
 
 /// Runs the check and prints the [`Report`]. Reads one JSON line from standard input, with the adapter's command line
@@ -81,6 +86,7 @@ impl Report {
         let mut b = Client::start('B', program, addresses).await?;
         self.passed.push(format!("hello: {}", self.profile.title));
 
+        let asked_us = now_us();
         let first = a.acquire(LONG_MS, 0).await?;
         if first.success != Some(true) {
             return Err(a.mistake("Replica A did not get the lock, although it was free.", GRANTED));
@@ -98,7 +104,9 @@ impl Report {
         let renewed = a.renew(LONG_MS).await?;
         let mistake = a.mistake("Replica A could not renew its own lock.", r#"{"held":true} or {"unsupported":true}"#);
         self.expect(renewed.success == Some(true) || renewed.is_unsupported, "A answers renew", mistake);
+        let releasing_us = now_us();
         let released = a.release().await?;
+        let release_us = releasing_us..now_us();
         let mistake = a.mistake("Replica A could not release its own lock.", r#"{"released":true}"#);
         self.expect(released.success != Some(false) && !released.is_error, "A releases the lock", mistake);
 
@@ -107,7 +115,17 @@ impl Report {
             self.passed.push("B acquires the released lock".to_owned());
         } else {
             let refusal = b.mistake(handover::LATE, GRANTED);
-            second = handover::try_again(&mut b, program, addresses).await?;
+            second = b.acquire(LONG_MS, SHORT_MS).await?;
+            if second.success != Some(true) {
+                let mistake = b.mistake(handover::KEPT, GRANTED);
+                // After an error, it may be B's client that fails.
+                if second.success == Some(false) {
+                    let expiry_us = asked_us + 1000 * first.lease_ms.unwrap_or(LONG_MS).min(LONG_MS);
+                    let is_freed_before_expiry = handover::is_freed_before(&mut b, expiry_us).await?;
+                    self.kept = Some(Kept { release_us, is_freed_before_expiry });
+                }
+                return Err(mistake);
+            }
             self.note(refusal);
         }
         if let Some(fence) = first.fence {

@@ -1,5 +1,4 @@
 use engine::run::script;
-use lock_rules::judge::Harm;
 use lock_rules::warning::Topic;
 use testers::lock_test::Warned;
 
@@ -28,6 +27,8 @@ fn report<'a>(profile: &'a Profile, options: &'a Options, tested: &'a Tested) ->
         strategy: "own/mine".into(),
         lock_option: String::new(),
         mistakes: &[],
+        never_freed: None,
+        lab_url: String::new(),
         options,
         allowed: &[],
         tested,
@@ -136,7 +137,20 @@ fn a_finding_names_what_else_its_run_breaks() {
     let tested = Tested { findings: vec![finding], ..Tested::default() };
     let text = report(&Profile::default(), &Options::default(), &tested).text();
     assert!(text.contains("counted as part of this finding: truthful."), "{text}");
-    assert_eq!(result(&tested, &[]), (1, 1, 0));
+    assert!(text.contains("BROKEN truthful") && text.contains("/diagnose/twice"), "{text}");
+    let profile = Profile::default();
+    let options = Options::default();
+    assert_eq!(Report { allowed: &[Promise::HandsOff], ..report(&profile, &options, &tested) }.exit_code(), EXIT_OK);
+}
+
+#[test]
+fn a_lock_that_only_the_check_saw_kept_breaks_its_promise() {
+    let profile = Profile::default();
+    let options = Options::default();
+    let tested = Tested::default();
+    let report = Report { never_freed: Some("B was refused."), ..report(&profile, &options, &tested) };
+    assert!(report.text().contains("BROKEN freed") && report.text().contains("B was refused."));
+    assert_eq!(report.exit_code(), EXIT_MISMATCH);
 }
 
 #[test]
