@@ -13,7 +13,7 @@ use crate::ui::client::http::{self, Body};
 use crate::ui::client::sleep;
 use crate::ui::icons::Icon;
 use crate::ui::root::Root;
-use crate::ui::{memo, reactive, with_code};
+use crate::ui::{advice_text, memo, reactive};
 
 const POLL_MS: i32 = 1000;
 const COLUMNS: [&str; 4] = ["Fault", "Outcome", "What happened", "Run"];
@@ -171,7 +171,7 @@ fn advice(title: &'static str, sentences: Vec<String>) -> Option<AnyView> {
     if sentences.is_empty() {
         return None;
     }
-    let sentences = sentences.into_iter().map(|sentence| view! { <p>{with_code(&sentence)}</p> });
+    let sentences = sentences.into_iter().map(|sentence| view! { <p>{advice_text(&sentence)}</p> });
     Some(view! { <section class="panel app-advice"><h2>{title}</h2>{sentences.collect_view()}</section> }.into_any())
 }
 

@@ -55,7 +55,7 @@ impl Page {
     fn parts(self) -> (&'static str, &'static str, String) {
         match self {
             Page::Start => ("/", "", crate::home::page().to_html()),
-            Page::Diagnose(symptom) => ("", symptom.title(), diagnose::page(symptom).to_html()),
+            Page::Diagnose(symptom) => (diagnose::PATH, symptom.title(), diagnose::page(symptom).to_html()),
             Page::BeforeShipping => ("/lesson", "Before you ship it", diagnose::before_shipping().to_html()),
             Page::OwnLock => ("", "Your own lock", crate::home::own_lock::page().to_html()),
             Page::Run(run) if run.owner && run.live => ("/lab", "Lab", run_view::render(*run)),

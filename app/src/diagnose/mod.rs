@@ -75,8 +75,8 @@ pub(crate) fn page(symptom: Symptom) -> AnyView {
             <nav class="seg" aria-label="Symptom">{choices.collect_view()}</nav>
             <div inner_html=html></div>
             <p class="ink2">
-                "The commonest causes come first, going by public reports (model-labelled, and no random sample). For \
-                 the commands, first "<a href="/app">"connect your application"</a>"."
+                "The commonest causes come first, as far as we have counted public reports (model-labelled, and no \
+                 random sample). For the commands, first "<a href="/app">"connect your application"</a>"."
             </p>
             <ol>{parts.into_iter().map(|source| cause(source, false)).collect_view()}</ol>
             <p><a class="btn btn-main" href="/lesson/guide">"Get code for your own job"</a></p>

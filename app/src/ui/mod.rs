@@ -39,8 +39,9 @@ use leptos::prelude::*;
 use keyed::Keyed;
 
 /// The links of the top bar.
-pub(crate) const PAGES: [(&str, &str); 6] = [
+pub(crate) const PAGES: [(&str, &str); 7] = [
     ("/lesson", "Lesson"),
+    ("/diagnose", "Diagnose"),
     ("/lab", "Lab"),
     ("/matrix", "Matrix"),
     ("/systems", "Systems"),
@@ -73,6 +74,16 @@ pub(crate) fn with_code(text: &str) -> AnyView {
         _ => view! { <code>{part}</code> }.into_any(),
     });
     parts.collect_view().into_any()
+}
+
+/// Like [`with_code`], for advice. If that ends with the path of a page of `/diagnose`, the path becomes a link.
+pub(crate) fn advice_text(text: &str) -> AnyView {
+    for path in ["/diagnose", "/diagnose/twice", "/diagnose/never", "/diagnose/late"] {
+        if let Some(before) = text.strip_suffix(path) {
+            return vec![with_code(before), view! { <a href=path>{path}</a> }.into_any()].into_any();
+        }
+    }
+    with_code(text)
 }
 
 /// A part of a view that is updated when a signal that it reads changes. A bare closure does the same, but Leptos's

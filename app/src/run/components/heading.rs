@@ -9,7 +9,7 @@ use super::menu::{Menu, picker};
 use super::view_state::ViewState;
 use crate::run::heading::{Heading, NightFinding, Subject};
 use crate::ui::icons::Icon;
-use crate::ui::with_code;
+use crate::ui::{advice_text, with_code};
 
 pub(super) fn title(heading: &Heading, title: AnyView) -> AnyView {
     let (href, text) = heading.back.clone();
@@ -41,7 +41,7 @@ pub(super) fn findings(state: ViewState, heading: Heading) -> AnyView {
         Subject::Night(found) => Some(row(if found.why.is_empty() { "The rule" } else { "Why" }, night(state, found))),
         _ => None,
     };
-    let advice = heading.advice.map(|advice| row("What helps", view! { <p>{with_code(&advice)}</p> }.into_any()));
+    let advice = heading.advice.map(|advice| row("What helps", view! { <p>{advice_text(&advice)}</p> }.into_any()));
     (verdict, advice).into_any()
 }
 

@@ -73,7 +73,7 @@ impl Heading {
                 self.back
             }
         };
-        let advice = scheduler_rules::advice::remedy(&verdict);
+        let advice = scheduler_rules::advice::remedy(&verdict, "");
         let subject = Subject::Application {
             result: Box::new(AppResult::of(&verdict)),
             strikes: super::strikes::labels(log, run, history, &verdict),
@@ -87,7 +87,9 @@ impl Heading {
     fn of_calls(self, run: &RunState, transcript: &Transcript) -> Heading {
         let all = lock_rules::judge::scenario(transcript).breaches;
         let first = lock_rules::judge::first_breach(transcript).or_else(|| all.first().cloned());
-        let advice = first.as_ref().and_then(|breach| breach.remedy(transcript));
+        let advice = first
+            .as_ref()
+            .map(|breach| breach.remedy(transcript).unwrap_or_else(|| breach.symptom.harm().without_remedy("")));
         let breaches = first.into_iter().chain(all).map(|breach| {
             let mut sentence = breach.consequence() + ".";
             sentence.get_mut(..1).into_iter().for_each(str::make_ascii_uppercase);
