@@ -80,6 +80,20 @@ fn filled_in(argument: &str, variables: &[(String, String)]) -> String {
     })
 }
 
+/// Adds a line to the `output` of a process that has failed, if that quotes an argument which a shell would have
+/// expanded. Such an argument cannot be refused, because Java and Spring expand some by themselves.
+pub(super) fn with_shell_hint(program: &Program, output: String) -> String {
+    let needs_shell =
+        |argument: &&String| (argument.contains(['*', '$']) || argument.starts_with("~/")) && !argument.contains(' ');
+    match program.args.iter().filter(needs_shell).find(|argument| output.contains(*argument)) {
+        Some(argument) => format!(
+            "{output}\nNo shell runs the command, so `{argument}` reached the program as it is written. Write it out, \
+             or use sh -c 'exec …'."
+        ),
+        None => output,
+    }
+}
+
 pub(super) async fn launch(
     warden: &Warden,
     program: &Program,

@@ -225,7 +225,7 @@ impl Replicas {
             if is_whole_replica {
                 self.end_life(&name);
             }
-            let last_lines = reader.await.unwrap_or_default();
+            let last_lines = launch::with_shell_hint(&self.application.run[command], reader.await.unwrap_or_default());
             let Program { command: program, .. } = &self.application.run[command];
             let text = format!("The process `{program}` of {name} ended by itself, with {exit}. {last_lines}");
             self.env.recorder.note(Kind::Application { note: Note::Mishap { mishap: Mishap::Exited, text } });

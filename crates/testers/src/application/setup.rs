@@ -174,6 +174,7 @@ async fn run_to_end(lab: &Lab, program: &Program, variables: &[(String, String)]
         process.kill().await.map(|()| exit)
     };
     let (exit, last_lines) = tokio::join!(ended, output.read(drop));
+    let last_lines = launch::with_shell_hint(program, last_lines);
     match exit? {
         Ok(exit) if exit.success() => Ok(()),
         Ok(exit) => Err(LaunchError::Failed(format!("failed with {exit}. {last_lines}"))),

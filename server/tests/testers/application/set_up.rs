@@ -35,6 +35,13 @@ fn an_application_that_does_not_start_gets_its_last_lines() {
 }
 
 #[test]
+fn a_pattern_that_no_shell_has_expanded_is_named() {
+    let folder = Folder::example();
+    folder.edit("aegis.toml", "sh app.sh", "sh ./*.sh");
+    assert_says(&folder.run(1, "app check"), &["No shell runs the command, so `./*.sh`"]);
+}
+
+#[test]
 #[ignore = "scripts/test --all"]
 fn a_wrong_call_is_named() {
     assert_says(&check("slot=$1", "slot=tonight"), &["calls the job wrongly", "\"tonight\"", "ISO 8601"]);
