@@ -206,13 +206,16 @@ async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: Cancel
         status: EXIT_OK,
         measured: Vec::new(),
     };
+    let count = cells.len() as u64;
     let mut running = start(&lab, cells, jobs, &cancel);
     {
-        let mut collect = pin!(async {
+        let bar = results.bar.clone();
+        let open = || format!("{} of {count} cells", count - bar.position());
+        let mut collect = pin!(super::waiting::tell_above(&bar, open, async {
             while let Some(joined) = running.join_next().await {
                 results.add(joined);
             }
-        });
+        }));
         if cancel.run_until_cancelled(&mut collect).await.is_none() {
             lab.finish_or_kill(collect).await;
         }

@@ -19,6 +19,7 @@ pub mod run_report;
 mod schedule;
 mod serve;
 mod tester;
+mod waiting;
 
 use std::io::IsTerminal;
 use std::process::ExitCode;

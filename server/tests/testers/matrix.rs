@@ -216,7 +216,8 @@ fn report_counts_the_results_if_none_is_expected() {
 fn links_lead_to_the_running_server() {
     let lab = common::served::Served::start();
     let mut command = matrix(lab.data.path(), "--json --strategies none --faults two-at-once");
-    let report: Value = serde_json::from_str(&common::output_with_status(command.env("AEGIS_LOG", "off"), 0)).unwrap();
+    let output = common::output_with_status(&mut command, 0);
+    let report: Value = serde_json::from_str(output.lines().next().unwrap()).unwrap();
     let link = report["cells"][0]["run"].as_str().unwrap();
     let path = link.strip_prefix(&format!("http://localhost:{}", lab.port)).expect(link);
     assert!(lab.get(path).header("location").unwrap().starts_with("/runs/"));

@@ -15,6 +15,7 @@
 //! | `queue` | lets runs and their starts take turns |
 //! | `load` | logs when a replica is starved of CPU |
 //! | `watch` | waits for the application, and keeps time |
+//! | `waits` | says what each run is waiting for |
 //! | `script` | the steps of each fault |
 //!
 //! The crate `scheduler-rules` judges the log.
@@ -35,6 +36,7 @@ mod setup;
 mod startup;
 mod survey;
 mod table;
+mod waits;
 mod watch;
 
 use std::cmp::Reverse;
@@ -68,6 +70,7 @@ use self::replicas::Replicas;
 use self::script::Script;
 use self::setup::Stores;
 use self::survey::{Seen, Survey};
+use self::waits::{Wait, Waits};
 
 #[derive(Clone, Debug)]
 pub struct Application {
@@ -103,6 +106,7 @@ pub struct Prepared {
     application: Application,
     stores: Stores,
     queue: Arc<Queue>,
+    waits: Waits,
     /// The run without a fault, which checks the set-up for all others.
     healthy: OnceCell<Measured>,
     /// Cancelled when that run has ended.
@@ -153,6 +157,7 @@ impl Application {
             application: self,
             stores,
             queue,
+            waits: Waits::default(),
             healthy: OnceCell::new(),
             checked: CancellationToken::new(),
         })
@@ -237,6 +242,11 @@ impl Prepared {
         ))
     }
 
+    /// Says what the runs that are under way are waiting for.
+    pub fn awaited(&self) -> String {
+        self.waits.in_words()
+    }
+
     async fn healthy(&self, cancel: &CancellationToken) -> &Measured {
         let healthy = self.healthy.get_or_init(|| self.measure_with_retry(Trial::Healthy, cancel)).await;
         self.checked.cancel();
@@ -262,7 +272,10 @@ impl Prepared {
     }
 
     async fn measure_once(&self, trial: Trial, rank: Rank, cancel: &CancellationToken) -> Measured {
-        let events = match Box::pin(self.play(trial, rank, cancel)).await {
+        self.waits.set(trial, Wait::Turn);
+        let played = Box::pin(self.play(trial, rank, cancel)).await;
+        self.waits.end(trial);
+        let events = match played {
             Ok(events) => events,
             Err(error) => return Measured::without_run(Verdict::inconclusive(error.to_string())),
         };
@@ -277,6 +290,7 @@ impl Prepared {
         let Some((place, turn)) = cancel.run_until_cancelled(self.queue.enter(rank)).await else {
             return Ok(Vec::new());
         };
+        self.waits.set(trial, Wait::Stores);
         let arena = Arc::new(Box::pin(self.stores.arena(&self.lab)).await.map_err(ActError::arena)?);
         let plan = self.application.plan(trial);
         let env = Box::pin(Environment::around(arena, plan, self.lab.new_reservation(), BTreeMap::new())).await?;
@@ -307,6 +321,7 @@ impl Prepared {
         let replicas =
             Replicas::new(env.clone(), warden, bank.clone(), application.clone(), other_store, queue.clone(), turn);
         let script = Script::new(env, application, trial, bank.clone(), replicas.clone())?;
+        self.waits.set(trial, Wait::Application(script.watch.clone()));
         let mut survey = Survey { env, application, bank: &bank, replicas: &replicas, queue, seen: Seen::default() };
         let names = application.replica_names();
         let played = tokio::select! {

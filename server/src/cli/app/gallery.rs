@@ -14,6 +14,7 @@ use engine::output;
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
 use scheduler_rules::gallery::{Gallery, Recorded, Results};
+use scheduler_rules::history::History;
 use scheduler_rules::manifest::{self, Manifest};
 use scheduler_rules::verdict::Word;
 use testers::application::{Application, Measured, Prepared};
@@ -25,7 +26,7 @@ use super::{file, test};
 use crate::application::recorded::{self, Set};
 use crate::application::stem;
 use crate::cli::command::{self, EXIT_INCONCLUSIVE, EXIT_OK};
-use crate::cli::gallery;
+use crate::cli::{gallery, waiting};
 
 /// This file in an application's folder says that its installation has succeeded.
 const INSTALLED: &str = ".installed";
@@ -39,7 +40,7 @@ pub struct Args {
     #[arg(long, value_name = "FILE")]
     update: Option<PathBuf>,
     /// Try only the faults whose result in that file is missing, outdated or inconclusive, or whose run is missing. A
-    /// change to a recipe outdates its results.
+    /// change to a recipe outdates its results. Other results of older rules are judged again from their runs.
     #[arg(long, requires = "update")]
     resume: bool,
     /// How many applications to test at once. Each test plans its runs for the whole machine.
@@ -77,9 +78,15 @@ fn plan(args: &Args, set: Set) -> Result<Vec<Result<Task, String>>, String> {
         Set::Recipes => examples::recipes(),
     };
     let named = args.names.iter().map(|name| examples::find(&all, name)).collect::<Result<Vec<_>, _>>()?;
-    let earlier = args.update.as_deref().map(results_file::open).transpose()?.unwrap_or_default();
+    let mut earlier = args.update.as_deref().map(results_file::open).transpose()?.unwrap_or_default();
     let usual = all.into_iter().filter(|example| recorded::find(&example.name).is_some());
-    let chosen = if named.is_empty() { usual.collect() } else { named };
+    let chosen: Vec<Example> = if named.is_empty() { usual.collect() } else { named };
+    if let Some(file) = args.update.as_deref().filter(|_| args.resume) {
+        for example in chosen.iter().filter(|example| earlier.contains_key(&example.name)) {
+            judge_again(file, &example.name)?;
+        }
+        earlier = results_file::read(file)?;
+    }
     let task = |example: &Example| {
         let trials = open_trials(args, set, &earlier, example);
         if trials.is_empty() {
@@ -89,6 +96,19 @@ fn plan(args: &Args, set: Set) -> Result<Vec<Result<Task, String>>, String> {
         Some(install(example, trials))
     };
     Ok(chosen.iter().filter_map(task).collect())
+}
+
+/// Brings an application's results up to today's rules, as far as their runs are recorded.
+fn judge_again(file: &Path, name: &str) -> Result<(), String> {
+    results_file::update(file, name, |results| {
+        for (trial, result) in &mut results.faults {
+            let run = fs::read(recorded::run_file(file, name, *trial)).and_then(|bytes| recorded::unpack(&bytes));
+            if let Some(history) = run.ok().and_then(|events| History::of(events.iter().map(Arc::as_ref))) {
+                result.judge_again(&history);
+            }
+        }
+        Ok(())
+    })
 }
 
 fn open_trials(args: &Args, set: Set, earlier: &Gallery, example: &Example) -> Vec<Trial> {
@@ -151,7 +171,7 @@ impl Session {
             }
         };
         let runs = join_all(task.trials.iter().map(|trial| self.measure(task, &prepared, *trial)));
-        let (ends, ()) = tokio::join!(runs, forecast);
+        let (ends, ()) = tokio::join!(waiting::tell(|| format!("{name}: {}", prepared.awaited()), runs), forecast);
         ends.into_iter().collect()
     }
 

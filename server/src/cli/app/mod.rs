@@ -25,7 +25,9 @@ use testers::application::{Application, PrepareError, Prepared};
 use tokio_util::sync::CancellationToken;
 
 use super::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK, EXIT_USAGE};
+use super::waiting;
 use crate::application::recorded::Set;
+use crate::matrix::address::lab_url;
 
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
@@ -108,13 +110,18 @@ async fn prepare(
     lab: &Arc<Lab>,
     cancel: &CancellationToken,
 ) -> Option<Result<Prepared, PrepareError>> {
-    cancel.run_until_cancelled(application.prepare(lab.clone())).await
+    let what = if application.setup.is_some() {
+        "the stores to start and `setup` to end"
+    } else {
+        scheduler_rules::waiting::STORES
+    };
+    cancel.run_until_cancelled(waiting::tell(|| what.to_owned(), application.prepare(lab.clone()))).await
 }
 
 async fn check(application: Application, file: &Path, lab: &Arc<Lab>, cancel: &CancellationToken) -> u8 {
     output::error(format_args!("starting {} replicas, and watching a few ticks ...", application.replicas));
     let measured = match prepare(application, lab, cancel).await {
-        Some(Ok(prepared)) => prepared.measure(Trial::Healthy, cancel).await,
+        Some(Ok(prepared)) => waiting::tell(|| prepared.awaited(), prepared.measure(Trial::Healthy, cancel)).await,
         Some(Err(error @ PrepareError::Setup(_))) => {
             output::line(format_args!("WRONG  {error}"));
             return EXIT_MISMATCH;
@@ -126,9 +133,9 @@ async fn check(application: Application, file: &Path, lab: &Arc<Lab>, cancel: &C
     for text in measured.history().iter().flat_map(check::passed) {
         output::line(format_args!("ok     {text}"));
     }
-    let by_arrival = verdict.is_by_arrival.then_some(advice::BY_ARRIVAL);
+    let remedy = advice::remedy(verdict, &lab_url(lab.data_dir().root()));
     let early = verdict.early.map(|early| early.to_string());
-    for text in verdict.remarks.iter().chain(&early).map(String::as_str).chain(by_arrival) {
+    for text in verdict.remarks.iter().chain(&early) {
         output::line(format_args!("note   {text}"));
     }
     let warnings: Vec<String> = measured.history().iter().flat_map(check::warnings).collect();
@@ -145,14 +152,13 @@ async fn check(application: Application, file: &Path, lab: &Arc<Lab>, cancel: &C
         return EXIT_INCONCLUSIVE;
     }
     if verdict.causes.contains(&Cause::NeverGranted) {
-        output::line(format_args!("WRONG  {happened}\n{}", advice::remedy(verdict).unwrap_or_default()));
+        output::line(format_args!("WRONG  {happened}\n{}", remedy.unwrap_or_default()));
         return EXIT_MISMATCH;
     }
     let file = quoted(file);
     output::line(format_args!("\nWithout a fault: {}. {happened}", verdict.summary()));
-    let next = match advice::remedy(verdict) {
+    let next = match remedy {
         Some(remedy) => format!("{remedy}\nThe faults can be tried, but will show the same"),
-        None if !verdict.is_good() => "The faults can be tried, but will show the same".to_owned(),
         None if warnings.is_empty() => "The set-up works. Now try the faults".to_owned(),
         None => "The faults can be tried, but the results may be wrong while a warning stands".to_owned(),
     };

@@ -20,6 +20,8 @@ use super::file;
 use super::report::Report;
 use crate::cli::command::{self, EXIT_INCONCLUSIVE, EXIT_USAGE};
 use crate::cli::tester::{self, TesterOptions};
+use crate::cli::waiting;
+use crate::matrix::address::lab_url;
 
 const JOBS_HELP: &str =
     "How many faults run at the same time (default: derived from how long the application takes to start)";
@@ -113,8 +115,12 @@ async fn measure<'a>(
 ) -> Report<'a> {
     let trials = args.trials();
     let recordings = args.tester.recordings(lab);
-    let mut report =
-        Report { required: &args.require, how_to_open: recordings.how_to_open(), ..Report::new(application) };
+    let mut report = Report {
+        required: &args.require,
+        how_to_open: recordings.how_to_open(),
+        lab_url: lab_url(lab.data_dir().root()),
+        ..Report::new(application)
+    };
     let mut applicable = Vec::new();
     for trial in trials {
         match application.not_applicable(trial) {
@@ -187,7 +193,7 @@ async fn measure<'a>(
             report.flaw = flaws.into_iter().flatten().next();
         }
     };
-    tokio::join!(forecast, results);
+    tokio::join!(forecast, waiting::tell_above(&bar, || prepared.awaited(), results));
     bar.finish_and_clear();
     report
 }

@@ -59,7 +59,7 @@ pub(super) struct Script {
     names: Vec<String>,
     bank: Arc<Bank>,
     replicas: Arc<Replicas>,
-    watch: Watch,
+    pub(super) watch: Arc<Watch>,
     progress: Mutex<Progress>,
 }
 
@@ -78,7 +78,7 @@ impl Script {
             names: application.replica_names(),
             bank,
             replicas,
-            watch: Watch::new(env.recorder.clone())?,
+            watch: Arc::new(Watch::new(env.recorder.clone())?),
             progress: Mutex::default(),
         })
     }

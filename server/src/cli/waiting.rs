@@ -1,0 +1,29 @@
+//! Says on standard error what a command is waiting for, so that neither a person nor a build takes it for hanging.
+
+use std::pin::pin;
+use std::time::Duration;
+
+use engine::output;
+use indicatif::ProgressBar;
+use tokio::time::{Instant, timeout};
+
+/// Even where one wait follows another, this keeps the silence within the 30 s that the manual promises.
+const INTERVAL: Duration = Duration::from_secs(15);
+
+/// Awaits `work`, and prints a line at each interval. `what` completes the words "waiting for".
+pub(super) async fn tell<T>(what: impl Fn() -> String, work: impl Future<Output = T>) -> T {
+    tell_above(&ProgressBar::hidden(), what, work).await
+}
+
+/// Like [`tell`], for a command that draws a progress bar in a terminal.
+pub(super) async fn tell_above<T>(bar: &ProgressBar, what: impl Fn() -> String, work: impl Future<Output = T>) -> T {
+    let began = Instant::now();
+    let mut work = pin!(work);
+    loop {
+        if let Ok(result) = timeout(INTERVAL, &mut work).await {
+            return result;
+        }
+        let line = format!("[{} s] waiting for {}", began.elapsed().as_secs(), what());
+        bar.suspend(|| output::error(line));
+    }
+}
