@@ -93,8 +93,9 @@ impl Reader<'_> {
         match Line::of(line) {
             Line::Blank => Ok(()),
             Line::Variable { name, value } => self.variable(name, unquoted(value)),
-            Line::Job => self.job(&line.split_whitespace().collect::<Vec<_>>()),
-            Line::Other => Err(NO_JOB.to_owned()),
+            // The error for a mistyped word such as `@dayly` quotes only that word.
+            Line::Other if !line.starts_with('@') => Err(NO_JOB.to_owned()),
+            Line::Job | Line::Other => self.job(&line.split_whitespace().collect::<Vec<_>>()),
         }
     }
 
@@ -145,7 +146,11 @@ impl Reader<'_> {
             _ => words.len().min(5),
         };
         // With too few fields, an error would quote the start of the command.
-        if words[..fields].iter().skip(1).any(|word| word.contains(['=', '@', '$']) || word.contains("://")) {
+        if words[..fields]
+            .iter()
+            .skip(1)
+            .any(|word| word.contains(['=', '@', '$']) || word.contains("://") || word.starts_with('/'))
+        {
             return Err(NO_JOB.to_owned());
         }
         let (cron, command) = (words[..fields].join(" "), &words[fields..]);

@@ -3,7 +3,7 @@
 
 use super::InvalidSchedule;
 use super::foreign::{Foreign, is_kubernetes};
-use super::words::nickname;
+use super::words::{is_field, nickname};
 
 const ADD: &str = "into the form for a new schedule, or into `aegis schedule add FILE NAME --cron '...'`";
 
@@ -22,7 +22,8 @@ pub enum OtherFile {
     #[error("this looks like {0}, not a crontab; copy each cron expression {ADD}")]
     Named(&'static str),
     #[error(
-        "this is not a crontab, because no line is a job such as `0 6 * * * backup.sh`; choose the output of `crontab -l`"
+        "this is not a crontab, or none of its jobs begins with five time fields, as in `0 6 * * * backup.sh`, or with a \
+         word such as @daily; choose the output of `crontab -l`"
     )]
     Unknown,
 }
@@ -60,7 +61,12 @@ fn is_job(line: &str) -> bool {
         }
         // A list in YAML begins with a hyphen.
         [] | ["-", ..] => false,
-        [first, ..] => is_numeric(&first) && words.into_iter().filter(is_numeric).count() >= 3,
+        [first, ..] => {
+            let stars = words.iter().filter(|word| word.starts_with('*')).count();
+            let has_mistyped_minute = first.len() <= 5 && !first.contains('=') && !first.ends_with(':') && stars >= 3;
+            let has_numbers = is_numeric(&first) && words.iter().filter(|word| is_numeric(word)).count() >= 3;
+            has_mistyped_minute || (has_numbers && (stars > 0 || words.get(4).is_some_and(|word| is_field(word))))
+        }
     }
 }
 
@@ -113,7 +119,7 @@ fn by_lines(lines: &[&str]) -> Option<OtherFile> {
         OtherFile::Named("a JSON file")
     } else if first.starts_with("FROM ") {
         OtherFile::Named("a Dockerfile")
-    } else if mostly_have_key(':') {
+    } else if mostly_have_key(':') && lines.iter().any(|line| line.contains(": ")) {
         OtherFile::Named("a YAML file")
     } else if mostly_have_key('=')
         && lines.iter().any(|line| Line::of(line) == Line::Other && line.contains(['=', '[']))

@@ -116,6 +116,13 @@ fn program<'a>(command: &'a str, variables: &'a BTreeMap<String, String>) -> Opt
         } else if is_wrapper(file) || has(FILLERS, file) {
             wrapper = file;
             expects_operand = has(WITH_OPERAND, file);
+        } else if wrapper == "java"
+            && file.contains('.')
+            && !file.ends_with(".jar")
+            && !file.ends_with(".war")
+            && !file.ends_with(".java")
+        {
+            return file.rsplit('.').next();
         } else if has(HTTP_CLIENTS, file) {
             return words.find_map(requested_page).or(Some(file));
         } else if file.starts_with(|c: char| c.is_ascii_alphabetic()) && !is_lock_file(file) {

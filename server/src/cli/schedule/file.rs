@@ -51,7 +51,16 @@ impl CatalogFile {
 }
 
 fn parse(text: &str, path: &Path) -> Result<Vec<Schedule>, String> {
-    cron::parse(text).map_err(|problems| Problem::render_all(&problems, &path.display().to_string()))
+    cron::parse(text).map_err(|problems| {
+        let name = path.display().to_string();
+        let is_toml = path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("toml"));
+        // The problems of another file would quote its values, which may be passwords.
+        if is_toml || text.to_ascii_lowercase().contains("[schedule]") || cron::foreign::is_kubernetes(text) {
+            Problem::render_all(&problems, &name)
+        } else {
+            format!("{name} is not a catalog; name a TOML file with `[[schedule]]` tables")
+        }
+    })
 }
 
 /// Empty if the text is not strictly TOML. Such a file cannot be edited either.

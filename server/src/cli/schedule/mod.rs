@@ -194,11 +194,11 @@ fn change(verb: &str, target: &Target, mut settings: Value) -> Result<u8, String
 
 fn import(path: &Path, source: &Path, time_zone: &str) -> Result<u8, String> {
     Zone::parse(time_zone).map_err(|error| error.to_string())?;
-    let text = read_text(source, crontab::MAX_BYTES)?;
-    crontab::check_format(&text).map_err(|error| format!("{}: {error}", source.display()))?;
     let mut file = CatalogFile::open_or_empty(path).map_err(|error| {
         format!("{error}\nCheck the order of the arguments: first the catalog file, then the crontab.")
     })?;
+    let text = read_text(source, crontab::MAX_BYTES)?;
+    crontab::check_format(&text).map_err(|error| format!("{}: {error}", source.display()))?;
     let imported = crontab::read_new(&text, time_zone, &file.schedules, &mut file.hashes);
     for (line, reason) in &imported.skipped {
         output::error(format_args!("{}:{line}: not imported: {reason}", source.display()));

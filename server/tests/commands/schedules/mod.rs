@@ -55,6 +55,19 @@ fn second_import_skips_the_same_job_and_adds_one_with_other_arguments() {
 }
 
 #[test]
+fn a_file_of_settings_is_not_quoted_in_either_place() {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("db.properties"), "db.password=hunter2\n").unwrap();
+    for (args, says) in [
+        (["import", "jobs.toml", "db.properties"], "a file of settings"),
+        (["import", "db.properties", "jobs.toml"], "Check the order"),
+    ] {
+        let (status, output) = schedule(folder.path(), &args);
+        assert!(status == 2 && output.contains(says) && !output.contains("hunter2"), "{output}");
+    }
+}
+
+#[test]
 fn dialect_changes_the_fire_times_and_ends_the_warning() {
     let folder = tempfile::tempdir().unwrap();
     let run = |args: &str| schedule(folder.path(), &args.split('|').collect::<Vec<_>>());

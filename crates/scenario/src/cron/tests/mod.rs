@@ -66,6 +66,8 @@ fn skipped_crontab_lines_name_the_mistake() {
     for (line, message) in [
         ("0 9 1, 15 * * job.sh", "remove the space"),
         ("[[schedule]]", "is a catalog"),
+        ("O 2 * * * job", "not a valid minute"),
+        ("0 2 * * /bin/job", "five time fields"),
         ("0 9 * * *", "no command"),
         ("@daily root", "no command"),
         ("0 0 9 * * FRI-MON /opt/weekend.sh", "six time fields"),
@@ -128,6 +130,7 @@ fn job_is_named_after_the_program_that_does_the_work() {
         ("docker run --rm -v /a:/b shop/backup:2", "backup"),
         ("kubectl -n shop exec deploy/web -c app -- reindex", "reindex"),
         ("docker system prune", "docker"),
+        ("java -cp app.jar com.shop.Billing", "billing"),
         ("etc/rotate", "rotate"),
         ("sat-solver", "sat-solver"),
         ("/opt/mon", "mon"),
