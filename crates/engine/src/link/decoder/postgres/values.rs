@@ -27,6 +27,7 @@ const DATE: i64 = 1082;
 const TIMESTAMP: i64 = 1114;
 const TIMESTAMPTZ: i64 = 1184;
 const INTERVAL: i64 = 1186;
+const NUMERIC: i64 = 1700;
 const VOID: i64 = 2278;
 const UUID: i64 = 2950;
 const JSONB: i64 = 3802;
@@ -69,6 +70,7 @@ fn binary(type_id: i64, bytes: &[u8]) -> Option<String> {
         (TIMESTAMP, 8) => after_epoch(TimeDelta::microseconds(int()?))?.to_string(),
         (TIMESTAMPTZ, 8) => format!("{}+00", after_epoch(TimeDelta::microseconds(int()?))?),
         (INTERVAL, 16) => interval(&mut Cursor(bytes)).ok()?,
+        (NUMERIC, 8..=14) => numeric(&mut Cursor(bytes))?,
         (UUID, 16) => [0..4, 4..6, 6..8, 8..10, 10..16].map(|part| hex::encode(&bytes[part])).join("-"),
         (NAME | TEXT | JSON | BPCHAR | VARCHAR | VOID, _) => printable(bytes)?,
         // The first byte is the version of the format.
@@ -91,7 +93,37 @@ fn interval(value: &mut Cursor) -> Result<String, Unreadable> {
     })
 }
 
+/// Reads a short, finite number. Its digits are to the base 10,000, and its weight is the power of the first.
+fn numeric(value: &mut Cursor) -> Option<String> {
+    let mut next = || value.int(2).ok();
+    let count = next()?;
+    let weight = next()?;
+    let sign = match next()? {
+        0 => "",
+        0x4000 => "-",
+        _ => return None,
+    };
+    let _scale = next()?;
+    let digits: String = (0..count).map(|_| Some(format!("{:04}", next()?))).collect::<Option<_>>()?;
+    let number: f64 = format!("{sign}0.{digits}0e{}", 4 * (weight + 1)).parse().ok()?;
+    Some(number.to_string())
+}
+
 fn printable(bytes: &[u8]) -> Option<String> {
     let text = str::from_utf8(bytes).ok()?;
     (!text.contains(|c: char| c.is_control() && !c.is_whitespace())).then(|| one_line(text))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_numeric_is_shown_as_its_number() {
+        for (bytes, shown) in
+            [("0001000000000003012c", "300"), ("0001ffff400000011388", "-0.5"), ("0000000000000000", "0")]
+        {
+            assert_eq!(binary(NUMERIC, &hex::decode(bytes).unwrap()).as_deref(), Some(shown));
+        }
+    }
 }
