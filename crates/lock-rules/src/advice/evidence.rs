@@ -74,8 +74,12 @@ impl<'a> Case<'a> {
             DoesNotExpire if self.outlives_session() => Advice::TieToSession,
             NotReleased if self.suffered(FaultKind::Cancel) && self.sent_nothing() => Advice::KeepTokenForRetry,
             NotReleased if self.ends_with_error_reply() => Advice::PassOnReleaseError,
-            NotReleased | DoesNotExpire if self.stray_unlock().is_some() => Advice::UnlockOnSameConnection,
-            NotReleased if self.is_faultless() && self.refused_release().is_some() => Advice::ReleaseWithOwnToken,
+            NotReleased | DoesNotExpire | DeniesHeldLock if self.stray_unlock().is_some() => {
+                Advice::UnlockOnSameConnection
+            }
+            NotReleased | DeniesHeldLock if self.refused_release().is_some() && self.outlasts_release() => {
+                Advice::ReleaseWithOwnToken
+            }
             NotReleased if self.is_faultless() && self.sent_nothing() && self.has_lease() => Advice::SendRelease,
             KeptAfterFailure if self.call?.is_error() && self.renews_after_call() => Advice::StopRenewalsOnError,
             KeptAfterFailure if self.ran_out_of_time() && self.renews_after_call() => Advice::ReleaseLateGrant,
@@ -159,6 +163,15 @@ impl<'a> Case<'a> {
 
     fn is_faultless(&self) -> bool {
         self.transcript.hits.iter().all(|hit| hit.at_us > self.breach.at_us)
+    }
+
+    /// Whether, without any fault, the next acquire found the lock still taken.
+    fn outlasts_release(&self) -> bool {
+        let Some(release) = self.call.filter(|call| call.request == Request::Release) else { return false };
+        let mut later =
+            self.transcript.calls.iter().filter(|call| call.end_us() > release.end_us() && call.lock == release.lock);
+        let is_refused = later.find(|call| call.is_acquire()).is_some_and(|call| call.success() == Some(false));
+        self.is_faultless() && (self.breach.symptom == Symptom::NotReleased || is_refused)
     }
 
     /// The last request of the release, if the store turned it down and accepted no other.

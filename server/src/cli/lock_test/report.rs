@@ -68,6 +68,10 @@ impl Report<'_> {
         self.never_freed.filter(|_| promise == Promise::Freed && !has_finding).map(str::to_owned)
     }
 
+    fn check_problems(&self) -> Vec<String> {
+        self.mistakes.iter().cloned().chain(self.broken_in_check(Promise::Freed)).collect()
+    }
+
     /// Leaves out the breaches that count as part of another promise's finding.
     fn own_standing(&self, promise: Promise) -> Standing {
         let is_among = |findings: &[Finding]| findings.iter().any(|finding| finding.promise == promise);
@@ -235,8 +239,9 @@ impl Report<'_> {
 
     /// Explains the verdict, so an allowed finding leads only if the lock has passed.
     fn most_important(&self) -> Vec<String> {
-        if let Some(seen) = self.broken_in_check(Promise::Freed) {
-            return vec![format!("Most important: {seen}"), Harm::DoesNotRun.without_remedy(&self.lab_url)];
+        if self.never_freed.is_some() && self.tested.findings.is_empty() {
+            let seen = "Most important: The lock stayed held after its release in the protocol check.";
+            return vec![seen.to_owned(), Harm::DoesNotRun.without_remedy(&self.lab_url)];
         }
         // A release that fails is a mistake in the check too, but its finding says more.
         if let Some(mistake) = self.mistakes.first().filter(|_| self.never_freed.is_none()) {
@@ -350,7 +355,7 @@ impl tester::Report for Report<'_> {
     fn text(&self) -> String {
         let promises = Promise::ALL.map(|promise| self.promise_line(promise));
         let mut paragraphs = vec![self.answer(), promises.join("\n")];
-        paragraphs.extend(self.mistakes.iter().map(|mistake| format!("WRONG  protocol check: {mistake}")));
+        paragraphs.extend(self.check_problems().iter().map(|mistake| format!("WRONG  protocol check: {mistake}")));
         for (number, finding) in (1..).zip(self.ranked_findings()) {
             let lines = self.finding_lines(finding).join("\n   ");
             paragraphs.push(format!("{number}. {}: {lines}", self.marked(finding.promise.name(), finding.promise)));
@@ -383,7 +388,7 @@ impl tester::Report for Report<'_> {
             "inconclusive": Value::from_iter(tested.unconfirmed.iter().map(unconfirmed_sentence).chain(self.gaps())),
             "warnings": Value::from_iter(self.warnings().map(warning_json)),
             "conditions": Value::from_iter(tested.conditions.iter().map(|condition| condition.name())),
-            "check_problems": Value::from_iter(self.mistakes.iter().cloned().chain(self.broken_in_check(Promise::Freed))),
+            "check_problems": self.check_problems(),
             "interrupted": tested.interrupted,
             "seed": self.options.seed,
             "budget_s": self.options.budget.as_secs(),
