@@ -21,7 +21,7 @@ pub(crate) const ONE_REPLICA: &str = "With one replica, the old and the new proc
 const BY_ARRIVAL: &str = "The job sends neither `slot` nor `key` in its URL, so the time of each call decided its \
      tick. A correct retry in a later period then looks like one lost tick and one that was paid twice.";
 
-const LONG_JOB: &str = "A lock that works makes the replicas skip the ticks that come during a long job. That is the \
+const LONG_JOB: &str = "As long as a long job holds its lock, the replicas skip the ticks that come due. That is the \
      price of never running two jobs at once, unless the job makes up for those ticks.";
 
 const UNCHECKED: &str = "The run without a fault was inconclusive, so the period and the keys were not checked. These results may be wrong.";
@@ -246,7 +246,9 @@ impl Measured<'_> {
             (Urgency::of(*trial, verdict), Reverse(outcome), verdict.first_cause.is_none(), verdict.first_cause)
         });
         let Some(&(trial, first)) = failed.first() else { return Vec::new() };
-        let seen: Vec<&str> = first.sentences.first().into_iter().chain(&first.evidence).map(String::as_str).collect();
+        // The first cause may be that of an overlap beside worse harm.
+        let shown = first.words.iter().position(|word| *word == Word::Overlap).unwrap_or(0) + 1;
+        let seen: Vec<&str> = first.sentences.iter().take(shown).chain(&first.evidence).map(String::as_str).collect();
         let mut sentences = vec![format!(
             "The most important finding is under {} ({}). {}",
             trial.name(),

@@ -9,7 +9,7 @@ use domain::event::EndReason;
 
 use crate::history::{Claim, History, Job, Request};
 use crate::words::{listed, quoted, seconds};
-use crate::{holds, load};
+use crate::{load, verdict};
 
 /// A `slot` this long before the run is no backlog. Time zones differ by half an hour or more.
 const OTHER_ZONE_MS: i64 = 25 * 60_000;
@@ -63,16 +63,19 @@ fn still_locked(history: &History) -> Option<&Request> {
     let refused = history.requests_in(jobs.first()?.began_ms..history.now_ms - half_ms).find(|request| {
         request.claim() == Some(Claim::Refused) && jobs.iter().all(|job| (job.began_ms - request.at_ms).abs() > half_ms)
     })?;
-    let was_granted = |one: &Request| one.claim() == Some(Claim::Granted) && one.pattern() == refused.pattern();
+    let was_granted = |one: &Request| one.claim() == Some(Claim::Granted) && one.asks_like(refused);
     (history.requests_in(..refused.at_ms).any(was_granted) && comes_every_period(history, refused)).then_some(refused)
 }
 
 /// Tells the request of a timer from that of a poll.
 fn comes_every_period(history: &History, request: &Request) -> bool {
     let period_ms = history.profile.period_ms();
-    let pattern = request.pattern();
-    let alike = history.requests.iter().filter(|one| one.replica == request.replica && one.pattern() == pattern);
-    let times_ms: Vec<i64> = alike.map(|one| one.at_ms).collect();
+    let alike = history.requests.iter().filter(|one| one.replica == request.replica && one.asks_like(request));
+    let mut alike: Vec<&Request> = alike.collect();
+    // One try may consist of an insert and an update.
+    alike
+        .dedup_by(|later, earlier| later.at_ms - earlier.at_ms < period_ms / 4 && later.pattern() != earlier.pattern());
+    let times_ms: Vec<i64> = alike.iter().map(|one| one.at_ms).collect();
     times_ms.len() > 2 && times_ms.windows(2).all(|pair| (pair[1] - pair[0] - period_ms).abs() < period_ms / 4)
 }
 
@@ -295,10 +298,8 @@ fn constant_key(history: &History) -> Option<String> {
 
 fn runs_too_rarely(history: &History) -> String {
     let period = seconds(history.profile.period_ms());
-    if let Some(failure) =
-        holds::all(history).iter().find_map(|hold| Some(hold.describe_failure(hold.failed_release()?)))
-    {
-        return format!("The job ran, but not again although several periods of {period} passed. {failure}");
+    if let Some(why) = verdict::why_blocked(history) {
+        return format!("The job ran, but not again although several periods of {period} passed. {why}");
     }
     format!(
         "The job ran, but not again although several periods of {period} passed. Either the schedule has stopped, \

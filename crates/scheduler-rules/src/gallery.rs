@@ -52,13 +52,17 @@ pub struct Recorded {
     /// The version of the rules that played and judged the run.
     pub rules: u32,
     pub date: String,
-    /// Has the counts of ticks and strikes, but not each tick.
+    /// Has the counts of ticks and strikes, but neither each tick nor the requests around an unexplained harm.
     pub verdict: Verdict,
 }
 
 impl Recorded {
     pub fn new(verdict: &Verdict, date: String) -> Recorded {
-        Recorded { rules: RULES, date, verdict: Verdict { ticks: Vec::new(), ..verdict.clone() } }
+        let mut verdict = Verdict { ticks: Vec::new(), ..verdict.clone() };
+        if let Some(requests) = verdict.evidence.take_if(|_| verdict.first_cause.is_none()) {
+            verdict.sentences.retain(|sentence| *sentence != requests);
+        }
+        Recorded { rules: RULES, date, verdict }
     }
 
     /// Judges a result of older rules again from the `history` of its recorded run. If that gives another outcome, the
@@ -70,6 +74,9 @@ impl Recorded {
         let mut verdict = Verdict::of(history);
         if verdict.label() != self.verdict.label() {
             verdict = Verdict::inconclusive("Today's rules give the recorded run another outcome.");
+        } else if !verdict.causes.is_superset(&self.verdict.causes) {
+            // The requests that showed a cause may have been cut from the run.
+            return;
         }
         *self = Recorded::new(&verdict, self.date.clone());
     }

@@ -13,7 +13,7 @@ use domain::item;
 use domain::judge::{Judge, Verdict};
 use domain::log_model::Attempt;
 
-pub(crate) use self::disturbances::{Claim, Request, SlowRestart, Span, Starved};
+pub(crate) use self::disturbances::{Claim, Request, SlowRestart, Span, Starved, Transaction};
 pub use self::job::Job;
 use crate::ticks;
 
@@ -43,6 +43,8 @@ pub struct History {
     pub(crate) requests: Vec<Request>,
     /// The index of each request that awaits its reply, by replica, store, connection and number.
     unanswered: BTreeMap<(String, Endpoint, u64, u64), usize>,
+    /// The indices of the requests in the open transaction of each connection.
+    transactions: BTreeMap<u64, Vec<usize>>,
     /// The newest line that a replica has written.
     pub(crate) last_output: Option<String>,
     pub(crate) faults: BTreeMap<u32, Span>,
@@ -139,6 +141,7 @@ impl History {
             refusals: Vec::new(),
             requests: Vec::new(),
             unanswered: BTreeMap::new(),
+            transactions: BTreeMap::new(),
             last_output: None,
             faults: BTreeMap::new(),
             bank_failed_ms: None,

@@ -8,11 +8,13 @@
 //! A: DEL job → 0                     refused, as the late release of a correct lock would be too
 //! ```
 
+mod failure;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use domain::lock_request::{LockKind, LockRequest, Operation};
 
-use crate::history::{History, Request};
+use crate::history::{History, Request, Transaction};
 use crate::words::quoted;
 
 /// What a replica does within this time belongs to one attempt.
@@ -26,6 +28,8 @@ pub(crate) struct Hold<'a> {
     pub grant: &'a Request,
     later: Vec<&'a Request>,
     pub next_grant: Option<&'a Request>,
+    /// Whether the connection already held this advisory lock, which then needs two unlocks.
+    is_stacked: bool,
 }
 
 /// The holds of a run, in the order of their grants.
@@ -44,17 +48,25 @@ pub(crate) fn all(history: &History) -> Vec<Hold<'_>> {
             contested.insert(id.1);
         }
         if is_grant(request) {
+            let mut is_stacked = false;
             if let Some(previous) = newest.insert(id, holds.len()) {
+                let earlier = &holds[previous];
+                is_stacked = lock.kind == LockKind::Advisory
+                    && earlier.grant.connection == request.connection
+                    && !earlier.later.iter().any(|one| is_release(one));
                 holds[previous].next_grant = Some(request);
             }
-            holds.push(Hold { history, lock, grant: request, later: Vec::new(), next_grant: None });
+            holds.push(Hold { history, lock, grant: request, later: Vec::new(), next_grant: None, is_stacked });
         } else if let Some(&index) = newest.get(&id) {
             holds[index].later.push(request);
         }
     }
     // Any insert looks like the taking of a row.
-    holds.retain(|Hold { lock: LockRequest { kind, name, .. }, .. }| {
-        *kind != LockKind::Row || contested.contains(name.as_str()) || name.contains("lock") || name.contains("lease")
+    holds.retain(|hold| {
+        let text = hold.grant.text.to_lowercase();
+        let mut words = text.split(|c: char| !c.is_alphabetic());
+        let speaks_of_lock = words.any(|word| word.starts_with("lock") || word.starts_with("lease"));
+        hold.lock.kind != LockKind::Row || contested.contains(hold.lock.name.as_str()) || speaks_of_lock
     });
     holds
 }
@@ -125,55 +137,18 @@ impl<'a> Hold<'a> {
             .is_some_and(|next| next.replica == release.replica && next.at_ms - release.at_ms < SAME_ATTEMPT_MS)
     }
 
-    /// The holder's release, if the store refused it, and later refused the lock itself. A release that comes after the
-    /// lease, or from a replica without the lock, is refused too, but leaves nothing standing.
-    pub fn failed_release(&self) -> Option<&'a Request> {
-        let release = self.refused_release()?;
-        // A refusal that crosses the next grant may be due to that one.
-        let next_seq = self.next_grant.map_or(u64::MAX, |next| next.seq);
-        let refusal = self.refusals().find(|one| one.seq > release.reply_seq && one.reply_seq < next_seq)?;
-        let has_unanswered = self.later.iter().any(|one| one.seq < refusal.seq && one.reply.is_none());
-        let is_disturbed = self.history.has_fault(self.holder(), self.grant.at_ms, release.at_ms);
-        (!has_unanswered && !is_disturbed).then_some(release)
+    /// All that the holder has sent between its grant and the next one.
+    fn requests_of_holder(&self) -> impl Iterator<Item = &'a Request> {
+        let between = self.grant.seq + 1..self.next_grant.map_or(u64::MAX, |next| next.seq);
+        self.history.requests.iter().filter(move |one| between.contains(&one.seq) && one.replica == self.holder())
     }
 
-    /// The holder's unlock, if it went to another connection.
-    pub fn stray_unlock(&self) -> Option<&'a Request> {
-        self.refused_release().filter(|release| self.is_on_other_connection(release) && self.next_grant.is_none())
-    }
-
-    fn refused_release(&self) -> Option<&'a Request> {
-        if self.history.is_excerpt || self.freed_by().is_some() {
-            return None;
-        }
-        let mut own = self.later.iter().copied().filter(|one| one.replica == self.holder() && is_release(one));
-        own.rfind(|one| !self.follows_refusal(one)).filter(|one| one.has_succeeded() == Some(false))
-    }
-
-    /// Whether a release went past an advisory lock, which only its own connection can free.
-    pub fn is_on_other_connection(&self, release: &Request) -> bool {
-        self.lock.kind == LockKind::Advisory && release.connection != self.grant.connection
-    }
-
-    /// Says what [`Self::failed_release`] has found.
-    pub fn describe_failure(&self, release: &Request) -> String {
-        let sent = release.with_reply();
-        if self.is_on_other_connection(release) {
-            let holder = self.holder();
-            return format!(
-                "{holder} took the lock {} on one connection. On another, it sent {sent}, so the lock stayed held.",
-                self.name()
-            );
-        }
-        format!("{}'s release left its own lock held: it sent {sent}.", self.holder())
-    }
-
-    /// Whether the log proves that the holder has sent nothing for this lock but further tries to take it.
+    /// Whether the log proves that the holder has sent nothing for this lock but lookups and further tries to take it.
     pub fn is_untouched(&self) -> bool {
-        let until = self.next_grant.map_or(u64::MAX, |next| next.seq);
-        let meanwhile =
-            self.history.requests_in(self.grant.at_ms..).filter(|one| (self.grant.seq..until).contains(&one.seq));
-        let mut own = meanwhile.filter(|one| one.replica == self.holder() && !one.is(Operation::Take));
+        let mut own = self.requests_of_holder().filter(|one| !one.is(Operation::Take) && !one.only_reads());
+        if self.lock.kind == LockKind::Transaction {
+            return !self.history.is_excerpt && self.grant.transaction == Transaction::Open;
+        }
         // The name of a row ends with its table.
         let sign = match self.lock.kind {
             LockKind::Key | LockKind::Row => self.lock.name.rsplit(' ').next().unwrap_or_default().to_lowercase(),

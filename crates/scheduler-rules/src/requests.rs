@@ -100,6 +100,11 @@ pub fn is_lookup(text: &str) -> bool {
         "ttl",
         "pttl",
     ];
+    has_statement(text, &names)
+}
+
+/// Whether one of a request's statements begins with one of these words.
+pub(crate) fn has_statement(text: &str, names: &[&str]) -> bool {
     let mut first_words = text.split(';').filter_map(|statement| statement.split_whitespace().next());
     first_words.any(|word| names.iter().any(|name| name.eq_ignore_ascii_case(word)))
 }

@@ -28,8 +28,10 @@ use domain::outcome::{Summary, TickNote, TickOutcome, TickResult};
 use serde::{Deserialize, Serialize};
 
 pub use self::causes::Cause;
+pub(crate) use self::causes::Found;
 pub use self::early::Early;
 use self::findings::Run;
+pub(crate) use self::tell::why_blocked;
 use crate::history::History;
 use crate::words::{capitalised, counted, seconds};
 use crate::{check, version};

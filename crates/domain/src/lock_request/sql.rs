@@ -13,6 +13,9 @@ const ADVISORY: [(&str, LockKind, Operation); 5] = [
 /// Parts of the names of columns that hold the end of a lease, and of those that name its holder.
 const LEASE_COLUMNS: [&str; 3] = ["until", "lease", "expire"];
 const HOLDER_COLUMNS: [&str; 4] = ["_by", "owner", "holder", "token"];
+/// Parts of the names of columns that say whether a job is running, and their values if it is not.
+const FLAG_COLUMNS: [&str; 6] = ["locked", "running", "busy", "progress", "status", "state"];
+const FREE: [&str; 7] = ["null", "false", "f", "0", "idle", "free", "unlocked"];
 /// Values with which a lease is over.
 const PAST: [&str; 7] =
     ["null", "now()", "current_timestamp", "clock_timestamp()", "locked_at", "'-infinity'", "'epoch'"];
@@ -50,7 +53,8 @@ fn advisory(statement: &str) -> Option<LockRequest> {
 fn row(statement: &str) -> Option<LockRequest> {
     let statement = statement.split(" returning ").next()?;
     let (change, condition) = statement.split_once(" where ").unwrap_or((statement, ""));
-    let asks_if_free = ["<", " is null", "not ", "false"].iter().any(|part| condition.contains(part));
+    let asks_if_free = ["<", " is null", "not ", "false"].iter().any(|part| condition.contains(part))
+        || condition.split(" and ").any(says_free);
     let (table, name, operation) = if let Some(rest) = change.strip_prefix("insert into ") {
         let (_, values) = rest.split_once("values")?;
         (rest, plain(list(values.trim_start().strip_prefix('(')?).first()?), Operation::Take)
@@ -87,18 +91,23 @@ fn operation_of(assignment: &str) -> Option<Operation> {
         } else {
             Operation::SetExpiry
         })
-    } else if is_among(column, &HOLDER_COLUMNS) || column.contains("locked") {
-        matches!(value, "null" | "false").then_some(Operation::Release)
     } else {
-        None
+        says_free(assignment).then_some(Operation::Release)
     }
+}
+
+/// Whether an assignment or a comparison has a flag or a holder with the value of a free lock.
+fn says_free(equation: &str) -> bool {
+    let Some((column, value)) = equation.split_once('=') else { return false };
+    (is_among(column, &FLAG_COLUMNS) || is_among(column, &HOLDER_COLUMNS)) && FREE.contains(&plain(value))
 }
 
 /// The first value that a condition asks for, other than the holder or a flag.
 fn name_in(condition: &str) -> Option<&str> {
     condition.split(" and ").find_map(|comparison| {
         let (column, value) = comparison.split_once('=')?;
-        let is_name = !column.contains(['<', '>', '!']) && !is_among(column, &HOLDER_COLUMNS);
+        let is_name =
+            !column.contains(['<', '>', '!']) && !is_among(column, &HOLDER_COLUMNS) && !is_among(column, &FLAG_COLUMNS);
         (is_name && !matches!(plain(value), "true" | "false")).then(|| plain(value))
     })
 }

@@ -33,6 +33,8 @@ fn statements_of_one_lock_have_one_name() {
         ("update locks set locked = true where name='job' and not locked", "job in locks", Take),
         ("update locks set until = now() + '5s' where owner = 'a' and name = 'job'", "job in locks", SetExpiry),
         ("update locks set until = now() where name = 'job'", "job in locks", Release),
+        ("update jobs set status=$1 where status=$2 and name=$3 -- running, idle, job", "job in jobs", Take),
+        ("update jobs set ended_at = now(), running = $1 where name = 'job' -- f", "job in jobs", Release),
         ("delete from \"locks\" where name = 'job';", "job in locks", Release),
         ("UPDATE shedlock SET lock_until = $1 WHERE name = $2 -- 9, job", "job in shedlock", ReleaseAfterMinimum),
         ("UPDATE shedlock SET lock_until = 9 WHERE name = 'job' AND lock_until > 5", "job in shedlock", SetExpiry),

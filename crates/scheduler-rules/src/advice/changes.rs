@@ -22,6 +22,15 @@ pub(super) fn against(cause: Cause, verdict: &Verdict) -> &'static str {
             "the release does not recognise its own lock. Pass it the same name, and the same token or owner, that the \
              lock was taken with."
         }
+        Cause::ReleaseError => {
+            "the store answers the release with an error, and the lock stays held. Remove the cause that this error names."
+        }
+        Cause::ReleaseNotCommitted => {
+            "nobody else sees the release. Commit its transaction, also after an error in the job."
+        }
+        Cause::LockedTwice => {
+            "Postgres counts how often a connection takes an advisory lock. Take it once, or unlock it as often."
+        }
         Cause::FreedOthersLock if is(LockKind::Key) => {
             "release the lock only if it was granted, and only while it is still yours. Store a random token in the key, \
              and compare the token and delete in one script."
@@ -34,9 +43,13 @@ pub(super) fn against(cause: Cause, verdict: &Verdict) -> &'static str {
             "the lock is released before the work ends, because ShedLock unlocks when the method returns. Let the method \
              wait for every thread or future that it starts."
         }
+        Cause::ReleasedEarly if is(LockKind::Transaction) => {
+            "the lock is released before the work ends, because it ends with its transaction. Begin a transaction before \
+             you take it, and commit only when all of the work has ended."
+        }
         Cause::ReleasedEarly => {
-            "the lock is released before the work ends. Wait for every thread, task or promise that the job starts, and \
-             release the lock only then."
+            "the lock is released before the work ends. Do all of the work while you hold it, and wait for every thread, \
+             task or promise that the job starts."
         }
         Cause::NeverReleased if is(LockKind::Advisory) => {
             "an advisory lock has no lease, and stays held while its connection is open. Unlock it on that connection \
@@ -52,8 +65,8 @@ pub(super) fn against(cause: Cause, verdict: &Verdict) -> &'static str {
             "the lock of one tick still stands when the next is due. Keep lockAtLeastFor below the job's period."
         }
         Cause::StillLocked => {
-            "the lock of one tick still stands when the next is due. Shorten the time for which it is kept to less than \
-             the job's period."
+            "the lock of one tick still stands when the next is due. Let it end before then: release it when the job \
+             has ended, or, if you keep it on purpose, keep it for less than a period."
         }
         Cause::TinyLease => {
             "the lock expires almost at once. Check the unit of its lease: PX counts milliseconds, and EX seconds."
@@ -78,6 +91,10 @@ pub(super) fn against(cause: Cause, verdict: &Verdict) -> &'static str {
         Cause::LongLease => {
             "the lock of a dead replica blocks the job until its lease ends. Shorten the lease to little more than the \
              job's longest run, and keep `recover_s` above it."
+        }
+        Cause::NoExpiry if is(LockKind::Row) => {
+            "the lock of a dead replica blocks the job for good. Store the end of a lease in its row, and let the next \
+             replica take the lock when that time has passed."
         }
         Cause::NoExpiry => {
             "the lock of a dead replica blocks the job for good. Take it with an expiry, as in SET NX PX."

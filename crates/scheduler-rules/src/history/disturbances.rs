@@ -42,6 +42,15 @@ pub(crate) struct Request {
     pub reply_seq: u64,
     /// What it does to a lock, if it has one of the usual forms.
     pub lock: Option<LockRequest>,
+    pub transaction: Transaction,
+}
+
+/// What has become of a request's transaction. Outside of one, a request is committed at its own time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Transaction {
+    Open,
+    Committed { at_ms: i64 },
+    RolledBack,
 }
 
 /// The store's answer to a request that checks and writes in one step.
@@ -90,8 +99,20 @@ impl Request {
         self.lock.as_ref()?.has_succeeded(self.reply.as_deref()?)
     }
 
+    /// ShedLock takes a lock with an insert at first, and with an update from then on.
+    pub fn asks_like(&self, other: &Request) -> bool {
+        (self.is(Operation::Take) && self.lock == other.lock) || self.pattern() == other.pattern()
+    }
+
     pub fn lease_ms(&self) -> Option<i64> {
         self.lock.as_ref()?.lease_ms
+    }
+
+    /// A query that calls a function, or has a further statement, may write.
+    pub fn only_reads(&self) -> bool {
+        requests::is_lookup(&self.text)
+            && !self.text.contains(['(', ';'])
+            && !requests::may_be_atomic(self.store, &self.text)
     }
 
     pub fn has_failed(&self) -> bool {
@@ -112,6 +133,7 @@ impl Request {
     /// As in "`SETNX a 1`, and got `0`".
     pub fn with_reply(&self) -> String {
         match &self.reply {
+            Some(reply) if reply.is_empty() => format!("{}, and got an empty reply", quoted(&self.text)),
             Some(reply) => format!("{}, and got {}", quoted(&self.text), quoted(reply)),
             None => quoted(&self.text),
         }
@@ -151,19 +173,43 @@ impl History {
                 self.requests[index].reply = Some(text.clone());
                 self.requests[index].reply_seq = event.seq;
             }
-        } else if !requests::is_plumbing(*endpoint, text) {
+            return;
+        }
+        let at_ms = self.wall_ms(event.at_us);
+        let has_statement = |names: &[&str]| *endpoint == Endpoint::Postgres && requests::has_statement(text, names);
+        let mut open = self.transactions.remove(connection);
+        if has_statement(&["begin", "start"]) {
+            open.get_or_insert_default();
+        }
+        if !requests::is_plumbing(*endpoint, text) {
+            if let Some(open) = &mut open {
+                open.push(self.requests.len());
+            }
             self.unanswered.insert(id, self.requests.len());
             self.requests.push(Request {
                 replica: replica.clone(),
                 store: *endpoint,
                 text: text.clone(),
                 reply: None,
-                at_ms: self.wall_ms(event.at_us),
+                at_ms,
                 connection: *connection,
                 seq: event.seq,
                 reply_seq: u64::MAX,
                 lock: LockRequest::read(*endpoint, text),
+                transaction: if open.is_some() { Transaction::Open } else { Transaction::Committed { at_ms } },
             });
+        }
+        let Some(open) = open else { return };
+        let end = if has_statement(&["commit", "end"]) {
+            Transaction::Committed { at_ms }
+        } else if text.trim_end_matches(';').eq_ignore_ascii_case("rollback") {
+            Transaction::RolledBack
+        } else {
+            self.transactions.insert(*connection, open);
+            return;
+        };
+        for index in open {
+            self.requests[index].transaction = end;
         }
     }
 

@@ -213,7 +213,8 @@ impl Log {
     }
 
     fn request(&mut self, at_s: f64, replica: &str, text: &str) -> &mut Log {
-        let is_sql = ["update", "select", "insert", "delete"].iter().any(|word| text.starts_with(word));
+        let is_sql =
+            ["update", "select", "insert", "delete", "begin", "commit"].iter().any(|word| text.starts_with(word));
         let endpoint = if is_sql { Endpoint::Postgres } else { Endpoint::Redis(1) };
         let source = Source::Link { replica: replica.to_owned(), endpoint };
         let text = text.to_owned();

@@ -141,10 +141,60 @@ fn a_refused_release_counts_only_if_it_is_that_of_the_holder() {
 }
 
 #[test]
+fn a_release_that_leaves_its_lock_held_gets_the_advice_for_what_it_did() {
+    assert_advice("the same name", |is| {
+        blocked(KEY).request(21.1, "A", if is { "DEL ob" } else { "DEL cache" }).reply("0").clone()
+    });
+    assert_advice("with an error", |is| {
+        blocked(ADVISORY).request(21.1, "A", ADVISORY.release[0]).reply(if is { "error: aborted" } else { "t" }).clone()
+    });
+    assert_advice("Take it once", |is| {
+        blocked(ADVISORY).asks(20.0, "A", ADVISORY.take, is).asks(21.1, "A", ADVISORY.release, true).clone()
+    });
+    assert_advice("Commit its transaction", |is| {
+        blocked(ROW)
+            .request(21.1, "A", "begin")
+            .asks(21.1, "A", ROW.release, true)
+            .request(21.2, "A", if is { "select 1" } else { "commit" })
+            .clone()
+    });
+}
+
+#[test]
+fn the_lock_of_a_transaction_is_released_by_its_commit() {
+    let lock = Lock { take: ["select pg_try_advisory_xact_lock(7)", "t", "f"], ..ADVISORY };
+    assert_advice("ends with its transaction", |is| {
+        overlap(lock).request(19.99, "A", "begin").request(if is { 20.05 } else { 35.1 }, "A", "commit").clone()
+    });
+}
+
+#[test]
+fn a_short_lock_is_not_blamed_while_the_job_keeps_another() {
+    let mut log = overlap(Lock { take: ["SET outer 7 NX PX 5000", "OK", ""], ..KEY });
+    log.asks(20.01, "A", KEY.take, true).asks(20.02, "A", KEY.release, true).asks(30.01, "B", KEY.take, true);
+    assert_eq!(log.verdict().causes, [Cause::LeaseRanOut].into());
+}
+
+#[test]
+fn a_stop_is_explained_by_the_last_job_that_began() {
+    for (trial, cause) in [(Trial::BankError, Cause::NeverReleased), (Trial::KillInJob, Cause::NoExpiry)] {
+        let mut log = named(trial, &TICKS);
+        log.job("A", 20.0, 20.1..21.0, Fate::Cancelled).strike(20.0, Strike::InJob, "A");
+        if trial == Trial::KillInJob {
+            log.fault(21.0..24.0, kill("A"));
+        }
+        for tick_s in TICKS {
+            log.asks(tick_s, "A", ROW.take, tick_s == 20.0);
+        }
+        assert_eq!(log.verdict().first_cause, Some(cause));
+    }
+}
+
+#[test]
 fn the_advice_for_a_lock_that_still_stands_fits_its_kind() {
     let minimum = blocked(SHEDLOCK).asks(21.1, "A", SHEDLOCK.release, true).clone();
     let cases = [
-        (blocked(KEY), "Shorten the time"),
+        (blocked(KEY), "less than a period"),
         (blocked(ADVISORY), "Unlock it on that"),
         (blocked(ROW), "Release it when"),
         (minimum, "lockAtLeastFor"),
@@ -153,6 +203,26 @@ fn the_advice_for_a_lock_that_still_stands_fits_its_kind() {
         let text = summed_up(Trial::Healthy, log);
         assert!(cases.iter().all(|(_, words)| text.contains(words) == (words == own)), "{text}");
     }
+}
+
+#[test]
+fn a_minimum_hold_that_blocks_all_jobs_but_the_first_is_named() {
+    let first = ["insert into shedlock values ('job')", "INSERT 0 1", ""];
+    for mut log in [Log::up(PROFILE, Trial::Healthy).on_time(&[10.0]).clone(), without(Trial::Healthy, &TICKS)] {
+        log.asks(10.0, "A", first, true).asks(11.1, "A", SHEDLOCK.release, true);
+        for tick_s in TICKS {
+            log.asks(tick_s, "A", SHEDLOCK.take, false);
+        }
+        assert_tells(Trial::Healthy, log.verdict(), &["Keep lockAtLeastFor below"]);
+    }
+}
+
+#[test]
+fn a_lease_that_ran_out_goes_before_the_ticks_that_it_skipped() {
+    let mut log = named(Trial::LongJob, &TICKS[..3]);
+    log.asks(20.0, "A", SHEDLOCK.take, true).job("A", 20.0, 20.1..45.0, Fate::Pays).strike(20.0, Strike::InJob, "A");
+    log.asks(40.0, "B", SHEDLOCK.take, true).job("B", 40.0, 40.1..41.0, Fate::Pays);
+    assert_eq!(log.verdict().first_cause, Some(Cause::LeaseRanOut));
 }
 
 #[test]
@@ -185,6 +255,6 @@ fn a_pass_names_the_lock_that_each_tick_leaks() {
             log.asks(tick_s + 1.1, "A", [&format!("select pg_advisory_unlock({tick_s})"), "t", "f"], !leaks);
         }
         assert!(log.verdict().is_good());
-        assert_eq!(summed_up(Trial::Healthy, &log).contains("the lock stayed held"), leaks);
+        assert_eq!(summed_up(Trial::Healthy, &log).contains("freed nothing"), leaks);
     }
 }

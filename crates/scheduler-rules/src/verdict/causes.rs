@@ -29,6 +29,10 @@ pub enum Cause {
     OtherConnection,
     /// The store refused the holder's release, and the lock stayed held.
     ReleaseRefused,
+    /// The same after an error, without a commit, and for an advisory lock that one connection had taken twice.
+    ReleaseError,
+    ReleaseNotCommitted,
+    LockedTwice,
     /// A release freed the lock of a running job that was not its own.
     FreedOthersLock,
     /// A job's own release came before its payment.
@@ -114,12 +118,20 @@ pub enum Cause {
 
 impl Cause {
     pub(crate) fn is_wrong_release(self) -> bool {
-        matches!(self, Cause::OtherConnection | Cause::ReleaseRefused | Cause::FreedOthersLock | Cause::ReleasedEarly)
+        matches!(
+            self,
+            Cause::OtherConnection
+                | Cause::ReleaseRefused
+                | Cause::ReleaseNotCommitted
+                | Cause::LockedTwice
+                | Cause::FreedOthersLock
+                | Cause::ReleasedEarly
+        )
     }
 }
 
 /// A cause, with a sentence that says what the log shows of it.
-type Found = (Cause, String);
+pub(crate) type Found = (Cause, String);
 
 pub(super) fn of(run: &Run, findings: &[Finding]) -> BTreeMap<Cause, String> {
     let mut causes = BTreeMap::new();
@@ -136,6 +148,10 @@ pub(super) fn of(run: &Run, findings: &[Finding]) -> BTreeMap<Cause, String> {
 pub(super) fn first(run: &Run, findings: &[Finding], all: &BTreeMap<Cause, String>) -> Option<Cause> {
     let worst = findings.chunk_by(|one, other| one.word.outcome() == other.word.outcome()).next()?;
     let of_worst = of(run, worst);
+    // The ticks that a lock skips during a long job matter less than the end of that lock.
+    if all.contains_key(&Cause::LeaseRanOut) && of_worst.keys().eq([&Cause::NotMadeUp]) {
+        return Some(Cause::LeaseRanOut);
+    }
     all.keys()
         .copied()
         .find(|cause| of_worst.contains_key(cause) || cause.is_wrong_release() || *cause == Cause::CurrentTime)

@@ -131,6 +131,16 @@ impl<'a> Run<'a> {
         newest
     }
 
+    /// From when the replicas should have asked for the tick that a finding misses.
+    pub fn missed_from_ms(&self, finding: &Finding) -> i64 {
+        let half_ms = self.history.profile.period_ms() / 2;
+        match finding.word {
+            Word::Stopped => self.jobs.last().map_or(finding.tick_ms, |job| job.began_ms) + half_ms,
+            Word::Gap => finding.tick_ms + half_ms,
+            _ => finding.tick_ms - EARLY_MS,
+        }
+    }
+
     fn lead_up_ms(&self, job: &Job) -> RangeInclusive<i64> {
         // Without alignment, a tick may be dated by the job's own call.
         let early_ms = if self.history.profile.is_aligned { EARLY_MS } else { USUAL_DELAY_MS };

@@ -16,7 +16,7 @@ use domain::outcome::{Summary, TickNote, TickOutcome};
 use super::blame::Blame;
 use super::findings::{Finding, Run};
 use super::{Cause, IDLE_MACHINE, Verdict, Word, causes, unexplained};
-use crate::advice::ONE_REPLICA;
+use crate::advice::{self, ONE_REPLICA};
 use crate::history::{History, Request};
 use crate::load;
 use crate::strikes::witness;
@@ -85,10 +85,7 @@ pub(super) fn verdict(run: &Run) -> Verdict {
         pays_by_rows: history.pays_by_rows(),
         repeated_during_start: run.repeated_during_start(),
         is_under_load: blame.load.is_some(),
-        uses_shedlock: history
-            .requests
-            .iter()
-            .any(|request| SHEDLOCK_NAMES.iter().any(|name| request.text.contains(name))),
+        uses_shedlock: uses_shedlock(history),
         untried: history.untried.iter().fold(0, |sum, (strikes, _)| sum.saturating_add(*strikes)),
         timer_late_ms: history.late_timers.iter().map(|timer| timer.late_ms).max(),
         causes: causes.keys().copied().collect(),
@@ -128,6 +125,23 @@ pub(super) fn verdict(run: &Run) -> Verdict {
     verdict.sentences.extend(circumstances(run, &blame, &verdict));
     verdict.sentences.extend(witnesses(history, &verdict));
     Verdict { outcome: Some(summary(run, &verdict)), ..verdict }
+}
+
+/// The evidence and the remedy, if the lock of a job has blocked all further ones before judging could begin.
+pub(crate) fn why_blocked(history: &History) -> Option<String> {
+    let run = Run::new(history, history.now_ms);
+    let (cause, seen) = causes::releases::left_held(&run, run.jobs.last()?.began_ms + history.profile.period_ms() / 2)?;
+    let verdict = Verdict {
+        first_cause: Some(cause),
+        lock: kind_of_lock(&run),
+        uses_shedlock: uses_shedlock(history),
+        ..Verdict::default()
+    };
+    Some(format!("{seen} {}", advice::remedy(&verdict, "")?))
+}
+
+fn uses_shedlock(history: &History) -> bool {
+    history.requests.iter().any(|request| SHEDLOCK_NAMES.iter().any(|name| request.text.contains(name)))
 }
 
 fn kind_of_lock(run: &Run) -> Option<LockKind> {

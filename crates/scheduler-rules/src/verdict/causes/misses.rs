@@ -18,12 +18,12 @@ const MAX_ITEMS_NAMED: usize = 5;
 pub(super) fn of(run: &Run, findings: &[Finding]) -> Vec<Found> {
     let cause = |finding: &Finding| match finding.word {
         Word::Lost => of_loss(run, finding.tick_ms),
-        Word::Skipped => releases::left_held(run, finding)
+        Word::Skipped => releases::left_held(run, run.missed_from_ms(finding))
             .or_else(|| of_items(run, finding.tick_ms))
             .or_else(|| of_skip(run, finding.tick_ms)),
-        Word::Gap => {
-            releases::left_held(run, finding).or_else(|| unknown_item(run)).or_else(|| of_gap(run, finding.tick_ms))
-        }
+        Word::Gap => releases::left_held(run, run.missed_from_ms(finding))
+            .or_else(|| unknown_item(run))
+            .or_else(|| of_gap(run, finding.tick_ms)),
         Word::Overlap => run.overlapping_ticks().and_then(|(long, next)| releases::of_overlap(run, long, next)),
         _ => None,
     };

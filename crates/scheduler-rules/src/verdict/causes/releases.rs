@@ -5,40 +5,68 @@ use domain::application::Trial;
 use domain::lock_request::{LockKind, Operation};
 
 use super::{Cause, Found};
-use crate::history::{Job, Request};
+use crate::history::{Job, Request, Transaction};
 use crate::holds::{EXPIRY_MARGIN_MS, Hold, SAME_ATTEMPT_MS};
-use crate::strikes::EARLY_MS;
-use crate::verdict::Word;
-use crate::verdict::findings::{Finding, Run};
+use crate::verdict::findings::Run;
 use crate::words::{clock, quoted, seconds, short_time};
 
-/// The holds of `first` on locks that `second` was granted too.
+/// The holds of `first` on locks that `second` was granted while `first` was still at work.
 fn shared<'a>(run: &'a Run, first: &Job, second: &Job) -> Vec<&'a Hold<'a>> {
-    let others = run.holds_of(second);
-    let is_shared =
-        |hold: &&Hold| others.iter().any(|one| one.lock.name == hold.lock.name && one.grant.seq != hold.grant.seq);
+    let mut others = run.holds_of(second);
+    others.retain(|other| other.grant.at_ms < first.worked_until_ms());
+    let is_shared = |hold: &&Hold| {
+        others.iter().any(|one| one.lock.name == hold.lock.name && one.grant.reply_seq > hold.grant.reply_seq)
+    };
     run.holds_of(first).into_iter().filter(is_shared).collect()
 }
 
 /// The release that let `second` in, although `first` had taken the same lock.
 pub(super) fn let_in(run: &Run, first: &Job, second: &Job) -> Option<Found> {
-    let holds = shared(run, first, second);
-    let others = run.holds_of(second);
-    let came_during_work = others.iter().any(|hold| hold.grant.at_ms < first.worked_until_ms());
-    let is_older = |hold: &&Hold| others.iter().any(|other| other.grant.reply_seq > hold.grant.reply_seq);
-    if !came_during_work || !holds.iter().all(is_older) {
-        return None;
-    }
-    wrong_release(run, &holds, first)
+    wrong_release(run, &shared(run, first, second), first)
 }
 
-/// If any of a job's locks was kept, the others were not needed.
+/// A job that keeps one lock may need another only for a moment.
 fn wrong_release(run: &Run, holds: &[&Hold], job: &Job) -> Option<Found> {
-    let all: Option<Vec<Found>> = holds.iter().map(|hold| freed_too_soon(run, hold, job)).collect();
-    all?.pop()
+    let keeps_one = run.holds_of(job).iter().any(|hold| freed_too_soon(run, hold, job).is_none());
+    let mut found = holds.iter().filter_map(|hold| hold.stray_unlock().or_else(|| freed_too_soon(run, hold, job)));
+    found.find(|(cause, _)| *cause != Cause::ReleasedEarly || !keeps_one)
+}
+
+/// Whether the job's replica may have claimed the tick under a lock that it gave up before the job, at `ended_ms`.
+fn guards_claim(run: &Run, hold: &Hold, job: &Job, ended_ms: i64) -> bool {
+    let is_for_lock = |one: &Request| {
+        one.lock.as_ref().is_some_and(|lock| lock.name == hold.lock.name)
+            || one.text.to_ascii_uppercase().contains("WATCH")
+    };
+    let mut meanwhile = run.requests_before(job).filter(|one| one.seq > hold.grant.seq && one.at_ms <= ended_ms);
+    ended_ms <= job.began_ms && meanwhile.any(|one| !is_for_lock(one) && !one.only_reads())
+}
+
+fn committed_too_soon(run: &Run, hold: &Hold, job: &Job) -> Option<Found> {
+    let Transaction::Committed { at_ms } = hold.grant.transaction else { return None };
+    let early_ms = *job.paid_ms.last()? - at_ms;
+    // A row is seen to be paid only after its commit.
+    if early_ms <= 0
+        || run.history.is_excerpt
+        || run.history.pays_by_rows()
+        || hold.grant.text.contains("; ")
+        || guards_claim(run, hold, job, at_ms)
+    {
+        return None;
+    }
+    let sentence = format!(
+        "{} took its lock with {}, in a transaction that ended {} before the payment.",
+        hold.holder(),
+        quoted(&hold.grant.text),
+        short_time(early_ms)
+    );
+    Some((Cause::ReleasedEarly, sentence))
 }
 
 fn freed_too_soon(run: &Run, hold: &Hold, job: &Job) -> Option<Found> {
+    if hold.lock.kind == LockKind::Transaction {
+        return committed_too_soon(run, hold, job);
+    }
     let release = hold.freed_by().filter(|release| release.at_ms < job.worked_until_ms())?;
     let holder = hold.holder();
     let sender = &release.replica;
@@ -66,13 +94,6 @@ fn freed_too_soon(run: &Run, hold: &Hold, job: &Job) -> Option<Found> {
         );
         return is_wrong.then_some((Cause::FreedOthersLock, sentence));
     }
-    // A lock may be meant to guard only the requests that claim the tick.
-    let between = hold.grant.seq + 1..release.seq;
-    let is_other = |one: &Request| {
-        between.contains(&one.seq)
-            && !(hold.lock.kind == LockKind::Key && one.text.split(' ').any(|word| word == hold.lock.name))
-    };
-    let guards_claim = release.at_ms <= job.began_ms && run.requests_before(job).any(is_other);
     // The release may be the late one of an earlier job on this replica.
     let has_earlier_job = run.jobs.iter().any(|other| {
         other.replica == holder
@@ -80,12 +101,14 @@ fn freed_too_soon(run: &Run, hold: &Hold, job: &Job) -> Option<Found> {
             && other.tick != job.tick
             && other.worked_until_ms() > hold.grant.at_ms
     });
-    if guards_claim || has_earlier_job {
+    if run.history.pays_by_rows() || guards_claim(run, hold, job, release.at_ms) || has_earlier_job {
         return None;
     }
     let early = short_time(*job.paid_ms.last()? - release.at_ms);
-    let sentence =
-        format!("{holder} released its lock before the work had ended, {early} before the payment: it sent {sent}.");
+    let sentence = format!(
+        "{holder} released the lock {} before the work had ended, {early} before the payment: it sent {sent}.",
+        hold.name()
+    );
     Some((Cause::ReleasedEarly, sentence))
 }
 
@@ -97,14 +120,18 @@ pub(super) fn of_overlap(run: &Run, long: &Job, next: &Job) -> Option<Found> {
     if run.history.stores_used.is_empty() {
         return Some((Cause::TicksOverlap, "Neither job asked a store for a lock.".to_owned()));
     }
-    if let Some(hold) = shared(run, long, next).pop() {
-        return ran_out(hold);
+    let mut kept = shared(run, long, next);
+    kept.retain(|hold| hold.freed_by().is_none_or(|release| release.at_ms > long.began_ms));
+    if !kept.is_empty() {
+        return kept.into_iter().find_map(ran_out);
     }
-    let own = run.holds_of(long).pop()?;
-    let other = run.holds_of(next).pop()?;
-    let is_per_tick = own.lock.name != other.lock.name && own.grant.pattern() == other.grant.pattern();
-    let sentence = format!("The two jobs took different locks, {} and {}.", own.name(), other.name());
-    is_per_tick.then_some((Cause::TicksOverlap, sentence))
+    let others = run.holds_of(next);
+    run.holds_of(long).into_iter().find_map(|own| {
+        let other = others
+            .iter()
+            .find(|other| own.lock.name != other.lock.name && own.grant.pattern() == other.grant.pattern())?;
+        Some((Cause::TicksOverlap, format!("The two jobs took different locks, {} and {}.", own.name(), other.name())))
+    })
 }
 
 fn ran_out(hold: &Hold) -> Option<Found> {
@@ -124,20 +151,15 @@ fn ran_out(hold: &Hold) -> Option<Found> {
     (has_expired && hold.is_untouched() && hold.freed_by().is_none()).then_some((Cause::LeaseRanOut, sentence))
 }
 
-/// Why the lock of a job that had ended still stood when a tick was missed.
-pub(super) fn left_held(run: &Run, finding: &Finding) -> Option<Found> {
+/// Why the lock of a job that had ended still stood at the first tick after `from_ms`.
+pub(in crate::verdict) fn left_held(run: &Run, from_ms: i64) -> Option<Found> {
     let history = run.history;
     let period_ms = history.profile.period_ms();
-    let from_ms = match finding.word {
-        Word::Skipped => finding.tick_ms - EARLY_MS,
-        Word::Gap | Word::Stopped => finding.tick_ms + period_ms / 2,
-        _ => return None,
-    };
     let job = run.jobs.iter().rfind(|job| job.began_ms < from_ms)?;
     let times_ms = from_ms.max(job.ended_ms?)..from_ms + period_ms * 9 / 10;
     run.holds_of(job).into_iter().find_map(|hold| {
         let refusal = hold.refusals().find(|refusal| times_ms.contains(&refusal.at_ms))?;
-        if let Some(found) = failed(hold) {
+        if let Some(found) = hold.failed_release() {
             return Some(found);
         }
         // Under other faults, the holder may have had no chance to release. A leader keeps its lock on purpose.
@@ -171,19 +193,9 @@ fn why_still_locked(run: &Run, hold: &Hold) -> Option<Found> {
     Some((cause, format!("{holder} had taken it with {taken}, and did not release it after its job.")))
 }
 
-fn failed(hold: &Hold) -> Option<Found> {
-    let release = hold.failed_release()?;
-    let cause = if hold.is_on_other_connection(release) { Cause::OtherConnection } else { Cause::ReleaseRefused };
-    Some((cause, hold.describe_failure(release)))
-}
-
 /// What is wrong with the release of every job in a run without a fault, whether or not a tick came to harm.
 pub(in crate::verdict) fn habit(run: &Run) -> Option<String> {
-    let of_job = |job: &Job| {
-        let holds = run.holds_of(job);
-        let leak = holds.iter().find_map(|hold| Some(hold.describe_failure(hold.stray_unlock()?)));
-        leak.or_else(|| Some(wrong_release(run, &holds, job)?.1))
-    };
+    let of_job = |job: &Job| Some(wrong_release(run, &run.holds_of(job), job)?.1);
     // The run may end before the release of its last job.
     let (_, jobs) = run.jobs.split_last()?;
     let all: Option<Vec<String>> = jobs.iter().filter(|job| job.began_ms >= run.watching_ms).map(of_job).collect();

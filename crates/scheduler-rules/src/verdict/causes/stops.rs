@@ -3,6 +3,7 @@
 use domain::application::Trial;
 use domain::event::Fault;
 use domain::ids::Endpoint;
+use domain::lock_request::LockKind;
 
 use super::{Cause, Found, releases};
 use crate::history::{Claim, Job, Request};
@@ -19,7 +20,9 @@ pub(super) fn of(run: &Run, findings: &[Finding]) -> Vec<Found> {
             Cause::FailedRestart,
             format!("After the restart, the lab saw no sign of life from {}.", listed(run.history.down())),
         )),
-        Word::Stopped if run.history.down().is_empty() => releases::left_held(run, finding).or_else(|| of_stop(run)),
+        Word::Stopped if run.history.down().is_empty() => {
+            releases::left_held(run, run.missed_from_ms(finding)).or_else(|| of_stop(run))
+        }
         _ => None,
     };
     findings.iter().filter_map(cause).collect()
@@ -85,5 +88,17 @@ fn stuck_lock(run: &Run, killed: &Job, recent: &[&Request]) -> Option<Found> {
             return Some((Cause::LongLease, sentence));
         }
     }
-    None
+    row_without_lease(run, killed, recent)
+}
+
+/// If the replicas send nothing but the refused request, none of them would clear away an old row either.
+fn row_without_lease(run: &Run, killed: &Job, recent: &[&Request]) -> Option<Found> {
+    let hold = run.holds_of(killed).into_iter().find(|hold| hold.lock.kind == LockKind::Row)?;
+    let only_ask = !recent.is_empty() && recent.iter().all(|one| hold.refusals().any(|refusal| refusal.seq == one.seq));
+    let sentence = format!(
+        "{} took its lock with {}, which compares no time, and was killed. The replicas keep asking for it.",
+        killed.replica,
+        quoted(&hold.grant.text)
+    );
+    (only_ask && !hold.grant.text.contains(['<', '>'])).then_some((Cause::NoExpiry, sentence))
 }
