@@ -143,7 +143,7 @@ pub(super) fn against(cause: Cause, verdict: &Verdict) -> &'static str {
         }
         Cause::FinishedTick if verdict.uses_shedlock => {
             "a replica that gets to a tick late runs it again, although another has finished it. Set lockAtLeastFor \
-             above the longest delay that you expect, or claim each tick under its planned time."
+             above the longest delay that you expect but below the period, or claim each tick under its planned time."
         }
         Cause::FinishedTick | Cause::CatchUp if is(LockKind::Advisory) || is(LockKind::Transaction) => {
             "a replica runs a tick again that another has finished, because an advisory lock remembers nothing. Keep the \

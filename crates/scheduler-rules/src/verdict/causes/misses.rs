@@ -65,7 +65,7 @@ fn of_loss(run: &Run, tick_ms: i64) -> Option<Found> {
     // The retry of a job that does not name its tick shows as the repeat of a later one.
     let may_be_retried = job.naming == Naming::Arrival && run.repeats().next().is_some();
     let is_retried = may_be_retried || !witness::retries_ms(history, tick_ms).is_empty();
-    let sentence = format!("The fault broke off {replica}'s job, and no replica began the tick of {tick} again.");
+    let sentence = format!("{replica}'s job ended unpaid after the strike, and no replica began the tick of {tick} again.");
     (is_struck && !is_retried).then_some((Cause::NotRetried, sentence))
 }
 
