@@ -80,12 +80,12 @@ fn kubernetes_manifest_gets_one_message() {
 }
 
 #[test]
-fn first_twenty_wrapped_jobs_are_named_after_their_scripts() {
-    let line = |n| format!("{n} 2 * * * app /srv/bin/run-with-lockfile.sh -n /srv/{n}.lock /srv/script/task{n}\n");
-    let folder = folder_with(&[("crontab", &(1..=21).map(line).collect::<String>())]);
+fn first_sixty_wrapped_jobs_are_named_after_their_scripts() {
+    let line = |n| format!("0 2 * * * app /srv/bin/run-with-lockfile.sh -n /srv/{n}.lock /srv/script/task{n}\n");
+    let folder = folder_with(&[("crontab", &(1..=61).map(line).collect::<String>())]);
     let text = aegis(&folder, 1, "schedule import jobs.toml crontab");
-    assert!((1..=20).all(|n| text.contains(&format!("| task{n} "))), "{text}");
-    assert!(text.contains("crontab:21: not imported"), "{text}");
+    assert!((1..=60).all(|n| text.contains(&format!("| task{n} "))), "{text}");
+    assert!(text.contains("crontab:61: not imported"), "{text}");
 }
 
 #[test]

@@ -33,6 +33,8 @@ work_not_awaited() {
     pay "$1" &
     sleep 0.1
     redis DEL claimed:lock
+    # The lab ends a process whose parent has exited.
+    wait
 }
 
 # The connection that has locked stays open, as in a pool.

@@ -216,7 +216,7 @@ fn a_refusal_is_shown_whether_the_job_ignores_it_or_never_gets_past_it() {
     folder.write("ask.sh", r#"redis-cli -u "$REDIS_URL" SETNX lock 1"#);
     folder.write("app.sh", r#"curl -fsS "$AEGIS_JOB_URL/ready"; while sleep 4; do sh ask.sh; done"#);
     assert_verdicts(&folder.test(1, "--require healthy,cut"), &["healthy: skipped", "cut: inconclusive"]);
-    assert_says(&folder.run(1, "app check"), &["`SETNX lock 1`, and got `0`", "an old lock may still stand"]);
+    assert_says(&folder.run(1, "app check"), &["`SETNX lock 1`, and got `0`", "what holds that lock"]);
 }
 
 #[test]
