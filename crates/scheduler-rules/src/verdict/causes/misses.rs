@@ -65,7 +65,8 @@ fn of_loss(run: &Run, tick_ms: i64) -> Option<Found> {
     // The retry of a job that does not name its tick shows as the repeat of a later one.
     let may_be_retried = job.naming == Naming::Arrival && run.repeats().next().is_some();
     let is_retried = may_be_retried || !witness::retries_ms(history, tick_ms).is_empty();
-    let sentence = format!("{replica}'s job ended unpaid after the strike, and no replica began the tick of {tick} again.");
+    let sentence =
+        format!("{replica}'s job ended unpaid after the strike, and no replica began the tick of {tick} again.");
     (is_struck && !is_retried).then_some((Cause::NotRetried, sentence))
 }
 
@@ -76,6 +77,7 @@ fn of_skip(run: &Run, tick_ms: i64) -> Option<Found> {
     let tick = clock(tick_ms);
     let claims: Vec<Claim> =
         history.requests_in(tick_ms - EARLY_MS..tick_ms + period_ms / 2).filter_map(Request::claim).collect();
+    let running = run.jobs.iter().find(|job| (job.began_ms..job.worked_until_ms()).contains(&tick_ms));
     let was_locked = !claims.is_empty() && !claims.contains(&Claim::Granted);
     match history.trial {
         Trial::Healthy | Trial::LateTimer => None,
@@ -94,9 +96,8 @@ fn of_skip(run: &Run, tick_ms: i64) -> Option<Found> {
                 format!("{replaced} was being replaced at {tick}, and no other replica began the job."),
             ))
         }
-        _ if follows_fault(run, tick_ms) => {
+        _ if follows_fault(run, tick_ms) || (history.trial == Trial::LongJob && running.is_some()) => {
             let later = run.jobs.iter().find(|job| job.tick > tick_ms)?;
-            let running = run.jobs.iter().find(|job| (job.began_ms..job.worked_until_ms()).contains(&tick_ms));
             let when = match running {
                 Some(job) => format!("while {}'s earlier job was still running", job.replica),
                 None => "during the fault or the recovery from it".to_owned(),
