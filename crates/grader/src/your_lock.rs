@@ -49,7 +49,7 @@ pub(super) async fn grade(
         let title = format!("the test cases of {}", script.name());
         let unseen = Progress::default();
         let grading = lua::grade(lab, factory, exercise_of(script), lock.scripts.text(script), &unseen);
-        let failure = match progress.track(script.name(), &title, grading).await? {
+        let failure = match progress.track(script.name(), &title, Box::pin(grading)).await? {
             Graded::Passed { schedules, .. } => {
                 cases += schedules;
                 continue;

@@ -108,7 +108,7 @@ async fn grade(request: Request, lab: Arc<Lab>, shutdown: CancellationToken) -> 
             None => grader::grade(&lab, request.exercise, &request.submission).await,
         }
     };
-    let status = match shutdown.run_until_cancelled(grading).await {
+    let status = match shutdown.run_until_cancelled(Box::pin(grading)).await {
         Some(graded) => show(&request, &graded),
         None => EXIT_INCONCLUSIVE,
     };

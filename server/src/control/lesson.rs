@@ -113,7 +113,7 @@ impl Control {
         values: &[(String, Value)],
         homework: &SavedHomework,
     ) -> Result<(), LabError> {
-        let mut transaction = self.pool().begin().await?;
+        let mut transaction = Box::pin(self.pool().begin()).await?;
         sqlx::query(TOUCH_LEARNER).bind(learner).execute(&mut *transaction).await?;
         for row in answers {
             sqlx::query(

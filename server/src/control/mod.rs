@@ -87,7 +87,7 @@ impl Control {
             lab.before_close(async move { closing.close().await }).await;
             Ok(control)
         };
-        lab.extension::<OnceCell<Arc<Control>>>().get_or_try_init(start).await.cloned()
+        lab.extension::<OnceCell<Arc<Control>>>().get_or_try_init(|| Box::pin(start())).await.cloned()
     }
 
     pub async fn at(url: &str) -> Result<Control, LabError> {

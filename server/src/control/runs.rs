@@ -51,7 +51,7 @@ from_row!(
 impl Control {
     /// Save a run with its log, which has one JSON object per line. Saving the same run again changes nothing.
     pub async fn save_run(&self, run: &StoredRun, log: &str) -> Result<(), LabError> {
-        let mut transaction = self.pool().begin().await?;
+        let mut transaction = Box::pin(self.pool().begin()).await?;
         if let Some(owner) = &run.owner {
             sqlx::query("insert into learners (id) values ($1) on conflict (id) do nothing")
                 .bind(owner)

@@ -157,7 +157,7 @@ impl Shared {
                 pending.pending_run = PendingRun::Runs;
             }
             self.changed();
-            if let Err(error) = self.measure(&key, &job, &cancel).await {
+            if let Err(error) = Box::pin(self.measure(&key, &job, &cancel)).await {
                 tracing::error!(%error, cell = ?key.cell, "cannot store a matrix result");
             }
         }

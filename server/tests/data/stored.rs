@@ -204,17 +204,17 @@ async fn data_of_the_third_release_is_complete() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn data_of_the_fourth_release_is_complete() {
-    check_finished_lesson("stored-v4", 6, 2).await;
+    Box::pin(check_finished_lesson("stored-v4", 6, 2)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn data_of_the_fifth_release_is_complete() {
-    check_finished_lesson("stored-v5", 1, 3).await;
+    Box::pin(check_finished_lesson("stored-v5", 1, 3)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn data_of_the_sixth_release_is_complete() {
-    check_finished_lesson("stored-v6", 4, 3).await;
+    Box::pin(check_finished_lesson("stored-v6", 4, 3)).await;
 }
 
 /// Checks the data of a learner who has finished the lesson, passed so many exercises, and made so many moves in a puzzle.

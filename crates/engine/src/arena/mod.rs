@@ -28,6 +28,7 @@ use std::time::Duration;
 use domain::ids::Endpoint;
 use domain::setup::NodeSetup;
 use domain::strategy::your_lock::Scripts;
+use futures_util::future::{BoxFuture, FutureExt};
 use parking_lot::Mutex;
 use redis::aio::MultiplexedConnection;
 use sqlx::postgres::PgConnectOptions;
@@ -360,13 +361,10 @@ impl Arena {
         }
     }
 
-    fn end(&self) -> impl Future<Output = ()> + use<> {
+    fn end(&self) -> BoxFuture<'static, ()> {
         let permit = self.permit.lock().take();
         let ending = end(self.replicas.clone(), self.stores.clone(), self.folder.clone());
-        async move {
-            ending.await;
-            drop(permit);
-        }
+        ending.map(|()| drop(permit)).boxed()
     }
 }
 

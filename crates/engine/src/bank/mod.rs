@@ -84,7 +84,7 @@ impl Bank {
         guards: &[Guard],
         settled: mpsc::UnboundedSender<Settled>,
     ) -> Result<Bank, BankError> {
-        let own = prepare(&arena).await?;
+        let own = Box::pin(prepare(&arena)).await?;
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(BankError::Listen)?;
         let address = listener.local_addr().map_err(BankError::Listen)?;
         let (closing, tasks) = (CancellationToken::new(), TaskTracker::new());

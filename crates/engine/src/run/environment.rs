@@ -186,7 +186,7 @@ impl Environment {
 
         let (effect_sender, effects) = mpsc::unbounded_channel();
         let (observer, bank) = tokio::join!(
-            Observer::start(&arena, recorder.clone(), state_watch.clone()),
+            Box::pin(Observer::start(&arena, recorder.clone(), state_watch.clone())),
             Bank::start(arena.postgres_options(), &setup.guard, effect_sender),
         );
         let (observer, bank) = (Arc::new(observer.map_err(ActError::lab)?), bank.map_err(ActError::lab)?);

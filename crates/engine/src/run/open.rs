@@ -29,14 +29,14 @@ impl Environment {
         };
         let _turn = lab.starts.turn(urgency).await;
         let arena = lab.arena_with_nodes(&plan.setup.node, redis_nodes::used_by(&plan.setup));
-        let arena = Arc::new(arena.await.map_err(ActError::arena)?);
+        let arena = Arc::new(Box::pin(arena).await.map_err(ActError::arena)?);
         check_observable(&arena, &plan.setup)?;
         let programs = own_locks.iter().map(|lock| (lock.name.clone(), lock.program.clone())).collect();
-        Environment::around(arena, plan, reservation, programs).await?.started().await
+        Box::pin(Environment::around(arena, plan, reservation, programs)).await?.started().await
     }
 
     pub(super) async fn started(self) -> Result<Environment, ActError> {
-        match self.start_processes(&self.plan.setup).await {
+        match Box::pin(self.start_processes(&self.plan.setup)).await {
             Ok(()) => Ok(self),
             Err(error) => {
                 self.end(EndReason::LabFailed).await;
@@ -48,7 +48,7 @@ impl Environment {
     /// Starts the same run once more, with stores, replicas and a log of its own.
     pub async fn open_again(&self, lab: &Lab, setup: Setup, reservation: Reservation) -> Result<Environment, ActError> {
         let id = self.state().id.clone();
-        Box::pin(Environment::open(lab, Plan { id, setup, ..self.plan.clone() }, reservation)).await
+        Environment::open(lab, Plan { id, setup, ..self.plan.clone() }, reservation).await
     }
 
     async fn start_processes(&self, setup: &Setup) -> Result<(), ActError> {

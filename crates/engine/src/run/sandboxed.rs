@@ -37,7 +37,7 @@ pub async fn open(lab: &Lab, scenario: &Scenario, scripts: Scripts, tag: String)
     };
     let _turn = lab.starts.turn(Urgency::Click).await;
     let arena = lab.sandbox_arena(Sandbox { scripts, key: key(scenario) }).await.map_err(ActError::arena)?;
-    Environment::around(Arc::new(arena), plan, lab.new_reservation(), BTreeMap::new()).await?.started().await
+    Box::pin(Environment::around(Arc::new(arena), plan, lab.new_reservation(), BTreeMap::new())).await?.started().await
 }
 
 /// Plays a run's steps one by one, so that the caller can choose each by what has happened.

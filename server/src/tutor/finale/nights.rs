@@ -112,7 +112,8 @@ impl Nights {
     async fn play_next(self: Arc<Self>, learner: String) {
         let Some(_place) = self.tutor.0.ending.run_until_cancelled(self.places.take(&learner)).await else { return };
         let Some(key) = self.begin_next(&learner) else { return };
-        let status = self.play(key).await.unwrap_or_else(|error| NightStatus::Inconclusive(error.to_string()));
+        let status =
+            Box::pin(self.play(key)).await.unwrap_or_else(|error| NightStatus::Inconclusive(error.to_string()));
         self.states.lock().insert(key, State::Begun(status));
     }
 
