@@ -6,9 +6,9 @@
 mod alive;
 #[path = "lab/arena.rs"]
 mod arena;
-// The browser tests share this module. The benchmark uses only part of it.
 #[path = "lab/by_hand.rs"]
 mod by_hand;
+// The browser tests share this module. The benchmark uses only part of it.
 #[path = "../tests/browser/chrome.rs"]
 #[allow(dead_code)]
 mod chrome;
@@ -57,6 +57,9 @@ use visit::Visit;
 /// Why something could not be measured.
 type Failure = Box<dyn std::error::Error>;
 
+/// The folder into which the scripts build.
+const TARGET: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../target");
+
 // The timeouts of the parts of the benchmark.
 const START_LIMIT: Duration = Duration::from_secs(30);
 const STORES_LIMIT: Duration = Duration::from_secs(180);
@@ -98,11 +101,16 @@ fn requested_parts() -> Vec<String> {
 
 /// The program to measure.
 fn aegis() -> PathBuf {
-    std::env::var_os("AEGIS_BENCH_PROGRAM").unwrap_or(env!("CARGO_BIN_EXE_aegis").into()).into()
+    std::env::var_os("AEGIS_BENCH_PROGRAM").map_or_else(debug_build, PathBuf::from)
 }
 
+fn debug_build() -> PathBuf {
+    PathBuf::from(TARGET).join("debug/aegis")
+}
+
+/// The replicas are compared with clients in this process, so both must have the same profile.
 fn lab_config(data: PathBuf) -> LabConfig {
-    LabConfig { data_dir: Some(data), aegis: Some(aegis()), no_spare_arena: true, ..LabConfig::default() }
+    LabConfig { data_dir: Some(data), aegis: Some(debug_build()), no_spare_arena: true, ..LabConfig::default() }
 }
 
 /// Opens an in-process lab, and measures store start-up, link overhead and the lock strategies.

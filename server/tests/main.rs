@@ -1,5 +1,5 @@
 //! Integration tests against the locally installed stores. They form one binary to save link time, so add each new file
-//! to the list of its group. The browser tests are a separate binary, because they need the built frontend.
+//! to the list of its group. The browser tests are a separate package, in `browser`.
 
 mod common;
 

@@ -9,9 +9,7 @@ use crate::table::Figure;
 const LIMIT_BYTES: u64 = 1_000_000;
 
 pub async fn measure() -> Result<Vec<Figure>, Failure> {
-    let site =
-        std::env::var_os("AEGIS_SITE").ok_or("AEGIS_SITE is not set; it must name the folder of the built page")?;
-    let file = PathBuf::from(site).join("pkg/aegis.wasm.br");
+    let file = PathBuf::from(crate::TARGET).join("site/pkg/aegis.wasm.br");
     let bytes = fs::metadata(&file).map_err(|error| format!("{}: {error}", file.display()))?.len();
     Ok(vec![Figure {
         what: "wasm, as it is sent".to_owned(),

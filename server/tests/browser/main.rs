@@ -16,6 +16,7 @@ mod faults;
 mod finale;
 mod fleet;
 mod homework;
+mod install;
 mod interrupted;
 mod lab;
 mod layout;

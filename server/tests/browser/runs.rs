@@ -9,7 +9,7 @@ use crate::chrome::Chrome;
 use crate::common::served::Served;
 use crate::places::import;
 
-const RECORDED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../app/src/home/collision.json");
+const RECORDED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../app/src/home/collision.json");
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]

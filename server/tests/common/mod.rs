@@ -27,7 +27,7 @@ pub const TRIES: usize = 3;
 /// The exit status of `aegis` for a result that proves nothing.
 pub const INCONCLUSIVE: i32 = 3;
 
-/// A part of an exercise's known answers. `scripts/test` grades the sample, and `--all` adds the rest.
+/// A part of an exercise's known answers. `scripts/test --full` grades the sample, and `--all` adds the rest.
 #[derive(Clone, Copy)]
 pub enum Part {
     Sample,
@@ -44,8 +44,10 @@ impl Part {
     }
 }
 
+/// Cargo names the program only to the tests of its own package. The browser tests take the one of `scripts/build`.
 pub fn aegis() -> PathBuf {
-    PathBuf::from(env!("CARGO_BIN_EXE_aegis"))
+    let built = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../target/debug/aegis");
+    std::fs::canonicalize(option_env!("CARGO_BIN_EXE_aegis").unwrap_or(built)).expect("run scripts/build first")
 }
 
 /// A command that starts `program` after `ulimit` with these options.

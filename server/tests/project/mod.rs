@@ -2,5 +2,4 @@
 
 mod contributing;
 mod doctor;
-mod install;
 mod scripts;

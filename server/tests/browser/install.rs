@@ -1,11 +1,6 @@
 //! Tests of the installed program: from `cargo install --git`, from the `.deb` and from the archive. They install into
 //! a temporary folder and do not change the system. `scripts/lib/installation.sh` builds the program and the packages.
 
-// These tests need only a part of the browser tests' helpers.
-#[allow(dead_code)]
-#[path = "../browser/chrome.rs"]
-mod chrome;
-
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
@@ -17,10 +12,10 @@ use fantoccini::Locator;
 use nix::unistd::{User, getuid};
 use tempfile::TempDir;
 
+use crate::chrome::Chrome;
 use crate::common::learner::{Learner, form};
 use crate::common::served::Served;
 use crate::common::{output_with_status, until, with_ulimit};
-use chrome::Chrome;
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the packages and a browser: scripts/test --all runs it"]
@@ -126,6 +121,8 @@ fn as_new_user(program: &Path, arguments: &str, home: &Path) -> Command {
 
 async fn check_program(program: &Path) {
     let home = empty_folder();
+    let version = output_of(&mut as_new_user(program, "--version", home.path()));
+    assert_eq!(version, format!("aegis {} (quick build)\n", env!("CARGO_PKG_VERSION")));
     let mut doctor = as_new_user(program, "doctor --port 0", home.path());
     let report = output_of(&mut doctor);
     assert!(report.contains("part of the program") && report.ends_with("The lab can start.\n"), "{report}");
