@@ -23,6 +23,9 @@ services:
     build:
       context: .
       dockerfile: server/Dockerfile
+      args:
+        # To host a class, write `release`, which takes longer to build and runs faster.
+        PROFILE: quick-build
     # An init process reaps orphaned processes and forwards signals.
     init: true
     environment:

@@ -4,7 +4,9 @@
 FROM rust:1-bookworm AS build
 WORKDIR /src
 COPY . .
-RUN scripts/build --release
+# `release` is optimised. `quick-build` builds sooner, and runs more slowly.
+ARG PROFILE=release
+RUN scripts/build --profile "$PROFILE" && mv "target/$PROFILE/aegis" /aegis
 
 FROM debian:bookworm-slim
 # Existing volumes open only with Postgres 15, so a newer Debian must still install that version.
@@ -16,7 +18,7 @@ RUN mkdir -p /usr/share/man/man1 \
     && rm -rf /var/lib/apt/lists/* /var/lib/postgresql/* \
     && useradd --system --create-home aegis \
     && install --directory --owner aegis /data
-COPY --from=build /src/target/release/aegis /usr/local/bin/aegis
+COPY --from=build /aegis /usr/local/bin/aegis
 # Also for `docker exec`, so that each `aegis` uses the container's data.
 ENV AEGIS_DATA_DIR=/data
 USER aegis

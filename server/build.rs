@@ -1,8 +1,10 @@
 //! Provides the web page that `src/main.rs` embeds, so that `aegis serve` works from any folder.
 //!
 //! - With `AEGIS_PAGE`, the page is the content of that folder (an absolute path). The scripts set it.
-//! - Otherwise a release build compiles and packs the page itself, for example during `cargo install`.
+//! - Otherwise the profiles `release` and `quick-build` compile and pack the page themselves, as in `cargo install`.
 //! - Any other build contains no page. It serves the one in `AEGIS_SITE` or `target/site`.
+//!
+//! It also names the kind of build for `aegis --version`.
 
 use std::env;
 use std::error::Error;
@@ -27,6 +29,7 @@ const SERVER_ONLY_VARIABLES: [&str; 8] = [
 ];
 
 fn main() -> ExitCode {
+    instruct_cargo("rustc-env", format_args!("BUILD_KIND={}", build_kind()));
     match page_folder() {
         Ok(folder) => {
             instruct_cargo("rustc-env", format_args!("EMBEDDED_PAGE={}", folder.display()));
@@ -42,6 +45,15 @@ fn main() -> ExitCode {
 #[allow(clippy::print_stdout)] // Cargo reads the output of build scripts.
 fn instruct_cargo(instruction: &str, value: impl Display) {
     println!("cargo::{instruction}={value}");
+}
+
+/// Cargo does not tell a profile's name, only whether it inherits from `release`.
+fn build_kind() -> &'static str {
+    match (env::var("PROFILE").as_deref(), env::var("OPT_LEVEL").as_deref()) {
+        (Ok("release"), Ok("0")) => "quick",
+        (Ok("release"), _) => "release",
+        _ => "debug",
+    }
 }
 
 /// Returns the folder to embed, and builds the page first if necessary.
@@ -84,10 +96,10 @@ fn build(root: &Path, target_dir: &Path, page: &Path) -> Result<(), Box<dyn Erro
     // Server and frontend must agree on Leptos' `erase_components`, or hydration fails. `cargo install` ignores the
     // repository's cargo configuration, so copy the setting from the server's build.
     let flags = if env::var_os("CARGO_CFG_ERASE_COMPONENTS").is_some() { "--cfg\u{1f}erase_components" } else { "" };
-    let frontend = ["--package", "frontend", "--target", TARGET, "--profile", "quick"];
+    let frontend = ["--package", "frontend", "--target", TARGET, "--profile", "wasm-release"];
     run(cargo("build").env("CARGO_ENCODED_RUSTFLAGS", flags).args(frontend))?;
-    let wasm = target_dir.join(TARGET).join("quick/frontend.wasm");
-    let pack = ["--release", "--package", "bundle", "--example", "pack", "--"];
+    let wasm = target_dir.join(TARGET).join("wasm-release/frontend.wasm");
+    let pack = ["--profile", "quick-build", "--package", "bundle", "--example", "pack", "--"];
     run(cargo("run").args(pack).arg(wasm).arg(page).arg("--compress"))
 }
 

@@ -6,14 +6,14 @@
 SITE=$ROOT/target/site
 # Tells server/build.rs to embed this page instead of building its own.
 export AEGIS_PAGE=$SITE
-# `quick`, `dev` for an unoptimised page, or `release` for one that is also compressed with brotli.
-PROFILE=quick
+# `local`, `unoptimised` for scripts/dev, or `hosted` for a page that is also compressed with brotli.
+PAGE_KIND=local
 # The stamp file holds the settings of the last build. Its modification time is the start of that build.
 PAGE_STAMP=$ROOT/target/site.stamp
-# The limit for the wasm of the profile `quick` as it is sent, with gzip.
+# The limit for the wasm of the profile `wasm-release` as it is sent, with gzip.
 MAX_WASM_BYTES=1450000
 
-page_settings() { printf '%s %s' "$PROFILE" "${AEGIS_WASM_TOOLCHAIN:-any}"; }
+page_settings() { printf '%s %s' "$PAGE_KIND" "${AEGIS_WASM_TOOLCHAIN:-any}"; }
 
 # has_changed STAMP PATH...: is anything in these files and folders newer than the stamp?
 has_changed() {
@@ -71,17 +71,17 @@ build_page() {
 }
 
 compile_frontend() {
-    case $PROFILE in
-    dev) wasm_build -p frontend --profile quick --config "$ROOT/.cargo/dev.toml" ;;
-    quick | release) wasm_build -p frontend --profile quick ;;
+    case $PAGE_KIND in
+    unoptimised) wasm_build -p frontend --profile wasm-release --config "$ROOT/.cargo/dev.toml" ;;
+    local | hosted) wasm_build -p frontend --profile wasm-release ;;
     esac
 }
 
 pack_page() {
-    local wasm=$WASM_FOLDER/$WASM_TARGET/quick/frontend.wasm
+    local wasm=$WASM_FOLDER/$WASM_TARGET/wasm-release/frontend.wasm
     say "   packing the page"
-    if [ "$PROFILE" = release ]; then
-        native_cargo run --release --example pack -- "$wasm" "$SITE" --compress
+    if [ "$PAGE_KIND" = hosted ]; then
+        native_cargo run --profile quick-build --example pack -- "$wasm" "$SITE" --compress
     else
         native_cargo run --example pack -- "$wasm" "$SITE"
     fi

@@ -45,7 +45,7 @@ install_from_git() {
     commit_snapshot
     env -u AEGIS_PAGE -u CARGO_BUILD_BUILD_DIR "CARGO_HOME=$cargo_home" ${WASM_ENV[@]+"${WASM_ENV[@]}"} \
         RUSTFLAGS='--cfg erase_components' cargo install --locked --git "file://$INSTALLATION/source.git" \
-        --root "$INSTALLATION" --target-dir "$INSTALLATION/target"
+        --profile quick-build --root "$INSTALLATION" --target-dir "$INSTALLATION/target"
     # Remove cargo's checkout, so that the tests fail if the program reads files from its sources.
     rm -rf "$cargo_home/git"
 }

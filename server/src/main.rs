@@ -17,6 +17,6 @@ fn main() -> ExitCode {
 fn version() -> String {
     let commit = option_env!("AEGIS_COMMIT").filter(|commit| !commit.is_empty());
     let commit = commit.map(|commit| format!(", commit {commit}")).unwrap_or_default();
-    let kind = if cfg!(debug_assertions) { "debug" } else { "release" };
+    let kind = env!("BUILD_KIND");
     format!("{} ({kind} build{commit})", env!("CARGO_PKG_VERSION"))
 }

@@ -119,3 +119,23 @@ fn debug_build_runs_under_its_own_name_and_never_replaces_a_release_build() {
     run();
     assert_eq!(fs::read_to_string(system.path(OLD_PATH)).unwrap(), "release");
 }
+
+#[test]
+fn each_profile_builds_its_own_program_with_the_same_wasm_and_packer() {
+    let system = System::with(&[("cargo", r#"echo "cargo $*""#), ("cc", ""), RUSTC]);
+    system.write("libstd-1.rlib", "");
+    system.output_of(r#"cp -R scripts "$HOME""#);
+    for (options, program) in [
+        ("--release", "--release -p server --bin aegis"),
+        ("--profile=release", "--release -p server --bin aegis"),
+        ("--profile quick-build", "--profile quick-build --example pack --bin aegis"),
+    ] {
+        let output = system.output_of(&format!("cd; scripts/build {options}"));
+        for call in
+            [program, "frontend --profile wasm-release", "--profile quick-build --example pack -- ", "--compress"]
+        {
+            assert!(output.contains(call), "{options} lacks {call}: {output}");
+        }
+    }
+    assert!(system.error_of("cd; scripts/build --profile fast").contains("release or quick-build"));
+}
