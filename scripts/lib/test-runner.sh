@@ -37,17 +37,19 @@ group_of() {
     esac
 }
 
-# part_of_ordinary TEST: prints the part of a test on real stores that is not marked as ignored. `short` has about four
-# minutes for them, so it takes one path through each feature.
+# part_of_ordinary TEST: prints the part of a test on real stores that is not marked as ignored. `short` has about a
+# minute for them, so it takes one path through each feature.
 part_of_ordinary() {
     case $1 in
-    commands::scenarios::* | data::stored::* | project::doctor::* | project::scripts::*) echo short ;;
-    http::pages::* | http::missing_stores::start_*) echo short ;;
-    http::scenes::* | http::puzzles::the_lease_* | http::finale::a_class_* | http::by_hand::a_double_*) echo short ;;
-    run::free_play::* | http::fleet::step_all_* | run::time::* | run::live::an_undo_*) echo short ;;
-    homework::answers::* | homework::moves::* | homework::choose::sample_*) echo short ;;
+    project::doctor::* | project::scripts::build::* | data::stored::data_of_the_sixth_*) echo short ;;
+    commands::scenarios::report_* | commands::scenarios::every_file_is_valid_*) echo short ;;
+    commands::schedules::second_import_* | http::pages::every_page_*) echo short ;;
+    http::scenes::step_1 | http::puzzles::the_lease_* | http::finale::a_class_*) echo short ;;
+    http::by_hand::a_double_* | http::fleet::step_all_* | run::time::elapse_*) echo short ;;
+    homework::answers::acquire::* | homework::answers::release::* | homework::answers::pay::*) echo short ;;
+    homework::moves::* | http::homework::a_night_*) echo short ;;
     testers::matrix::retry_changes_* | testers::own::histories::generated_*) echo short ;;
-    testers::application::verdicts::example_loses_*) echo short ;;
+    testers::application::verdicts::replicas_that_count_*) echo short ;;
     *) echo rest ;;
     esac
 }
@@ -151,7 +153,7 @@ fi
 
 tests=$(wanted_tests "$@")
 # The longest tests start first, so that they do not run alone at the end.
-longest='^walk::steps_6_and_8::|^homework::answers::.*::rest$'
+longest='^walk::steps_6_and_8::|^homework::answers::.*::rest$|::verdicts::replicas_that_count_'
 tests=$(grep -E "$longest" <<<"$tests" || true; grep -Ev "$longest" <<<"$tests" || true)
 export RESULTS
 export -f within run_one

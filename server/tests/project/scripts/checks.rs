@@ -43,7 +43,7 @@ const PASS: &str = "echo 'test result: ok. 1 passed'";
 #[test]
 fn runner_fails_if_a_program_cannot_start_or_a_test_gives_no_result() {
     let listing =
-        |run: &str| format!("case $* in *--ignored*) ;; *--list*) echo 'data::stored::a: test' ;; *) {run} ;; esac");
+        |run: &str| format!("case $* in *--ignored*) ;; *--list*) echo 'project::doctor::a: test' ;; *) {run} ;; esac");
     for (name, program, passes, says) in [
         ("integration-1", listing(PASS), true, "1 passed; 0 failed"),
         ("integration-1", "exit 101".to_owned(), false, "could not list its tests"),
@@ -85,7 +85,8 @@ fn continuous_integration_runs_every_ordinary_test_once() {
     }
     // The runner chooses these by name, so a rename could take a feature out of the short part.
     let features = "commands::scenarios:: data::stored:: http::scenes:: http::puzzles:: http::finale:: http::by_hand:: \
-        homework::answers:: homework::moves:: homework::choose:: testers::matrix:: testers::own:: testers::application::";
+        homework::answers:: homework::moves:: http::homework:: http::fleet:: commands::schedules:: \
+        testers::matrix:: testers::own:: testers::application::";
     for feature in features.split_whitespace() {
         assert!(short.iter().any(|name| name.starts_with(feature)), "the short part has no test in {feature}");
     }
