@@ -8,6 +8,8 @@
 set -euo pipefail
 # shellcheck source=scripts/lib/say.sh
 source "$(dirname "${BASH_SOURCE[0]}")/say.sh"
+# shellcheck source=scripts/lib/packages.sh
+source "$(dirname "${BASH_SOURCE[0]}")/packages.sh"
 
 # group_of TEST: prints how much of the machine a test needs.
 group_of() {
@@ -72,6 +74,21 @@ parts_of_ignored() {
     esac
 }
 
+# needs_linux TEST: does its module read /proc, or call programs that macOS lacks?
+needs_linux() {
+    case $program:$1 in
+    browser:* | engine:warden::limits::*) ;;
+    integration:processes::* | integration:run::* | *:project::scripts::* | *:stores::arena::* | *:data::control::*) ;;
+    integration:homework::hostile::* | integration:homework::your_lock::*) ;;
+    integration:http::end::* | integration:http::lesson::* | integration:http::matrix::*) ;;
+    *:testers::application::* | *:testers::own::*) ;;
+    *) return 1 ;;
+    esac
+}
+
+# is_skipped TEST: also names the test if it is.
+is_skipped() { is_macos && needs_linux "$1" && complain "skipped, because it needs Linux: $1"; }
+
 # wants PART...: is one of these parts in TEST_PARTS?
 wants() {
     local part
@@ -96,7 +113,7 @@ wanted_tests() {
             parts=$(part_of_ordinary "$name")
         fi
         # shellcheck disable=SC2086 # One word for each part.
-        if wants $parts; then echo "$name"; fi
+        if wants $parts && ! is_skipped "$name"; then echo "$name"; fi
     done
 }
 
@@ -108,7 +125,12 @@ run_together() {
 
 # run_without_stores PROGRAM [ARGUMENT...]: such tests can share a process, and run on all cores.
 run_without_stores() {
-    local part=short status=0
+    local part=short status=0 name
+    if is_macos; then
+        for name in $(list "$@"); do
+            if is_skipped "$name"; then set -- "$@" --skip "$name"; fi
+        done
+    fi
     unset RUST_TEST_THREADS
     # The model checks visit millions of states.
     if [ "$program" = model ]; then part=rest; fi

@@ -1,5 +1,6 @@
 //! Tests that a server with one open lab stays within its limit on the number of processes. The bank's Postgres
 //! backends are not counted, because their number depends on how many payments arrive at the same time.
+//! The server must also raise its limit on open files.
 
 use domain::event::Kind;
 use domain::setup::Setup;
@@ -8,7 +9,8 @@ use server::control::Control;
 use server::control::archive::RunArchive;
 use server::live::{Limits, Sessions};
 
-use crate::common::{config, data_dir, processes_of, until};
+use crate::common::served::Served;
+use crate::common::{aegis, config, data_dir, processes_of, until, with_ulimit};
 
 #[tokio::test]
 #[ignore = "scripts/test --all"]
@@ -48,4 +50,15 @@ async fn check_processes(setup: Setup, most: usize) {
     until(&format!("fewer processes than {all:#?}"), || processes().len() <= most).await;
     sessions.close_all().await;
     lab.close().await;
+}
+
+#[test]
+fn lab_raises_its_soft_limit_on_open_files() {
+    let data = data_dir();
+    let mut command = with_ulimit("-Sn 1024 && ulimit -Hn 4096", &aegis());
+    command.args(["serve", "--port", "0", "--data-dir"]).arg(data.path());
+    let served = Served::spawn(&mut command, data);
+    let limits = std::fs::read_to_string(format!("/proc/{}/limits", served.process.id())).unwrap();
+    let files = limits.lines().find_map(|line| line.strip_prefix("Max open files")).unwrap();
+    assert_eq!(files.split_whitespace().next(), Some("4096"), "{limits}");
 }

@@ -5,7 +5,6 @@ use crate::common;
 use std::net::TcpListener;
 use std::process::{Command, Output};
 
-use common::served::Served;
 use common::{aegis, data_dir, with_ulimit};
 
 fn doctor(arguments: &[&str]) -> (i32, String) {
@@ -109,17 +108,6 @@ fn only_a_low_hard_limit_on_open_files_is_reported() {
     assert!(soft.starts_with("ok"), "{soft}");
     let hard = finding(with_ulimit("-n 1024", &aegis()).args(arguments), "open files");
     assert!(hard.starts_with("lacking") && hard.contains("only 1024 files") && hard.contains("ulimit -Hn"), "{hard}");
-}
-
-#[test]
-fn lab_raises_its_soft_limit_on_open_files() {
-    let data = data_dir();
-    let mut command = with_ulimit("-Sn 1024 && ulimit -Hn 4096", &aegis());
-    command.args(["serve", "--port", "0", "--data-dir"]).arg(data.path());
-    let served = Served::spawn(&mut command, data);
-    let limits = std::fs::read_to_string(format!("/proc/{}/limits", served.process.id())).unwrap();
-    let files = limits.lines().find_map(|line| line.strip_prefix("Max open files")).unwrap();
-    assert_eq!(files.split_whitespace().next(), Some("4096"), "{limits}");
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! How `scripts/test` runs and reports its checks.
 
+use std::fs;
+use std::path::Path;
 use std::process::Command;
 
 use super::System;
@@ -21,7 +23,7 @@ fn macos_check_adds_its_target_or_says_that_it_was_skipped() {
     let rustc = ("rustc", "echo \"$HOME\"");
     let cargo = ("cargo", "echo \"cargo $*\"; exit 9");
     let (passed, text) = macos_check(&[rustc, cargo, ("rustup", ": >\"$HOME/libstd-1.rlib\"")]);
-    assert!(!passed && text.contains("cargo check --locked -p server --target aarch64-apple-darwin"), "{text}");
+    assert!(!passed && text.contains("cargo check --locked --tests --target aarch64-apple-darwin"), "{text}");
     for programs in [&[rustc, cargo, ("rustup", "exit 1")][..], &[rustc, cargo]] {
         let (passed, text) = macos_check(programs);
         let skipped = text.lines().find(|line| line.starts_with("skipped"));
@@ -59,13 +61,13 @@ fn runner_fails_if_a_program_cannot_start_or_a_test_gives_no_result() {
     }
 }
 
-/// The tests of this very program that the runner chooses for these parts.
-fn chosen(parts: &str) -> Vec<String> {
+/// The tests of this very program that the runner chooses with these variables.
+fn chosen(variables: &str) -> Vec<String> {
     let program = std::env::current_exe().unwrap();
     let program = shlex::try_quote(program.to_str().unwrap()).unwrap();
     let fake = format!(r#"case $* in *--list*) exec {program} "$@" ;; esac; echo "$3" >>"$HOME/chosen"; {PASS}"#);
-    let runner = r#"scripts/lib/test-runner.sh "$HOME/integration-1" >/dev/null; cat "$HOME/chosen""#;
-    let output = System::with(&[("integration-1", &fake)]).output_of(&format!("TEST_PARTS='{parts}' {runner}"));
+    let runner = r#"scripts/lib/test-runner.sh "$HOME/integration-1" &>/dev/null; cat "$HOME/chosen""#;
+    let output = System::with(&[("integration-1", &fake)]).output_of(&format!("{variables} {runner}"));
     output.lines().map(str::to_owned).collect()
 }
 
@@ -76,8 +78,8 @@ fn continuous_integration_runs_every_ordinary_test_once() {
         String::from_utf8(output.stdout).unwrap()
     };
     let ignored = list(&["--list", "--ignored"]);
-    let short = chosen("short");
-    let rest = chosen("rest");
+    let short = chosen("TEST_PARTS=short");
+    let rest = chosen("TEST_PARTS=rest");
     for name in list(&["--list"]).lines().filter_map(|line| line.strip_suffix(": test")) {
         let is_long = ignored.contains(&format!("{name}: test")) && !name.ends_with("_with_all_stores");
         let runs = short.iter().chain(&rest).filter(|chosen| *chosen == name).count();
@@ -89,5 +91,34 @@ fn continuous_integration_runs_every_ordinary_test_once() {
         testers::matrix:: testers::own:: testers::application::";
     for feature in features.split_whitespace() {
         assert!(short.iter().any(|name| name.starts_with(feature)), "the short part has no test in {feature}");
+    }
+}
+
+#[test]
+fn macos_runs_no_test_whose_module_reads_the_files_of_linux() {
+    let chosen = chosen("OSTYPE=darwin24 TEST_PARTS='short rest homework matrix locks schedulers lab'");
+    assert!(chosen.iter().any(|name| name == "http::scenes::step_1"), "{chosen:?}");
+    for name in chosen {
+        let mut module = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests");
+        for part in name.split("::") {
+            module.push(part);
+            for source in [module.with_extension("rs"), module.join("mod.rs")].iter().flat_map(fs::read_to_string) {
+                let needs_linux = source.contains("\"/proc") || source.contains("processes_of");
+                assert!(!needs_linux, "add {name} to `needs_linux` in scripts/lib/test-runner.sh");
+            }
+        }
+    }
+}
+
+#[test]
+fn only_macos_skips_a_test_and_names_it() {
+    for (program, name) in [("engine-1", "warden::limits::a"), ("integration-1", "project::scripts::build::a")] {
+        let fails = format!(
+            "case $* in *' --ignored') ;; *--list*) echo '{name}: test' ;; *'--skip {name}'*) {PASS} ;; *) exit 101 ;; esac"
+        );
+        let system = System::with(&[(program, &fails)]);
+        let runner = format!(r#"TEST_PARTS=short scripts/lib/test-runner.sh "$HOME/{program}""#);
+        assert!(system.output_of(&format!("OSTYPE=darwin24 {runner}")).contains(&format!("needs Linux: {name}")));
+        assert!(!system.error_of(&runner).contains("skipped"));
     }
 }
