@@ -20,19 +20,24 @@ jobs:
       # The oldest Rust that Cargo.toml allows.
       RUSTUP_TOOLCHAIN: "1.94"
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
+      - uses: Swatinem/rust-cache@v2
+        with:
+          # All parts share one cache, and this part compiles the most libraries.
+          save-if: ${{ matrix.part == 'rest' }}
       - run: scripts/test --all ${{ matrix.part }}
 
   deny:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: rustup update stable
+      - uses: Swatinem/rust-cache@v2
       - run: cargo install --locked cargo-deny@0.19.0
       - run: cargo deny --locked --workspace check
