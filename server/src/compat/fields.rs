@@ -1,5 +1,5 @@
 //! Adds the fields that the pages' JSON had in earlier releases, computed from today's data. No page reads them.
-//! `docs/compatibility.md` names those whose subject is gone.
+//! `docs/reference/routes.md` names those whose subject is gone.
 
 use std::collections::BTreeMap;
 
