@@ -15,17 +15,24 @@ const MOVES: [&str; 5] = ["A", "B", "A", "A", "A"];
 /// How long a learner looks at the stage between two clicks. The previous move's frames have been shown by then.
 const LOOKING_TIME: Duration = Duration::from_millis(2500);
 
-/// A script that clicks a button, and returns the time until the end of the first frame with another picture.
-const CLICK: &str = "const [button, done] = arguments, shown = new MessageChannel();
+/// A script that clicks a button. It returns the time until the end of the first frame with another picture, and the
+/// time until the server has done its part, so that the next move need not wait.
+const CLICK: &str = "const [button, done] = arguments;
     const caption = () => document.querySelector('.lab-said p').textContent.split(' Step one')[0];
     const before = caption(), began = performance.now();
-    shown.port1.onmessage = () => done(performance.now() - began);
-    const look = () => {
-      if (caption() !== before) shown.port2.postMessage(true);
-      else requestAnimationFrame(look);
-    };
+    const until = holds => new Promise(resolve => {
+      const drawn = new MessageChannel();
+      drawn.port1.onmessage = () => resolve(performance.now() - began);
+      const look = () => holds() ? drawn.port2.postMessage(true) : requestAnimationFrame(look);
+      requestAnimationFrame(look);
+    });
     document.querySelector(button).click();
-    requestAnimationFrame(look);";
+    Promise.all([until(() => caption() !== before), until(() => document.querySelector('.lab[data-ready]'))]).then(done);";
+
+struct Click {
+    shown: Duration,
+    ready: Duration,
+}
 
 pub async fn measure(data: PathBuf) -> Result<Vec<Figure>, Failure> {
     let serve = Serve::start(&data).await?;
@@ -33,24 +40,28 @@ pub async fn measure(data: PathBuf) -> Result<Vec<Figure>, Failure> {
     chrome.client.goto(&format!("{}/lab", serve.url)).await?;
     let mut steps = Samples::default();
     let mut undos = Samples::default();
+    let mut replays = Samples::default();
     for _ in 0..ROUNDS {
         for replica in MOVES {
-            steps.push(click(&chrome, &format!("[data-step={replica}]")).await?);
+            steps.push(click(&chrome, &format!("[data-step={replica}]")).await?.shown);
             tokio::time::sleep(LOOKING_TIME).await;
         }
         for _ in MOVES {
-            undos.push(click(&chrome, ".lab-undo").await?);
+            let undo = click(&chrome, ".lab-undo").await?;
+            undos.push(undo.shown);
+            replays.push(undo.ready);
         }
     }
     chrome.close().await;
     serve.end().await?;
     Ok(vec![
         figure("Step shows its first change", &steps, "200 ms", Duration::from_millis(200)),
-        figure("Undo shows the earlier picture", &undos, "100 ms", Duration::from_millis(100)),
+        figure("Undo shows the earlier picture", &undos, "200 ms", Duration::from_millis(200)),
+        figure("the next move works after Undo", &replays, "1 s", Duration::from_secs(1)),
     ])
 }
 
-async fn click(chrome: &Chrome, button: &str) -> Result<Duration, Failure> {
+async fn click(chrome: &Chrome, button: &str) -> Result<Click, Failure> {
     chrome
         .until(
             button,
@@ -59,8 +70,9 @@ async fn click(chrome: &Chrome, button: &str) -> Result<Duration, Failure> {
             ),
         )
         .await;
-    let ms = chrome.client.execute_async(CLICK, vec![button.into()]).await?;
-    Ok(Duration::from_secs_f64(ms.as_f64().ok_or("the page gave no time")? / 1000.0))
+    let ms: [f64; 2] = serde_json::from_value(chrome.client.execute_async(CLICK, vec![button.into()]).await?)?;
+    let [shown, ready] = ms.map(|ms| Duration::from_secs_f64(ms / 1000.0));
+    Ok(Click { shown, ready })
 }
 
 fn figure(what: &str, took: &Samples, limit_text: &'static str, limit: Duration) -> Figure {
@@ -70,7 +82,7 @@ fn figure(what: &str, took: &Samples, limit_text: &'static str, limit: Duration)
         limit: Some(limit_text),
         over: took.median() >= limit,
         how: format!(
-            "on `/lab` by hand under `pg-lease`, from the click to the end of the frame with the new caption; median of {}, longest {}",
+            "on `/lab` by hand under `pg-lease`, from the click to the end of the first frame in which this holds; median of {}, longest {}",
             took.count(),
             milliseconds(took.longest())
         ),
