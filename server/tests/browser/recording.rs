@@ -6,10 +6,10 @@
 
 use std::path::{Path, PathBuf};
 
+use course::lesson::scripts;
 use engine::run::export::Export;
 use engine::run::runner::{Outcome, run};
 use fantoccini::Locator;
-use scenario::Scenario;
 use serde::Deserialize;
 use serde_json::json;
 
@@ -69,7 +69,7 @@ struct Change {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/shots runs it"]
-async fn a_long_pause_on_the_stage() {
+async fn twelve_replicas_on_the_stage() {
     let Some(folder) = std::env::var_os("AEGIS_RECORDING").map(PathBuf::from) else { return };
     let file = play().await.to_json().unwrap();
     let lab = Served::start();
@@ -91,7 +91,7 @@ async fn a_long_pause_on_the_stage() {
 async fn play() -> Export {
     let data = common::data_dir();
     let lab = common::lab(data.path()).await;
-    let finished = run(&lab, &Scenario::parse(include_str!("recording.toml")).unwrap(), None).await;
+    let finished = run(&lab, &scripts::find("late@pg-lease").unwrap(), None).await;
     lab.close().await;
     assert_eq!(finished.outcome, Outcome::Held, "{:#?}", finished.checks);
     Export::new(finished.scenario, finished.events)
