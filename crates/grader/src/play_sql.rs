@@ -113,6 +113,7 @@ impl Play<'_> {
                 let word = if matches!(step, CaseStep::Commit(_)) { "commit" } else { "rollback" };
                 self.open(*by).await?.in_transaction = false;
                 self.run_plain(*by, word).await?;
+                self.settle_all().await?;
                 is_changed_by_grader = by.is_grader;
             }
             CaseStep::Set(by, name, value) => {
@@ -250,11 +251,34 @@ impl Play<'_> {
         }
         let pid = open.wire.pid();
         self.admin(&format!("delete from gate.closed where pid = {pid}; select pg_advisory_unlock({pid})")).await?;
-        self.settle(session).await.map(drop)
+        self.settle(session).await?;
+        self.settle_all().await
+    }
+
+    /// Waits for the statements that a freed lock lets go on. They would otherwise write while the grader reads the rows.
+    async fn settle_all(&mut self) -> Result<(), Stop> {
+        let pending = self.sessions.iter().filter(|(_, open)| open.sent_us.is_some());
+        let pending: Vec<Session> = pending.map(|(session, _)| *session).collect();
+        // A statement that ends can free one that was asked before it.
+        for _ in 0..pending.len() {
+            for session in &pending {
+                self.ends_or_blocks(*session).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Like [`Play::ends_or_blocks`], and logs that the statement is blocked.
+    async fn settle(&mut self, session: Session) -> Result<bool, Stop> {
+        let is_blocked = self.ends_or_blocks(session).await?;
+        if is_blocked {
+            self.evidence.outsider(Some(session.replica), "pg_blocking_pids", "waits for a lock");
+        }
+        Ok(is_blocked)
     }
 
     /// Waits until the session's statement completes or blocks on a lock. Returns `true` if it is blocked.
-    async fn settle(&mut self, session: Session) -> Result<bool, Stop> {
+    async fn ends_or_blocks(&mut self, session: Session) -> Result<bool, Stop> {
         let until = Instant::now() + DEADLINE;
         loop {
             let open = self.open(session).await?;
@@ -265,7 +289,6 @@ impl Play<'_> {
             let waits = sqlx::query_scalar::<_, bool>("select cardinality(pg_blocking_pids($1)) > 0");
             let waits = waits.bind(pid as i32).fetch_one(self.sandbox.admin()).await;
             if waits.map_err(|error| self.lost(error.to_string()))? {
-                self.evidence.outsider(Some(session.replica), "pg_blocking_pids", "waits for a lock");
                 return Ok(true);
             }
             if Instant::now() > until {

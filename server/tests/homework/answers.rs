@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use common::{Part, data_dir, grade, lab};
 use course::homework::{Exercise, Graded};
+use domain::event::Kind;
 use engine::lab::Lab;
 use engine::stores::programs::find_redis;
 use futures_util::{StreamExt, future, stream};
@@ -204,6 +205,27 @@ async fn a_failed_random_series_is_reduced_to_the_steps_that_matter() {
         assert_eq!(app::run::test_case::steps(failure.evidence.iter()).unwrap().len(), count);
     }
     lab.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_slow_write_is_seen_in_the_step_that_lets_it_go_on() {
+    let data = data_dir();
+    let lab = lab(data.path()).await;
+    // In test case 11-1 it waits for B's commit, and then counts for a while.
+    let slow =
+        "with touched as (update lock set touched_at = touched_at where name = $1 returning name, epoch as newest)
+        insert into ledger (lock, slot, epoch, cents, replica)
+        select $1, $2, $3, $4, $5 from lock join touched using (name) where epoch = $3
+          and (select count(*) from (select generate_series(1, 1000000 * (newest - epoch))) as turns) >= 0
+        returning id";
+    let graded = grade(&lab, course::homework::exercise("fence").unwrap(), slow.as_bytes()).await;
+    lab.close().await;
+    assert_eq!(summary(&graded), "compared before it waited in 11-1");
+    let Graded::Failed(failure) = graded else { unreachable!() };
+    let kinds = || failure.evidence.iter().map(|event| &event.kind);
+    let written = kinds().position(|kind| matches!(kind, Kind::Row { table, .. } if table == "ledger")).unwrap();
+    let last_step = kinds().rposition(|kind| matches!(kind, Kind::StepBegan { .. })).unwrap();
+    assert!(written < last_step, "{:#?}", failure.evidence);
 }
 
 #[tokio::test(flavor = "multi_thread")]
