@@ -60,6 +60,10 @@ async fn check_choices(part: Part) {
     lab.close().await;
     for (story, reason, graded, text) in graded {
         match graded {
+            // If B is so slow that it asks after A has lost the lock, it gets in, and that is reported first.
+            Graded::Failed(failure) if reason == "lost the lock" && failure.reason == "overlap" => {
+                assert_eq!(failure.schedule, story);
+            }
             Graded::Failed(failure) => {
                 assert_eq!((&*failure.reason, &*failure.schedule), (reason, &*story), "{}", failure.observed);
             }

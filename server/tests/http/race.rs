@@ -142,8 +142,10 @@ async fn strategy_that_keeps_a_replica_out_has_a_result() {
     }
 
     let script = session.script();
-    let steps: Vec<&str> = script.split("[[step]]\n").skip(1).map(|step| step.split(" = ").next().unwrap()).collect();
-    assert_eq!(steps, ["fire", "advance", "advance", "advance", "advance"], "{script}");
+    // The time between the moves is recorded too, and decides how many steps a replica's moves become.
+    let mut movers: Vec<&str> = script.split("advance = { replica = \"").skip(1).map(|step| &step[..1]).collect();
+    movers.dedup();
+    assert_eq!(movers, ["A", "B", "A", "B"], "{script}");
     let (page, _) = session.race().await;
     assert!(page.contains("oc oc-twice"), "{page}");
     let others = domain::strategy::ALL.len() - 1;
