@@ -35,6 +35,20 @@ impl Run<'_> {
 }
 
 #[test]
+fn a_clean_up_is_not_called_a_request_for_the_lock() {
+    let served = Served::start();
+    let learner = Learner::new(&served);
+    let run = Run::start(&learner, json!({ "replicas": 4 }));
+    run.act(json!({ "cut": { "replica": ["A", "B"], "endpoint": "postgres" } }));
+    let step = || {
+        run.act(json!({ "step": { "replica": ["A", "B"] } }));
+        run.picture().caption
+    };
+    assert_eq!(step(), "A and B get no answer in time.");
+    assert_eq!(step(), "A and B try to clean up, in case they got the lock.");
+}
+
+#[test]
 fn step_all_is_one_move_for_undo_and_links() {
     let served = Served::start();
     let learner = Learner::new(&served);

@@ -26,6 +26,7 @@ enum Deed {
     Prepares,
     Asks,
     HearsNothing,
+    CleansUp,
     StaysOut,
 }
 
@@ -76,6 +77,8 @@ fn deed(old: &Replica, replica: &Replica, group: &[Frame]) -> Deed {
         }
         _ if replica.is_running => Deed::Works,
         _ if replica.has_grant || replica.path.contains(&TaskState::Running) => Deed::Leaves,
+        _ if changes.contains(&Change::Sent(Verb::Release)) => Deed::CleansUp,
+        _ if old.cleans_up && replica.tries == old.tries => Deed::CleansUp,
         _ if changes == [Change::Due] => Deed::Wakes,
         _ if replica.next.is_some() && old.next.is_none() && !replica.is_retry => Deed::Prepares,
         _ => Deed::Asks,
@@ -106,6 +109,7 @@ fn words(deed: Deed, store: StoreKind) -> [&'static str; 2] {
         Deed::Asks if is_claim => ["tries to claim the tick", "try to claim the tick"],
         Deed::Asks => ["asks for the lock", "ask for the lock"],
         Deed::HearsNothing => ["gets no answer in time", "get no answer in time"],
+        Deed::CleansUp => ["tries to clean up, in case it got the lock", "try to clean up, in case they got the lock"],
         Deed::StaysOut => ["has to stay out", "have to stay out"],
     }
 }
