@@ -19,6 +19,7 @@ async fn by_mouse_and_keys_in_the_lab() {
     link.set("/actions", Fate::Hold);
     one.keys("2z").await;
     link.has_seen("/actions", 2).await;
+    one.reads(".lab-queued", "Your click waits").await;
     // Events arrive meanwhile.
     let run = one.script("return document.querySelector('.run-id').pathname").await;
     let cookie = one.client.get_named_cookie("aegis_learner").await.unwrap().stripped().to_string();
@@ -32,6 +33,7 @@ async fn by_mouse_and_keys_in_the_lab() {
     link.set("/actions", Fate::Pass);
     one.reads("[data-ready] [data-step=B]", "acquire").await;
     one.reads("[data-step=A]", "run").await;
+    one.until("no click waits", "return !document.querySelector('.lab-queued.on')").await;
 
     one.keys("112").await;
     one.reads("[data-ready] [data-step=B]", "retry").await;

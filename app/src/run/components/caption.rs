@@ -42,9 +42,21 @@ pub(super) fn CaptionLine() -> impl IntoView {
                 {when(move || state.is_live() && state.is_by_hand.get(), move || by_hand(state, ending))}
                 {when(move || state.is_live() && !state.is_by_hand.get(), move || on_timers(state))}
             </div>
+            {waiting_clicks(state)}
         </div>
     }
     .into_any()
+}
+
+/// A move can take long, as when a fleet's requests time out one by one.
+fn waiting_clicks(state: ViewState) -> AnyView {
+    let count = move || state.requests.read().clicks_behind_move();
+    let text = memo(move || match count() {
+        0 => String::new(),
+        1 => "Your click waits until this move has ended.".to_owned(),
+        count => format!("Your {count} clicks wait until this move has ended."),
+    });
+    view! { <p class="lab-queued" class:on=move || count() != 0 role="status">{text}</p> }.into_any()
 }
 
 fn invitation(state: ViewState) -> &'static str {

@@ -117,6 +117,14 @@ impl Queue {
         self.sent.iter().chain(&self.waiting).filter(|request| !request.is_poll())
     }
 
+    /// How many clicks wait for the end of a move.
+    pub fn clicks_behind_move(&self) -> usize {
+        if !self.sent.as_ref().is_some_and(Request::is_move) {
+            return 0;
+        }
+        self.pending().skip(1).map(|request| if let Request::Undo(count) = request { *count } else { 1 }).sum()
+    }
+
     /// How many moves are taken back before anything else happens.
     pub fn leading_undos(&self) -> usize {
         self.pending().map_while(|request| if let Request::Undo(count) = request { Some(count) } else { None }).sum()
