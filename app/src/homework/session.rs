@@ -224,6 +224,7 @@ fn focus_result() {
         options.set_prevent_scroll(true);
         _ = result.unchecked_into::<web_sys::HtmlElement>().focus_with_options(&options);
         reveal("#h-result");
+        reveal(".seventh [role=radiogroup]");
     }
 }
 
