@@ -64,7 +64,7 @@ impl Night {
     pub fn rule(self) -> &'static str {
         match self {
             Night::WakeTogether => "A and B must not run the job side by side.",
-            Night::Crash => "B must stop waiting within a minute, and take over within 10 minutes of the crash.",
+            Night::Crash => "B must stop waiting within a minute, and a later try must get the lock within 10 minutes.",
             Night::LongJob => "The lock must not be lost meanwhile.",
             Night::LateRenewal => "B’s key and its expiry must not change, and A must be told no.",
             Night::LateRelease => "C must not get in while B works.",

@@ -74,7 +74,7 @@ impl Incident {
         match self {
             Incident::WakeTogether => ("wake-together", "Both wake together", "A and B get the tick at once"),
             Incident::LateTimer => ("late-timer", "B’s timer is late", "B wakes just after A has finished"),
-            Incident::LongJob => ("long-job", "Long job", "It outlasts its lease, and pays"),
+            Incident::LongJob => ("long-job", "Long job", "It takes more than one lease"),
             Incident::CrashBeforePaying => {
                 ("crash-before-paying", "Crash before paying", "A dies with the total in hand")
             }

@@ -14,7 +14,7 @@ use crate::common::{TRIES, until_some};
 
 /// ¹ both ran, ² repeat ignored, ³ by a former holder
 const TABLE: [(&str, &str, &str); 7] = [
-    ("turn_off=lock", "twice¹ twice twice¹ once¹ twice¹ twice¹", "The job still fails on five nights."),
+    ("turn_off=lock", "twice¹ twice twice¹ once¹ twice¹ twice¹", "The job fails on five nights."),
     ("turn_on=lock", "once twice once never once late", "The lock saved four nights, and broke one."),
     ("turn_on=at-least", "once once once never once late", "Keeping the lock saved one night."),
     ("turn_on=retry", "once once twice¹³ late twice twice¹³", "The retry saved one night, and broke three."),

@@ -41,7 +41,7 @@ pub const GAPS: [Gap; 2] = [
         failure: "A former holder that still writes, after a long pause or after Redis has lost the key.",
         exercise: &fence::EXERCISE,
         remedy: "An idempotency key stops its second payment, but refusing any other late write takes a fencing token. \
-                 Your Redis lock has none, so you also need a lock that numbers its holders, like the lease in Postgres.",
+                 Your Redis lock has none, and neither has ShedLock, so you also need a lock that numbers its holders.",
     },
 ];
 

@@ -46,7 +46,7 @@ impl Review {
         match (self.is_won(), self.switches.has(Switch::Lock), flipped) {
             (true, true, _) => "You fixed the job.".to_owned(),
             (true, false, _) => "The key alone pays every night once.".to_owned(),
-            (false, _, None) => format!("The job still fails on {}.", nights(NIGHTS.len() - self.score())),
+            (false, _, None) => format!("The job fails on {}.", nights(NIGHTS.len() - self.score())),
             (false, _, Some(switch)) => {
                 let subject = if self.switches.has(switch) { subject(switch) } else { "Turning that off" };
                 match (self.better_than(before), before.better_than(self)) {
