@@ -114,7 +114,7 @@ fn macos_runs_no_test_whose_module_reads_the_files_of_linux() {
 fn only_macos_skips_a_test_and_names_it() {
     for (program, name) in [("engine-1", "warden::limits::a"), ("integration-1", "project::scripts::build::a")] {
         let fails = format!(
-            "case $* in *' --ignored') ;; *--list*) echo '{name}: test' ;; *'--skip {name}'*) {PASS} ;; *) exit 101 ;; esac"
+            "case $* in *--ignored*) ;; *--list*) echo '{name}: test' ;; *'--skip {name}'*) {PASS} ;; *) exit 101 ;; esac"
         );
         let system = System::with(&[(program, &fails)]);
         let runner = format!(r#"TEST_PARTS=short scripts/lib/test-runner.sh "$HOME/{program}""#);
