@@ -133,6 +133,23 @@ pub(crate) fn is_shortcut(event: &web_sys::KeyboardEvent) -> bool {
         || (event.key() == " " && is_on("a, button, summary")))
 }
 
+/// While the calling component is shown, a digit presses that one of the sibling `buttons`, which is a CSS selector.
+pub(crate) fn press_by_digit(buttons: &'static str) {
+    let press = move |event: web_sys::KeyboardEvent| {
+        let Some(number) = event.key().parse::<u8>().ok().filter(|_| is_shortcut(&event) && !event.repeat()) else {
+            return;
+        };
+        if let Ok(Some(button)) = document().query_selector(&format!("{buttons}:nth-of-type({number})")) {
+            button.unchecked_into::<web_sys::HtmlElement>().click();
+            event.prevent_default();
+        }
+    };
+    Effect::new(move |_| {
+        let keys = window_event_listener(leptos::ev::keydown, press);
+        on_cleanup(move || keys.remove());
+    });
+}
+
 /// Space pauses and plays, and the arrow keys step by one cut.
 fn on_key(player: Player, event: &web_sys::KeyboardEvent, toggle: impl Fn()) {
     match event.key().as_str() {

@@ -7,6 +7,7 @@ use wasm_bindgen::JsCast;
 use super::data::{BenchPage, CodeLine, GoalLine, NightLine, QuestionLine, Standing, SwitchLine};
 use super::{IN_EFFECT_PATH, NUMBER, PATH, chip, poll};
 use crate::lesson::scenes::view::step_bar::step_bar;
+use crate::theatre::controls::press_by_digit;
 use crate::theatre::remote::Remote;
 use crate::ui::icons::Icon;
 use crate::ui::{highlight, memo, reactive, with_code};
@@ -17,6 +18,7 @@ pub(super) fn page(page: BenchPage) -> AnyView {
     let page = RwSignal::new(page);
     let remote = Remote::new(PATH, &format!("/api{PATH}"));
     remote.connect(move |new, _| page.set(new), move || poll(&page.read().nights));
+    press_by_digit(".fix [role=switch]");
     let steps = memo(move || page.read().steps.clone());
     let is_ready = move || !remote.is_busy() && page.read().standing != Standing::Running;
     view! {

@@ -3,13 +3,12 @@
 use film::Picture;
 use leptos::html;
 use leptos::prelude::*;
-use wasm_bindgen::JsCast;
 
 use super::controls::{MAIN, QUIET, actions, body, button, heading, intro, reveal, submit};
 use super::{activity, fleet, questions, result, scene_state, switches, test_form};
 use crate::lesson::scenes::state::{Phase, SceneState};
 use crate::theatre::clock::rules;
-use crate::theatre::controls::is_shortcut;
+use crate::theatre::controls::press_by_digit;
 use crate::theatre::player::Pace;
 use crate::theatre::screening::RunStatus;
 use crate::ui::client::is_narrow;
@@ -27,10 +26,7 @@ pub(super) fn Dock() -> impl IntoView {
             draw_attention(dock, phase, before.is_none());
         }
     });
-    Effect::new(move |_| {
-        let keys = window_event_listener(leptos::ev::keydown, |event| press_option(&event));
-        on_cleanup(move || keys.remove());
-    });
+    press_by_digit(".dock .opt");
     view! {
         <section class="panel dock" node_ref=dock tabindex="-1" aria-label="What to do now" aria-describedby="lede dock-h">
             {rules(state.player)}
@@ -82,18 +78,6 @@ fn content(state: SceneState, phase: Phase) -> AnyView {
         Phase::Activity => activity::activity(state),
     };
     (has_intro.then(|| intro(state)), content).into_any()
-}
-
-/// A digit presses the answer with that number.
-fn press_option(event: &web_sys::KeyboardEvent) {
-    let Some(number) = event.key().parse::<u8>().ok().filter(|number| *number > 0 && is_shortcut(event)) else {
-        return;
-    };
-    let css = format!(".dock .opt:nth-child({number})");
-    if let Ok(Some(option)) = document().query_selector(&css) {
-        option.unchecked_into::<web_sys::HtmlElement>().click();
-        event.prevent_default();
-    }
 }
 
 fn watch(state: SceneState) -> AnyView {
