@@ -60,7 +60,8 @@ async fn fix_the_job(learner: Learner) {
     learner.follow(".run-title a").await;
 
     learner.sees("[value=key]:disabled").await;
-    turn_on(&learner, "renew", "4 of 6").await;
+    learner.key('4').await;
+    scores(&learner, "renew", "4 of 6").await;
     next_goal(&learner, "Goal 3 of 3").await;
     learner.press_by("[role=switch][value=key]").await;
     for (answer, reply) in [("uuid", "a UUID of its own"), ("current-time", "minutes after A")] {
@@ -78,6 +79,8 @@ async fn fix_the_job(learner: Learner) {
     learner.navigate_by(".fix-tools [href$=in-effect]").await;
     learner.reads("details[open]", "@EnableSchedulerLock").await;
     learner.follow("main a[href='/lesson/fix']").await;
+    learner.client.goto(&format!("{}/lesson", lab.url)).await.unwrap();
+    learner.until("no offer of the short route", "return !document.querySelector('.agenda-short').offsetParent").await;
     learner.close().await;
 }
 

@@ -17,7 +17,8 @@ const ABOUT_FILE: &str = "Your progress is stored on this server and belongs to 
 
 pub(super) fn main(steps: &[StepProgress], route: Option<RouteStop>) -> AnyView {
     let has_begun = steps.iter().any(|step| step.done > 0);
-    let route = route.filter(|_| steps.last().is_some_and(|finale| !finale.is_done));
+    let is_job_fixed = steps.last().is_some_and(|finale| finale.is_done);
+    let route = route.filter(|_| !is_job_fixed);
     let resume = route.map(|stop| view! { <a class="btn btn-main btn-l" href=short_route::path_of(stop.number)>"Go on with the short route"</a> });
     let next = steps.iter().find(|step| !step.is_done).map(|step| {
         let text = match has_begun {
@@ -40,7 +41,7 @@ pub(super) fn main(steps: &[StepProgress], route: Option<RouteStop>) -> AnyView 
                 <a class="btn" href="/lesson/glossary">"Glossary"</a>
                 <a class="btn" href="/lesson/certificate">"What you proved"</a>
             </p>
-            <p class="ink2 agenda-short">
+            <p class="ink2 agenda-short" hidden=is_job_fixed>
                 "If you’re short of time, "
                 <a href=short_route::path(SHORT_ROUTE[0])>{format!("take the route of {} minutes", short_route::MINUTES)}</a>
                 ": you see the collision, break the lease, and fix the job."
