@@ -205,7 +205,7 @@ fn lines(job: &Schedule, setup: &Setup, body: listing::Listing, checks: bool, gu
         lines.insert(work, Line { anchor: None, text: format!("  {lock}{RENEWAL}") });
     }
     if setup.acquire_timeout_ms > 0 {
-        let call = format!("acquire(JOB, \"{}\")", crate::span(setup.acquire_timeout_ms));
+        let call = format!("waitFor(JOB, \"{}\")", crate::span(setup.acquire_timeout_ms));
         lines.iter_mut().for_each(|line| line.text = line.text.replace("acquire(JOB)", &call));
     }
     if setup.has_done_mark() { with_done_mark(lines) } else { lines }
@@ -292,6 +292,13 @@ mod tests {
             let setup = Setup { handler: domain::setup::Handler::Stubborn, renew, ..Setup::by_hand() };
             assert_eq!(Scenery::of(&setup).lines.iter().any(|line| line.text.contains("lease.renew")), renew);
         }
+    }
+
+    #[test]
+    fn the_time_to_wait_for_a_lock_does_not_look_like_its_lease() {
+        let setup = Setup { acquire_timeout_ms: 30_000, ..Setup::by_hand() };
+        let shown = lines(&Schedule::new("job", "* * * * *"), &setup, listing::GENERAL, true, &[]);
+        assert_eq!(shown[2].text, format!("  var lock = waitFor(JOB, \"{}\");", crate::span(30_000)));
     }
 
     #[test]
