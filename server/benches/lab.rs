@@ -57,8 +57,8 @@ use visit::Visit;
 /// Why something could not be measured.
 type Failure = Box<dyn std::error::Error>;
 
-/// The folder into which the scripts build.
-const TARGET: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../target");
+/// The program that is measured unless `scripts/bench` names another.
+const DEBUG_BUILD: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../target/debug/aegis");
 
 // The timeouts of the parts of the benchmark.
 const START_LIMIT: Duration = Duration::from_secs(30);
@@ -85,8 +85,8 @@ async fn main() -> ExitCode {
         table.add("browser", BROWSER_LIMIT, in_browser(path.clone())).await;
         table.add("by hand", BUSY_LIMIT, by_hand::measure(path.clone())).await;
         table.add("fleet", BUSY_LIMIT, fleet::measure(path.clone())).await;
-        table.add("busy browser", BUSY_LIMIT, in_busy_browser(path)).await;
-        table.add("wasm", START_LIMIT, wasm::measure()).await;
+        table.add("busy browser", BUSY_LIMIT, in_busy_browser(path.clone())).await;
+        table.add("wasm", START_LIMIT, wasm::measure(path)).await;
     };
     LocalSet::new().run_until(parts).await;
     table.print();
@@ -99,18 +99,14 @@ fn requested_parts() -> Vec<String> {
     std::env::args().skip(1).filter(|argument| !argument.starts_with('-')).collect()
 }
 
-/// The program to measure.
-fn aegis() -> PathBuf {
-    std::env::var_os("AEGIS_BENCH_PROGRAM").map_or_else(debug_build, PathBuf::from)
+/// The program that an environment variable names.
+fn program(variable: &str) -> PathBuf {
+    std::env::var_os(variable).map_or_else(|| DEBUG_BUILD.into(), PathBuf::from)
 }
 
-fn debug_build() -> PathBuf {
-    PathBuf::from(TARGET).join("debug/aegis")
-}
-
-/// The replicas are compared with clients in this process, so both must have the same profile.
 fn lab_config(data: PathBuf) -> LabConfig {
-    LabConfig { data_dir: Some(data), aegis: Some(debug_build()), no_spare_arena: true, ..LabConfig::default() }
+    let aegis = Some(program("AEGIS_BENCH_REPLICA"));
+    LabConfig { data_dir: Some(data), aegis, no_spare_arena: true, ..LabConfig::default() }
 }
 
 /// Opens an in-process lab, and measures store start-up, link overhead and the lock strategies.

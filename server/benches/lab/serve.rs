@@ -7,8 +7,9 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use http_body_util::{BodyExt, Empty};
-use hyper::StatusCode;
 use hyper::body::Bytes;
+use hyper::header::ACCEPT_ENCODING;
+use hyper::{Request, StatusCode};
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
 use nix::sys::signal::{Signal, kill};
@@ -17,7 +18,7 @@ use tokio::io::{AsyncBufReadExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 use tokio::time::timeout;
 
-use crate::{Failure, aegis};
+use crate::{Failure, program};
 
 /// The timeout for the server's start-up, for each request, and for shutdown.
 const LIMIT: Duration = Duration::from_secs(20);
@@ -41,7 +42,7 @@ pub fn data_dir() -> std::io::Result<tempfile::TempDir> {
 impl Serve {
     /// Starts the server, and waits until it prints its address.
     pub async fn start(data: &Path) -> Result<Serve, Failure> {
-        let mut process = Command::new(aegis())
+        let mut process = Command::new(program("AEGIS_BENCH_PROGRAM"))
             .args(["serve", "--port", "0", "--data-dir"])
             .arg(data)
             .stdin(Stdio::null())
@@ -62,10 +63,11 @@ impl Serve {
         Ok(Serve { url, pid, process, _lines: lines })
     }
 
-    /// Fetches `path` and returns the whole response body.
+    /// Fetches `path` and returns the whole response body, compressed as for a browser.
     pub async fn get(&self, path: &str) -> Result<Bytes, Failure> {
         let client = Client::builder(TokioExecutor::new()).build_http::<Empty<Bytes>>();
-        let response = timeout(LIMIT, client.get(format!("{}{path}", self.url).parse()?)).await??;
+        let request = Request::get(format!("{}{path}", self.url)).header(ACCEPT_ENCODING, "gzip, br");
+        let response = timeout(LIMIT, client.request(request.body(Empty::new())?)).await??;
         if response.status() != StatusCode::OK {
             return Err(format!("{path}: {}", response.status()).into());
         }
