@@ -112,7 +112,9 @@ fn only_a_low_hard_limit_on_open_files_is_reported() {
 
 #[test]
 fn version_names_the_kind_of_build() {
-    let kind = if cfg!(debug_assertions) { "debug" } else { "release" };
-    let version = common::output_with_status(Command::new(aegis()).arg("--version"), 0);
+    // Cargo names the program's folder after the profile.
+    let program = aegis();
+    let kind = program.parent().unwrap().file_name().unwrap().to_str().unwrap().trim_end_matches("-build");
+    let version = common::output_with_status(Command::new(&program).arg("--version"), 0);
     assert_eq!(version, format!("aegis {} ({kind} build)\n", env!("CARGO_PKG_VERSION")));
 }
