@@ -139,7 +139,7 @@ pub(crate) fn press_by_digit(buttons: &'static str) {
         let Some(number) = event.key().parse::<u8>().ok().filter(|_| is_shortcut(&event) && !event.repeat()) else {
             return;
         };
-        if let Ok(Some(button)) = document().query_selector(&format!("{buttons}:nth-of-type({number})")) {
+        if let Ok(Some(button)) = document().query_selector(&format!(":is({buttons}):nth-of-type({number})")) {
             button.unchecked_into::<web_sys::HtmlElement>().click();
             event.prevent_default();
         }

@@ -18,7 +18,7 @@ pub(super) fn page(page: BenchPage) -> AnyView {
     let page = RwSignal::new(page);
     let remote = Remote::new(PATH, &format!("/api{PATH}"));
     remote.connect(move |new, _| page.set(new), move || poll(&page.read().nights));
-    press_by_digit(".fix [role=switch]");
+    press_by_digit(".fix-asks .opt, .fix:not(:has(.fix-asks)) [role=switch]");
     let steps = memo(move || page.read().steps.clone());
     let is_ready = move || !remote.is_busy() && page.read().standing != Standing::Running;
     view! {
@@ -191,8 +191,10 @@ fn review(page: Page) -> AnyView {
 }
 
 fn answers(question: QuestionLine) -> AnyView {
-    let button = |(name, label)| view! { <button class="opt" name="answer" value=name><b>{label}</b></button> };
-    view! { <div class="opts">{question.answers.into_iter().map(button).collect_view()}</div> }.into_any()
+    let buttons = (1..).zip(question.answers).map(|(number, (name, label)): (usize, _)| {
+        view! { <button class="opt" name="answer" value=name><kbd aria-hidden="true">{number}</kbd><b>{label}</b></button> }
+    });
+    view! { <div class="opts">{buttons.collect_view()}</div> }.into_any()
 }
 
 fn tools(page: Page) -> AnyView {
