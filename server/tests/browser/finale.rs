@@ -44,7 +44,7 @@ async fn fix_the_job(learner: Learner) {
     learner.press_by("[role=switch][value=retry]").await;
     learner.reads("#fix-said:focus", "Guess first").await;
     learner.inspect("finale-guess", true).await;
-    learner.press_by("[value=no-night]").await;
+    learner.key('1').await;
     scores(&learner, "retry", "3 of 6").await;
     learner.reads("#fix-said:focus", "You guessed none").await;
     learner.reads(".fix-review", "The retry saved one night, and broke three.").await;
@@ -80,7 +80,7 @@ async fn fix_the_job(learner: Learner) {
     learner.reads("details[open]", "@EnableSchedulerLock").await;
     learner.follow("main a[href='/lesson/fix']").await;
     learner.client.goto(&format!("{}/lesson", lab.url)).await.unwrap();
-    learner.until("no offer of the short route", "return !document.querySelector('.agenda-short').offsetParent").await;
+    learner.reads(".agenda-short", "You have fixed the job").await;
     learner.close().await;
 }
 

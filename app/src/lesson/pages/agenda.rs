@@ -12,6 +12,7 @@ use crate::ui::import;
 const INTRO: &str = "A nightly job has paid your suppliers twice, and you’re on call. We’ll reproduce that, add a lock, \
     and let you break it, on real replicas and stores. At the end you fix the job, and work out what you should run \
     in production.";
+const JOB_FIXED: &str = "You have fixed the job, which is where both the short route and the whole lesson end.";
 const ABOUT_FILE: &str = "Your progress is stored on this server and belongs to this browser. To continue in another \
     browser, export the progress here and import the file there. An import deletes nothing.";
 
@@ -41,11 +42,7 @@ pub(super) fn main(steps: &[StepProgress], route: Option<RouteStop>) -> AnyView 
                 <a class="btn" href="/lesson/glossary">"Glossary"</a>
                 <a class="btn" href="/lesson/certificate">"What you proved"</a>
             </p>
-            <p class="ink2 agenda-short" hidden=is_job_fixed>
-                "If you’re short of time, "
-                <a href=short_route::path(SHORT_ROUTE[0])>{format!("take the route of {} minutes", short_route::MINUTES)}</a>
-                ": you see the collision, break the lease, and fix the job."
-            </p>
+            <p class="ink2 agenda-short">{if is_job_fixed { JOB_FIXED.into_any() } else { short_offer() }}</p>
             <ol class="agenda-l">{steps.iter().map(line).collect_view()}</ol>
             <section class="agenda-k">
                 <h2>"Your progress as a file"</h2>
@@ -57,8 +54,17 @@ pub(super) fn main(steps: &[StepProgress], route: Option<RouteStop>) -> AnyView 
     .into_any()
 }
 
+fn short_offer() -> AnyView {
+    view! {
+        "If you’re short of time, "
+        <a href=short_route::path(SHORT_ROUTE[0])>{format!("take the route of {} minutes", short_route::MINUTES)}</a>
+        ": you see the collision, break the lease, and fix the job."
+    }
+    .into_any()
+}
+
 fn line(step: &StepProgress) -> AnyView {
-    let progress = (step.done > 0 && !step.is_done).then(|| format!("{} of {} tasks · ", step.done, step.tasks));
+    let progress = (step.done > 0 && !step.is_done).then(|| format!("{} of {} done · ", step.done, step.tasks));
     let minutes = if step.is_finale() { finale::MINUTES } else { super::minutes::of_step(step.number) };
     let topic =
         Lesson::step(step.number).map_or("The finale: five switches and six bad nights", |text| &text.page.topic);
