@@ -214,3 +214,15 @@ async fn the_address_of_a_repeat_leads_a_browser_to_its_main_scene() {
     assert_eq!(program.json::<Value>("/api/lesson/steps/6")["scene"], "calm");
     one.close().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn each_story_of_the_short_route_fits_a_low_window() {
+    let lab = Served::start();
+    let one = Learner::open(InputDevice::Mouse, 1366, 657).await;
+    for (step, scene) in course::lesson::SHORT_ROUTE {
+        one.client.goto(&format!("{}/lesson/{step}?scene={scene}&route=short", lab.url)).await.unwrap();
+        one.until(scene, "return document.querySelector('#lede')?.getBoundingClientRect().bottom <= innerHeight").await;
+    }
+    one.close().await;
+}
