@@ -170,7 +170,10 @@ fn read_lock(store: &mut Store, state: LockState, tenant: Option<Tenant>, read_m
 /// Takes a new reading of the same tenant. If its lease has grown, the ring is full again.
 fn renew(known: &mut Tenant, read: Tenant) -> Option<Shift> {
     let has_grown = read.until_ms > known.until_ms.map(|ms| ms.saturating_add(EXPIRY_MARGIN_MS));
-    *known = Tenant { since_ms: if has_grown { read.since_ms } else { known.since_ms }, ..read };
+    let has_shrunk = read.until_ms.map(|ms| ms.saturating_add(EXPIRY_MARGIN_MS)) < known.until_ms;
+    // A reading has the time at which it was asked for, so a slow one puts the end of the same lease too early.
+    let until_ms = if has_shrunk { read.until_ms } else { read.until_ms.max(known.until_ms) };
+    *known = Tenant { since_ms: if has_grown { read.since_ms } else { known.since_ms }, until_ms, ..read };
     has_grown.then_some(Shift::Renewed)
 }
 
@@ -194,4 +197,19 @@ fn read_key(node: &mut Node, tenant: Option<Tenant>, read_ms: i64) -> Option<Shi
 fn is_same(one: Option<&Tenant>, other: Option<&Tenant>) -> bool {
     let identity = |tenant: &Tenant| (tenant.replica.clone(), tenant.token.clone());
     one.map(identity) == other.map(identity)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_slow_reading_does_not_shorten_a_lease() {
+        let tenant = |until_ms| Tenant { until_ms, ..Tenant::default() };
+        for (read, shown) in [(Some(950), Some(1000)), (Some(1010), Some(1010)), (Some(500), Some(500)), (None, None)] {
+            let mut known = tenant(Some(1000));
+            renew(&mut known, tenant(read));
+            assert_eq!(known.until_ms, shown);
+        }
+    }
 }
