@@ -112,7 +112,7 @@ fn failed_night(NightResult { night, finding, payments, .. }: &NightResult, lock
         schedule: name(*night),
         title: night.title().to_owned(),
         reason: format!("night {}", night.number()),
-        why: format!("Your scripts pass their test cases, but your lock did not get through night {}.", night.number()),
+        why: format!("Your scripts pass their test cases, but your lock first failed in night {}.", night.number()),
         expected: format!("Each tick must be paid exactly once. {}", night.rule()),
         observed: format!("{finding}{remedy}"),
         ..Failure::default()

@@ -43,7 +43,7 @@ pub(super) fn dock(state: SceneState, phase: Phase) -> AnyView {
         Phase::Watch => dock::playing(state, None),
         _ if is_complete => (actions(state, result::onward(state)), form(state, index, "btn")).into_any(),
         _ => {
-            let goal = view! { <ul class="nights-goals"><li><Icon name="flag" />"Flip the switches to fill the table"</li></ul> };
+            let goal = view! { <ul class="nights-goals"><li><Icon name="flag" />"Run each setting to fill the table"</li></ul> };
             (goal, form(state, index, MAIN)).into_any()
         }
     };

@@ -143,8 +143,8 @@ impl Run<'_> {
         let tick = self.verdict.ticks.iter().find(|tick| tick.payments.len() != 1)?;
         if let [first, second, ..] = tick.payments.as_slice() {
             let name = &second.attempt.replica;
-            let what =
-                format!("{name} waited until {} had paid, and then paid the same tick again.", first.attempt.replica);
+            let holder = &first.attempt.replica;
+            let what = format!("{name} came shortly before {holder} paid, waited, and then paid the same tick again.");
             let cause = format!("The done mark is off, so nothing told {name} that the tick was already paid.");
             return Some(Finding::failed(what, self.grant_of(name)).because((!self.setup.done_mark).then_some(cause)));
         }

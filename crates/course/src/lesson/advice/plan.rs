@@ -104,9 +104,10 @@ impl Job {
     pub fn why(&self) -> &'static str {
         match (self.worse, self.key) {
             _ if self.plan() == Plan::Recipe(Form::FINALE) => {
-                "This is “Fix the job” with all five switches on. It has no timeout for a run that hangs and no \
-                 back-off for its retries, and a change of the clocks can skip or repeat a tick. If that matters, or you \
-                 have many such jobs, the 300-line helper in `examples/database-lease` is worth its size."
+                "This is “Fix the job” with all five switches on, except that every run checks the done mark, \
+                 which also stops a late timer. It has no timeout for a run that hangs and no back-off for its \
+                 retries, and a change of the clocks can skip or repeat a tick. If that matters, or you have many such \
+                 jobs, the 300-line helper in `examples/database-lease` is worth its size."
             }
             (Worse::Neither, _) if self.plan().recipe().is_none() => {
                 "Your job can bear a rare miss or repeat, so the first two switches of “Fix the job” are enough. It \
