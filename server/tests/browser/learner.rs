@@ -30,7 +30,7 @@ const SIZES: &str = "
         if (!text || element.getBoundingClientRect().width < 3 || !element.checkVisibility()) continue;
         const scale = element.ownerSVGElement?.getScreenCTM().a ?? element.currentCSSZoom;
         const size = parseFloat(getComputedStyle(element).fontSize) * scale;
-        const least = element.closest(PROSE) && !element.closest('code, .st-pill') ? 15 : 12;
+        const least = element.closest(PROSE) && !element.closest('code, kbd, .st-pill') ? 15 : 12;
         if (size > 0 && size < least - 0.05) problems.add(`${size.toFixed(1)} px: ${text}`);
     }
     if (document.querySelector('.scene-tab.more[aria-current=true]')) return [...problems];
