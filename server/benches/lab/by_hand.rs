@@ -56,6 +56,7 @@ pub async fn measure(data: PathBuf) -> Result<Vec<Figure>, Failure> {
     serve.end().await?;
     Ok(vec![
         figure("Step shows its first change", &steps, "200 ms", Duration::from_millis(200)),
+        // This has the limit of a step, because the page draws while the replay uses the same cores.
         figure("Undo shows the earlier picture", &undos, "200 ms", Duration::from_millis(200)),
         figure("the next move works after Undo", &replays, "1 s", Duration::from_secs(1)),
     ])
