@@ -2,6 +2,7 @@
 
 use domain::event::{Fault, Kind, ProcessName, ProcessState};
 use domain::ids::Endpoint;
+use domain::machine::LockState;
 use scenario::Scenario;
 
 use super::{assert_held, count, run_text};
@@ -53,6 +54,29 @@ async fn a_killed_node_restarts_without_its_keys() {
     ]))
     .await;
     assert_held(&finished);
+}
+
+#[tokio::test]
+async fn a_lost_lock_is_in_the_log_when_the_start_of_its_node_ends() {
+    let finished = run_text(&script(&[
+        "set = { strategy = \"redis-set-nx\", lease_ms = 60000 }",
+        "fire = { schedule = \"settle-invoices\", to = \"A\" }",
+        "advance = { replica = \"A\", until = \"effect\" }",
+        "assert = { lock = { holder = \"A\" } }",
+        // With no replica to wait for, the start ends before the observer has subscribed to the node again.
+        "pause = \"A\"",
+        "pause = \"B\"",
+        "node = { kill = \"redis-1\" }",
+        "node = { start = \"redis-1\" }",
+    ]))
+    .await;
+    assert_held(&finished);
+    let mut earlier = finished.events.iter().rev().skip_while(|event| !matches!(event.kind, Kind::StepEnded { .. }));
+    let state = earlier.find_map(|event| match event.kind {
+        Kind::StoreSays { state, .. } => Some(state),
+        _ => None,
+    });
+    assert_eq!(state, Some(LockState::Free));
 }
 
 #[tokio::test]

@@ -97,11 +97,11 @@ async fn catch_up(env: &Environment, asked_seq: u64) {
             break;
         }
     }
-    read_stores(env, &setup).await;
+    read_stores(env).await;
 }
 
 /// Brings the standbys and the log up to date with the stores that run. The step stands even if one cannot be read.
-pub(super) async fn read_stores(env: &Environment, setup: &Setup) {
+pub(super) async fn read_stores(env: &Environment) {
     let situation = env.state_watch.look(|run| run.situation.clone());
     let runs = |store: &Endpoint| env.stores.check_runs(*store).is_ok();
     for primary in Endpoint::of_replicas().filter(runs) {
@@ -114,7 +114,14 @@ pub(super) async fn read_stores(env: &Environment, setup: &Setup) {
     if runs(&Endpoint::Postgres) {
         _ = env.observer.flush_notices().await;
     }
-    if lock_stores(setup).iter().all(|store| matches!(store, Endpoint::Redis(_)) || runs(store)) {
+    read_locks(env).await;
+}
+
+/// Brings the locks in the log up to date, unless their store cannot answer.
+pub(super) async fn read_locks(env: &Environment) {
+    let stores = lock_stores(&env.state().setup);
+    let is_readable = |store: &Endpoint| matches!(store, Endpoint::Redis(_)) || env.stores.check_runs(*store).is_ok();
+    if stores.iter().all(is_readable) {
         for _ in 0..MAX_READS {
             if env.observer.read_now().await.is_ok() {
                 break;

@@ -95,6 +95,7 @@ pub(crate) async fn fail_over(env: &Environment) -> Result<(), ActError> {
     });
     ready(env).await?;
     env.observer.wait_for_notices().await;
+    super::lockstep::read_locks(env).await;
     env.stores.wait_for_sessions(PRIMARY, begun_us).await
 }
 

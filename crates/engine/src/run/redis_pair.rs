@@ -98,6 +98,7 @@ pub async fn fail_over(env: &Environment, node: u8) -> Result<(), ActError> {
     if old_runs {
         disconnect(env, new).await?;
         follow(env, node).await?;
+        super::lockstep::read_locks(env).await;
     }
     if !was_cut {
         env.links.heal(&name, new, true).map_err(ActError::lab)?;

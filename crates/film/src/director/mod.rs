@@ -285,6 +285,10 @@ impl Director {
         );
         let is_reply_due =
             self.wires.is_reply_due() || self.requests.keys().any(|(name, to, ..)| !self.wires.is_stuck(name, *to));
+        // However late the reading is, nothing but the restart has happened to the lock.
+        let is_lost_in_restart = matches!(self.last().change, Change::StoreBack(_))
+            && before.holder().is_some()
+            && self.now.store.holder().is_none();
         match shift {
             Shift::LockExpired => {
                 self.let_time_pass();
@@ -295,7 +299,7 @@ impl Director {
             Shift::Renewed if is_recent && explains_it && !is_reply_due => self.complete(),
             Shift::KeyExpired | Shift::Renewed => {}
             Shift::Other if is_reply_due => {}
-            Shift::Other if is_recent && explains_it => self.complete(),
+            Shift::Other if is_lost_in_restart || (is_recent && explains_it) => self.complete(),
             Shift::Other => self.begin_frame(Change::StoreChanged, None, None),
         }
     }

@@ -34,6 +34,18 @@ fn every_fault_has_a_frame_even_before_the_first_tick() {
 }
 
 #[test]
+fn a_store_comes_back_without_its_lock_however_late_that_is_read() {
+    let kill = json!({ "fault_kind": "kill", "process": { "store": "redis-1" } });
+    for read_ms in [31, 3000] {
+        let mut log = under("redis-set-nx");
+        log.holds(10, "A.1.1", 1).fault(20, &kill).heal(30, &kill).store_reports(read_ms, LockState::Free, None);
+        let frames = film(log.holds(4000, "B.1.1", 1)).frames;
+        let back = frames.iter().find(|frame| matches!(frame.change, Change::StoreBack(_))).unwrap();
+        assert!(!back.store.is_held_by("A"), "read after {read_ms} ms");
+    }
+}
+
+#[test]
 fn a_standby_that_is_cut_off_may_miss_writes() {
     let mut log = under("pg-lease");
     log.fault(1, &cut("postgres", "postgres/replica"));

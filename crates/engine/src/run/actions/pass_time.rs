@@ -109,7 +109,7 @@ impl Passage<'_> {
         let lease_ms = leases_ms(&self.setup).min().unwrap_or(self.setup.lease_ms);
         if !self.setup.is_in_lockstep() {
             self.let_all_act().await;
-            self.read_stores().await;
+            lockstep::read_stores(self.env).await;
         }
         if has_own_lock(&self.setup) && lease_ms <= MAX_WAIT_MS && !self.outlast_own_lock(lease_ms).await {
             return Ok(());
@@ -181,12 +181,8 @@ impl Passage<'_> {
             }
         }
         drop(clocks);
-        self.read_stores().await;
+        lockstep::read_stores(self.env).await;
         Ok(())
-    }
-
-    async fn read_stores(&self) {
-        lockstep::read_stores(self.env, &self.setup).await;
     }
 
     async fn let_all_act(&self) {

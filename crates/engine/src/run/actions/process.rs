@@ -11,6 +11,7 @@ use tokio::time::sleep;
 use crate::clock::now_us;
 use crate::run::environment::Environment;
 use crate::run::error::ActError;
+use crate::run::lockstep::read_locks;
 
 pub(super) async fn kill(env: &Environment, store: Endpoint) -> Result<(), ActError> {
     let (asked_us, gone_us) = env.stores.kill(store).await?;
@@ -26,10 +27,7 @@ pub(super) async fn start(env: &Environment, store: Endpoint) -> Result<(), ActE
     env.stores.start(store).await?;
     let killed = Fault::Kill { process: ProcessName::Store(store) };
     env.end_faults(|open| *open == killed);
-    if store == Endpoint::Postgres {
-        env.observer.wait_for_notices().await;
-    }
-    env.stores.wait_for_sessions(store, asked_us).await
+    wait_until_back(env, store, asked_us).await
 }
 
 /// Under `redlock/delayed-restart`, delays a Redis node's restart until all leases that it granted have expired. The
@@ -65,8 +63,14 @@ pub(super) async fn restart(env: &Environment, store: Endpoint) -> Result<(), Ac
     env.begin_fault(what.clone(), now_us(), None);
     let asked_us = env.stores.restart(store).await?;
     env.end_faults(|open| *open == what);
+    wait_until_back(env, store, asked_us).await
+}
+
+/// A store does not report the locks that it lost in a restart. They are read here, before the next step takes them.
+async fn wait_until_back(env: &Environment, store: Endpoint, asked_us: u64) -> Result<(), ActError> {
     if store == Endpoint::Postgres {
         env.observer.wait_for_notices().await;
     }
+    read_locks(env).await;
     env.stores.wait_for_sessions(store, asked_us).await
 }
