@@ -58,7 +58,7 @@ const TERMS: &str = "KEYS[1] is the lock's key. ARGV holds a random token, the l
     Spring, see “Your own job” at the end of the lesson.\n";
 
 const JOB: &str = r#"
-  var lock = acquire(JOB, lease_ms, wait_ms);  // repeats your acquire until the wait is over
+  var lock = waitFor(JOB, lease_ms, wait_ms);  // repeats your acquire until the wait is over
   if (lock == null) return;
   try {
     if (isDone(tick)) return;                  // checks the done mark, after getting the lock
