@@ -31,8 +31,6 @@ pub struct Table {
     missing: Vec<String>,
     /// The benchmark parts to run. An empty list selects all parts.
     wanted: Vec<String>,
-    /// The names of all benchmark parts, including the skipped ones.
-    parts: Vec<String>,
 }
 
 impl Table {
@@ -48,7 +46,6 @@ impl Table {
         limit: Duration,
         measuring: impl Future<Output = Result<Vec<Figure>, Failure>> + 'static,
     ) {
-        self.parts.push(part.to_owned());
         if !self.wanted.is_empty() && !self.wanted.iter().any(|wanted| wanted == part) {
             return;
         }
@@ -61,11 +58,7 @@ impl Table {
     }
 
     pub fn is_complete(&self) -> bool {
-        self.missing.is_empty() && self.unknown().next().is_none()
-    }
-
-    fn unknown(&self) -> impl Iterator<Item = &String> {
-        self.wanted.iter().filter(|wanted| !self.parts.contains(wanted))
+        self.missing.is_empty()
     }
 
     pub fn print(&self) {
@@ -78,9 +71,6 @@ impl Table {
         }
         for missing in &self.missing {
             output::error(format_args!("not measured: {missing}"));
-        }
-        for unknown in self.unknown() {
-            output::error(format_args!("unknown part {unknown:?}; the parts are: {}", self.parts.join(", ")));
         }
     }
 }
