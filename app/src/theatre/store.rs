@@ -164,7 +164,7 @@ fn fields(scenery: &Scenery, frame: &Frame) -> AnyView {
         StoreKind::LeaseRow => vec![
             ("token", or_else("null", tenant.map(|tenant| tenant.token.clone()))),
             ("owner", if tenant.is_some() { owner(tenant) } else { nothing("–") }),
-            ("expires_at", or_else("–", tenant.and_then(|tenant| tenant.until_ms).map(time_of_day))),
+            ("expires_at", or_else("–", tenant.and_then(Tenant::end_ms).map(time_of_day))),
         ],
         _ => vec![("holder", owner(holder))],
     };

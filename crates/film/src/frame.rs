@@ -231,8 +231,10 @@ pub struct Tenant {
     /// The first characters of its token.
     pub token: String,
     pub since_ms: i64,
-    /// `None` if the lock does not expire.
+    /// The earliest time at which the lease can end. `None` if the lock does not expire.
     pub until_ms: Option<i64>,
+    /// How much later it can end. The store counted the time left at some moment between request and reply.
+    pub margin_ms: u64,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -424,6 +426,11 @@ impl Store {
 impl Tenant {
     pub fn left_ms(&self, now_ms: i64) -> Option<i64> {
         Some(self.until_ms?.saturating_sub(now_ms).max(0))
+    }
+
+    /// The end of the lease as the stage names it. The earliest end would make the lease look shorter than it is.
+    pub fn end_ms(&self) -> Option<i64> {
+        Some(self.until_ms?.saturating_add_unsigned(self.margin_ms))
     }
 }
 

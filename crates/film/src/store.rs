@@ -63,6 +63,8 @@ impl StoreReader {
     /// Applies a reading. Returns `None` if nothing visible has changed.
     pub fn apply(&mut self, frame: &mut Frame, event: &Event, clock: &Clock) -> Option<Shift> {
         let read_ms = clock.ms(event.at_us);
+        // The time left is rounded down, so one millisecond is added.
+        let margin_ms = event.until_us.map_or(0, |until_us| until_us.saturating_sub(event.at_us).div_ceil(1000) + 1);
         match (&event.kind, &event.source) {
             (Kind::StoreSays { lock, state, token, owner, epoch, ttl_ms }, _) => {
                 if *lock != self.lock && *state != LockState::Held && frame.store.holder().is_some() {
@@ -80,6 +82,7 @@ impl StoreReader {
                     token: token.as_ref().map(|token| pills::token(&token.to_string())).unwrap_or_default(),
                     since_ms: read_ms,
                     until_ms: ttl_ms.map(|ms| read_ms.saturating_add(ms)),
+                    margin_ms,
                 });
                 // A skip of time deletes the keys whose lease it ends, so they are read as free.
                 let until_us = event.until_us.unwrap_or(event.at_us);
@@ -95,6 +98,7 @@ impl StoreReader {
                         token: pills::token(token),
                         since_ms: read_ms,
                         until_ms: (*pttl_ms >= 0).then(|| read_ms.saturating_add(*pttl_ms)),
+                        margin_ms,
                     })
                 });
                 read_key(frame.store.nodes.get_mut(usize::from(*number).checked_sub(1)?)?, tenant, read_ms)
@@ -170,15 +174,12 @@ fn read_lock(store: &mut Store, state: LockState, tenant: Option<Tenant>, read_m
 /// Takes a new reading of the same tenant. If its lease has grown, the ring is full again.
 fn renew(known: &mut Tenant, read: Tenant) -> Option<Shift> {
     let has_grown = read.until_ms > known.until_ms.map(|ms| ms.saturating_add(EXPIRY_MARGIN_MS));
-    let has_shrunk = read.until_ms.map(|ms| ms.saturating_add(EXPIRY_MARGIN_MS)) < known.until_ms;
-    // A reading has the time at which it was asked for, so a slow one puts the end of the same lease too early.
-    let until_ms = if has_shrunk { read.until_ms } else { read.until_ms.max(known.until_ms) };
-    *known = Tenant { since_ms: if has_grown { read.since_ms } else { known.since_ms }, until_ms, ..read };
+    *known = Tenant { since_ms: if has_grown { read.since_ms } else { known.since_ms }, ..read };
     has_grown.then_some(Shift::Renewed)
 }
 
 fn expire(store: &mut Store, read_ms: i64) {
-    let end_ms = |tenant: &Tenant| tenant.until_ms.map_or(read_ms, |until_ms| until_ms.min(read_ms));
+    let end_ms = |tenant: &Tenant| tenant.end_ms().map_or(read_ms, |end_ms| end_ms.min(read_ms));
     store.expired = store.tenant.as_ref().map(|tenant| (tenant.replica.clone(), end_ms(tenant)));
     store.path.push(LockState::Expired);
 }
@@ -197,19 +198,4 @@ fn read_key(node: &mut Node, tenant: Option<Tenant>, read_ms: i64) -> Option<Shi
 fn is_same(one: Option<&Tenant>, other: Option<&Tenant>) -> bool {
     let identity = |tenant: &Tenant| (tenant.replica.clone(), tenant.token.clone());
     one.map(identity) == other.map(identity)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_slow_reading_does_not_shorten_a_lease() {
-        let tenant = |until_ms| Tenant { until_ms, ..Tenant::default() };
-        for (read, shown) in [(Some(950), Some(1000)), (Some(1010), Some(1010)), (Some(500), Some(500)), (None, None)] {
-            let mut known = tenant(Some(1000));
-            renew(&mut known, tenant(read));
-            assert_eq!(known.until_ms, shown);
-        }
-    }
 }

@@ -66,6 +66,24 @@ fn a_heal_delivers_the_stuck_request_unless_it_drops_it() {
 }
 
 #[test]
+fn a_slow_reading_does_not_shorten_a_lease() {
+    for delay_ms in [7, 400] {
+        let mut log = under("pg-lease");
+        log.holds(10, "A.1.1", 1);
+        // The store answers only after the delay, when less of the lease is left.
+        for event in &mut log.events {
+            if let domain::event::Kind::StoreSays { ttl_ms: Some(ttl_ms), .. } = &mut event.kind {
+                *ttl_ms -= delay_ms;
+                event.until_us = event.at_us.checked_add_signed(delay_ms * 1000);
+            }
+        }
+        log.step(500, json!({ "elapse": { "ms": 3000 } })).store_reports(510, LockState::Expired, None);
+        let (_, end_ms) = last(&log).store.expired.unwrap();
+        assert_eq!(time_of_day(end_ms), "00:01:03.0", "read in {delay_ms} ms");
+    }
+}
+
+#[test]
 fn skipped_time_moves_the_clock_and_runs_down_the_lease() {
     let mut log = under("pg-lease");
     let frame = last(log.holds(10, "A.1.1", 1).step(111, json!({ "elapse": { "ms": 2000 } })));
