@@ -240,7 +240,8 @@ impl Drop for Chrome {
 
 /// Whether `/dev/shm` has enough space for the browser. Containers often have only 64 MB.
 fn has_shared_memory() -> bool {
-    let free = |of: nix::sys::statvfs::Statvfs| of.blocks_available() * of.fragment_size();
+    // The types of these numbers differ between Linux and macOS.
+    let free = |of: nix::sys::statvfs::Statvfs| u128::from(of.blocks_available()) * u128::from(of.fragment_size());
     nix::sys::statvfs::statvfs("/dev/shm").map(free).is_ok_and(|free| free > 1 << 30)
 }
 
