@@ -75,8 +75,11 @@ fn tables(root: &Node, problems: &mut Problems) -> Option<Lock> {
     let lease_ms = one_of(&mut settings, "lease_ms", LEASES_MS, problems);
     let wait_ms = one_of(&mut settings, "wait_ms", WAITS_MS, problems);
     let done_mark = settings.flag("done_mark", problems).unwrap_or(false);
-    let [acquire, release, renew] =
-        Script::ALL.map(Script::name).map(|name| values::text(scripts.need(name, problems)?, name, problems));
+    let [acquire, release, renew] = Script::ALL.map(Script::name).map(|name| {
+        let text = values::text(scripts.need(name, problems)?, name, problems)?;
+        // A script that was a file of its own may begin with a byte order mark, which its own exercise accepts.
+        Some(text.trim_start_matches('\u{feff}').to_owned())
+    });
     for table in [all, settings, scripts] {
         table.done(problems);
     }
@@ -104,13 +107,21 @@ fn one_of(table: &mut Table, key: &'static str, allowed: [u64; 3], problems: &mu
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::homework::your_lock::EXERCISE;
+    use crate::homework::your_lock::{EXERCISE, take_home};
 
     #[test]
     fn a_file_from_windows_is_read() {
         let lock = Lock::read(&EXERCISE.model.replace('\n', "\r\n")).unwrap();
         assert_eq!((lock.lease_ms, lock.wait_ms), (300_000, 30_000));
         assert_eq!(lock.scripts.renew.replace('\r', ""), renew::EXERCISE.model);
+    }
+
+    #[test]
+    fn a_script_loses_its_byte_order_mark() {
+        let marked = EXERCISE.model.replace("= '''\n", "= '''\n\u{feff}");
+        assert_eq!(marked.matches('\u{feff}').count(), 3);
+        assert_eq!(Lock::read(&marked).unwrap().scripts, Lock::read(EXERCISE.model).unwrap().scripts);
+        assert_eq!(take_home::file(&marked), take_home::file(EXERCISE.model));
     }
 
     #[test]

@@ -74,7 +74,8 @@ const JOB: &str = r#"
 
 /// The answer with comments on how to use it. It is left as it is if `aegis grade` could not read it then.
 pub fn file(answer: &str) -> String {
-    let answer = answer.trim_start_matches('\u{feff}');
+    // Each script may have a byte order mark of its own, and Redis refuses it.
+    let answer: &str = &answer.replace('\u{feff}', "");
     // The notes of an earlier download may no longer be true.
     let answer =
         answer.split_once(NOTES_END).filter(|_| answer.starts_with(NOTES_BEGIN)).map_or(answer, |(_, own)| own);
