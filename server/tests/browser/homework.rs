@@ -384,6 +384,11 @@ async fn own_scripts_pay_twice_on_the_stage_and_then_pass() {
         let ending = one.client.find(Locator::Css("#h-result [aria-label=Result]")).await.unwrap();
         std::fs::write(file, ending.screenshot().await.unwrap()).unwrap();
     }
+    one.press_by("[aria-label='Watch night 5']").await;
+    one.sees(".lab[data-ready]").await;
+    one.press("Back to the exercise").await;
+    one.until("the earlier guess", "return document.querySelector('[name=guess]')?.checked").await;
+    one.until("the seventh night again", is_told).await;
     one.close().await;
 }
 

@@ -19,6 +19,9 @@ const GUESSES: [(&str, &str); 4] = [
     ("Twice", "That’s right."),
 ];
 
+/// The key of the guess in the tab's storage. It keeps the ending open for a learner who comes back from a replay.
+const GUESS_KEY: &str = "guess/your-lock";
+
 pub(super) fn six(session: Session) -> AnyView {
     let rows = Night::GRADED.map(|night| {
         let find = move |all: &[NightResult]| all.iter().find(|result| result.night == night).cloned();
@@ -62,10 +65,21 @@ fn row(night: Night, result: Option<NightResult>, is_grading: bool) -> AnyView {
     .into_any()
 }
 
+fn storage() -> Option<web_sys::Storage> {
+    window().session_storage().ok()?
+}
+
 /// Radio buttons keep the result hidden until the guess, without a script.
 pub(super) fn seventh(result: &NightResult, proved_html: String, footer: AnyView) -> AnyView {
+    let earlier = RwSignal::new(None::<String>);
+    Effect::new(move |_| earlier.set(storage().and_then(|storage| storage.get_item(GUESS_KEY).ok()?)));
     let guesses = GUESSES.map(|(guess, reply)| {
-        view! { <label class="check"><input type="radio" name="guess" />{guess}</label><p class="b">{reply}</p> }
+        let was_chosen = move || earlier.read().as_deref() == Some(guess);
+        let remember = move |_| _ = storage().map(|storage| storage.set_item(GUESS_KEY, guess));
+        view! {
+            <label class="check"><input type="radio" name="guess" checked=was_chosen on:change=remember />{guess}</label>
+            <p class="b">{reply}</p>
+        }
     });
     view! {
         <div class="seventh" on:change=|_| client::reveal(".seventh")>
