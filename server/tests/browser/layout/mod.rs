@@ -59,6 +59,21 @@ async fn main_locks_of_the_lab() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn each_bar_of_the_lab_is_one_row_on_a_small_laptop() {
+    let walk = Walk::begin().await;
+    walk.learner.resize(1280, 650).await;
+    walk.learner.to_lab(&walk.lab).await;
+    let rows = "return ['.lab-setup', '.lab-below'].map(bar => {
+        const boxes = [...document.querySelector(bar).children].map(part => part.getBoundingClientRect());
+        const shown = boxes.filter(box => box.height > 1);
+        return shown.length > 1 && shown.every(box => box.top < shown[0].bottom);
+    })";
+    assert_eq!(walk.learner.script(rows).await, json!([true, true]));
+    walk.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn incidents_of_the_lab() {
     let mut walk = Walk::begin().await;
     walk.learner.to_lab(&walk.lab).await;
