@@ -13,9 +13,9 @@ use crate::ui::icons::Icon;
 use crate::ui::{memo, reactive, rebuilt, with_code};
 
 pub(super) fn card(scene: Scene) -> AnyView {
-    let Scenery { store: kind, store_name, stores, schedule, cron, cast, .. } = scene.scenery.get_value();
+    let Scenery { store: kind, store_name, stores, schedule, cron, ignores_cron, cast, .. } = scene.scenery.get_value();
     let (place, body) = match kind {
-        StoreKind::Catalog => ("one row in `schedules`", catalog(schedule, cron)),
+        StoreKind::Catalog => ("one row in `schedules`", catalog(schedule, cron, ignores_cron)),
         StoreKind::PlainKey => ("one key", (key(scene, schedule), lock_state(scene)).into_any()),
         StoreKind::LeaseKey => ("one key", lease(scene)),
         StoreKind::LeaseRow => ("one row in `locks`", lease(scene)),
@@ -74,10 +74,11 @@ fn clients(scene: Scene) -> AnyView {
     .into_any()
 }
 
-fn catalog(schedule: String, cron: String) -> AnyView {
+fn catalog(schedule: String, cron: String, ignores_cron: bool) -> AnyView {
+    let heading = if ignores_cron { "cron (timers off)" } else { "cron" };
     view! {
         <table class="st-row">
-            <thead><tr><th>"name"</th><th>"cron"</th></tr></thead>
+            <thead><tr><th>"name"</th><th>{heading}</th></tr></thead>
             <tbody><tr><td>{schedule}</td><td>{cron}</td></tr></tbody>
         </table>
         <p class="st-remark">"Whether the schedule is in a row or in the annotation, every replica sets its own timer from it. It says when the job runs, and that is all."</p>

@@ -20,6 +20,8 @@ pub struct Scenery {
     /// The name of the job that the stage follows.
     pub schedule: String,
     pub cron: String,
+    /// Whether the ticks are fired by hand, at times that `cron` does not name.
+    pub ignores_cron: bool,
     pub replicas: Vec<String>,
     pub lines: Vec<Line>,
     pub store: StoreKind,
@@ -132,6 +134,7 @@ impl Scenery {
             lines: lines(job, setup, body, checks, &setup.guard),
             schedule: job.name.clone(),
             cron: expression(job, setup),
+            ignores_cron: ignores_cron(job, setup),
             replicas: setup.replicas.clone(),
             store,
             store_name: store_name(stores, cast),
@@ -179,10 +182,14 @@ impl Scenery {
     }
 }
 
+fn ignores_cron(job: &Schedule, setup: &Setup) -> bool {
+    job.follows_every_s() && !setup.cron
+}
+
 /// Puts the annotation and the signature before `body`. Without `checks`, the payment is unconditional.
 fn lines(job: &Schedule, setup: &Setup, body: listing::Listing, checks: bool, guards: &[Guard]) -> Vec<Line> {
     // If no timer keeps the period, the listing names none.
-    let cron = if job.follows_every_s() && !setup.cron { "${job.cron}".to_owned() } else { expression(job, setup) };
+    let cron = if ignores_cron(job, setup) { "${job.cron}".to_owned() } else { expression(job, setup) };
     let annotation = match (cron.strip_prefix("@every "), job.time_zone.as_str()) {
         (Some(period), _) => format!("@Scheduled(fixedRateString = \"{period}\")"),
         (None, "UTC") => format!("@Scheduled(cron = \"{cron}\")"),
@@ -283,6 +290,7 @@ mod tests {
             let scenery = Scenery::of(&Setup { cron, ..Setup::by_hand() });
             assert_eq!(scenery.lines.iter().any(|line| line.text.contains("*/5 * * * * *")), cron);
             assert_eq!(scenery.cron, "*/5 * * * * *", "the row in Postgres never holds a placeholder");
+            assert_eq!(scenery.ignores_cron, !cron);
         }
     }
 
