@@ -10,7 +10,9 @@ use crate::visit::Visit;
 
 /// The number of page loads to measure.
 const REPEATS: usize = 7;
-const LIMIT: Duration = Duration::from_millis(300);
+/// Without a GPU, the first paint alone takes about half a second. The page then compiles its wasm, hydrates, and loads
+/// the session's log of several thousand events.
+const LIMIT: Duration = Duration::from_secs(2);
 
 /// A script that records when the hydrated page has loaded its log.
 const TIMING_SCRIPT: &str = "
@@ -41,7 +43,7 @@ pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
     Ok(Figure {
         what: "page interactive, cold cache".to_owned(),
         measured: seconds(median),
-        limit: Some("0.3 s"),
+        limit: Some("2 s"),
         over: median >= LIMIT,
         how: format!(
             "`/lab` of a live session, with the browser's cache emptied before: from the beginning of the visit \

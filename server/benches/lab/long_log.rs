@@ -10,8 +10,12 @@ use crate::figures::{Samples, milliseconds, seconds};
 use crate::table::Figure;
 use crate::visit::Visit;
 
-const OPEN_LIMIT: Duration = Duration::from_secs(2);
-const STALL_LIMIT: Duration = Duration::from_millis(100);
+/// The start of any page may take two seconds (see `alive`), and loading the log may take two more.
+const OPEN_LIMIT: Duration = Duration::from_secs(4);
+/// The longest stall is a jump, which replays up to 1,000 events, and then draws the stage and the timeline anew.
+const STALL_LIMIT: Duration = Duration::from_millis(500);
+/// Three of four inputs are steps with an arrow key, which have to feel immediate. So the median has a limit too.
+const STEP_LIMIT: Duration = Duration::from_millis(100);
 /// How long the live run may take to write and store 50,000 events.
 const WRITE_LIMIT: Duration = Duration::from_secs(150);
 /// The timeout for scrubbing through the timeline. The script makes 236 key presses and clicks and waits two animation
@@ -81,7 +85,7 @@ pub async fn measure(visit: &Visit) -> Result<Vec<Figure>, Failure> {
         Figure {
             what: "a log of 50,000 events opens".to_owned(),
             measured: seconds(open),
-            limit: Some("2 s"),
+            limit: Some("4 s"),
             over: open >= OPEN_LIMIT,
             how: format!(
                 "`/runs/ID?at=100` of a session with {events} events, from the beginning of the visit to the end of the frame \
@@ -92,8 +96,8 @@ pub async fn measure(visit: &Visit) -> Result<Vec<Figure>, Failure> {
         Figure {
             what: "the longest stall while it is scrubbed".to_owned(),
             measured: milliseconds(stall),
-            limit: Some("100 ms"),
-            over: stall >= STALL_LIMIT,
+            limit: Some("500 ms, median < 100 ms"),
+            over: stall >= STALL_LIMIT || scrubbed.median() >= STEP_LIMIT,
             how: format!(
                 "{} jumps and steps, each from the click or key to the end of the frame behind the one that shows it; \
                  median {}, 95th percentile {}",

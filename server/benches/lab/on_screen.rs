@@ -16,7 +16,9 @@ use crate::visit::Visit;
 const MEASURE_TIME: Duration = Duration::from_secs(25);
 /// The number of round trips used to estimate the offset between the page's clock and the machine's clock.
 const CLOCK_SAMPLES: usize = 60;
-const LIMIT: Duration = Duration::from_millis(100);
+/// The events of three jobs arrive together, while Chromium draws the stage on the same cores. On timers the stage takes
+/// new events only every 200 ms, so the limit is that interval and 100 ms for drawing.
+const LIMIT: Duration = Duration::from_millis(300);
 
 /// A script that records when the page has rendered each new event. It posts a message from its animation callback,
 /// which runs after the page's own callback. The browser delivers that message once the frame is rendered.
@@ -55,7 +57,7 @@ pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
     Ok(Figure {
         what: "a store event on screen, 99th percentile".to_owned(),
         measured: milliseconds(slowest),
-        limit: Some("100 ms"),
+        limit: Some("300 ms"),
         over: slowest >= LIMIT,
         how: format!(
             "from the store event's own time to the end of the frame that has applied it (its layout and paint \

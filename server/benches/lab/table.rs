@@ -93,6 +93,9 @@ pub struct Contention {
 }
 
 pub fn print_contention(rows: &[Contention]) {
+    if rows.is_empty() {
+        return;
+    }
     output::line(
         "\n| strategy | contenders | | attempts a second | acquire + release, median | 99th percentile | commands an \
          acquisition |\n|---|---|---|---|---|---|---|",
