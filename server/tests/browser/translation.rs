@@ -68,8 +68,15 @@ async fn captions_follow_and_code_and_values_stay() {
         one.press_by(".lab-lease").await;
         one.make_moves("B", &["ACQUIRE", "RUN", "PAY", "RELEASE"]).await;
         one.make_moves("A", &["RELEASE"]).await;
-        one.reads("[data-ready] .lab-said", "PAID TWICE").await;
-        let translated = one.script(&format!("return {CAPTION}")).await;
+        one.until_ready().await;
+        // The outcome appears with B's payment, and makes way for the captions of each release. So one script both waits
+        // for the last move and reads the caption.
+        let events = one.log().await.len();
+        let outcome = format!(
+            "return document.querySelector('.lab[data-at-end]').dataset.seq >= {events}
+                && document.querySelector('.lab-said').textContent.includes('PAID TWICE') && {CAPTION}"
+        );
+        let translated = one.value("the outcome", &outcome).await;
         one.refresh().await;
         one.until("the same caption without translation", &format!("return {CAPTION} === {translated}")).await;
 
