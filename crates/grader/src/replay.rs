@@ -75,7 +75,7 @@ pub async fn play_case(
     match grade(lab, exercise, answer, case).await? {
         (Graded::Passed { .. }, log) => Ok(Ok(log)),
         (Graded::Failed(failure), _) => Ok(Ok(failure.evidence)),
-        (Graded::YourError(mistake), _) => Ok(Err(mistake)),
+        (Graded::YourError(mistake), _) => Ok(Err(mistake.explain_typography(answer))),
         (Graded::LabFailed { why }, _) => Err(LabError::Lab(why)),
     }
 }

@@ -17,6 +17,10 @@ async fn a_beginners_error_in_lua_is_explained_at_its_line() {
         ("if a then\nelse if b then\nend", 2, "“elseif”"),
         ("\nreturn redis.call(“DEL”, KEYS[1])", 2, "curly quote"),
         ("return\u{a0}1", 1, "no-break space"),
+        ("-- mine\r\n\u{feff}return 1\r\n", 2, "invisible character U+FEFF in column 1"),
+        ("return\u{200b} 1", 1, "invisible character U+200B in column 7"),
+        ("\nreturn ARGV[1] ≠ 'a'", 2, "the character ≠"),
+        ("— mine\nreturn 1", 1, "the character —"),
         ("String held = 'a'", 1, "without a type"),
         ("\nheld = 1", 2, "write “local”"),
         ("\n\nreturn 5 < ARGV[1]", 3, "tonumber"),
@@ -36,6 +40,7 @@ async fn a_beginners_error_in_lua_is_explained_at_its_line() {
         let graded = grade(&lab, exercise("release").unwrap(), script.as_bytes()).await;
         let Graded::YourError(mistake) = graded else { panic!("{script}: {}", graded.name()) };
         assert!(mistake.line == Some(line) && mistake.message.contains(says), "{script}: {mistake:?}");
+        assert!(!mistake.message.contains('\u{fffd}'), "{script}: {mistake:?}");
     }
     lab.close().await;
 }

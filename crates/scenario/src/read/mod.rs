@@ -29,6 +29,7 @@ use domain::setup::{Gated, Setup};
 use self::hints::{hint, list};
 use self::node::{Node, Table, Value};
 use self::problems::Problems;
+pub use self::typed::is_hidden;
 use super::script_state::ScriptState;
 use super::{Expect, MAX_BYTES, Problem, Scenario, Step};
 

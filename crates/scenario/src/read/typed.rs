@@ -37,7 +37,7 @@ pub(super) fn normalize(text: &str) -> String {
 }
 
 /// Whether `c` is invisible, or is Unicode whitespace that TOML rejects.
-fn is_hidden(c: char) -> bool {
+pub fn is_hidden(c: char) -> bool {
     let without_width = matches!(c, '\u{feff}' | '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{ad}');
     without_width || (!c.is_ascii() && c.is_whitespace())
 }
