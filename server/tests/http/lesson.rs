@@ -26,7 +26,7 @@ fn every_page_exists() {
     assert!(agenda.contains("/lesson/1?scene=two&amp;route=short"));
     assert!(learner.page("/lesson/1?scene=key&route=short").contains("/lesson/5?scene=renew"));
     let bridged = learner.page("/lesson/5?scene=renew&route=short");
-    assert!(bridged.contains("Short route, 3 of 5") && bridged.contains("We skip ahead"));
+    assert!(["Short route, ", "3 of 5", "We skip ahead"].iter().all(|words| bridged.contains(words)));
     assert!(learner.page("/lesson").contains("/lesson/5?scene=renew&amp;route=short"));
     assert!(!learner.page("/lesson/5").contains("We skip ahead"));
     assert!(!learner.page("/lesson").contains("Go on with the short route"));

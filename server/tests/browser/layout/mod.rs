@@ -45,6 +45,23 @@ steps! { steps_1_to_3: 1..=3, steps_4_and_5: 4..=5, step_6: [6], steps_7_and_8: 
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn the_short_route() {
+    let mut walk = Walk::begin().await;
+    for (step, id) in course::lesson::SHORT_ROUTE {
+        let name = format!("short-{step}-{id}");
+        walk.learner.client.goto(&format!("{}/lesson/{step}?scene={id}&route=short", walk.lab.url)).await.unwrap();
+        walk.learner.reload().await;
+        let scene = Lesson::step(step).unwrap().page.scenes.iter().find(|scene| scene.id == id).unwrap();
+        match scene.puzzle() {
+            Some(puzzle) => walk.puzzle(&name, puzzle).await,
+            None => walk.scene(&name, scene).await,
+        }
+    }
+    walk.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn main_locks_of_the_lab() {
     let mut walk = Walk::begin().await;
     walk.learner.to_lab(&walk.lab).await;

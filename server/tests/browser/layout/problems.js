@@ -67,6 +67,11 @@ function* clipped({ node, element, lines, clips }) {
   if (tooSmall) yield `clipped: ${quoted(node)} does not fit ${named(tooSmall)}`;
 }
 
+/** The step's title wraps on a phone, but its bar does not grow. */
+function* tallTitle(title) {
+  if (!isWithin(boxOf(title), boxOf(title.parentElement), 0)) yield `clipped: ${quoted(title)} does not fit its bar`;
+}
+
 function* squeezed({ node, element, lines }) {
   const rows = new Set(lines.map((line) => Math.round(line.y))).size;
   if (rows > 4 && node.data.length / rows < 14) yield `squeezed: ${quoted(node)} in ${named(element)} has ${rows} lines`;
@@ -150,6 +155,7 @@ window.layoutProblems = (width) => {
   const problems = [
     ...(document.documentElement.scrollWidth > width ? ["the page scrolls sideways"] : []),
     ...all.flatMap((text) => [...clipped(text), ...squeezed(text)]),
+    ...shown(".step-now > b").flatMap((title) => [...tallTitle(title)]),
     ...covered(all),
     ...shown(".st-wire").flatMap((wire) => [...looseEnds(wire)]),
   ];

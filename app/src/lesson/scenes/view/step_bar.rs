@@ -28,15 +28,16 @@ pub(crate) fn step_bar(steps: &[StepProgress], current: Option<u8>, route: Optio
     });
     let step = steps.iter().find(|step| current == Some(step.number));
     let numbered = steps.iter().filter(|step| !step.is_finale()).count();
+    let route_name = route.is_some().then(|| view! { <span class="step-route">"Short route, "</span> });
     let count = match route {
-        Some(RouteStop { number, count }) => Some(format!("Short route, {number} of {count}")),
+        Some(RouteStop { number, count }) => Some(format!("{number} of {count}")),
         None => step.filter(|step| !step.is_finale()).map(|step| format!("{} of {numbered}", step.number)),
     };
     let pages = PAGES.map(|(path, name)| view! { <a href=path>{name}</a> });
     view! {
         <nav class="steps" id="l-steps" aria-label="Steps of the lesson">
             <button type="button" class="step-now" popovertarget=MENU>
-                {count.map(|count| view! { <span>{count}</span> })}
+                {count.map(|count| view! { <span>{route_name}{count}</span> })}
                 <b>{step.map_or(LAST_PAGE, |step| &step.title).to_owned()}</b>
                 <Icon name="down" small=true />
             </button>
