@@ -224,6 +224,7 @@ impl Director {
             frames[index].bank.outcome = outcome.filter(|_| shows_repeat || (is_decided && index + 1 == frames.len()));
             frames[index].caption = caption::of(scenery, &frames[index.saturating_sub(1)], &frames[index]);
         }
+        expire_with_skips(frames);
         // The last picture explains the ending by the results beside the lines, which a script would cover.
         for replica in frames.last_mut().into_iter().flat_map(|last| &mut last.replicas) {
             if replica.state().is_final() {
@@ -309,7 +310,7 @@ impl Director {
         let last = self.last();
         let holder = last.store.holder().and_then(|holder| last.replica(&holder.replica));
         let Some(holder) = holder.filter(|holder| holder.health != Health::Up) else { return };
-        if self.now.time_ms.saturating_sub(last.time_ms) > LONG_WAIT_MS {
+        if !is_lease_over(last) && self.now.time_ms.saturating_sub(last.time_ms) > LONG_WAIT_MS {
             self.film.frames.push(Frame {
                 time_ms: last.time_ms.midpoint(self.now.time_ms),
                 change: Change::TimePasses,
@@ -396,6 +397,21 @@ impl Director {
             self.now.replicas.len() - 1
         });
         &mut self.now.replicas[index]
+    }
+}
+
+fn is_lease_over(frame: &Frame) -> bool {
+    frame.store.holder().is_some_and(|holder| holder.left_ms(frame.time_ms) == Some(0))
+}
+
+/// The store is read only after a skip of time, but the frame of the skip must not show a lease beyond its end.
+fn expire_with_skips(frames: &mut [Frame]) {
+    for index in 1..frames.len() {
+        let skip = &frames[index - 1];
+        if matches!(skip.change, Change::TimeSkips(_)) && is_lease_over(skip) && frames[index].change == Change::Expired
+        {
+            frames[index - 1].store = frames[index].store.clone();
+        }
     }
 }
 

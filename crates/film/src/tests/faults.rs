@@ -94,6 +94,18 @@ fn skipped_time_moves_the_clock_and_runs_down_the_lease() {
 }
 
 #[test]
+fn a_skip_shows_the_lease_as_held_only_if_it_has_time_left() {
+    for (skipped_ms, read_ms, is_held) in [(5000, 110, false), (5000, 2000, false), (2500, 600, true)] {
+        let mut log = under("pg-lease");
+        log.holds(10, "A.1.1", 1).strike(20, "kill", "A").step(100, json!({ "elapse": { "ms": skipped_ms } }));
+        let frames = film(log.store_reports(read_ms, LockState::Expired, None)).frames;
+        let [.., skip, expiry] = frames.as_slice() else { panic!("too few frames") };
+        assert_eq!((skip.change, expiry.change), (Change::TimeSkips(skipped_ms), Change::Expired));
+        assert_eq!(skip.store.is_held_by("A"), is_held, "{skipped_ms} ms, read at {read_ms}");
+    }
+}
+
+#[test]
 fn a_tick_that_is_handed_on_after_a_crash_is_a_retry() {
     let mut log = under("pg-lease");
     log.holds(10, "A.1.1", 1).strike(20, "kill", "A").pays(4207, "B.1.1", 1, EffectAnswer::Accepted).ended(5000);
