@@ -161,6 +161,10 @@ impl Session {
         if self.is_grading.get_untracked() {
             return;
         }
+        if self.text.read_untracked().trim().is_empty() {
+            self.grading_error.set(Some("Your answer is empty, so there is nothing to grade yet.".to_owned()));
+            return;
+        }
         self.grading.set(Some(Grading::default()));
         self.grading_error.set(None);
         spawn_local(async move {

@@ -69,6 +69,11 @@ async fn table_exercise_fails_then_passes() {
     chrome.client.back().await.unwrap();
     chrome.until("the editor again", LIVE).await;
 
+    chrome.write(" ").await;
+    chrome.press("Grade").await;
+    let is_refused = "return document.querySelector('#h-error').textContent.startsWith('Your answer is empty')";
+    chrome.until("the refusal of an empty answer", is_refused).await;
+
     // Submit code with a typo. The page shows the error's line and column, and highlights that line.
     chrome.write(&keep::EXERCISE.model.replace("zero = \"Stopped\"", "zero = \"Stoped\"")).await;
     chrome.press("Grade").await;
