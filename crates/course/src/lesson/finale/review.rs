@@ -129,10 +129,12 @@ impl Review {
     pub fn cause(&self, night: Incident) -> Option<&'static str> {
         let summary = self.nights.get(&night)?;
         let has_lock = self.switches.has(Switch::Lock);
+        let is_ignored = summary.notes.contains(&TickNote::RepeatIgnored);
         Some(match (night, summary.outcome) {
-            _ if summary.notes.contains(&TickNote::RepeatIgnored) => {
-                "Both sent the payment, but the bank knew the key."
+            (Incident::LongPause, TickOutcome::Late) if is_ignored => {
+                "B retried and paid. The bank ignored A’s repeat."
             }
+            _ if is_ignored => "Both sent the payment, but the bank knew the key.",
             (_, TickOutcome::Twice) if !has_lock => "Nothing kept B from running the same tick as A.",
             (Incident::CrashBeforePaying, TickOutcome::Once) if self.switches.has(Switch::Key) => {
                 "Both run every tick, so B paid when A couldn’t."

@@ -2,6 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use domain::outcome::{Summary, TickNote, TickOutcome};
+
+use super::review::Review;
 use super::*;
 
 fn on(names: &str) -> Switches {
@@ -25,6 +28,16 @@ fn every_flip_leads_to_a_setting_that_can_be_read_back() {
     assert_eq!(on("Key, retry,lock").without(Switch::Lock), on("key"));
     assert_eq!("retry".parse::<Switches>(), Err(InvalidSwitches::NeedsLock(Switch::Retry)));
     assert_eq!("lock,luck".parse::<Switches>(), Err(InvalidSwitches::Unknown("luck".to_owned())));
+}
+
+#[test]
+fn a_late_night_with_an_ignored_repeat_says_why_it_is_late() {
+    let notes = BTreeSet::from([TickNote::RepeatIgnored]);
+    for (outcome, says) in [(TickOutcome::Late, "B retried"), (TickOutcome::Once, "the bank knew the key")] {
+        let night = Summary { outcome, notes: notes.clone(), count: 1, ticks: 1, times: None };
+        let review = Review { switches: on("lock,retry,key"), nights: [(Incident::LongPause, night)].into() };
+        assert!(review.cause(Incident::LongPause).unwrap().contains(says), "{outcome:?}");
+    }
 }
 
 #[test]
