@@ -191,6 +191,8 @@ fn etcd_and_zookeeper_are_installed_only_on_request() {
     assert!(system.error_of("scripts/run").contains("packages: redis-server\n"));
     assert!(system.error_of("scripts/run --all-stores").contains("packages: redis-server etcd-server zookeeper\n"));
     assert!(system.error_of("scripts/test").contains("packages: redis-server python3 curl procps\n"));
+    // The installation tests want `aegis doctor` to miss nothing, also if no other part has run before.
+    assert!(system.error_of("scripts/test --all installation").contains(" etcd-server zookeeper"));
 }
 
 #[test]
