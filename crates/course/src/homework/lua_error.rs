@@ -4,6 +4,7 @@
 
 use super::Mistake;
 use super::lua::split;
+use super::typography::is_typographic;
 
 /// What is never valid in Lua, and what Lua has instead. The first match counts.
 const HABITS: [(&str, &str); 11] = [
@@ -57,6 +58,10 @@ pub fn of_compiler(mistake: Mistake, answer: &str) -> Mistake {
     let words = own_words(&mistake.message);
     let code = without_texts(answer);
     let lines = || (1..=mistake.line.unwrap_or(u32::MAX)).zip(code.lines());
+    // Lua may report such a character as a missing “end” or “then”, or quote only its first byte.
+    if let Some((line, character)) = lines().find_map(|(at, line)| Some((at, line.chars().find(|c| !c.is_ascii())?))) {
+        return Mistake { message: not_ascii(character), line: Some(line), ..mistake };
+    }
     let found = lines().zip(answer.lines()).find_map(|((number, line), whole)| Some((number, habit(line, whole)?)));
     if let Some((line, advice)) = found {
         return Mistake { message: advice.to_owned(), line: Some(line), ..mistake };
@@ -176,6 +181,19 @@ fn habit(line: &str, whole: &str) -> Option<&'static str> {
         }
         "SET" | "SETNX" | "GET" | "DEL" | "PEXPIRE" => Some("A script sends each command with redis.call('NAME', …)"),
         _ => None,
+    }
+}
+
+fn not_ascii(character: char) -> String {
+    const RULE: &str = "Outside strings and comments, Lua allows only ASCII";
+    match character {
+        '≠' => "Lua writes ~= instead of ≠".to_owned(),
+        '–' | '—' | '−' => {
+            format!("Lua writes a minus as - and begins a comment with --, so replace the dash {character}")
+        }
+        // The grader adds a hint that names it.
+        _ if is_typographic(character) => RULE.to_owned(),
+        _ => format!("{RULE}, so replace the character {character} (U+{:04X})", u32::from(character)),
     }
 }
 

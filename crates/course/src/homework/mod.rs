@@ -12,7 +12,7 @@
 //! | [`conditions`] | the time zones, values and races that these test cases share |
 //! | [`sql`], [`lua`] | what the exercises in SQL, or in Lua, have in common |
 //! | [`trace`] | the grader's statements and times in words |
-//! | [`reason`], [`lua_error`], [`sql_error`] | explain why a submission failed |
+//! | [`reason`], [`lua_error`], [`sql_error`], [`typography`] | explain why a submission failed |
 //!
 //! To add an exercise, create its folder, declare its module here, and list it in [`EXERCISES`].
 
@@ -41,6 +41,7 @@ pub mod schedule;
 pub mod sql;
 pub mod sql_error;
 pub mod trace;
+pub mod typography;
 pub mod your_lock;
 
 pub use definition::{Exercise, Language, Part};

@@ -5,7 +5,6 @@
 use domain::event::Event;
 use domain::grading::NightResult;
 use domain::strategy::your_lock::Script;
-use scenario::read::is_hidden;
 use serde::{Deserialize, Serialize};
 
 /// The result of one submission. It is stored as JSON.
@@ -140,35 +139,6 @@ impl Mistake {
         self.code.as_deref().filter(|code| *code != "ERR")
     }
 
-    /// Adds a hint if the failing line contains a curly quote, an unusual space or an invisible character. Searches the
-    /// whole submission if the line is unknown. Editors and web pages insert these characters, but SQL and Lua reject
-    /// them.
-    pub fn explain_typography(mut self, answer: &str) -> Mistake {
-        // Lua's error message quotes only the first byte of a multi-byte character. That byte is not valid UTF-8 on its
-        // own, so the hint names the character instead.
-        const BROKEN_QUOTATION: &str = " near '\u{fffd}'";
-        let is_misquoted = self.message.contains(BROKEN_QUOTATION);
-        let hint = |(column, character): (usize, char)| match character {
-            '‘' | '’' => Some(format!("the curly quote {character}; type ' instead")),
-            '“' | '”' => Some(format!("the curly quote {character}; type \" instead")),
-            '\u{a0}' | '\u{202f}' => Some("a no-break space; type a plain space instead".to_owned()),
-            _ if is_hidden(character) => Some(format!(
-                "the invisible character U+{:04X} in column {column}; delete the line and type it again",
-                u32::from(character)
-            )),
-            _ if is_misquoted && !character.is_ascii() => {
-                Some(format!("the character {character}; outside strings and comments, Lua allows only ASCII"))
-            }
-            _ => None,
-        };
-        let mut lines = (1..).zip(answer.lines()).filter(|(number, _)| self.line.is_none_or(|line| line == *number));
-        let found = lines.find_map(|(number, line)| Some((number, (1..).zip(line.chars()).find_map(hint)?)));
-        if let Some((number, hint)) = found {
-            self.message = format!("{}. Line {number} has {hint}", self.message.replace(BROKEN_QUOTATION, ""));
-        }
-        self
-    }
-
     /// Converts a TOML validation error, keeping its line and column.
     pub(super) fn of(problem: scenario::Problem) -> Mistake {
         let message = match problem.allowed.as_str() {
@@ -243,21 +213,6 @@ impl Graded {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn curly_quotes_and_no_break_spaces_in_the_line_of_an_error_are_named() {
-        let mistake = |line| Mistake { message: "syntax error".to_owned(), line, ..Mistake::default() };
-        let explained = |line, text: &str| mistake(line).explain_typography(text).message;
-        let curly = "-- it’s mine\nreturn redis.call(“GET”)";
-        assert_eq!(explained(Some(2), curly), "syntax error. Line 2 has the curly quote “; type \" instead");
-        assert_eq!(explained(None, curly), "syntax error. Line 1 has the curly quote ’; type ' instead");
-        assert_eq!(explained(Some(3), curly), "syntax error");
-        assert!(explained(None, "select\u{a0}1").contains("Line 1 has a no-break space"));
-        assert!(
-            explained(None, "--\n\u{feff}select 1").contains("Line 2 has the invisible character U+FEFF in column 1")
-        );
-        assert_eq!(explained(Some(1), "selct 'Zürich'"), "syntax error");
-    }
 
     #[test]
     fn a_stored_reason_keeps_its_key_and_is_shown_in_plain_words() {
