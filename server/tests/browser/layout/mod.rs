@@ -105,6 +105,11 @@ async fn incidents_of_the_lab() {
             walk.look(&format!("lab-{strategy}-{incident}")).await;
         }
     }
+    let shows_note =
+        "document.querySelector('.lab-step[aria-disabled] small').checkVisibility({ visibilityProperty: true })";
+    walk.learner.until("a note on Step at the end", &format!("return {shows_note}")).await;
+    walk.learner.press_by(".lab-replay").await;
+    walk.learner.until("no such note during the replay", &format!("return !{shows_note}")).await;
     walk.end().await;
 }
 
