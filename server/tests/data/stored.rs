@@ -217,6 +217,11 @@ async fn data_of_the_sixth_release_is_complete() {
     Box::pin(check_finished_lesson("stored-v6", 4, 3)).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn data_of_the_seventh_release_is_complete() {
+    Box::pin(check_finished_lesson("stored-v7", 4, 4)).await;
+}
+
 /// Checks the data of a learner who has finished the lesson, passed so many exercises, and made so many moves in a puzzle.
 async fn check_finished_lesson(folder: &str, passed: usize, moves: usize) {
     let arena = OwnArena::open().await;
