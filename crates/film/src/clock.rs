@@ -12,26 +12,29 @@ use crate::focus::slot_of;
 pub(crate) const OPENING_MS: i64 = 1000;
 
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Clock {
+pub struct Clock {
     /// A moment of the log: the first tick or call, if there is one.
     origin_us: u64,
     /// What the clock reads at that moment.
-    pub origin_ms: i64,
+    pub(crate) origin_ms: i64,
     /// Whether a script chose the time of the first tick. The clock then waits for that tick.
-    pub is_scripted: bool,
+    pub(crate) is_scripted: bool,
     /// When time was skipped, and how many milliseconds.
     skips: Vec<(u64, u64)>,
 }
 
 impl Clock {
     /// A clock that waits for a tick at `tick_ms`.
-    pub fn before(tick_ms: i64) -> Clock {
+    pub(crate) fn before(tick_ms: i64) -> Clock {
         Clock { origin_us: u64::MAX, origin_ms: tick_ms, is_scripted: true, skips: Vec::new() }
     }
 
-    /// `wall_ms` is the time of day at `began_us`.
-    pub fn of(excerpt: &Excerpt, began_us: u64, wall_ms: i64) -> Clock {
-        let wall = Clock { origin_us: began_us, origin_ms: wall_ms, ..Clock::default() };
+    /// `None` if the log does not begin with its run's set-up.
+    pub(crate) fn of_log(log: &[&Event], excerpt: &Excerpt) -> Option<Clock> {
+        let Event { at_us, kind: Kind::Began { wall_ms, .. } | Kind::Undone { wall_ms, .. }, .. } = log.first()? else {
+            return None;
+        };
+        let wall = Clock { origin_us: *at_us, origin_ms: *wall_ms, ..Clock::default() };
         let setup = &excerpt.setup;
         let is_on_timers = setup.application.is_some() || (setup.cron && setup.start_time.is_none());
         let before_first = excerpt.events.iter().take_while(|event| slot_of(&event.kind).is_none());
@@ -52,15 +55,16 @@ impl Clock {
             })
         };
         let skips = skips(excerpt.lead_in.iter().chain(&excerpt.events).copied());
-        Clock { skips, ..of_first_move.or_else(of_script).unwrap_or(wall) }
+        Some(Clock { skips, ..of_first_move.or_else(of_script).unwrap_or(wall) })
     }
 
+    /// What the clock reads at a time of the log.
     pub fn ms(&self, at_us: u64) -> i64 {
         let since_ms = self.passed_ms(at_us).saturating_sub(self.passed_ms(self.origin_us));
         self.origin_ms.saturating_add(since_ms)
     }
 
-    pub fn skips_within(&self, times_us: RangeInclusive<u64>) -> bool {
+    pub(crate) fn skips_within(&self, times_us: RangeInclusive<u64>) -> bool {
         self.skips.iter().any(|(skip_us, _)| times_us.contains(skip_us))
     }
 

@@ -11,10 +11,13 @@ use domain::ids::{AttemptId, Slot};
 use domain::setup::Setup;
 use domain::strategy::own;
 
-use crate::Focus;
 use crate::focus::{era, first_events, job_of, slot_of};
+use crate::{Cast, Focus};
 
 pub(crate) struct Excerpt<'a> {
+    pub job: &'a str,
+    /// The set-up under which the film's first tick fired.
+    pub first_setup: Setup,
     /// The set-up under which the film's last tick fired.
     pub setup: Setup,
     /// Earlier events that have left something on the stage. They make the opening frame.
@@ -26,7 +29,9 @@ pub(crate) struct Excerpt<'a> {
 
 /// Tells the events of a film from those of other jobs and ticks.
 struct Subject<'a> {
-    focus: &'a Focus,
+    job: &'a str,
+    /// Successive ticks of the job. Empty for all of them.
+    ticks: &'a [Slot],
     /// Sorted by number first, so that looking up a stranger rarely compares names.
     attempts: BTreeSet<(u32, &'a AttemptId)>,
     /// How the Redis key of the job's lock ends.
@@ -36,52 +41,80 @@ struct Subject<'a> {
 }
 
 impl<'a> Excerpt<'a> {
-    pub fn of(log: &[&'a Event], focus: &'a Focus) -> Option<Excerpt<'a>> {
-        let first = match focus {
-            Focus::Job(_) => None,
-            Focus::Tick(slot) => log.iter().position(|event| slot_of(&event.kind) == Some(slot)),
-        };
+    /// The excerpt of a run that has not begun.
+    pub fn before(setup: &Setup, job: &'a str) -> Excerpt<'a> {
+        let (first_setup, setup) = (setup.clone(), setup.clone());
+        Excerpt { job, first_setup, setup, lead_in: Vec::new(), events: Vec::new(), is_sequel: false }
+    }
+
+    /// Picks the events of successive ticks of a job. Without any, picks those of all its ticks since the last reset.
+    pub fn of_ticks(log: &[&'a Event], job: &'a str, wanted: &'a [Slot]) -> Option<Excerpt<'a>> {
+        let position = |slot: &Slot| log.iter().position(|event| slot_of(&event.kind) == Some(slot));
+        let (first, last) = (wanted.first().and_then(position), wanted.last().and_then(position));
         let era = era(log, first.unwrap_or(log.len()));
-        let ticks = first_events(log, era.clone(), |slot| slot.schedule == focus.job());
-        let setup = setup_after(&log[..first.or(ticks.last().map(|(index, _)| *index)).unwrap_or(log.len())])?;
-        let mut subject = Subject::new(log, era.clone(), focus, &setup);
-        let window = first.map_or(era.clone(), |first| subject.window(log, era.clone(), first, &ticks));
+        let ticks = first_events(log, era.clone(), |slot| slot.schedule == job);
+        let setup_at = |wanted: Option<usize>, tick: Option<&(usize, &Slot)>| {
+            setup_after(&log[..wanted.or(tick.map(|(index, _)| *index)).unwrap_or(log.len())])
+        };
+        let setup = setup_at(last, ticks.last())?;
+        let mut subject = Subject::new(log, era.clone(), job, wanted, &setup);
+        let window = first.zip(last).map_or(era.clone(), |ends| subject.window(log, era.clone(), ends, &ticks));
         let earlier = &log[era.start..window.start];
-        subject.attempts.extend(unfinished(earlier, focus.job()).into_iter().map(|id| (id.n, id)));
+        subject.attempts.extend(unfinished(earlier, job).into_iter().map(|id| (id.n, id)));
         let lasting = log[..era.start].iter().copied().filter(|event| outlasts_a_reset(&event.kind));
         Some(Excerpt {
             lead_in: lasting.chain(subject.traces(earlier)).collect(),
             events: log[window].iter().copied().filter(|event| subject.has(event)).collect(),
             is_sequel: !earlier.is_empty(),
+            job,
+            first_setup: setup_at(first, ticks.first())?,
             setup,
         })
+    }
+
+    pub fn cast(&self) -> Cast {
+        let is_call = |event: &&Event| matches!(event.kind, Kind::StepBegan { action: Action::Call(_), .. });
+        let has_ticks = self.events.iter().any(|event| slot_of(&event.kind).is_some());
+        match self.setup.application {
+            Some(_) => Cast::Application,
+            None if !has_ticks && self.events.iter().any(is_call) => Cast::Calls,
+            None => Cast::Jobs,
+        }
     }
 }
 
 impl<'a> Subject<'a> {
-    fn new(log: &[&'a Event], era: Range<usize>, focus: &'a Focus, setup: &Setup) -> Subject<'a> {
-        let own = log[era].iter().filter(|event| slot_of(&event.kind).is_some_and(|slot| covers(focus, slot)));
+    fn new(log: &[&'a Event], era: Range<usize>, job: &'a str, ticks: &'a [Slot], setup: &Setup) -> Subject<'a> {
+        let own = log[era].iter().filter(|event| slot_of(&event.kind).is_some_and(|slot| is_among(job, ticks, slot)));
         let goes_on = |event: &&&Event| {
             matches!(
                 event.kind,
                 Kind::StepEnded { .. } | Kind::SlotFired { .. } | Kind::Process { state: ProcessState::Started, .. }
             )
         };
-        let own_key = setup.profile(&setup.strategy).and_then(|profile| profile.key_of(focus.job()));
+        let own_key = setup.profile(&setup.strategy).and_then(|profile| profile.key_of(job));
         Subject {
-            focus,
+            job,
+            ticks,
             attempts: own.filter_map(|event| event.kind.attempt()).map(|id| (id.n, id)).collect(),
-            key: own_key.unwrap_or_else(|| format!("{}{}", Param::KEY, focus.job())),
+            key: own_key.unwrap_or_else(|| format!("{}{job}", Param::KEY)),
             alive_seq: log.iter().rfind(goes_on).map_or(0, |event| event.seq),
         }
     }
 
-    /// The events of the tick that begins at the index `first`. A job's first tick also has what came before it.
-    fn window(&self, log: &[&Event], era: Range<usize>, first: usize, ticks: &[(usize, &Slot)]) -> Range<usize> {
+    /// The events of the ticks that begin at the indices from `first` to `last`. A job's first tick also has what came
+    /// before it.
+    fn window(
+        &self,
+        log: &[&Event],
+        era: Range<usize>,
+        (first, last): (usize, usize),
+        ticks: &[(usize, &Slot)],
+    ) -> Range<usize> {
         let start =
             if ticks.iter().any(|(index, _)| *index < first) { run_up(log, first).max(era.start) } else { era.start };
-        let next = ticks.iter().map(|(index, _)| *index).find(|index| *index > first);
-        let next = next.map_or(era.end, |next| run_up(log, next).max(first + 1));
+        let next = ticks.iter().map(|(index, _)| *index).find(|index| *index > last);
+        let next = next.map_or(era.end, |next| run_up(log, next).max(last + 1));
         let is_own = |event: &&Event| attempt_of(&event.kind).is_some_and(|attempt| self.follows(attempt));
         start..log[next..era.end].iter().rposition(is_own).map_or(next, |offset| next + offset + 1)
     }
@@ -91,20 +124,21 @@ impl<'a> Subject<'a> {
     }
 
     fn has(&self, event: &Event) -> bool {
-        match (&event.kind, attempt_of(&event.kind), self.focus) {
+        match (&event.kind, attempt_of(&event.kind)) {
             (Kind::Strategy { attempt: None, .. } | Kind::LinkPassed { attempt: None, .. }, ..) => false,
             // The payments of other ticks raise the highest fencing token that the bank has seen.
-            (Kind::EffectSettled { slot, .. }, ..) => slot.schedule == self.focus.job(),
-            (_, Some(attempt), _) => self.follows(attempt),
+            (Kind::EffectSettled { slot, .. }, ..) => slot.schedule == self.job,
+            (_, Some(attempt)) => self.follows(attempt),
             // A card lists all calls of its replica, because one for another lock may be what breaks this one.
             (Kind::Answered { reply: Reply::Adapter { .. }, .. }, ..) => true,
             (Kind::Sent { command, .. }, ..) if own::is_session(&command.session) => true,
-            (Kind::SlotFired { slot, .. }, ..) => covers(self.focus, slot),
+            (Kind::SlotFired { slot, .. }, ..) => is_among(self.job, self.ticks, slot),
             (Kind::Key { key, .. }, ..) => key.ends_with(&self.key),
             (Kind::Process { state: ProcessState::Gone, .. }, ..) => event.seq < self.alive_seq,
-            (kind, _, Focus::Job(name)) => job_of(kind).is_none_or(|job| job.schedule == name),
-            (kind, _, Focus::Tick(slot)) => job_of(kind)
-                .is_none_or(|job| job.schedule == slot.schedule && job.fire_ms.is_none_or(|ms| ms == slot.fire_ms)),
+            (kind, _) => job_of(kind).is_none_or(|job| {
+                let is_wanted = |ms| self.ticks.is_empty() || self.ticks.iter().any(|slot| slot.fire_ms == ms);
+                job.schedule == self.job && job.fire_ms.is_none_or(is_wanted)
+            }),
         }
     }
 
@@ -131,12 +165,12 @@ impl<'a> Subject<'a> {
     }
 }
 
-/// The attempts that the film of a tick may follow: its own, and those that earlier ticks have left unfinished.
-pub(crate) fn attempts_around<'a>(log: &[&'a Event], tick: &Slot) -> Vec<&'a AttemptId> {
-    let is_own = |event: &Event| slot_of(&event.kind) == Some(tick);
+/// The attempts that an excerpt of these ticks may follow: their own, and those that earlier ticks have left unfinished.
+pub(crate) fn attempts_around<'a>(log: &[&'a Event], ticks: &[Slot]) -> Vec<&'a AttemptId> {
+    let is_own = |event: &Event| slot_of(&event.kind).is_some_and(|slot| ticks.contains(slot));
     let Some(first) = log.iter().copied().position(is_own) else { return Vec::new() };
     let own = log[first..].iter().copied().filter(|event| is_own(event)).filter_map(|event| event.kind.attempt());
-    own.chain(unfinished(&log[..run_up(log, first)], &tick.schedule)).collect()
+    own.chain(unfinished(&log[..run_up(log, first)], &ticks[0].schedule)).collect()
 }
 
 /// Where the story begins of the tick whose first event has the index `first`. A fault may strike ahead of its tick.
@@ -147,10 +181,11 @@ fn run_up(log: &[&Event], first: usize) -> usize {
 }
 
 pub(crate) fn covers(focus: &Focus, slot: &Slot) -> bool {
-    match focus {
-        Focus::Job(name) => slot.schedule == *name,
-        Focus::Tick(tick) => slot == tick,
-    }
+    is_among(focus.job(), focus.ticks(), slot)
+}
+
+fn is_among(job: &str, ticks: &[Slot], slot: &Slot) -> bool {
+    if ticks.is_empty() { slot.schedule == job } else { ticks.contains(slot) }
 }
 
 /// The attempt that an event of any source is about.

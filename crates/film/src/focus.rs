@@ -81,6 +81,14 @@ impl Focus {
         }
     }
 
+    /// The tick in focus. Empty if it is the whole job.
+    pub(crate) fn ticks(&self) -> &[Slot] {
+        match self {
+            Focus::Job(_) => &[],
+            Focus::Tick(slot) => std::slice::from_ref(slot),
+        }
+    }
+
     /// The job that has the first tick, or else the lock of the last call, or else the first job in the catalog.
     pub(crate) fn first_job(log: &[&Event]) -> Focus {
         let fired = log.iter().find_map(|event| slot_of(&event.kind)).map(|slot| slot.schedule.clone());

@@ -5,7 +5,6 @@ use domain::action::Action;
 use domain::event::{Event, Kind};
 use domain::ids::Slot;
 
-use crate::Focus;
 use crate::clock::skip_ms;
 use crate::excerpt::{attempt_of, attempts_around};
 use crate::focus::slot_of;
@@ -53,10 +52,13 @@ impl Index {
         self.with_details(log, &[])
     }
 
-    /// A part of the log that makes the same film as the whole.
-    pub(crate) fn part_for<'a>(&self, log: &'a [Event], focus: &Focus) -> Vec<&'a Event> {
-        let Focus::Tick(slot) = focus else { return log.iter().skip(self.undone).collect() };
-        let mut numbers: Vec<u32> = attempts_around(&self.outline(log), slot).iter().map(|id| id.n).collect();
+    /// A part of the log that makes the same excerpt of these ticks as the whole.
+    pub(crate) fn part_with<'a>(&self, log: &'a [Event], ticks: &[Slot]) -> Vec<&'a Event> {
+        if ticks.is_empty() {
+            return log.iter().skip(self.undone).collect();
+        }
+        let mut numbers: Vec<u32> = attempts_around(&self.outline(log), ticks).iter().map(|id| id.n).collect();
+        numbers.sort_unstable();
         numbers.dedup();
         self.with_details(log, &numbers)
     }

@@ -17,6 +17,7 @@
 //! | `pills`, `caption`, `ending` | commands, replies, changes and outcomes in words |
 //! | `names` | the titles of locks, stores and the bank's checks |
 //! | `show` | one run, or several that advance together |
+//! | [`timeline`] | what happened when, in lanes on the stage's clock |
 //! | `moves` | what came of a learner's move, in one sentence |
 //!
 //! The course and the browser both need these types. They have their own crate, so that the browser needs no course.
@@ -48,10 +49,11 @@ mod summary;
 mod tally;
 #[cfg(test)]
 mod tests;
+pub mod timeline;
 mod wires;
 
 pub use blow::Blow;
-use clock::Clock;
+pub use clock::Clock;
 use director::Director;
 use domain::event::{Event, Kind, in_force};
 use domain::judge::Judge;
@@ -69,12 +71,13 @@ pub use journal::{Entry, EntryKind, Journal, Tail};
 pub use message::{Answer, Fate, Message, Verb};
 pub use names::{LESSON_STRATEGIES, endpoint_title, guard_title, lock_title, strategy_title};
 pub use outline::Outline;
-pub use pills::{AMOUNT, euros, seconds, span, time_of_day};
+pub use pills::{AMOUNT, euros, pause_span, seconds, span, time_of_day};
 pub use rules::{Rules, rules_in_words};
 pub use scenery::{Cast, Line, Scenery, StoreKind};
 pub use show::{Beat, Cut, Moment, Part, Picture, Reel, Show};
 pub use summary::{Cost, RunResult};
 pub use tally::Tally;
+use timeline::Timeline;
 pub use wires::link_of;
 
 /// The frames of one job or one tick of a run, up to its latest event.
@@ -83,6 +86,7 @@ pub struct Film {
     pub scenery: Scenery,
     /// Never empty: the first frame shows the moment before the tick.
     pub frames: Vec<Frame>,
+    pub timeline: Timeline,
     /// How many steps of the scenario's script have ended.
     pub steps: u32,
     pub is_over: bool,
@@ -94,8 +98,7 @@ impl Film {
     pub fn before(setup: &Setup, tick_ms: i64) -> Film {
         let scenery = Scenery::of(setup);
         let focus = Focus::Job(scenery.schedule.clone());
-        let excerpt = Excerpt { setup: setup.clone(), lead_in: Vec::new(), events: Vec::new(), is_sequel: false };
-        Director::direct(excerpt, focus, Clock::before(tick_ms), &[])
+        Director::direct(Excerpt::before(setup, &scenery.schedule), focus, Clock::before(tick_ms), &[])
     }
 
     /// Judges a short run, and films its first job. Returns `None` if the log does not begin with its run's set-up.
@@ -123,17 +126,14 @@ impl Film {
 
     /// Like [`Film::focused`], for a caller that films one log many times.
     pub fn indexed(log: &[Event], index: &Index, focus: &Focus, results: &[TickResult]) -> Option<Film> {
-        let mut part = index.part_for(log, focus);
+        let mut part = index.part_with(log, focus.ticks());
         drop_unlisted_marks(&mut part);
         Film::of_part(&part, focus, results)
     }
 
     fn of_part(log: &[&Event], focus: &Focus, results: &[TickResult]) -> Option<Film> {
-        let Event { at_us, kind: Kind::Began { wall_ms, .. } | Kind::Undone { wall_ms, .. }, .. } = log.first()? else {
-            return None;
-        };
-        let excerpt = Excerpt::of(log, focus)?;
-        let clock = Clock::of(&excerpt, *at_us, *wall_ms);
+        let excerpt = Excerpt::of_ticks(log, focus.job(), focus.ticks())?;
+        let clock = Clock::of_log(log, &excerpt)?;
         Some(Director::direct(excerpt, focus.clone(), clock, results))
     }
 
@@ -160,6 +160,18 @@ impl Film {
     /// Returns the index of the first frame that satisfies the predicate `is`.
     pub fn first(&self, is: impl Fn(&Frame) -> bool) -> Option<usize> {
         self.frames.iter().position(is)
+    }
+
+    /// Leaves out frames. The timeline shows their marks with the next frame that stays. The last one always does.
+    pub fn keep_frames(&mut self, stays: impl Fn(usize, &Frame) -> bool) {
+        let last = self.frames.len() - 1;
+        let kept: Vec<usize> =
+            (0..=last).filter(|index| *index == last || stays(*index, &self.frames[*index])).collect();
+        for mark in &mut self.timeline.marks {
+            mark.frame = kept.partition_point(|index| *index < mark.frame);
+        }
+        let frames = std::mem::take(&mut self.frames).into_iter().enumerate();
+        self.frames = frames.filter(|(index, _)| kept.binary_search(index).is_ok()).map(|(_, frame)| frame).collect();
     }
 
     /// Whether two replicas were running the job at the same time.

@@ -38,6 +38,11 @@ pub fn span(ms: u64) -> String {
     }
 }
 
+/// The length of a pause. In a long one, the tenths of a second would differ between runs of the same script.
+pub fn pause_span(ms: u64) -> String {
+    span(if ms < 10_000 { ms } else { ms.saturating_add(500) / 1000 * 1000 })
+}
+
 pub(crate) fn clipped(text: &str, chars: usize) -> String {
     text.char_indices().nth(chars).map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
 }

@@ -1,9 +1,11 @@
 //! Updates a replica's card from what the replica reports: its task state, the marker and the notes beside the lines.
 
+use std::collections::BTreeMap;
+
 use domain::event::{CommandName, EffectAnswer, Kind, LoggedWhy, Why, WorkEnd};
-use domain::ids::Gate;
+use domain::ids::{AttemptId, Gate};
 use domain::log_model::Attempt;
-use domain::machine::TaskState;
+use domain::machine::{Outcome, TaskState};
 use domain::strategy::{Anchor, Commands};
 
 use crate::{AMOUNT, Answer, Replica, Scenery, StoreKind, Verb, Wait, euros, pills};
@@ -196,6 +198,25 @@ impl Replica {
         self.notes.retain(|(at, _)| *at != anchor);
         self.notes.push((anchor, text));
     }
+}
+
+/// Whether the tick was tried before without success: by this replica, or by one that has come to grief since.
+/// `has_expired` says whether the lock's latest lease has run out.
+pub(crate) fn is_retry(
+    id: &AttemptId,
+    attempts: &BTreeMap<AttemptId, Attempt>,
+    is_struck: &dyn Fn(&AttemptId) -> bool,
+    has_expired: bool,
+    is_on_timers: bool,
+) -> bool {
+    let slot = attempts.get(id).and_then(|attempt| attempt.slot.as_ref());
+    let has_failed = |other: &AttemptId, attempt: &Attempt| match attempt.outcome() {
+        Some(Outcome::Executed) => false,
+        Some(Outcome::Skipped) => other.replica == id.replica || (has_expired && !is_on_timers),
+        Some(_) => !is_ignored_repeat(attempt),
+        None => is_struck(other) || (attempt.granted.is_some() && has_expired),
+    };
+    attempts.iter().any(|(other, attempt)| other != id && attempt.slot.as_ref() == slot && has_failed(other, attempt))
 }
 
 /// Whether a replica goes on to its release, because its lease was over before it could start the job.

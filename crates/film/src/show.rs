@@ -7,6 +7,7 @@ use domain::strategy::Anchor;
 use serde::de::value::StrDeserializer;
 use serde::{Deserialize, Serialize};
 
+use crate::timeline::{Position, Timeline, Until};
 use crate::{Answer, Change, Film, Frame, Health, Scenery, Verb};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -20,6 +21,8 @@ pub struct Show {
 pub struct Reel {
     pub scenery: Scenery,
     pub frames: Vec<Frame>,
+    #[serde(default)]
+    pub timeline: Timeline,
 }
 
 /// One position of the scrubber.
@@ -87,10 +90,12 @@ pub enum Moment {
 /// How a scene draws its runs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Picture {
-    /// One stage for a single run, and small stages side by side for several.
+    /// One stage for a single run, and a stack of timelines for several.
     #[default]
     Stages,
-    /// The path of a tick through the scheduler, with one run for each place of the lock.
+    /// Small stages side by side, which show the votes of a quorum lock's nodes.
+    Votes,
+    /// The path of a tick through the scheduler, with a timeline for each place of the lock.
     Places,
     /// Each run as the list of its commands.
     Orders,
@@ -132,13 +137,19 @@ impl Moment {
     }
 }
 
+impl From<Film> for Reel {
+    fn from(film: Film) -> Reel {
+        Reel { scenery: film.scenery, frames: film.frames, timeline: film.timeline }
+    }
+}
+
 impl Show {
     /// Shows one run frame by frame.
     pub fn of(film: Film) -> Show {
         let cut =
             |(index, frame): (usize, &Frame)| Cut { frames: vec![index], caption: frame.caption.clone(), beat: 0 };
         let cuts = film.frames.iter().enumerate().map(cut).collect();
-        Show { reels: vec![Reel { scenery: film.scenery, frames: film.frames }], cuts }
+        Show { reels: vec![film.into()], cuts }
     }
 
     /// Shows the opening of one run, jumps to a beat, and goes on frame by frame. The beat's caption sums up what was
@@ -169,7 +180,7 @@ impl Show {
                 cuts.push(Cut { frames, caption: beat.caption.clone(), beat: index });
             }
         }
-        let reels = films.into_iter().map(|film| Reel { scenery: film.scenery, frames: film.frames }).collect();
+        let reels = films.into_iter().map(Reel::from).collect();
         let mut show = Show { reels, cuts };
         show.end_at(show.last_cut());
         show
@@ -183,8 +194,25 @@ impl Show {
     pub fn end_at(&mut self, cut: usize) {
         self.cuts.truncate(cut + 1);
         for (reel, frame) in self.reels.iter_mut().zip(self.cuts.last().map_or(&[][..], |cut| &cut.frames)) {
+            if let [shown, _, ..] = reel.frames.get(*frame..).unwrap_or_default() {
+                reel.timeline.end_at(*frame, shown.time_ms);
+            }
             reel.frames.truncate(frame + 1);
         }
+    }
+
+    /// How far a reel's timeline has come at a cut.
+    pub fn position(&self, reel: usize, cut: usize) -> Option<Position> {
+        let frame = *self.cuts.get(cut.min(self.last_cut()))?.frames.get(reel)?;
+        let Reel { frames, timeline, .. } = self.reels.get(reel)?;
+        let time_ms = frames.get(frame)?.time_ms.saturating_sub(timeline.zero_ms.unwrap_or(0));
+        let time_ms = if frame + 1 == frames.len() { timeline.end_ms } else { time_ms };
+        Some(Position { until: Until::Frame(frame), time_ms, hides_rest: true })
+    }
+
+    /// The first cut at which a reel has reached a frame.
+    pub fn cut_of(&self, reel: usize, frame: usize) -> usize {
+        self.cuts.iter().position(|cut| cut.frames.get(reel) >= Some(&frame)).unwrap_or(self.last_cut())
     }
 
     /// The frame that a reel shows at a cut. If the reel stands still, its messages have arrived and are gone.

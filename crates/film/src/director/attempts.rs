@@ -3,7 +3,6 @@
 use domain::action::Direction;
 use domain::event::{EffectAnswer, Event, Kind, LoggedWhy, Why};
 use domain::ids::{AttemptId, Endpoint, Gate};
-use domain::log_model::Attempt;
 use domain::machine::{LockState, Outcome, TaskState};
 use domain::strategy::{Anchor, WAITING};
 
@@ -11,7 +10,7 @@ use super::{Director, Stride};
 use crate::excerpt::attempt_of;
 use crate::message::UNREAD;
 use crate::outline::{GAVE_UP, SENT};
-use crate::replicas::{is_ignored_repeat, is_too_late_to_start};
+use crate::replicas::{is_ignored_repeat, is_retry, is_too_late_to_start};
 use crate::{AuditRow, Change, Fate, Health, StoreKind, Verb, Wait};
 
 impl Director {
@@ -70,25 +69,13 @@ impl Director {
         true
     }
 
-    /// Whether the tick was tried before without success: by this replica, or by one that has come to grief since.
     pub(super) fn is_retry(&self, id: &AttemptId) -> bool {
-        let slot = self.attempts.get(id).and_then(|attempt| attempt.slot.as_ref());
-        let has_failed = |other: &AttemptId, attempt: &Attempt| {
-            let is_struck = self.now.replica(&other.replica).is_some_and(|replica| replica.health != Health::Up)
-                || self.processes.of_attempt(other).is_some_and(|process| process.gone.is_some());
-            let has_expired = self.now.store.state() == LockState::Expired;
-            match attempt.outcome() {
-                Some(Outcome::Executed) => false,
-                Some(Outcome::Skipped) => {
-                    other.replica == id.replica || (has_expired && !self.film.scenery.is_on_timers)
-                }
-                Some(_) => !is_ignored_repeat(attempt),
-                None => is_struck || (attempt.granted.is_some() && has_expired),
-            }
+        let is_struck = |other: &AttemptId| {
+            self.now.replica(&other.replica).is_some_and(|replica| replica.health != Health::Up)
+                || self.processes.of_attempt(other).is_some_and(|process| process.gone.is_some())
         };
-        self.attempts
-            .iter()
-            .any(|(other, attempt)| other != id && attempt.slot.as_ref() == slot && has_failed(other, attempt))
+        let has_expired = self.now.store.state() == LockState::Expired;
+        is_retry(id, &self.attempts, &is_struck, has_expired, self.film.scenery.is_on_timers)
     }
 
     fn follow_card(&mut self, id: &AttemptId, event: &Event) {

@@ -20,7 +20,7 @@ mod programs;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use domain::action::{Action, Call};
+use domain::action::Call;
 use domain::application::Trial;
 use domain::event::{Event, Kind, LoggedWhy, ProcessName, Why};
 use domain::ids::{AttemptId, LockName, Slot};
@@ -38,7 +38,7 @@ use crate::store::{Shift, StoreReader};
 use crate::wires::Wires;
 use crate::{
     Cast, Change, FLEET, Film, Focus, Frame, Health, Message, Node, Replica, Scenery, StoreKind, Tail, Tally, Verb,
-    caption, fleet,
+    caption, fleet, timeline,
 };
 
 /// A lease that runs out after this long without a change gets a frame halfway, in which it counts down.
@@ -89,26 +89,35 @@ impl Director {
         for event in excerpt.lead_in.iter().chain(&excerpt.events) {
             director.reader.note_tokens(event);
         }
-        for (at_us, event) in in_order(excerpt.lead_in) {
+        for (at_us, event) in in_order(excerpt.lead_in.iter().copied()) {
             director.apply(at_us, event);
         }
         director.open(excerpt.is_sequel);
-        for (at_us, event) in in_order(excerpt.events) {
-            director.apply(at_us, event);
+        let events = in_order(excerpt.events.iter().copied());
+        for (at_us, event) in &events {
+            director.apply(*at_us, event);
         }
-        director.finish(results)
+        let film = director.finish(results);
+        Film { timeline: timeline::read(&excerpt, &events, &film.clock, &film.frames, results), ..film }
     }
 
     fn new(excerpt: &Excerpt, focus: Focus, clock: Clock) -> Director {
         let setup = &excerpt.setup;
-        let scenery = Scenery::of_job(setup, focus.job(), cast(excerpt));
+        let scenery = Scenery::of_job(setup, focus.job(), excerpt.cast());
         let replicas = setup.replicas.iter().map(|name| Replica { name: name.clone(), ..Replica::default() }).collect();
         let mut now = Frame { replicas, ..Frame::default() };
         if let StoreKind::Nodes(nodes) = scenery.store {
             now.store.nodes = vec![Node::default(); usize::from(nodes)];
         }
         Director {
-            film: Film { scenery, frames: vec![now.clone()], steps: 0, is_over: false, clock },
+            film: Film {
+                scenery,
+                frames: vec![now.clone()],
+                timeline: Default::default(),
+                steps: 0,
+                is_over: false,
+                clock,
+            },
             short_commands: setup.info(&setup.strategy).map_or(&[], |info| info.short_commands),
             has_scripts: setup.needs_scripts(),
             now,
@@ -412,16 +421,6 @@ fn expire_with_skips(frames: &mut [Frame]) {
         {
             frames[index - 1].store = frames[index].store.clone();
         }
-    }
-}
-
-fn cast(excerpt: &Excerpt) -> Cast {
-    let is_call = |event: &&Event| matches!(event.kind, Kind::StepBegan { action: Action::Call(_), .. });
-    let has_ticks = excerpt.events.iter().any(|event| slot_of(&event.kind).is_some());
-    match excerpt.setup.application {
-        Some(_) => Cast::Application,
-        None if !has_ticks && excerpt.events.iter().any(is_call) => Cast::Calls,
-        None => Cast::Jobs,
     }
 }
 

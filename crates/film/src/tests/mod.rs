@@ -7,6 +7,7 @@ mod fleet;
 mod log;
 mod parts;
 mod programs;
+mod timeline;
 
 use domain::event::{EffectAnswer, Param, Reply};
 use domain::guard::Guard;

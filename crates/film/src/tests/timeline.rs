@@ -1,0 +1,264 @@
+//! What a timeline marks, and where it draws it.
+
+use domain::action::Action;
+use domain::event::{Kind, Source};
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+
+use super::log::JOB;
+use super::*;
+use crate::timeline::{Drawing, Edge, Lane, Position, Sign, Stack, Ticks, Timeline, Until};
+
+const WIDTH: f32 = 800.0;
+
+fn timeline(log: &Log) -> Timeline {
+    film(log).timeline
+}
+
+fn story(log: &Log) -> String {
+    timeline(log).list(None).join("\n")
+}
+
+fn drawing(log: &Log) -> Drawing {
+    Stack::new(&[timeline(log)], WIDTH).draw(0, None)
+}
+
+/// The time of day at which each item of a kind begins.
+fn times(log: &Log, sign: Sign) -> Vec<String> {
+    let marks = timeline(log).marks.into_iter().filter(|mark| (mark.sign, mark.edge) == (sign, Edge::Begins));
+    marks.map(|mark| time_of_day(mark.time_ms)).collect()
+}
+
+fn places(drawing: &Drawing, sign: Sign) -> Vec<f32> {
+    let shapes = drawing.shapes.iter().filter(|shape| shape.sign == sign).map(|shape| shape.x.start);
+    let labels = drawing.labels.iter().filter(|label| label.sign == sign).map(|label| label.x);
+    if sign.is_bar() || shapes.clone().next().is_some() { shapes.collect() } else { labels.collect() }
+}
+
+fn elapse(ms: u64) -> serde_json::Value {
+    json!({ "elapse": { "ms": ms } })
+}
+
+#[test]
+fn an_expiry_stands_at_its_own_time_after_a_longer_skip() {
+    let mut log = under("pg-lease");
+    log.holds(10, "A.1.1", 1).step(100, elapse(600_000)).store_reports(110, LockState::Expired, None);
+    assert_eq!(times(&log, Sign::Expiry), ["00:01:03.0"]);
+    assert_eq!(times(&log, Sign::Unlocked), ["00:01:03.0"]);
+}
+
+#[test]
+fn a_job_is_without_its_lock_only_once_the_lab_has_seen_the_lock_end_or_pass() {
+    let mut log = under("pg-lease");
+    log.holds(10, "A.1.1", 1).step(100, elapse(1000));
+    assert!(times(&log, Sign::Unlocked).is_empty());
+    log.holds(200, "B.1.1", 1);
+    let story = story(&log);
+    assert!(story.contains("A: without the lock") && !story.contains("B: without the lock"), "{story}");
+    assert!(story.contains("overwritten by B") && story.contains("two jobs at once"), "{story}");
+}
+
+#[test]
+fn a_running_lease_shows_what_is_left_and_a_lock_without_an_expiry_is_left_open() {
+    let mut log = under("pg-lease");
+    log.holds(10, "A.1.1", 1).step(111, elapse(1900));
+    let rest = |log: &Log| drawing(log).shapes.into_iter().find(|shape| shape.is_ahead).unwrap();
+    let says = |log: &Log, words: &str| drawing(log).labels.iter().any(|label| label.text == words);
+    assert!(says(&log, "1 s left") && !rest(&log).is_open, "{:#?}", drawing(&log).labels);
+    for event in &mut log.events {
+        if let Kind::StoreSays { ttl_ms, .. } = &mut event.kind {
+            *ttl_ms = None;
+        }
+    }
+    assert!(says(&log, "still held") && rest(&log).is_open, "{:#?}", drawing(&log).labels);
+}
+
+#[test]
+fn every_kind_of_fault_is_named() {
+    for (kind, words) in [
+        ("pause", "Postgres: Postgres is frozen"),
+        ("kill", "Postgres: Postgres crashes"),
+        ("restart", "Postgres: Postgres restarts"),
+        ("cut", "A: cut off from the bank"),
+        ("delay", "A: 200 ms delay to the bank"),
+        ("hold", "A: replies from the bank are stuck"),
+        ("lose_reply", "A: a reply from the bank gets lost"),
+        ("error_reply", "A: the bank answers with BUSY"),
+        ("clock", "A: its clock is 2 s behind"),
+        ("node_clock", "the clock of Redis jumps 2 s back"),
+        ("failover", "Redis fails over"),
+        ("terminate", "A: Postgres ends its sessions"),
+    ] {
+        let fault = json!({
+            "fault_kind": kind, "process": { "store": "postgres" }, "replica": "A", "endpoint": "bank", "ms": 200,
+            "jitter_ms": 0, "direction": "reply", "shift_ms": -2000, "node": "redis-1", "error": "busy"
+        });
+        let mut log = under("pg-lease");
+        log.holds(10, "A.1.1", 1).fault(20, &fault);
+        assert!(story(&log).contains(words), "{words:?} is not in {}", story(&log));
+        assert_eq!(drawing(&log).missing_labels, 0, "{kind}");
+    }
+}
+
+#[test]
+fn a_pause_lasts_as_long_as_on_the_stage() {
+    let mut log = under("pg-lease");
+    log.holds(10, "A.1.1", 1).strike(20, "pause", "A").step(30, elapse(600_000));
+    log.process(1093, "A.1.1", domain::event::ProcessState::Continued);
+    assert!(story(&log).contains("A: paused for 10 min"), "{}", story(&log));
+}
+
+#[test]
+fn a_clock_that_is_set_back_makes_a_break_and_the_axis_goes_on() {
+    let mut log = under("none");
+    log.pays(10, "A.1.1", 60, EffectAnswer::Accepted).step(100, elapse(1_800_000));
+    log.add(200, Source::Runner, Kind::TimeSet { time_ms: 3_600_000 });
+    log.pays(210, "B.1.1", 60, EffectAnswer::Accepted).step(300, elapse(1_800_000));
+    let drawing = drawing(&log);
+    let order = [Sign::Paid, Sign::ClockSet, Sign::PaidAgain].map(|sign| places(&drawing, sign)[0]);
+    assert!(order[0] < order[1] && order[1] < order[2], "{order:?}");
+    assert!(story(&log).contains("01:00:00.0: clock set back to 01:00"), "{}", story(&log));
+    let times = Stack::new(&[timeline(&log)], WIDTH).times();
+    assert!(times.is_sorted_by(|a, b| a.0 < b.0), "{times:?}");
+    assert_eq!(times.iter().filter(|(_, text)| text == "01:10").count(), 2, "{times:?}");
+}
+
+#[test]
+fn minutes_are_to_scale_and_milliseconds_keep_their_order() {
+    let mut log = under("none");
+    for (index, attempt) in (0u64..).zip(["A.1.1", "A.1.2", "A.1.3"]) {
+        log.pays(10 + index * 100, attempt, 1 + index.cast_signed(), EffectAnswer::Accepted);
+        log.step(50 + index * 100, elapse(600_000 * (1 + 2 * index)));
+    }
+    let drawing = drawing(&log);
+    let (ticks, payments) = (places(&drawing, Sign::Tick), places(&drawing, Sign::Paid));
+    let zooms = Stack::new(&[timeline(&log)], WIDTH).zooms();
+    assert!(payments.iter().all(|x| zooms.iter().any(|(zoom, _)| (zoom.start..=zoom.end).contains(x))), "{zooms:?}");
+    assert!(zooms.iter().all(|(zoom, _)| !zoom.contains(&ticks[1].midpoint(ticks[2]))), "{zooms:?}");
+    let ratio = (ticks[2] - ticks[1]) / (ticks[1] - ticks[0]);
+    assert!((2.2..=3.0).contains(&ratio), "{ticks:?}");
+    assert!(ticks.iter().zip(payments).all(|(tick, payment)| payment >= tick + 4.0), "{drawing:#?}");
+}
+
+#[test]
+fn compared_runs_line_up_in_spite_of_noise() {
+    let run = |noise_ms: u64| {
+        let mut log = under("none");
+        log.pays(10, "A.1.1", 1, EffectAnswer::Accepted).step(100 + noise_ms, elapse(5000));
+        timeline(log.pays(110 + 2 * noise_ms, "B.1.1", 1, EffectAnswer::Accepted))
+    };
+    let stack = Stack::new(&[run(0), run(200)], WIDTH);
+    let [calm, busy] = [0, 1].map(|run| places(&stack.draw(run, None), Sign::PaidAgain));
+    assert_eq!((calm.len(), &calm), (1, &busy));
+}
+
+#[test]
+fn replicas_of_a_fleet_that_do_the_same_share_a_lane() {
+    let names = ["A", "B", "C", "D", "E", "F", "G", "H"];
+    let mut log = Log::new(json!({ "strategy": "pg-lease", "replicas": names }));
+    log.holds(10, "A.1.1", 1);
+    for attempt in names[1..].iter().map(|name| format!("{name}.1.1")) {
+        log.due(20, &attempt, 1).finished(30, &attempt, 1, Outcome::Skipped);
+    }
+    let lanes = |log: &Log| drawing(log).lanes.into_iter().map(|lane| lane.text).collect::<Vec<_>>();
+    assert_eq!(lanes(&log), ["Ticks", "A", "Postgres", "B–H"]);
+    assert!(drawing(&log).labels.iter().any(|label| label.sign == Sign::Skip && label.text.ends_with("×7")));
+    assert_eq!(lanes(log.strike(40, "kill", "H")), ["Ticks", "A", "Postgres", "H", "B–G"]);
+}
+
+#[test]
+fn a_window_counts_the_ticks_that_it_leaves_out() {
+    let mut log = under("none");
+    for n in 1..=20u64 {
+        log.pays(n * 100, &format!("A.1.{n}"), n.cast_signed(), EffectAnswer::Accepted);
+    }
+    let index = Index::of(&log.events);
+    let ticks = Ticks::of(&log.events, &index);
+    for (number, left_out) in [(0, (0, 14)), (10, (8, 6)), (19, (14, 0)), (99, (14, 0))] {
+        let (timeline, _) = ticks.around(JOB, number, 6).timeline(&log.events, &index, &log.results()).unwrap();
+        assert_eq!(timeline.ticks_left_out, left_out);
+        assert_eq!(timeline.marks.iter().filter(|mark| mark.sign == Sign::Paid).count(), 6, "around {number}");
+    }
+}
+
+#[test]
+fn a_window_marks_a_pause_that_began_earlier_and_leaves_out_the_hold_of_the_next_tick() {
+    let mut log = under("pg-lease");
+    log.pays(10, "A.1.1", 1, EffectAnswer::Accepted).strike(20, "pause", "A").step(30, elapse(60_000));
+    log.pays(100, "B.1.2", 2, EffectAnswer::Accepted).store_reports(199, LockState::Held, Some("B.1.3"));
+    log.holds(200, "B.1.3", 3);
+    let index = Index::of(&log.events);
+    let window = Ticks::of(&log.events, &index).around(JOB, 1, 1);
+    let list = window.timeline(&log.events, &index, &log.results()).unwrap().0.list(None);
+    assert!(list[0].starts_with("Before ") && list[0].ends_with("A: paused."), "{list:#?}");
+    assert!(list.last().unwrap().ends_with("B: pays."), "{list:#?}");
+}
+
+#[test]
+fn a_show_that_ends_early_keeps_nothing_of_the_ending() {
+    let mut log = under("none");
+    log.pays(10, "A.1.1", 1, EffectAnswer::Accepted).pays(100, "B.1.1", 1, EffectAnswer::Accepted).ended(200);
+    let mut show = Show::of(film(&log));
+    let whole = Stack::new(&[show.reels[0].timeline.clone()], WIDTH);
+    let paid_again = show.reels[0].timeline.marks.iter().find(|mark| mark.sign == Sign::PaidAgain).unwrap().frame;
+    let shown = |cut| places(&whole.draw(0, show.position(0, cut)), Sign::PaidAgain).len();
+    assert_eq!((shown(paid_again - 1), shown(paid_again)), (0, 1));
+    show.end_at(paid_again - 1);
+    let sent = serde_json::to_string(&show.reels[0].timeline).unwrap();
+    assert!(sent.contains("\"Paid\"") && !sent.contains("again"), "{sent}");
+}
+
+/// Plays one of a few moves for each triple of a move, a replica and a time.
+fn played(moves: &[(u8, usize, u64)]) -> Log {
+    let mut log = Log::new(json!({ "strategy": "pg-lease", "replicas": ["A", "B", "C"] }));
+    log.holds(1, "A.1.1", 1);
+    for (index, (kind, replica, skipped_ms)) in (2u64..).zip(moves) {
+        let (ms, name) = (index * 10, ["A", "B", "C"][*replica]);
+        let (attempt, tick) = (format!("{name}.1.{index}"), index.cast_signed() / 8 + 1);
+        let cut = json!({ "fault_kind": "cut", "replica": name, "endpoint": "postgres" });
+        match kind {
+            0 => log.holds(ms, &attempt, tick),
+            1 => log.pays(ms, &attempt, tick, EffectAnswer::Accepted),
+            2 => log.due(ms, &attempt, tick).finished(ms, &attempt, tick, Outcome::Skipped),
+            3 => log.strike(ms, "pause", name),
+            4 => log.strike(ms, "kill", name),
+            5 => log.fault(ms, &cut),
+            6 => log.heal(ms, &cut),
+            7 => log.store_reports(ms, LockState::Expired, None),
+            8 => log.add(ms, Source::Runner, Kind::TimeSet { time_ms: skipped_ms.cast_signed() }),
+            _ => log.add(ms, Source::Runner, Kind::StepBegan { step: 1, action: Action::Elapse { ms: *skipped_ms } }),
+        };
+    }
+    log
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+
+    /// An imported log may have any times.
+    #[test]
+    fn time_runs_forwards_and_no_label_covers_another(
+        moves in prop::collection::vec((0..10u8, 0..3usize, prop_oneof![8 => 0..900_000u64, 1 => any::<u64>()]), 0..24),
+        width in 200..1300u16,
+        seq in 0..120u64,
+    ) {
+        let timeline = timeline(&played(&moves));
+        prop_assert!(timeline.marks.is_sorted_by_key(|mark| mark.time_ms));
+        prop_assert!(timeline.marks.iter().any(|mark| mark.lane == Lane::Lock));
+        let position = Position { until: Until::Event(seq), time_ms: timeline.start_ms(), hides_rest: true };
+        let stack = Stack::new(&[timeline], f32::from(width));
+        prop_assert!(stack.moments(0).is_sorted_by(|a, b| a.0 <= b.0));
+        prop_assert!(stack.times().is_sorted_by(|a, b| a.0 < b.0));
+        for labels in [None, Some(position)].map(|position| stack.draw(0, position).labels) {
+            for (index, label) in labels.iter().enumerate() {
+                let left = label.x + label.offset;
+                prop_assert!(left >= -6.0 && left + label.width <= f32::from(width) + 1.0, "{:?}", label);
+                for other in labels[..index].iter().filter(|other| (other.y - label.y).abs() < 14.0) {
+                    let other_left = other.x + other.offset;
+                    let is_apart = other_left + other.width <= left + 0.1 || left + label.width <= other_left + 0.1;
+                    prop_assert!(is_apart, "{:?} covers {:?}", label, other);
+                }
+            }
+        }
+    }
+}

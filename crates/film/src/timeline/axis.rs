@@ -1,0 +1,271 @@
+//! Gives each column its place. The time between two columns is drawn to scale. On top of that, each column gets a
+//! small step of its own, and as much room for the words in its lane as the picture can spare.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use super::columns::{Column, columns};
+use super::items::{Item, items};
+use super::labels::{SYMBOL, room_for, text_width};
+use super::{Lane, Sign, Timeline};
+use crate::{span, time_of_day};
+
+/// A timeline that is shorter than this has no scale, because its times are mostly noise.
+const SHORTEST_SCALED_MS: u64 = 1500;
+/// The least distance between two events, in pixels.
+const STEP: f32 = 4.0;
+/// The room at the end, for the bars that go on.
+const TAIL: f32 = 14.0;
+/// Long and short words may take room until the time that is to scale has this share of the width left.
+const SCALED_SHARES: [(Room, f32); 2] = [(Room::Long, 0.68), (Room::Short, 0.5)];
+/// How far a timeline without a scale is stretched to fill its width.
+const MAX_STRETCH: f32 = 2.0;
+/// A shorter stretch that is zoomed in is not worth pointing out, in pixels.
+const LEAST_ZOOM: f32 = 24.0;
+/// The distances between two times on the axis, in seconds.
+const GRID_S: [i64; 17] = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 21_600, 43_200, 86_400];
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Axis {
+    pub width: f32,
+    /// The time and the place of each column, and then those of the end.
+    places: Vec<(i64, f32)>,
+    /// For each run, the place of each mark.
+    pub marks: Vec<Vec<f32>>,
+    px_per_ms: f32,
+}
+
+/// How much room the words get.
+#[derive(Clone, Copy, PartialEq)]
+enum Room {
+    Long,
+    Short,
+    /// Only the symbols have room, and their words stand beside the lane.
+    Symbols,
+}
+
+/// What a mark asks of the columns behind it.
+#[derive(Clone, Copy, Default)]
+struct Wish {
+    /// The distance to the column before.
+    step: f32,
+    /// The width of its item, by [`Room`].
+    widths: [f32; 3],
+    /// The index of its lane among those of all runs. `None` if it does not keep the next item of its lane away.
+    lane: Option<usize>,
+    /// If it begins a hold: the lane of the holder, whose job is about to begin.
+    holder: Option<usize>,
+    sign: Option<Sign>,
+    /// If it ends a bar: the mark that began it.
+    first: Option<usize>,
+}
+
+impl Axis {
+    pub fn new(runs: &[&Timeline], width: f32) -> Axis {
+        let columns = columns(runs);
+        let start_ms = columns.first().map_or(0, |column| column.time_ms);
+        let end_ms = end_ms(runs, start_ms).max(columns.last().map_or(start_ms, |column| column.time_ms));
+        let span_ms = end_ms.abs_diff(start_ms);
+        let is_scaled = span_ms >= SHORTEST_SCALED_MS;
+        let mut lanes = Vec::new();
+        let wishes: Vec<Vec<Wish>> = (0..).zip(runs).map(|(run, of)| wishes(run, of, is_scaled, &mut lanes)).collect();
+        let place = |room, px_per_ms| {
+            let mut axis = Axis { width, places: Vec::new(), marks: Vec::new(), px_per_ms };
+            axis.place(&columns, &wishes, lanes.len(), end_ms, room);
+            axis
+        };
+        let full_scale = if is_scaled { width / span_ms as f32 } else { 0.0 };
+        let fits = |(room, share): &(Room, f32)| place(*room, full_scale * share).end() <= width;
+        let (room, share) = SCALED_SHARES.into_iter().find(fits).unwrap_or((Room::Symbols, SCALED_SHARES[1].1));
+        let mut scales = full_scale * share..full_scale;
+        for _ in 0..10 {
+            let middle = scales.start.midpoint(scales.end);
+            scales = if place(room, middle).end() <= width { middle..scales.end } else { scales.start..middle };
+        }
+        let mut axis = place(room, scales.start);
+        axis.stretch((width / axis.end()).min(MAX_STRETCH));
+        axis
+    }
+
+    fn place(&mut self, columns: &[Column], wishes: &[Vec<Wish>], lanes: usize, end_ms: i64, room: Room) {
+        self.marks = wishes.iter().map(|run| vec![0.0; run.len()]).collect();
+        let mut free = vec![0.0f32; lanes];
+        // Where the latest payment of each run ends. A tick that crossed it would seem to be the one that is paid.
+        let mut paid = vec![0.0f32; wishes.len()];
+        let mut last = (columns.first().map_or(end_ms, |column| column.time_ms), 0.0);
+        for column in columns {
+            let in_time = last.1 + self.px_per_ms * column.time_ms.abs_diff(last.0) as f32;
+            let mut x = in_time;
+            for &(run, mark) in &column.marks {
+                let wish = wishes[run][mark];
+                let first = wish.first.filter(|first| !column.marks.contains(&(run, *first)));
+                let bar_end = first.map(|first| self.marks[run][first] + wishes[run][first].widths[room as usize]);
+                let step = if self.places.is_empty() { 0.0 } else { wish.step };
+                x = x.max(last.1 + step).max(bar_end.or(wish.lane.map(|lane| free[lane])).unwrap_or(0.0));
+                x = x.max(wish.holder.map_or(0.0, |lane| free[lane] - STEP));
+                if wish.sign == Some(Sign::Tick) {
+                    x = x.max(paid[run]);
+                }
+            }
+            for &(run, mark) in &column.marks {
+                let wish = wishes[run][mark];
+                let end = x + wish.widths[room as usize];
+                self.marks[run][mark] = x;
+                if let Some(lane) = wish.lane {
+                    free[lane] = free[lane].max(end);
+                }
+                if matches!(wish.sign, Some(Sign::Paid | Sign::PaidAgain | Sign::Refused)) {
+                    paid[run] = paid[run].max(end);
+                }
+            }
+            last = (column.time_ms, x);
+            self.places.push(last);
+        }
+        let in_time = last.1 + self.px_per_ms * end_ms.abs_diff(last.0) as f32;
+        self.places.push((end_ms, in_time));
+        self.places.push((end_ms, free.into_iter().fold(in_time + TAIL, f32::max)));
+    }
+
+    fn stretch(&mut self, factor: f32) {
+        self.px_per_ms *= factor;
+        self.places.iter_mut().for_each(|(_, x)| *x *= factor);
+        self.marks.iter_mut().flatten().for_each(|x| *x *= factor);
+    }
+
+    fn end(&self) -> f32 {
+        self.places.last().map_or(0.0, |(_, x)| *x)
+    }
+
+    /// The place of a time, which may lie beyond the picture's edge. Among columns of that time, it is the first.
+    pub fn x(&self, time_ms: i64) -> f32 {
+        let next = self.places.partition_point(|(ms, _)| *ms < time_ms);
+        let Some(&(before_ms, before)) = next.checked_sub(1).and_then(|index| self.places.get(index)) else {
+            return self.places.first().map_or(0.0, |(_, x)| *x);
+        };
+        let passed_ms = time_ms.abs_diff(before_ms) as f32;
+        match self.places.get(next) {
+            Some(&(next_ms, x)) => before + (x - before) * passed_ms / next_ms.abs_diff(before_ms) as f32,
+            None if self.px_per_ms > 0.0 => before + self.px_per_ms * passed_ms,
+            None => f32::INFINITY,
+        }
+    }
+
+    /// The times to write on the axis, with their places. They follow the clock of `run`.
+    pub fn times(&self, run: &Timeline) -> Vec<(f32, String)> {
+        let (Some(&(start_ms, _)), Some(&(end_ms, _))) = (self.places.first(), self.places.last()) else {
+            return Vec::new();
+        };
+        if self.px_per_ms == 0.0 {
+            let tick = run.first_tick_ms().unwrap_or(start_ms);
+            let first = name(run, run.reading_ms(tick), 1000);
+            let is_set = run.marks.iter().any(|mark| mark.sign == Sign::ClockSet);
+            let within = format!("all within {} s", end_ms.abs_diff(start_ms) / 1000 + 1);
+            let text = match run.zero_ms {
+                _ if is_set => first,
+                Some(_) => within,
+                None => format!("{first}, {within}"),
+            };
+            return vec![(0.0, text)];
+        }
+        let fits = |step_ms: &i64| *step_ms as f32 * self.px_per_ms >= text_width("00:00:00") * 1.8;
+        let step_ms =
+            GRID_S.into_iter().map(|s| s * 1000).find(fits).unwrap_or((end_ms.saturating_sub(start_ms) / 3).max(1));
+        let sets = run.marks.iter().filter(|mark| mark.sign == Sign::ClockSet).map(|mark| mark.time_ms);
+        let edges: Vec<i64> = [start_ms].into_iter().chain(sets).chain([end_ms.saturating_add(1)]).collect();
+        let mut times: Vec<(f32, String)> = Vec::new();
+        for part in edges.windows(2) {
+            let shift_ms = run.reading_ms(part[0]).saturating_sub(part[0]);
+            // The first tick fires a moment after its round time.
+            let from_ms = part[0].saturating_add(shift_ms).saturating_sub(step_ms / 20);
+            let first_ms = from_ms.saturating_add(step_ms - 1 - from_ms.saturating_sub(1).rem_euclid(step_ms));
+            let readings = std::iter::successors(Some(first_ms), |ms| ms.checked_add(step_ms));
+            for reading_ms in readings.take_while(|ms| ms.saturating_sub(shift_ms) < part[1]) {
+                let (x, text) = (self.x(reading_ms.saturating_sub(shift_ms)), name(run, reading_ms, step_ms));
+                let is_free = times.last().is_none_or(|(last, words)| last + text_width(words) * 1.3 <= x);
+                if is_free && (reading_ms >= 0 || run.zero_ms.is_none()) && x + text_width(&text) / 2.0 <= self.width {
+                    times.push((x, text));
+                }
+            }
+        }
+        times
+    }
+
+    /// The stretches whose width comes mostly from the room for their marks, and not from their time.
+    pub fn zooms(&self) -> Vec<Range<f32>> {
+        let mut zooms: Vec<Range<f32>> = Vec::new();
+        for pair in self.places.windows(2).filter(|_| self.is_scaled()) {
+            let ((from_ms, from), (to_ms, to)) = (pair[0], pair[1]);
+            let in_time = self.px_per_ms * to_ms.abs_diff(from_ms) as f32;
+            match zooms.last_mut() {
+                _ if in_time > (to - from) / 2.0 && in_time > STEP => {}
+                Some(zoom) if zoom.end == from => zoom.end = to,
+                _ => zooms.push(from..to),
+            }
+        }
+        zooms.retain(|zoom| zoom.end - zoom.start >= LEAST_ZOOM);
+        zooms
+    }
+
+    pub fn is_scaled(&self) -> bool {
+        self.px_per_ms > 0.0
+    }
+}
+
+/// The axis goes on to the end of a running lease, unless that would more than double its length.
+fn end_ms(runs: &[&Timeline], start_ms: i64) -> i64 {
+    let end_ms = runs.iter().filter(|run| !run.marks.is_empty()).map(|run| run.end_ms).max().unwrap_or(start_ms);
+    let running = runs.iter().flat_map(|run| run.items()).filter(|item| item.sign == Sign::Hold && item.last.is_none());
+    let is_near = |until_ms: &i64| until_ms.saturating_sub(end_ms) <= end_ms.saturating_sub(start_ms);
+    running.filter_map(|item| item.until_ms).filter(is_near).fold(end_ms, i64::max)
+}
+
+fn wishes<'a>(run: usize, of: &'a Timeline, is_scaled: bool, lanes: &mut Vec<(usize, &'a Lane)>) -> Vec<Wish> {
+    let mut wishes = vec![Wish { step: STEP, ..Wish::default() }; of.marks.len()];
+    let mut latest: BTreeMap<usize, Item> = BTreeMap::new();
+    for item in items(&of.marks, None) {
+        let lane = lanes.iter().position(|lane| *lane == (run, item.lane)).unwrap_or_else(|| {
+            lanes.push((run, item.lane));
+            lanes.len() - 1
+        });
+        let is_repeat = latest.get(&lane).is_some_and(|last| (last.sign, last.words) == (item.sign, item.words));
+        let wish = &mut wishes[item.first];
+        wish.sign = Some(item.sign);
+        if item.sign == Sign::Renewal || (item.sign == Sign::Skip && is_repeat && is_scaled) {
+            wish.step = 0.0;
+            continue;
+        }
+        let [long, short] =
+            [item.words.first(), item.words.last()].map(|words| words.map_or(0.0, |words| room_for(item.sign, words)));
+        wish.widths = match item.sign {
+            Sign::Overlap | Sign::Fault => [SYMBOL; 3],
+            Sign::Down | Sign::Release | Sign::Expiry | Sign::Tick => [0.0; 3],
+            // A short bar that made room for all its words would look as if it had lasted long.
+            _ if item.sign.is_bar() && is_scaled => [short.max(SYMBOL), short.max(SYMBOL), SYMBOL / 2.0],
+            _ if item.sign.is_bar() => [long.max(SYMBOL), short.max(SYMBOL), SYMBOL / 2.0],
+            _ if *item.lane == Lane::Lock => [short, short, SYMBOL],
+            _ => [long, short, SYMBOL],
+        };
+        let is_in_lane = !matches!(item.sign, Sign::Overlap | Sign::Fault | Sign::Down | Sign::Release | Sign::Expiry);
+        wish.lane = is_in_lane.then_some(lane);
+        let is_holders = |(of_run, lane): &(usize, &Lane)| {
+            *of_run == run && matches!(lane, Lane::Replica(name) if Some(name) == of.marks[item.first].holder.as_ref())
+        };
+        wish.holder = lanes.iter().position(is_holders);
+        if let Some(last) = item.last {
+            wishes[last].first = Some(item.first);
+        }
+        latest.insert(lane, item);
+    }
+    wishes
+}
+
+/// A time on an axis whose times are `step_ms` apart.
+fn name(run: &Timeline, reading_ms: i64, step_ms: i64) -> String {
+    match (run.zero_ms.is_some(), reading_ms) {
+        (true, ..1000) => "0".to_owned(),
+        (true, _) if reading_ms % 60_000 == 0 && reading_ms % 3_600_000 != 0 => format!("{} min", reading_ms / 60_000),
+        (true, _) if step_ms < 60_000 => format!("{} s", reading_ms / 1000),
+        (true, _) => span(reading_ms.unsigned_abs()),
+        (false, _) => time_of_day(reading_ms)[..if step_ms < 60_000 { 8 } else { 5 }].to_owned(),
+    }
+}

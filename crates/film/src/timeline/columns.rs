@@ -1,0 +1,95 @@
+//! Lines up the marks of several runs. Where the same thing happens in two runs at about the same time, both marks share
+//! a column, so the few milliseconds between them never look like a difference between the runs.
+
+use super::{Edge, Mark, Timeline};
+
+/// Two runs of one script are at most this far apart on a busy machine. In a short run, less counts as noise.
+const NOISE_MS: std::ops::RangeInclusive<u64> = 1000..=5000;
+/// Lining up takes memory for each pair of a column and a mark. Runs with more pairs are only merged by time.
+const MAX_PAIRS: usize = 1_000_000;
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Column {
+    pub time_ms: i64,
+    /// The index of a run, and of its mark. Never empty.
+    pub marks: Vec<(usize, usize)>,
+}
+
+/// The columns of all beginnings and ends. Each run's marks keep their order, and the times never fall.
+pub(super) fn columns(runs: &[&Timeline]) -> Vec<Column> {
+    let longest_ms = runs.iter().map(|run| run.span_ms()).max().unwrap_or(0);
+    let noise_ms = (longest_ms / 10).clamp(*NOISE_MS.start(), *NOISE_MS.end());
+    let key = |&(run, index): &(usize, usize)| {
+        let mark: &Mark = &runs[run].marks[index];
+        (mark.edge, mark.sign, &mark.lane, &mark.holder)
+    };
+    let is_same = |one: &Column, other: &Column| {
+        one.time_ms.abs_diff(other.time_ms) <= noise_ms
+            && one.marks.iter().any(|mark| key(mark) == key(&other.marks[0]))
+    };
+    let mut all = Vec::new();
+    for (run, timeline) in runs.iter().enumerate() {
+        all = merged(all, columns_of(run, timeline), &is_same, noise_ms);
+    }
+    for index in 1..all.len() {
+        all[index].time_ms = all[index].time_ms.max(all[index - 1].time_ms);
+    }
+    all
+}
+
+/// The marks that one event makes at one time stand above each other.
+fn columns_of(run: usize, timeline: &Timeline) -> Vec<Column> {
+    let mut columns: Vec<Column> = Vec::new();
+    let mut previous = None;
+    for (index, mark) in timeline.marks.iter().enumerate().filter(|(_, mark)| mark.edge != Edge::Changes) {
+        let moment = Some((mark.seq, mark.time_ms));
+        match columns.last_mut().filter(|_| previous == moment) {
+            Some(column) => column.marks.push((run, index)),
+            None => columns.push(Column { time_ms: mark.time_ms, marks: vec![(run, index)] }),
+        }
+        previous = moment;
+    }
+    columns
+}
+
+/// Joins as many columns of the same kind as possible, as a diff does with lines. Where the runs do different things at
+/// about the same time, those share their columns too.
+fn merged(
+    old: Vec<Column>,
+    new: Vec<Column>,
+    is_same: &dyn Fn(&Column, &Column) -> bool,
+    noise_ms: u64,
+) -> Vec<Column> {
+    let width = new.len() + 1;
+    // How many columns can be joined from each pair of indices on.
+    let mut joins = Vec::new();
+    if old.len() * new.len() <= MAX_PAIRS {
+        joins = vec![0u16; (old.len() + 1) * width];
+        for (i, j) in (0..old.len()).rev().flat_map(|i| (0..new.len()).rev().map(move |j| (i, j))) {
+            joins[i * width + j] = match is_same(&old[i], &new[j]) {
+                true => joins[(i + 1) * width + j + 1] + 1,
+                false => joins[(i + 1) * width + j].max(joins[i * width + j + 1]),
+            };
+        }
+    }
+    let joins_from = |i: usize, j: usize| joins.get(i * width + j).copied().unwrap_or(0);
+    let mut all = Vec::new();
+    let (mut i, mut j) = (0, 0);
+    while let (Some(one), Some(other)) = (old.get(i), new.get(j)) {
+        let is_near = one.time_ms.abs_diff(other.time_ms) <= noise_ms / 2;
+        if is_same(one, other) || (is_near && joins_from(i + 1, j + 1) == joins_from(i, j)) {
+            all.push(Column { time_ms: one.time_ms, marks: [one.marks.as_slice(), &other.marks].concat() });
+            (i, j) = (i + 1, j + 1);
+            continue;
+        }
+        let is_old_first = match joins_from(i + 1, j).cmp(&joins_from(i, j + 1)) {
+            std::cmp::Ordering::Equal => one.time_ms <= other.time_ms,
+            order => order.is_gt(),
+        };
+        all.push(if is_old_first { one.clone() } else { other.clone() });
+        (i, j) = if is_old_first { (i + 1, j) } else { (i, j + 1) };
+    }
+    all.extend_from_slice(&old[i..]);
+    all.extend_from_slice(&new[j..]);
+    all
+}

@@ -1,0 +1,383 @@
+//! Puts the points and bars of each run into their lanes. All measures are pixels, from the top left of the run's lanes.
+//!
+//! A drawing may be shown wider than it was made for. Places then move apart, and labels keep their size.
+
+use super::axis::Axis;
+use super::items::{Item, items};
+use super::labels::{self, Label, Place, Placed, Request, is_pill, room_for, text_width};
+use super::lanes::Lanes;
+use super::{Edge, Lane, Mark, Position, Sign, Timeline, Until};
+use crate::span;
+
+pub const LANE_HEIGHT: f32 = 20.0;
+pub const ZOOM: &str = "zoomed in";
+const LANE_GAP: f32 = 3.0;
+/// The height of a row of labels beside a lane.
+const ROW_HEIGHT: f32 = 17.0;
+/// A bar that has just begun is at least this long.
+const STUB: f32 = 6.0;
+
+/// One timeline, or several on one axis.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Stack {
+    runs: Vec<Lanes>,
+    axis: Axis,
+}
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Drawing {
+    pub height: f32,
+    pub lanes: Vec<LaneName>,
+    /// From the bottom to the top.
+    pub shapes: Vec<Shape>,
+    pub labels: Vec<Label>,
+    /// Where the film stands. `None` if it has passed all marks of a whole timeline.
+    pub now: Option<f32>,
+    /// Where each moment begins, with its event and its frame.
+    pub moments: Vec<(f32, u64, usize)>,
+    /// How many labels have found no room.
+    pub missing_labels: usize,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub struct LaneName {
+    pub text: String,
+    /// The replicas that it stands for.
+    pub replicas: Vec<String>,
+    pub y: f32,
+    /// A lane has a row for each bar that runs beside another.
+    pub height: f32,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub struct Shape {
+    pub sign: Sign,
+    /// Empty for a point.
+    pub x: std::ops::Range<f32>,
+    pub y: f32,
+    pub height: f32,
+    pub replica: Option<String>,
+    /// Whether it is what is left of a lease.
+    pub is_ahead: bool,
+    /// Whether it goes on beyond its right end.
+    pub is_open: bool,
+    /// Whether it began before the timeline does.
+    pub is_earlier: bool,
+}
+
+/// A request for a label, with the rest of what is drawn for it.
+struct Part {
+    request: Request,
+    replica: Option<String>,
+    seq: u64,
+    is_ahead: bool,
+    is_open: bool,
+    is_earlier: bool,
+}
+
+/// The parts of one lane, and the spots of their labels.
+struct Filled {
+    parts: Vec<Part>,
+    placed: Placed,
+    rows: usize,
+}
+
+impl Stack {
+    pub fn new(timelines: &[Timeline], width: f32) -> Stack {
+        let runs: Vec<Lanes> = timelines.iter().map(Lanes::of).collect();
+        let axis = Axis::new(&runs.iter().map(|run| &run.timeline).collect::<Vec<_>>(), width);
+        Stack { runs, axis }
+    }
+
+    pub fn width(&self) -> f32 {
+        self.axis.width
+    }
+
+    /// The times on the axis, with their places.
+    pub fn times(&self) -> Vec<(f32, String)> {
+        let first = self.runs.iter().find(|run| !run.timeline.marks.is_empty());
+        first.map(|run| self.axis.times(&run.timeline)).unwrap_or_default()
+    }
+
+    /// The stretches of the axis in which next to no time passes. Each has the place of the words [`ZOOM`], if the times
+    /// leave room for those.
+    pub fn zooms(&self) -> Vec<(std::ops::Range<f32>, Option<f32>)> {
+        let times = self.times();
+        let with_place = |zoom: std::ops::Range<f32>| {
+            let mut free = zoom.clone();
+            for (x, text) in &times {
+                let half = text_width(text) / 2.0 + STUB;
+                if *x < zoom.start.midpoint(zoom.end) {
+                    free.start = free.start.max(x + half);
+                } else {
+                    free.end = free.end.min(x - half);
+                }
+            }
+            (zoom, (free.end - free.start >= text_width(ZOOM)).then(|| free.start.midpoint(free.end)))
+        };
+        self.axis.zooms().into_iter().map(with_place).collect()
+    }
+
+    /// Whether distances stand for time. Otherwise they show only the order.
+    pub fn is_scaled(&self) -> bool {
+        self.axis.is_scaled()
+    }
+
+    /// Where each moment of a run begins, with its event and its frame.
+    pub fn moments(&self, run: usize) -> Vec<(f32, u64, usize)> {
+        let Some(lanes) = self.runs.get(run) else { return Vec::new() };
+        let marks =
+            lanes.timeline.marks.iter().zip(&self.axis.marks[run]).filter(|(mark, _)| mark.edge != Edge::Changes);
+        marks.map(|(mark, x)| (*x, mark.seq, mark.frame)).collect()
+    }
+
+    /// Draws one run. Each lane is as high as it will be at the end, so that the picture stays put while it grows.
+    pub fn draw(&self, run: usize, position: Option<Position>) -> Drawing {
+        let Some(lanes) = self.runs.get(run) else { return Drawing::default() };
+        let pen = Pen { stack: self, timeline: &lanes.timeline, places: &self.axis.marks[run] };
+        let hides = |position: &Position| lanes.timeline.marks.iter().any(|mark| !position.until.includes(mark));
+        let partial = position
+            .filter(|position| position.hides_rest && (hides(position) || position.time_ms < lanes.timeline.end_ms));
+        let mut drawing = Drawing { height: LANE_GAP, ..Drawing::default() };
+        let names = pen.lanes(lanes);
+        let first_replica = names.iter().position(|(lane, _)| matches!(lane, Lane::Replica(_))).unwrap_or(0);
+        for (index, (lane, name)) in names.into_iter().enumerate() {
+            let hosts: &[Sign] = match index {
+                0 if first_replica == 0 => &[Sign::Overlap, Sign::Tick, Sign::Unpaid],
+                _ if index == first_replica => &[Sign::Overlap],
+                _ => &[],
+            };
+            let whole = pen.fill(&lane, hosts, None);
+            let least = (whole.rows, whole.placed.rows_beside);
+            let filled = if partial.is_some() { pen.fill(&lane, hosts, partial) } else { whole };
+            drawing.add(name, filled, least, index <= first_replica);
+        }
+        let top = drawing.lanes.get(first_replica).map_or(0.0, |lane| lane.y) - 2.0;
+        for shape in &mut drawing.shapes {
+            match shape.sign {
+                Sign::Overlap => (shape.y, shape.height) = (top, drawing.height - top - 1.0),
+                Sign::Tick | Sign::Unpaid | Sign::ClockSet | Sign::Breach => shape.height = drawing.height - shape.y,
+                _ => {}
+            }
+        }
+        drawing.shapes.sort_by_key(|shape| layer(shape.sign));
+        drawing.now = position.filter(|position| position.hides_rest || hides(position)).map(|position| match position
+            .hides_rest
+        {
+            true => pen.reach(position, &items(&lanes.timeline.marks, Some(position.until))),
+            false => pen.now(position),
+        });
+        drawing.moments = self.moments(run);
+        drawing
+    }
+}
+
+fn layer(sign: Sign) -> u8 {
+    match sign {
+        Sign::Overlap | Sign::Tick | Sign::Unpaid | Sign::Breach => 0,
+        Sign::Unlocked => 2,
+        Sign::Pause => 3,
+        _ if sign.is_bar() => 1,
+        _ => 4,
+    }
+}
+
+struct Pen<'a> {
+    stack: &'a Stack,
+    timeline: &'a Timeline,
+    places: &'a [f32],
+}
+
+impl Pen<'_> {
+    /// From top to bottom. The lock's lane lies between the first two replicas.
+    fn lanes(&self, lanes: &Lanes) -> Vec<(Lane, LaneName)> {
+        let named = |text: &str| LaneName { text: text.to_owned(), replicas: Vec::new(), y: 0.0, height: 0.0 };
+        let of_replicas = lanes.members.iter().enumerate().map(|(index, members)| {
+            (Lane::Replica(members[0].clone()), LaneName { replicas: members.clone(), ..named(&lanes.name(index)) })
+        });
+        let mut all: Vec<_> = of_replicas.collect();
+        if let Some(store) = &self.timeline.store {
+            all.insert(all.len().min(1), (Lane::Lock, named(store)));
+        }
+        let is_tick = |mark: &Mark| matches!(mark.sign, Sign::Tick | Sign::Unpaid);
+        let mut top = self.timeline.marks.iter().filter(|mark| mark.lane == Lane::Top && mark.sign != Sign::Overlap);
+        // Compared runs save the height of this lane if they can.
+        if top.any(|mark| !is_tick(mark) || self.stack.runs.len() == 1) {
+            all.insert(0, (Lane::Top, named(if self.timeline.marks.iter().any(is_tick) { "Ticks" } else { "" })));
+        }
+        all
+    }
+
+    /// The place of the film. It lies behind all marks that it shows, and before the next one.
+    fn now(&self, Position { until, time_ms, .. }: Position) -> f32 {
+        let marks = || self.timeline.marks.iter().zip(self.places).filter(|(mark, _)| mark.edge != Edge::Changes);
+        let last = marks().filter(|(mark, _)| until.includes(mark)).map(|(_, x)| *x).fold(0.0, f32::max);
+        // An expiry can stand before the film's time, although the film has yet to show it.
+        let is_ahead = |mark: &Mark| !until.includes(mark) && mark.time_ms.saturating_add(100) >= time_ms;
+        let next = marks().find(|(mark, x)| is_ahead(mark) && **x > last).map_or(f32::INFINITY, |(_, x)| *x);
+        self.stack.axis.x(time_ms.min(self.timeline.end_ms)).min(next).max(last).min(self.stack.axis.width)
+    }
+
+    /// Where a bar will end.
+    fn last_place(&self, item: &Item) -> f32 {
+        let marks = &self.timeline.marks;
+        let is_end = |mark: &Mark| mark.item == marks[item.first].item && mark.edge == Edge::Ends;
+        marks.iter().position(is_end).map_or(f32::INFINITY, |last| self.places[last])
+    }
+
+    /// How far the bars reach that have not ended. One that has just begun has room for its shortest words.
+    fn reach(&self, position: Position, items: &[Item]) -> f32 {
+        let open = items.iter().filter(|item| {
+            item.last.is_none()
+                && matches!(item.sign, Sign::Job | Sign::Hold | Sign::Unlocked | Sign::Pause | Sign::Wait)
+        });
+        let room = |item: &Item| item.words.last().map_or(STUB, |words| room_for(item.sign, words));
+        let ends = open.map(|item| (self.places[item.first] + room(item)).min(self.last_place(item)));
+        ends.fold(self.now(position), f32::max).min(self.stack.axis.width)
+    }
+
+    /// `hosts` are the items of the top lane whose labels stand above this lane. Among those, the axis names the first tick.
+    fn fill(&self, lane: &Lane, hosts: &[Sign], position: Option<Position>) -> Filled {
+        let end = Position { until: Until::Event(u64::MAX), time_ms: self.timeline.end_ms, hides_rest: false };
+        let items = items(&self.timeline.marks, position.map(|position| position.until));
+        let now = self.reach(position.unwrap_or(end), &items);
+        let mut ticks = self.timeline.marks.iter().filter(|mark| mark.sign == Sign::Tick).map(|mark| mark.item);
+        let (first_tick, has_more_ticks) = (ticks.next(), ticks.next().is_some());
+        let is_own = |item: &Item| match item.sign {
+            Sign::Tick if hosts.contains(&item.sign) => Some(self.timeline.marks[item.first].item) != first_tick,
+            Sign::Unpaid if hosts.contains(&item.sign) => has_more_ticks,
+            Sign::Overlap => hosts.contains(&item.sign),
+            _ => item.lane == lane,
+        };
+        let mut parts: Vec<Part> = Vec::new();
+        for item in items.into_iter().filter(is_own) {
+            let mut part = self.part(&item, now, &parts);
+            if hosts.contains(&item.sign) {
+                (part.request.stays_beside, part.request.is_optional) = (true, false);
+            }
+            let rest = self.rest_of_hold(&item, &part, position.unwrap_or(end).time_ms, position.is_none());
+            parts.push(part);
+            parts.extend(rest);
+        }
+        let requests: Vec<Request> = parts.iter().map(|part| part.request.clone()).collect();
+        let rows = requests.iter().map(|request| request.row + 1).max().unwrap_or(1);
+        Filled { placed: labels::place(&requests, self.stack.axis.width), parts, rows }
+    }
+
+    fn part(&self, item: &Item, now: f32, earlier: &[Part]) -> Part {
+        let axis = &self.stack.axis;
+        let mark = &self.timeline.marks[item.first];
+        let start = self.places[item.first];
+        let end = match (item.last, item.until_ms) {
+            _ if !item.sign.is_bar() => start,
+            (Some(last), _) => self.places[last],
+            // Nobody takes it up again, so its words may have the room behind it.
+            (None, None) if item.sign == Sign::Doubt => axis.width,
+            (None, until_ms) => {
+                now.min(until_ms.map_or(now, |ms| axis.x(ms))).min(self.last_place(item)).max(start + STUB)
+            }
+        };
+        let is_solid = |sign| matches!(sign, Sign::Job | Sign::Hold | Sign::Doubt);
+        let here = earlier.iter().map(|part| &part.request).filter(|bar| is_solid(bar.sign));
+        let row = match is_solid(item.sign) {
+            true => (0..).find(|row| here.clone().all(|bar| bar.row != *row || bar.x.end <= start + 0.5)),
+            // A point belongs to the bar that ends next.
+            false => {
+                here.filter(|bar| bar.x.end >= start).min_by(|a, b| a.x.end.total_cmp(&b.x.end)).map(|bar| bar.row)
+            }
+        };
+        let replica = if let Lane::Replica(name) = item.lane { Some(name) } else { mark.holder.as_ref() };
+        let is_optional =
+            matches!(item.sign, Sign::Job | Sign::Hold | Sign::Down | Sign::Release | Sign::Tick | Sign::Renewal);
+        Part {
+            request: Request {
+                sign: item.sign,
+                words: item.words.to_vec(),
+                x: start..end.min(axis.width),
+                row: row.unwrap_or(0),
+                is_optional,
+                stays_beside: item.sign == Sign::Fault,
+            },
+            replica: replica.cloned(),
+            seq: mark.seq,
+            is_ahead: false,
+            is_open: false,
+            is_earlier: mark.is_earlier,
+        }
+    }
+
+    /// What is left of a running lease, or the open end of a lock without an expiry.
+    fn rest_of_hold(&self, item: &Item, hold: &Part, now_ms: i64, is_whole: bool) -> Option<Part> {
+        let axis = &self.stack.axis;
+        let (words, end) = match item.until_ms {
+            _ if item.sign != Sign::Hold || item.last.is_some() => return None,
+            Some(until_ms) if until_ms > now_ms => {
+                (format!("{} left", span(until_ms.abs_diff(now_ms))), axis.x(until_ms))
+            }
+            None if is_whole => ("still held".to_owned(), f32::INFINITY),
+            _ => return None,
+        };
+        let x = hold.request.x.end..end.clamp(hold.request.x.end, axis.width.max(hold.request.x.end));
+        Some(Part {
+            request: Request { words: vec![words], x, is_optional: !is_whole, ..hold.request.clone() },
+            replica: hold.replica.clone(),
+            seq: hold.seq,
+            is_ahead: true,
+            is_open: end > axis.width,
+            is_earlier: false,
+        })
+    }
+}
+
+impl Drawing {
+    /// Adds a lane below the others. `least` is the number of rows that it has anyway, within it and beside it.
+    fn add(&mut self, name: LaneName, Filled { parts, placed, rows }: Filled, least: (usize, usize), is_above: bool) {
+        let lane_height = rows.max(least.0) as f32 * (LANE_HEIGHT + LANE_GAP) - LANE_GAP;
+        let beside = placed.rows_beside.max(least.1) as f32 * ROW_HEIGHT;
+        let top = if is_above { self.height + beside } else { self.height };
+        let row_top = |row: usize| match is_above {
+            true => top - 1.0 - (row + 1) as f32 * ROW_HEIGHT,
+            false => top + lane_height + 1.0 + row as f32 * ROW_HEIGHT,
+        };
+        for (index, Part { request, replica, seq, is_ahead, is_open, is_earlier }) in parts.into_iter().enumerate() {
+            let Request { sign, x, row, .. } = request;
+            let spot = &placed.spots[index];
+            let y = top + row as f32 * (LANE_HEIGHT + LANE_GAP);
+            let mut shape =
+                Shape { sign, x, y, height: LANE_HEIGHT, replica: replica.clone(), is_ahead, is_open, is_earlier };
+            if sign == Sign::Fault {
+                let row = spot.as_ref().and_then(|spot| spot.beside).unwrap_or(0);
+                (shape.y, shape.height) = (row_top(row) + if is_above { ROW_HEIGHT - 1.0 } else { 1.0 }, 0.0);
+            }
+            let is_replaced =
+                is_pill(sign) && layer(sign) > 0 && spot.as_ref().is_some_and(|spot| spot.beside.is_none());
+            if placed.has_symbol[index] && !is_replaced {
+                self.shapes.push(shape);
+            }
+            let Some(spot) = spot else { continue };
+            let edge = if is_above { y } else { y + LANE_HEIGHT };
+            let (middle, place) = match spot.beside {
+                None => (y + LANE_HEIGHT / 2.0, Place::InLane),
+                Some(row) => {
+                    let needs_line = !matches!(sign, Sign::Fault | Sign::Overlap);
+                    (row_top(row) + ROW_HEIGHT / 2.0, Place::Beside(needs_line.then_some(edge)))
+                }
+            };
+            let (text, offset) = (spot.text.clone(), spot.left - spot.x);
+            self.labels.push(Label {
+                sign,
+                text,
+                x: spot.x,
+                offset,
+                width: spot.width,
+                y: middle,
+                place,
+                replica,
+                seq,
+            });
+        }
+        self.lanes.push(LaneName { y: top, height: lane_height, ..name });
+        self.height += lane_height + beside + LANE_GAP;
+        self.missing_labels += placed.missing;
+    }
+}

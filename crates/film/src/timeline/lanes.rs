@@ -1,0 +1,81 @@
+//! Decides on the lanes of the replicas. In a fleet, those that do the same share one.
+
+use super::{Edge, Lane, Mark, Sign, Timeline};
+use crate::FLEET;
+
+/// Replicas do a thing at the same time if they are at most this far apart, or a twentieth of the whole timeline.
+const SAME_TIME_MS: u64 = 2000;
+
+/// A timeline in which one replica stands for all that share its lane.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Lanes {
+    pub timeline: Timeline,
+    /// The replicas of each lane. The first one has the lane's marks.
+    pub members: Vec<Vec<String>>,
+}
+
+impl Lanes {
+    pub fn of(timeline: &Timeline) -> Lanes {
+        let marks = &timeline.marks;
+        let slack_ms = SAME_TIME_MS.max(timeline.span_ms() / 20);
+        // For each lane, its replicas with the indices of their marks.
+        let mut lanes: Vec<Vec<(&String, Vec<usize>)>> = Vec::new();
+        for name in &timeline.replicas {
+            let is_own = |index: &usize| matches!(&marks[*index].lane, Lane::Replica(other) if other == name);
+            let own: Vec<usize> = (0..marks.len()).filter(is_own).collect();
+            let does_the_same = |others: &[usize]| {
+                own.len() == others.len()
+                    && own.iter().zip(others).all(|(a, b)| is_alike(&marks[*a], &marks[*b], slack_ms))
+            };
+            match lanes.iter_mut().find(|lane| timeline.replicas.len() >= FLEET && does_the_same(&lane[0].1)) {
+                Some(lane) => lane.push((name, own)),
+                None => lanes.push(vec![(name, own)]),
+            }
+        }
+        lanes.sort_by_key(|lane| lane.len() > 1);
+        let mut kept: Vec<Option<Mark>> = marks.iter().cloned().map(Some).collect();
+        for lane in lanes.iter().filter(|lane| lane.len() > 1) {
+            share(marks, lane, &mut kept);
+        }
+        Lanes {
+            timeline: Timeline { marks: kept.into_iter().flatten().collect(), ..timeline.clone() },
+            members: lanes.iter().map(|lane| lane.iter().map(|(name, _)| (*name).clone()).collect()).collect(),
+        }
+    }
+
+    /// The short name of a lane, such as `B–I`.
+    pub fn name(&self, lane: usize) -> String {
+        let members = &self.members[lane];
+        let is_range = self.timeline.replicas.windows(members.len()).any(|range| range == members);
+        match members.as_slice() {
+            [only] => only.clone(),
+            all if all.iter().any(|name| name.chars().count() > 1) => format!("{} alike", all.len()),
+            [first, _, .., last] if is_range => format!("{first}–{last}"),
+            all if all.len() <= 3 => all.join(", "),
+            all => format!("{} others", all.len()),
+        }
+    }
+}
+
+/// Replicas that get a tick late do so in waves, which stay apart however quickly they follow each other.
+fn is_alike(one: &Mark, other: &Mark, slack_ms: u64) -> bool {
+    let slack_ms = if one.sign == Sign::Late { 0 } else { slack_ms };
+    // The words of an end have a duration, which is never quite the same.
+    let says_the_same = one.edge == Edge::Ends || one.words == other.words;
+    (one.edge, one.sign) == (other.edge, other.sign) && says_the_same && one.time_ms.abs_diff(other.time_ms) <= slack_ms
+}
+
+/// Leaves one of each mark: a bar reaches from the first replica's beginning to the last one's end.
+fn share(marks: &[Mark], lane: &[(&String, Vec<usize>)], kept: &mut [Option<Mark>]) {
+    for (step, first) in lane[0].1.iter().enumerate() {
+        let all = || lane.iter().map(|(_, indices)| indices[step]);
+        let Mark { item, edge, sign, lane: own, .. } = marks[*first].clone();
+        let chosen = if edge == Edge::Ends { all().max() } else { all().min() }.unwrap_or(*first);
+        all().for_each(|index| kept[index] = None);
+        let mut mark = Mark { item, lane: own, ..marks[chosen].clone() };
+        if !sign.is_bar() {
+            mark.words.iter_mut().for_each(|words| *words += &format!(" ×{}", lane.len()));
+        }
+        kept[chosen] = Some(mark);
+    }
+}

@@ -1,0 +1,220 @@
+//! What happened when: a lane for each replica and one for the lock, on the stage's clock.
+//!
+//! A [`Timeline`] is a list of marks, read from the same events as a film. A mark never changes once it is in the list:
+//! a later mark ends a bar, or gives it new words. So the picture at any moment needs only the marks up to that moment,
+//! and a page that must not know the ending does not get the others.
+//!
+//! | module | what it does |
+//! |---|---|
+//! | `read` | makes the marks from a log |
+//! | `window` | chooses the ticks of a long run that a timeline shows |
+//! | `items` | joins the marks into points and bars, and tells them as a list |
+//! | `lanes` | lets the replicas of a fleet that do the same share a lane |
+//! | `columns` | lines up the marks of several runs |
+//! | `axis` | gives each column its place, and the axis its times |
+//! | `drawing` | puts the points and bars into their lanes |
+//! | `labels` | finds room for their words |
+
+mod axis;
+mod columns;
+mod drawing;
+mod items;
+mod labels;
+mod lanes;
+mod read;
+mod window;
+
+pub use drawing::{Drawing, LANE_HEIGHT, LaneName, Shape, Stack, ZOOM};
+pub use items::Item;
+pub use labels::{Label, Place, Side};
+pub(crate) use read::read;
+use serde::{Deserialize, Serialize};
+pub use window::{Ticks, Window};
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Timeline {
+    pub replicas: Vec<String>,
+    /// The name of the lock's lane. `None` if the lab does not see the lock.
+    pub store: Option<String>,
+    /// In order of time.
+    pub marks: Vec<Mark>,
+    /// How far the bars reach that have not ended.
+    pub end_ms: i64,
+    /// The time on the stage's clock from which all times count. `None` if they are times of day.
+    pub zero_ms: Option<i64>,
+    /// How many ticks of the job lie before the first one that is shown, and how many after the last.
+    pub ticks_left_out: (usize, usize),
+}
+
+/// The beginning, a change or the end of an [`Item`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Mark {
+    /// The event by which the lab knows of it.
+    pub seq: u64,
+    /// The first frame of the film that shows it. Always 0 in a [`Window`], which spans several films.
+    pub frame: usize,
+    /// The time on the stage's clock. After a [`Sign::ClockSet`] it runs on, as if the clock had not been set.
+    pub time_ms: i64,
+    pub item: usize,
+    pub edge: Edge,
+    pub lane: Lane,
+    pub sign: Sign,
+    /// Ways to name the item, the longest first. If there are none, those of its earlier marks stay.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub words: Vec<String>,
+    /// When a hold's lease ends, or the time that the clock was set to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub until_ms: Option<i64>,
+    /// The replica that a hold belongs to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub holder: Option<String>,
+    /// Whether it really lies before the start of the timeline.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_earlier: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Edge {
+    Begins,
+    Changes,
+    Ends,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Lane {
+    /// The ticks, and whatever concerns the whole run.
+    Top,
+    Lock,
+    Replica(String),
+}
+
+/// What kind of thing an item is. Its name is a class in the style sheet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
+pub enum Sign {
+    /// A job. Under a lock test, the time from a caller's acquire to its release.
+    Job,
+    /// The part of a job after its lock has ended, or has passed to another replica.
+    Unlocked,
+    /// Several jobs run at once.
+    Overlap,
+    Wait,
+    Pause,
+    /// A replica has no process.
+    Down,
+    Hold,
+    /// A claim that nobody runs again, because it may have been paid.
+    Doubt,
+    /// A fault that lasts, other than a replica's pause or crash.
+    Fault,
+    Tick,
+    Unpaid,
+    /// A replica gets a tick later than the others.
+    Late,
+    Skip,
+    Paid,
+    PaidAgain,
+    /// The bank has ignored or refused a payment.
+    Refused,
+    Crash,
+    /// A fault that has no duration.
+    Blow,
+    Renewal,
+    Expiry,
+    Release,
+    /// A hold has ended with neither a release by its holder nor an expiry.
+    Loss,
+    Breach,
+    ClockSet,
+    Note,
+}
+
+impl Sign {
+    /// Whether such an item lasts until a mark ends it.
+    pub fn is_bar(self) -> bool {
+        use Sign::*;
+        matches!(self, Job | Unlocked | Overlap | Wait | Pause | Down | Hold | Doubt | Fault)
+    }
+}
+
+/// How far a film has come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Position {
+    pub until: Until,
+    pub time_ms: i64,
+    /// Whether the picture ends here. Otherwise it is whole, and a line shows the position.
+    pub hides_rest: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Until {
+    Frame(usize),
+    Event(u64),
+}
+
+impl Until {
+    fn includes(self, mark: &Mark) -> bool {
+        match self {
+            Until::Frame(frame) => mark.frame <= frame,
+            Until::Event(seq) => mark.seq <= seq,
+        }
+    }
+}
+
+impl Timeline {
+    pub fn start_ms(&self) -> i64 {
+        self.marks.first().map_or(self.end_ms, |mark| mark.time_ms)
+    }
+
+    pub fn span_ms(&self) -> u64 {
+        self.end_ms.abs_diff(self.start_ms())
+    }
+
+    /// Removes what a later frame shows. `time_ms` is the time of this one.
+    pub(crate) fn end_at(&mut self, frame: usize, time_ms: i64) {
+        self.marks.retain(|mark| mark.frame <= frame);
+        self.end_ms = self.marks.last().map_or(time_ms, |mark| mark.time_ms.max(time_ms));
+    }
+
+    /// Counts all times from the first tick, so that runs of different days can share an axis.
+    pub fn count_from_zero(&mut self) {
+        let start_ms = self.first_tick_ms().unwrap_or(self.start_ms());
+        for mark in &mut self.marks {
+            mark.time_ms = mark.time_ms.saturating_sub(start_ms);
+            mark.until_ms = mark.until_ms.map(|ms| ms.saturating_sub(start_ms));
+        }
+        self.end_ms = self.end_ms.saturating_sub(start_ms);
+        self.zero_ms = Some(self.zero_ms.unwrap_or(0).saturating_add(start_ms));
+    }
+
+    fn first_tick_ms(&self) -> Option<i64> {
+        self.marks.iter().find(|mark| mark.sign == Sign::Tick).map(|mark| mark.time_ms)
+    }
+
+    /// Marks the event at which a user's lock broke a promise. `time_ms` is that event's time on the stage.
+    pub fn add_breach(&mut self, promise: domain::promise::Promise, seq: u64, time_ms: i64) {
+        let time_ms = time_ms.clamp(self.start_ms(), self.end_ms.max(self.start_ms()));
+        let name = format!("breaks “{}”", promise.title());
+        let mark = Mark {
+            seq,
+            frame: 0,
+            time_ms,
+            item: self.marks.iter().map(|mark| mark.item + 1).max().unwrap_or(0),
+            edge: Edge::Begins,
+            lane: Lane::Top,
+            sign: Sign::Breach,
+            words: vec![format!("{name}: {}", promise.meaning()), name],
+            until_ms: None,
+            holder: None,
+            is_earlier: false,
+        };
+        self.marks.insert(self.marks.partition_point(|other| (other.time_ms, other.seq) <= (time_ms, seq)), mark);
+    }
+
+    /// What the clock reads at a time of a mark. The two differ once a script has set the clock.
+    fn reading_ms(&self, time_ms: i64) -> i64 {
+        let set = self.marks.iter().rfind(|mark| mark.sign == Sign::ClockSet && mark.time_ms <= time_ms);
+        let shift_ms = set.and_then(|mark| Some(mark.until_ms?.saturating_sub(mark.time_ms)));
+        time_ms.saturating_add(shift_ms.unwrap_or(0))
+    }
+}

@@ -1,0 +1,333 @@
+//! Marks the ticks, and what each attempt makes of its tick: a wait, a skip, a job, a payment.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use domain::application::Note;
+use domain::event::{CommandName, EffectAnswer, Event, Kind, LoggedWhy, Why};
+use domain::guard::Guard;
+use domain::ids::{AttemptId, Gate, Slot};
+use domain::log_model::{Attempt, Processes};
+use domain::machine::Outcome;
+use domain::outcome::{TickOutcome, TickResult};
+use domain::strategy::WAITING;
+
+use super::{Begun, NAMED_MS, Reader, words};
+use crate::focus::slot_of;
+use crate::order::MAX_LAG_US;
+use crate::timeline::{Lane, Sign};
+use crate::{Cast, Frame, StoreKind, replicas, span};
+
+#[derive(Default)]
+pub(super) struct Attempts {
+    all: BTreeMap<AttemptId, Attempt>,
+    /// The attempts that the timeline follows from their beginning. Of others, it may know only the payment.
+    due: BTreeSet<AttemptId>,
+    processes: Processes,
+    retries: BTreeSet<AttemptId>,
+    /// The attempts whose end has been named already.
+    explained: BTreeSet<AttemptId>,
+    /// The attempts whose payment the bank has decided on.
+    settled: BTreeSet<AttemptId>,
+    /// The gate at which each replica waits.
+    gates: BTreeMap<String, Gate>,
+    waits: BTreeMap<String, Begun>,
+    ticks: Vec<Tick>,
+    /// Holds the times of the ticks, to name them as the stage does.
+    frame: Frame,
+}
+
+struct Tick {
+    fire_ms: i64,
+    point: Begun,
+    /// How many items there were once it had fired.
+    items: usize,
+    /// How many of its payments a failover has undone.
+    lost: u32,
+}
+
+impl Attempts {
+    pub fn has_tick(&self) -> bool {
+        !self.ticks.is_empty()
+    }
+
+    fn tick(&self, slot: &Slot) -> Option<usize> {
+        self.ticks.iter().rposition(|tick| tick.fire_ms == slot.fire_ms)
+    }
+
+    fn tick_name(&self, tick: usize) -> String {
+        match self.frame.tick_name(tick) {
+            name if name.contains(':') => format!("{name} tick"),
+            _ if tick == 1 => "next tick".to_owned(),
+            _ => format!("tick no. {}", tick + 1),
+        }
+    }
+
+    /// Whether a replica has been granted the lock in an attempt that goes on.
+    pub fn has_grant(&self, replica: &str) -> bool {
+        self.open(replica).is_some_and(|attempt| attempt.granted.is_some())
+    }
+
+    fn open(&self, replica: &str) -> Option<&Attempt> {
+        let own = self.due.iter().filter(|id| id.replica == replica);
+        own.filter_map(|id| self.all.get(id)).rfind(|attempt| attempt.finished.is_none())
+    }
+}
+
+impl Reader<'_> {
+    pub(super) fn follow_attempts(&mut self, event: &Event) {
+        self.attempts.processes.apply(event);
+        self.note_tick(&event.kind);
+        if let Some(id) = event.kind.attempt() {
+            self.attempts.all.entry(id.clone()).or_default().apply(event);
+        }
+        match &event.kind {
+            Kind::SlotDue { attempt, slot, by_timer, .. } => self.become_due(attempt, slot, *by_timer),
+            Kind::GateReached { attempt, gate, .. } => {
+                _ = self.attempts.gates.insert(attempt.replica.clone(), gate.clone())
+            }
+            Kind::GatePassed { attempt, .. } => _ = self.attempts.gates.remove(&attempt.replica),
+            Kind::Sent { attempt: Some(id), command, .. } if command.name == CommandName::Acquire => {
+                self.ask_again(&id.replica);
+                if self.holds.is_taken_from(&id.replica) {
+                    self.wait(&id.replica);
+                }
+            }
+            Kind::Strategy { attempt: Some(id), to, .. } if to == WAITING => self.wait(&id.replica),
+            Kind::Granted { attempt, .. } => self.stop_waiting(&attempt.replica),
+            Kind::Entered { attempt, lock, .. } => {
+                self.begin_job(&attempt.replica, Some(attempt), lock, self.attempts.retries.contains(attempt));
+            }
+            Kind::EffectSettled { attempt, slot, epoch, answer, nth, .. } => {
+                self.settle(attempt, slot, *epoch, answer, *nth)
+            }
+            Kind::EffectAnswered { attempt, answer: EffectAnswer::Unknown, .. } if self.scenery.cast == Cast::Jobs => {
+                self.explain(attempt, Sign::Note, words(["gets no answer from the bank", "no answer"]));
+            }
+            Kind::Left { attempt, why, .. } => self.leave(attempt, why),
+            Kind::FoundDone { attempt, .. } => {
+                self.explain(attempt, Sign::Skip, words(["skips: finds the done mark", "already done"]));
+            }
+            Kind::MarkedDone { attempt, .. } => {
+                self.begin_at(&attempt.replica, Sign::Note, words(["writes the done mark", "done mark"]));
+            }
+            Kind::Finished { attempt, outcome, why, .. } => self.finish_attempt(attempt, *outcome, why),
+            Kind::Application { note: Note::RowLost { attempt, slot } } => {
+                if let Some(tick) = self.attempts.tick(slot) {
+                    self.attempts.ticks[tick].lost += 1;
+                    self.begin_at(
+                        &attempt.replica,
+                        Sign::Blow,
+                        words(["the failover loses its payment", "payment lost"]),
+                    );
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn note_tick(&mut self, kind: &Kind) {
+        let Some(slot) = slot_of(kind).filter(|slot| self.attempts.tick(slot).is_none()) else { return };
+        // A film also has the payments of other ticks, for their fencing tokens.
+        if matches!(kind, Kind::EffectSettled { .. }) {
+            return;
+        }
+        let follows_clock = self.clock.is_scripted && !matches!(kind, Kind::SlotDue { by_timer: true, .. });
+        self.attempts.frame.tick_times.push(if follows_clock { self.now_ms.max(slot.fire_ms) } else { slot.fire_ms });
+        let name = self.attempts.tick_name(self.attempts.ticks.len());
+        let point = self.begin(Lane::Top, Sign::Tick, vec![name, "tick".to_owned()]);
+        self.attempts.ticks.push(Tick { fire_ms: slot.fire_ms, point, items: self.items, lost: 0 });
+    }
+
+    pub(super) fn mark_unpaid(&mut self, results: &[TickResult]) {
+        let is_unpaid = |result: &&TickResult| {
+            result.outcome == Some(TickOutcome::Never) && result.slot.schedule == self.scenery.schedule
+        };
+        let unpaid: Vec<usize> =
+            results.iter().filter(is_unpaid).filter_map(|result| self.attempts.tick(&result.slot)).collect();
+        for tick in unpaid {
+            let point = Begun { sign: Sign::Unpaid, ..self.attempts.ticks[tick].point.clone() };
+            let Tick { fire_ms, .. } = self.attempts.ticks[tick];
+            let is_own = |attempt: &&Attempt| attempt.slot.as_ref().is_some_and(|slot| slot.fire_ms == fire_ms);
+            // An application reports no skips, so nothing else shows that its replicas stayed out.
+            let is_left_out = self.scenery.cast == Cast::Application
+                && !self.attempts.all.values().filter(is_own).any(|attempt| attempt.entered.is_some());
+            let fate = if is_left_out { "no replica runs it" } else { "never paid" };
+            self.change(&point, vec![format!("{}: {fate}", self.attempts.tick_name(tick)), "never paid".to_owned()]);
+        }
+    }
+
+    fn become_due(&mut self, id: &AttemptId, slot: &Slot, by_timer: bool) {
+        self.attempts.due.insert(id.clone());
+        let is_struck = |other: &AttemptId| {
+            self.faults.is_struck(&other.replica)
+                || self.attempts.processes.of_attempt(other).is_some_and(|process| process.gone.is_some())
+        };
+        if replicas::is_retry(id, &self.attempts.all, &is_struck, self.holds.has_expired, self.scenery.is_on_timers) {
+            self.attempts.retries.insert(id.clone());
+            return;
+        }
+        let Some(tick) = self.attempts.tick(slot).map(|tick| &self.attempts.ticks[tick]) else { return };
+        let late_ms = self.now_ms.abs_diff(tick.point.since_ms);
+        let is_on_its_own = by_timer || self.scenery.cast == Cast::Application;
+        let is_other_job =
+            |(other, attempt): (&AttemptId, &Attempt)| other != id && attempt.slot.as_ref() == Some(slot);
+        // An application reports no skips. As for the judge, a job that begins well after another is a retry.
+        if late_ms >= NAMED_MS && self.scenery.cast == Cast::Application && self.attempts.all.iter().any(is_other_job) {
+            self.attempts.retries.insert(id.clone());
+        } else if late_ms >= NAMED_MS {
+            let names = vec![format!("gets the tick {} late", span(late_ms)), format!("{} late", span(late_ms))];
+            self.begin_at(&id.replica, Sign::Late, names);
+        } else if late_ms > if is_on_its_own { MAX_LAG_US / 1000 } else { 0 } && self.items > tick.items {
+            self.begin_at(&id.replica, Sign::Late, words(["gets the same tick later", "same tick"]));
+        }
+    }
+
+    pub(super) fn wait(&mut self, replica: &str) {
+        let may_wait = self.scenery.cast == Cast::Calls || self.scenery.of_replica(replica).wait_ms > 0;
+        if may_wait && !self.attempts.waits.contains_key(replica) {
+            let bar = self.begin_at(replica, Sign::Wait, words(["waits for the lock", "waits"]));
+            self.attempts.waits.insert(replica.to_owned(), bar);
+        }
+    }
+
+    pub(super) fn stop_waiting(&mut self, replica: &str) {
+        if let Some(bar) = self.attempts.waits.remove(replica) {
+            let names = self
+                .duration(&bar)
+                .map(|time| vec![format!("waits {time} for the lock"), format!("waits {time}"), "waits".to_owned()]);
+            self.end(&bar, names.unwrap_or_default());
+        }
+    }
+
+    fn settle(&mut self, id: &AttemptId, slot: &Slot, fencing_token: Option<u64>, answer: &EffectAnswer, nth: u32) {
+        // The payments of later ticks come with their jobs, in a later window.
+        if self.attempts.ticks.last().is_none_or(|last| last.fire_ms < slot.fire_ms)
+            && self.attempts.tick(slot).is_none()
+        {
+            return;
+        }
+        self.attempts.settled.insert(id.clone());
+        let token = fencing_token.filter(|_| self.scenery.is_fenced());
+        let refusal = |why: &str, short: &str| {
+            let token = token.map(|token| format!(" {token}")).unwrap_or_default();
+            (
+                Sign::Refused,
+                vec![format!("the bank refuses: fencing token{token} {why}"), format!("bank refuses: {short}")],
+            )
+        };
+        let (sign, names) = match answer {
+            EffectAnswer::Accepted => self.pay(id, slot, token, nth),
+            EffectAnswer::Rejected(Guard::UniqueSlot) => {
+                (Sign::Refused, words(["the bank ignores the repeat: same idempotency key", "repeat ignored"]))
+            }
+            EffectAnswer::Rejected(Guard::MaxSeen) => refusal("is too old", "old token"),
+            EffectAnswer::Rejected(Guard::CurrentEpoch) => refusal("is not current", "old token"),
+            EffectAnswer::GuardUnreachable(_) => refusal("cannot be checked", "no check"),
+            EffectAnswer::Unknown => return,
+        };
+        self.begin_at(&id.replica, sign, names);
+    }
+
+    fn pay(&self, id: &AttemptId, slot: &Slot, token: Option<u64>, nth: u32) -> (Sign, Vec<String>) {
+        let tick = self.attempts.tick(slot);
+        let lost = tick.map_or(0, |tick| self.attempts.ticks[tick].lost);
+        let (sign, again) = if nth.saturating_sub(lost) > 1 { (Sign::PaidAgain, " again") } else { (Sign::Paid, "") };
+        let what = match tick {
+            Some(tick) if tick + 1 == self.attempts.ticks.len() && (tick == 0 || sign == Sign::Paid) => String::new(),
+            Some(tick) => format!(" the {}", self.attempts.tick_name(tick)),
+            None => " an earlier tick".to_owned(),
+        };
+        let mut long = format!("pays{what}{again}");
+        long.extend(token.map(|token| format!(", token {token}")));
+        let sent_us = self.attempts.all.get(id).and_then(|attempt| attempt.effect_sent_us);
+        let way_ms = sent_us.map_or(0, |us| self.now_ms.abs_diff(self.clock.ms(us)));
+        if way_ms >= NAMED_MS && self.scenery.cast == Cast::Jobs {
+            long += &format!(", sent {} earlier", span(way_ms));
+        }
+        (sign, vec![long, format!("pays{again}")])
+    }
+
+    fn leave(&mut self, id: &AttemptId, why: &LoggedWhy) {
+        self.end_jobs(&id.replica, Some(id));
+        let has_sent = self.attempts.all.get(id).is_some_and(|attempt| attempt.effect_sent_us.is_some());
+        let (LoggedWhy::Known(why), Cast::Jobs) = (why, self.scenery.cast) else { return };
+        let reason = match why {
+            Why::GrantExpired if self.scenery.has_lease => "its lease is over",
+            Why::GrantExpired => "its time is up",
+            Why::LockLost | Why::SessionLost => "it has lost the lock",
+            Why::HandlerFailed => "the job fails",
+            Why::Cancelled => "cancelled",
+            _ => return,
+        };
+        let names = match has_sent {
+            true if self.attempts.settled.contains(id) => return,
+            true => vec![format!("stops waiting for the bank: {reason}"), "stops waiting".to_owned()],
+            false => vec![format!("doesn’t pay: {reason}"), "doesn’t pay".to_owned()],
+        };
+        self.explain(id, Sign::Note, names);
+    }
+
+    fn finish_attempt(&mut self, id: &AttemptId, outcome: Outcome, why: &LoggedWhy) {
+        self.end_jobs(&id.replica, Some(id));
+        let has_waited = self.attempts.waits.contains_key(&id.replica) && !self.jobs.runs_on(&id.replica);
+        self.stop_waiting(&id.replica);
+        let has_entered = self.attempts.all.get(id).is_some_and(|attempt| attempt.entered.is_some());
+        if has_entered || outcome == Outcome::Executed || self.scenery.cast != Cast::Jobs {
+            return;
+        }
+        let verb = match self.attempts.retries.contains(id) {
+            _ if has_waited => "gives up",
+            true => "retries in vain",
+            false => "skips",
+        };
+        let long = self.reason(why).map(|reason| format!("{verb}: {reason}"));
+        self.explain(id, Sign::Skip, long.into_iter().chain([verb.to_owned()]).collect());
+    }
+
+    fn reason(&self, why: &LoggedWhy) -> Option<&'static str> {
+        let LoggedWhy::Known(why) = why else { return Some("no answer") };
+        Some(match why {
+            Why::Busy if self.scenery.store == StoreKind::Claim => "the tick is claimed",
+            Why::Busy => "the lock is taken",
+            Why::NoQuorum => "no majority",
+            Why::NotLeader => "not the leader",
+            Why::NoDueSlot | Why::QueueEmpty => "nothing in the queue",
+            Why::AlreadyDone => "the tick is done",
+            Why::InDoubt => "it may have been paid",
+            Why::Missed => "too late for the tick",
+            Why::StillRunning | Why::AnotherAttempt => "still busy",
+            Why::ExpiredBeforeEntering | Why::GrantExpired | Why::LeaseExpired => "its lease is over",
+            Why::GrantedTooLate | Why::ClaimedTooLate => "asking took too long",
+            Why::LockLost | Why::SessionLost | Why::SessionExpired => "it has lost the lock",
+            Why::NoAnswer | Why::ClaimFailed => "no answer in time",
+            Why::NotSent => "it cannot reach the store",
+            Why::Refused | Why::AdapterError => "an error",
+            Why::NotReplicated => "the standby has no copy",
+            Why::UnhandledError | Why::LoopEnded => "its scheduler has stopped",
+            Why::Cancelled => "cancelled",
+            _ => return None,
+        })
+    }
+
+    /// Names why an attempt ends without a payment, unless that has been done.
+    fn explain(&mut self, id: &AttemptId, sign: Sign, names: Vec<String>) {
+        if self.attempts.explained.insert(id.clone()) {
+            self.begin_at(&id.replica, sign, names);
+        }
+    }
+
+    /// Where in its job a replica is, as the end of "paused, …".
+    pub(super) fn place_in_job(&self, replica: &str) -> Option<&'static str> {
+        let attempt = self.attempts.open(replica).filter(|_| self.scenery.cast == Cast::Jobs)?;
+        let scenery = self.scenery.of_replica(replica);
+        let checks = scenery.rules.checks && scenery.has_lock();
+        Some(match self.attempts.gates.get(replica) {
+            Some(Gate::Effect) if checks => "just after it checked its lock",
+            Some(Gate::Effect) => "just before it pays",
+            _ if attempt.granted.is_none() && scenery.has_lock() => "while it asks for the lock",
+            _ if attempt.effect_sent_us.is_none() && attempt.left.is_none() && checks => "before it checks its lock",
+            _ if attempt.effect_answer.is_some() && scenery.has_lock() => "just before its release",
+            _ => return None,
+        })
+    }
+}

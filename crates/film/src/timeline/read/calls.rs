@@ -1,0 +1,108 @@
+//! Marks the calls to a user's lock. A caller holds the lock from the answer to its acquire until it calls release.
+
+use std::collections::BTreeMap;
+
+use domain::action::{Action, Call, Direction, Request};
+use domain::event::{CommandName, Event, Kind, Reply};
+use domain::strategy::own::protocol::Loss;
+
+use super::{Reader, words};
+use crate::timeline::Sign;
+use crate::{Answer, Verb, pills};
+
+#[derive(Default)]
+pub(super) struct Calls {
+    /// The call of the current step, until it is sent. The engine skips one that a program would not make.
+    next: Option<Call>,
+    /// The lock of each replica's latest call, if that is not the one that the timeline follows.
+    other_locks: BTreeMap<String, String>,
+    /// The first word of the request that a link holds back from each replica.
+    stuck: BTreeMap<String, String>,
+}
+
+impl Reader<'_> {
+    pub(super) fn follow_calls(&mut self, event: &Event) {
+        let name = event.replica().unwrap_or_default();
+        match &event.kind {
+            Kind::StepBegan { action: Action::Call(call), .. } => self.calls.next = Some(call.clone()),
+            Kind::StepEnded { .. } => self.calls.next = None,
+            Kind::Sent { attempt: None, .. } => self.calls.next.take().iter().for_each(|call| self.call(call)),
+            Kind::Answered { reply: Reply::Adapter { line, .. }, .. } | Kind::AdapterOutput { text: line }
+                if Loss::parse(line).is_some() =>
+            {
+                self.report_loss(name, Loss::parse(line).and_then(|loss| loss.lock));
+            }
+            Kind::Answered { name: command, reply, .. } => {
+                command.known().into_iter().for_each(|command| self.end_call(name, command, reply));
+            }
+            Kind::AdapterTraffic { direction: Direction::Request, text, is_held: true, .. } => {
+                let command = pills::clipped(text.split_whitespace().next().unwrap_or("request"), 12);
+                self.calls.stuck.entry(name.to_owned()).or_insert(command);
+            }
+            Kind::FaultEnded {
+                what: domain::event::Fault::Hold { replica, direction: Direction::Request, .. },
+                ..
+            } => {
+                if let Some(command) = self.calls.stuck.remove(replica) {
+                    self.begin_at(
+                        replica,
+                        Sign::Blow,
+                        vec![format!("its {command} arrives late"), format!("late {command}")],
+                    );
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn report_loss(&mut self, replica: &str, lock: Option<String>) {
+        if lock.is_none_or(|lock| lock == self.scenery.schedule) {
+            self.begin_at(replica, Sign::Note, words(["is told that its lock is lost", "told: lost"]));
+        }
+    }
+
+    fn call(&mut self, Call { replica, request, lock, .. }: &Call) {
+        let default = self.setup.catalog().into_iter().next().map(|job| job.name);
+        let other = lock.clone().or(default).filter(|lock| *lock != self.scenery.schedule);
+        match (request, other) {
+            (Request::Cancel, _) => _ = self.begin_at(replica, Sign::Note, words(["cancels its call", "cancels"])),
+            (_, Some(other)) => _ = self.calls.other_locks.insert(replica.clone(), other),
+            (request, None) => {
+                self.calls.other_locks.remove(replica);
+                match request {
+                    Request::Acquire { wait_ms, .. } => {
+                        self.ask_again(replica);
+                        if *wait_ms > 0 {
+                            self.wait(replica);
+                        }
+                    }
+                    Request::Release => {
+                        self.end_jobs(replica, None);
+                        self.begin_at(replica, Sign::Note, words(["release()"]));
+                    }
+                    Request::Renew { .. } | Request::Cancel => {}
+                }
+            }
+        }
+    }
+
+    fn end_call(&mut self, replica: &str, command: CommandName, reply: &Reply) {
+        let Some(verb) = Verb::of(command) else { return };
+        let (text, answer) = pills::reply(verb, reply).unwrap_or(("no answer".into(), Answer::Error));
+        if let Some(lock) = self.calls.other_locks.get(replica) {
+            let names = vec![format!("{command}() of “{lock}”: {text}"), "another lock".to_owned()];
+            self.begin_at(replica, Sign::Note, names);
+            return;
+        }
+        self.stop_waiting(replica);
+        let sign = match (verb, answer) {
+            (Verb::Acquire, Answer::Yes) if !self.jobs.runs_on(replica) => {
+                return self.begin_job(replica, None, &self.scenery.schedule.clone(), false);
+            }
+            (Verb::Release, Answer::Yes) => return,
+            (Verb::Acquire, Answer::No) => Sign::Skip,
+            _ => Sign::Note,
+        };
+        self.begin_at(replica, sign, vec![format!("{command}(): {text}"), text]);
+    }
+}

@@ -1,0 +1,336 @@
+//! Marks what is done to a run from outside: faults, processes that come and go, and other steps.
+
+use std::collections::BTreeMap;
+use std::mem::discriminant;
+
+use domain::action::{Action, Direction, NodeAction};
+use domain::application::{BankError, Note, Strike, Trial};
+use domain::event::{Event, Fault, Kind, ProcessName, ProcessState};
+use domain::ids::Endpoint;
+
+use super::{Begun, NAMED_MS, Reader, words};
+use crate::caption::listed;
+use crate::timeline::{Lane, Sign};
+use crate::{Cast, StoreKind, endpoint_title, link_of, pause_span, span};
+
+/// Faults of one kind that strike a replica's links within this time share a bar.
+const TOGETHER_MS: u64 = 100;
+
+#[derive(Default)]
+pub(super) struct Faults {
+    /// The bar of each paused replica, and where in its job the pause began.
+    pauses: BTreeMap<String, (Begun, Option<&'static str>)>,
+    down: BTreeMap<String, Begun>,
+    lasting: Vec<Lasting>,
+    trial: Option<Trial>,
+}
+
+/// The faults that share a bar.
+struct Lasting {
+    bar: Begun,
+    all: Vec<Fault>,
+    in_force: usize,
+    words: Vec<String>,
+}
+
+impl Faults {
+    pub fn is_paused(&self, replica: &str) -> bool {
+        self.pauses.contains_key(replica)
+    }
+
+    /// When a replica's process ended, unless a fault on its links may have hidden that from its store.
+    pub fn noticed_end_ms(&self, replica: &str) -> Option<i64> {
+        let is_hidden = self.lasting.iter().any(|lasting| lasting.all[0].replica() == Some(replica));
+        self.down.get(replica).filter(|_| !is_hidden).map(|bar| bar.since_ms)
+    }
+
+    pub fn is_struck(&self, replica: &str) -> bool {
+        self.is_paused(replica) || self.down.contains_key(replica)
+    }
+}
+
+impl Reader<'_> {
+    pub(super) fn follow_faults(&mut self, event: &Event) {
+        match &event.kind {
+            Kind::FaultBegan { what, .. } => self.begin_fault(what),
+            Kind::FaultEnded { what, .. } => self.end_fault(what),
+            Kind::Process { process: ProcessName::Replica(name), state, .. } => self.change_process(name, *state),
+            Kind::StepBegan { action, .. } => self.begin_step(action),
+            Kind::Application { note } => self.follow_note(note),
+            Kind::AdapterFailed { name, .. } => {
+                self.begin_at(name, Sign::Blow, words(["its lock adapter fails", "adapter fails"]));
+            }
+            _ => {}
+        }
+    }
+
+    fn begin_fault(&mut self, fault: &Fault) {
+        match fault {
+            Fault::Pause { process: ProcessName::Replica(name) } => self.pause(name),
+            Fault::Restart { process: ProcessName::Replica(name) } if self.scenery.cast == Cast::Application => {
+                self.begin_at(name, Sign::Blow, words(["is asked to shut down", "told to stop"]));
+            }
+            Fault::Kill { process: ProcessName::Replica(name) }
+            | Fault::Restart { process: ProcessName::Replica(name) } => {
+                self.stop(name, Sign::Crash, words(["crashes"]));
+            }
+            Fault::Terminate { replica } => {
+                self.begin_at(replica, Sign::Blow, words(["Postgres ends its sessions", "sessions end"]));
+            }
+            Fault::ErrorReply { replica, endpoint, error } => {
+                let names = vec![format!("{} answers with {error}", self.title(*endpoint)), "gets an error".to_owned()];
+                self.begin_at(replica, Sign::Blow, names);
+            }
+            Fault::NodeClock { node, shift_ms } => {
+                let way = if *shift_ms < 0 { "back" } else { "ahead" };
+                let long = format!("the clock of {} jumps {} {way}", self.title(*node), span(shift_ms.unsigned_abs()));
+                self.holds.blow = Some("the clock jump");
+                self.begin(self.store_lane(), Sign::Blow, vec![long, "clock jumps".to_owned()]);
+            }
+            Fault::Pause { .. }
+            | Fault::Kill { .. }
+            | Fault::Restart { .. }
+            | Fault::Failover { .. }
+            | Fault::Cut { .. }
+            | Fault::Delay { .. }
+            | Fault::Hold { .. }
+            | Fault::LoseReply { .. }
+            | Fault::Clock { .. } => self.begin_lasting(fault),
+        }
+    }
+
+    fn begin_lasting(&mut self, fault: &Fault) {
+        // A standby's link has its primary in the place of a replica.
+        let is_of_standby = link_of(fault).is_some_and(|(_, to)| to.primary().is_some());
+        let lane = match fault.replica().filter(|_| !is_of_standby) {
+            Some(replica) => self.lane(replica),
+            None => self.store_lane(),
+        };
+        match fault {
+            Fault::Kill { .. } | Fault::Restart { .. } => self.holds.blow = Some("the restart"),
+            Fault::Failover { .. } => self.holds.blow = Some("the failover"),
+            _ => {}
+        }
+        let is_alike = |other: &Lasting| {
+            let is_recent =
+                self.now_ms.abs_diff(other.bar.since_ms) <= TOGETHER_MS && other.in_force == other.all.len();
+            let is_same_way = match (&other.all[0], fault) {
+                (Fault::Hold { direction: one, .. }, Fault::Hold { direction, .. }) => one == direction,
+                (one, _) => discriminant(one) == discriminant(fault),
+            };
+            other.bar.lane == lane && link_of(fault).is_some() && is_same_way && is_recent
+        };
+        match self.faults.lasting.iter().position(is_alike) {
+            Some(index) => {
+                let mut lasting = self.faults.lasting.remove(index);
+                lasting.all.push(fault.clone());
+                lasting.in_force += 1;
+                lasting.words = self.fault_words(&lasting.all);
+                self.change(&lasting.bar, lasting.words.clone());
+                self.faults.lasting.push(lasting);
+            }
+            None => {
+                let words = self.fault_words(std::slice::from_ref(fault));
+                let bar = self.begin(lane, Sign::Fault, words.clone());
+                self.faults.lasting.push(Lasting { bar, all: vec![fault.clone()], in_force: 1, words });
+            }
+        }
+    }
+
+    fn end_fault(&mut self, fault: &Fault) {
+        let Some(index) = self.faults.lasting.iter().rposition(|lasting| lasting.all.contains(fault)) else { return };
+        self.faults.lasting[index].in_force -= 1;
+        if self.faults.lasting[index].in_force == 0 {
+            let Lasting { bar, mut words, .. } = self.faults.lasting.remove(index);
+            let has_length = matches!(fault, Fault::Cut { .. } | Fault::Hold { .. } | Fault::Pause { .. });
+            if let Some(time) = self.duration(&bar).filter(|_| has_length) {
+                words.insert(0, format!("{} for {time}", words[0]));
+            }
+            self.end(&bar, words);
+        }
+    }
+
+    fn fault_words(&self, faults: &[Fault]) -> Vec<String> {
+        let far = self.far_ends(faults);
+        let (long, short) = match &faults[0] {
+            Fault::Cut { endpoint, .. } | Fault::Hold { endpoint, .. } | Fault::Delay { endpoint, .. }
+                if endpoint.primary().is_some() =>
+            {
+                ("the standby gets no new writes".to_owned(), "standby lags")
+            }
+            Fault::Cut { .. } => (format!("cut off from {far}"), "cut off"),
+            Fault::Delay { ms, .. } => (format!("{} delay to {far}", span(*ms)), "delay"),
+            Fault::Hold { direction: Direction::Request, .. } => {
+                (format!("requests to {far} are stuck"), "requests stuck")
+            }
+            Fault::Hold { direction: Direction::Reply, .. } => {
+                (format!("replies from {far} are stuck"), "replies stuck")
+            }
+            Fault::LoseReply { .. } => (format!("a reply from {far} gets lost"), "reply lost"),
+            Fault::Clock { shift_ms, .. } => {
+                let side = if *shift_ms < 0 { "behind" } else { "ahead" };
+                (format!("its clock is {} {side}", span(shift_ms.unsigned_abs())), "wrong clock")
+            }
+            Fault::Failover { node } => (format!("{} fails over", self.title(*node)), "failover"),
+            Fault::Pause { process: ProcessName::Store(store) } => {
+                (format!("{} is frozen", self.title(*store)), "frozen")
+            }
+            Fault::Restart { process: ProcessName::Store(store) } => {
+                (format!("{} restarts", self.title(*store)), "restart")
+            }
+            Fault::Kill { process: ProcessName::Store(store) } => {
+                let crash = format!("{} crashes", self.title(*store));
+                let holder = if let Endpoint::Redis(node) = store { self.holds.holder_on(*node) } else { None };
+                return holder
+                    .map(|name| format!("{crash}, and forgets {name}’s key"))
+                    .into_iter()
+                    .chain([crash])
+                    .collect();
+            }
+            other => (other.to_string(), "fault"),
+        };
+        vec![long, short.to_owned()]
+    }
+
+    /// Names the stores or the bank at the far ends of some links.
+    fn far_ends(&self, faults: &[Fault]) -> String {
+        let mut ends: Vec<Endpoint> = faults.iter().filter_map(link_of).map(|(_, to)| to).collect();
+        // A replica is also cut off from the stores that it does not use.
+        let is_used = |end: &Endpoint| *end == Endpoint::Bank || self.scenery.stores.contains(end);
+        if ends.iter().any(is_used) {
+            ends.retain(is_used);
+        }
+        ends.sort();
+        let (nodes, others): (Vec<Endpoint>, Vec<Endpoint>) =
+            ends.into_iter().partition(|end| matches!(end, Endpoint::Redis(_)) && self.scenery.stores.len() > 1);
+        let numbers: Vec<String> = nodes.iter().map(|node| self.title(*node).replace("node ", "")).collect();
+        let nodes = match nodes.as_slice() {
+            [] => None,
+            [only] => Some(self.title(*only)),
+            all if all.len() == self.scenery.stores.len() => Some("all nodes".to_owned()),
+            _ => Some(format!("nodes {}", listed(&numbers))),
+        };
+        listed(&nodes.into_iter().chain(others.into_iter().map(|end| self.title(end))).collect::<Vec<_>>())
+    }
+
+    fn title(&self, endpoint: Endpoint) -> String {
+        match (endpoint, self.scenery.store) {
+            (Endpoint::Redis(node), StoreKind::Nodes(_)) | (Endpoint::Redis(node @ 2..), _) => format!("node {node}"),
+            _ => endpoint_title(endpoint).to_owned(),
+        }
+    }
+
+    fn store_lane(&self) -> Lane {
+        if self.timeline.store.is_some() { Lane::Lock } else { Lane::Top }
+    }
+
+    fn pause(&mut self, replica: &str) {
+        if !self.faults.is_struck(replica) {
+            let place = self.place_in_job(replica);
+            let bar = self.begin_at(replica, Sign::Pause, pause_words(None, place));
+            self.faults.pauses.insert(replica.to_owned(), (bar, place));
+        }
+    }
+
+    fn end_pause(&mut self, replica: &str) {
+        if let Some((bar, place)) = self.faults.pauses.remove(replica) {
+            // The replica's card names the same time.
+            let duration = Some(self.now_ms.abs_diff(bar.since_ms)).filter(|ms| *ms >= NAMED_MS).map(pause_span);
+            self.end(&bar, pause_words(duration, place));
+        }
+    }
+
+    fn stop(&mut self, replica: &str, sign: Sign, names: Vec<String>) {
+        if self.faults.down.contains_key(replica) {
+            return;
+        }
+        self.end_pause(replica);
+        self.stop_waiting(replica);
+        // An application's process takes a moment to die, and as for the judge, its jobs last until then.
+        if self.scenery.cast != Cast::Application {
+            self.end_jobs(replica, None);
+        }
+        self.begin_at(replica, sign, names);
+        let bar = self.begin_at(replica, Sign::Down, words(["down"]));
+        self.faults.down.insert(replica.to_owned(), bar);
+    }
+
+    fn change_process(&mut self, replica: &str, state: ProcessState) {
+        match state {
+            ProcessState::Started if !self.timeline.replicas.iter().any(|name| name == replica) => {
+                self.begin_at(replica, Sign::Note, words(["joins"]));
+            }
+            ProcessState::Started => {
+                if let Some(bar) = self.faults.down.remove(replica) {
+                    self.end(&bar, self.duration(&bar).map(|time| format!("down for {time}")).into_iter().collect());
+                    self.begin_at(replica, Sign::Note, words(["is up again", "up"]));
+                }
+            }
+            ProcessState::Stopped => self.pause(replica),
+            ProcessState::Continued => {
+                self.end_pause(replica);
+                self.resume_jobs(replica);
+            }
+            ProcessState::Gone => {
+                self.end_jobs(replica, None);
+                self.stop(replica, Sign::Note, words(["shuts down", "exits"]));
+            }
+        }
+    }
+
+    fn begin_step(&mut self, action: &Action) {
+        let outsider = |to: Endpoint| {
+            vec![format!("somebody else sends a command to {}", self.title(to)), "outside command".to_owned()]
+        };
+        match action {
+            Action::Drain(drain) => {
+                for name in &drain.replica {
+                    self.begin_at(name, Sign::Blow, words(["a deployment asks it to leave", "asked to leave"]));
+                }
+            }
+            Action::Cancel(names) => {
+                names
+                    .iter()
+                    .for_each(|name| _ = self.begin_at(name, Sign::Blow, words(["its job is cancelled", "cancelled"])));
+            }
+            Action::Sql(_) => _ = self.begin(self.store_lane(), Sign::Blow, outsider(Endpoint::Postgres)),
+            Action::Redis { node, .. } => _ = self.begin(self.store_lane(), Sign::Blow, outsider(*node)),
+            Action::Node(NodeAction::ScriptFlush(_)) => {
+                self.begin(self.store_lane(), Sign::Blow, words(["the cached Lua scripts are gone", "scripts gone"]));
+            }
+            _ => {}
+        }
+    }
+
+    /// The faults that only an application's run has.
+    fn follow_note(&mut self, note: &Note) {
+        let (replica, names) = match note {
+            Note::Trial { trial } => return self.faults.trial = Some(*trial),
+            Note::Strike { strike: Strike::Flush, .. } => (None, words(["Redis loses all its keys", "keys lost"])),
+            Note::Strike { replica, .. } => match self.faults.trial {
+                Some(Trial::ConnectionReset) => (replica.as_ref(), words(["connections are reset", "reset"])),
+                Some(Trial::LongJob) => (None, words(["the next job runs long", "long job"])),
+                _ => return,
+            },
+            Note::TimerLate { replica, late_ms, .. } => {
+                let time = span(late_ms.unsigned_abs());
+                (Some(replica), vec![format!("its timer is {time} late"), format!("{time} late")])
+            }
+            Note::BankFailed { attempt, error: BankError::BeforePaying } => {
+                (Some(&attempt.replica), words(["the bank fails, and doesn’t pay", "bank fails"]))
+            }
+            Note::BankFailed { attempt, error: BankError::AfterPaying } => {
+                (Some(&attempt.replica), words(["gets an error, although the bank has paid", "gets an error"]))
+            }
+            _ => return,
+        };
+        let lane = replica.map_or(Lane::Top, |name| self.lane(name));
+        self.begin(lane, Sign::Blow, names);
+    }
+}
+
+fn pause_words(duration: Option<String>, place: Option<&str>) -> Vec<String> {
+    let timed = duration.map(|time| format!("paused for {time}"));
+    let placed = place.map(|place| format!("{}, {place}", timed.as_deref().unwrap_or("paused")));
+    [placed, timed, Some("paused".to_owned())].into_iter().flatten().collect()
+}

@@ -1,0 +1,375 @@
+//! Fills the lock's lane from what the lab has read in the store, by the same rules as the store's card. If the lab
+//! cannot read a lock, the lane shows what the replicas were told.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use domain::event::{CommandName, Event, Kind};
+use domain::ids::AttemptId;
+use domain::machine::LockState;
+use domain::strategy::LockAt;
+
+use super::{Begun, Reader, words};
+use crate::order::MAX_LAG_US;
+use crate::store::{Shift, StoreReader, claim_state};
+use crate::timeline::{Lane, Sign};
+use crate::{Cast, ClaimState, Frame, Node, StoreKind, Tenant, span};
+
+/// The end of a lease has moved if two readings differ by more than this.
+const MOVED_MS: u64 = 100;
+
+#[derive(Default)]
+pub(super) struct Holds {
+    /// Reads the keys on the nodes of a quorum lock.
+    nodes: (StoreReader, Frame),
+    /// Reads each lock. Some strategies have one for each tick.
+    readers: BTreeMap<String, (StoreReader, Frame)>,
+    open: BTreeMap<String, Hold>,
+    /// When each replica last sent a release, or got the answer to one.
+    releases: BTreeMap<String, i64>,
+    /// The replicas whose release has no answer yet.
+    releasing: BTreeSet<String>,
+    /// What has struck the store since the latest hold began, as the end of "lost in …".
+    pub blow: Option<&'static str>,
+    /// Whether the latest hold has ended by its expiry.
+    pub has_expired: bool,
+    /// After how long Postgres ends an idle session that has a lock.
+    idle_limit_ms: Option<u64>,
+}
+
+struct Hold {
+    bar: Begun,
+    /// `None` if the lab cannot tell whose token the store has.
+    holder: Option<String>,
+    until_ms: Option<i64>,
+    /// The length of the lease. `None` if it has none, or began before the timeline.
+    lease_ms: Option<u64>,
+    fencing_token: Option<u64>,
+    renewals: usize,
+    is_released: bool,
+    /// The most nodes that have had the holder's key.
+    votes: usize,
+    claim: Option<ClaimState>,
+}
+
+impl Holds {
+    pub fn note_tokens(&mut self, event: &Event) {
+        self.nodes.0.note_tokens(event);
+    }
+
+    pub fn is_taken_from(&self, replica: &str) -> bool {
+        self.open.values().any(|hold| hold.holder.as_deref() != Some(replica))
+    }
+
+    /// The holder of a quorum lock, if this node has its key.
+    pub fn holder_on(&self, node: u8) -> Option<&str> {
+        let tenant = self.nodes.1.store.nodes.get(usize::from(node).checked_sub(1)?)?.tenant.as_ref()?;
+        Some(&tenant.replica)
+    }
+}
+
+impl Reader<'_> {
+    pub(super) fn follow_holds(&mut self, event: &Event) {
+        let kind = self.scenery.store;
+        match &event.kind {
+            _ if self.timeline.store.is_none() || kind == StoreKind::Catalog => {}
+            Kind::Row { key, row: Some(row), .. } if kind == StoreKind::Claim => {
+                let owner = row.get("owner").and_then(|owner| owner.as_str()?.parse::<AttemptId>().ok());
+                claim_state(&event.kind).into_iter().for_each(|state| self.read_claim(key, state, owner.clone()));
+            }
+            Kind::StoreSays { lock, epoch, .. } => self.read_lock(lock, *epoch, event),
+            Kind::Key { .. } => self.read_key(event),
+            Kind::Granted { attempt, lock, epoch, .. } if kind == StoreKind::Hidden => {
+                self.end_hold(lock, Some((Sign::Loss, vec![format!("passes to {}", attempt.replica)])));
+                self.begin_hold(lock, Some(&attempt.replica), None, *epoch, None);
+            }
+            Kind::SessionOpened { settings, .. } => {
+                let limit = settings.iter().find(|(name, _)| name.starts_with("idle_"));
+                let limit_ms = limit.and_then(|(_, ms)| ms.strip_suffix("ms")?.parse().ok()).filter(|ms| *ms > 0);
+                self.holds.idle_limit_ms = limit_ms.or(self.holds.idle_limit_ms);
+            }
+            Kind::Answered { name, .. } if name.known().is_some_and(ends_grant) => {
+                let Some(replica) = event.replica() else { return };
+                self.holds.releases.insert(replica.to_owned(), self.now_ms);
+                self.holds.releasing.remove(replica);
+            }
+            Kind::Extended { attempt, .. } => self.renew(&attempt.replica),
+            Kind::Sent { command, lock, .. } if command.name.known().is_some_and(ends_grant) => {
+                let Some(replica) = event.replica() else { return };
+                self.holds.releases.insert(replica.to_owned(), self.now_ms);
+                self.holds.releasing.insert(replica.to_owned());
+                let is_own = self.holds.open.get(lock).is_some_and(|hold| hold.holder.as_deref() == Some(replica));
+                if is_own && kind == StoreKind::Hidden {
+                    self.end_hold(lock, Some((Sign::Release, words(["released"]))));
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn read_lock(&mut self, lock: &str, fencing_token: Option<u64>, event: &Event) {
+        let (reader, frame) = self.holds.readers.entry(lock.to_owned()).or_default();
+        let known = frame.store.path.len();
+        let before = frame.store.holder().cloned();
+        let shift = reader.apply(frame, event, self.clock);
+        let store = frame.store.clone();
+        let has_expired = store.path[known.min(store.path.len())..].contains(&LockState::Expired);
+        let expiry_ms = store.expired.as_ref().map_or(self.now_ms, |(_, end_ms)| *end_ms);
+        self.holds.has_expired = store.state() == LockState::Expired;
+        if self.scenery.store == StoreKind::Claim {
+            // The row stays as it is. Only the next replica that reads it acts on the silence.
+            if let Some(owner) = before.filter(|_| has_expired && self.holds.open.contains_key(lock)) {
+                let names = vec![format!("{} has been silent too long", owner.replica), "times out".to_owned()];
+                self.at_time(expiry_ms, |reader| _ = reader.begin(Lane::Lock, Sign::Expiry, names));
+            }
+            return;
+        }
+        let identity = |tenant: Option<&Tenant>| tenant.map(|tenant| (tenant.replica.clone(), tenant.token.clone()));
+        let is_held = store.state() == LockState::Held;
+        if has_expired {
+            self.at_time(expiry_ms, |reader| reader.end_hold(lock, Some((Sign::Expiry, words(["expires"])))));
+        } else if !is_held || identity(before.as_ref()) != identity(store.holder()) {
+            self.end_early(lock, store.holder());
+        }
+        let until_ms = store.holder().and_then(Tenant::end_ms);
+        if self.holds.open.contains_key(lock) {
+            self.move_end(lock, until_ms, shift == Some(Shift::Renewed));
+        } else if is_held {
+            self.begin_hold(lock, store.holder().map(|tenant| tenant.replica.as_str()), until_ms, fencing_token, None);
+        }
+    }
+
+    /// Takes a new reading of the same hold.
+    fn move_end(&mut self, lock: &str, until_ms: Option<i64>, has_grown: bool) {
+        let Some(hold) = self.holds.open.get_mut(lock) else { return };
+        let is_near = hold.until_ms.zip(until_ms).is_some_and(|(old, new)| old.abs_diff(new) <= MOVED_MS);
+        if is_near || hold.until_ms == until_ms {
+            return;
+        }
+        let is_shorter = until_ms.is_some() && until_ms < hold.until_ms;
+        hold.until_ms = until_ms;
+        let holder = hold.holder.clone().unwrap_or_default();
+        self.rename(lock);
+        // A user's library renews in the background, and tells nobody.
+        if has_grown && (self.scenery.cast == Cast::Calls || self.setup.strategy.own().is_some()) {
+            self.renew(&holder);
+        } else if is_shorter && self.scenery.keeps_lock && self.holds.releases.contains_key(&holder) {
+            self.begin(Lane::Lock, Sign::Note, words(["released, but kept for its minimum time", "kept"]));
+        }
+    }
+
+    /// Ends a hold that has not expired. `next` has the lock now.
+    fn end_early(&mut self, lock: &str, next: Option<&Tenant>) {
+        let Some(hold) = self.holds.open.get(lock) else { return };
+        let (sign, names) = self.ending(hold, next);
+        let holder = hold.holder.as_deref().unwrap_or_default();
+        // The lab may read the store much later, but a release and the end of a session free a lock at once.
+        let end_ms = match sign {
+            Sign::Release if self.holds.releasing.contains(holder) => None,
+            Sign::Release => self.holds.releases.get(holder).copied(),
+            _ => self.faults.noticed_end_ms(holder).filter(|_| self.lives_in_session()),
+        };
+        self.at_time(end_ms.unwrap_or(i64::MAX), |reader| reader.end_hold(lock, Some((sign, names))));
+    }
+
+    fn ending(&self, hold: &Hold, next: Option<&Tenant>) -> (Sign, Vec<String>) {
+        let releases = &self.holds.releases;
+        let holder = hold.holder.as_deref().unwrap_or_default();
+        let is_recent = |ms: i64| self.now_ms.abs_diff(ms) <= MAX_LAG_US / 1000;
+        let has_believed = |name: &str| self.scenery.cast == Cast::Calls || self.attempts.has_grant(name);
+        let stranger = releases.iter().find(|(name, ms)| {
+            *name != holder && (is_recent(**ms) || self.holds.releasing.contains(*name)) && has_believed(name)
+        });
+        let names = match (self.holds.blow, stranger, next) {
+            _ if releases.get(holder).is_some_and(|ms| is_recent(*ms)) => return (Sign::Release, words(["released"])),
+            (Some(blow), ..) if matches!(self.scenery.store, StoreKind::Nodes(_)) => {
+                vec![format!("majority lost in {blow}"), "majority lost".to_owned()]
+            }
+            (Some(blow), ..) => vec![format!("lost in {blow}"), "lost".to_owned()],
+            _ if releases.contains_key(holder) => return (Sign::Release, words(["released"])),
+            _ if self.lives_in_session() => words(["ends with its session", "session ends"]),
+            (_, Some((name, _)), _) => vec![format!("freed by {name}’s release"), format!("freed by {name}")],
+            (_, _, Some(next)) => vec![format!("overwritten by {}", next.replica), "overwritten".to_owned()],
+            _ => words(["gone without a release", "gone"]),
+        };
+        (Sign::Loss, names)
+    }
+
+    fn read_key(&mut self, event: &Event) {
+        let StoreKind::Nodes(nodes) = self.scenery.store else { return };
+        let (reader, frame) = &mut self.holds.nodes;
+        frame.store.nodes.resize(usize::from(nodes), Node::default());
+        reader.apply(frame, event, self.clock);
+        let Some((lock, hold)) = self.holds.open.iter_mut().next() else { return };
+        let votes = frame.store.votes(hold.holder.as_deref().unwrap_or_default());
+        if votes > hold.votes {
+            hold.votes = votes;
+            let lock = lock.clone();
+            self.rename(&lock);
+        }
+    }
+
+    fn read_claim(&mut self, lock: &str, state: ClaimState, owner: Option<AttemptId>) {
+        let owner = owner.map(|owner| owner.replica);
+        let known = self.holds.open.get(lock).map(|hold| (hold.holder.clone(), hold.claim));
+        match (state, known) {
+            (_, Some((holder, claim)))
+                if claim == Some(state) && (holder == owner || state == ClaimState::Doubtful) => {}
+            (ClaimState::Sending, Some((holder, _))) if holder == owner => {
+                self.holds.open.entry(lock.to_owned()).and_modify(|hold| hold.claim = Some(state));
+                self.rename(lock);
+            }
+            (ClaimState::Claimed | ClaimState::Sending, _) => {
+                self.end_hold(lock, Some((Sign::Loss, words(["taken over"]))));
+                self.begin_hold(lock, owner.as_deref(), None, None, Some(state));
+            }
+            (ClaimState::Doubtful, known) => {
+                self.end_hold(lock, None);
+                known.and_then(|(holder, _)| holder).into_iter().for_each(|holder| self.lose_lock(&holder, lock));
+                self.begin_hold(lock, None, None, None, Some(state));
+            }
+            (_, None) => {}
+            (ClaimState::Due, _) => self.end_hold(lock, Some((Sign::Release, words(["given back"])))),
+            (ClaimState::Done | ClaimState::Failed, _) => {
+                // It was “sending” only for a moment, so that word must not name the whole bar.
+                self.holds.open.entry(lock.to_owned()).and_modify(|hold| hold.claim = Some(state));
+                self.rename(lock);
+                self.end_hold(lock, None);
+                let name = state.name();
+                self.begin(Lane::Lock, Sign::Note, vec![format!("the row stays “{name}”"), format!("“{name}”")]);
+            }
+        }
+    }
+
+    fn begin_hold(
+        &mut self,
+        lock: &str,
+        holder: Option<&str>,
+        until_ms: Option<i64>,
+        fencing_token: Option<u64>,
+        claim: Option<ClaimState>,
+    ) {
+        let planned_ms = holder.map(|name| self.setup.of_replica(name).lease_ms);
+        let measured_ms = until_ms.filter(|_| self.is_rolling).map(|ms| ms.abs_diff(self.now_ms));
+        // The lab reads a lease a moment after it has begun. But a user's script may set any length.
+        let is_planned = |ms: u64| planned_ms.filter(|planned| planned.abs_diff(ms) <= planned / 5);
+        let sign = if claim == Some(ClaimState::Doubtful) { Sign::Doubt } else { Sign::Hold };
+        let hold = Hold {
+            bar: self.begin(Lane::Lock, sign, Vec::new()),
+            holder: holder.map(str::to_owned),
+            until_ms,
+            lease_ms: measured_ms.map(|ms| is_planned(ms).unwrap_or(ms)),
+            fencing_token: fencing_token.filter(|_| self.scenery.is_fenced()),
+            renewals: 0,
+            is_released: false,
+            votes: self.holds.nodes.1.store.votes(holder.unwrap_or_default()),
+            claim,
+        };
+        let names = self.hold_words(&hold);
+        let mark = self.last_mark();
+        (mark.words, mark.until_ms, mark.holder) = (names, until_ms, hold.holder.clone());
+        self.holds.open.insert(lock.to_owned(), hold);
+        self.holds.blow = None;
+        if let Some(holder) = holder {
+            self.holds.releases.remove(holder);
+            self.give_lock(holder, lock);
+        }
+    }
+
+    /// Unless its holder has released it, that replica's job is without the lock from here on.
+    fn end_hold(&mut self, lock: &str, ending: Option<(Sign, Vec<String>)>) {
+        let Some(mut hold) = self.holds.open.remove(lock) else { return };
+        hold.is_released = matches!(ending, Some((Sign::Release, _)));
+        self.end(&hold.bar, if hold.is_released { self.hold_words(&hold) } else { Vec::new() });
+        let Some((sign, names)) = ending else { return };
+        let point = self.begin(Lane::Lock, sign, names);
+        self.last_mark().time_ms = point.since_ms.max(hold.bar.since_ms);
+        if let Some(holder) = hold.holder.filter(|_| sign != Sign::Release) {
+            self.lose_lock(&holder, lock);
+        }
+    }
+
+    /// After a change of the strategy, the lab no longer reads the old locks.
+    pub(super) fn forget_holds(&mut self) {
+        for lock in self.holds.open.keys().cloned().collect::<Vec<_>>() {
+            self.end_hold(&lock, None);
+        }
+        self.holds.readers.clear();
+    }
+
+    fn renew(&mut self, replica: &str) {
+        let own = self.holds.open.iter_mut().find(|(_, hold)| hold.holder.as_deref() == Some(replica));
+        let Some((lock, hold)) = own else { return };
+        hold.renewals += 1;
+        let lock = lock.clone();
+        self.begin(Lane::Lock, Sign::Renewal, words(["renewed"]));
+        self.last_mark().holder = Some(replica.to_owned());
+        self.rename(&lock);
+    }
+
+    fn rename(&mut self, lock: &str) {
+        if let Some(hold) = self.holds.open.get(lock) {
+            let (bar, names, until_ms) = (hold.bar.clone(), self.hold_words(hold), hold.until_ms);
+            self.change(&bar, names);
+            self.last_mark().until_ms = until_ms;
+        }
+    }
+
+    /// Whether the lock ends as soon as its holder's connection does.
+    fn lives_in_session(&self) -> bool {
+        self.lock_at().binding().is_some() && !self.scenery.has_lease
+    }
+
+    fn lock_at(&self) -> LockAt {
+        self.setup.info(&self.setup.strategy).map_or(LockAt::Hidden, |info| info.lock_at)
+    }
+
+    fn hold_words(&self, hold: &Hold) -> Vec<String> {
+        let holder = hold.holder.as_deref().unwrap_or("somebody");
+        let noun = match self.lock_at() {
+            _ if hold.claim == Some(ClaimState::Doubtful) => {
+                return words(["“doubtful”: waits for a person", "“doubtful”"]);
+            }
+            LockAt::Hidden => return vec![format!("{holder} is told that it has the lock"), holder.to_owned()],
+            LockAt::SlotRow => "claim",
+            LockAt::RowLock => "row lock",
+            LockAt::Advisory => "advisory lock",
+            LockAt::JobRow | LockAt::Queue => "queue entry",
+            LockAt::Keys { nodes: 1, .. } => "key",
+            LockAt::Keys { .. } => "keys",
+            LockAt::LocksRow | LockAt::LeaseObject | LockAt::EtcdQueue => "lease",
+            LockAt::ZooKeeperQueue | LockAt::Nowhere => "lock",
+        };
+        let name = format!("{holder}’s {noun}");
+        let mut parts = vec![match (self.scenery.store, hold.claim) {
+            (StoreKind::Nodes(nodes), _) if hold.votes > 0 => format!("{name}, set on {} of {nodes} nodes", hold.votes),
+            (_, Some(ClaimState::Sending)) => format!("{name}: “sending”"),
+            _ => name.clone(),
+        }];
+        let ends_by_itself = self.scenery.has_lease && !matches!(self.lock_at(), LockAt::Keys { .. });
+        let limit = if hold.is_released && hold.renewals == 0 { "up to " } else { "" };
+        parts.extend(hold.lease_ms.map(|ms| format!("{limit}{}", span(ms))));
+        if hold.until_ms.is_none() && !ends_by_itself {
+            let limit = self.holds.idle_limit_ms.map(|ms| format!("ends if idle for {}", span(ms)));
+            parts.push(limit.unwrap_or_else(|| "no expiry".to_owned()));
+        }
+        parts.extend(hold.fencing_token.map(|token| format!("token {token}")));
+        parts.extend(match hold.renewals {
+            0 => None,
+            1 => Some("renewed once".to_owned()),
+            count => Some(format!("renewed {count} times")),
+        });
+        let mut all: Vec<String> = (1..=parts.len()).rev().map(|count| parts[..count].join(", ")).collect();
+        // If there is room for only one of them, the fencing token matters more than the length of the lease.
+        if let Some(token) = hold.fencing_token {
+            all.retain(|words| words.contains("token"));
+            all.extend([format!("{name}, token {token}"), format!("{holder}, token {token}")]);
+        }
+        all.extend([name, holder.to_owned()]);
+        all.dedup();
+        all
+    }
+}
+
+fn ends_grant(command: CommandName) -> bool {
+    matches!(command, CommandName::Release | CommandName::Complete | CommandName::Rollback)
+}

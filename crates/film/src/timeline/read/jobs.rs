@@ -1,0 +1,148 @@
+//! The bars of jobs, their overlaps, and their parts without the lock. A job is without its lock only from the moment
+//! at which the lab has seen that lock end, or pass to another replica.
+
+use domain::ids::AttemptId;
+use domain::judge::Job;
+
+use super::{Begun, Reader, words};
+use crate::Cast;
+use crate::timeline::{Lane, Sign};
+
+#[derive(Default)]
+pub(super) struct Jobs {
+    running: Vec<Running>,
+    /// The bar of the present overlap, and the most jobs that it has had.
+    overlap: Option<(Begun, usize)>,
+    /// The replicas that have lost a lock since they last asked for it, each with that lock.
+    losers: Vec<(String, String)>,
+}
+
+struct Running {
+    replica: String,
+    /// `None` for the caller of a user's lock.
+    attempt: Option<AttemptId>,
+    lock: String,
+    is_retry: bool,
+    bar: Begun,
+    unlocked: Option<Begun>,
+}
+
+fn collide(one: &str, other: &str) -> bool {
+    Job::of_lock(one).collides(Job::of_lock(other))
+}
+
+impl Jobs {
+    pub fn runs_on(&self, replica: &str) -> bool {
+        self.running.iter().any(|job| job.replica == replica)
+    }
+}
+
+impl Reader<'_> {
+    pub(super) fn begin_job(&mut self, replica: &str, attempt: Option<&AttemptId>, lock: &str, is_retry: bool) {
+        let bar = self.begin_at(replica, Sign::Job, self.job_words(is_retry, None));
+        let (replica, lock) = (replica.to_owned(), lock.to_owned());
+        let has_lost = self.jobs.losers.contains(&(replica.clone(), lock.clone()));
+        self.jobs.running.push(Running { replica, attempt: attempt.cloned(), lock, is_retry, bar, unlocked: None });
+        if has_lost {
+            self.unlock(self.jobs.running.len() - 1);
+        }
+        self.count_jobs();
+    }
+
+    /// Ends the job of an attempt, or else all jobs of the replica.
+    pub(super) fn end_jobs(&mut self, replica: &str, attempt: Option<&AttemptId>) {
+        let ends =
+            |job: &mut Running| job.replica == replica && attempt.is_none_or(|id| job.attempt.as_ref() == Some(id));
+        for job in self.jobs.running.extract_if(.., ends).collect::<Vec<_>>() {
+            job.unlocked.iter().for_each(|bar| self.end(bar, Vec::new()));
+            self.end(&job.bar, self.job_words(job.is_retry, self.duration(&job.bar)));
+        }
+        self.count_jobs();
+    }
+
+    fn job_words(&self, is_retry: bool, duration: Option<String>) -> Vec<String> {
+        let [long, verb, short] = match self.scenery.cast {
+            Cast::Calls => ["holds the lock", "holds", "holds"],
+            // Aegis cannot tell whether an application retries, or whether its timer was late.
+            Cast::Application if is_retry => ["runs the tick again", "runs again,", "again"],
+            _ if is_retry => ["retries the job", "retry,", "retry"],
+            _ => ["runs the job", "runs", "job"],
+        };
+        match duration {
+            Some(time) => vec![format!("{long} for {time}"), format!("{verb} {time}"), short.to_owned()],
+            None => words([long, short]),
+        }
+    }
+
+    /// Callers of a lock may both believe that they hold it, without any promise being broken.
+    fn count_jobs(&mut self) {
+        let count = if self.scenery.cast == Cast::Calls { 0 } else { self.jobs.running.len() };
+        let names = || vec![if count == 2 { "two jobs at once".to_owned() } else { format!("{count} jobs at once") }];
+        match self.jobs.overlap.take() {
+            None if count > 1 => self.jobs.overlap = Some((self.begin(Lane::Top, Sign::Overlap, names()), count)),
+            Some((bar, _)) if count < 2 => self.end(&bar, Vec::new()),
+            Some((bar, most)) if count > most => {
+                self.change(&bar, names());
+                self.jobs.overlap = Some((bar, count));
+            }
+            same => self.jobs.overlap = same,
+        }
+    }
+
+    /// The lab has seen a replica's lock end, and the replica has not released it.
+    pub(super) fn lose_lock(&mut self, replica: &str, lock: &str) {
+        self.jobs.losers.push((replica.to_owned(), lock.to_owned()));
+        for index in 0..self.jobs.running.len() {
+            let job = &self.jobs.running[index];
+            if job.replica == replica && collide(&job.lock, lock) {
+                self.unlock(index);
+            }
+        }
+    }
+
+    /// The lab has seen that a replica has the lock, and so that nobody else has.
+    pub(super) fn give_lock(&mut self, replica: &str, lock: &str) {
+        self.ask_again(replica);
+        for index in 0..self.jobs.running.len() {
+            let job = &mut self.jobs.running[index];
+            if !collide(&job.lock, lock) {
+                continue;
+            }
+            if job.replica != replica {
+                self.unlock(index);
+            } else if let Some(bar) = job.unlocked.take() {
+                self.end(&bar, Vec::new());
+            }
+        }
+    }
+
+    pub(super) fn ask_again(&mut self, replica: &str) {
+        self.jobs.losers.retain(|(name, _)| name != replica);
+    }
+
+    /// Under a pause the bar has no room for words, so it gets them when its replica goes on.
+    fn unlock(&mut self, index: usize) {
+        let job = &self.jobs.running[index];
+        if job.unlocked.is_none() {
+            let names = if self.faults.is_paused(&job.replica) { Vec::new() } else { words(["without the lock"]) };
+            let lane = job.bar.lane.clone();
+            let since_ms = job.bar.since_ms.max(self.now_ms);
+            let mut bar = self.begin(lane, Sign::Unlocked, names);
+            bar.since_ms = since_ms;
+            self.last_mark().time_ms = since_ms;
+            self.jobs.running[index].unlocked = Some(bar);
+        }
+    }
+
+    pub(super) fn resume_jobs(&mut self, replica: &str) {
+        for index in 0..self.jobs.running.len() {
+            let job = &mut self.jobs.running[index];
+            if job.replica == replica
+                && let Some(bar) = job.unlocked.take()
+            {
+                self.end(&bar, Vec::new());
+                self.unlock(index);
+            }
+        }
+    }
+}

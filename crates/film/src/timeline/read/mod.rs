@@ -1,0 +1,291 @@
+//! Makes the marks of a timeline from the events of a film, in the order and at the times in which the stage shows them.
+//!
+//! | module | the marks that it makes |
+//! |---|---|
+//! | `attempts` | ticks, skips, retries and payments |
+//! | `jobs` | the bars of jobs, their overlaps, and their parts without the lock |
+//! | `holds` | the lock's lane, from what the lab has read in the store |
+//! | `faults` | pauses, crashes, link faults and failing stores |
+//! | `calls` | the calls to a user's lock |
+
+mod attempts;
+mod calls;
+mod faults;
+mod holds;
+mod jobs;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use domain::action::Action;
+use domain::event::{Event, Kind, Source};
+use domain::outcome::TickResult;
+use domain::setup::Setup;
+
+use super::{Edge, Lane, Mark, Sign, Timeline};
+use crate::excerpt::Excerpt;
+use crate::order::in_order;
+use crate::{Cast, Clock, Frame, Scenery, StoreKind, lock_title, span, time_of_day};
+
+/// Shorter times are mostly noise, so no label names them.
+const NAMED_MS: u64 = 1000;
+
+struct Reader<'a> {
+    timeline: Timeline,
+    clock: &'a Clock,
+    setup: Setup,
+    scenery: Scenery,
+    /// The event that is being read, the frame that shows it, and its time.
+    seq: u64,
+    frame: usize,
+    now_ms: i64,
+    /// `false` during the lead-in, of which only the bars stay that have not ended.
+    is_rolling: bool,
+    items: usize,
+    attempts: attempts::Attempts,
+    jobs: jobs::Jobs,
+    holds: holds::Holds,
+    faults: faults::Faults,
+    calls: calls::Calls,
+}
+
+/// An item that later marks can change or end.
+#[derive(Clone, Debug)]
+struct Begun {
+    item: usize,
+    lane: Lane,
+    sign: Sign,
+    since_ms: i64,
+}
+
+/// `events` are those of the excerpt, in the stage's order. `frames` is empty if no film goes with the timeline.
+pub(crate) fn read(
+    excerpt: &Excerpt,
+    events: &[(u64, &Event)],
+    clock: &Clock,
+    frames: &[Frame],
+    results: &[TickResult],
+) -> Timeline {
+    let mut reader = Reader::new(excerpt, clock);
+    excerpt.lead_in.iter().chain(&excerpt.events).for_each(|event| reader.holds.note_tokens(event));
+    for (at_us, event) in in_order(excerpt.lead_in.iter().copied()) {
+        reader.apply(clock.ms(at_us), event);
+    }
+    // How long a script takes to set up its first tick is noise.
+    let earliest_ms = if clock.is_scripted { clock.origin_ms } else { i64::MIN };
+    let earlier = reader.open();
+    let mut latest_ms = earliest_ms;
+    let is_end = |event: &Event| matches!(event.kind, Kind::BrokenOff { .. } | Kind::Ended { .. });
+    let (running, rest) = events.split_at(events.iter().position(|(_, event)| is_end(event)).unwrap_or(events.len()));
+    for ((at_us, event), frame) in running.iter().zip(frames_of(running, frames)) {
+        reader.frame = frame;
+        latest_ms = clock.ms(*at_us).max(latest_ms);
+        reader.apply(latest_ms, event);
+    }
+    // What happens after the end of a run comes too late for the stage, except for a payment that was on its way.
+    reader.frame = frames.len().saturating_sub(1);
+    for (_, event) in rest.iter().filter(|(_, event)| matches!(event.kind, Kind::EffectSettled { .. })) {
+        reader.apply(latest_ms, event);
+    }
+    reader.mark_unpaid(results);
+    reader.finish(earlier)
+}
+
+/// The index of the frame that shows each event. A reading that stands just before its reply waits for that.
+fn frames_of(events: &[(u64, &Event)], frames: &[Frame]) -> Vec<usize> {
+    let firsts: BTreeMap<u64, usize> =
+        frames.iter().enumerate().rev().map(|(index, frame)| (frame.seq, index)).collect();
+    let mut frame = 0;
+    let mut shown = Vec::with_capacity(events.len());
+    for (_, event) in events {
+        frame = firsts.get(&event.seq).map_or(frame, |first| frame.max(*first));
+        shown.push(frame);
+    }
+    for index in (1..events.len()).rev() {
+        let (at_us, event) = events[index - 1];
+        if matches!(event.source, Source::Store(_))
+            && events[index].0.abs_diff(at_us) <= 1
+            && !firsts.contains_key(&event.seq)
+        {
+            shown[index - 1] = shown[index];
+        }
+    }
+    shown
+}
+
+/// Makes the words of a mark.
+fn words<const N: usize>(all: [&str; N]) -> Vec<String> {
+    all.map(str::to_owned).into()
+}
+
+impl<'a> Reader<'a> {
+    fn new(excerpt: &Excerpt, clock: &'a Clock) -> Reader<'a> {
+        let scenery = Scenery::of_job(&excerpt.first_setup, excerpt.job, excerpt.cast());
+        let store = match (scenery.cast, scenery.store) {
+            (Cast::Application, _) | (Cast::Calls, StoreKind::Hidden) => None,
+            _ if excerpt.first_setup.strategy != excerpt.setup.strategy => Some("Lock".to_owned()),
+            (_, StoreKind::Catalog) => Some("No lock".to_owned()),
+            (_, StoreKind::Nodes(nodes)) => Some(format!("{nodes} × Redis")),
+            (_, StoreKind::Hidden) => Some("Lock".to_owned()),
+            _ => Some(scenery.store_name.clone()),
+        };
+        let replicas = excerpt.setup.replicas.clone();
+        Reader {
+            timeline: Timeline {
+                replicas,
+                store,
+                zero_ms: (scenery.cast == Cast::Calls).then_some(0),
+                ..Timeline::default()
+            },
+            clock,
+            setup: excerpt.first_setup.clone(),
+            scenery,
+            seq: 0,
+            frame: 0,
+            now_ms: clock.origin_ms,
+            is_rolling: false,
+            items: 0,
+            attempts: Default::default(),
+            jobs: Default::default(),
+            holds: Default::default(),
+            faults: Default::default(),
+            calls: Default::default(),
+        }
+    }
+
+    fn apply(&mut self, time_ms: i64, event: &Event) {
+        self.seq = event.seq;
+        self.now_ms = time_ms;
+        self.follow_faults(event);
+        self.follow_holds(event);
+        match self.scenery.cast {
+            Cast::Calls => self.follow_calls(event),
+            Cast::Jobs | Cast::Application => self.follow_attempts(event),
+        }
+        match &event.kind {
+            Kind::Set { setup, change } => {
+                if setup.strategy != self.setup.strategy {
+                    self.forget_holds();
+                }
+                self.setup.clone_from(setup);
+                self.scenery = Scenery::of_job(setup, &self.scenery.schedule, self.scenery.cast);
+                if self.attempts.has_tick() {
+                    let lock = change.strategy.as_ref().map(|name| format!("new lock: {}", lock_title(name)));
+                    self.begin(Lane::Top, Sign::Note, lock.into_iter().chain(words(["new set-up"])).collect());
+                }
+            }
+            Kind::TimeSet { time_ms } if event.source == Source::Runner && self.attempts.has_tick() => {
+                self.set_clock(*time_ms)
+            }
+            Kind::StepBegan { action: Action::Elapse { .. }, .. } | Kind::TimeRepeated { .. } => {
+                self.timeline.end_ms = self.now_ms;
+            }
+            _ => {}
+        }
+    }
+
+    fn set_clock(&mut self, time_ms: i64) {
+        let way = if time_ms < self.timeline.reading_ms(self.now_ms) { "back" } else { "ahead" };
+        let time = &time_of_day(time_ms)[..8];
+        let time = time.strip_suffix(":00").unwrap_or(time);
+        let names = vec![format!("clock set {way} to {time}"), format!("{way} to {time}")];
+        self.begin(Lane::Top, Sign::ClockSet, names);
+        self.last_mark().until_ms = Some(time_ms);
+    }
+
+    /// Ends the lead-in. Returns the number of marks that it has left.
+    fn open(&mut self) -> usize {
+        let marks = &mut self.timeline.marks;
+        let ended: BTreeSet<usize> =
+            marks.iter().filter(|mark| mark.edge == Edge::Ends).map(|mark| mark.item).collect();
+        marks.retain(|mark| mark.sign.is_bar() && !ended.contains(&mark.item));
+        self.is_rolling = true;
+        self.timeline.end_ms = i64::MIN;
+        marks.len()
+    }
+
+    /// The first `earlier` marks come from the lead-in, and move up to the first of the others.
+    fn finish(mut self, earlier: usize) -> Timeline {
+        let marks = &mut self.timeline.marks;
+        let start_ms = marks.get(earlier).map_or(self.clock.origin_ms, |mark| mark.time_ms);
+        for mark in &mut marks[..earlier] {
+            mark.is_earlier = mark.time_ms.saturating_add_unsigned(NAMED_MS) <= start_ms;
+            mark.time_ms = start_ms;
+        }
+        marks.iter_mut().for_each(|mark| mark.time_ms = mark.time_ms.max(start_ms));
+        marks.sort_by_key(|mark| mark.time_ms);
+        let last_ms = marks.iter().rfind(|mark| mark.edge != Edge::Changes).map_or(start_ms, |mark| mark.time_ms);
+        let goes_on = |item: &super::Item| {
+            matches!(item.sign, Sign::Job | Sign::Pause | Sign::Wait | Sign::Hold) && item.last.is_none()
+        };
+        let end_ms = if self.timeline.items().iter().any(goes_on) { self.now_ms } else { self.timeline.end_ms };
+        self.timeline.end_ms = end_ms.max(last_ms);
+        self.timeline
+    }
+
+    /// The lane of a replica, which gets one if it is new.
+    fn lane(&mut self, replica: &str) -> Lane {
+        if !self.timeline.replicas.iter().any(|name| name == replica) {
+            self.timeline.replicas.push(replica.to_owned());
+        }
+        Lane::Replica(replica.to_owned())
+    }
+
+    /// Adds a point, or begins a bar.
+    fn begin(&mut self, lane: Lane, sign: Sign, words: Vec<String>) -> Begun {
+        let begun = Begun { item: self.items, lane, sign, since_ms: self.now_ms };
+        self.items += 1;
+        self.mark(&begun, Edge::Begins, words);
+        begun
+    }
+
+    fn begin_at(&mut self, replica: &str, sign: Sign, words: Vec<String>) -> Begun {
+        let lane = self.lane(replica);
+        self.begin(lane, sign, words)
+    }
+
+    fn change(&mut self, begun: &Begun, words: Vec<String>) {
+        self.mark(begun, Edge::Changes, words);
+    }
+
+    fn end(&mut self, begun: &Begun, words: Vec<String>) {
+        self.mark(begun, Edge::Ends, words);
+    }
+
+    /// How long a bar has lasted, if that is worth naming. Tenths of a second would differ from run to run.
+    fn duration(&self, begun: &Begun) -> Option<String> {
+        let ms = Some(self.now_ms.abs_diff(begun.since_ms)).filter(|ms| *ms >= NAMED_MS)?;
+        Some(match ms.saturating_add(500) / 1000 {
+            60 => "1 min".to_owned(),
+            seconds => span(seconds * 1000),
+        })
+    }
+
+    fn mark(&mut self, begun: &Begun, edge: Edge, words: Vec<String>) {
+        self.timeline.marks.push(Mark {
+            seq: self.seq,
+            frame: self.frame,
+            time_ms: self.now_ms.max(begun.since_ms),
+            item: begun.item,
+            edge,
+            lane: begun.lane.clone(),
+            sign: begun.sign,
+            words,
+            until_ms: None,
+            holder: None,
+            is_earlier: false,
+        });
+    }
+
+    fn last_mark(&mut self) -> &mut Mark {
+        let last = self.timeline.marks.len() - 1;
+        &mut self.timeline.marks[last]
+    }
+
+    /// Makes marks at an earlier time, for something that the lab has learnt only now.
+    fn at_time(&mut self, time_ms: i64, make: impl FnOnce(&mut Self)) {
+        let now_ms = self.now_ms;
+        self.now_ms = time_ms.min(now_ms);
+        make(self);
+        self.now_ms = now_ms;
+    }
+}

@@ -1,0 +1,114 @@
+//! Chooses the ticks of a run that a timeline shows, and reads only their events. So the cost of a timeline hardly
+//! grows with its run.
+
+use std::ops::Range;
+
+use domain::event::Event;
+use domain::ids::Slot;
+use domain::outcome::TickResult;
+
+use super::{Edge, Mark, Sign, Timeline};
+use crate::excerpt::Excerpt;
+use crate::focus::{era, first_events};
+use crate::order::in_order;
+use crate::{Clock, Focus, Index};
+
+/// The ticks of a run, each with its first event, and with the event that began its part between two resets.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Ticks(Vec<(u64, u64, Slot)>);
+
+/// Some successive ticks of one job.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Window {
+    pub job: String,
+    /// Empty if the job has no ticks, as under a lock test.
+    ticks: Vec<Slot>,
+    /// The events from the first of these ticks to the job's next one.
+    pub events: Range<u64>,
+    /// How many ticks of the job come before these, and how many after them.
+    pub left_out: (usize, usize),
+}
+
+impl Ticks {
+    pub fn of(log: &[Event], index: &Index) -> Ticks {
+        let outline = index.outline(log);
+        let mut ticks = Vec::new();
+        let mut next = 0;
+        while next < outline.len() {
+            let part = era(&outline, next);
+            let of_part = first_events(&outline, part.clone(), |_| true).into_iter();
+            ticks.extend(of_part.map(|(first, slot)| (outline[first].seq, outline[part.start].seq, slot.clone())));
+            next = part.end.max(next) + 1;
+        }
+        Ticks(ticks)
+    }
+
+    fn of_job(&self, job: &str) -> Vec<&(u64, u64, Slot)> {
+        self.0.iter().filter(|(.., slot)| slot.schedule == job).collect()
+    }
+
+    /// The number of the tick in focus among those of its job, or else of the one that fired last before the event.
+    pub fn number(&self, focus: &Focus, seq: u64) -> usize {
+        let ticks = self.of_job(focus.job());
+        let own = ticks.iter().rposition(|(.., slot)| matches!(focus, Focus::Tick(tick) if tick == slot));
+        own.or_else(|| ticks.iter().rposition(|(first, ..)| *first <= seq)).unwrap_or(0)
+    }
+
+    /// At most `count` ticks around the one with this number. More of them follow it than come before it, because
+    /// what a fault does often shows only in later ticks.
+    pub fn around(&self, job: &str, number: usize, count: usize) -> Window {
+        let ticks = self.of_job(job);
+        let number = number.min(ticks.len().saturating_sub(1));
+        let part = ticks.get(number).map(|(_, part, _)| *part);
+        let first = ticks.partition_point(|(_, other, _)| Some(*other) < part);
+        let end = ticks.partition_point(|(_, other, _)| Some(*other) <= part);
+        let start = number.saturating_sub(count / 3).min(end.saturating_sub(count)).max(first);
+        self.window(job, start..end.min(start + count))
+    }
+
+    /// The ticks of the other jobs that fire within a window, at most `count` of each job.
+    pub fn beside(&self, window: &Window, count: usize) -> Vec<Window> {
+        let within = self.0.iter().filter(|(seq, _, slot)| window.events.contains(seq) && slot.schedule != window.job);
+        let jobs: std::collections::BTreeSet<&str> = within.map(|(.., slot)| slot.schedule.as_str()).collect();
+        let of_job = |job| {
+            let ticks = self.of_job(job);
+            let start = ticks.partition_point(|(seq, ..)| *seq < window.events.start);
+            self.window(job, start..ticks.partition_point(|(seq, ..)| *seq < window.events.end).min(start + count))
+        };
+        jobs.into_iter().map(of_job).collect()
+    }
+
+    fn window(&self, job: &str, range: Range<usize>) -> Window {
+        let ticks = self.of_job(job);
+        let start = ticks.get(range.start).filter(|_| range.start > 0).map_or(0, |(seq, ..)| *seq);
+        Window {
+            job: job.to_owned(),
+            ticks: ticks[range.clone()].iter().map(|(.., slot)| slot.clone()).collect(),
+            events: start..ticks.get(range.end).map_or(u64::MAX, |(seq, ..)| *seq),
+            left_out: (range.start, ticks.len() - range.end),
+        }
+    }
+}
+
+impl Window {
+    /// The numbers of its ticks among those of the job.
+    pub fn numbers(&self) -> Range<usize> {
+        self.left_out.0..self.left_out.0 + self.ticks.len()
+    }
+
+    /// `results` are the judge's. Also returns the clock, which tells where any other event lies.
+    pub fn timeline(&self, log: &[Event], index: &Index, results: &[TickResult]) -> Option<(Timeline, Clock)> {
+        let mut part = index.part_with(log, &self.ticks);
+        crate::drop_unlisted_marks(&mut part);
+        let excerpt = Excerpt::of_ticks(&part, &self.job, &self.ticks)?;
+        let clock = Clock::of_log(&part, &excerpt)?;
+        let mut timeline = super::read(&excerpt, &in_order(excerpt.events.iter().copied()), &clock, &[], results);
+        timeline.ticks_left_out = self.left_out;
+        // A slow reading of the store can begin before the next tick, and yet find that tick's hold.
+        let is_next = |mark: &mut Mark| (mark.sign, mark.edge) == (Sign::Hold, Edge::Begins) && self.left_out.1 > 0;
+        if timeline.marks.pop_if(is_next).is_some() {
+            timeline.end_ms = timeline.marks.last().map_or(timeline.end_ms, |mark| mark.time_ms);
+        }
+        Some((timeline, clock))
+    }
+}
