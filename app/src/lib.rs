@@ -6,6 +6,7 @@
 //! |---|---|
 //! | [`ui`] | what all pages share |
 //! | [`theatre`] | the stage that draws a run as code, state machines and messages |
+//! | `timeline` | the picture of what happened when |
 //! | [`run`] | the lab and the page of a run, and the pages around them |
 //! | `home` | the home page |
 //! | `diagnose` | from a symptom to its likely causes; server only |
@@ -25,7 +26,7 @@
 //!   something that they are asked to predict.
 //! - Browsers translate the page. Put code and stored values into an element that `style/static/translation.js` lists.
 //! - The content security policy forbids inline scripts and style attributes.
-//! - All pages share one WebAssembly program, whose size `scripts/lint` limits. A release must also stay under 1 MB
+//! - All pages share one WebAssembly program, whose size `scripts/lint` limits. A release must also stay under 1.1 MB
 //!   compressed (`scripts/bench` measures that). Keep what only the server needs behind the feature `ssr`, and send the
 //!   browser data that is ready to show.
 //! - Use `ui::keyed::Keyed` instead of `For`, `ui::memo` instead of `Memo::new`, and `ui::reactive` around a closure
@@ -44,6 +45,7 @@ pub mod lesson;
 pub mod matrix;
 pub mod run;
 pub mod theatre;
+mod timeline;
 pub mod ui;
 
 /// The header by which the server recognises a request of these pages.

@@ -8,4 +8,3 @@ mod matrix;
 mod menus;
 mod refusals;
 mod state;
-mod timeline;

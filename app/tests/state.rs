@@ -7,9 +7,8 @@ use app::run::state::setup_period::{listed, setup_periods};
 use app::run::state::view::rows;
 use app::{Page, document};
 use domain::action::Action;
-use domain::event::{CommandName, Kind, Param, Reply, Source};
+use domain::event::{Kind, Source};
 use domain::guard::Guard;
-use domain::ids::{Endpoint, Token};
 use domain::machine::{LockState, Outcome, TaskState};
 use domain::packed::{pack_text, unpack_text};
 use domain::setup::{Setup, SetupChange};
@@ -107,7 +106,7 @@ fn state_of_a_long_run_stays_small() {
         log.none_slot(20_000.0 + f64::from(round) * 5000.0, SETTLE, &["A", "B", "C"]);
     }
     let run = RunState::of(&log.events);
-    assert!(run.track.sections.len() <= 480 && run.wire.rows.len() <= 80);
+    assert!(run.track.effects.len() <= 480 && run.wire.rows.len() <= 80);
     assert_eq!(
         run.wire.total as usize,
         log.events.iter().filter(|e| matches!(e.kind, domain::event::Kind::EffectSent { .. })).count()
@@ -132,25 +131,6 @@ fn reading_of_another_strategys_store_is_ignored() {
 }
 
 #[test]
-fn reading_of_another_strategys_store_contradicts_no_section() {
-    let mut log = Log::new(Setup { strategy: "pg-lease".into(), ..Setup::live() });
-    let a = log.due(1000.0, "A", SETTLE);
-    log.acquire(1003.0, &a, Some(1));
-    log.set(1200.0, SetupChange { strategy: Some("redis-set-nx".into()), ..SetupChange::default() });
-    let free = Kind::StoreSays {
-        lock: SETTLE.to_owned(),
-        state: LockState::Free,
-        token: None,
-        owner: None,
-        epoch: None,
-        ttl_ms: None,
-    };
-    log.record(1210.0, Source::Store(Endpoint::Redis(1)), free);
-    let run = RunState::of(&log.events);
-    assert!(run.track.sections.iter().all(|section| section.denied.is_empty()), "{:?}", run.track.sections);
-}
-
-#[test]
 fn stored_run_shows_all_strategies_and_checks() {
     let mut log = collision();
     log.set(12_000.0, SetupChange { strategy: Some("pg-lease".into()), ..SetupChange::default() });
@@ -167,79 +147,17 @@ fn stored_run_shows_all_strategies_and_checks() {
     );
 }
 
-/// Log one round of acquire commands to five Redis nodes. A node grants the lock if its entry in `answers` is `true`.
-fn try_of_five(log: &mut Log, at_ms: f64, go: &sample::SampleAttempt, answers: [bool; 5]) {
-    let ask = |n: u8| domain::event::StoreCommand {
-        command: domain::ids::CommandId(u32::from(n) + at_ms as u32),
-        name: CommandName::Acquire.into(),
-        to: Endpoint::Redis(n),
-        session: format!("{SETTLE}/lock"),
-        text: "SET $1 $2 NX PX $3".to_owned(),
-        params: Vec::new(),
-        timeout_ms: 100,
-        binding: None,
-    };
-    let (attempt, lock) = (Some(go.id.clone()), SETTLE.to_owned());
-    for n in 1..=5 {
-        let kind = Kind::Sent { attempt: attempt.clone(), lock: lock.clone(), command: ask(n) };
-        log.replica(at_ms, &go.id.replica, kind);
-    }
-    for (n, granted) in (1..=5).zip(answers) {
-        let reply = Reply::Redis(if granted { Param::Text("OK".to_owned()) } else { Param::Null });
-        let kind = Kind::Answered {
-            attempt: attempt.clone(),
-            lock: lock.clone(),
-            command: ask(n).command,
-            name: CommandName::Acquire.into(),
-            reply,
-            took_us: 900,
-        };
-        log.replica(at_ms + 1.0, &go.id.replica, kind);
-    }
-}
-
 #[test]
-fn waiter_in_etcd_or_zookeeper_is_busy_while_another_is_in_front() {
-    let text = |text: &str| Param::Text(text.to_owned());
-    let etcd = |now, first| vec![Param::Int(now), text("token"), Param::Int(first)];
-    let zookeeper = [vec![text("a-1"), Param::Int(8)], vec![text("b-0"), text("a-1")], vec![text("a-1")]];
-    for (strategy, rows, busy) in
-        [("etcd-lease", [etcd(8, 7), etcd(9, 7), etcd(10, 8)], 2), ("zookeeper", zookeeper, 1)]
-    {
-        let mut log = Log::new(Setup { strategy: strategy.into(), ..Setup::live() });
-        let a = log.due(1000.0, "A", SETTLE);
-        for (name, row) in ["acquire", "look", "look"].into_iter().zip(rows) {
-            let kind = Kind::Answered {
-                attempt: Some(a.id.clone()),
-                lock: SETTLE.to_owned(),
-                command: domain::ids::CommandId(1),
-                name: name.to_owned().into(),
-                reply: Reply::Rows { affected: 1, row },
-                took_us: 1,
-            };
-            log.replica(1001.0, "A", kind);
-        }
-        assert_eq!(RunState::of(&log.events).replicas["A"].attempts[SETTLE].busy, busy, "{strategy}");
-    }
-}
-
-#[test]
-fn quorum_request_counts_as_one_try_and_the_winner_is_not_busy() {
-    let mut log = Log::new(Setup { strategy: "redlock".into(), ..Setup::live() });
-    let (a, b) = (log.due(1000.0, "A", SETTLE), log.due(1000.0, "B", SETTLE));
-    try_of_five(&mut log, 1001.0, &a, [true, true, true, true, false]);
-    let nodes: Vec<Endpoint> = (1..=4).map(Endpoint::Redis).collect();
-    let token = Token("33e1aaaaaaaaaaaafc".to_owned());
-    let lock = SETTLE.to_owned();
-    let (attempt, epoch, trusted_until_us) = (a.id.clone(), None, Some(5_002_450_000));
-    log.replica(1002.5, "A", Kind::Granted { attempt, lock, token: token.clone(), epoch, trusted_until_us, nodes });
-    log.enter(1003.0, &a, None);
-    try_of_five(&mut log, 1001.2, &b, [false; 5]);
-    let run = RunState::of(&log.events);
-    let busy = |name: &str| run.replicas[name].attempts[SETTLE].busy;
-    assert_eq!((busy("A"), busy("B")), (0, 1));
-    let rings: Vec<usize> = run.track.waits.iter().map(|wait| wait.busy.len()).collect();
-    assert_eq!(rings, [0, 1]);
+fn time_that_an_undo_repeats_counts_once() {
+    const MINUTE: f64 = 60_000.0;
+    let mut log = Log::new(Setup::by_hand());
+    log.due(1000.0, "A", SETTLE);
+    let undone = Kind::Undone { wall_ms: 0, setup: Box::new(Setup::by_hand()), catalog: Vec::new() };
+    log.record(7.0 * MINUTE, Source::Runner, undone);
+    log.record(7.0 * MINUTE + 1.0, Source::Runner, Kind::TimeRepeated { ms: 7 * 60_000 });
+    log.step(7.0 * MINUTE + 2.0, Action::Elapse { ms: 10 * 60_000 });
+    log.record(8.0 * MINUTE, Source::Runner, Kind::Ended { why: domain::event::EndReason::Closed });
+    assert_eq!(RunState::of(&log.events).ms_with_skips(), 18 * 60_000);
 }
 
 #[test]

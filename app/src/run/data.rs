@@ -122,6 +122,18 @@ pub struct ComparedRun {
     pub id: String,
     pub state: RunState,
     pub outcome: Option<Summary>,
+    /// The job that the timeline shows.
+    pub job: String,
+    pub timeline: film::timeline::Timeline,
+}
+
+#[cfg(feature = "ssr")]
+impl ComparedRun {
+    pub fn new(id: String, log: &[domain::event::Event], outcome: Option<Summary>) -> ComparedRun {
+        let state = RunState::of(log);
+        let (job, timeline) = super::story::timeline_of_run(log, &state);
+        ComparedRun { id, state, outcome, job, timeline }
+    }
 }
 
 /// The learner's moves in step-by-step mode, for undo and replay.

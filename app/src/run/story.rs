@@ -1,9 +1,10 @@
 //! Which part of a run the stage shows, and how that part has ended.
 
-use domain::event::{Blame, EndReason};
+use domain::event::{Blame, EndReason, Event};
 use domain::grading::Night;
 use domain::outcome::{Summary, TickNote, TickOutcome, TickResult};
-use film::{Film, Focus, Show};
+use film::timeline::{Timeline, Window};
+use film::{Clock, Film, Focus, Index, Show};
 use serde::{Deserialize, Serialize};
 
 use super::heading::Subject;
@@ -37,7 +38,7 @@ pub enum Conclusion {
 
 #[cfg(feature = "ssr")]
 impl Poster {
-    pub fn of(log: &[domain::event::Event], run: &RunState, subject: &Subject) -> Poster {
+    pub fn of(log: &[Event], run: &RunState, subject: &Subject) -> Poster {
         let ticks = subject.ticks(run);
         let focus = match run.catalog.first().filter(|_| run.ended.is_none()) {
             Some(job) => present(run, &job.name),
@@ -47,8 +48,42 @@ impl Poster {
         let ending = Ending::of(&film, &focus, run, subject);
         let at = subject.first_breach().map_or(film.frames.len() - 1, |breach| film.frame_at(log, breach.seq));
         film.frames = vec![film.frames.swap_remove(at)];
+        film.timeline = Timeline::default();
         Poster { focus, show: Show::of(film), ending }
     }
+}
+
+/// The timeline of some ticks, or of a lock test with the promises that it broke.
+pub fn timeline(
+    window: &Window,
+    log: &[Event],
+    index: &Index,
+    ticks: &[TickResult],
+    subject: &Subject,
+) -> Option<(Timeline, Clock)> {
+    let (mut timeline, clock) = window.timeline(log, index, ticks)?;
+    let breaches = if let Subject::Calls(breaches) = subject { breaches.as_slice() } else { &[] };
+    for (index, breach) in breaches.iter().enumerate() {
+        let is_new = breaches[..index].iter().all(|earlier| earlier.promise != breach.promise);
+        if let Some(event) = log.iter().find(|event| event.seq == breach.seq).filter(|_| is_new) {
+            timeline.add_breach(breach.promise, breach.seq, clock.ms(event.at_us));
+        }
+    }
+    Some((timeline, clock))
+}
+
+/// The timeline that stands for a whole run, and the name of its job. It shows the ticks around the one at which the
+/// run's page opens.
+#[cfg(feature = "ssr")]
+pub fn timeline_of_run(log: &[Event], run: &RunState) -> (String, Timeline) {
+    const TICKS: usize = 5;
+    let subject = super::heading::Heading::of(log, run).subject;
+    let focus = Focus::opening(log, &subject.opening_ticks(run));
+    let index = Index::of(log);
+    let ticks = film::timeline::Ticks::of(log, &index);
+    let window = ticks.around(focus.job(), ticks.number(&focus, u64::MAX), TICKS);
+    let timeline = timeline(&window, log, &index, subject.ticks(run), &subject);
+    (window.job, timeline.map(|(timeline, _)| timeline).unwrap_or_default())
 }
 
 /// What the stage shows of a job at the end of the log: its whole story by hand, and its latest tick on timers.
@@ -127,7 +162,8 @@ impl Ending {
 /// Whether the learner has caused a fault since the film's ticks were over.
 fn has_later_move(film: &Film, run: &RunState) -> bool {
     let over = film.frames.iter().rev().take_while(|frame| frame.bank.outcome.is_some()).last();
-    run.is_gated() && over.zip(run.track.causes.last()).is_some_and(|(frame, cause)| cause.seq > frame.seq)
+    let latest = run.track.causes.last().map_or(0, |cause| cause.seq).max(run.track.tick_seq);
+    run.is_gated() && over.is_some_and(|frame| latest > frame.seq)
 }
 
 #[cfg(test)]

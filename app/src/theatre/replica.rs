@@ -2,7 +2,7 @@
 
 use domain::event::Fault;
 use domain::machine::TaskState;
-use film::{Cast, Frame, Health, Part, Replica, Scenery, seconds, span, time_of_day};
+use film::{Cast, Frame, Health, Part, Replica, Scenery, pause_span, seconds, span, time_of_day};
 use leptos::prelude::*;
 
 use super::machine::{PLAIN_TASK, TASK, machine};
@@ -122,7 +122,7 @@ fn paused(for_ms: i64) -> AnyView {
 
 fn earlier_pause(replica: &Replica) -> Option<AnyView> {
     let ms = replica.paused_ms.filter(|_| replica.health == Health::Up)?;
-    let length = (ms >= listing::OLD_CHECK_MS).then(|| format!(" {}", seconds(ms)));
+    let length = (ms >= listing::OLD_CHECK_MS).then(|| format!(" {}", pause_span(ms.unsigned_abs())));
     Some(view! { <span class="st-chip st-thawed"><Icon name="snow" /><span>"Was paused"<span class="st-long">{length}</span></span></span> }.into_any())
 }
 

@@ -1,4 +1,4 @@
-//! A small writer for markup, which escapes text by default. Pictures that are redrawn at frame rate (the timeline)
+//! A small writer for markup, which escapes text by default. Pictures with many shapes, such as the timeline,
 //! are written as strings, because Leptos views need almost three times as long (14 ms instead of 5 ms for 200 shapes).
 //! Use components for everything else.
 

@@ -7,7 +7,7 @@
 //! | `frame`, `missing`, `problem` | the top bar and the error pages; server only |
 //! | `icons`, `badge`, `agreement`, `import`, `keyed` | small components |
 //! | [`outcome`] | the chip that shows how a tick was paid |
-//! | [`html`] | writes markup as a string, for pictures that are redrawn at frame rate |
+//! | [`html`] | writes markup as a string, for pictures with many shapes |
 //! | `markup`, `highlight` | Markdown and source code as HTML |
 //! | [`words`] | times, names and changes as text |
 

@@ -14,7 +14,7 @@ use crate::visit::Visit;
 const OPEN_LIMIT: Duration = Duration::from_secs(4);
 /// The longest stall is a jump, which replays up to 1,000 events, and then draws the stage and the timeline anew.
 const STALL_LIMIT: Duration = Duration::from_millis(500);
-/// Three of four inputs are steps with an arrow key, which have to feel immediate. So the median has a limit too.
+/// Half of the inputs are steps with an arrow key, which have to feel immediate. So the median has a limit too.
 const STEP_LIMIT: Duration = Duration::from_millis(100);
 /// How long the live run may take to write and store 50,000 events.
 const WRITE_LIMIT: Duration = Duration::from_secs(150);
@@ -29,22 +29,23 @@ const TIMING_SCRIPT: &str = "
     const opened = new MessageChannel();
     opened.port1.onmessage = () => { window.opened = performance.now(); };
     const look = () => {
-      const words = document.querySelector('.tl-h')?.textContent;
-      if (document.querySelector('.lab[data-ready]') && words?.includes('ahead')) opened.port2.postMessage(true);
+      const words = document.querySelector('.tl-bar')?.textContent;
+      if (document.querySelector('.lab[data-ready]') && words?.includes('Event 100 ') && document.querySelector('.tl-label')) opened.port2.postMessage(true);
       else requestAnimationFrame(look);
     };
     requestAnimationFrame(look);";
 
-/// A script that scrubs through the run with arrow keys and with clicks on the timeline overview. Each input waits
+/// A script that scrubs through the run with arrow keys and with clicks on the timeline, which it pans before each. Each input waits
 /// until the previous one has rendered. Returns the latency from each input to the end of its frame.
 const SCRUB: &str = "const done = arguments[0], took = [];
-    const strip = document.querySelector('.mini svg'), area = strip.getBoundingClientRect();
+    const click = element => element.dispatchEvent(new MouseEvent('click', { bubbles: true }));
+    const moments = () => document.querySelectorAll('.tl-lanes .tl-moment');
     const key = name => dispatchEvent(new KeyboardEvent('keydown', { key: name, bubbles: true }));
     const deeds = [];
     for (let at = 1; at < 60; at += 1) {
-      const clientX = area.left + area.width * ((at * 37) % 60) / 60;
-      deeds.push(() => strip.dispatchEvent(new MouseEvent('click', { clientX, clientY: area.top + 5, bubbles: true })));
-      deeds.push(() => key('ArrowLeft'), () => key('ArrowRight'), () => key('ArrowRight'));
+      deeds.push(() => click(document.querySelector('.tl-pages button:last-child')));
+      deeds.push(() => click(moments()[(at * 37) % moments().length]));
+      deeds.push(() => key('ArrowLeft'), () => key('ArrowRight'));
     }
     const shown = new MessageChannel();
     let began = 0;

@@ -3,7 +3,6 @@
 use leptos::prelude::*;
 
 use super::controls::step;
-use super::drawer::Tab;
 use super::view_state::ViewState;
 use crate::run::state::menu::{action_of_key, is_replica_key};
 use crate::theatre::controls::is_shortcut;
@@ -22,7 +21,6 @@ pub(super) fn listen(state: ViewState) {
 fn press(state: ViewState, key: &str) -> bool {
     let player = state.player;
     match (key, state.tab.get()) {
-        (" ", Some(Tab::Timeline)) => state.toggle_playing(),
         (" ", _) => state.toggle_picture(),
         ("ArrowLeft", None) => player.seek(player.at.get().saturating_sub(1)),
         ("ArrowRight", None) => player.seek(player.at.get() + 1),
@@ -30,8 +28,6 @@ fn press(state: ViewState, key: &str) -> bool {
         ("ArrowRight", _) => state.step(1),
         ("Home", _) => state.seek(state.peek(|run| run.undone_seq)),
         ("End", _) => state.follow(),
-        ("+" | "=", _) => state.zoom_by(1.5),
-        ("-", _) => state.zoom_by(1.0 / 1.5),
         ("f", _) => state.next_tick(),
         ("z", _) => state.undo(),
         ("1" | "2" | "3" | "4" | "5" | "6" | "7" | "8" | "9", _) => {

@@ -9,7 +9,7 @@
 //! | `controls` | the buttons on the stage |
 //! | `caption` | the caption, the outcome line, and the buttons beside them |
 //! | `incidents` | the row below the stage |
-//! | `drawer`, `timeline`, `transport`, `machine` | the drawer and its tabs |
+//! | `drawer`, `transport`, `machine` | the drawer and its tabs |
 //! | `menu`, `tools`, `notice` | what opens above the page |
 //! | `view_state`, `drive`, `stream`, `keys` | the shared state, and what changes it |
 //! | `board` | the stage and its controls as a puzzle, for the lesson and the homework |
@@ -33,7 +33,6 @@ pub(crate) mod sequence;
 mod setup;
 mod stream;
 mod strip;
-pub(super) mod timeline;
 mod tools;
 mod transport;
 mod view_state;

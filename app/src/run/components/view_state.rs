@@ -27,7 +27,6 @@ use crate::run::heading::{Heading, Subject};
 use crate::run::puzzle::PuzzleState;
 use crate::run::state::RunState;
 use crate::run::state::history::History;
-use crate::run::state::view::timeline::{DEFAULT_ZOOM, MIN_ZOOM, ShownSchedules};
 use crate::run::story::{Ending, Poster};
 use crate::theatre::ViewChoice;
 use crate::theatre::player::{Pace, Player};
@@ -97,21 +96,8 @@ pub(super) struct ViewState {
     /// `None` while the drawer is closed.
     pub tab: RwSignal<Option<Tab>>,
     pub head: RwSignal<Playhead>,
-    /// The time on the timeline, in microseconds on the run's clock. It is updated about ten times a second.
-    pub now: RwSignal<u64>,
-    /// The same time, updated on every animation frame for smooth motion.
-    pub frame_now: RwSignal<u64>,
-    /// Whether the timeline plays the log in its own time.
-    pub playing: RwSignal<bool>,
-    /// Playback speed, where 1 is real time.
-    pub speed: RwSignal<f64>,
     /// Whether the drawer shows all jobs, and not only the one on the stage.
     pub all_schedules: RwSignal<bool>,
-    /// Scale of the timeline, in pixels per second.
-    pub zoom: RwSignal<f64>,
-    /// How far the reader has scrolled the timeline back, in pixels.
-    pub pan: RwSignal<f64>,
-
     /// The replica that keyboard shortcuts act on.
     pub selected: RwSignal<Option<String>>,
     pub menu: RwSignal<Option<Menu>>,
@@ -131,7 +117,6 @@ pub(super) struct ViewState {
 impl ViewState {
     pub(super) fn new(page: RunPage, poster: Poster) -> ViewState {
         let run = page.state;
-        let at_us = run.at_us;
         let history = StoredValue::new(History::with_capacity(run.seq as usize));
         let title = RwSignal::new(run.title.clone());
         let live = RwSignal::new(run);
@@ -160,13 +145,7 @@ impl ViewState {
             ending: RwSignal::new(poster.ending),
             tab: RwSignal::new(None),
             head: RwSignal::new(Playhead::End),
-            now: RwSignal::new(at_us),
-            frame_now: RwSignal::new(at_us),
-            playing: RwSignal::new(false),
-            speed: RwSignal::new(1.0),
             all_schedules: RwSignal::new(false),
-            zoom: RwSignal::new(DEFAULT_ZOOM),
-            pan: RwSignal::new(0.0),
             selected: RwSignal::new(None),
             menu: RwSignal::new(None),
             notice: RwSignal::new(None),
@@ -243,20 +222,6 @@ impl ViewState {
         self.history.read_value().at(seq)
     }
 
-    /// Multiply the timeline's zoom by the factor `by`.
-    pub(super) fn zoom_by(self, by: f64) {
-        self.zoom.update(|zoom| *zoom = (*zoom * by).clamp(MIN_ZOOM, 20_000.0));
-    }
-
-    /// The cron schedules that the timeline shows.
-    pub(super) fn shown_schedules(self) -> ShownSchedules {
-        if self.all_schedules.get() {
-            ShownSchedules::All(self.with(|run| run.catalog.iter().map(|schedule| schedule.name.clone()).collect()))
-        } else {
-            ShownSchedules::One(self.schedule.get())
-        }
-    }
-
     pub(super) fn is_live(self) -> bool {
         self.stream.get() != Stream::None
     }
@@ -293,11 +258,6 @@ impl ViewState {
     /// The number of the last event of the run.
     pub(super) fn last_seq(self) -> u64 {
         self.peek(|run| run.seq)
-    }
-
-    /// The time of the last event of the run.
-    pub(super) fn last_us(self) -> u64 {
-        self.peek(|run| run.at_us)
     }
 
     /// The address of one of the run's routes in the API.

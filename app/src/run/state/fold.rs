@@ -8,10 +8,10 @@ use domain::log_model::{LockReading, Moment};
 use domain::setup::{Setup, StrategyName};
 use domain::strategy::LockAt;
 
+use super::RunState;
 use super::replica::{AttemptView, Process, Replica};
 use super::setup_period::SetupPeriod;
-use super::track::{Cause, CauseKind};
-use super::{RunState, track};
+use super::track::{Cause, Effect};
 
 impl RunState {
     /// Apply the next event. Events that were already applied are ignored, so a stream may repeat some of them.
@@ -23,7 +23,6 @@ impl RunState {
         self.at_us = self.at_us.max(event.at_us);
         self.judge.push(event);
         self.verdict.take();
-        self.stale.take();
         self.track_lease(&event.kind);
         if matches!(event.kind, Kind::Undone { .. }) {
             self.forget();
@@ -35,8 +34,7 @@ impl RunState {
             Source::Store(endpoint) => self.push_of_store(event, *endpoint),
             Source::Sink(_) => self.push_of_sink(event),
             Source::Link { replica, endpoint } => {
-                self.wire.push_link_event(event);
-                self.wire.push_adapter_event(event, replica, *endpoint, &self.catalog);
+                self.wire.push_adapter_event(event, replica, *endpoint, &self.catalog)
             }
         }
     }
@@ -133,7 +131,7 @@ impl RunState {
                 self.push_process(event, name, *state);
             }
             Kind::StepEnded { problem: Some(problem), .. } => {
-                // A refused action has changed nothing, so remove it from the timeline.
+                // A refused action has changed nothing, so remove it from the moves.
                 if matches!(problem.whose, Blame::Yours | Blame::Nobody) {
                     self.track.causes.retain(|cause| cause.seq != self.step_seq);
                     self.replicas.values_mut().for_each(|replica| replica.leaving = false);
@@ -146,57 +144,33 @@ impl RunState {
                 self.trouble.take_if(|(seq, problem)| problem.whose == Blame::Yours && *seq < self.step_seq);
             }
             Kind::Trouble { problem } => self.trouble = Some((event.seq, problem.clone())),
-            Kind::Ended { why } => {
-                self.ended = Some(*why);
-                self.track.end_all(at);
-            }
+            Kind::Ended { why } => self.ended = Some(*why),
             _ => {}
         }
     }
 
     fn push_process(&mut self, event: &Event, name: &str, state: ProcessState) {
-        let at = event.at_us;
         let replica = self.replicas.entry(name.to_owned()).or_default();
         match state {
-            ProcessState::Started => {
-                *replica = Replica::default();
-                self.track.end_stop(name, at);
-            }
-            ProcessState::Stopped => {
-                replica.process = Process::Stopped;
-                self.track.begin_stop(name, at, false);
-            }
-            ProcessState::Continued => {
-                replica.process = Process::Running;
-                self.track.end_stop(name, at);
-            }
+            ProcessState::Started => *replica = Replica::default(),
+            ProcessState::Stopped => replica.process = Process::Stopped,
+            ProcessState::Continued => replica.process = Process::Running,
             ProcessState::Gone => {
                 replica.process = Process::Dead;
                 replica.end_attempts(Moment::of(event));
-                let leaving = replica.leaving;
-                self.track.end_stop(name, at);
-                self.track.end_replica(name, at);
-                if leaving {
+                if replica.leaving {
                     self.replicas.remove(name);
-                } else {
-                    self.track.begin_stop(name, at, true);
                 }
             }
         }
     }
 
-    /// If `slot` is the newest of its cron schedule, stores it as the latest and adds it to the timeline.
+    /// If `slot` is the newest of its cron schedule, stores it as the latest.
     fn note_slot(&mut self, event: &Event, slot: &Slot) {
         let latest = self.slots.get(&slot.schedule);
         if latest.is_none_or(|latest| latest.fire_ms < slot.fire_ms) {
             self.slots.insert(slot.schedule.clone(), slot.clone());
-            self.track.add_cause(Cause {
-                seq: event.seq,
-                at_us: event.at_us,
-                schedule: Some(slot.schedule.clone()),
-                kind: CauseKind::Slot,
-                text: crate::ui::words::clock(slot.fire_ms),
-            });
+            self.track.tick_seq = event.seq;
         }
     }
 
@@ -241,93 +215,29 @@ impl RunState {
                     replica.attempts.insert(slot.schedule.clone(), new);
                 }
             }
-            Kind::Sent { attempt: Some(id), command, .. } if command.name == CommandName::Acquire => {
-                let Some(attempt) = self.attempt_mut(id) else { return };
-                if attempt.record_request() {
-                    let schedule = attempt.slot.schedule.clone();
-                    self.track.begin_wait(id, schedule, at);
-                }
-            }
-            Kind::Answered { attempt: Some(id), name, reply, .. }
-                if *name == CommandName::Acquire || *name == CommandName::Look =>
-            {
-                let lock_at = self.strategy().map(|info| info.lock_at);
-                let has_queue = matches!(lock_at, Some(LockAt::EtcdQueue | LockAt::ZooKeeperQueue));
-                let Some(attempt) = self.attempt_mut(id) else { return };
-                if (*name == CommandName::Acquire && attempt.record_reply(reply))
-                    || (has_queue && attempt.record_place(name.as_str(), reply))
-                {
-                    self.track.add_busy(id, at);
-                }
-            }
-            Kind::Granted { attempt: id, .. } => {
-                if self.attempt_mut(id).is_some_and(AttemptView::clear_busy) {
-                    self.track.clear_last_busy(id);
-                }
-                self.track.end_wait(id, at);
-            }
-            Kind::Entered { attempt: id, lock, epoch } => {
-                let Some(attempt) = self.attempt_mut(id) else { return };
-                let (schedule, began_us) = (attempt.slot.schedule.clone(), attempt.began_us);
-                let elsewhere = began_us < self.store_us;
-                let is_hidden =
-                    self.setup.info(&self.setup.strategy).is_some_and(|info| info.lock_at == LockAt::Hidden);
-                self.track.end_wait(id, at);
-                self.track.begin_section(track::Section {
-                    seq: event.seq,
-                    attempt: id.clone(),
-                    schedule,
-                    lock: lock.clone(),
-                    epoch: *epoch,
-                    span: (at, None),
-                    denied: Vec::new(),
-                    elsewhere,
-                    is_hidden,
-                });
-            }
-            Kind::EffectSent { attempt: id, slot, epoch, .. } => {
-                let delay_ms = self.situation.link(name, Endpoint::Bank).delay_ms;
-                self.track.send_effect(id, slot, *epoch, at, delay_ms);
-            }
-            Kind::EffectAnswered { attempt: id, .. } => self.track.end_effect(id),
-            Kind::Left { attempt: id, .. } => self.track.end_section(id, at),
             Kind::Trouble { problem } => self.trouble = Some((event.seq, problem.clone())),
-            Kind::Finished { attempt: id, .. } => self.track.end_wait(id, at),
             _ => {}
         }
     }
 
     fn push_of_store(&mut self, event: &Event, endpoint: Endpoint) {
-        let Some(mut reading) = LockReading::of(event) else {
+        let Some(reading) = LockReading::of(event) else {
             self.tables.push(event, endpoint);
             return;
         };
-        if !self.is_lock_store(endpoint, event.at_us) {
-            return;
-        }
-        reading.epoch = reading.epoch.filter(|_| self.has_epochs());
-        if self.locks.entry(reading.lock.clone()).or_default().update(&reading) {
-            self.track.read_lock(&reading);
+        if self.is_lock_store(endpoint, event.at_us) {
+            self.locks.entry(reading.lock.clone()).or_default().update(&reading);
         }
     }
 
     fn push_of_sink(&mut self, event: &Event) {
-        if let Kind::EffectSettled { attempt, lock, slot, epoch, answer, nth } = &event.kind {
+        if let Kind::EffectSettled { attempt, slot, epoch, answer, nth, .. } = &event.kind {
             let is_older = self.slots.get(&slot.schedule).is_some_and(|latest| latest.fire_ms > slot.fire_ms);
             if is_older && *nth > 1 && *answer == EffectAnswer::Accepted {
                 self.late_repeat = Some((event.seq, slot.clone()));
             }
-            self.track.settle_effect(track::Effect {
-                seq: event.seq,
-                attempt: attempt.clone(),
-                lock: lock.clone(),
-                slot: slot.clone(),
-                epoch: *epoch,
-                answer: answer.clone(),
-                nth: *nth,
-                sent_us: None,
-                at_us: event.at_us,
-            });
+            let (attempt, slot, answer) = (attempt.clone(), slot.clone(), answer.clone());
+            self.track.add_effect(Effect { seq: event.seq, attempt, slot, epoch: *epoch, answer, nth: *nth });
         }
     }
 
@@ -337,7 +247,6 @@ impl RunState {
         if at_of(&self.setup.strategy) != at_of(&setup.strategy) {
             self.store_us = at_us;
             self.locks.clear();
-            self.track.move_locks(at_us);
         }
         self.history.push(SetupPeriod::new(at_us, setup));
     }
@@ -354,9 +263,5 @@ impl RunState {
                 Some(LockAt::Nowhere | LockAt::Hidden) => false,
                 _ => endpoint == Endpoint::Postgres,
             }
-    }
-
-    fn has_epochs(&self) -> bool {
-        self.strategy().is_none_or(|info| info.has_epochs(self.setup.needs_epochs()))
     }
 }

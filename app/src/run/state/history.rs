@@ -84,11 +84,4 @@ impl History {
         });
         Some(actions.nth(count.checked_sub(1)?)?.seq - 1)
     }
-
-    /// The number of the last event that happened at or before a time.
-    pub fn seq_at(&self, at_us: u64) -> u64 {
-        // The log is not strictly sorted by time, because a paused replica's events arrive late. So scan backwards
-        // instead of using a binary search.
-        self.events.iter().rev().find(|event| event.at_us <= at_us).map_or(1, |event| event.seq)
-    }
 }

@@ -11,12 +11,10 @@ pub struct Lock {
 }
 
 impl Lock {
-    /// Returns false and changes nothing if a newer reading was already applied.
-    pub(super) fn update(&mut self, reading: &LockReading) -> bool {
-        let is_newest = reading.at.at_us >= self.read_us;
-        if is_newest {
+    /// Changes nothing if a newer reading was already applied.
+    pub(super) fn update(&mut self, reading: &LockReading) {
+        if reading.at.at_us >= self.read_us {
             *self = Lock { state: reading.state, read_us: reading.at.at_us };
         }
-        is_newest
     }
 }

@@ -9,7 +9,7 @@
 //! | [`replica`] | each replica's process, and what it believes |
 //! | [`setup_period`] | the strategies and guards that the run had |
 //! | [`lock`] | locks as the stores report them |
-//! | [`track`] | the intervals and points of the timeline |
+//! | [`track`] | the latest payments and moves |
 //! | [`wire`] | commands and effects with their answers |
 //! | [`controls`] | what the buttons on the stage do, or why they cannot |
 //! | [`tables`] | rows and keys as the stores report them |
@@ -24,7 +24,7 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use domain::event::{Closing, EndReason, Event, Problem, Schedule};
 use domain::ids::{Endpoint, LockName, Slot};
 use domain::incident::Incident;
-use domain::judge::{Finding, Judge, Verdict};
+use domain::judge::{Judge, Verdict};
 use domain::machine::LockState;
 use domain::setup::{Gated, Setup};
 use domain::situation::Situation;
@@ -88,12 +88,9 @@ pub struct RunState {
     /// The latest tick that was paid again after a newer one had fired, with the event of that payment.
     pub late_repeat: Option<(u64, Slot)>,
     judge: Judge,
-    /// These two are computed when they are first read, because the cost grows with the number of attempts.
+    /// Computed when it is first read, because the cost grows with the number of attempts.
     #[borsh(skip)]
     verdict: OnceLock<Verdict>,
-    /// The stale effects of the whole run.
-    #[borsh(skip)]
-    stale: OnceLock<Vec<Finding>>,
     /// The number of the scenario step that began most recently.
     pub steps: u32,
     /// The sequence number of the latest `StepBegan` event.
@@ -107,9 +104,10 @@ pub struct RunState {
 }
 
 impl RunState {
-    /// How long the run has lasted, with the time that it has skipped.
+    /// How long the run has lasted, with the time that it has skipped. An Undo repeats the time before it, so that
+    /// counts once.
     pub fn ms_with_skips(&self) -> u64 {
-        self.judge.ms_between(self.origin_us, self.at_us)
+        self.judge.ms_between(self.history.first().map_or(self.origin_us, |period| period.from_us), self.at_us)
     }
 
     /// Compute a run's state from all of its events.
@@ -137,20 +135,9 @@ impl RunState {
         self.judge.verdict()
     }
 
-    /// Whether this event reports a stale effect.
-    pub fn is_stale(&self, seq: u64) -> bool {
-        let stale = self.stale.get_or_init(|| self.judge.stale_effects());
-        stale.iter().any(|found| found.certain && found.events.contains(&seq))
-    }
-
     /// The description of the strategy, or `None` if this build does not contain it.
     pub fn strategy(&self) -> Option<Info> {
         self.setup.info(&self.setup.strategy)
-    }
-
-    /// Whether the strategy uses a store.
-    pub fn uses_store(&self) -> bool {
-        self.strategy().is_none_or(|info| !info.uses.is_empty())
     }
 
     /// The stores in the middle of the stage. Without a lock that is Postgres, which has the schedules.
@@ -162,7 +149,7 @@ impl RunState {
     /// nobody holds them.
     pub fn may_have_lease(&self) -> bool {
         let mut attempts = self.replicas.values().flat_map(|replica| replica.attempts.values());
-        let has_asked = !self.has_lease_passed && attempts.any(|attempt| attempt.asked > 0);
+        let has_asked = !self.has_lease_passed && attempts.any(|attempt| attempt.has_asked);
         self.locks.values().any(|lock| lock.state == LockState::Held)
             || (has_asked && self.verdict().ticks.iter().any(|tick| !tick.is_over))
     }

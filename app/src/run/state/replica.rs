@@ -9,7 +9,7 @@ use std::ops::Deref;
 use borsh::{BorshDeserialize, BorshSerialize};
 
 use domain::action::NextMove;
-use domain::event::{CommandName, Event, Kind, Param, Reply, Schedule};
+use domain::event::{CommandName, Event, Kind, Schedule};
 use domain::ids::{AttemptId, Gate, LockName, Slot};
 use domain::log_model::{Attempt, Moment};
 
@@ -93,16 +93,8 @@ pub struct AttemptView {
     pub began_us: u64,
     /// The current state in the strategy's state machine. Empty before the first transition.
     pub machine: String,
-    /// The number of acquire rounds in this attempt. Requests sent to several nodes at once are one round.
-    pub asked: u32,
-    /// The number of acquire rounds that failed because another attempt held the lock.
-    pub busy: u32,
-    /// Whether an acquire request is pending. Further requests sent meanwhile belong to the same round.
-    is_asking: bool,
-    /// Whether any store replied "busy" in the current acquire round.
-    is_busy: bool,
-    /// The attempt's place in a waiting queue: the revision of its etcd key, or the name of its ZooKeeper node.
-    place: Option<Param>,
+    /// Whether it has sent a request for the lock.
+    pub has_asked: bool,
     pub gate: Option<Gate>,
     /// The command or effect that the attempt will send when it continues from its gate.
     pub next_command: String,
@@ -125,11 +117,7 @@ impl AttemptView {
             lock,
             began_us: at_us,
             machine: String::new(),
-            asked: 0,
-            busy: 0,
-            is_asking: false,
-            is_busy: false,
-            place: None,
+            has_asked: false,
             gate: None,
             next_command: String::new(),
         }
@@ -145,57 +133,8 @@ impl AttemptView {
                 self.next_command = super::view::rows::command(text, params);
             }
             Kind::GatePassed { .. } => self.gate = None,
+            Kind::Sent { command, .. } => self.has_asked |= command.name == CommandName::Acquire,
             _ => {}
         }
     }
-
-    /// Record an acquire request. Returns true for the attempt's very first request.
-    pub(super) fn record_request(&mut self) -> bool {
-        if std::mem::replace(&mut self.is_asking, true) {
-            return false;
-        }
-        self.is_busy = false;
-        self.asked += 1;
-        self.asked == 1
-    }
-
-    /// Record a store's reply to an acquire request. Returns true for the first "busy" reply of the current round.
-    pub(super) fn record_reply(&mut self, reply: &Reply) -> bool {
-        self.is_asking = false;
-        let is_first = means_busy(reply) && !std::mem::replace(&mut self.is_busy, true);
-        self.busy += u32::from(is_first);
-        is_first
-    }
-
-    /// Record a reply of a store that keeps a waiting queue. Such a store never refuses a request: the lock is busy if
-    /// the reply shows another waiter in front. Returns true in that case.
-    pub(super) fn record_place(&mut self, name: &str, reply: &Reply) -> bool {
-        let Reply::Rows { affected: 1.., row } = reply else { return false };
-        if name == "acquire" {
-            self.place = row.first().cloned();
-        }
-        let is_behind = match (&self.place, row.as_slice()) {
-            (Some(Param::Int(own)), [_, _, Param::Int(first)]) => first < own,
-            (Some(own), [_, behind @ ..]) => name == "look" && behind.contains(own),
-            _ => false,
-        };
-        self.busy += u32::from(is_behind);
-        is_behind
-    }
-
-    /// Clears the "busy" flag of the current acquire round, because a quorum granted the lock after all. Returns
-    /// whether the flag was set.
-    pub(super) fn clear_busy(&mut self) -> bool {
-        let outvoted = std::mem::take(&mut self.is_busy);
-        self.busy -= u32::from(outvoted);
-        outvoted
-    }
-}
-
-/// Whether a store's answer to `acquire` means that another attempt holds the lock.
-fn means_busy(reply: &Reply) -> bool {
-    if let Reply::Adapter { line, .. } = reply {
-        return domain::strategy::own::protocol::success("acquire", line) == Some(false);
-    }
-    matches!(reply, Reply::Busy | Reply::Rows { affected: 0, .. } | Reply::Redis(Param::Null))
 }

@@ -4,15 +4,13 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use std::collections::VecDeque;
 
 use domain::action::Direction;
-use domain::event::{EffectAnswer, Event, Kind, Param, Reply, Schedule, Source};
+use domain::event::{EffectAnswer, Event, Kind, Param, Reply, Schedule};
 use domain::ids::{AttemptId, CommandId, Endpoint, SinkName};
 use domain::machine::TaskState;
 use domain::strategy::own;
 
 /// How many rows are kept.
 const MAX_ROWS: usize = 80;
-/// The search for a request's reply stops after this many events.
-const SEARCH_EVENTS: usize = 4000;
 
 /// The reply of a store or sink.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
@@ -51,10 +49,6 @@ pub struct WireRow {
     pub params: Vec<Param>,
     /// The reply and its latency in microseconds. `None` while the reply is pending.
     pub answer: Option<(WireReply, u64)>,
-    /// The total delay that the link added to the request and its reply, in microseconds.
-    pub kept_us: u64,
-    /// When the link forwarded the request, in microseconds.
-    pub passed_us: Option<u64>,
     /// The state of the strategy's state machine when the message was sent.
     pub machine: String,
     /// How the attempt's `TaskState` changed between this request and the attempt's next request, as `(from, to)`.
@@ -77,8 +71,6 @@ impl WireRow {
             text: String::new(),
             params: Vec::new(),
             answer: None,
-            kept_us: 0,
-            passed_us: None,
             machine: String::new(),
             task: None,
         }
@@ -181,37 +173,5 @@ impl Wire {
         let sent_us = self.rows.iter().rfind(|row| row.route == route).map_or(event.at_us, |row| row.at_us);
         let reply = Reply::Adapter { line: text.clone(), valid_until: None };
         self.answer(|row| row.route == route, WireReply::Store(reply), event.at_us.saturating_sub(sent_us));
-    }
-
-    /// Record a link's delay and forwarding time in the row of the matching request.
-    pub(super) fn push_link_event(&mut self, event: &Event) {
-        let Kind::LinkPassed { command, attempt: Some(attempt), name: Some(_), direction, kept_us, .. } = &event.kind
-        else {
-            return;
-        };
-        let is_it = |row: &&mut WireRow| row.command == *command && row.attempt.as_ref() == Some(attempt);
-        if let Some(row) = self.rows.iter_mut().rev().find(is_it) {
-            row.kept_us = row.kept_us.saturating_add(*kept_us);
-            if *direction == Direction::Request {
-                row.passed_us = row.passed_us.or(Some(event.at_us));
-            }
-        }
-    }
-
-    /// Build the row for the request that `events[0]` logs. Search the remaining events for the reply.
-    pub fn message(events: &[Event]) -> Option<WireRow> {
-        let mut wire = Wire::default();
-        for event in events.iter().take(SEARCH_EVENTS) {
-            match &event.source {
-                Source::Replica { name, incarnation } => wire.push_replica_event(event, name, *incarnation, None),
-                Source::Link { .. } => wire.push_link_event(event),
-                _ => {}
-            }
-            // Stop if the first event is not a request. Otherwise, stop as soon as the request's reply is found.
-            if wire.rows.front().is_none_or(|row| row.answer.is_some()) {
-                break;
-            }
-        }
-        wire.rows.pop_front().filter(|row| Some(row.seq) == events.first().map(|event| event.seq))
     }
 }

@@ -48,20 +48,6 @@ pub(crate) fn query_parameter(name: &str) -> Option<String> {
     web_sys::UrlSearchParams::new_with_str(&search).ok()?.get(name)
 }
 
-/// Keep a signal equal to the width of an element.
-pub(crate) fn track_width(element: &web_sys::HtmlElement, width: RwSignal<f64>) {
-    let element = element.clone();
-    let read = move || {
-        let now = f64::from(element.client_width());
-        if now > 0.0 && now != width.get_untracked() {
-            width.set(now);
-        }
-    };
-    read();
-    let handle = window_event_listener(leptos::ev::resize, move |_| read());
-    on_cleanup(move || handle.remove());
-}
-
 /// Changes or removes one parameter of the page's address, without a new entry in the history.
 pub(crate) fn set_query_parameter(name: &str, value: Option<&str>) {
     let Ok(url) = window().location().href().and_then(|address| web_sys::Url::new(&address)) else { return };

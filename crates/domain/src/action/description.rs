@@ -1,10 +1,8 @@
-//! Metadata of each action: its name, its menu entry, its icon on the timeline, and the replicas that it affects.
-
-use borsh::{BorshDeserialize, BorshSerialize};
+//! Metadata of each action: its name, its menu entry, its line among the commands, and the replicas that it affects.
 
 use super::{Action, CatalogUpdate, Drain, NodeAction, PostgresAction};
 
-/// How an action appears in menus, reports and the timeline.
+/// How an action appears in menus, reports and the tab Commands.
 #[derive(Clone, Debug)]
 pub struct Description<'a> {
     /// The name in scenario files and in the log.
@@ -12,8 +10,8 @@ pub struct Description<'a> {
     /// The action's entry in a replica's menu. Only set if a replica is the action's only argument. The menus of links
     /// and stores depend on the current state, so the page builds those itself.
     pub menu: Option<MenuEntry>,
-    /// The icon and text that represent the action on the timeline. `None` if the timeline does not show the action.
-    pub mark: Option<(MarkKind, String)>,
+    /// The text that stands for the action in a list of moves. `None` if the tab Commands leaves it out.
+    pub mark: Option<String>,
     /// How reports describe the fault: a verb such as `paused`, and the affected replicas.
     pub victims: Option<(&'static str, &'a [String])>,
     pub timeouts: Timeouts<'a>,
@@ -28,23 +26,6 @@ pub struct MenuEntry {
     pub how: &'static str,
     /// The keyboard shortcut that applies the action to the selected replica. Empty if there is none.
     pub key: &'static str,
-}
-
-/// Selects the icon that represents an action on the timeline.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub enum MarkKind {
-    /// A scheduled job became due.
-    Slot,
-    /// The set-up was changed.
-    Set,
-    Pause,
-    /// A process was resumed or started, or a network fault ended.
-    Go,
-    Kill,
-    Cut,
-    Delay,
-    Hold,
-    Other,
 }
 
 /// The replicas whose store commands may time out because of an action.
@@ -65,8 +46,8 @@ impl<'a> Description<'a> {
         Description { menu: Some(MenuEntry { icon, label, how, key }), ..self }
     }
 
-    fn mark(self, kind: MarkKind, text: String) -> Self {
-        Description { mark: Some((kind, text)), ..self }
+    fn mark(self, text: String) -> Self {
+        Description { mark: Some(text), ..self }
     }
 
     fn victims(self, verb: &'static str, replicas: &'a [String]) -> Self {
@@ -87,81 +68,75 @@ impl Action {
             Action::Assert(_) => Description::new("assert"),
             Action::Pause(names) => Description::new("pause")
                 .menu("pause", "Pause", "SIGSTOP", "p")
-                .mark(MarkKind::Pause, format!("pause {}", names.join(", ")))
+                .mark(format!("pause {}", names.join(", ")))
                 .victims("paused", names)
                 .timeouts(Timeouts::Of(names)),
             Action::Resume(names) => Description::new("resume")
                 .menu("play", "Resume", "SIGCONT", "c")
-                .mark(MarkKind::Go, format!("resume {}", names.join(", "))),
+                .mark(format!("resume {}", names.join(", "))),
             Action::Kill(names) => Description::new("kill")
                 .menu("kill", "Crash", "SIGKILL", "k")
-                .mark(MarkKind::Kill, format!("crash {}", names.join(", ")))
+                .mark(format!("crash {}", names.join(", ")))
                 .victims("killed", names)
                 .timeouts(Timeouts::Of(names)),
             Action::Start(names) => Description::new("start")
                 .menu("redo", "Start", "a new process", "s")
-                .mark(MarkKind::Go, format!("start {}", names.join(", "))),
+                .mark(format!("start {}", names.join(", "))),
             Action::Cancel(names) => Description::new("cancel")
                 .menu("x", "Cancel its job", "", "x")
-                .mark(MarkKind::Other, format!("cancel {}", names.join(", ")))
+                .mark(format!("cancel {}", names.join(", ")))
                 .victims("cancelled", names),
-            Action::Add(names) => Description::new("add").mark(MarkKind::Go, format!("add {}", names.join(", "))),
+            Action::Add(names) => Description::new("add").mark(format!("add {}", names.join(", "))),
             Action::Remove(names) => Description::new("remove")
                 .menu("minus", "Remove", "shut down", "r")
-                .mark(MarkKind::Kill, format!("remove {}", names.join(", "))),
+                .mark(format!("remove {}", names.join(", "))),
             Action::Drain(Drain { replica: names, .. }) => Description::new("drain")
                 .menu("power", "Drain", "as a deployment does", "")
-                .mark(MarkKind::Other, format!("drain {}", names.join(", ")))
+                .mark(format!("drain {}", names.join(", ")))
                 .victims("drained", names),
-            // The timeline already labels every change of the set-up, so this action needs no mark.
+            // The page already labels every change of the set-up, so this action needs no mark.
             Action::Set(_) => Description::new("set"),
             Action::Cut(links) => Description::new("cut")
-                .mark(MarkKind::Cut, format!("cut {}", links.words()))
+                .mark(format!("cut {}", links.words()))
                 .victims("disconnected", &links.replica)
                 .timeouts(Timeouts::Of(&links.replica)),
-            Action::Heal { links, .. } => {
-                Description::new("heal").mark(MarkKind::Go, format!("heal {}", links.words()))
-            }
+            Action::Heal { links, .. } => Description::new("heal").mark(format!("heal {}", links.words())),
             Action::Delay { links, ms, .. } => {
                 let description = Description::new("delay")
-                    .mark(MarkKind::Delay, format!("delay {} {ms} ms", links.words()))
+                    .mark(format!("delay {} {ms} ms", links.words()))
                     .timeouts(Timeouts::Of(&links.replica));
                 if *ms > 0 { description.victims("slowed down", &links.replica) } else { description }
             }
             Action::Hold { links, .. } => Description::new("hold")
-                .mark(MarkKind::Hold, format!("hold {}", links.words()))
+                .mark(format!("hold {}", links.words()))
                 .victims("held messages of", &links.replica)
                 .timeouts(Timeouts::Of(&links.replica)),
-            Action::LetGo { links, .. } => {
-                Description::new("let_go").mark(MarkKind::Go, format!("let go {}", links.words()))
-            }
+            Action::LetGo { links, .. } => Description::new("let_go").mark(format!("let go {}", links.words())),
             Action::Clock { replica: names, shift_ms } => {
-                let description = Description::new("clock")
-                    .mark(MarkKind::Other, format!("clock of {} {shift_ms:+} ms", names.join(", ")));
+                let description =
+                    Description::new("clock").mark(format!("clock of {} {shift_ms:+} ms", names.join(", ")));
                 if *shift_ms != 0 { description.victims("shifted the clock of", names) } else { description }
             }
             Action::Node(action) => node(action),
-            Action::Failover(node) => Description::new("failover")
-                .mark(MarkKind::Go, format!("fail over {node}"))
-                .timeouts(Timeouts::Everywhere),
+            Action::Failover(node) => {
+                Description::new("failover").mark(format!("fail over {node}")).timeouts(Timeouts::Everywhere)
+            }
             Action::Postgres(action) => postgres(*action),
             Action::TerminateBackend(names) => Description::new("terminate_backend")
                 .menu("kill", "End its Postgres sessions", "", "")
-                .mark(MarkKind::Kill, format!("backends of {}", names.join(", ")))
+                .mark(format!("backends of {}", names.join(", ")))
                 .victims("ended the sessions of", names)
                 .timeouts(Timeouts::Of(names)),
             Action::Elapse { .. } => Description::new("elapse"),
             Action::PassTime { .. } => Description::new("pass_time"),
             Action::Step { .. } | Action::StepEach { .. } => Description::new("step"),
-            Action::PassLease => {
-                Description::new("pass_lease").mark(MarkKind::Other, "let the lease run out".to_owned())
-            }
+            Action::PassLease => Description::new("pass_lease").mark("let the lease run out".to_owned()),
             Action::LoseReply(links) => Description::new("lose_reply")
-                .mark(MarkKind::Cut, format!("lose a reply {}", links.words()))
+                .mark(format!("lose a reply {}", links.words()))
                 .victims("lost a reply to", &links.replica)
                 .timeouts(Timeouts::Of(&links.replica)),
             Action::ErrorReply { links, .. } => Description::new("error_reply")
-                .mark(MarkKind::Cut, format!("error reply {}", links.words()))
+                .mark(format!("error reply {}", links.words()))
                 .victims("failed a request of", &links.replica)
                 .timeouts(Timeouts::Of(&links.replica)),
             Action::Reset => Description::new("reset").timeouts(Timeouts::Everywhere),
@@ -169,38 +144,36 @@ impl Action {
             Action::Sql(_) => Description::new("sql"),
             Action::Redis { .. } => Description::new("redis"),
             Action::Session(_) => Description::new("session"),
-            Action::Call(call) => {
-                Description::new("call").mark(MarkKind::Other, format!("{} {}", call.replica, call.request.name()))
-            }
+            Action::Call(call) => Description::new("call").mark(format!("{} {}", call.replica, call.request.name())),
             Action::Role(_) => Description::new("role"),
             Action::Schedule(update) => schedule(update),
-            Action::Time(time) => Description::new("time").mark(MarkKind::Other, format!("time is {time}")),
+            Action::Time(time) => Description::new("time").mark(format!("time is {time}")),
         }
     }
 }
 
 fn node(action: &NodeAction) -> Description<'static> {
-    let (kind, text) = match action {
-        NodeAction::Kill(node) => (MarkKind::Kill, format!("crash {node}")),
-        NodeAction::Wipe(node) => (MarkKind::Kill, format!("restart {node} empty")),
-        NodeAction::Start(node) => (MarkKind::Go, format!("start {node}")),
-        NodeAction::Pause(node) => (MarkKind::Pause, format!("pause {node}")),
-        NodeAction::Resume(node) => (MarkKind::Go, format!("resume {node}")),
-        NodeAction::ScriptFlush(node) => (MarkKind::Other, format!("{node} forgets scripts")),
-        NodeAction::ClockShift { clock_shift, ms } => (MarkKind::Other, format!("clock of {clock_shift} {ms:+} ms")),
+    let text = match action {
+        NodeAction::Kill(node) => format!("crash {node}"),
+        NodeAction::Wipe(node) => format!("restart {node} empty"),
+        NodeAction::Start(node) => format!("start {node}"),
+        NodeAction::Pause(node) => format!("pause {node}"),
+        NodeAction::Resume(node) => format!("resume {node}"),
+        NodeAction::ScriptFlush(node) => format!("{node} forgets scripts"),
+        NodeAction::ClockShift { clock_shift, ms } => format!("clock of {clock_shift} {ms:+} ms"),
     };
-    Description::new("node").mark(kind, text).timeouts(Timeouts::Everywhere)
+    Description::new("node").mark(text).timeouts(Timeouts::Everywhere)
 }
 
 fn postgres(action: PostgresAction) -> Description<'static> {
-    let (kind, verb) = match action {
-        PostgresAction::Restart => (MarkKind::Kill, "restart"),
-        PostgresAction::Kill => (MarkKind::Kill, "crash"),
-        PostgresAction::Start => (MarkKind::Go, "start"),
-        PostgresAction::Pause => (MarkKind::Pause, "pause"),
-        PostgresAction::Resume => (MarkKind::Go, "resume"),
+    let verb = match action {
+        PostgresAction::Restart => "restart",
+        PostgresAction::Kill => "crash",
+        PostgresAction::Start => "start",
+        PostgresAction::Pause => "pause",
+        PostgresAction::Resume => "resume",
     };
-    Description::new("postgres").mark(kind, format!("{verb} postgres")).timeouts(Timeouts::Everywhere)
+    Description::new("postgres").mark(format!("{verb} postgres")).timeouts(Timeouts::Everywhere)
 }
 
 fn schedule(update: &CatalogUpdate) -> Description<'static> {
@@ -211,5 +184,5 @@ fn schedule(update: &CatalogUpdate) -> Description<'static> {
         }
         changes => format!("{} changes of the catalog", changes.len()),
     };
-    Description::new("schedule").mark(MarkKind::Set, text)
+    Description::new("schedule").mark(text)
 }

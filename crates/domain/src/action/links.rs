@@ -34,7 +34,7 @@ impl Links {
         })
     }
 
-    /// Format the links as a timeline label, such as `A, B–postgres`.
+    /// Format the links as a label, such as `A, B–postgres`.
     pub(super) fn words(&self) -> String {
         let endpoints: Vec<String> = self.endpoint.iter().map(ToString::to_string).collect();
         format!("{}–{}", self.replica.join(", "), endpoints.join(", "))

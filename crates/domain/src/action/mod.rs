@@ -22,7 +22,7 @@ mod store_error;
 
 pub use arguments::{Advance, Assert, CatalogUpdate, Drain, Fire, NodeAction, PostgresAction, Role, RoleStep, Wait};
 pub use call::{ANSWER_LIMIT_MS, Call, Request};
-pub use description::{Description, MarkKind, MenuEntry, Timeouts};
+pub use description::{Description, MenuEntry, Timeouts};
 pub use links::{Direction, Links};
 pub use pattern::EventPattern;
 pub use step::{Milestone, NextMove};

@@ -36,7 +36,7 @@ impl Page {
     fn of(run: &RunState, job: Option<String>) -> Page {
         let has_older = run.wire.total as usize > run.wire.rows.len();
         let from = run.wire.rows.front().map(|row| row.seq).filter(|_| has_older).unwrap_or(0);
-        let moves = run.track.causes.iter().filter(|cause| cause.schedule.is_none() && cause.seq > from);
+        let moves = run.track.causes.iter().filter(|cause| cause.seq > from);
         let who = if run.is_lab { "You" } else { "The script" };
         let moves =
             moves.map(|cause| Row::Move { seq: cause.seq, at_us: cause.at_us, text: format!("{who}: {}", cause.text) });

@@ -5,7 +5,6 @@ use leptos::prelude::*;
 
 use super::button::{button, face};
 use super::menu::visible;
-use super::timeline::TimelinePanel;
 use super::view_state::view_state;
 use crate::run::heading::Subject;
 use crate::ui::{client, rebuilt};
@@ -16,6 +15,7 @@ mod machine;
 mod scenario;
 mod schedules;
 mod sheets;
+mod timeline;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Tab {
@@ -61,7 +61,7 @@ impl Tab {
 
     fn panel(self) -> AnyView {
         let content = match self {
-            Tab::Timeline => view! { <TimelinePanel /> }.into_any(),
+            Tab::Timeline => view! { <timeline::TimelinePanel /> }.into_any(),
             Tab::Commands => view! { <commands::Commands /> }.into_any(),
             Tab::Rows => view! { <sheets::Sheets /> }.into_any(),
             Tab::Machine => view! { <machine::Machine /> }.into_any(),

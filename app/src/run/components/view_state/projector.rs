@@ -1,8 +1,10 @@
 //! Makes the film of the job or tick in focus, and chooses the frame on the stage. At [`Pace::Live`] the stage follows
 //! the present. At any other pace it stays with its tick, and the drawer follows the stage.
 
+use domain::event::Event;
 use domain::ids::Slot;
-use film::{Film, Focus, Show};
+use domain::outcome::TickResult;
+use film::{Film, Focus, Index, Show};
 use leptos::prelude::*;
 
 use super::{Playhead, Tab, ViewState};
@@ -20,12 +22,7 @@ impl ViewState {
         let run = self.live.read_untracked();
         let subject = self.subject.read_value();
         self.filmed_seq.set_value(run.seq);
-        let history = self.history.read_value();
-        let film = if run.seq < history.len() {
-            Film::focused(&history.events()[..run.seq as usize], &focus, subject.ticks(&run))
-        } else {
-            Film::indexed(history.events(), history.index(), &focus, subject.ticks(&run))
-        };
+        let film = self.with_filmed(|log, index, ticks| Film::indexed(log, index, &focus, ticks));
         let Some(film) = film else { return false };
         self.ending.set(Ending::of(&film, &focus, &run, &subject));
         self.player.update(Show::of(film.clone()));
@@ -35,6 +32,53 @@ impl ViewState {
             self.focus.set(focus);
         }
         is_new
+    }
+
+    /// Reads the log as far as the stage knows it, with its index and the judge's ticks. During an Undo, that is not
+    /// all of it.
+    pub(crate) fn with_filmed<R>(self, read: impl FnOnce(&[Event], &Index, &[TickResult]) -> R) -> R {
+        let (run, history, subject) =
+            (self.live.read_untracked(), self.history.read_value(), self.subject.read_value());
+        match history.events().get(..run.seq as usize).filter(|_| run.seq < history.len()) {
+            Some(log) => read(log, &Index::of(log), subject.ticks(&run)),
+            None => read(history.events(), history.index(), subject.ticks(&run)),
+        }
+    }
+
+    /// The last event that the film knows. Subscribes the caller to the film.
+    pub(crate) fn filmed(self) -> u64 {
+        self.film.track();
+        self.filmed_seq.get_value()
+    }
+
+    /// The last event that the stage shows, and the time in the log at which the stage stands.
+    pub(crate) fn on_stage(self) -> Option<(u64, u64)> {
+        let at = self.player.at.get();
+        let film = self.film.read();
+        let frames = &film.as_ref()?.frames;
+        let (first, last) = match (self.head.get(), frames.get(at + 1)) {
+            // The playhead has chosen the frame, so it is the more exact of the two.
+            (Playhead::At(seq), _) if frames.get(at)?.seq != seq && at > 0 => (seq, seq),
+            (Playhead::At(seq), None) => {
+                (seq, film.as_ref()?.timeline.marks.iter().map(|mark| mark.seq).fold(seq, u64::max))
+            }
+            (Playhead::End, None) => (self.filmed_seq.get_value(), u64::MAX),
+            (_, Some(next)) => (frames[at].seq.max(1), next.seq.saturating_sub(1).max(frames[at].seq)),
+        };
+        Some((last, self.history.read_value().events().get((first as usize).checked_sub(1)?)?.at_us))
+    }
+
+    /// Goes to the beginning of the tick after this one, or to the end of the one before.
+    pub(crate) fn show_neighbour(self, tick: &Slot, way: isize) {
+        let neighbour = self.with_ticks(|ticks| {
+            let own: Vec<&Slot> =
+                ticks.iter().map(|one| &one.slot).filter(|slot| slot.schedule == tick.schedule).collect();
+            own.get(own.iter().position(|slot| *slot == tick)?.checked_add_signed(way)?).copied().cloned()
+        });
+        if let Some(slot) = neighbour {
+            self.project(Focus::Tick(slot));
+            self.player.seek(if way < 0 { usize::MAX } else { 1 });
+        }
     }
 
     pub(crate) fn is_film_outdated(self) -> bool {
@@ -64,8 +108,6 @@ impl ViewState {
         self.project(self.present());
         self.player.jump(usize::MAX);
         self.player.pace.set(Pace::Live);
-        self.playing.set(false);
-        self.pan.set(0.0);
         self.place_head(Playhead::End);
     }
 
@@ -84,7 +126,6 @@ impl ViewState {
     }
 
     pub(crate) fn replay_tick(self, slot: Slot) {
-        self.playing.set(false);
         self.project(Focus::Tick(slot));
         self.player.rewind(Pace::Quick);
     }
@@ -101,7 +142,7 @@ impl ViewState {
         self.focus_at(seq, None)
     }
 
-    fn focus_at(self, seq: u64, job: Option<&str>) -> Focus {
+    pub(super) fn focus_at(self, seq: u64, job: Option<&str>) -> Focus {
         let history = self.history.read_value();
         let current = self.focus.read_untracked();
         Focus::of_job_at(history.events(), history.index(), seq, job.unwrap_or(current.job()), &current)
@@ -137,7 +178,6 @@ impl ViewState {
         }
         let is_at_present = at + 1 == film.frames.len() && matches!(*self.focus.read(), Focus::Job(_));
         let seq = film.frames.iter().skip(at).map(|frame| frame.seq).find(|seq| *seq > 0);
-        self.playing.set(false);
         self.place_head(seq.filter(|_| !is_at_present).map_or(Playhead::End, Playhead::At));
         self.frame_of_head.set_value((!is_at_present).then_some(at));
     }

@@ -71,7 +71,7 @@ fn scrubbing_keeps_the_job_and_picking_an_event_shows_its_own() {
         log.none_slot(6000.0, SETTLE, &["A"]);
         receive(state, &log);
         let of_other_job = state.peek(|run| run.track.effects[2].clone());
-        state.seek_us(of_other_job.at_us);
+        state.seek_in_job(of_other_job.seq, None);
         state.step(-1);
         assert_eq!(state.focus.get(), Focus::Tick(sample::settle_slot(1)));
         state.seek(of_other_job.seq);

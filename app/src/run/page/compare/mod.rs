@@ -18,10 +18,10 @@ pub(crate) fn page(runs: [ComparedRun; 2]) -> AnyView {
     view! {
         <main id="main" class="cmp">
             {heading(&runs)}
+            {timelines::timelines(&runs)}
             <section class="panel scroll-x" tabindex="0" aria-label="Set-ups and verdicts">
                 {table::table(&runs)}
             </section>
-            {timelines::timelines(runs)}
         </main>
     }
     .into_any()
@@ -140,8 +140,8 @@ mod tests {
         events: Vec<Event>,
     }
 
-    fn compared(id: &str, state: RunState) -> ComparedRun {
-        ComparedRun { id: id.repeat(16), outcome: state.whole_verdict().summary(), state }
+    fn compared(id: &str, log: &[Event]) -> ComparedRun {
+        ComparedRun::new(id.repeat(16), log, RunState::of(log).whole_verdict().summary())
     }
 
     /// Loads the start page's recorded run and applies `change` to its set-up.
@@ -149,7 +149,7 @@ mod tests {
         let mut recorded: Recorded = serde_json::from_str(include_str!("../../../home/collision.json")).unwrap();
         let Kind::Began { setup, .. } = &mut recorded.events[0].kind else { panic!("the first event is not `Began`") };
         change(setup);
-        compared(id, RunState::of(&recorded.events))
+        compared(id, &recorded.events)
     }
 
     /// An imported log can contain arbitrary timestamps, and a huge time span must not inflate the page.
@@ -161,7 +161,7 @@ mod tests {
         for (event, nth) in recorded.events.iter_mut().zip(0..) {
             event.at_us = nth * apart;
         }
-        let long = || compared("a1", RunState::of(&recorded.events));
+        let long = || compared("a1", &recorded.events);
         let size = page([long(), run("b2", |_| ())]).len();
         assert!(size < 1_000_000, "{size} bytes");
     }
@@ -171,7 +171,7 @@ mod tests {
         let mut recorded: Recorded = serde_json::from_str(include_str!("../../../home/collision.json")).unwrap();
         let what = Fault::Failover { node: Endpoint::Postgres };
         recorded.events.last_mut().unwrap().kind = Kind::FaultBegan { fault: 1, what };
-        let page = page([run("a1", |_| ()), compared("b2", RunState::of(&recorded.events))]);
+        let page = page([run("a1", |_| ()), compared("b2", &recorded.events)]);
         for part in ["The runs differ in their faults.", "No fault", "The store fails over", "Paid twice"] {
             assert!(page.contains(part), "{part} is not in {page}");
         }
@@ -208,15 +208,12 @@ mod tests {
     #[test]
     fn both_timelines_start_at_the_same_position_and_link_to_their_run() {
         let page = page([run("a1", |_| ()), run("b2", |_| ())]);
-        let first_bars: Vec<&str> =
-            page.split("<svg width=").skip(1).filter(|svg| svg.contains("class=\"twice\"")).collect();
-        assert_eq!(first_bars.len(), 2);
-        assert_eq!(first_bars[0].split("class=\"twice\"").next(), first_bars[1].split("class=\"twice\"").next());
+        let drawings: Vec<&str> = page.split("<div class=\"tl-wide\">").skip(2).collect();
+        let place_of_repeat = |svg: &str| svg.split_once("is-paid-again").map(|(_, rest)| rest[..30].to_owned());
+        assert_eq!(drawings.len(), 2, "the runs share one axis");
+        assert_eq!(place_of_repeat(drawings[0]).unwrap(), place_of_repeat(drawings[1]).unwrap());
         for id in ["a1", "b2"] {
-            assert!(
-                page.contains(&format!("href=\"/runs/{}\" class=\"btn btn-s\">Open the run", id.repeat(16))),
-                "{page}"
-            );
+            assert!(page.contains(&format!("href=\"/runs/{}\">Open the run", id.repeat(16))), "{page}");
         }
         assert!(
             page.contains("/runs/a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1?at="),

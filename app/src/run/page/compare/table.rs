@@ -10,14 +10,9 @@ use crate::ui::agreement::{Agreement, AgreementSign};
 use crate::ui::icons::Icon;
 use crate::ui::{outcome, with_code, words};
 
-/// Counts skipped time, as the takeover does. The timelines leave it out.
+/// On the stage's clock, which also counts skipped time.
 fn duration(run: &RunState) -> String {
-    let real_us = run.at_us.saturating_sub(run.origin_us);
-    let whole_us = run.ms_with_skips().saturating_mul(1000);
-    if whole_us <= real_us {
-        return words::short(real_us);
-    }
-    format!("{} with skipped time, and {} on the timeline", words::short(whole_us), words::short(real_us))
+    words::short(run.ms_with_skips().saturating_mul(1000))
 }
 
 pub(super) fn table(runs: &[ComparedRun; 2]) -> AnyView {

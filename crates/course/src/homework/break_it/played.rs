@@ -138,7 +138,7 @@ fn sentence(clicks: &[&Action]) -> String {
         Action::Node(NodeAction::Kill(node)) => format!("Crash {}.", place(*node)),
         Action::Node(NodeAction::Start(node)) => format!("Start {}.", place(*node)),
         other => {
-            let mut text = other.describe().mark.map_or_else(|| other.name().to_owned(), |(_, text)| text);
+            let mut text = other.describe().mark.unwrap_or_else(|| other.name().to_owned());
             text.get_mut(..1).into_iter().for_each(str::make_ascii_uppercase);
             text + "."
         }

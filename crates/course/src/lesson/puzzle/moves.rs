@@ -51,7 +51,7 @@ impl Move {
                 (names.first(), action.name().to_owned())
             }
             Action::PassLease => (None, "lease runs out".to_owned()),
-            _ => (None, action.describe().mark.map_or_else(|| action.name().to_owned(), |(_, text)| text)),
+            _ => (None, action.describe().mark.unwrap_or_else(|| action.name().to_owned())),
         };
         Move { replica: replica.cloned(), label, actions: vec![action] }
     }

@@ -57,7 +57,7 @@ pub fn sheets(run: &RunState, schedule: Option<&str>) -> Vec<Sheet> {
             rows: rows.collect(),
         });
     }
-    // Skip tables that are shown elsewhere: `audit` (below), `schedules` (in the timeline) and `waiting` (on the
+    // Skip tables that are shown elsewhere: `audit` (below), `schedules` (in its own tab) and `waiting` (on the
     // stage).
     let is_shown = |table: &&String| !matches!(table.as_str(), "audit" | "schedules" | domain::event::WAITING);
     for (table, rows) in run.tables.rows.iter().filter(|(table, _)| is_shown(table)) {

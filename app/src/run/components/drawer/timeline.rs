@@ -1,0 +1,186 @@
+//! The Timeline tab: the whole run, or the ticks around the selected one if there are many.
+
+use film::timeline::{Position, Ticks, Timeline, Until, Window};
+use film::{Clock, Focus};
+use leptos::prelude::*;
+
+use crate::run::components::button::when;
+use crate::run::components::event_link::EventLink;
+use crate::run::components::transport::{PlayheadPosition, Transport};
+use crate::run::components::view_state::{ViewState, view_state};
+use crate::run::state::view::figures::{self, Figure};
+use crate::run::story;
+use crate::theatre::player::Pace;
+use crate::timeline::{Control, Row, Timelines, ticks};
+use crate::ui::icons::Icon;
+use crate::ui::{client, memo, reactive, rebuilt};
+
+/// How many ticks the timeline shows at a time, and how many on a narrow screen.
+const TICKS: usize = 6;
+const TICKS_IF_NARROW: usize = 3;
+/// How many other jobs "All jobs" shows. Each of them may have three times as many ticks as the job on the stage.
+const OTHER_JOBS: usize = 8;
+
+/// The timelines of the job on the stage, and of any others.
+#[derive(Clone, Default, PartialEq)]
+struct Shown {
+    jobs: Vec<(String, Timeline, Clock)>,
+    /// How many more jobs have ticks in that time.
+    more_jobs: usize,
+}
+
+#[component]
+pub(super) fn TimelinePanel() -> impl IntoView {
+    let state = view_state();
+    let count = if client::is_narrow() { TICKS_IF_NARROW } else { TICKS };
+    // A memo that is only tracked never runs, so the others read this one.
+    let filmed = memo(move || state.filmed());
+    let all = memo(move || {
+        filmed.get();
+        state.with_filmed(|log, index, _| Ticks::of(log, index))
+    });
+    let selected =
+        memo(move || (state.schedule.get(), all.read().number(&state.focus.read(), state.with(|run| run.seq))));
+    // The window stays as it is while the selection moves within it.
+    let centre = RwSignal::new(selected.get_untracked().1);
+    let window = memo(move || all.read().around(&state.schedule.read(), centre.get(), count));
+    let follow = move |(_, number): &(String, usize), _: Option<&_>, _| {
+        if !window.read_untracked().numbers().contains(number) {
+            centre.set(*number);
+        }
+    };
+    Effect::watch(move || selected.get(), follow, false);
+    let shown = memo(move || {
+        filmed.get();
+        let others = if state.all_schedules.get() { all.read().beside(&window.read(), 3 * count) } else { Vec::new() };
+        read(state, &window.read(), &others)
+    });
+    let is_inside = memo(move || {
+        window.with(|window| window.numbers().is_empty() || window.numbers().contains(&selected.read().1))
+    });
+    let shows_list = RwSignal::new(false);
+    let timelines = memo(move || shown.read().jobs.iter().map(|(_, timeline, _)| timeline.clone()).collect::<Vec<_>>());
+    let picture = move |jobs: Vec<String>| {
+        let rows = if jobs.len() > 1 { jobs.into_iter().map(|job| row(state, job)).collect() } else { Vec::new() };
+        view! { <Timelines timelines rows control=control(state, shown, is_inside) shows_list /> }.into_any()
+    };
+    let more_jobs = move || {
+        let count = Some(shown.read().more_jobs).filter(|count| *count > 0)?;
+        Some(
+            view! { <p class="tl-note">{format!("Jobs without room here: {count}. Select one above the stage to see it.")}</p> },
+        )
+    };
+    view! {
+        {bar(state, shows_list)}
+        {rebuilt(move || shown.read().jobs.iter().map(|(job, ..)| job.clone()).collect::<Vec<_>>(), picture)}
+        {reactive(more_jobs)}
+        {pages(state, window, centre, count)}
+    }
+    .into_any()
+}
+
+fn read(state: ViewState, window: &Window, others: &[Window]) -> Shown {
+    let of_window = |window: &Window| {
+        let (timeline, clock) = state
+            .with_filmed(|log, index, ticks| story::timeline(window, log, index, ticks, &state.subject.read_value()))?;
+        Some((window.job.clone(), timeline, clock))
+    };
+    let jobs = [window].into_iter().chain(others.iter().take(OTHER_JOBS)).filter_map(of_window).collect();
+    Shown { jobs, more_jobs: others.len().saturating_sub(OTHER_JOBS) }
+}
+
+fn row(state: ViewState, job: String) -> Row {
+    let name = job.clone();
+    let head = view! { <h2><button type="button" on:click=move |_| state.show_job(&name)>{job}</button></h2> };
+    Row { head: head.into_any(), result: ().into_any(), class: Signal::default() }
+}
+
+/// The timeline grows while the stage plays. When the stage stands, it is whole, so that any moment can be clicked.
+fn control(state: ViewState, shown: Memo<Shown>, is_inside: Memo<bool>) -> Control {
+    let player = state.player;
+    let position = move |run: usize| {
+        let (seq, at_us) = state.on_stage().filter(|_| is_inside.get())?;
+        let time_ms = shown.read().jobs.get(run)?.2.ms(at_us);
+        Some(Position {
+            until: Until::Event(seq),
+            time_ms,
+            hides_rest: player.pace.get() != Pace::Paused && !player.is_at_end(),
+        })
+    };
+    let step = move |changes: isize| {
+        let cut = player.at.get().checked_add_signed(changes).filter(|cut| *cut <= player.last());
+        match (cut, state.focus.get()) {
+            (Some(cut), _) => player.seek(cut),
+            (None, Focus::Tick(tick)) => state.show_neighbour(&tick, changes),
+            (None, Focus::Job(_)) => {}
+        }
+    };
+    Control {
+        player,
+        position: Callback::new(position),
+        go_to: Callback::new(move |(run, seq, _): (usize, u64, usize)| {
+            let job = shown.read_untracked().jobs.get(run).map(|(job, ..)| job.clone());
+            state.seek_in_job(seq, job.as_deref());
+        }),
+        step: Callback::new(move |changes| untrack(|| step(changes))),
+    }
+}
+
+fn bar(state: ViewState, shows_list: RwSignal<bool>) -> AnyView {
+    let has_jobs = move || state.with_live(|run| run.slots.len() > 1);
+    view! {
+        <header class="tl-bar">
+            <Transport />
+            {when(has_jobs, move || switch("All jobs", state.all_schedules))}
+            {state.peek(|run| !run.is_of_application()).then(|| counters(state))}
+            <span class="grow"></span>
+            {switch("As a list", shows_list)}
+            <PlayheadPosition />
+        </header>
+    }
+    .into_any()
+}
+
+fn switch(label: &'static str, is_on: RwSignal<bool>) -> AnyView {
+    let toggle = move |_| is_on.update(|is_on| *is_on = !*is_on);
+    view! { <button class="btn btn-s" aria-pressed=move || is_on.get().to_string() on:click=toggle>{label}</button> }
+        .into_any()
+}
+
+/// The counters that the outcome does not cover.
+fn counters(state: ViewState) -> AnyView {
+    let counters = memo(move || state.with(figures::of_lock));
+    let counter = move |Figure { value, name, title, harm, event }| {
+        view! { <span class:bad=harm title=title><b>{value}</b>" "{name}" "{event.map(|seq| view! { <EventLink seq /> })}</span> }
+    };
+    reactive(move || counters.get().into_iter().map(counter).collect_view())
+}
+
+/// The buttons that pan through a long run. They also say how much of it lies outside the picture.
+fn pages(state: ViewState, window: Memo<Window>, centre: RwSignal<usize>, count: usize) -> AnyView {
+    let pan = move |is_later: bool| {
+        let numbers = window.read_untracked().numbers();
+        let start = if is_later { numbers.end } else { numbers.start.saturating_sub(count) };
+        // The next tick of a live run would take the picture back to the present.
+        state.player.pace.set(Pace::Paused);
+        centre.set((start + count / 3).min(if is_later { usize::MAX } else { numbers.start.saturating_sub(1) }));
+    };
+    let button = move |is_later: bool| {
+        let (icon, side) = if is_later { ("next", "later") } else { ("prev", "earlier") };
+        let left_out = memo(move || window.with(|window| if is_later { window.left_out.1 } else { window.left_out.0 }));
+        let press = move |_| {
+            if left_out.get_untracked() > 0 {
+                pan(is_later);
+            }
+        };
+        view! {
+            <button class="btn btn-quiet btn-s" aria-disabled=move || (left_out.get() == 0).then_some("true") on:click=press>
+                <Icon name=icon small=true />{reactive(move || ticks(left_out.get(), side))}
+            </button>
+        }
+    };
+    when(
+        move || window.read().left_out != (0, 0),
+        move || view! { <div class="tl-pages">{button(false)}{button(true)}</div> }.into_any(),
+    )
+}

@@ -1,0 +1,251 @@
+//! Shows one timeline, or several on one axis. `film::timeline` computes the picture, and `svg` writes it.
+//! `comparison` adds the stage of each run to the timelines of a scene or a race.
+//!
+//! The server does not know how wide the picture will be, so it draws it for three widths, and the style sheet shows
+//! one of them. In the browser, a single drawing for the measured width takes their place.
+
+pub(crate) mod comparison;
+mod svg;
+
+use film::timeline::{Position, Stack, Timeline};
+use leptos::prelude::*;
+
+use crate::theatre::player::Player;
+use crate::ui::client::http::{self, Body};
+use crate::ui::client::{self, SizeWatch};
+use crate::ui::html::Html;
+use crate::ui::{memo, reactive};
+
+/// The class of each drawing that the server makes, and the least width at which `timeline.css` shows it.
+const WIDTHS: [(&str, i32); 3] = [("tl-narrow", 290), ("tl-medium", 600), ("tl-wide", 900)];
+
+/// What stands beside the lanes of one of several runs.
+pub(crate) struct Row {
+    pub head: AnyView,
+    pub result: AnyView,
+    /// More classes, by which a page points at the run.
+    pub class: Signal<&'static str>,
+}
+
+/// Ties timelines to a film.
+#[derive(Clone, Copy)]
+pub(crate) struct Control {
+    pub player: Player,
+    /// How far the film of a run has come. `None` if it is outside of the timeline.
+    pub position: Callback<usize, Option<Position>>,
+    /// Moves the film to a moment, given as its run, its event and its frame.
+    pub go_to: Callback<(usize, u64, usize)>,
+    /// Moves the film by one change, back or forward.
+    pub step: Callback<isize>,
+}
+
+impl Control {
+    /// For the timelines of a player's reels. Unless they grow, they are whole, and a line shows the film's position.
+    pub(crate) fn of_reels(player: Player, grows: bool) -> Control {
+        let position = move |reel| {
+            let position = player.show.read().position(reel, player.at.get())?;
+            Some(Position { hides_rest: grows, ..position })
+        };
+        Control {
+            player,
+            position: Callback::new(position),
+            go_to: Callback::new(move |(reel, _, frame)| {
+                let cut = player.show.read_untracked().cut_of(reel, frame);
+                player.seek(cut);
+            }),
+            step: Callback::new(move |cuts| player.seek(player.at.get_untracked().saturating_add_signed(cuts))),
+        }
+    }
+}
+
+/// The timelines of a player's reels.
+pub(crate) fn of_reels(player: Player) -> Memo<Vec<Timeline>> {
+    memo(move || player.show.read().reels.iter().map(|reel| reel.timeline.clone()).collect())
+}
+
+#[component]
+pub(crate) fn Timelines(
+    timelines: Memo<Vec<Timeline>>,
+    /// One for each timeline. A single timeline needs none.
+    #[prop(optional)]
+    rows: Vec<Row>,
+    #[prop(optional)] control: Option<Control>,
+    /// The page of each timeline's run. Without a `control`, each moment is a link to it.
+    #[prop(optional)]
+    addresses: Vec<String>,
+    /// Whether everybody sees the list that screen readers get.
+    #[prop(optional, into)]
+    shows_list: Signal<bool>,
+    /// What stands above the titles of the runs.
+    #[prop(optional)]
+    hint: Option<&'static str>,
+) -> impl IntoView {
+    let size = RwSignal::new((0, 0));
+    let axis = NodeRef::<leptos::html::Div>::new();
+    Effect::new(move |_| axis.get().map(|axis| SizeWatch::new(&axis, size)));
+    let width = memo(move || size.get().0);
+    let stacks = memo(move || {
+        let widths = if width.get() > 0 { vec![("", width.get())] } else { WIDTHS.to_vec() };
+        let stack = |width: i32| Stack::new(&timelines.read(), (width as f32 - svg::MARGINS).max(100.0));
+        widths.into_iter().map(|(class, width)| (class, stack(width))).collect::<Vec<_>>()
+    });
+    let picture = Picture { timelines, stacks, control, shows_list };
+    let class = if rows.is_empty() { "tl" } else { "tl tl-compares" };
+    let rows: Vec<Option<Row>> = if rows.is_empty() { vec![None] } else { rows.into_iter().map(Some).collect() };
+    let rows = rows.into_iter().enumerate().map(|(run, row)| picture.row(run, row, addresses.get(run).cloned()));
+    let hint = hint.map(|hint| view! { <p class="tl-hint with-scripts">{hint}</p> });
+    view! {
+        <div class=class>
+            <div class="tl-row">{hint}{picture.axis(axis)}</div>
+            {rows.collect_view()}
+        </div>
+    }
+    .into_any()
+}
+
+/// One timeline that belongs to no film.
+pub(crate) fn still(timeline: Timeline, address: Option<String>) -> AnyView {
+    let timelines = memo(move || vec![timeline.clone()]);
+    view! { <Timelines timelines addresses=Vec::from_iter(address) /> }.into_any()
+}
+
+/// Like [`still`], for a timeline that the browser has to fetch from `path` first.
+pub(crate) fn fetched(path: String, address: Option<String>) -> AnyView {
+    let answer = RwSignal::new(None::<Result<Timeline, String>>);
+    Effect::new(move |_| {
+        let path = path.clone();
+        leptos::task::spawn_local(async move {
+            let fetched = http::json("GET", &path, Body::Empty).await;
+            // The reader may have selected something else by now.
+            answer.try_set(Some(fetched.map_err(|notice| format!("{}. {}", notice.title, notice.detail))));
+        });
+    });
+    reactive(move || match answer.get() {
+        Some(Ok(timeline)) => still(timeline, address.clone()),
+        Some(Err(why)) => {
+            view! { <p class="tl-note" role="alert">"The timeline could not be loaded. "{why}</p> }.into_any()
+        }
+        None => view! { <p class="tl-note tl-loading">"Loading the timeline …"</p> }.into_any(),
+    })
+}
+
+#[derive(Clone, Copy)]
+struct Picture {
+    timelines: Memo<Vec<Timeline>>,
+    /// The layouts, each with the class of its width.
+    stacks: Memo<Vec<(&'static str, Stack)>>,
+    control: Option<Control>,
+    shows_list: Signal<bool>,
+}
+
+impl Picture {
+    /// The markup of one part, for each width.
+    fn markup(self, draw: impl Fn(&Stack) -> String) -> String {
+        let mut html = Html::new();
+        for (class, stack) in self.stacks.read().iter() {
+            html.class("div", class).raw(&draw(stack)).close();
+        }
+        html.finish()
+    }
+
+    /// With a film, the axis is the slider that stands for the whole picture.
+    fn axis(self, element: NodeRef<leptos::html::Div>) -> AnyView {
+        let markup = move || self.markup(|stack| svg::axis(stack, self.control.is_some()));
+        let Some(Control { player, step, .. }) = self.control else {
+            return view! { <div class="tl-axis" node_ref=element inner_html=markup></div> }.into_any();
+        };
+        let press = move |event: web_sys::KeyboardEvent| {
+            match event.key().as_str() {
+                _ if event.ctrl_key() || event.meta_key() || event.alt_key() => return,
+                "ArrowLeft" | "ArrowDown" => step.run(-1),
+                "ArrowRight" | "ArrowUp" => step.run(1),
+                "Home" => player.seek(0),
+                "End" => player.seek(usize::MAX),
+                _ => return,
+            }
+            event.prevent_default();
+        };
+        view! {
+            <div
+                class="tl-axis"
+                role="slider"
+                tabindex="0"
+                aria-label="Timeline"
+                aria-valuemin="0"
+                aria-valuemax=move || player.last()
+                aria-valuenow=move || player.at.get()
+                aria-valuetext=move || player.caption()
+                node_ref=element
+                inner_html=markup
+                on:keydown=press
+                on:click=move |event| self.click(0, &event)
+            ></div>
+        }
+        .into_any()
+    }
+
+    fn click(self, run: usize, event: &web_sys::MouseEvent) {
+        let target = event_target::<web_sys::Element>(event).closest("[data-event]").ok().flatten();
+        let number = |name| target.as_ref()?.get_attribute(name)?.parse::<u64>().ok();
+        if let (Some(control), Some(seq), Some(frame)) = (self.control, number("data-event"), number("data-frame")) {
+            control.go_to.run((run, seq, frame as usize));
+            client::focus(".tl-axis[role=slider]");
+        }
+    }
+
+    fn row(self, run: usize, row: Option<Row>, address: Option<String>) -> AnyView {
+        let position = memo(move || self.control.and_then(|control| control.position.run(run)));
+        let shows_now = memo(move || {
+            let is_whole = position.get().is_some_and(|position| !position.hides_rest);
+            is_whole || self.control.is_some_and(|control| !control.player.is_at_end())
+        });
+        let address = StoredValue::new(address);
+        let lanes = move || {
+            self.markup(|stack| {
+                svg::run(stack, &stack.draw(run, position.get()), shows_now.get(), address.read_value().as_deref())
+            })
+        };
+        let until = memo(move || position.get().filter(|position| position.hides_rest).map(|position| position.until));
+        let list = move || {
+            let mut html = Html::new();
+            for line in self.timelines.read().get(run).map(|timeline| timeline.list(until.get())).unwrap_or_default() {
+                html.element("li", "", &line);
+            }
+            html.finish()
+        };
+        // A page with a film has buttons for the other ticks.
+        let left_out = move || self.timelines.read().get(run).filter(|_| self.control.is_none()).and_then(left_out);
+        let class = row.as_ref().map(|row| row.class).unwrap_or_default();
+        let beside =
+            row.map(|row| view! { <div class="tl-head">{row.head}</div><div class="tl-result">{row.result}</div> });
+        view! {
+            <div class=move || format!("tl-row {}", class.get())>
+                {beside}
+                <div class="tl-lanes" inner_html=lanes on:click=move |event| self.click(run, &event)></div>
+                {reactive(move || left_out().map(|note| view! { <p class="tl-note">{note}</p> }))}
+                <ol
+                    class=move || if self.shows_list.get() { "tl-list" } else { "tl-list sr" }
+                    aria-label="The timeline as a list"
+                    tabindex=move || self.shows_list.get().then_some("0")
+                    inner_html=list
+                ></ol>
+            </div>
+        }
+        .into_any()
+    }
+}
+
+/// As in "3 earlier ticks".
+pub(crate) fn ticks(count: usize, side: &str) -> String {
+    format!("{count} {side} {}", if count == 1 { "tick" } else { "ticks" })
+}
+
+fn left_out(timeline: &Timeline) -> Option<String> {
+    let more = match timeline.ticks_left_out {
+        (0, 0) => return None,
+        (earlier, 0) => ticks(earlier, "earlier"),
+        (0, later) => ticks(later, "later"),
+        (earlier, later) => format!("{earlier} earlier and {}", ticks(later, "later")),
+    };
+    Some(format!("The run also has {more}."))
+}

@@ -1,0 +1,245 @@
+//! Writes the axis and the drawings of a stack as SVG. Places are percentages, so a drawing stretches to its box while
+//! its text keeps its size. The names of the lanes stand in the margin to the left of the box.
+
+use film::timeline::{Drawing, LANE_HEIGHT, Label, LaneName, Place, Shape, Side, Sign, Stack, ZOOM};
+
+use crate::ui::html::Html;
+use crate::ui::hue;
+
+/// The width of both margins together. `timeline.css` has the same number.
+pub(super) const MARGINS: f32 = 74.0;
+const AXIS_HEIGHT: f32 = 20.0;
+/// A longer name of a lane keeps only its end, which is where the names of replicas differ.
+const NAME_CHARS: usize = 9;
+
+struct Svg {
+    html: Html,
+    width: f32,
+}
+
+/// A click on the axis means the moment of the first run that lies below it.
+pub(super) fn axis(stack: &Stack, takes_clicks: bool) -> String {
+    let mut svg = Svg::new(stack, AXIS_HEIGHT);
+    for (zoom, middle) in stack.zooms() {
+        svg.rect("tl-zoom", zoom, 2.0, AXIS_HEIGHT - 2.0);
+        if let Some(x) = middle {
+            svg.at("tl-zoom-name", x, 0.0);
+            svg.text(0.0, AXIS_HEIGHT / 2.0 + 1.0, ZOOM).close();
+        }
+    }
+    for (x, text) in stack.times() {
+        svg.at(if stack.is_scaled() { "tl-time" } else { "tl-time tl-start" }, x, 0.0);
+        svg.text(0.0, AXIS_HEIGHT / 2.0 + 1.0, &text).close();
+    }
+    if takes_clicks {
+        svg.moments(&stack.moments(0), AXIS_HEIGHT, None);
+    }
+    svg.html.finish()
+}
+
+/// Each moment carries its event and its frame, for a click. With the address of a run, it is also a link.
+pub(super) fn run(stack: &Stack, drawing: &Drawing, shows_now: bool, address: Option<&str>) -> String {
+    let mut svg = Svg::new(stack, drawing.height);
+    for (x, _) in stack.times() {
+        svg.line("tl-grid", (x, 0.0), (x, drawing.height));
+    }
+    drawing.lanes.iter().for_each(|lane| svg.lane(lane));
+    drawing.shapes.iter().for_each(|shape| svg.shape(shape));
+    if let Some(x) = drawing.now.filter(|_| shows_now) {
+        svg.line("tl-now", (x, 0.0), (x, drawing.height));
+    }
+    for label in &drawing.labels {
+        if let Place::Beside(Some(y)) = label.place {
+            svg.line("tl-leader", (label.x, label.y), (label.x, y));
+        }
+    }
+    drawing.labels.iter().for_each(|label| svg.label(label));
+    svg.moments(&drawing.moments, drawing.height, address);
+    for label in &drawing.labels {
+        let frame = drawing.moments.iter().find(|(_, seq, _)| *seq == label.seq).map_or(0, |(.., frame)| *frame);
+        svg.target(label.seq, frame, address);
+        svg.at("", label.x, label.y);
+        svg.plate("tl-moment", label.offset, label.width, LANE_HEIGHT - 4.0).close().close();
+    }
+    let mut markup = svg.html.finish();
+    if drawing.missing_labels > 0 {
+        let note = format!("Marks without room for their names: {}.", drawing.missing_labels);
+        markup += &format!("<p class=\"tl-note\">{note} The Timeline tab of the run lists them all.</p>");
+    }
+    markup
+}
+
+fn number(value: f32) -> String {
+    // Formatting a float would make the wasm larger.
+    let tenths = (value * 10.0).round() as i64;
+    format!("{}{}.{}", if tenths < 0 { "-" } else { "" }, tenths.abs() / 10, tenths.abs() % 10)
+}
+
+fn class(kind: &str, sign: Sign, replica: Option<&String>) -> String {
+    let colour = replica.map(|name| format!(" c-{}", hue(name))).unwrap_or_default();
+    format!("{kind} is-{}{colour}", <&str>::from(sign))
+}
+
+/// The icon that stands for a point.
+fn icon(sign: Sign) -> Option<&'static str> {
+    Some(match sign {
+        Sign::Paid => "check",
+        Sign::PaidAgain => "oct",
+        Sign::Refused => "x",
+        Sign::Crash => "power",
+        Sign::Renewal => "redo",
+        Sign::Late => "clock",
+        Sign::Pause => "snow",
+        _ => return None,
+    })
+}
+
+impl Svg {
+    fn new(stack: &Stack, height: f32) -> Svg {
+        let mut html = Html::new();
+        html.open("svg").attr("height", &number(height)).attr("aria-hidden", "true");
+        Svg { html, width: stack.width() }
+    }
+
+    fn percent(&self, x: f32) -> String {
+        let hundredths = (x / self.width * 10_000.0).round().max(0.0) as u32;
+        format!("{}.{:02}%", hundredths / 100, hundredths % 100)
+    }
+
+    /// Opens a group whose parts are measured in pixels from a place.
+    fn at(&mut self, class: &str, x: f32, y: f32) {
+        let x = self.percent(x);
+        self.html.class("svg", class).attr("x", &x).attr("y", &number(y));
+    }
+
+    fn moments(&mut self, moments: &[(f32, u64, usize)], height: f32, address: Option<&str>) {
+        let ends = moments.iter().skip(1).map(|(x, ..)| *x).chain([self.width]);
+        for (&(x, seq, frame), end) in moments.iter().zip(ends).filter(|((x, ..), end)| end > x) {
+            self.target(seq, frame, address);
+            self.rect("tl-moment", x..end, 0.0, height).close();
+        }
+    }
+
+    fn target(&mut self, seq: u64, frame: usize, address: Option<&str>) {
+        match address {
+            Some(run) => self.html.open("a").attr("href", &format!("{run}?at={seq}")).attr("tabindex", "-1"),
+            None => self.html.open("g").attr("data-event", &seq.to_string()).attr("data-frame", &frame.to_string()),
+        };
+    }
+
+    fn text(&mut self, x: f32, y: f32, text: &str) -> &mut Html {
+        self.html.open("text").attr("x", &number(x)).attr("y", &number(y + 4.0)).text(text).close()
+    }
+
+    fn line(&mut self, class: &str, from: (f32, f32), to: (f32, f32)) {
+        let (x1, x2) = (self.percent(from.0), self.percent(to.0));
+        self.html.class("line", class).attr("x1", &x1).attr("x2", &x2);
+        self.html.attr("y1", &number(from.1)).attr("y2", &number(to.1)).close();
+    }
+
+    fn rect(&mut self, class: &str, x: std::ops::Range<f32>, y: f32, height: f32) -> &mut Html {
+        let (left, width) = (self.percent(x.start), self.percent((x.end - x.start).max(2.0)));
+        self.html.class("rect", class).attr("x", &left).attr("width", &width);
+        self.html.attr("y", &number(y)).attr("height", &number(height)).attr("rx", "3").close()
+    }
+
+    /// A box within a group, centred on its height.
+    fn plate(&mut self, class: &str, x: f32, width: f32, height: f32) -> &mut Html {
+        self.html.class("rect", class).attr("x", &number(x)).attr("width", &number(width));
+        self.html.attr("y", &number(-height / 2.0)).attr("height", &number(height)).attr("rx", "4").close()
+    }
+
+    fn icon(&mut self, name: &str, x: f32) {
+        self.html.class("use", "tl-icon").attr("href", &format!("#i-{name}")).attr("x", &number(x));
+        self.html.attr("y", "-6").attr("width", "12").attr("height", "12").close();
+    }
+
+    fn lane(&mut self, LaneName { text, replicas, y, height }: &LaneName) {
+        let (first_row, middle) = (y + LANE_HEIGHT / 2.0, y + height / 2.0);
+        self.line("tl-lane", (0.0, first_row), (self.width, first_row));
+        let chars = text.chars().count();
+        let name = match text.char_indices().nth(chars.saturating_sub(NAME_CHARS - 1)) {
+            Some((start, _)) if chars > NAME_CHARS => format!("…{}", &text[start..]),
+            _ => text.clone(),
+        };
+        match replicas.first().filter(|_| chars == 1) {
+            Some(replica) => {
+                self.at(&format!("tl-badge c-{}", hue(replica)), 0.0, middle);
+                self.plate("", -26.0, 18.0, height - 2.0);
+                self.text(-17.0, 0.0, &name);
+            }
+            None => {
+                self.at("tl-end", 0.0, middle);
+                self.text(-8.0, 0.0, &name);
+            }
+        }
+        if !replicas.is_empty() {
+            self.html.element("title", "", &replicas.join(", "));
+        }
+        self.html.close();
+    }
+
+    fn shape(&mut self, shape: &Shape) {
+        let Shape { sign, x, y, height, replica, is_ahead, is_open, is_earlier } = shape.clone();
+        let class = class(if is_ahead { "tl-shape tl-ahead" } else { "tl-shape" }, sign, replica.as_ref());
+        let middle = y + height / 2.0;
+        match sign {
+            Sign::Fault | Sign::Down => self.line(&class, (x.start, middle), (x.end.max(x.start + 4.0), middle)),
+            Sign::Tick | Sign::Unpaid | Sign::Breach => self.line(&class, (x.start, y), (x.start, y + height)),
+            Sign::Expiry | Sign::Loss => self.line(&class, (x.start, y - 2.0), (x.start, y + height + 2.0)),
+            Sign::Release => {}
+            Sign::ClockSet => {
+                let zigzag = "l4 5l-4 5".repeat((height / 10.0) as usize);
+                self.at(&class, x.start, y);
+                self.html.open("path").attr("d", &format!("M-5 0{zigzag}M-1 0{zigzag}")).close().close();
+            }
+            Sign::Pause => _ = self.rect(&class, x.clone(), y + 2.0, height - 4.0),
+            _ if sign.is_bar() => _ = self.rect(&class, x.clone(), y, height),
+            _ => {
+                self.at(&class, if sign == Sign::Renewal { (x.start - 7.0).max(0.0) } else { x.start }, middle);
+                match icon(sign) {
+                    Some(name) => {
+                        self.plate("", 0.0, 14.0, 16.0);
+                        self.icon(name, 1.0);
+                    }
+                    None if sign == Sign::Blow => {
+                        _ = self.html.open("path").attr("d", "M9-8 2 1h4l-1 7 7-9H8z").close()
+                    }
+                    None => _ = self.html.open("circle").attr("cx", "7").attr("r", "4.5").close(),
+                }
+                self.html.close();
+            }
+        }
+        if let Some(name) = icon(sign).filter(|_| sign.is_bar() && x.end - x.start >= 18.0) {
+            self.at(&class, x.start, middle);
+            self.icon(name, 4.0);
+            self.html.close();
+        }
+        if is_earlier {
+            self.at("tl-on", x.start, middle);
+            self.html.open("path").attr("d", "M-1-5l-5 5 5 5").close().close();
+        }
+        if is_open {
+            self.at("tl-on", x.end, middle);
+            self.html.open("path").attr("d", "M-1-5l5 5-5 5").close().close();
+        }
+    }
+
+    fn label(&mut self, label: &Label) {
+        let is_in_lane = label.place == Place::InLane;
+        let kind = if is_in_lane { "tl-label tl-within" } else { "tl-label tl-beside" };
+        let (anchor, x) = match label.edge() {
+            Some((Side::Left, x)) => (" tl-start", x),
+            Some((Side::Right, x)) => (" tl-end", x),
+            None => ("", label.offset + label.width / 2.0),
+        };
+        self.at(&(class(kind, label.sign, label.replica.as_ref()) + anchor), label.x, label.y);
+        self.plate(
+            "",
+            label.offset,
+            label.width,
+            if is_in_lane && !label.sign.is_bar() { LANE_HEIGHT - 2.0 } else { 14.0 },
+        );
+        self.text(x, 0.0, &label.text).close();
+    }
+}
