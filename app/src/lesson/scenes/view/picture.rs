@@ -1,6 +1,6 @@
-//! The middle of a step's page: the stage, several stages side by side, or the tool of an activity.
+//! The middle of a step's page: the stage, a comparison of several runs, or the tool of an activity.
 
-use film::{Picture, RunResult};
+use film::{Part, Picture, RunResult};
 use leptos::prelude::*;
 
 use super::{costs, editor, machines, orders, places, test_code, test_form};
@@ -12,6 +12,7 @@ use crate::theatre::controls::Controls;
 use crate::theatre::marks::{classes, verdict};
 use crate::theatre::screening::RunStatus;
 use crate::theatre::stage::Stage;
+use crate::timeline::comparison::{Run, comparison};
 use crate::ui::{memo, reactive, rebuilt};
 
 pub(super) fn picture(state: SceneState) -> AnyView {
@@ -47,12 +48,16 @@ fn theatre(state: SceneState, reels: usize) -> AnyView {
                 .all(|reel| reel.scenery.has_lock() && reel.scenery.replicas.len() > 1);
             view! { <Stage player look fills shows_rules=true /> }.into_any()
         }
-        (Picture::Places, _) => places::places(state),
+        (Picture::Places, _) => places::places(state, look),
         (Picture::Machines, _) => machines::machines(state),
         (Picture::Orders, _) => orders::orders(state),
-        _ => {
+        (Picture::Stages | Picture::Test | Picture::Switches, _) => {
             let has_test = !state.learned.read_untracked().statements.is_empty();
             let test = has_test.then(|| test_code::running(state));
+            // A question is about the first run.
+            view! { <div class="compared">{test}{timelines(state, look, 0, Signal::default())}</div> }.into_any()
+        }
+        (Picture::Wires | Picture::Votes, _) => {
             // A question is about the first run, and a strike hits all.
             let is_strike = state.scene(|scene| scene.strike.is_some());
             let lanes = runs(state).map(|(reel, run)| {
@@ -60,13 +65,8 @@ fn theatre(state: SceneState, reels: usize) -> AnyView {
                 view! { <section class="lane">{lane_header(state, reel, run)}<Stage player reel look /></section> }
             });
             let shows_commands = state.scene(|scene| scene.picture == Picture::Wires);
-            let is_same_code =
-                player.show.read_untracked().reels.windows(2).all(|two| two[0].scenery.lines == two[1].scenery.lines);
-            let class = classes(
-                &format!("lanes of-{reels}"),
-                [("of-commands", shows_commands), ("no-code", shows_commands || is_same_code)],
-            );
-            view! { <div class=class>{test}{lanes.collect_view()}</div> }.into_any()
+            let class = classes(&format!("lanes of-{reels}"), [("of-commands", shows_commands)]);
+            view! { <div class=class>{lanes.collect_view()}</div> }.into_any()
         }
     };
     // Runs that are shown together share one clock.
@@ -76,6 +76,39 @@ fn theatre(state: SceneState, reels: usize) -> AnyView {
         Signal::derive(move || state.run_id().filter(|_| state.status().as_ref().is_some_and(RunStatus::has_begun)));
     view! { <section class="panel theatre" aria-label="The run">{body}{clock}<Controls player is_complete run view /></section> }
         .into_any()
+}
+
+/// The scene's runs as a stack of timelines. `asked` is the one that its question is about, and `picked` the learner's guess.
+pub(super) fn timelines(
+    state: SceneState,
+    look: Signal<Option<Part>>,
+    asked: usize,
+    picked: Signal<Option<usize>>,
+) -> AnyView {
+    let run = |(reel, run): (usize, RunData)| {
+        let result = result(state, reel);
+        let look = Signal::derive(move || look.get().filter(|_| reel == asked));
+        let title = run.label.clone();
+        let why = move || {
+            result.read().as_ref()?;
+            Some(
+                view! { <p class="tl-why" inner_html=run.after.clone()></p><div class="without-scripts">{enlarge(state, &run)}</div> },
+            )
+        };
+        let class = move || match look.get() {
+            Some(_) => "look",
+            None if picked.get() == Some(reel) && state.phase() != Phase::Stop => "picked",
+            None => "",
+        };
+        Run {
+            title,
+            why: reactive(why),
+            result: reactive(move || result.read().as_ref().map(verdict)),
+            class: Signal::derive(class),
+            look,
+        }
+    };
+    comparison(state.player, runs(state).map(run).collect())
 }
 
 /// The runs of the selected scene, each with the index of its reel.

@@ -21,7 +21,7 @@ pub(super) const SCENES: &[Scene] = &[
     Scene::new("calm", &["g/calm"]),
     Scene::new("four", &["b/four"]),
     Scene::new("pause", &["c/holding", "c/acquiring"]),
-    Scene::new("split", &[]),
+    Scene { picture: Picture::Votes, ..Scene::new("split", &[]) },
     Scene::new("locks", &[]),
     Scene { result: takeover, ..Scene::new("cut", &["d/unbounded", "d/bounded"]) }
         .stops(second_replica_waits, Part::Store),
