@@ -5,6 +5,7 @@
 //! | `turns` | queues in which learners take turns |
 //! | [`control`] | the control plane: the database of learners' data |
 //! | [`live`] | the runs that learners control in the browser |
+//! | `timeline` | the timeline that stands for a stored run |
 //! | [`matrix`] | the matrix page |
 //! | `application` | the table of `aegis serve --app` |
 //! | [`tutor`] | leads a learner through the lesson |
@@ -21,5 +22,6 @@ pub mod live;
 pub mod matrix;
 mod shutdown;
 pub mod site;
+mod timeline;
 mod turns;
 pub mod tutor;

@@ -2,6 +2,7 @@
 //! scripts. On a phone, the style sheet shows one fault at a time.
 
 use domain::application::{Section, Trial};
+use film::timeline::Timeline;
 use leptos::ev::{KeyboardEvent, MouseEvent};
 use leptos::prelude::*;
 use serde::{Deserialize, Serialize};
@@ -11,6 +12,7 @@ use super::divider;
 use crate::matrix::{Position, focus};
 use crate::run::components::app_result::AppSummary;
 use crate::run::data::AppResult;
+use crate::timeline;
 use crate::ui::icons::Icon;
 use crate::ui::outcome::Chip;
 use crate::ui::root::Root;
@@ -25,6 +27,8 @@ pub struct GalleryGrid {
     pub faults: Vec<Trial>,
     pub columns: Vec<Column>,
     pub selected: Position,
+    /// The timeline of that cell. The browser fetches those of the others.
+    pub timeline: Option<Timeline>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -45,6 +49,8 @@ pub struct GalleryCell {
     pub note: Option<String>,
     /// Explains the finding in whole sentences.
     pub text: String,
+    /// What the reader must know before trusting the outcome.
+    pub caveat: Option<String>,
     pub has_run: bool,
     /// Whether the schedule stopped, or never stopped repeating.
     pub is_lasting: bool,
@@ -62,7 +68,7 @@ pub enum Finding {
 
 impl GalleryGrid {
     /// The name of a cell in addresses, such as `quartz/pause`.
-    fn name(&self, (row, column): Position) -> Option<String> {
+    pub fn name(&self, (row, column): Position) -> Option<String> {
         Some(format!("{}/{}", self.columns.get(column)?.name, self.faults.get(row)?.name()))
     }
 
@@ -244,10 +250,27 @@ fn text_and_buttons(state: State, position: Position) -> AnyView {
     let column = &grid.columns[position.1];
     let cell = &column.cells[position.0];
     let href = format!("/systems/{}", state.name(position));
+    let timeline = cell.has_run.then(|| match grid.timeline.clone().filter(|_| position == grid.selected) {
+        Some(known) => timeline::still(known, Some(href.clone())),
+        None => timeline::fetched(format!("/api{href}/timeline"), Some(href.clone())),
+    });
     let watch =
         cell.has_run.then(|| view! { <a class="btn btn-main" href=href><Icon name="play" />"Watch the run"</a> });
+    let fault = view! { <small class="mx-wide">{format!("{}. ", grid.faults[position.0].detail())}</small> };
+    // The timeline tells what these sentences do.
+    let text = match timeline {
+        Some(timeline) => view! {
+            <div class="og-timeline">{timeline}</div>
+            <div class="og-words">
+                {fault}{cell.caveat.clone().map(|caveat| view! { <p>{caveat}</p> })}
+                <details><summary>"The whole run in words"</summary><p>{with_code(&cell.text)}</p></details>
+            </div>
+        }
+        .into_any(),
+        None => view! { <p>{fault}{cell.caveat.clone()}" "{with_code(&cell.text)}</p> }.into_any(),
+    };
     view! {
-        <p><small class="mx-wide">{format!("{}. ", grid.faults[position.0].detail())}</small>{with_code(&cell.text)}</p>
+        {text}
         <div class="og-buttons"><a class="btn" href=format!("#{}", column.name)>"How it locks"</a>{watch}</div>
     }
     .into_any()

@@ -26,13 +26,13 @@ pub(super) fn html(submission: &str) -> Option<String> {
 
     Some(static_html(|| {
         view! {
-            <div class="tl tr-p">
-                <div class="tl-lanes" aria-hidden="true">
+            <div class="tr-p">
+                <div class="tr-lanes" aria-hidden="true">
                     <div class="ln-axis"></div>
                     {["A", "B"].map(|name| view! { <div class="ln-rep"><Badge name=name.to_owned() /></div> })}
-                    <div class="ln-rep"><span class="nm">"store"</span></div>
+                    <div class="ln-rep">"store"</div>
                 </div>
-                <div class="tl-scroll" inner_html=picture(&trace, &lines)></div>
+                <div inner_html=picture(&trace, &lines)></div>
             </div>
             {moves(&lines)}
         }

@@ -1,5 +1,5 @@
 //! The matrix page: how the tick is paid under each fault and lock, beside the learner's guesses. With a [`Race`], the
-//! page plays one of its rows on the stage instead. It consists of links and one form, so it works without JavaScript.
+//! page plays one of its rows instead. It consists of links and one form, so it works without JavaScript.
 //! After hydration, the same links and buttons fetch a new [`MatrixPage`] instead of a new document.
 //!
 //! | module | what it holds |
@@ -14,6 +14,7 @@
 use domain::incident::Incident;
 use domain::strategy::pg_claim;
 use film::Show;
+use film::timeline::Timeline;
 use serde::{Deserialize, Serialize};
 
 use crate::ui::root::Root;
@@ -48,6 +49,9 @@ pub struct MatrixPage {
     pub begun_among_more: usize,
     /// Why the selected cell has its result, in whole sentences.
     pub explanation: String,
+    /// What happened in the run of the selected cell.
+    #[serde(default)]
+    pub timeline: Option<Timeline>,
     /// The position of the selected cell among the waiting runs of all learners, from 1.
     pub position: Option<usize>,
     pub race: Option<Race>,
@@ -81,7 +85,7 @@ pub enum RowKind {
     Run,
 }
 
-/// The runs of one row, side by side on the stage.
+/// The runs of one row, as timelines on one axis.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Race {
     /// One reel for each column.

@@ -6,7 +6,10 @@
 //! | `POST /app` | runs the fault that the field `fault` names, or all if it is missing |
 //! | `GET /api/app` | the page's data |
 //! | `GET /systems?cell=` | the gallery's recorded results, and other real systems |
-//! | `GET /systems/{name}/{fault}?tick=` | redirects to a recorded run of the gallery or of a recipe |
+//! | `GET /systems/{name}/{fault}?tick=&at=` | redirects to a recorded run of the gallery or of a recipe |
+//! | `GET /api/systems/{name}/{fault}/timeline` | the timeline of such a run |
+
+use std::sync::Arc;
 
 use app::Page;
 use app::application::ApplicationPage;
@@ -16,7 +19,8 @@ use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use axum::{Form, Json, Router};
 use domain::application::Trial;
-use domain::event::Kind;
+use domain::event::{Event, Kind};
+use film::timeline::Timeline;
 use serde::Deserialize;
 
 use super::App;
@@ -33,6 +37,7 @@ pub fn router() -> Router<App> {
         .route("/api/app", get(data))
         .route("/systems", get(gallery))
         .route("/systems/{name}/{fault}", get(recorded_run))
+        .route("/api/systems/{name}/{fault}/timeline", get(timeline))
 }
 
 #[derive(Deserialize)]
@@ -41,14 +46,29 @@ struct Selection {
 }
 
 async fn gallery(Query(selection): Query<Selection>) -> Response {
-    let grid = systems::grid(&recorded::TESTED, selection.cell.as_deref());
+    let mut grid = systems::grid(&recorded::TESTED, selection.cell.as_deref());
+    let cell = grid.name(grid.selected).unwrap_or_default();
+    if let Some(events) = cell.split_once('/').and_then(|(name, fault)| recorded_events(name, fault).ok()) {
+        grid.timeline = crate::timeline::of_run(events).await.ok();
+    }
     show(Page::Lesson(LessonPage::Systems(Box::new(grid))))
+}
+
+async fn timeline(Path((name, fault)): Path<(String, String)>) -> Result<Json<Timeline>, ApiError> {
+    Ok(Json(crate::timeline::of_run(recorded_events(&name, &fault)?).await.map_err(ApiError::lab)?))
+}
+
+fn recorded_events(name: &str, fault: &str) -> Result<Vec<Arc<Event>>, ApiError> {
+    let packed = Trial::every().find(|trial| trial.name() == fault).and_then(|trial| recorded::packed(name, trial));
+    recorded::unpack(packed.ok_or(ApiError::NotFound("run"))?).map_err(ApiError::lab)
 }
 
 #[derive(Deserialize)]
 struct Opening {
     /// The planned time of the tick at which the run opens, instead of its worst.
     tick: Option<i64>,
+    /// The event at which it opens.
+    at: Option<u64>,
 }
 
 async fn recorded_run(
@@ -61,10 +81,10 @@ async fn recorded_run(
 
 /// Returns the run's address. The run belongs to nobody, so no visitor can rename or delete it for the others.
 async fn store_recorded(app: &App, name: &str, fault: &str, opening: Opening) -> Result<String, ApiError> {
-    let packed = Trial::every().find(|trial| trial.name() == fault).and_then(|trial| recorded::packed(name, trial));
-    let events = recorded::unpack(packed.ok_or(ApiError::NotFound("run"))?).map_err(ApiError::lab)?;
+    let events = recorded_events(name, fault)?;
     let is_asked = |kind: &Kind| matches!(kind, Kind::SlotDue { slot, .. } if Some(slot.fire_ms) == opening.tick);
-    let at = events.iter().find(|event| is_asked(&event.kind)).map(|event| format!("?at={}", event.seq));
+    let of_tick = events.iter().find(|event| is_asked(&event.kind)).map(|event| event.seq);
+    let at = opening.at.or(of_tick).map(|seq| format!("?at={seq}"));
     Ok(format!("/runs/{}{}", app.archive.save(None, &events).await?, at.unwrap_or_default()))
 }
 

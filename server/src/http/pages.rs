@@ -1,5 +1,7 @@
 //! Handlers of the main pages. They load the data and choose the status. `app` renders the HTML.
 
+use std::sync::Arc;
+
 use app::run::data::{ComparedRun, QueuePage, RunPage};
 use app::run::state::RunState;
 use app::ui::problem::PageProblem;
@@ -114,9 +116,15 @@ async fn compare(State(app): State<App>, Query(query): Query<Vec<(String, String
 
 async fn compared(app: &App, id: &str) -> Result<ComparedRun, ApiError> {
     let events = named_events(app, id).await?;
-    let mut state = RunState::of(events.iter().map(|event| &**event));
-    name_after_faults(&mut state);
-    Ok(ComparedRun { id: id.to_owned(), state, outcome: crate::control::verdict::StoredVerdict::of(&events).outcome })
+    let id = id.to_owned();
+    let read = move || {
+        let outcome = crate::control::verdict::StoredVerdict::of(&events).outcome;
+        let log: Vec<Event> = events.into_iter().map(Arc::unwrap_or_clone).collect();
+        let mut run = ComparedRun::new(id, &log, outcome);
+        name_after_faults(&mut run.state);
+        run
+    };
+    tokio::task::spawn_blocking(read).await.map_err(ApiError::lab)
 }
 
 /// Gives an untitled lab run the title that it has in the list of runs.

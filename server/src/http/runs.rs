@@ -47,6 +47,7 @@ pub fn router() -> Router<App> {
         .route("/api/runs/{id}/link", put(keep_link))
         .route("/api/runs/{id}/machine", get(machine))
         .route("/api/runs/{id}/steps", get(steps))
+        .route("/api/runs/{id}/timeline", get(timeline))
         .route("/api/runs/{id}/moves", get(moves))
         .route("/api/runs/{id}/scenario", get(scenario))
         .route("/api/runs/{id}/export", get(export))
@@ -69,6 +70,10 @@ async fn find_log(app: &App, id: &str) -> Result<Arc<Log>, ApiError> {
 /// The events of a live or stored run. If the user has named the run, that name replaces the title in the events.
 pub(super) async fn named_events(app: &App, id: &str) -> Result<Vec<Arc<Event>>, ApiError> {
     Ok(app.archive.named_events(id, &*find_log(app, id).await?).await?)
+}
+
+async fn timeline(State(app): State<App>, Path(id): Path<String>) -> Result<Json<film::timeline::Timeline>, ApiError> {
+    Ok(Json(crate::timeline::of_run(find_log(&app, &id).await?.after(0)).await.map_err(ApiError::lab)?))
 }
 
 pub(super) async fn is_owner(app: &App, id: &str, learner: &Learner) -> Result<bool, ApiError> {

@@ -234,6 +234,7 @@ impl Board {
             unfinished: results.pending.len(),
             begun_among_more: begun.collect::<BTreeSet<_>>().len(),
             explanation: String::new(),
+            timeline: None,
             position: selected.and_then(|job| self.queue.position(learner, job.key())),
             place,
             rows,
@@ -242,7 +243,9 @@ impl Board {
         if let Some(cell) = page.selected()
             && let Some(measured) = as_reported(cell, &page.place)
         {
-            page.explanation = explain(&measured, &self.events(cell).await);
+            let events = self.events(cell).await;
+            page.explanation = explain(&measured, &events);
+            page.timeline = if events.is_empty() { None } else { Some(crate::timeline::of_run(events).await?) };
         }
         Ok(page)
     }

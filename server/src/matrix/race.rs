@@ -27,17 +27,16 @@ pub(super) fn show(lanes: &[Lane]) -> Show {
 }
 
 fn reel(lane: &Lane) -> Reel {
-    let film = Film::of(lane.events.iter().map(Arc::as_ref)).unwrap_or_else(|| Film::before(&lane.setup, 0));
-    let mut frames = film.frames;
-    let last = frames.pop();
-    frames.retain(|frame| !is_detail(frame));
-    frames.extend(last);
-    if frames.len() * lane.setup.replicas.len() > MAX_CARDS {
-        frames.drain(1..frames.len() - 1);
-        frames[1].caption =
+    let mut film = Film::of(lane.events.iter().map(Arc::as_ref)).unwrap_or_else(|| Film::before(&lane.setup, 0));
+    film.keep_frames(|_, frame| !is_detail(frame));
+    if film.frames.len() * lane.setup.replicas.len() > MAX_CARDS {
+        film.keep_frames(|index, _| index == 0);
+        film.frames[1].caption =
             "This is the end of a run that is too long for a race. “Watch alone” plays all of it.".to_owned();
     }
-    Reel { scenery: film.scenery, frames }
+    // The runs were made at different times.
+    film.timeline.count_from_zero();
+    film.into()
 }
 
 /// Whether a race leaves the frame out: a command whose reply follows, or a reply that only prepares another command.
@@ -48,7 +47,7 @@ fn is_detail(frame: &Frame) -> bool {
 fn cuts(reels: &[Reel], titles: &[String]) -> Vec<Cut> {
     let opening = match reels.iter().any(|reel| reel.frames.len() > 1) {
         true => "These are separate runs of the same fault, one for each lock.",
-        false => "The stages will play together, as soon as their runs have ended.",
+        false => "The runs will play together, as soon as all of them have ended.",
     };
     let mut at = vec![0; reels.len()];
     let mut cuts = vec![Cut { frames: at.clone(), caption: opening.to_owned(), beat: 0 }];

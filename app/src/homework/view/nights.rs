@@ -5,6 +5,7 @@ use leptos::prelude::*;
 
 use crate::homework::data::{Night, NightResult};
 use crate::homework::session::Session;
+use crate::timeline;
 use crate::ui::icons::Icon;
 use crate::ui::{client, memo, outcome, reactive, with_code};
 
@@ -23,13 +24,14 @@ const GUESSES: [(&str, &str); 4] = [
 const GUESS_KEY: &str = "guess/your-lock";
 
 pub(super) fn six(session: Session) -> AnyView {
+    let selected = RwSignal::new(None);
     let rows = Night::GRADED.map(|night| {
         let find = move |all: &[NightResult]| all.iter().find(|result| result.night == night).cloned();
         let result = memo(move || match &*session.grading.read() {
             Some(grading) => find(&grading.nights),
             None => find(&session.results.read().shown.as_ref()?.nights),
         });
-        reactive(move || row(night, result.get(), session.is_grading.get()))
+        reactive(move || row(night, result.get(), session.is_grading.get(), selected))
     });
     let note = move || (session.is_outdated.get() && !session.is_grading.get()).then_some(" (before your changes)");
     view! {
@@ -41,7 +43,8 @@ pub(super) fn six(session: Session) -> AnyView {
     .into_any()
 }
 
-fn row(night: Night, result: Option<NightResult>, is_grading: bool) -> AnyView {
+/// A night with a run can be selected, and then shows its timeline.
+fn row(night: Night, result: Option<NightResult>, is_grading: bool, selected: RwSignal<Option<Night>>) -> AnyView {
     let status = match &result {
         Some(result) => outcome::of_night(
             night,
@@ -51,15 +54,41 @@ fn row(night: Night, result: Option<NightResult>, is_grading: bool) -> AnyView {
         None if is_grading => view! { <span class="oc fix-busy">"Waiting"</span> }.into_any(),
         None => view! { <span class="muted">"Not run"</span> }.into_any(),
     };
-    let finding = result.as_ref().map(|result| view! { <p>{with_code(&result.finding)}</p> });
-    let watch = result.and_then(|result| result.run).map(|run| {
-        let label = format!("Watch night {}", night.number());
-        view! { <a class="btn btn-s" href=format!("/runs/{run}?play=1") aria-label=label><Icon name="play" />"Watch"</a> }
+    let run = result.as_ref().and_then(|result| result.run.clone());
+    let is_selected = memo(move || selected.get() == Some(night));
+    let finding = result.map(|result| {
+        // The finding of a night that has passed only retells its timeline.
+        let is_folded = move || result.is_passed && is_selected.get();
+        reactive(move || match is_folded() {
+            true => {
+                view! { <details><summary>"In words"</summary><p>{with_code(&result.finding)}</p></details> }.into_any()
+            }
+            false => view! { <p>{with_code(&result.finding)}</p> }.into_any(),
+        })
     });
+    let buttons = run.clone().map(|run| {
+        let toggle = move |_| selected.set((!is_selected.get_untracked()).then_some(night));
+        let [show, watch] = ["Timeline of night", "Watch night"].map(|label| format!("{label} {}", night.number()));
+        view! {
+            <span class="row">
+                <button type="button" class="btn btn-s with-scripts" aria-label=show aria-expanded=move || is_selected.get().to_string() on:click=toggle>
+                    <Icon name="clock" />"Timeline"
+                </button>
+                <a class="btn btn-s" href=format!("/runs/{run}?play=1") aria-label=watch><Icon name="play" />"Watch"</a>
+            </span>
+        }
+    });
+    let picture = move || {
+        let run = run.as_ref().filter(|_| is_selected.get())?;
+        let picture = timeline::fetched(format!("/api/runs/{run}/timeline"), Some(format!("/runs/{run}")));
+        Some(view! { <div class="night-timeline">{picture}</div> })
+    };
     view! {
-        <div class="night">
-            <div><b>{format!("{}. {}", night.number(), night.title())}</b><p class="ink2">{night.rule()}</p>{finding}</div>
-            <div>{status}{watch}</div>
+        <div class="night" class:selected=is_selected>
+            <div><b>{format!("{}. {}", night.number(), night.title())}</b><p class="ink2">{night.rule()}</p></div>
+            <div class="night-result">{status}{buttons}</div>
+            {reactive(picture)}
+            <div class="night-finding">{finding}</div>
         </div>
     }
     .into_any()
@@ -92,7 +121,7 @@ pub(super) fn seventh(result: &NightResult, proved_html: String, footer: AnyView
                 {guesses}
             </div>
             <div class="seventh-told" id="h-told">
-                {row(result.night, Some(result.clone()), false)}
+                {row(result.night, Some(result.clone()), false, RwSignal::new(None))}
                 <div class="hw-part">
                     <p>
                         "Your scripts did nothing wrong. Their random token protects the key, but it is no fencing token: \

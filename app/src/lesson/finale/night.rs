@@ -1,4 +1,5 @@
-//! One night of the finale on the stage. Its address names the switches, so it shows the same run to everybody.
+//! One night of the finale, as a timeline and on the stage. Its address names the switches, so it shows the same run
+//! to everybody.
 
 use leptos::prelude::*;
 
@@ -9,6 +10,7 @@ use crate::theatre::controls::Controls;
 use crate::theatre::player::{Pace, Player};
 use crate::theatre::remote::Remote;
 use crate::theatre::stage::{Slots, Stage};
+use crate::timeline::{Control, Timelines, of_reels};
 use crate::ui::client::{prefers_reduced_motion, reveal};
 use crate::ui::icons::Icon;
 use crate::ui::{memo, outcome, reactive};
@@ -53,6 +55,7 @@ fn theatre(page: RwSignal<NightPage>) -> AnyView {
     view! {
         <section class="panel theatre" aria-label="The run">
             {strip(page)}
+            <Timelines timelines=of_reels(player) control=Control::of_reels(player, false) />
             <Stage player fills=true slots />
             <Controls player is_complete=true run />
         </section>

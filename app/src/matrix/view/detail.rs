@@ -1,5 +1,6 @@
 //! Explains the selected cell, and leads to its run and its race: in a bar below the grid, or on a phone in the cell.
 
+use film::timeline::Timeline;
 use leptos::prelude::*;
 
 use super::{cell, lock_title};
@@ -14,6 +15,7 @@ struct Detail {
     title: String,
     cell: ShownCell,
     text: String,
+    timeline: Option<Timeline>,
     /// Whether a race would have to run cells of the row first.
     row_needs_run: bool,
 }
@@ -35,6 +37,7 @@ impl Detail {
             title: format!("{} · {}", lock_title(&cell.name.strategy), row.heading.title),
             cell: cell.clone(),
             text: text.to_owned(),
+            timeline: page.timeline.clone(),
             row_needs_run: row.cells.iter().any(ShownCell::needs_run),
         })
     }
@@ -67,7 +70,7 @@ pub(super) fn in_cell(state: MatrixState) -> AnyView {
     view! { <div class="og-inline mx-narrow" aria-live="polite">{reactive(content)}</div> }.into_any()
 }
 
-fn text_and_buttons(state: MatrixState, Detail { cell, text, row_needs_run, .. }: Detail) -> AnyView {
+fn text_and_buttons(state: MatrixState, Detail { cell, text, timeline, row_needs_run, .. }: Detail) -> AnyView {
     let result = cell.shown_result();
     let longer = result.and_then(|result| result.figures.as_ref()?.limit_run.as_ref());
     let longer = longer.map(|run| view! { " " <a href=format!("/runs/{run}")>"Watch a longer fault break it."</a> });
@@ -85,6 +88,9 @@ fn text_and_buttons(state: MatrixState, Detail { cell, text, row_needs_run, .. }
         let href = move || MatrixQuery { race: Some(fault.clone()), ..state.place.get() }.href();
         view! { <a class="btn" href=href>"Race all locks"</a> }.into_any()
     };
-    view! { <p>{text}{longer}</p><div class="og-buttons" data-focus-fallback=cell.name.id()>{run}{race}{watch}</div> }
+    let address = result.and_then(|result| Some(format!("/runs/{}", result.run.as_ref()?)));
+    let timeline =
+        timeline.map(|timeline| view! { <div class="og-timeline">{crate::timeline::still(timeline, address)}</div> });
+    view! { {timeline}<p>{text}{longer}</p><div class="og-buttons" data-focus-fallback=cell.name.id()>{run}{race}{watch}</div> }
         .into_any()
 }

@@ -1,4 +1,4 @@
-//! The race: one script under every lock, on small stages that advance together.
+//! The race: one script under every lock, as timelines that advance together.
 
 use leptos::prelude::*;
 
@@ -8,7 +8,7 @@ use crate::matrix::state::MatrixState;
 use crate::matrix::{CellState, Heading, MatrixQuery, RowKind};
 use crate::theatre::controls::Controls;
 use crate::theatre::player::{Pace, Player};
-use crate::theatre::stage::Stage;
+use crate::timeline::comparison::{Run, comparison};
 use crate::ui::icons::Icon;
 use crate::ui::{client, reactive, rebuilt};
 
@@ -21,8 +21,9 @@ pub(super) fn race(state: MatrixState) -> AnyView {
         player.rewind(if client::prefers_reduced_motion() { Pace::Skipping } else { Pace::Reading });
     });
     let run = state.select(|page| page.cell((0, 0))?.shown_result()?.run.clone());
-    let lanes = move |strategies: Vec<String>| {
-        strategies.iter().enumerate().map(|(reel, name)| lane(state, player, reel, name)).collect_view().into_any()
+    let runs = move |strategies: Vec<String>| {
+        let run = |(reel, name): (usize, &String)| run_of_lock(state, reel, name);
+        comparison(player, strategies.iter().enumerate().map(run).collect())
     };
     view! {
         <div class="mx-actions mx-above">
@@ -33,14 +34,14 @@ pub(super) fn race(state: MatrixState) -> AnyView {
             {actions::run_or_cancel(state)}
         </div>
         <section class="panel theatre mx-race" id="race" aria-label="The race">
-            <div class="mx-lanes">{rebuilt(move || state.page.read().strategies.clone(), lanes)}</div>
+            {rebuilt(move || state.page.read().strategies.clone(), runs)}
             <Controls player is_complete=true run />
         </section>
     }
     .into_any()
 }
 
-fn lane(state: MatrixState, player: Player, reel: usize, strategy: &str) -> AnyView {
+fn run_of_lock(state: MatrixState, reel: usize, strategy: &str) -> Run {
     let shown = state.select(move |page| page.cell((0, reel)).cloned().unwrap_or_default());
     let takes_guesses = state.select(|page| page.rows.iter().all(|row| row.heading.kind != RowKind::Run));
     let status = move || {
@@ -48,25 +49,30 @@ fn lane(state: MatrixState, player: Player, reel: usize, strategy: &str) -> AnyV
         if shown.state() == CellState::Open && takes_guesses.get() {
             return cell::guesses(&shown);
         }
+        view! { <div id=shown.name.id() tabindex="-1">{cell::status(&shown)}</div> }.into_any()
+    };
+    let why = move || {
+        let shown = shown.get();
         let why = shown.shown_result().and_then(|result| result.why.clone());
         let why = why.or(shown.lack.map(|lack| lack.hint().replace('`', "")));
         let takeover_ms = shown.shown_result().and_then(|result| result.figures.as_ref()?.takeover_ms);
         let takeover = takeover_ms.map(|ms| format!("The takeover took {}. ", film::span(ms)));
-        view! { <div id=shown.name.id() tabindex="-1">{cell::status(&shown)}<p class="oc-notes">{takeover}{why}</p></div> }
-            .into_any()
+        view! { <p class="oc-notes">{takeover}{why}</p> }
     };
     let alone = move || {
         let run = shown.read().shown_result()?.run.clone()?;
         Some(view! { <a href=format!("/runs/{run}")>"Watch alone"</a> })
     };
-    view! {
-        <section class="mx-lane mx-next" data-focus-fallback=move || shown.read().name.id()>
-            <header><h2>{lock_title(strategy)}</h2>{reactive(alone)}</header>
-            <div class="mx-status">{reactive(status)}</div>
-            <Stage player reel />
-        </section>
+    let result = view! {
+        <div class="mx-status mx-next" data-focus-fallback=move || shown.read().name.id()>{reactive(status)}</div>
+    };
+    Run {
+        title: lock_title(strategy),
+        why: (reactive(why), reactive(alone)).into_any(),
+        result: result.into_any(),
+        class: Signal::default(),
+        look: Signal::default(),
     }
-    .into_any()
 }
 
 fn other_faults(state: MatrixState) -> AnyView {

@@ -53,6 +53,7 @@ impl Tested {
     }
 
     fn cell(&self, trial: Trial) -> GalleryCell {
+        let mut caveat = None;
         let (finding, text) = match (self.not_applicable(trial), self.results.get(trial)) {
             (Some(verdict), _) => (Finding::NotApplicable, verdict.sentences.join(" ")),
             (None, None) => {
@@ -61,11 +62,13 @@ impl Tested {
             }
             (None, Some(recorded)) => {
                 let mut result = AppResult { remarks: Vec::new(), ..AppResult::of(&recorded.verdict) };
-                let happened =
-                    unlike_the_lesson(&recorded.verdict).unwrap_or_default() + &std::mem::take(&mut result.sentences);
+                let happened = std::mem::take(&mut result.sentences);
+                caveat = unlike_the_lesson(&recorded.verdict);
                 if recorded.is_outdated(trial, &self.profile) {
-                    let caveat = "with earlier faults and rules, so today’s test may find something else";
-                    (Finding::Outdated(result), format!("This was measured on {} {caveat}. {happened}", recorded.date))
+                    let age = "with earlier faults and rules, so today’s test may find something else";
+                    caveat =
+                        Some(format!("This was measured on {} {age}. {}", recorded.date, caveat.unwrap_or_default()));
+                    (Finding::Outdated(result), happened)
                 } else {
                     (Finding::Current(result), happened)
                 }
@@ -74,7 +77,7 @@ impl Tested {
         let note = self.results.get(trial).and_then(|recorded| main_note(&recorded.verdict));
         let is_lasting = self.results.get(trial).is_some_and(|one| one.verdict.section(trial) == Section::Lasting);
         let skips_only_later = self.results.get(trial).is_some_and(|one| paid_before_skips(&one.verdict).is_some());
-        GalleryCell { finding, note, text, is_lasting, skips_only_later, has_run: self.runs.contains(&trial) }
+        GalleryCell { finding, note, text, caveat, is_lasting, skips_only_later, has_run: self.runs.contains(&trial) }
     }
 }
 
@@ -144,7 +147,7 @@ pub fn grid(all: &[Tested], selected: Option<&str>) -> GalleryGrid {
     let columns = WITHOUT_RETRY.into_iter().chain(WITH_RETRY).filter_map(column).collect();
     let facts = [("Bank’s check", Some("None".to_owned())), ("Ticks", periods(all)), ("Last measured", last_date(all))];
     let facts = facts.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect();
-    let grid = GalleryGrid { facts, faults, columns, selected: (0, 0) };
+    let grid = GalleryGrid { facts, faults, columns, selected: (0, 0), timeline: None };
     let selected = selected.into_iter().chain([FIRST_CELL]).find_map(|name| grid.position(name));
     GalleryGrid { selected: selected.unwrap_or_default(), ..grid }
 }
