@@ -35,6 +35,7 @@ group_of() {
     *:portable::* | *:http::fleet::*) echo heavy ;;
     # Dozens of runs in a row, for which five minutes are too few on a slow machine.
     *:one_outcome::the_rest_* | *:finale::every_setting_* | *:scenes::extras | *:missing_stores::all_*) echo heavy ;;
+    *:timelines::the_rest_*) echo heavy ;;
     *) echo light ;;
     esac
 }
@@ -43,7 +44,7 @@ group_of() {
 # minute for them, so it takes one path through each feature.
 part_of_ordinary() {
     case $1 in
-    project::doctor::* | project::scripts::build::* | data::stored::data_of_the_sixth_*) echo short ;;
+    project::doctor::* | project::scripts::build::* | data::stored::data_of_the_seventh_*) echo short ;;
     commands::scenarios::report_* | commands::scenarios::every_file_is_valid_*) echo short ;;
     commands::schedules::second_import_* | http::pages::every_page_*) echo short ;;
     http::scenes::step_1 | http::puzzles::the_lease_* | http::finale::a_class_*) echo short ;;

@@ -132,8 +132,8 @@ async fn timers_fill_the_strip_and_a_tick_can_be_replayed() {
     one.press("Back to live").await;
     one.sees(".lab-tick:last-child[aria-pressed=true]").await;
     one.press("Timeline").await;
-    one.press("As a table").await;
-    one.reads(".tl-table", "running at once").await;
+    one.press("As a list").await;
+    one.reads(".tl-list:not(.sr)", "3 jobs at once").await;
     one.close().await;
 }
 

@@ -20,7 +20,7 @@ const CLIPPED: &str =
 
 /// A script that lists prose below 15 px, other text below 12 px, and what a laptop has to scroll for in a main scene.
 const SIZES: &str = "
-    const PROSE = '.lede, .dock-text, .reply, .correction, .st-caption, .lab-said > p, .pz-moral, .pz-hint, .lane-why > span, '
+    const PROSE = '.lede, .dock-text, .reply, .correction, .st-caption, .lab-said > p, .pz-moral, .pz-hint, .lane-why > span, .tl-why, '
         + '.attempt-end > span:not([class]), .to-notes, figcaption, caption, .fix-intro, .fix-cause, #fix-said';
     const problems = new Set();
     const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
@@ -34,7 +34,7 @@ const SIZES: &str = "
         if (size > 0 && size < least - 0.05) problems.add(`${size.toFixed(1)} px: ${text}`);
     }
     if (document.querySelector('.scene-tab.more[aria-current=true]')) return [...problems];
-    const together = '.playhouse .st-card, .st-caption, .lab-said, :is(.dock, .pz-goal, .fix-review) :is(.btn-main, .opt)';
+    const together = '.playhouse :is(.st-card, .tl), .st-caption, .lab-said, :is(.dock, .pz-goal, .fix-review) :is(.btn-main, .opt)';
     for (const part of document.querySelectorAll(together)) {
         const bottom = part.getBoundingClientRect().bottom + (part.closest('.fix-review') ? 0 : scrollY);
         if (innerWidth > innerHeight && part.checkVisibility() && bottom > innerHeight + 1) problems.add(`ends at ${bottom}: ${part.textContent}`);

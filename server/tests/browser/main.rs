@@ -36,6 +36,7 @@ mod shots;
 mod slow_link;
 mod start;
 mod tabs;
+mod timeline;
 mod tools;
 mod translation;
 mod walk;

@@ -35,9 +35,8 @@ async fn guess_race_and_watch() {
     chrome.until("the result with Retry", &shows("none", "wake-together", "Paid twice")).await;
 
     chrome.client.find(Locator::Css("#cell [name=race]")).await.unwrap().click().await.unwrap();
-    let paid =
-        "return [...document.querySelectorAll('.mx-lane')].map(lane => lane.querySelectorAll('.st-payment').length)
-        .join() === '2,1,1,1,1,1'";
+    let paid = "return [...document.querySelectorAll('.tl-lanes')]
+        .map(run => run.querySelectorAll('.tl-label:is(.is-paid, .is-paid-again)').length).join() === '2,1,1,1,1,1'";
     chrome.until_within(RUN_LIMIT, "the race has played up to its payments", paid).await;
     chrome.until("its address, without a reload", "return window.same && location.search.includes('race=')").await;
     for width in [390, 768, 1024, 1440] {

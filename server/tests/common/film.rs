@@ -8,7 +8,7 @@ use domain::judge::Judge;
 use domain::outcome::{TickNote, TickResult};
 
 /// Films each tick and each job of a finished run. Each last frame must have the judge's payments and outcome, and each
-/// fault must have a frame, both in its job's film and in its tick's.
+/// fault must have a frame, both in its job's film and in its tick's. The timeline is checked too.
 pub fn check(log: &[Event]) -> Result<(), String> {
     let mut judge = Judge::default();
     log.iter().for_each(|event| judge.push(event));
@@ -35,7 +35,7 @@ pub fn check(log: &[Event]) -> Result<(), String> {
             }
         }
     }
-    Ok(())
+    super::timeline::check(log)
 }
 
 fn compare(film: &Film, results: &[&TickResult]) -> Result<(), String> {

@@ -7,6 +7,7 @@ pub mod film;
 pub mod learner;
 pub mod nginx;
 pub mod served;
+pub mod timeline;
 
 use std::ops::Deref;
 use std::os::unix::fs::PermissionsExt;

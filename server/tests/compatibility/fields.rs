@@ -181,7 +181,7 @@ fn the_matrix_page_has_its_rows_predictions_opened_cell_and_race() {
     let race = &learner.json::<Value>("/api/matrix/page?race=two-at-once")["race"];
     has(race, "script title setup axis? lines");
     has(&race["lines"][0], "cell notes pictures verdict");
-    // The matrix draws no timelines any more, so docs/reference/routes.md promises these empty values, and the frames
+    // The matrix no longer has these pictures, so docs/reference/routes.md promises these empty values, and the frames
     // instead.
     assert!(opened["timeline"].is_null() && race["axis"].is_null() && race["lines"][0]["pictures"]["Err"].is_string());
     assert_eq!(list(&race["show"]["reels"]).len(), list(&race["lines"]).len());

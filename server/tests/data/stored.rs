@@ -204,26 +204,27 @@ async fn data_of_the_third_release_is_complete() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn data_of_the_fourth_release_is_complete() {
-    Box::pin(check_finished_lesson("stored-v4", 6, 2)).await;
+    Box::pin(check_finished_lesson("stored-v4", 21, 6, 2)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn data_of_the_fifth_release_is_complete() {
-    Box::pin(check_finished_lesson("stored-v5", 1, 3)).await;
+    Box::pin(check_finished_lesson("stored-v5", 21, 1, 3)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn data_of_the_sixth_release_is_complete() {
-    Box::pin(check_finished_lesson("stored-v6", 4, 3)).await;
+    Box::pin(check_finished_lesson("stored-v6", 21, 4, 3)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn data_of_the_seventh_release_is_complete() {
-    Box::pin(check_finished_lesson("stored-v7", 4, 4)).await;
+    Box::pin(check_finished_lesson("stored-v7", 22, 4, 4)).await;
 }
 
-/// Checks the data of a learner who has finished the lesson, passed so many exercises, and made so many moves in a puzzle.
-async fn check_finished_lesson(folder: &str, passed: usize, moves: usize) {
+/// Checks the data of a learner who has finished the lesson with so many tasks, passed so many exercises, and made so many
+/// moves in a puzzle.
+async fn check_finished_lesson(folder: &str, tasks: usize, passed: usize, moves: usize) {
     let arena = OwnArena::open().await;
     let (served, control) = open(&arena, &format!("{folder}/control.sql.gz")).await;
     let learner = Learner { lab: &served, cookie: stored(&format!("{folder}/cookie.txt")).trim().to_owned() };
@@ -243,7 +244,7 @@ async fn check_finished_lesson(folder: &str, passed: usize, moves: usize) {
     for learner in [&learner, &other] {
         let now = json(&learner.page("/api/lesson/progress"));
         progress.as_object().unwrap().iter().for_each(|(field, old)| assert_eq!(&now[field], old, "{field}"));
-        check_finished(learner, &[1, 2, 3, 4, 5, 6, 7, 8, 9], 21);
+        check_finished(learner, &[1, 2, 3, 4, 5, 6, 7, 8, 9], tasks);
     }
     assert_eq!(passed_exercises(&learner), passed);
     assert_eq!(json(&learner.page("/api/lesson/fix"))["score"], 6);

@@ -28,3 +28,4 @@ mod scenes;
 mod search;
 mod slow;
 mod thinking;
+mod timelines;

@@ -128,7 +128,7 @@ fn two_runs_can_be_compared_without_javascript() {
     let choice = get(&format!("/runs/compare?run={a}"));
     assert!(choice.body.contains(&format!("/runs/compare?run={a}&amp;run={b}")), "{}", choice.body);
     let both = get(&format!("/runs/compare?run={a}&run={b}"));
-    assert_eq!((both.status, both.body.matches("class=\"twice\"").count()), (200, 2), "{}", both.body);
+    assert_eq!((both.status, both.body.matches("B: pays again.</li>").count()), (200, 2), "{}", both.body);
 
     for (path, status, says) in [
         ("/runs/compare".to_owned(), 422, "You selected 0."),

@@ -151,6 +151,7 @@ impl Game {
             if undone.contains(&number) { self.make_twice(&action).await } else { self.make(&action).await }
         }
         let shown = self.picture_at_rest().await;
+        crate::common::timeline::check(&self.events).unwrap_or_else(|problem| panic!("{problem}"));
         let film = self.film();
         let file = self.live.scenario().to_toml();
         let link = self.live.decision_summary().await.address;

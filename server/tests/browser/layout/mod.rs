@@ -1,5 +1,5 @@
-//! Looks at every offered scene, at the lab after each step, and at the homework's nights, in four sizes. `problems.js`
-//! says what is wrong with a layout. Each test reports all that it finds.
+//! Looks at every offered scene, at the lab after each step, at the homework's nights and at the timelines of results, in
+//! four sizes. `problems.js` says what is wrong with a layout. Each test reports all that it finds.
 
 use std::time::Duration;
 
@@ -103,6 +103,9 @@ async fn incidents_of_the_lab() {
                 .until_within(INCIDENT_LIMIT, incident, &format!("return {}", by("[data-at-end] .lab-said .oc")))
                 .await;
             walk.look(&format!("lab-{strategy}-{incident}")).await;
+            walk.click("#tab-timeline").await;
+            walk.learner.sees(".tl-label").await;
+            walk.look(&format!("lab-{strategy}-{incident}-timeline")).await;
         }
     }
     let shows_note =
@@ -122,13 +125,49 @@ async fn nights_of_your_lock() {
     walk.learner.fetched("/api/homework/your-lock/grading", "POST", your_lock::EXERCISE.model).await;
     walk.learner.client.goto(&exercise).await.unwrap();
     walk.learner.until_within(INCIDENT_LIMIT, "the pass", &format!("return {}", by(".seventh"))).await;
+    for night in [1, 4] {
+        walk.click(&format!("[aria-label='Timeline of night {night}']")).await;
+        walk.learner.sees(".night.selected .tl-label").await;
+        walk.look(&format!("night-{night}-timeline")).await;
+    }
     let runs =
-        walk.learner.script("return [...document.querySelectorAll('.night a')].map(link => link.pathname)").await;
+        walk.learner.script("return [...document.querySelectorAll('.night a.btn')].map(link => link.pathname)").await;
     for (number, run) in (1..).zip(serde_json::from_value::<[String; 7]>(runs).unwrap()) {
         walk.learner.client.goto(&format!("{}{run}", walk.lab.url)).await.unwrap();
         walk.learner.sees(".lab[data-ready]").await;
         walk.look(&format!("night-{number}")).await;
     }
+    walk.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn timelines_of_results() {
+    let mut walk = Walk::begin().await;
+    let url = walk.lab.url.clone();
+    walk.learner.client.goto(&format!("{url}/matrix")).await.unwrap();
+    walk.learner.fetched("/api/matrix/runs", "POST", r#"{"row":"long-pause"}"#).await;
+    let pages = [
+        ("cell", "/matrix?cell=pg-lease/long-pause", "#main[data-busy=false] .tl-label"),
+        ("race", "/matrix?race=long-pause", "#main[data-busy=false] [role=slider]:not([aria-valuemax='0'])"),
+        ("finale", "/lesson/fix/long-pause?on=lock", ".tl-label"),
+        ("systems", "/systems?cell=quartz/failover", ".tl-label"),
+    ];
+    for (name, path, part) in pages {
+        walk.learner.client.goto(&format!("{url}{path}")).await.unwrap();
+        walk.learner
+            .until_within(INCIDENT_LIMIT, name, &format!("return {}", by(&format!("[data-hydrated] {part}"))))
+            .await;
+        let to_end =
+            "document.querySelector('[role=slider]')?.dispatchEvent(new KeyboardEvent('keydown', { key: 'End' }))";
+        walk.learner.script(to_end).await;
+        walk.look(&format!("timeline-{name}")).await;
+    }
+    let runs: Vec<serde_json::Value> =
+        serde_json::from_value(walk.learner.script("return (await fetch('/api/runs')).json()").await).unwrap();
+    let [first, second] = [0, 1].map(|index| runs[index]["id"].as_str().unwrap());
+    walk.learner.client.goto(&format!("{url}/runs/compare?run={first}&run={second}")).await.unwrap();
+    walk.look("timeline-compare").await;
     walk.end().await;
 }
 

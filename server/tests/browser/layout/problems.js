@@ -104,6 +104,17 @@ function* covered(all) {
   }
 }
 
+/** A timeline's labels neither touch each other, nor spill out of their plates or the picture. */
+function* crowdedLabels(timeline) {
+  const all = shown("text", timeline).map((text) => ({ text, box: linesOf(text.firstChild)[0] }));
+  for (const [index, { text, box }] of all.entries()) {
+    const other = all.slice(0, index).find((earlier) => common(box, earlier.box));
+    if (other) yield `timeline: ${quoted(text)} overlaps ${quoted(other.text)}`;
+    const plate = text.parentElement.matches(".tl-label") ? text.previousElementSibling : timeline;
+    if (!isWithin(box, boxOf(plate)) || !isWithin(box, boxOf(timeline))) yield `timeline: ${quoted(text)} has no room`;
+  }
+}
+
 /** Where a point lies that is placed in a wire's box. */
 function pointIn(wire, inset) {
   const probe = wire.appendChild(document.createElement("i"));
@@ -157,6 +168,7 @@ window.layoutProblems = (width) => {
     ...all.flatMap((text) => [...clipped(text), ...squeezed(text)]),
     ...shown(".step-now > b").flatMap((title) => [...tallTitle(title)]),
     ...covered(all),
+    ...shown(".tl").flatMap((timeline) => [...crowdedLabels(timeline)]),
     ...shown(".st-wire").flatMap((wire) => [...looseEnds(wire)]),
   ];
   document.adoptedStyleSheets = [];

@@ -14,17 +14,17 @@ const PAUSE: &str = "const button = document.querySelector('.dock .pause');
 
 /// What the last picture of a scene must show, and where.
 const EVIDENCE: [(&str, &str, &str); 12] = [
-    ("next", ".attempt.picked", "Lock the handler"),
-    ("combined", ".lane:last-child .st-bank", "unpaid"),
+    ("next", ".tl-row.picked", "Lock the handler"),
+    ("combined", ".tl-row:last-child .tl-lanes", "never paid"),
     ("stores", ".lane:first-child .st-store", "lost its keys"),
     ("stores", ".lane:last-child .st-fields", "ownerA"),
     ("stores", ".lane:last-child .from-1 .refused", "0 rows"),
     ("request", ".st-pill.late", "SET"),
     ("payment", ".to-bank .st-pill.lost", "accepted"),
     ("release", ".st-store", "A’s release freed B’s lock"),
-    ("deploy", ".lane:last-child [data-replica=A]", "Shut down"),
+    ("deploy", ".tl-row:last-child .tl-lanes", "shuts down"),
     ("race", ".st-rules", "and retries"),
-    ("cut", ".lane:first-child .cut", "cut off"),
+    ("cut", ".tl-lanes .tl-label.is-fault", "cut off"),
     ("kills", ".st-caption", " s, "),
 ];
 

@@ -11,6 +11,7 @@ use crate::common::learner::Learner;
 
 pub fn compare(learner: &Learner, run: &str, reel: &Reel, name: &str) {
     let mut log: Vec<Event> = learner.json(&format!("/api/runs/{run}/log"));
+    crate::common::timeline::check(&log).unwrap_or_else(|problem| panic!("{name}: {problem}"));
     count_ignored_repeats_as_executed(&mut log);
     let frames = &reel.frames;
     assert!(frames.len() > 4, "{name} has only {} frames", frames.len());

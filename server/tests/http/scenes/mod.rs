@@ -47,6 +47,10 @@ fn play_run(learner: &Learner, step: u8, scene: &SceneData, script: &str) -> Lea
                     if let Some(summary) = Lesson::step(step).unwrap().stop_captions.get(&scene.id) {
                         assert_eq!(&show.cuts.last().unwrap().caption, summary);
                     }
+                    for reel in &show.reels {
+                        let is_shown = |mark: &film::timeline::Mark| mark.frame < reel.frames.len();
+                        assert!(reel.timeline.marks.iter().all(is_shown), "{} gives its answer away", scene.id);
+                    }
                     press(learner, step, &[("skip", &run.id)]);
                 }
                 RunStatus::Failed(why) => return Some(Err(why)),

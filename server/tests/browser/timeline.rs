@@ -1,0 +1,72 @@
+//! A timeline grows with its film, and moves it by mouse and by keyboard.
+
+use fantoccini::key::Key;
+use serde_json::json;
+
+use crate::common::served::Served;
+use crate::device::InputDevice;
+use crate::learner::Learner;
+
+/// Clicks a label as a pointer does, whatever lies on top of it.
+async fn click_label(learner: &Learner, sign: &str) {
+    let click = format!(
+        "const label = document.querySelector('.tl-label.is-{sign} text');
+        label.scrollIntoView({{ block: 'center' }});
+        const {{ x, y, width, height }} = label.getBoundingClientRect();
+        return document.elementFromPoint(x + width / 2, y + height / 2).dispatchEvent(new MouseEvent('click', {{ bubbles: true }}))"
+    );
+    learner.until(sign, &click).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page, a browser and axe-core: scripts/test --full runs it"]
+async fn by_mouse_and_keys_through_the_race() {
+    let lab = Served::start();
+    let one = Learner::open(InputDevice::Mouse, 1366, 657).await;
+    one.to_step(&lab, 6).await;
+    one.to_scene("race").await;
+    one.sees(".tl:not(:has(.tl-label))").await;
+    one.script("document.querySelector('.dock .opt').click()").await;
+    one.sees("[data-moment]:not([data-moment=predict])").await;
+    one.skip_to("keep").await;
+    let places = "return [...new Set([...document.querySelectorAll('.tl-label.is-crash')].map(label => label.getAttribute('x')))].length";
+    assert_eq!(one.script(places).await, 1, "the four crashes stand above each other");
+
+    click_label(&one, "crash").await;
+    one.reads(".st-caption", "A crashes before it can release.").await;
+    one.sees(".tl:has(.tl-ahead):not(:has(.is-expiry, .is-paid-again))").await;
+    one.key(Key::Right.into()).await;
+    one.sees(".tl:has(.is-expiry) [role=slider][aria-valuetext='Its ten minutes run out.']:focus").await;
+    one.reads(".tl-list", "Postgres: expires.").await;
+
+    one.press("Redis SET NX").await;
+    one.reads(".tl-stage .st-store", "expired").await;
+    one.reads(".st-caption", "Its ten minutes run out.").await;
+    one.inspect("race-stage", true).await;
+    one.press("All runs").await;
+    one.reads(".tl-head button:focus", "Redis SET NX").await;
+    one.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page, a browser and axe-core: scripts/test --full runs it"]
+async fn by_mouse_through_the_tab() {
+    let lab = Served::start();
+    let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
+    one.to_lab(&lab).await;
+    one.fetched("/api/lab/start", "POST", &json!({ "incident": "long-pause" }).to_string()).await;
+    one.client.goto(&format!("{}/lab?tab=timeline", lab.url)).await.unwrap();
+    one.reads(".tl-lanes", "pays again").await;
+    one.reads(".tl-label.is-pause", "paused for 10 min").await;
+    click_label(&one, "paid").await;
+    one.reads(".lab-said", "B’s payment").await;
+    one.sees(".tl:has(.tl-now):has(.is-paid-again)").await;
+    one.inspect("lab-timeline", true).await;
+
+    let timers = json!({ "ticks": "on_timers", "set": { "every_s": 1 } });
+    one.fetched("/api/lab/start", "POST", &timers.to_string()).await;
+    one.client.goto(&format!("{}/lab?tab=timeline", lab.url)).await.unwrap();
+    one.press_by(".tl-pages button:first-child:not([aria-disabled])").await;
+    one.sees(".tl-pages button:last-child:not([aria-disabled])").await;
+    one.close().await;
+}

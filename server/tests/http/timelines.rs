@@ -1,0 +1,113 @@
+//! Tests of the timelines of real runs, and of the pages that show them. The scenes and free play check their own.
+
+use app::matrix::MatrixPage;
+use domain::event::Event;
+use domain::incident::Incident;
+use domain::setup::Setup;
+use film::timeline::{Lane, Sign, Timeline};
+use serde_json::json;
+
+use super::by_hand::Run;
+use crate::common::learner::Learner;
+use crate::common::served::Served;
+use crate::common::{Part, timeline, until_some};
+use crate::data::stored::{json, stored};
+
+const SAMPLE: usize = 8;
+
+fn check_incidents(part: Part) {
+    let served = Served::start();
+    let learner = Learner::new(&served);
+    let all = Incident::ALL.into_iter().flat_map(|incident| domain::strategy::FIRST_VIEW.map(|lock| (incident, lock)));
+    let possible =
+        all.filter(|(incident, lock)| Setup { strategy: (*lock).into(), ..Setup::by_hand() }.allows(*incident));
+    let mut problems = Vec::new();
+    for (incident, lock) in part.of(SAMPLE, possible) {
+        let run = Run::start(&learner, json!({ "set": { "strategy": lock }, "incident": incident }));
+        run.summary();
+        problems
+            .extend(timeline::check(&run.log()).err().map(|problem| format!("{incident:?} under {lock}: {problem}")));
+    }
+    assert!(problems.is_empty(), "{}", problems.join("\n\n"));
+}
+
+#[test]
+fn a_sample_of_the_incidents_agrees_with_judge_and_stage() {
+    check_incidents(Part::Sample);
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn the_rest_of_the_incidents_agrees_with_judge_and_stage() {
+    check_incidents(Part::Rest);
+}
+
+fn has(timeline: &Timeline, lane: &Lane, sign: Sign) -> bool {
+    timeline.items().iter().any(|item| (item.lane, item.sign) == (lane, sign))
+}
+
+/// Imports a run that the third release has recorded. Returns its id and its timeline.
+fn import(learner: &Learner, kind: &str) -> (String, Timeline) {
+    let export = json(&stored(&format!("stored-v3/{kind}-run.json.gz")));
+    let log: Vec<Event> = serde_json::from_value(export["events"].clone()).unwrap();
+    timeline::check(&log).unwrap();
+    let id = json(&learner.post("/api/runs/import", &export).body)["run"].as_str().unwrap().to_owned();
+    let timeline = learner.json(&format!("/api/runs/{id}/timeline"));
+    (id, timeline)
+}
+
+#[test]
+fn a_lock_test_shows_its_holders_and_the_broken_promise_and_an_application_no_lock() {
+    let served = Served::start();
+    let learner = Learner::new(&served);
+    let (lock_run, calls) = import(&learner, "lock");
+    let story = calls.list(None).join("\n");
+    for part in
+        ["A: holds the lock", "B: holds the lock", "freed by A’s release", "B: without the lock", "breaks “Hands off”"]
+    {
+        assert!(story.contains(part), "{part} is not in\n{story}");
+    }
+    assert!(!has(&calls, &Lane::Top, Sign::Overlap), "two callers may both believe in their lock");
+
+    let (app_run, jobs) = import(&learner, "app");
+    assert_eq!(jobs.store, None);
+    assert!(jobs.replicas.iter().any(|name| has(&jobs, &Lane::Replica(name.clone()), Sign::Paid)));
+
+    let page = learner.page(&format!("/runs/compare?run={lock_run}&run={app_run}"));
+    assert!(page.contains("own scale") && page.contains("breaks “Hands off”") && !page.contains("aegis.js"));
+    assert!(page.contains(&format!("href=\"/runs/{lock_run}?at=")), "each moment leads to the stage");
+}
+
+#[test]
+fn each_recorded_run_of_a_scheduler_agrees_with_the_judge() {
+    let folders = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../gallery/recorded/measured.runs")).unwrap();
+    let files: Vec<_> = folders.flat_map(|folder| std::fs::read_dir(folder.unwrap().path()).unwrap()).collect();
+    assert!(files.len() > 100);
+    let mut problems = Vec::new();
+    for path in files.into_iter().map(|file| file.unwrap().path()) {
+        let events: Vec<Event> = serde_json::from_str(&stored(path.to_str().unwrap())).unwrap();
+        let log: Vec<Event> = events.into_iter().zip(1..).map(|(event, seq)| Event { seq, ..event }).collect();
+        problems.extend(timeline::check(&log).err().map(|problem| format!("{}: {problem}", path.display())));
+    }
+    assert!(problems.is_empty(), "{}", problems.join("\n\n"));
+}
+
+#[test]
+fn a_selected_cell_has_its_timeline_but_not_before_its_run() {
+    let served = Served::start();
+    let learner = Learner::new(&served);
+    let page = || learner.json::<MatrixPage>("/api/matrix/page?cell=pg-lease/long-pause");
+    assert_eq!(page().timeline, None);
+    assert_eq!(learner.post("/api/matrix/runs", &json!({ "cell": "pg-lease/long-pause" })).status, 202);
+    let timeline = until_some("the cell's run", || page().timeline);
+    let a = Lane::Replica("A".to_owned());
+    assert!([Sign::Pause, Sign::Unlocked, Sign::PaidAgain].into_iter().all(|sign| has(&timeline, &a, sign)));
+
+    let systems = learner.page("/systems?cell=spring-shedlock/kill-in-job");
+    let (picture, words) =
+        (systems.find("never paid</text>").unwrap(), systems.find("The whole run in words").unwrap());
+    assert!(picture < words);
+    let other: Timeline = learner.json("/api/systems/spring-scheduled/healthy/timeline");
+    assert!(has(&other, &Lane::Top, Sign::Overlap));
+    assert_eq!(served.get("/api/systems/quartz/nonsense/timeline").status, 404);
+}
