@@ -195,6 +195,15 @@ fn a_window_marks_a_pause_that_began_earlier_and_leaves_out_the_hold_of_the_next
 }
 
 #[test]
+fn even_the_shortest_words_of_a_late_payment_name_its_tick() {
+    let mut log = under("none");
+    log.due(10, "A.1.1", 1).entered(11, "A.1.1").pays(100, "B.1.1", 2, EffectAnswer::Accepted);
+    log.paying(200, "A.1.1", 1).settled(201, "A.1.1", 1, EffectAnswer::Accepted);
+    let payments = timeline(&log).marks.into_iter().filter(|mark| mark.sign == Sign::Paid);
+    assert_eq!(payments.map(|mut mark| mark.words.pop().unwrap()).collect::<Vec<_>>(), ["pays", "pays for 00:01"]);
+}
+
+#[test]
 fn a_show_that_ends_early_keeps_nothing_of_the_ending() {
     let mut log = under("none");
     log.pays(10, "A.1.1", 1, EffectAnswer::Accepted).pays(100, "B.1.1", 1, EffectAnswer::Accepted).ended(200);

@@ -244,7 +244,11 @@ impl Reader<'_> {
         if way_ms >= NAMED_MS && self.scenery.cast == Cast::Jobs {
             long += &format!(", sent {} earlier", span(way_ms));
         }
-        (sign, vec![long, format!("pays{again}")])
+        // A bare "pays" would seem to be for the tick that it stands behind.
+        let earlier = tick.filter(|tick| tick + 1 < self.attempts.ticks.len());
+        let time = earlier.map(|tick| self.attempts.frame.tick_name(tick)).filter(|name| name.contains(':'));
+        let which = time.map(|time| format!(" for {time}")).unwrap_or_default();
+        (sign, vec![long, format!("pays{again}{which}")])
     }
 
     fn leave(&mut self, id: &AttemptId, why: &LoggedWhy) {
