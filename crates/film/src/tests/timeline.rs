@@ -132,12 +132,18 @@ fn minutes_are_to_scale_and_milliseconds_keep_their_order() {
     }
     let drawing = drawing(&log);
     let (ticks, payments) = (places(&drawing, Sign::Tick), places(&drawing, Sign::Paid));
-    let zooms = Stack::new(&[timeline(&log)], WIDTH).zooms();
-    assert!(payments.iter().all(|x| zooms.iter().any(|(zoom, _)| (zoom.start..=zoom.end).contains(x))), "{zooms:?}");
-    assert!(zooms.iter().all(|(zoom, _)| !zoom.contains(&ticks[1].midpoint(ticks[2]))), "{zooms:?}");
     let ratio = (ticks[2] - ticks[1]) / (ticks[1] - ticks[0]);
     assert!((2.2..=3.0).contains(&ratio), "{ticks:?}");
     assert!(ticks.iter().zip(payments).all(|(tick, payment)| payment >= tick + 4.0), "{drawing:#?}");
+}
+
+#[test]
+fn the_axis_says_where_it_is_zoomed_in() {
+    let mut log = under("none");
+    log.pays(10, "A.1.1", 1, EffectAnswer::Accepted).strike(20, "kill", "A").step(30, elapse(600_000));
+    let zooms = Stack::new(&[timeline(&log)], WIDTH).zooms();
+    let [(zoom, _)] = zooms.as_slice() else { panic!("{zooms:?}") };
+    assert!(zoom.contains(&places(&drawing(&log), Sign::Paid)[0]) && zoom.end < WIDTH / 4.0, "{zoom:?}");
 }
 
 #[test]

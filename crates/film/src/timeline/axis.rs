@@ -21,7 +21,7 @@ const SCALED_SHARES: [(Room, f32); 2] = [(Room::Long, 0.68), (Room::Short, 0.5)]
 /// How far a timeline without a scale is stretched to fill its width.
 const MAX_STRETCH: f32 = 2.0;
 /// A shorter stretch that is zoomed in is not worth pointing out, in pixels.
-const LEAST_ZOOM: f32 = 24.0;
+const LEAST_ZOOM: f32 = 56.0;
 /// The distances between two times on the axis, in seconds.
 const GRID_S: [i64; 17] = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 21_600, 43_200, 86_400];
 

@@ -64,7 +64,7 @@ impl Reader<'_> {
         let [long, verb, short] = match self.scenery.cast {
             Cast::Calls => ["holds the lock", "holds", "holds"],
             // Aegis cannot tell whether an application retries, or whether its timer was late.
-            Cast::Application if is_retry => ["runs the tick again", "runs again,", "again"],
+            Cast::Application if is_retry => ["runs the tick again", "runs again,", "rerun"],
             _ if is_retry => ["retries the job", "retry,", "retry"],
             _ => ["runs the job", "runs", "job"],
         };
