@@ -255,7 +255,8 @@ impl<'a> Reader<'a> {
     fn duration(&self, begun: &Begun) -> Option<String> {
         let ms = Some(self.now_ms.abs_diff(begun.since_ms)).filter(|ms| *ms >= NAMED_MS)?;
         Some(match ms.saturating_add(500) / 1000 {
-            60 => "1 min".to_owned(),
+            // A busy machine adds a second or two to a skipped minute.
+            60..=64 => "1 min".to_owned(),
             seconds => span(seconds * 1000),
         })
     }
