@@ -166,7 +166,13 @@ fn leases(film: &Film) -> Checked {
         let tenants = film.frames[hold.frame..].iter().take(2).filter_map(|frame| frame.store.holder());
         let mut own = tenants.filter(|tenant| Some(&tenant.replica) == hold.holder.as_ref());
         let Some(tenant) = own.find(|tenant| tenant.since_ms.abs_diff(hold.time_ms) <= REORDERED_MS) else { continue };
-        let stage_ms = tenant.end_ms().unwrap_or(until_ms).abs_diff(tenant.since_ms);
+        let end_ms = tenant.end_ms().unwrap_or(until_ms);
+        // One frame can show both the beginning of a lease and a change of its end.
+        let changes = marks.iter().filter(|mark| (mark.item, mark.edge) == (hold.item, Edge::Changes));
+        if changes.filter_map(|mark| mark.until_ms).any(|ms| ms != until_ms && ms.abs_diff(end_ms) <= REORDERED_MS) {
+            continue;
+        }
+        let stage_ms = end_ms.abs_diff(tenant.since_ms);
         ensure(stage_ms.abs_diff(ms) <= rounding_ms + REORDERED_MS, || {
             format!("it says {:?}, but on the stage that lease has {stage_ms} ms", hold.words[0])
         })?;
@@ -178,7 +184,10 @@ fn leases(film: &Film) -> Checked {
 fn faults(film: &Film, log: &[Event]) -> Checked {
     let marks = &film.timeline.marks;
     for frame in film.frames.iter().filter(|frame| frame.seq > 0) {
-        let Kind::FaultBegan { what, .. } = &event(in_force(log), frame.seq).kind else { continue };
+        let Event { kind: Kind::FaultBegan { what, .. }, at_us, .. } = event(in_force(log), frame.seq) else {
+            continue;
+        };
+        let time_ms = film.time_ms(*at_us).max(film.timeline.start_ms());
         let is_marked = match what {
             // The process may report first that it has stopped.
             Fault::Pause { process: ProcessName::Replica(name) }
@@ -186,7 +195,7 @@ fn faults(film: &Film, log: &[Event]) -> Checked {
                 let mut own = marks.iter().filter(|mark| mark.lane == Lane::Replica(name.clone()));
                 own.any(|mark| {
                     matches!(mark.sign, Sign::Pause | Sign::Crash)
-                        && mark.time_ms.abs_diff(frame.time_ms) <= 2 * REORDERED_MS
+                        && [time_ms, frame.time_ms].iter().any(|ms| mark.time_ms.abs_diff(*ms) <= 2 * REORDERED_MS)
                 })
             }
             _ => marks.iter().any(|mark| mark.seq == frame.seq && !mark.words.is_empty()),

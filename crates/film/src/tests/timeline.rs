@@ -48,6 +48,16 @@ fn an_expiry_stands_at_its_own_time_after_a_longer_skip() {
 }
 
 #[test]
+fn a_lease_that_is_shortened_says_so() {
+    let mut log = under("pg-lease");
+    log.holds(10, "A.1.1", 1).store_reports(20, LockState::Held, Some("A.1.1"));
+    if let Kind::StoreSays { ttl_ms, .. } = &mut log.events.last_mut().unwrap().kind {
+        *ttl_ms = Some(1000);
+    }
+    assert!(story(&log).contains("A’s lease, 3 s cut to 1 s"), "{}", story(&log));
+}
+
+#[test]
 fn a_job_is_without_its_lock_only_once_the_lab_has_seen_the_lock_end_or_pass() {
     let mut log = under("pg-lease");
     log.holds(10, "A.1.1", 1).step(100, elapse(1000));

@@ -8,7 +8,7 @@ use domain::ids::AttemptId;
 use domain::machine::LockState;
 use domain::strategy::LockAt;
 
-use super::{Begun, Reader, words};
+use super::{Begun, NAMED_MS, Reader, words};
 use crate::order::MAX_LAG_US;
 use crate::store::{Shift, StoreReader, claim_state};
 use crate::timeline::{Lane, Sign};
@@ -16,6 +16,8 @@ use crate::{Cast, ClaimState, Frame, Node, StoreKind, Tenant, span};
 
 /// The end of a lease has moved if two readings differ by more than this.
 const MOVED_MS: u64 = 100;
+/// If more of a lease is gone at its first reading, its bar names what is left, as the store's card does.
+const LATE_READING_MS: u64 = 500;
 
 #[derive(Default)]
 pub(super) struct Holds {
@@ -46,9 +48,20 @@ struct Hold {
     fencing_token: Option<u64>,
     renewals: usize,
     is_released: bool,
+    /// The length that is left of the lease, if somebody has shortened it.
+    cut_ms: Option<u64>,
     /// The most nodes that have had the holder's key.
     votes: usize,
     claim: Option<ClaimState>,
+}
+
+impl Hold {
+    /// Takes note of the lease's real end.
+    fn end_at(&mut self, end_ms: i64) {
+        let ms = end_ms.saturating_sub(self.bar.since_ms).max(0).unsigned_abs();
+        let is_cut = self.lease_ms.is_some_and(|lease_ms| ms.saturating_add(NAMED_MS) < lease_ms);
+        self.cut_ms = is_cut.then(|| ms.saturating_add(500) / 1000 * 1000);
+    }
 }
 
 impl Holds {
@@ -147,12 +160,13 @@ impl Reader<'_> {
         }
         let is_shorter = until_ms.is_some() && until_ms < hold.until_ms;
         hold.until_ms = until_ms;
+        until_ms.into_iter().for_each(|end_ms| hold.end_at(end_ms));
         let holder = hold.holder.clone().unwrap_or_default();
         self.rename(lock);
         // A user's library renews in the background, and tells nobody.
         if has_grown && (self.scenery.cast == Cast::Calls || self.setup.strategy.own().is_some()) {
             self.renew(&holder);
-        } else if is_shorter && self.scenery.keeps_lock && self.holds.releases.contains_key(&holder) {
+        } else if is_shorter && self.scenery.keeps_lock {
             self.begin(Lane::Lock, Sign::Note, words(["released, but kept for its minimum time", "kept"]));
         }
     }
@@ -251,7 +265,8 @@ impl Reader<'_> {
         let planned_ms = holder.map(|name| self.setup.of_replica(name).lease_ms);
         let measured_ms = until_ms.filter(|_| self.is_rolling).map(|ms| ms.abs_diff(self.now_ms));
         // The lab reads a lease a moment after it has begun. But a user's script may set any length.
-        let is_planned = |ms: u64| planned_ms.filter(|planned| planned.abs_diff(ms) <= planned / 5);
+        let is_planned =
+            |ms: u64| planned_ms.filter(|planned| planned.abs_diff(ms) <= (planned / 5).min(LATE_READING_MS));
         let sign = if claim == Some(ClaimState::Doubtful) { Sign::Doubt } else { Sign::Hold };
         let hold = Hold {
             bar: self.begin(Lane::Lock, sign, Vec::new()),
@@ -261,6 +276,7 @@ impl Reader<'_> {
             fencing_token: fencing_token.filter(|_| self.scenery.is_fenced()),
             renewals: 0,
             is_released: false,
+            cut_ms: None,
             votes: self.holds.nodes.1.store.votes(holder.unwrap_or_default()),
             claim,
         };
@@ -279,7 +295,10 @@ impl Reader<'_> {
     fn end_hold(&mut self, lock: &str, ending: Option<(Sign, Vec<String>)>) {
         let Some(mut hold) = self.holds.open.remove(lock) else { return };
         hold.is_released = matches!(ending, Some((Sign::Release, _)));
-        self.end(&hold.bar, if hold.is_released { self.hold_words(&hold) } else { Vec::new() });
+        if matches!(ending, Some((Sign::Expiry, _))) {
+            hold.end_at(self.now_ms);
+        }
+        self.end(&hold.bar, self.hold_words(&hold));
         let Some((sign, names)) = ending else { return };
         let point = self.begin(Lane::Lock, sign, names);
         self.last_mark().time_ms = point.since_ms.max(hold.bar.since_ms);
@@ -347,7 +366,8 @@ impl Reader<'_> {
         }];
         let ends_by_itself = self.scenery.has_lease && !matches!(self.lock_at(), LockAt::Keys { .. });
         let limit = if hold.is_released && hold.renewals == 0 { "up to " } else { "" };
-        parts.extend(hold.lease_ms.map(|ms| format!("{limit}{}", span(ms))));
+        let cut = hold.cut_ms.map(|ms| format!(" cut to {}", span(ms))).unwrap_or_default();
+        parts.extend(hold.lease_ms.map(|ms| format!("{limit}{}{cut}", span(ms))));
         if hold.until_ms.is_none() && !ends_by_itself {
             let limit = self.holds.idle_limit_ms.map(|ms| format!("ends if idle for {}", span(ms)));
             parts.push(limit.unwrap_or_else(|| "no expiry".to_owned()));
