@@ -52,7 +52,7 @@ impl Tutor {
             let Some(scenario) = scenario_of(script) else {
                 return Err(bad("There is no such run. GET /api/lesson/guide names those of your recommendation."));
             };
-            run = self.start(learner, "end", vec![(script.to_owned(), scenario)])?.pop();
+            run = self.start(learner, "end", vec![(script.to_owned(), scenario)]).await?.pop();
         }
         self.store(learner, RUN_KEY, &run).await?;
         Ok(run.map(|run| run.id))

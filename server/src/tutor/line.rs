@@ -26,7 +26,7 @@ pub(super) struct Line {
     takes: Mutex<Vec<Take>>,
     scripted: Semaphore,
     stepped: Semaphore,
-    /// A lock for each learner whose board has a request under way.
+    /// A lock for each learner who is starting a take, or whose board has a request under way.
     requests: LearnerLocks,
 }
 

@@ -133,7 +133,7 @@ impl Tutor {
             _ => self.scripts(learner, scene).await?,
         };
         let scripts = names.into_iter().map(with_scenario).collect::<Option<_>>();
-        let runs = self.start(learner, &step.number.to_string(), scripts.ok_or(TutorError::NoRun)?)?;
+        let runs = self.start(learner, &step.number.to_string(), scripts.ok_or(TutorError::NoRun)?).await?;
         let table = self.table(learner, step).await?;
         let has_question = scene.strike.is_some() || scene.key.as_ref().is_some_and(|key| !table.is_right(key));
         let state = if has_question { TakeState::BeforeQuestion } else { TakeState::Free };
@@ -147,7 +147,7 @@ impl Tutor {
     }
 
     /// Puts a run of each scenario into the line. `place` is the step's number, or the name of another page.
-    pub(crate) fn start(
+    pub(crate) async fn start(
         &self,
         learner: &str,
         place: &str,
@@ -158,6 +158,9 @@ impl Tutor {
             (run.order(place, scenario), run)
         };
         let (orders, runs) = scripts.into_iter().map(take).unzip();
+        // A puzzle that the learner has just left may still have a request under way. These runs would end its session
+        // in the middle of a move, or it would open a session after them, and so end them.
+        let _guard = self.0.line.one_request(learner).await;
         self.0.tasks.spawn(self.0.line.join(learner, Driver::Script, orders, self.0.ending.child_token())?);
         Ok(runs)
     }

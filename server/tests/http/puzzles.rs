@@ -262,6 +262,27 @@ fn moves_outlast_their_session_and_others_wait_for_its_place() {
 }
 
 #[test]
+fn a_scene_starts_after_the_last_request_of_the_puzzle_that_was_left() {
+    let data = data_dir();
+    let lab = Served::spawn(serve(data.path(), 0).args(["--labs", "1"]), data);
+    let _others = super::class::leave_one_puzzle_place(&lab);
+    let [learner, next] = [(); 2].map(|()| Learner::new(&lab));
+    Board(&learner, "whole-tick").send(Command::Open);
+    let next = Board(&next, "whole-tick");
+    assert_eq!(next.ask(&Command::Open).wait, Some(RunStatus::InLine(1)));
+    std::thread::scope(|scope| {
+        // This request gives the learner's place to the next one, and then waits for a place in vain.
+        let opening = scope.spawn(|| Board(&learner, "same-version").ask(&Command::Open));
+        until_some("the free place", || (next.ask(&Command::Look).wait != Some(RunStatus::InLine(1))).then_some(()));
+        assert_eq!(learner.press("/lesson/1", "open=alone").status, 303);
+        assert_eq!(opening.join().unwrap().wait, Some(RunStatus::InLine(1)));
+    });
+    until_some("the end of the scene", || {
+        (learner.json::<LearnerState>("/api/lesson/steps/1").run?.status == RunStatus::Ended).then_some(())
+    });
+}
+
+#[test]
 fn a_solution_counts_without_scripts() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
