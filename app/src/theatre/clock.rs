@@ -1,18 +1,17 @@
 //! The stage's clock, with the time that the run has skipped. In the lesson, the job's rules stand beside it.
 
-use film::{Cast, Reel, rules_in_words, seconds, span, time_of_day};
+use film::{Cast, rules_in_words, seconds, span, time_of_day};
 use leptos::prelude::*;
 
 use super::player::Player;
 use crate::ui::icons::Icon;
 use crate::ui::{memo, reactive};
 
-/// Without a `reel`, shows the time of the first one that skips any.
+/// Without a `reel`, shows the time of the one that has come furthest.
 pub(crate) fn clock(player: Player, reel: Option<usize>, beside: AnyView) -> AnyView {
     let reading = memo(move || {
         let show = player.show.read();
-        let skips = |reel: &Reel| reel.frames.last().is_some_and(|frame| frame.skipped_ms > 0);
-        let reel = reel.or_else(|| show.reels.iter().position(skips)).unwrap_or(0);
+        let reel = reel.or_else(|| show.latest_reel(player.at.get()))?;
         let at = *show.cuts.get(player.at.get())?.frames.get(reel)?;
         let reel = show.reels.get(reel)?;
         let frame = reel.frames.get(at)?;

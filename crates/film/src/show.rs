@@ -210,6 +210,13 @@ impl Show {
         Some(Position { until: Until::Frame(frame), time_ms, hides_rest: true })
     }
 
+    /// The reel whose clock has come furthest at a cut.
+    pub fn latest_reel(&self, cut: usize) -> Option<usize> {
+        let frames = &self.cuts.get(cut)?.frames;
+        let time_ms = |reel: &usize| Some(self.reels.get(*reel)?.frames.get(frames[*reel])?.time_ms);
+        (0..frames.len()).max_by_key(time_ms)
+    }
+
     /// The first cut at which a reel has reached a frame.
     pub fn cut_of(&self, reel: usize, frame: usize) -> usize {
         self.cuts.iter().position(|cut| cut.frames.get(reel) >= Some(&frame)).unwrap_or(self.last_cut())

@@ -103,6 +103,17 @@ fn runs_side_by_side_wait_for_each_other() {
     assert_eq!(cuts(&alone), [[0, 0], [4, 4], [9, 4], [10, 5]]);
 }
 
+#[test]
+fn runs_side_by_side_share_the_clock_that_has_come_furthest() {
+    let skipping = |minutes: u64| {
+        let mut log = under("none");
+        log.pays(10, "A.1.1", 1, EffectAnswer::Accepted).step(100, json!({ "elapse": { "ms": minutes * 60_000 } }));
+        film(log.pays(200, "B.1.1", 1, EffectAnswer::Accepted).ended(300))
+    };
+    let end = Beat { moment: Moment::End, replica: String::new(), caption: String::new(), code: Vec::new() };
+    assert_eq!(Show::together([10, 13, 10].map(skipping).into(), &[end]).latest_reel(0), Some(1));
+}
+
 /// A page may read a log at any moment, and an imported log may lack any event.
 #[test]
 fn every_part_of_a_log_gives_frames_in_order_of_time() {
