@@ -22,10 +22,7 @@ fn every_fault_has_a_frame_even_before_the_first_tick() {
         ("failover", "Redis fails over to its standby."),
         ("terminate", "ends A’s sessions"),
     ] {
-        let fault = json!({
-            "fault_kind": kind, "process": { "store": "postgres" }, "replica": "A", "endpoint": "bank", "ms": 200,
-            "jitter_ms": 0, "direction": "reply", "shift_ms": -2000, "node": "redis-1", "error": "busy"
-        });
+        let fault = fault_of_kind(kind);
         let mut log = under("pg-lease");
         assert_says(log.fault(1, &fault), words);
         assert_eq!(last(log.holds(10, "A.1.1", 1)).faults.len(), 1, "{kind}");

@@ -25,6 +25,14 @@ fn under(strategy: &str) -> Log {
     Log::new(json!({ "strategy": strategy }))
 }
 
+/// Has the fields of all kinds of faults, of which each kind reads its own.
+fn fault_of_kind(kind: &str) -> serde_json::Value {
+    json!({
+        "fault_kind": kind, "process": { "store": "postgres" }, "replica": "A", "endpoint": "bank", "ms": 200,
+        "jitter_ms": 0, "direction": "reply", "shift_ms": -2000, "node": "redis-1", "error": "busy"
+    })
+}
+
 fn film(log: &Log) -> Film {
     Film::of(&log.events).unwrap()
 }

@@ -58,6 +58,16 @@ fn a_lease_that_is_shortened_says_so() {
 }
 
 #[test]
+fn a_redis_key_names_its_fencing_token_if_the_bank_checks_that() {
+    for (guard, read_ms, is_named) in [(&["max-seen"][..], 11, true), (&["max-seen"], 5000, true), (&[], 11, false)] {
+        let mut log = Log::new(json!({ "strategy": "redis-set-nx", "guard": guard }));
+        log.due(10, "A.1.1", 1).by(12, "A.1.1", "granted", json!({ "token": "a", "epoch": 7, "nodes": ["redis-1"] }));
+        let story = story(log.store_reports(read_ms, LockState::Held, Some("A.1.1")));
+        assert!(story.contains("A’s key") && story.contains("token 7") == is_named, "read at {read_ms} ms: {story}");
+    }
+}
+
+#[test]
 fn a_job_is_without_its_lock_only_once_the_lab_has_seen_the_lock_end_or_pass() {
     let mut log = under("pg-lease");
     log.holds(10, "A.1.1", 1).step(100, elapse(1000));
@@ -99,10 +109,7 @@ fn every_kind_of_fault_is_named() {
         ("failover", "Redis fails over"),
         ("terminate", "A: Postgres ends its sessions"),
     ] {
-        let fault = json!({
-            "fault_kind": kind, "process": { "store": "postgres" }, "replica": "A", "endpoint": "bank", "ms": 200,
-            "jitter_ms": 0, "direction": "reply", "shift_ms": -2000, "node": "redis-1", "error": "busy"
-        });
+        let fault = fault_of_kind(kind);
         let mut log = under("pg-lease");
         log.holds(10, "A.1.1", 1).fault(20, &fault);
         assert!(story(&log).contains(words), "{words:?} is not in {}", story(&log));

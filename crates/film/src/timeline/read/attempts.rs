@@ -67,6 +67,10 @@ impl Attempts {
         self.open(replica).is_some_and(|attempt| attempt.granted.is_some())
     }
 
+    pub fn fencing_token(&self, replica: &str) -> Option<u64> {
+        self.open(replica)?.epoch()
+    }
+
     fn open(&self, replica: &str) -> Option<&Attempt> {
         let own = self.due.iter().filter(|id| id.replica == replica);
         own.filter_map(|id| self.all.get(id)).rfind(|attempt| attempt.finished.is_none())

@@ -95,6 +95,9 @@ impl Reader<'_> {
                 self.end_hold(lock, Some((Sign::Loss, vec![format!("passes to {}", attempt.replica)])));
                 self.begin_hold(lock, Some(&attempt.replica), None, *epoch, None);
             }
+            Kind::Granted { attempt, lock, epoch: Some(token), .. } if self.scenery.is_fenced() => {
+                self.add_fencing_token(lock, &attempt.replica, *token);
+            }
             Kind::SessionOpened { settings, .. } => {
                 let limit = settings.iter().find(|(name, _)| name.starts_with("idle_"));
                 let limit_ms = limit.and_then(|(_, ms)| ms.strip_suffix("ms")?.parse().ok()).filter(|ms| *ms > 0);
@@ -148,6 +151,15 @@ impl Reader<'_> {
             self.move_end(lock, until_ms, shift == Some(Shift::Renewed));
         } else if is_held {
             self.begin_hold(lock, store.holder().map(|tenant| tenant.replica.as_str()), until_ms, fencing_token, None);
+        }
+    }
+
+    /// A Redis key does not contain its fencing token, so only the holder can report that.
+    fn add_fencing_token(&mut self, lock: &str, replica: &str, token: u64) {
+        let Some(hold) = self.holds.open.get_mut(lock) else { return };
+        if hold.fencing_token.is_none() && hold.holder.as_deref() == Some(replica) {
+            hold.fencing_token = Some(token);
+            self.rename(lock);
         }
     }
 
@@ -268,6 +280,7 @@ impl Reader<'_> {
         let is_planned =
             |ms: u64| planned_ms.filter(|planned| planned.abs_diff(ms) <= (planned / 5).min(LATE_READING_MS));
         let sign = if claim == Some(ClaimState::Doubtful) { Sign::Doubt } else { Sign::Hold };
+        let fencing_token = fencing_token.or_else(|| self.attempts.fencing_token(holder?));
         let hold = Hold {
             bar: self.begin(Lane::Lock, sign, Vec::new()),
             holder: holder.map(str::to_owned),
