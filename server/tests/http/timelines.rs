@@ -42,6 +42,17 @@ fn the_rest_of_the_incidents_agrees_with_judge_and_stage() {
     check_incidents(Part::Rest);
 }
 
+#[test]
+fn a_retry_is_seen_waiting_before_it_doubts_a_claim() {
+    let served = Served::start();
+    let learner = Learner::new(&served);
+    let run = Run::start(&learner, json!({ "set": { "strategy": "pg-claim" }, "incident": "crash-after-paying" }));
+    run.summary();
+    let story = film::Film::of(&run.log()).unwrap().timeline.list(None).join("\n");
+    let parts = ["silent too long", "B: retries, and waits 3 min for a sign of life", "B: gives up: it may have been"];
+    assert!(parts.map(|part| story.find(part).expect(&story)).is_sorted(), "{story}");
+}
+
 fn has(timeline: &Timeline, lane: &Lane, sign: Sign) -> bool {
     timeline.items().iter().any(|item| (item.lane, item.sign) == (lane, sign))
 }

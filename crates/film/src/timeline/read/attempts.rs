@@ -30,7 +30,7 @@ pub(super) struct Attempts {
     settled: BTreeSet<AttemptId>,
     /// The gate at which each replica waits.
     gates: BTreeMap<String, Gate>,
-    waits: BTreeMap<String, Begun>,
+    waits: BTreeMap<String, Wait>,
     ticks: Vec<Tick>,
     /// Holds the times of the ticks, to name them as the stage does.
     frame: Frame,
@@ -43,6 +43,13 @@ struct Tick {
     items: usize,
     /// How many of its payments a failover has undone.
     lost: u32,
+}
+
+struct Wait {
+    bar: Begun,
+    /// The words before and after its length.
+    verb: &'static str,
+    purpose: &'static str,
 }
 
 impl Attempts {
@@ -96,7 +103,7 @@ impl Reader<'_> {
                     self.wait(&id.replica);
                 }
             }
-            Kind::Strategy { attempt: Some(id), to, .. } if to == WAITING => self.wait(&id.replica),
+            Kind::Strategy { attempt: Some(id), to, .. } if to == WAITING => self.wait_to_ask_again(id),
             Kind::Granted { attempt, .. } => self.stop_waiting(&attempt.replica),
             Kind::Entered { attempt, lock, .. } => {
                 self.begin_job(&attempt.replica, Some(attempt), lock, self.attempts.retries.contains(attempt));
@@ -187,18 +194,33 @@ impl Reader<'_> {
     }
 
     pub(super) fn wait(&mut self, replica: &str) {
-        let may_wait = self.scenery.cast == Cast::Calls || self.scenery.of_replica(replica).wait_ms > 0;
-        if may_wait && !self.attempts.waits.contains_key(replica) {
-            let bar = self.begin_at(replica, Sign::Wait, words(["waits for the lock", "waits"]));
-            self.attempts.waits.insert(replica.to_owned(), bar);
+        if self.scenery.cast == Cast::Calls || self.scenery.of_replica(replica).wait_ms > 0 {
+            self.begin_wait(replica, "waits", "for the lock");
+        }
+    }
+
+    /// Even a replica that never waits for a claim gives a silent owner the time for one more heartbeat.
+    fn wait_to_ask_again(&mut self, id: &AttemptId) {
+        if self.scenery.store == StoreKind::Claim && self.scenery.of_replica(&id.replica).wait_ms == 0 {
+            let verb = if self.attempts.retries.contains(id) { "retries, and waits" } else { "waits" };
+            self.begin_wait(&id.replica, verb, "for a sign of life");
+        } else {
+            self.wait(&id.replica);
+        }
+    }
+
+    fn begin_wait(&mut self, replica: &str, verb: &'static str, purpose: &'static str) {
+        if !self.attempts.waits.contains_key(replica) {
+            let bar = self.begin_at(replica, Sign::Wait, words([&format!("{verb} {purpose}"), verb, "waits"]));
+            self.attempts.waits.insert(replica.to_owned(), Wait { bar, verb, purpose });
         }
     }
 
     pub(super) fn stop_waiting(&mut self, replica: &str) {
-        if let Some(bar) = self.attempts.waits.remove(replica) {
+        if let Some(Wait { bar, verb, purpose }) = self.attempts.waits.remove(replica) {
             let names = self
                 .duration(&bar)
-                .map(|time| vec![format!("waits {time} for the lock"), format!("waits {time}"), "waits".to_owned()]);
+                .map(|time| words([&format!("{verb} {time} {purpose}"), &format!("{verb} {time}"), verb, "waits"]));
             self.end(&bar, names.unwrap_or_default());
         }
     }
