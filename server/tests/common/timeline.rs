@@ -76,7 +76,7 @@ fn payments(film: &Film, log: &[Event], verdict: &Verdict) -> Checked {
 fn overlaps(film: &Film, log: &[Event], verdict: &Verdict) -> Checked {
     let Timeline { marks, .. } = &film.timeline;
     let items = film.timeline.items();
-    let job = |seq: u64| items.iter().find(|item| item.sign == Sign::Job && marks[item.first].seq == seq);
+    let job = |seq: u64| items.iter().find(|item| item.sign.is_job() && marks[item.first].seq == seq);
     let bands: Vec<&Item> = items.iter().filter(|item| item.sign == Sign::Overlap).collect();
     for found in verdict.overlaps.iter().filter(|found| found.certain) {
         let Some((first, second)) = job(found.events[0]).zip(job(found.events[1])) else { continue };

@@ -10,6 +10,7 @@ use super::*;
 use crate::timeline::{Drawing, Edge, Lane, Position, Sign, Stack, Ticks, Timeline, Until};
 
 const WIDTH: f32 = 800.0;
+const PHONE_WIDTH: f32 = 216.0;
 
 fn timeline(log: &Log) -> Timeline {
     film(log).timeline
@@ -152,6 +153,17 @@ fn minutes_are_to_scale_and_milliseconds_keep_their_order() {
     let ratio = (ticks[2] - ticks[1]) / (ticks[1] - ticks[0]);
     assert!((2.2..=3.0).contains(&ratio), "{ticks:?}");
     assert!(ticks.iter().zip(payments).all(|(tick, payment)| payment >= tick + 4.0), "{drawing:#?}");
+}
+
+#[test]
+fn a_phone_names_a_short_retry_and_at_least_two_times() {
+    for minutes in 1..=30 {
+        let mut log = under("pg-lease");
+        log.holds(10, "A.1.1", 1).strike(20, "kill", "A").step(30, elapse(minutes * 60_000));
+        let stack = Stack::new(&[timeline(log.pays(100, "B.1.1", 1, EffectAnswer::Accepted))], PHONE_WIDTH);
+        assert!(stack.draw(0, None).labels.iter().any(|label| label.sign == Sign::Retry), "{}", story(&log));
+        assert!(stack.times().len() >= 2, "{minutes} min: {:?}", stack.times());
+    }
 }
 
 #[test]

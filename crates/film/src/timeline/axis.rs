@@ -24,6 +24,8 @@ const MAX_STRETCH: f32 = 2.0;
 const LEAST_ZOOM: f32 = 56.0;
 /// The distances between two times on the axis, in seconds.
 const GRID_S: [i64; 17] = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 21_600, 43_200, 86_400];
+/// How many times finer a grid may be than the one that has room for all its times.
+const MAX_FINER: i64 = 6;
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Axis {
@@ -170,6 +172,18 @@ impl Axis {
         let fits = |step_ms: &i64| *step_ms as f32 * self.px_per_ms >= text_width("00:00:00") * 1.8;
         let step_ms =
             GRID_S.into_iter().map(|s| s * 1000).find(fits).unwrap_or((end_ms.saturating_sub(start_ms) / 3).max(1));
+        // A single time gives no scale, so a narrow axis takes a finer grid, and names as much of it as fits.
+        let finer = GRID_S.into_iter().rev().map(|s| s * 1000).filter(|ms| *ms < step_ms && step_ms / ms <= MAX_FINER);
+        let mut times = self.times_every(step_ms, run, start_ms, end_ms);
+        for step_ms in finer {
+            if times.len() < 2 {
+                times = self.times_every(step_ms, run, start_ms, end_ms);
+            }
+        }
+        times
+    }
+
+    fn times_every(&self, step_ms: i64, run: &Timeline, start_ms: i64, end_ms: i64) -> Vec<(f32, String)> {
         let sets = run.marks.iter().filter(|mark| mark.sign == Sign::ClockSet).map(|mark| mark.time_ms);
         let edges: Vec<i64> = [start_ms].into_iter().chain(sets).chain([end_ms.saturating_add(1)]).collect();
         let mut times: Vec<(f32, String)> = Vec::new();

@@ -1,7 +1,7 @@
 //! Lines up the marks of several runs. Where the same thing happens in two runs at about the same time, both marks share
 //! a column, so the few milliseconds between them never look like a difference between the runs.
 
-use super::{Edge, Mark, Timeline};
+use super::{Edge, Mark, Sign, Timeline};
 
 /// Two runs of one script are at most this far apart on a busy machine. In a short run, less counts as noise.
 const NOISE_MS: std::ops::RangeInclusive<u64> = 1000..=5000;
@@ -21,7 +21,8 @@ pub(super) fn columns(runs: &[&Timeline]) -> Vec<Column> {
     let noise_ms = (longest_ms / 10).clamp(*NOISE_MS.start(), *NOISE_MS.end());
     let key = |&(run, index): &(usize, usize)| {
         let mark: &Mark = &runs[run].marks[index];
-        (mark.edge, mark.sign, &mark.lane, &mark.holder)
+        let sign = if mark.sign.is_job() { Sign::Job } else { mark.sign };
+        (mark.edge, sign, &mark.lane, &mark.holder)
     };
     let is_same = |one: &Column, other: &Column| {
         one.time_ms.abs_diff(other.time_ms) <= noise_ms

@@ -229,7 +229,7 @@ impl Pen<'_> {
     fn reach(&self, position: Position, items: &[Item]) -> f32 {
         let open = items.iter().filter(|item| {
             item.last.is_none()
-                && matches!(item.sign, Sign::Job | Sign::Hold | Sign::Unlocked | Sign::Pause | Sign::Wait)
+                && matches!(item.sign, Sign::Job | Sign::Retry | Sign::Hold | Sign::Unlocked | Sign::Pause | Sign::Wait)
         });
         let room = |item: &Item| item.words.last().map_or(STUB, |words| room_for(item.sign, words));
         let ends = open.map(|item| (self.places[item.first] + room(item)).min(self.last_place(item)));
@@ -277,7 +277,7 @@ impl Pen<'_> {
                 now.min(until_ms.map_or(now, |ms| axis.x(ms))).min(self.last_place(item)).max(start + STUB)
             }
         };
-        let is_solid = |sign| matches!(sign, Sign::Job | Sign::Hold | Sign::Doubt);
+        let is_solid = |sign| matches!(sign, Sign::Job | Sign::Retry | Sign::Hold | Sign::Doubt);
         let here = earlier.iter().map(|part| &part.request).filter(|bar| is_solid(bar.sign));
         let row = match is_solid(item.sign) {
             true => (0..).find(|row| here.clone().all(|bar| bar.row != *row || bar.x.end <= start + 0.5)),

@@ -177,7 +177,7 @@ fn rank(request: &Request) -> u8 {
         Sign::Tick if request.stays_beside => 1,
         Sign::Release | Sign::Tick | Sign::Down => 5,
         Sign::Overlap => 4,
-        Sign::Job | Sign::Hold => 3,
+        Sign::Job | Sign::Retry | Sign::Hold => 3,
         Sign::Fault => 0,
         sign if sign.is_bar() => 2,
         _ => 1,
@@ -203,7 +203,7 @@ impl Lane<'_> {
                 _ if other.stays_beside => return false,
                 Sign::Renewal | Sign::Release | Sign::Down => return false,
                 // These lie on top of a job.
-                Sign::Pause | Sign::Unlocked if own.sign == Sign::Job => other.x.clone(),
+                Sign::Pause | Sign::Unlocked if own.sign.is_job() => other.x.clone(),
                 _ if other.sign.is_bar() && (at < index || own.sign.is_bar()) => return false,
                 Sign::Tick | Sign::Expiry | Sign::ClockSet | Sign::Loss => other.x.start..other.x.start + 1.0,
                 _ => other.x.start..other.x.start + SYMBOL,

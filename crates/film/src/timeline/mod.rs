@@ -94,6 +94,8 @@ pub enum Lane {
 pub enum Sign {
     /// A job. Under a lock test, the time from a caller's acquire to its release.
     Job,
+    /// A job for a tick that has been tried before. It looks like any other, so it always gets its words.
+    Retry,
     /// The part of a job after its lock has ended, or has passed to another replica.
     Unlocked,
     /// Several jobs run at once.
@@ -130,10 +132,14 @@ pub enum Sign {
 }
 
 impl Sign {
+    pub fn is_job(self) -> bool {
+        matches!(self, Sign::Job | Sign::Retry)
+    }
+
     /// Whether such an item lasts until a mark ends it.
     pub fn is_bar(self) -> bool {
         use Sign::*;
-        matches!(self, Job | Unlocked | Overlap | Wait | Pause | Down | Hold | Doubt | Fault)
+        matches!(self, Job | Retry | Unlocked | Overlap | Wait | Pause | Down | Hold | Doubt | Fault)
     }
 }
 

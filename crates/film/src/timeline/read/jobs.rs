@@ -22,7 +22,6 @@ struct Running {
     /// `None` for the caller of a user's lock.
     attempt: Option<AttemptId>,
     lock: String,
-    is_retry: bool,
     bar: Begun,
     unlocked: Option<Begun>,
 }
@@ -39,10 +38,11 @@ impl Jobs {
 
 impl Reader<'_> {
     pub(super) fn begin_job(&mut self, replica: &str, attempt: Option<&AttemptId>, lock: &str, is_retry: bool) {
-        let bar = self.begin_at(replica, Sign::Job, self.job_words(is_retry, None));
+        let sign = if is_retry { Sign::Retry } else { Sign::Job };
+        let bar = self.begin_at(replica, sign, self.job_words(is_retry, None));
         let (replica, lock) = (replica.to_owned(), lock.to_owned());
         let has_lost = self.jobs.losers.contains(&(replica.clone(), lock.clone()));
-        self.jobs.running.push(Running { replica, attempt: attempt.cloned(), lock, is_retry, bar, unlocked: None });
+        self.jobs.running.push(Running { replica, attempt: attempt.cloned(), lock, bar, unlocked: None });
         if has_lost {
             self.unlock(self.jobs.running.len() - 1);
         }
@@ -55,7 +55,7 @@ impl Reader<'_> {
             |job: &mut Running| job.replica == replica && attempt.is_none_or(|id| job.attempt.as_ref() == Some(id));
         for job in self.jobs.running.extract_if(.., ends).collect::<Vec<_>>() {
             job.unlocked.iter().for_each(|bar| self.end(bar, Vec::new()));
-            self.end(&job.bar, self.job_words(job.is_retry, self.duration(&job.bar)));
+            self.end(&job.bar, self.job_words(job.bar.sign == Sign::Retry, self.duration(&job.bar)));
         }
         self.count_jobs();
     }

@@ -215,7 +215,7 @@ impl<'a> Reader<'a> {
         marks.sort_by_key(|mark| mark.time_ms);
         let last_ms = marks.iter().rfind(|mark| mark.edge != Edge::Changes).map_or(start_ms, |mark| mark.time_ms);
         let goes_on = |item: &super::Item| {
-            matches!(item.sign, Sign::Job | Sign::Pause | Sign::Wait | Sign::Hold) && item.last.is_none()
+            matches!(item.sign, Sign::Job | Sign::Retry | Sign::Pause | Sign::Wait | Sign::Hold) && item.last.is_none()
         };
         let end_ms = if self.timeline.items().iter().any(goes_on) { self.now_ms } else { self.timeline.end_ms };
         self.timeline.end_ms = end_ms.max(last_ms);
