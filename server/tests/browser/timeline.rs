@@ -63,6 +63,13 @@ async fn by_mouse_through_the_tab() {
     one.sees(".tl:has(.tl-now):has(.is-paid-again)").await;
     one.inspect("lab-timeline", true).await;
 
+    one.press_by(".lab-undo:not([aria-disabled])").await;
+    one.until_ready().await;
+    for (event, notice) in [(20, "older than the run’s last Undo"), (99_999, "no such event")] {
+        one.client.goto(&format!("{}/lab?at={event}", lab.url)).await.unwrap();
+        one.reads(".notices", notice).await;
+    }
+
     let timers = json!({ "ticks": "on_timers", "set": { "every_s": 1 } });
     one.fetched("/api/lab/start", "POST", &timers.to_string()).await;
     one.client.goto(&format!("{}/lab?tab=timeline", lab.url)).await.unwrap();

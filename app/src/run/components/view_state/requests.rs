@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use domain::action::Action;
-use domain::event::Event;
+use domain::event::{Event, in_force};
 use domain::lack::Lack;
 use domain::packed::unpack_events;
 use domain::setup::Setup;
@@ -243,6 +243,7 @@ impl ViewState {
         let breach = self.subject.read_value().first_breach().map(|breach| breach.seq);
         if let Some(seq) = query_parameter("at").and_then(|seq| seq.parse().ok()).or(breach) {
             self.seek(seq);
+            self.notice.set(missing_moment(self.history.read_value().events(), seq));
         } else if query_parameter("play").is_some() {
             self.player.rewind(Pace::Reading);
         }
@@ -335,6 +336,21 @@ impl ViewState {
             }
         });
     }
+}
+
+/// Says why the stage cannot show the event that a link names.
+fn missing_moment(log: &[Event], seq: u64) -> Option<Notice> {
+    let (title, detail) = if (1..in_force(log).first()?.seq).contains(&seq) {
+        (
+            "This link is older than the run’s last Undo",
+            "Undo has played the remaining moves again, so the stage shows them from their start.",
+        )
+    } else if seq > log.last()?.seq {
+        ("This run has no such event", "The stage shows its last one. Check the number after “at=” in the link.")
+    } else {
+        return None;
+    };
+    Some(Notice { title: title.to_owned(), detail: detail.to_owned() })
 }
 
 fn events_after(id: &str, after: u64) -> impl Future<Output = Result<Vec<Event>, Notice>> + use<> {
