@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use wasm_bindgen::JsValue;
 
 use super::divider;
-use crate::matrix::{Position, focus};
+use crate::matrix::{Position, focus, selection};
 use crate::run::components::app_result::AppSummary;
 use crate::run::data::AppResult;
 use crate::timeline;
@@ -147,7 +147,7 @@ fn grid(grid: GalleryGrid) -> AnyView {
                 <tbody>{rows.map(|index| row(state, index)).collect_view()}</tbody>
             </table>
         </section>
-        <section class="panel og-detail mx-wide" aria-label="Selected cell" aria-live="polite">
+        <section class="panel og-detail mx-wide" aria-label="Selected cell" aria-live="polite" node_ref=selection::keep_above_bar()>
             {reactive(move || bar(state, state.selected.get()))}
         </section>
     }

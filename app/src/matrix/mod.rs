@@ -8,6 +8,7 @@
 //! | `cell` | what a cell shows, and how a guess compares with its result |
 //! | `state` | the page's data in the browser, and the requests that update it |
 //! | `focus` | moves the keyboard focus, and keeps it when the data changes |
+//! | `selection` | keeps the selected cell in sight |
 //! | `tradeoffs` | the excerpt of the matrix with which the lesson compares its locks; server only |
 //! | `view` | the components |
 
@@ -22,6 +23,7 @@ use crate::ui::root::Root;
 mod cell;
 pub(crate) mod focus;
 pub mod place;
+pub(crate) mod selection;
 mod state;
 #[cfg(feature = "ssr")]
 pub mod tradeoffs;

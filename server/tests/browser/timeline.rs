@@ -49,6 +49,26 @@ async fn by_mouse_and_keys_through_the_race() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn a_timeline_does_not_hide_its_cell() {
+    const IN_SIGHT: &str = "const cell = document.querySelector('.og .selected');
+        const { left, bottom } = cell.getBoundingClientRect();
+        return document.querySelector('.og-detail .tl-label') && cell.contains(document.elementFromPoint(left + 9, bottom - 3))";
+    let lab = Served::start();
+    let one = Learner::open(InputDevice::Mouse, 1366, 657).await;
+    one.client.goto(&format!("{}/matrix", lab.url)).await.unwrap();
+    one.sees("[data-hydrated]").await;
+    one.script("document.querySelector('[value=\"pg-lease/crash-after-paying/once\"]').click()").await;
+    one.until("the guessed cell", IN_SIGHT).await;
+    for (width, height) in [(1366, 657), (1440, 900)] {
+        one.resize(width, height).await;
+        one.client.goto(&format!("{}/systems?cell=quartz/failover", lab.url)).await.unwrap();
+        one.until("the cell of the address", IN_SIGHT).await;
+    }
+    one.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page, a browser and axe-core: scripts/test --full runs it"]
 async fn by_mouse_through_the_tab() {
     let lab = Served::start();

@@ -5,7 +5,7 @@ use leptos::prelude::*;
 
 use super::{cell, lock_title};
 use crate::matrix::state::MatrixState;
-use crate::matrix::{CellState, MatrixPage, MatrixQuery, ShownCell};
+use crate::matrix::{CellState, MatrixPage, MatrixQuery, ShownCell, selection};
 use crate::theatre::screening::RunStatus;
 use crate::ui::icons::Icon;
 use crate::ui::reactive;
@@ -57,7 +57,7 @@ pub(super) fn bar(state: MatrixState) -> AnyView {
         }
     };
     view! {
-        <section class="panel og-detail mx-wide" id="cell" aria-label="Selected cell" aria-live="polite">
+        <section class="panel og-detail mx-wide" id="cell" aria-label="Selected cell" aria-live="polite" node_ref=selection::keep_above_bar()>
             {reactive(content)}
         </section>
     }
