@@ -69,6 +69,15 @@ fn a_redis_key_names_its_fencing_token_if_the_bank_checks_that() {
 }
 
 #[test]
+fn a_release_without_a_job_is_named_once() {
+    let mut log = under("redis-set-nx");
+    log.due(10, "A.1.1", 1).store_reports(11, LockState::Held, Some("A.1.1"));
+    log.command(20, "A.1.1", "release", Reply::Unknown).command(30, "A.1.1", "release", Reply::Unknown);
+    let story = story(log.holds(100, "B.1.1", 1).command(200, "B.1.1", "release", Reply::Unknown));
+    assert!(story.contains("A: releases the unused lock") && story.matches("unused").count() == 1, "{story}");
+}
+
+#[test]
 fn a_job_is_without_its_lock_only_once_the_lab_has_seen_the_lock_end_or_pass() {
     let mut log = under("pg-lease");
     log.holds(10, "A.1.1", 1).step(100, elapse(1000));

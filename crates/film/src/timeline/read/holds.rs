@@ -109,11 +109,15 @@ impl Reader<'_> {
                 self.holds.releasing.remove(replica);
             }
             Kind::Extended { attempt, .. } => self.renew(&attempt.replica),
-            Kind::Sent { command, lock, .. } if command.name.known().is_some_and(ends_grant) => {
+            Kind::Sent { attempt, command, lock, .. } if command.name.known().is_some_and(ends_grant) => {
                 let Some(replica) = event.replica() else { return };
-                self.holds.releases.insert(replica.to_owned(), self.now_ms);
+                let is_first = self.holds.releases.insert(replica.to_owned(), self.now_ms).is_none();
                 self.holds.releasing.insert(replica.to_owned());
                 let is_own = self.holds.open.get(lock).is_some_and(|hold| hold.holder.as_deref() == Some(replica));
+                // No job ends with this hold, so nothing else would show why it ends.
+                if is_own && is_first && attempt.as_ref().is_some_and(|id| self.attempts.has_no_job(id)) {
+                    self.begin_at(replica, Sign::Note, words(["releases the unused lock", "releases"]));
+                }
                 if is_own && kind == StoreKind::Hidden {
                     self.end_hold(lock, Some((Sign::Release, words(["released"]))));
                 }
