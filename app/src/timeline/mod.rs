@@ -193,6 +193,19 @@ impl Picture {
         }
     }
 
+    /// Says what the picture does not show.
+    fn left_out(self, timeline: &Timeline) -> Option<String> {
+        let mut notes = Vec::new();
+        if timeline.store.is_none() && !timeline.marks.is_empty() {
+            notes.push("Aegis does not see this program’s locks in the store.".to_owned());
+        }
+        // A page with a film has buttons for the other ticks.
+        if self.control.is_none() {
+            notes.extend(other_ticks(timeline));
+        }
+        (!notes.is_empty()).then(|| notes.join(" "))
+    }
+
     fn row(self, run: usize, row: Option<Row>, address: Option<String>) -> AnyView {
         let position = memo(move || self.control.and_then(|control| control.position.run(run)));
         let shows_now = memo(move || {
@@ -213,8 +226,7 @@ impl Picture {
             }
             html.finish()
         };
-        // A page with a film has buttons for the other ticks.
-        let left_out = move || self.timelines.read().get(run).filter(|_| self.control.is_none()).and_then(left_out);
+        let left_out = move || self.left_out(self.timelines.read().get(run)?);
         let class = row.as_ref().map(|row| row.class).unwrap_or_default();
         let beside =
             row.map(|row| view! { <div class="tl-head">{row.head}</div><div class="tl-result">{row.result}</div> });
@@ -240,7 +252,7 @@ pub(crate) fn ticks(count: usize, side: &str) -> String {
     format!("{count} {side} {}", if count == 1 { "tick" } else { "ticks" })
 }
 
-fn left_out(timeline: &Timeline) -> Option<String> {
+fn other_ticks(timeline: &Timeline) -> Option<String> {
     let more = match timeline.ticks_left_out {
         (0, 0) => return None,
         (earlier, 0) => ticks(earlier, "earlier"),

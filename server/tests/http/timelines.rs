@@ -117,7 +117,7 @@ fn a_selected_cell_has_its_timeline_but_not_before_its_run() {
     let systems = learner.page("/systems?cell=spring-shedlock/kill-in-job");
     let (picture, words) =
         (systems.find("never paid</text>").unwrap(), systems.find("The whole run in words").unwrap());
-    assert!(picture < words);
+    assert!(picture < words && systems.contains("does not see this program’s locks"));
     let other: Timeline = learner.json("/api/systems/spring-scheduled/healthy/timeline");
     assert!(has(&other, &Lane::Top, Sign::Overlap));
     assert_eq!(served.get("/api/systems/quartz/nonsense/timeline").status, 404);
