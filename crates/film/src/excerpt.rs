@@ -12,6 +12,7 @@ use domain::setup::Setup;
 use domain::strategy::own;
 
 use crate::focus::{era, first_events, job_of, slot_of};
+use crate::order::MAX_LAG_US;
 use crate::{Cast, Focus};
 
 pub(crate) struct Excerpt<'a> {
@@ -115,7 +116,11 @@ impl<'a> Subject<'a> {
             if ticks.iter().any(|(index, _)| *index < first) { run_up(log, first).max(era.start) } else { era.start };
         let next = ticks.iter().map(|(index, _)| *index).find(|index| *index > last);
         let next = next.map_or(era.end, |next| run_up(log, next).max(last + 1));
-        let is_own = |event: &&Event| attempt_of(&event.kind).is_some_and(|attempt| self.follows(attempt));
+        let is_own = |event: &&Event| match &event.kind {
+            // A link can name the previous attempt on its connection, so it counts only for what it has held back.
+            Kind::LinkPassed { kept_us: ..MAX_LAG_US, .. } => false,
+            kind => attempt_of(kind).is_some_and(|attempt| self.follows(attempt)),
+        };
         start..log[next..era.end].iter().rposition(is_own).map_or(next, |offset| next + offset + 1)
     }
 

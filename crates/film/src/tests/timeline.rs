@@ -239,6 +239,22 @@ fn a_window_marks_a_pause_that_began_earlier_and_leaves_out_the_hold_of_the_next
 }
 
 #[test]
+fn a_window_does_not_take_the_release_of_a_later_tick_for_a_loss() {
+    for (kept_us, holds) in [(3, 0), (60_000_000, 1)] {
+        let mut log = under("pg-lease");
+        log.pays(10, "A.1.1", 1, EffectAnswer::Accepted).holds(100, "B.1.2", 2);
+        log.command(110, "B.1.2", "release", Reply::Unknown).store_reports(111, LockState::Free, None);
+        let passed = json!({ "attempt": "A.1.1", "direction": "request", "kept_us": kept_us });
+        log.json(120, "link A postgres", "link_passed", passed);
+        let index = Index::of(&log.events);
+        let window = Ticks::of(&log.events, &index).around(JOB, 0, 1);
+        let (timeline, _) = window.timeline(&log.events, &index, &log.results()).unwrap();
+        let count = |sign| timeline.items().iter().filter(|item| item.sign == sign).count();
+        assert_eq!((count(Sign::Hold), count(Sign::Loss)), (holds, 0), "{:#?}", timeline.list(None));
+    }
+}
+
+#[test]
 fn even_the_shortest_words_of_a_late_payment_name_its_tick() {
     let mut log = under("none");
     log.due(10, "A.1.1", 1).entered(11, "A.1.1").pays(100, "B.1.1", 2, EffectAnswer::Accepted);

@@ -74,8 +74,12 @@ impl Attempts {
         self.open(replica).is_some_and(|attempt| attempt.granted.is_some())
     }
 
+    pub fn follows(&self, id: &AttemptId) -> bool {
+        self.due.contains(id)
+    }
+
     pub fn has_no_job(&self, id: &AttemptId) -> bool {
-        self.due.contains(id) && self.all.get(id).is_some_and(|attempt| attempt.entered.is_none())
+        self.follows(id) && self.all.get(id).is_some_and(|attempt| attempt.entered.is_none())
     }
 
     pub fn fencing_token(&self, replica: &str) -> Option<u64> {

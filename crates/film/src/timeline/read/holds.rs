@@ -42,6 +42,8 @@ struct Hold {
     bar: Begun,
     /// `None` if the lab cannot tell whose token the store has.
     holder: Option<String>,
+    /// The attempt that the store last named as its owner.
+    attempt: Option<AttemptId>,
     until_ms: Option<i64>,
     /// The length of the lease. `None` if it has none, or began before the timeline.
     lease_ms: Option<u64>,
@@ -89,7 +91,12 @@ impl Reader<'_> {
                 let owner = row.get("owner").and_then(|owner| owner.as_str()?.parse::<AttemptId>().ok());
                 claim_state(&event.kind).into_iter().for_each(|state| self.read_claim(key, state, owner.clone()));
             }
-            Kind::StoreSays { lock, epoch, .. } => self.read_lock(lock, *epoch, event),
+            Kind::StoreSays { lock, epoch, owner, .. } => {
+                self.read_lock(lock, *epoch, event);
+                if let Some(hold) = self.holds.open.get_mut(lock).filter(|_| owner.is_some()) {
+                    hold.attempt.clone_from(owner);
+                }
+            }
             Kind::Key { .. } => self.read_key(event),
             Kind::Granted { attempt, lock, epoch, .. } if kind == StoreKind::Hidden => {
                 self.end_hold(lock, Some((Sign::Loss, vec![format!("passes to {}", attempt.replica)])));
@@ -190,6 +197,9 @@ impl Reader<'_> {
     /// Ends a hold that has not expired. `next` has the lock now.
     fn end_early(&mut self, lock: &str, next: Option<&Tenant>) {
         let Some(hold) = self.holds.open.get(lock) else { return };
+        if self.is_of_other_tick(hold) {
+            return self.end_hold(lock, None);
+        }
         let (sign, names) = self.ending(hold, next);
         let holder = hold.holder.as_deref().unwrap_or_default();
         // The lab may read the store much later, but a release and the end of a session free a lock at once.
@@ -199,6 +209,12 @@ impl Reader<'_> {
             _ => self.faults.noticed_end_ms(holder).filter(|_| self.lives_in_session()),
         };
         self.at_time(end_ms.unwrap_or(i64::MAX), |reader| reader.end_hold(lock, Some((sign, names))));
+    }
+
+    /// A timeline of some ticks lacks the commands of the others, so it cannot tell why their holds change or end.
+    fn is_of_other_tick(&self, hold: &Hold) -> bool {
+        let belongs_to_a_tick = self.scenery.cast == Cast::Jobs && self.lock_at() != LockAt::LeaseObject;
+        belongs_to_a_tick && hold.attempt.as_ref().is_some_and(|id| !self.attempts.follows(id))
     }
 
     fn ending(&self, hold: &Hold, next: Option<&Tenant>) -> (Sign, Vec<String>) {
@@ -288,6 +304,7 @@ impl Reader<'_> {
         let hold = Hold {
             bar: self.begin(Lane::Lock, sign, Vec::new()),
             holder: holder.map(str::to_owned),
+            attempt: None,
             until_ms,
             lease_ms: measured_ms.map(|ms| is_planned(ms).unwrap_or(ms)),
             fencing_token: fencing_token.filter(|_| self.scenery.is_fenced()),
