@@ -43,14 +43,19 @@ fn the_rest_of_the_incidents_agrees_with_judge_and_stage() {
 }
 
 #[test]
-fn a_retry_is_seen_waiting_before_it_doubts_a_claim() {
+fn incidents_tell_their_causes_in_order() {
     let served = Served::start();
     let learner = Learner::new(&served);
-    let run = Run::start(&learner, json!({ "set": { "strategy": "pg-claim" }, "incident": "crash-after-paying" }));
-    run.summary();
-    let story = film::Film::of(&run.log()).unwrap().timeline.list(None).join("\n");
-    let parts = ["silent too long", "B: retries, and waits 3 min for a sign of life", "B: gives up: it may have been"];
-    assert!(parts.map(|part| story.find(part).expect(&story)).is_sorted(), "{story}");
+    for (lock, incident, parts) in [
+        ("pg-claim", "crash-after-paying", ["silent too long", "B: retries, and waits 3 min", "may have been paid"]),
+        ("pg-claim", "store-fails-over", ["A’s claim", "lost in the failover", "B’s claim"]),
+        ("redis-set-nx", "store-restarts", ["Redis crashes", "lost in the crash", "B’s key"]),
+    ] {
+        let run = Run::start(&learner, json!({ "set": { "strategy": lock }, "incident": incident }));
+        run.summary();
+        let story = film::Film::of(&run.log()).unwrap().timeline.list(None).join("\n");
+        assert!(parts.map(|part| story.find(part).expect(&story)).is_sorted(), "{story}");
+    }
 }
 
 fn has(timeline: &Timeline, lane: &Lane, sign: Sign) -> bool {

@@ -107,7 +107,8 @@ impl Reader<'_> {
             None => self.store_lane(),
         };
         match fault {
-            Fault::Kill { .. } | Fault::Restart { .. } => self.holds.blow = Some("the restart"),
+            Fault::Kill { .. } => self.holds.blow = Some("the crash"),
+            Fault::Restart { .. } => self.holds.blow = Some("the restart"),
             Fault::Failover { .. } => self.holds.blow = Some("the failover"),
             _ => {}
         }

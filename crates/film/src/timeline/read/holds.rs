@@ -75,6 +75,11 @@ impl Holds {
         self.open.values().any(|hold| hold.holder.as_deref() != Some(replica))
     }
 
+    /// Whether the holder has sent its release.
+    fn is_released(&self, lock: &str) -> bool {
+        self.open.get(lock).and_then(|hold| hold.holder.as_ref()).is_some_and(|name| self.releases.contains_key(name))
+    }
+
     /// The holder of a quorum lock, if this node has its key.
     pub fn holder_on(&self, node: u8) -> Option<&str> {
         let tenant = self.nodes.1.store.nodes.get(usize::from(node).checked_sub(1)?)?.tenant.as_ref()?;
@@ -143,6 +148,11 @@ impl Reader<'_> {
         let expiry_ms = store.expired.as_ref().map_or(self.now_ms, |(_, end_ms)| *end_ms);
         self.holds.has_expired = store.state() == LockState::Expired;
         if self.scenery.store == StoreKind::Claim {
+            // After a failover, no row reports that it is gone.
+            let is_gone = before.is_some() && store.state() == LockState::Free && self.holds.blow.is_some();
+            if is_gone && !self.holds.is_released(lock) {
+                self.end_early(lock, None);
+            }
             // The row stays as it is. Only the next replica that reads it acts on the silence.
             if let Some(owner) = before.filter(|_| has_expired && self.holds.open.contains_key(lock)) {
                 let names = vec![format!("{} has been silent too long", owner.replica), "times out".to_owned()];
@@ -274,6 +284,7 @@ impl Reader<'_> {
                 self.begin_hold(lock, None, None, None, Some(state));
             }
             (_, None) => {}
+            (ClaimState::Due, _) if !self.holds.is_released(lock) => self.end_early(lock, None),
             (ClaimState::Due, _) => self.end_hold(lock, Some((Sign::Release, words(["given back"])))),
             (ClaimState::Done | ClaimState::Failed, _) => {
                 // It was “sending” only for a moment, so that word must not name the whole bar.
