@@ -112,7 +112,7 @@ fn every_kind_of_fault_is_named() {
         ("cut", "A: cut off from the bank"),
         ("delay", "A: 200 ms delay to the bank"),
         ("hold", "A: replies from the bank are stuck"),
-        ("lose_reply", "A: a reply from the bank gets lost"),
+        ("lose_reply", "A: its next reply from the bank gets lost"),
         ("error_reply", "A: the bank answers with BUSY"),
         ("clock", "A: its clock is 2 s behind"),
         ("node_clock", "the clock of Redis jumps 2 s back"),
@@ -124,6 +124,37 @@ fn every_kind_of_fault_is_named() {
         log.holds(10, "A.1.1", 1).fault(20, &fault);
         assert!(story(&log).contains(words), "{words:?} is not in {}", story(&log));
         assert_eq!(drawing(&log).missing_labels, 0, "{kind}");
+    }
+}
+
+#[test]
+fn a_request_that_gets_stuck_is_named_once() {
+    let mut log = under("redis-set-nx");
+    log.holds(10, "A.1.1", 1).command(15, "A.1.1", "renew", Reply::Unknown);
+    for endpoint in ["redis-1", "bank"] {
+        log.fault(20, &json!({ "fault_kind": "cut", "replica": "A", "endpoint": endpoint }));
+    }
+    assert!(!story(&log).contains("stuck"));
+    for (ms, command) in [(30, "renew"), (40, "renew"), (50, "release")] {
+        log.command(ms, "A.1.1", command, Reply::Unknown);
+    }
+    let story = story(log.paying(60, "A.1.1", 1));
+    for request in ["renewal", "release", "payment"] {
+        assert_eq!(story.matches(&format!("A: its {request} gets stuck")).count(), 1, "{story}");
+    }
+}
+
+#[test]
+fn a_late_renewal_is_blamed_only_if_the_holder_has_sent_none() {
+    for holder_renews in [false, true] {
+        let mut log = under("redis-set-nx");
+        log.holds(10, "A.1.1", 1).sent(20, "A.1.1", "renew", Endpoint::Redis(1));
+        log.holds(4000, "B.1.1", 1);
+        if holder_renews {
+            log.sent(5000, "B.1.1", "renew", Endpoint::Redis(1));
+        }
+        let story = story(log.store_reports(6000, LockState::Held, Some("B.1.1")));
+        assert_eq!(story.contains("extended by A’s renewal"), !holder_renews, "{story}");
     }
 }
 

@@ -22,6 +22,8 @@ pub(super) struct Faults {
     pauses: BTreeMap<String, (Begun, Option<&'static str>)>,
     down: BTreeMap<String, Begun>,
     lasting: Vec<Lasting>,
+    /// Those of their faults that have not ended.
+    pub in_force: Vec<Fault>,
     trial: Option<Trial>,
 }
 
@@ -100,6 +102,7 @@ impl Reader<'_> {
     }
 
     fn begin_lasting(&mut self, fault: &Fault) {
+        self.faults.in_force.push(fault.clone());
         // A standby's link has its primary in the place of a replica.
         let is_of_standby = link_of(fault).is_some_and(|(_, to)| to.primary().is_some());
         let lane = match fault.replica().filter(|_| !is_of_standby) {
@@ -139,6 +142,7 @@ impl Reader<'_> {
     }
 
     fn end_fault(&mut self, fault: &Fault) {
+        self.faults.in_force.retain(|other| other != fault);
         let Some(index) = self.faults.lasting.iter().rposition(|lasting| lasting.all.contains(fault)) else { return };
         self.faults.lasting[index].in_force -= 1;
         if self.faults.lasting[index].in_force == 0 {
@@ -167,7 +171,7 @@ impl Reader<'_> {
             Fault::Hold { direction: Direction::Reply, .. } => {
                 (format!("replies from {far} are stuck"), "replies stuck")
             }
-            Fault::LoseReply { .. } => (format!("a reply from {far} gets lost"), "reply lost"),
+            Fault::LoseReply { .. } => (format!("its next reply from {far} gets lost"), "next reply lost"),
             Fault::Clock { shift_ms, .. } => {
                 let side = if *shift_ms < 0 { "behind" } else { "ahead" };
                 (format!("its clock is {} {side}", span(shift_ms.unsigned_abs())), "wrong clock")

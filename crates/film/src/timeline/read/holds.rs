@@ -199,9 +199,25 @@ impl Reader<'_> {
         // A user's library renews in the background, and tells nobody.
         if has_grown && (self.scenery.cast == Cast::Calls || self.setup.strategy.own().is_some()) {
             self.renew(&holder);
+        } else if has_grown && let Some(name) = self.foreign_renewer(lock) {
+            self.begin(
+                Lane::Lock,
+                Sign::Blow,
+                vec![format!("extended by {name}’s renewal"), format!("extended by {name}")],
+            );
         } else if is_shorter && self.scenery.keeps_lock {
             self.begin(Lane::Lock, Sign::Note, words(["released, but kept for its minimum time", "kept"]));
         }
+    }
+
+    /// The other replica whose renewal has made a lease longer, if nothing else can have done that.
+    fn foreign_renewer(&self, lock: &str) -> Option<&str> {
+        let hold = self.holds.open.get(lock)?;
+        let grows_only_by_renewal = matches!(self.lock_at(), LockAt::Keys { .. } | LockAt::LocksRow);
+        if !grows_only_by_renewal || self.holds.blow.is_some() || self.is_of_other_tick(hold) {
+            return None;
+        }
+        self.requests.only_renewer(hold.bar.since_ms).filter(|name| Some(*name) != hold.holder.as_deref())
     }
 
     /// Ends a hold that has not expired. `next` has the lock now.

@@ -6,6 +6,7 @@
 //! | `jobs` | the bars of jobs, their overlaps, and their parts without the lock |
 //! | `holds` | the lock's lane, from what the lab has read in the store |
 //! | `faults` | pauses, crashes, link faults and failing stores |
+//! | `requests` | the payments, renewals and releases that get stuck |
 //! | `calls` | the calls to a user's lock |
 
 mod attempts;
@@ -13,6 +14,7 @@ mod calls;
 mod faults;
 mod holds;
 mod jobs;
+mod requests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -45,6 +47,7 @@ struct Reader<'a> {
     jobs: jobs::Jobs,
     holds: holds::Holds,
     faults: faults::Faults,
+    requests: requests::Requests,
     calls: calls::Calls,
 }
 
@@ -148,6 +151,7 @@ impl<'a> Reader<'a> {
             jobs: Default::default(),
             holds: Default::default(),
             faults: Default::default(),
+            requests: Default::default(),
             calls: Default::default(),
         }
     }
@@ -157,6 +161,7 @@ impl<'a> Reader<'a> {
         self.now_ms = time_ms;
         self.follow_faults(event);
         self.follow_holds(event);
+        self.follow_requests(event);
         match self.scenery.cast {
             Cast::Calls => self.follow_calls(event),
             Cast::Jobs | Cast::Application => self.follow_attempts(event),

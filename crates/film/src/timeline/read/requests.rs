@@ -1,0 +1,59 @@
+//! Marks the requests of a job that get stuck on a link, and remembers who has asked for a renewal.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use domain::action::Direction;
+use domain::event::{CommandName, Event, Kind};
+use domain::ids::{AttemptId, Endpoint};
+
+use super::Reader;
+use crate::Cast;
+use crate::timeline::Sign;
+use crate::wires::blocks;
+
+#[derive(Default)]
+pub(super) struct Requests {
+    /// What has been marked as stuck. A replica that tries again gets no second mark.
+    stuck: BTreeSet<(AttemptId, &'static str)>,
+    /// When each replica's latest renewal was answered. `None` while it is on its way.
+    renewals: BTreeMap<String, Option<i64>>,
+}
+
+impl Requests {
+    /// The replica whose renewal can have arrived since then, if there is exactly one.
+    pub fn only_renewer(&self, since_ms: i64) -> Option<&str> {
+        let mut recent = self.renewals.iter().filter(|(_, ms)| ms.is_none_or(|ms| ms >= since_ms));
+        let (replica, _) = recent.next()?;
+        recent.next().is_none().then_some(replica)
+    }
+}
+
+impl Reader<'_> {
+    pub(super) fn follow_requests(&mut self, event: &Event) {
+        let Some(id) = event.kind.attempt().filter(|_| self.scenery.cast == Cast::Jobs) else { return };
+        let is_blocked = |to: &Endpoint| blocks(&self.faults.in_force, &id.replica, *to, Direction::Request);
+        // A quorum lock can do without some of its nodes.
+        let is_cut_off = |to: &Endpoint| is_blocked(to) && self.scenery.stores.iter().all(is_blocked);
+        let stuck = match &event.kind {
+            Kind::EffectSent { within: None, .. } => is_blocked(&Endpoint::Bank).then_some("payment"),
+            Kind::Sent { command, .. } if command.name == CommandName::Release => {
+                is_cut_off(&command.to).then_some("release")
+            }
+            Kind::Sent { command, .. } if command.name == CommandName::Renew => {
+                self.requests.renewals.insert(id.replica.clone(), None);
+                is_cut_off(&command.to).then_some("renewal")
+            }
+            Kind::Answered { name, .. } if *name == CommandName::Renew => {
+                self.requests.renewals.insert(id.replica.clone(), Some(self.now_ms));
+                None
+            }
+            _ => None,
+        };
+        if let Some(request) = stuck
+            && self.requests.stuck.insert((id.clone(), request))
+        {
+            let names = vec![format!("its {request} gets stuck"), format!("{request} stuck")];
+            self.begin_at(&id.replica, Sign::Note, names);
+        }
+    }
+}
