@@ -1,6 +1,6 @@
 //! Which part of a run the stage shows, and how that part has ended.
 
-use domain::event::{Blame, EndReason, Event};
+use domain::event::{Blame, EndReason, Event, Kind};
 use domain::grading::Night;
 use domain::outcome::{Summary, TickNote, TickOutcome, TickResult};
 use film::timeline::{Timeline, Window};
@@ -61,6 +61,13 @@ pub fn timeline(
     ticks: &[TickResult],
     subject: &Subject,
 ) -> Option<(Timeline, Clock)> {
+    let has_stopped = |summary: &Summary| summary.outcome == TickOutcome::Stopped;
+    let ticks = match subject {
+        Subject::Application { result, .. } if result.outcome.as_ref().is_some_and(has_stopped) => {
+            &[ticks, &ticks_after_last_job(log)].concat()
+        }
+        _ => ticks,
+    };
     let (mut timeline, clock) = window.timeline(log, index, ticks)?;
     let breaches = if let Subject::Calls(breaches) = subject { breaches.as_slice() } else { &[] };
     for (index, breach) in breaches.iter().enumerate() {
@@ -70,6 +77,30 @@ pub fn timeline(
         }
     }
     Some((timeline, clock))
+}
+
+/// The judge reports a schedule that has stopped as a whole, and gives its remaining ticks no outcome.
+fn ticks_after_last_job(log: &[Event]) -> Vec<TickResult> {
+    let mut ticks = Vec::new();
+    let begun = log.iter().filter_map(|event| match &event.kind {
+        Kind::SlotDue { slot, .. } => Some(slot.fire_ms),
+        _ => None,
+    });
+    let last_ms = begun.max();
+    for event in log {
+        if let Kind::SlotFired { slot, .. } = &event.kind
+            && Some(slot.fire_ms) > last_ms
+        {
+            ticks.push(TickResult {
+                slot: slot.clone(),
+                outcome: Some(TickOutcome::Never),
+                notes: Default::default(),
+                payments: Vec::new(),
+                is_over: true,
+            });
+        }
+    }
+    ticks
 }
 
 /// The timeline that stands for a whole run, and the name of its job. It shows the ticks around the one at which the

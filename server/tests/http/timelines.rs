@@ -125,5 +125,8 @@ fn a_selected_cell_has_its_timeline_but_not_before_its_run() {
     assert!(picture < words && systems.contains("does not see this program’s locks"));
     let other: Timeline = learner.json("/api/systems/spring-scheduled/healthy/timeline");
     assert!(has(&other, &Lane::Top, Sign::Overlap));
+    let stopped = learner.json::<Timeline>("/api/systems/bullmq/store-emptied/timeline").list(None).join("\n");
+    let (before, after) = stopped.split_once("loses all its keys").expect(&stopped);
+    assert!(!before.contains("no replica runs it") && after.contains("no replica runs it"), "{stopped}");
     assert_eq!(served.get("/api/systems/quartz/nonsense/timeline").status, 404);
 }

@@ -185,6 +185,9 @@ impl Reader<'_> {
             }
             Fault::Kill { process: ProcessName::Store(store) } => {
                 let crash = format!("{} crashes", self.title(*store));
+                if self.faults.trial == Some(Trial::StoreEmptied) {
+                    return vec![format!("{crash}, and loses all its keys"), crash];
+                }
                 let holder = if let Endpoint::Redis(node) = store { self.holds.holder_on(*node) } else { None };
                 return holder
                     .map(|name| format!("{crash}, and forgets {name}’s key"))
