@@ -7,7 +7,7 @@
 pub(crate) mod comparison;
 mod svg;
 
-use film::timeline::{Position, Stack, Timeline};
+use film::timeline::{Alignment, Position, Stack, Timeline};
 use leptos::prelude::*;
 
 use crate::theatre::player::Player;
@@ -69,6 +69,7 @@ pub(crate) fn Timelines(
     /// One for each timeline. A single timeline needs none.
     #[prop(optional)]
     rows: Vec<Row>,
+    #[prop(optional)] alignment: Alignment,
     #[prop(optional)] control: Option<Control>,
     /// The page of each timeline's run. Without a `control`, each moment is a link to it.
     #[prop(optional)]
@@ -86,7 +87,7 @@ pub(crate) fn Timelines(
     let width = memo(move || size.get().0);
     let stacks = memo(move || {
         let widths = if width.get() > 0 { vec![("", width.get())] } else { WIDTHS.to_vec() };
-        let stack = |width: i32| Stack::new(&timelines.read(), (width as f32 - svg::MARGINS).max(100.0));
+        let stack = |width: i32| Stack::aligned(&timelines.read(), (width as f32 - svg::MARGINS).max(100.0), alignment);
         widths.into_iter().map(|(class, width)| (class, stack(width))).collect::<Vec<_>>()
     });
     let picture = Picture { timelines, stacks, control, shows_list };

@@ -7,7 +7,7 @@ use proptest::test_runner::RngSeed;
 
 use super::log::JOB;
 use super::*;
-use crate::timeline::{Drawing, Edge, Lane, Position, Sign, Stack, Ticks, Timeline, Until};
+use crate::timeline::{Alignment, Drawing, Edge, Lane, Position, Sign, Stack, Ticks, Timeline, Until};
 
 const WIDTH: f32 = 800.0;
 const PHONE_WIDTH: f32 = 216.0;
@@ -225,6 +225,26 @@ fn compared_runs_line_up_in_spite_of_noise() {
     let stack = Stack::new(&[run(0), run(200)], WIDTH);
     let [calm, busy] = [0, 1].map(|run| places(&stack.draw(run, None), Sign::PaidAgain));
     assert_eq!((calm.len(), &calm), (1, &busy));
+}
+
+#[test]
+fn only_runs_of_one_script_line_up_across_seconds() {
+    let run = |paid_ms: u64| {
+        let mut log = under("none");
+        log.pays(10, "A.1.1", 1, EffectAnswer::Accepted).pays(paid_ms, "B.1.1", 1, EffectAnswer::Accepted);
+        log
+    };
+    for (times_ms, alignment, is_lined_up, is_scaled) in [
+        ([20_000, 21_000], Alignment::Moments, true, true),
+        ([20_000, 21_000], Alignment::Times, false, true),
+        ([300, 1900], Alignment::Moments, true, false),
+    ] {
+        let stack = Stack::aligned(&times_ms.map(|ms| timeline(&run(ms))), WIDTH, alignment);
+        let [early, late] = [0, 1].map(|run| places(&stack.draw(run, None), Sign::PaidAgain)[0]);
+        assert_eq!((early == late, stack.is_scaled()), (is_lined_up, is_scaled), "{times_ms:?} by {alignment:?}");
+    }
+    assert!(timeline(&run(300)).has_same_ticks_and_faults(&timeline(&run(900))));
+    assert!(!timeline(&run(300)).has_same_ticks_and_faults(&timeline(run(300).strike(400, "kill", "A"))));
 }
 
 #[test]

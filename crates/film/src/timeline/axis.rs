@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use super::columns::{Column, columns};
+use super::columns::{Alignment, Column, columns};
 use super::items::{Item, items};
 use super::labels::{SYMBOL, room_for, text_width};
 use super::{Lane, Sign, Timeline};
@@ -63,12 +63,12 @@ struct Wish {
 }
 
 impl Axis {
-    pub fn new(runs: &[&Timeline], width: f32) -> Axis {
-        let columns = columns(runs);
+    pub fn new(runs: &[&Timeline], width: f32, alignment: Alignment) -> Axis {
+        let columns = columns(runs, alignment);
         let start_ms = columns.first().map_or(0, |column| column.time_ms);
         let end_ms = end_ms(runs, start_ms).max(columns.last().map_or(start_ms, |column| column.time_ms));
         let span_ms = end_ms.abs_diff(start_ms);
-        let is_scaled = span_ms >= SHORTEST_SCALED_MS;
+        let is_scaled = span_ms >= SHORTEST_SCALED_MS && !alignment.ignores_time(runs);
         let mut lanes = Vec::new();
         let wishes: Vec<Vec<Wish>> = (0..).zip(runs).map(|(run, of)| wishes(run, of, is_scaled, &mut lanes)).collect();
         let place = |room, px_per_ms| {

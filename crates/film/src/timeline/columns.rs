@@ -7,6 +7,27 @@ use super::{Edge, Mark, Sign, Timeline};
 const NOISE_MS: std::ops::RangeInclusive<u64> = 1000..=5000;
 /// Lining up takes memory for each pair of a column and a mark. Runs with more pairs are only merged by time.
 const MAX_PAIRS: usize = 1_000_000;
+/// In runs of one script that are shorter than this, all differences in time are noise.
+const ALL_NOISE_MS: u64 = 3000;
+/// Unrelated things happen at the same time if they are at most this far apart.
+const SAME_TIME_MS: u64 = 50;
+
+/// What stands above each other in a stack of timelines.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Alignment {
+    /// The same moments, in runs of one script.
+    #[default]
+    Moments,
+    /// Only the same times, in different jobs or in runs of different scripts.
+    Times,
+}
+
+impl Alignment {
+    /// Whether only the order of these runs' marks means anything.
+    pub(super) fn ignores_time(self, runs: &[&Timeline]) -> bool {
+        self == Alignment::Moments && runs.len() > 1 && runs.iter().all(|run| run.span_ms() < ALL_NOISE_MS)
+    }
+}
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Column {
@@ -16,9 +37,13 @@ pub(super) struct Column {
 }
 
 /// The columns of all beginnings and ends. Each run's marks keep their order, and the times never fall.
-pub(super) fn columns(runs: &[&Timeline]) -> Vec<Column> {
+pub(super) fn columns(runs: &[&Timeline], alignment: Alignment) -> Vec<Column> {
     let longest_ms = runs.iter().map(|run| run.span_ms()).max().unwrap_or(0);
-    let noise_ms = (longest_ms / 10).clamp(*NOISE_MS.start(), *NOISE_MS.end());
+    let noise_ms = match alignment {
+        Alignment::Moments if alignment.ignores_time(runs) => ALL_NOISE_MS,
+        Alignment::Moments => (longest_ms / 10).clamp(*NOISE_MS.start(), *NOISE_MS.end()),
+        Alignment::Times => SAME_TIME_MS,
+    };
     let key = |&(run, index): &(usize, usize)| {
         let mark: &Mark = &runs[run].marks[index];
         let sign = if mark.sign.is_job() { Sign::Job } else { mark.sign };

@@ -6,7 +6,7 @@ use super::axis::Axis;
 use super::items::{Item, items};
 use super::labels::{self, Label, Place, Placed, Request, is_pill, room_for, text_width};
 use super::lanes::Lanes;
-use super::{Edge, Lane, Mark, Position, Sign, Timeline, Until};
+use super::{Alignment, Edge, Lane, Mark, Position, Sign, Timeline, Until};
 use crate::span;
 
 pub const LANE_HEIGHT: f32 = 20.0;
@@ -84,8 +84,12 @@ struct Filled {
 
 impl Stack {
     pub fn new(timelines: &[Timeline], width: f32) -> Stack {
+        Stack::aligned(timelines, width, Alignment::default())
+    }
+
+    pub fn aligned(timelines: &[Timeline], width: f32, alignment: Alignment) -> Stack {
         let runs: Vec<Lanes> = timelines.iter().map(Lanes::of).collect();
-        let axis = Axis::new(&runs.iter().map(|run| &run.timeline).collect::<Vec<_>>(), width);
+        let axis = Axis::new(&runs.iter().map(|run| &run.timeline).collect::<Vec<_>>(), width, alignment);
         Stack { runs, axis }
     }
 
@@ -201,8 +205,9 @@ impl Pen<'_> {
         }
         let is_tick = |mark: &Mark| matches!(mark.sign, Sign::Tick | Sign::Unpaid);
         let mut top = self.timeline.marks.iter().filter(|mark| mark.lane == Lane::Top && mark.sign != Sign::Overlap);
-        // Compared runs save the height of this lane if they can.
-        if top.any(|mark| !is_tick(mark) || self.stack.runs.len() == 1) {
+        // Compared runs save the height of this lane if they can. Among many ticks, a name needs it to be unambiguous.
+        let has_many_ticks = top.clone().filter(|mark| mark.sign == Sign::Tick).count() > 2;
+        if has_many_ticks || top.any(|mark| !is_tick(mark) || self.stack.runs.len() == 1) {
             all.insert(0, (Lane::Top, named(if self.timeline.marks.iter().any(is_tick) { "Ticks" } else { "" })));
         }
         all

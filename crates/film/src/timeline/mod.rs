@@ -24,6 +24,7 @@ mod lanes;
 mod read;
 mod window;
 
+pub use columns::Alignment;
 pub use drawing::{Drawing, LANE_HEIGHT, LaneName, Shape, Stack, ZOOM};
 pub use items::Item;
 pub use labels::{Label, Place, Side};
@@ -174,6 +175,16 @@ impl Timeline {
 
     pub fn span_ms(&self) -> u64 {
         self.end_ms.abs_diff(self.start_ms())
+    }
+
+    /// Whether the same was done to both runs, whatever their locks made of it.
+    pub fn has_same_ticks_and_faults(&self, other: &Timeline) -> bool {
+        self.ticks_and_faults().eq(other.ticks_and_faults())
+    }
+
+    fn ticks_and_faults(&self) -> impl Iterator<Item = (Sign, &Lane)> {
+        let begun = self.marks.iter().filter(|mark| mark.edge == Edge::Begins).map(|mark| (mark.sign, &mark.lane));
+        begun.filter(|(sign, _)| matches!(sign, Sign::Tick | Sign::Pause | Sign::Crash | Sign::Fault))
     }
 
     /// Removes what a later frame shows. `time_ms` is the time of this one.

@@ -1,6 +1,6 @@
 //! The Timeline tab: the whole run, or the ticks around the selected one if there are many.
 
-use film::timeline::{Position, Ticks, Timeline, Until, Window};
+use film::timeline::{Alignment, Position, Ticks, Timeline, Until, Window};
 use film::{Clock, Focus};
 use leptos::prelude::*;
 
@@ -62,7 +62,7 @@ pub(super) fn TimelinePanel() -> impl IntoView {
     let timelines = memo(move || shown.read().jobs.iter().map(|(_, timeline, _)| timeline.clone()).collect::<Vec<_>>());
     let picture = move |jobs: Vec<String>| {
         let rows = if jobs.len() > 1 { jobs.into_iter().map(|job| row(state, job)).collect() } else { Vec::new() };
-        view! { <Timelines timelines rows control=control(state, shown, is_inside) shows_list /> }.into_any()
+        view! { <Timelines timelines rows alignment=Alignment::Times control=control(state, shown, is_inside) shows_list /> }.into_any()
     };
     let more_jobs = move || {
         let count = Some(shown.read().more_jobs).filter(|count| *count > 0)?;

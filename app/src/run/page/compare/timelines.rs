@@ -1,6 +1,6 @@
 //! The timelines of two compared runs. Each counts its time from its first tick.
 
-use film::timeline::Timeline;
+use film::timeline::{Alignment, Timeline};
 use leptos::prelude::*;
 
 use crate::run::data::ComparedRun;
@@ -25,9 +25,15 @@ pub(super) fn timelines(runs: &[ComparedRun; 2]) -> AnyView {
 fn panel(runs: &[ComparedRun]) -> AnyView {
     let mut all: Vec<Timeline> = runs.iter().map(|run| run.timeline.clone()).collect();
     all.iter_mut().for_each(Timeline::count_from_zero);
+    let alignment = if all.iter().all(|other| other.has_same_ticks_and_faults(&all[0])) {
+        Alignment::Moments
+    } else {
+        Alignment::Times
+    };
     let rows = runs.iter().map(row).collect();
     let addresses = runs.iter().map(|run| format!("/runs/{}", run.id)).collect();
-    view! { <div class="panel cmp-l"><Timelines timelines=memo(move || all.clone()) rows addresses /></div> }.into_any()
+    view! { <div class="panel cmp-l"><Timelines timelines=memo(move || all.clone()) rows alignment addresses /></div> }
+        .into_any()
 }
 
 fn row(run: &ComparedRun) -> Row {
