@@ -42,7 +42,7 @@ async fn visitor_waits_for_a_lab_and_keeps_a_named_run() {
     chrome.until_ready().await;
     chrome.press("Timeline").await;
     let is_at_event = "const at = new URLSearchParams(location.search).get('at');
-        return document.querySelector('.headt').textContent.startsWith(`#${at} `)";
+        return document.querySelector('.tl-bar').textContent.replaceAll(',', '').includes(`Event ${at} of `)";
     chrome.until("the playhead is at the event", is_at_event).await;
     chrome.press("This run").await;
     chrome.client.find(Locator::Css(".pop form button")).await.unwrap().click().await.unwrap();
