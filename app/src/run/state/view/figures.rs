@@ -44,7 +44,13 @@ pub fn of_lock(run: &RunState) -> [Figure; 2] {
     let (foreign_releases, takeover_with_skips_ms) = run.judge.lock_findings_since(run.judge.restarted_us());
     let verdict = Verdict { foreign_releases, takeover_with_skips_ms, ..Verdict::default() };
     let [.., foreign, takeover, _] = figures_of(run, &verdict, run.undone_seq);
-    [foreign, takeover]
+    // Here the value stands before the name, where a dash would look like punctuation.
+    let value = if verdict.takeover_with_skips_ms.last().is_some_and(Option::is_some) {
+        takeover.value
+    } else {
+        "no".to_owned()
+    };
+    [foreign, Figure { value, ..takeover }]
 }
 
 /// Compute the verdict's counters for the whole run.
