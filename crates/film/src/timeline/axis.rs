@@ -161,7 +161,7 @@ impl Axis {
             let tick = run.first_tick_ms().unwrap_or(start_ms);
             let first = name(run, run.reading_ms(tick), 1000);
             let is_set = run.marks.iter().any(|mark| mark.sign == Sign::ClockSet);
-            let within = format!("all within {} s", end_ms.abs_diff(start_ms) / 1000 + 1);
+            let within = format!("all within {} s, not to scale", end_ms.abs_diff(start_ms) / 1000 + 1);
             let text = match run.zero_ms {
                 _ if is_set => first,
                 Some(_) => within,
