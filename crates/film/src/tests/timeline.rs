@@ -145,6 +145,28 @@ fn a_request_that_gets_stuck_is_named_once() {
 }
 
 #[test]
+fn a_renewal_after_the_expiry_is_not_named_as_stuck() {
+    let mut log = under("redis-set-nx");
+    log.holds(10, "A.1.1", 1).fault(20, &json!({ "fault_kind": "cut", "replica": "A", "endpoint": "redis-1" }));
+    log.step(100, elapse(600_000)).store_reports(110, LockState::Expired, None);
+    let story = story(log.command(120, "A.1.1", "renew", Reply::Unknown));
+    assert!(story.contains("A: without the lock") && !story.contains("stuck"), "{story}");
+}
+
+#[test]
+fn an_overlap_covers_only_the_lanes_of_its_jobs() {
+    for (one, other) in [("A", "B"), ("B", "C")] {
+        let mut log = Log::new(json!({ "strategy": "pg-lease", "replicas": ["A", "B", "C"] }));
+        let drawing = drawing(log.holds(10, &format!("{one}.1.1"), 1).holds(20, &format!("{other}.1.1"), 1));
+        let band = drawing.shapes.iter().find(|shape| shape.sign == Sign::Overlap).unwrap();
+        let covered = drawing.lanes.iter().filter(|lane| (band.y..band.y + band.height).contains(&lane.y));
+        assert_eq!(covered.flat_map(|lane| &lane.replicas).collect::<Vec<_>>(), [one, other]);
+        let labels: Vec<_> = drawing.labels.iter().filter(|label| label.sign == Sign::Overlap).collect();
+        assert!(labels.len() == 1 && labels[0].y > band.y - 20.0, "{labels:?} is far from {band:?}");
+    }
+}
+
+#[test]
 fn a_late_renewal_is_blamed_only_if_the_holder_has_sent_none() {
     for holder_renews in [false, true] {
         let mut log = under("redis-set-nx");

@@ -138,7 +138,8 @@ impl Stack {
     /// Draws one run. Each lane is as high as it will be at the end, so that the picture stays put while it grows.
     pub fn draw(&self, run: usize, position: Option<Position>) -> Drawing {
         let Some(lanes) = self.runs.get(run) else { return Drawing::default() };
-        let pen = Pen { stack: self, timeline: &lanes.timeline, places: &self.axis.marks[run] };
+        let pen =
+            Pen { stack: self, timeline: &lanes.timeline, members: &lanes.members, places: &self.axis.marks[run] };
         let hides = |position: &Position| lanes.timeline.marks.iter().any(|mark| !position.until.includes(mark));
         let partial = position
             .filter(|position| position.hides_rest && (hides(position) || position.time_ms < lanes.timeline.end_ms));
@@ -146,9 +147,9 @@ impl Stack {
         let names = pen.lanes(lanes);
         let first_replica = names.iter().position(|(lane, _)| matches!(lane, Lane::Replica(_))).unwrap_or(0);
         for (index, (lane, name)) in names.into_iter().enumerate() {
-            let hosts: &[Sign] = match index {
-                0 if first_replica == 0 => &[Sign::Overlap, Sign::Tick, Sign::Unpaid],
-                _ if index == first_replica => &[Sign::Overlap],
+            let hosts: &[Sign] = match lane {
+                Lane::Replica(_) if index == 0 => &[Sign::Overlap, Sign::Tick, Sign::Unpaid],
+                Lane::Replica(_) => &[Sign::Overlap],
                 _ => &[],
             };
             let whole = pen.fill(&lane, hosts, None);
@@ -156,10 +157,15 @@ impl Stack {
             let filled = if partial.is_some() { pen.fill(&lane, hosts, partial) } else { whole };
             drawing.add(name, filled, least, index <= first_replica);
         }
-        let top = drawing.lanes.get(first_replica).map_or(0.0, |lane| lane.y) - 2.0;
+        let jobs: Vec<Shape> = drawing.shapes.iter().filter(|shape| shape.sign.is_job()).cloned().collect();
         for shape in &mut drawing.shapes {
             match shape.sign {
-                Sign::Overlap => (shape.y, shape.height) = (top, drawing.height - top - 1.0),
+                Sign::Overlap => {
+                    let within = jobs.iter().filter(|job| job.x.start <= shape.x.end && shape.x.start <= job.x.end);
+                    let top = within.clone().map(|job| job.y).fold(shape.y, f32::min);
+                    let bottom = within.map(|job| job.y).fold(shape.y, f32::max) + LANE_HEIGHT;
+                    (shape.y, shape.height) = (top - 2.0, bottom - top + 4.0);
+                }
                 Sign::Tick | Sign::Unpaid | Sign::ClockSet | Sign::Breach => shape.height = drawing.height - shape.y,
                 _ => {}
             }
@@ -189,6 +195,7 @@ fn layer(sign: Sign) -> u8 {
 struct Pen<'a> {
     stack: &'a Stack,
     timeline: &'a Timeline,
+    members: &'a [Vec<String>],
     places: &'a [f32],
 }
 
@@ -241,9 +248,20 @@ impl Pen<'_> {
         ends.fold(self.now(position), f32::max).min(self.stack.axis.width)
     }
 
-    /// `hosts` are the items of the top lane whose labels stand above this lane. Among those, the axis names the first tick.
+    /// The highest lane in which a job runs at the mark with this index.
+    fn topmost_job(&self, index: usize, items: &[Item]) -> Option<&String> {
+        let runs = |item: &&Item| item.sign.is_job() && item.first <= index && item.last.is_none_or(|end| index <= end);
+        let has_job = |name: &&String| {
+            items.iter().filter(runs).any(|job| matches!(job.lane, Lane::Replica(other) if other == *name))
+        };
+        let mut names = self.members.iter().map(|members| &members[0]);
+        names.clone().find(has_job).or(names.next())
+    }
+
+    /// `hosts` are the items of the top lane whose labels stand beside this lane. Among those, the axis names the first tick.
     fn fill(&self, lane: &Lane, hosts: &[Sign], position: Option<Position>) -> Filled {
         let end = Position { until: Until::Event(u64::MAX), time_ms: self.timeline.end_ms, hides_rest: false };
+        let all = self.timeline.items();
         let items = items(&self.timeline.marks, position.map(|position| position.until));
         let now = self.reach(position.unwrap_or(end), &items);
         let mut ticks = self.timeline.marks.iter().filter(|mark| mark.sign == Sign::Tick).map(|mark| mark.item);
@@ -251,7 +269,7 @@ impl Pen<'_> {
         let is_own = |item: &Item| match item.sign {
             Sign::Tick if hosts.contains(&item.sign) => Some(self.timeline.marks[item.first].item) != first_tick,
             Sign::Unpaid if hosts.contains(&item.sign) => has_more_ticks,
-            Sign::Overlap => hosts.contains(&item.sign),
+            Sign::Overlap => matches!(lane, Lane::Replica(name) if self.topmost_job(item.first, &all) == Some(name)),
             _ => item.lane == lane,
         };
         let mut parts: Vec<Part> = Vec::new();

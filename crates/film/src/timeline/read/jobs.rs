@@ -34,6 +34,10 @@ impl Jobs {
     pub fn runs_on(&self, replica: &str) -> bool {
         self.running.iter().any(|job| job.replica == replica)
     }
+
+    pub fn is_without_lock(&self, id: &AttemptId) -> bool {
+        self.running.iter().any(|job| job.attempt.as_ref() == Some(id) && job.unlocked.is_some())
+    }
 }
 
 impl Reader<'_> {

@@ -41,7 +41,8 @@ impl Reader<'_> {
             }
             Kind::Sent { command, .. } if command.name == CommandName::Renew => {
                 self.requests.renewals.insert(id.replica.clone(), None);
-                is_cut_off(&command.to).then_some("renewal")
+                // A skip can put a renewal off until its lease has ended. It is then not the reason for that.
+                (is_cut_off(&command.to) && !self.jobs.is_without_lock(id)).then_some("renewal")
             }
             Kind::Answered { name, .. } if *name == CommandName::Renew => {
                 self.requests.renewals.insert(id.replica.clone(), Some(self.now_ms));
