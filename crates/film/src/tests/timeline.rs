@@ -78,6 +78,16 @@ fn a_release_without_a_job_is_named_once() {
 }
 
 #[test]
+fn a_lost_reply_is_named_before_the_release_that_it_causes() {
+    let mut log = under("redis-set-nx");
+    log.due(10, "A.1.1", 1).store_reports(11, LockState::Held, Some("A.1.1"));
+    log.command(1000, "A.1.1", "acquire", Reply::Unknown).command(1100, "A.1.1", "release", Reply::Unknown);
+    let story = story(log.finished(1200, "A.1.1", 1, Outcome::Skipped));
+    assert!(story.contains("A: skips: no answer in time, so it releases"), "{story}");
+    assert_eq!(story.matches(", A: ").count(), 1, "{story}");
+}
+
+#[test]
 fn a_job_is_without_its_lock_only_once_the_lab_has_seen_the_lock_end_or_pass() {
     let mut log = under("pg-lease");
     log.holds(10, "A.1.1", 1).step(100, elapse(1000));

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use domain::application::Note;
-use domain::event::{CommandName, EffectAnswer, Event, Kind, LoggedWhy, Why};
+use domain::event::{CommandName, EffectAnswer, Event, Kind, LoggedWhy, Reply, Why};
 use domain::guard::Guard;
 use domain::ids::{AttemptId, Gate, Slot};
 use domain::log_model::{Attempt, Processes};
@@ -28,6 +28,8 @@ pub(super) struct Attempts {
     explained: BTreeSet<AttemptId>,
     /// The attempts whose payment the bank has decided on.
     settled: BTreeSet<AttemptId>,
+    /// The attempts whose acquire has had no answer.
+    unanswered: BTreeSet<AttemptId>,
     /// The gate at which each replica waits.
     gates: BTreeMap<String, Gate>,
     waits: BTreeMap<String, Wait>,
@@ -78,10 +80,6 @@ impl Attempts {
         self.due.contains(id)
     }
 
-    pub fn has_no_job(&self, id: &AttemptId) -> bool {
-        self.follows(id) && self.all.get(id).is_some_and(|attempt| attempt.entered.is_none())
-    }
-
     pub fn fencing_token(&self, replica: &str) -> Option<u64> {
         self.open(replica)?.epoch()
     }
@@ -110,6 +108,9 @@ impl Reader<'_> {
                 if self.holds.is_taken_from(&id.replica) {
                     self.wait(&id.replica);
                 }
+            }
+            Kind::Answered { attempt: Some(id), name, reply: Reply::Unknown, .. } if *name == CommandName::Acquire => {
+                self.attempts.unanswered.insert(id.clone());
             }
             Kind::Strategy { attempt: Some(id), to, .. } if to == WAITING => self.wait_to_ask_again(id),
             Kind::Granted { attempt, .. } => self.stop_waiting(&attempt.replica),
@@ -198,6 +199,17 @@ impl Reader<'_> {
             self.begin_at(&id.replica, Sign::Late, names);
         } else if late_ms > if is_on_its_own { MAX_LAG_US / 1000 } else { 0 } && self.items > tick.items {
             self.begin_at(&id.replica, Sign::Late, words(["gets the same tick later", "same tick"]));
+        }
+    }
+
+    /// If no job ends with a hold, nothing else shows why it ends.
+    pub(super) fn name_release_without_job(&mut self, id: &AttemptId) {
+        let attempt = self.attempts.all.get(id).filter(|_| self.attempts.follows(id));
+        let Some(attempt) = attempt.filter(|attempt| attempt.entered.is_none()) else { return };
+        if attempt.granted.is_none() && self.attempts.unanswered.contains(id) {
+            self.explain(id, Sign::Skip, words(["skips: no answer in time, so it releases", "no answer, releases"]));
+        } else {
+            self.begin_at(&id.replica, Sign::Note, words(["releases the unused lock", "releases"]));
         }
     }
 

@@ -126,9 +126,8 @@ impl Reader<'_> {
                 let is_first = self.holds.releases.insert(replica.to_owned(), self.now_ms).is_none();
                 self.holds.releasing.insert(replica.to_owned());
                 let is_own = self.holds.open.get(lock).is_some_and(|hold| hold.holder.as_deref() == Some(replica));
-                // No job ends with this hold, so nothing else would show why it ends.
-                if is_own && is_first && attempt.as_ref().is_some_and(|id| self.attempts.has_no_job(id)) {
-                    self.begin_at(replica, Sign::Note, words(["releases the unused lock", "releases"]));
+                if let Some(id) = attempt.as_ref().filter(|_| is_own && is_first) {
+                    self.name_release_without_job(id);
                 }
                 if is_own && kind == StoreKind::Hidden {
                     self.end_hold(lock, Some((Sign::Release, words(["released"]))));
