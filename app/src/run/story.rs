@@ -60,6 +60,7 @@ pub fn timeline(
     index: &Index,
     ticks: &[TickResult],
     subject: &Subject,
+    shared: Option<&Clock>,
 ) -> Option<(Timeline, Clock)> {
     let has_stopped = |summary: &Summary| summary.outcome == TickOutcome::Stopped;
     let ticks = match subject {
@@ -68,7 +69,7 @@ pub fn timeline(
         }
         _ => ticks,
     };
-    let (mut timeline, clock) = window.timeline(log, index, ticks)?;
+    let (mut timeline, clock) = window.timeline(log, index, ticks, shared)?;
     let breaches = if let Subject::Calls(breaches) = subject { breaches.as_slice() } else { &[] };
     for (index, breach) in breaches.iter().enumerate() {
         let is_new = breaches[..index].iter().all(|earlier| earlier.promise != breach.promise);
@@ -113,7 +114,7 @@ pub fn timeline_of_run(log: &[Event], run: &RunState) -> (String, Timeline) {
     let index = Index::of(log);
     let ticks = film::timeline::Ticks::of(log, &index);
     let window = ticks.around(focus.job(), ticks.number(&focus, u64::MAX), TICKS);
-    let timeline = timeline(&window, log, &index, subject.ticks(run), &subject);
+    let timeline = timeline(&window, log, &index, subject.ticks(run), &subject, None);
     (window.job, timeline.map(|(timeline, _)| timeline).unwrap_or_default())
 }
 

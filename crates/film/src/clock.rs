@@ -64,6 +64,17 @@ impl Clock {
         self.origin_ms.saturating_add(since_ms)
     }
 
+    /// Timers fire by the machine's clock, which no skip moves. So the film of each of their ticks begins at that time.
+    pub(crate) fn timers_ms(&self, at_us: u64) -> Option<i64> {
+        let since_ms = (at_us / 1000).cast_signed().saturating_sub((self.origin_us / 1000).cast_signed());
+        (!self.is_scripted).then(|| self.origin_ms.saturating_add(since_ms))
+    }
+
+    /// Makes this clock read the same as that of another job in its run.
+    pub(crate) fn set_by(self, other: &Clock) -> Clock {
+        Clock { skips: self.skips, ..*other }
+    }
+
     pub(crate) fn skips_within(&self, times_us: RangeInclusive<u64>) -> bool {
         self.skips.iter().any(|(skip_us, _)| times_us.contains(skip_us))
     }

@@ -213,7 +213,7 @@ fn windows(job: &str, log: &[Event], verdict: &Verdict) -> Checked {
     let mut next = Some(0);
     while let Some(number) = next {
         let window = ticks.around(job, number, 3);
-        let (timeline, _) = window.timeline(log, &index, &verdict.ticks).ok_or("a window has no timeline")?;
+        let (timeline, _) = window.timeline(log, &index, &verdict.ticks, None).ok_or("a window has no timeline")?;
         shown.extend(paid(&timeline).map(|(seq, ..)| seq));
         if number < 6 {
             labels(&timeline)?;

@@ -214,6 +214,27 @@ fn a_clock_that_is_set_back_makes_a_break_and_the_axis_goes_on() {
 }
 
 #[test]
+fn on_timers_the_clock_returns_to_the_next_tick_after_a_skip_in_all_jobs() {
+    let mut log = Log::new(json!({ "strategy": "none", "cron": true }));
+    log.pays(60_000, "A.1.1", 1, EffectAnswer::Accepted).step(61_000, elapse(600_000));
+    log.pays(120_000, "A.1.2", 2, EffectAnswer::Accepted);
+    log.job = "backup";
+    log.pays(180_000, "A.1.3", 3, EffectAnswer::Accepted);
+    let index = Index::of(&log.events);
+    let ticks = Ticks::of(&log.events, &index);
+    let window = ticks.around(JOB, 0, 6);
+    let (first, clock) = window.timeline(&log.events, &index, &[], None).unwrap();
+    let (other, _) = ticks.beside(&window, 6)[0].timeline(&log.events, &index, &[], Some(&clock)).unwrap();
+    let story = [first.list(None), other.list(None)].concat().join("\n");
+    for line in
+        ["00:02:00.0: the timers skip no time: back to 00:02", "00:02:00.0: 00:02 tick", "00:03:00.0: 00:03 tick"]
+    {
+        assert!(story.contains(line), "{story}");
+    }
+    assert_eq!(other.start_ms() - first.start_ms(), 720_000);
+}
+
+#[test]
 fn minutes_are_to_scale_and_milliseconds_keep_their_order() {
     let mut log = under("none");
     for (index, attempt) in (0u64..).zip(["A.1.1", "A.1.2", "A.1.3"]) {
@@ -302,7 +323,7 @@ fn a_window_counts_the_ticks_that_it_leaves_out() {
     let index = Index::of(&log.events);
     let ticks = Ticks::of(&log.events, &index);
     for (number, left_out) in [(0, (0, 14)), (10, (8, 6)), (19, (14, 0)), (99, (14, 0))] {
-        let (timeline, _) = ticks.around(JOB, number, 6).timeline(&log.events, &index, &log.results()).unwrap();
+        let (timeline, _) = ticks.around(JOB, number, 6).timeline(&log.events, &index, &log.results(), None).unwrap();
         assert_eq!(timeline.ticks_left_out, left_out);
         assert_eq!(timeline.marks.iter().filter(|mark| mark.sign == Sign::Paid).count(), 6, "around {number}");
     }
@@ -316,7 +337,7 @@ fn a_window_marks_a_pause_that_began_earlier_and_leaves_out_the_hold_of_the_next
     log.holds(200, "B.1.3", 3);
     let index = Index::of(&log.events);
     let window = Ticks::of(&log.events, &index).around(JOB, 1, 1);
-    let list = window.timeline(&log.events, &index, &log.results()).unwrap().0.list(None);
+    let list = window.timeline(&log.events, &index, &log.results(), None).unwrap().0.list(None);
     assert!(list[0].starts_with("Before ") && list[0].ends_with("A: paused."), "{list:#?}");
     assert!(list.last().unwrap().ends_with("B: pays."), "{list:#?}");
 }
@@ -331,7 +352,7 @@ fn a_window_does_not_take_the_release_of_a_later_tick_for_a_loss() {
         log.json(120, "link A postgres", "link_passed", passed);
         let index = Index::of(&log.events);
         let window = Ticks::of(&log.events, &index).around(JOB, 0, 1);
-        let (timeline, _) = window.timeline(&log.events, &index, &log.results()).unwrap();
+        let (timeline, _) = window.timeline(&log.events, &index, &log.results(), None).unwrap();
         let count = |sign| timeline.items().iter().filter(|item| item.sign == sign).count();
         assert_eq!((count(Sign::Hold), count(Sign::Loss)), (holds, 0), "{:#?}", timeline.list(None));
     }

@@ -228,7 +228,7 @@ impl Timeline {
         self.marks.insert(self.marks.partition_point(|other| (other.time_ms, other.seq) <= (time_ms, seq)), mark);
     }
 
-    /// What the clock reads at a time of a mark. The two differ once a script has set the clock.
+    /// What the clock reads at a time of a mark. The two differ once the clock has been set.
     fn reading_ms(&self, time_ms: i64) -> i64 {
         let set = self.marks.iter().rfind(|mark| mark.sign == Sign::ClockSet && mark.time_ms <= time_ms);
         let shift_ms = set.and_then(|mark| Some(mark.until_ms?.saturating_sub(mark.time_ms)));

@@ -96,12 +96,22 @@ impl Window {
         self.left_out.0..self.left_out.0 + self.ticks.len()
     }
 
-    /// `results` are the judge's. Also returns the clock, which tells where any other event lies.
-    pub fn timeline(&self, log: &[Event], index: &Index, results: &[TickResult]) -> Option<(Timeline, Clock)> {
+    /// `results` are the judge's. `shared` is the clock of another job on the same axis. Also returns the clock, which
+    /// tells where any other event lies.
+    pub fn timeline(
+        &self,
+        log: &[Event],
+        index: &Index,
+        results: &[TickResult],
+        shared: Option<&Clock>,
+    ) -> Option<(Timeline, Clock)> {
         let mut part = index.part_with(log, &self.ticks);
         crate::drop_unlisted_marks(&mut part);
         let excerpt = Excerpt::of_ticks(&part, &self.job, &self.ticks)?;
-        let clock = Clock::of_log(&part, &excerpt)?;
+        let mut clock = Clock::of_log(&part, &excerpt)?;
+        if let Some(shared) = shared {
+            clock = clock.set_by(shared);
+        }
         let mut timeline = super::read(&excerpt, &in_order(excerpt.events.iter().copied()), &clock, &[], results);
         timeline.ticks_left_out = self.left_out;
         // A slow reading of the store can begin before the next tick, and yet find that tick's hold.

@@ -80,12 +80,14 @@ pub(super) fn TimelinePanel() -> impl IntoView {
 }
 
 fn read(state: ViewState, window: &Window, others: &[Window]) -> Shown {
-    let of_window = |window: &Window| {
-        let (timeline, clock) = state
-            .with_filmed(|log, index, ticks| story::timeline(window, log, index, ticks, &state.subject.read_value()))?;
-        Some((window.job.clone(), timeline, clock))
-    };
-    let jobs = [window].into_iter().chain(others.iter().take(OTHER_JOBS)).filter_map(of_window).collect();
+    let mut jobs: Vec<(String, Timeline, Clock)> = Vec::new();
+    for window in [window].into_iter().chain(others.iter().take(OTHER_JOBS)) {
+        let shared = jobs.first().map(|(.., clock)| clock);
+        let read = state.with_filmed(|log, index, ticks| {
+            story::timeline(window, log, index, ticks, &state.subject.read_value(), shared)
+        });
+        jobs.extend(read.map(|(timeline, clock)| (window.job.clone(), timeline, clock)));
+    }
     Shown { jobs, more_jobs: others.len().saturating_sub(OTHER_JOBS) }
 }
 

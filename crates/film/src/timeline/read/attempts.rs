@@ -93,7 +93,7 @@ impl Attempts {
 impl Reader<'_> {
     pub(super) fn follow_attempts(&mut self, event: &Event) {
         self.attempts.processes.apply(event);
-        self.note_tick(&event.kind);
+        self.note_tick(event);
         if let Some(id) = event.kind.attempt() {
             self.attempts.all.entry(id.clone()).or_default().apply(event);
         }
@@ -145,11 +145,16 @@ impl Reader<'_> {
         }
     }
 
-    fn note_tick(&mut self, kind: &Kind) {
+    fn note_tick(&mut self, Event { kind, at_us, .. }: &Event) {
         let Some(slot) = slot_of(kind).filter(|slot| self.attempts.tick(slot).is_none()) else { return };
         // A film also has the payments of other ticks, for their fencing tokens.
         if matches!(kind, Kind::EffectSettled { .. }) {
             return;
+        }
+        if let Some(time_ms) = self.clock.timers_ms(*at_us)
+            && self.timeline.reading_ms(self.now_ms).saturating_sub(time_ms) >= NAMED_MS.cast_signed()
+        {
+            self.set_clock("the timers skip no time:", time_ms);
         }
         let follows_clock = self.clock.is_scripted && !matches!(kind, Kind::SlotDue { by_timer: true, .. });
         self.attempts.frame.tick_times.push(if follows_clock { self.now_ms.max(slot.fire_ms) } else { slot.fire_ms });

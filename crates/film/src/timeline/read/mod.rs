@@ -179,7 +179,7 @@ impl<'a> Reader<'a> {
                 }
             }
             Kind::TimeSet { time_ms } if event.source == Source::Runner && self.attempts.has_tick() => {
-                self.set_clock(*time_ms)
+                self.set_clock("clock set", *time_ms)
             }
             Kind::StepBegan { action: Action::Elapse { .. }, .. } | Kind::TimeRepeated { .. } => {
                 self.timeline.end_ms = self.now_ms;
@@ -188,11 +188,11 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn set_clock(&mut self, time_ms: i64) {
+    fn set_clock(&mut self, cause: &str, time_ms: i64) {
         let way = if time_ms < self.timeline.reading_ms(self.now_ms) { "back" } else { "ahead" };
         let time = &time_of_day(time_ms)[..8];
         let time = time.strip_suffix(":00").unwrap_or(time);
-        let names = vec![format!("clock set {way} to {time}"), format!("{way} to {time}")];
+        let names = vec![format!("{cause} {way} to {time}"), format!("{way} to {time}")];
         self.begin(Lane::Top, Sign::ClockSet, names);
         self.last_mark().until_ms = Some(time_ms);
     }
