@@ -5,7 +5,7 @@
 //! | module, from the bottom | what it holds |
 //! |---|---|
 //! | [`ui`] | what all pages share |
-//! | [`theatre`] | the stage that draws a run as code, state machines and messages |
+//! | [`stage`] | the stage that draws a run as code, state machines and messages |
 //! | `timeline` | the picture of what happened when |
 //! | [`run`] | the lab and the page of a run, and the pages around them |
 //! | `home` | the home page |
@@ -44,7 +44,7 @@ pub mod homework;
 pub mod lesson;
 pub mod matrix;
 pub mod run;
-pub mod theatre;
+pub mod stage;
 mod timeline;
 pub mod ui;
 

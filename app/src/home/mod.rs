@@ -10,8 +10,8 @@ use leptos::prelude::*;
 #[cfg(feature = "ssr")]
 pub(crate) use page::page;
 
-use crate::theatre::player::{Pace, Player};
-use crate::theatre::stage::Stage;
+use crate::stage::Stage;
+use crate::stage::player::{Pace, Player};
 use crate::ui::client::prefers_reduced_motion;
 use crate::ui::icons::Icon;
 use crate::ui::reactive;
@@ -33,7 +33,7 @@ fn replay(show: Show) -> AnyView {
         view! { <Icon name=icon /><span class="sr">{label}</span> }
     };
     view! {
-        <figure class="panel theatre" aria-label="A recording of a real run">
+        <figure class="panel stage" aria-label="A recording of a real run">
             <p class="shell">
                 <code>"$ kubectl scale deploy/scheduler --replicas=2"</code>
                 <Icon name="clock" />

@@ -6,7 +6,7 @@ use domain::tool::Tool;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::theatre::screening::RunStatus;
+use crate::stage::screening::RunStatus;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

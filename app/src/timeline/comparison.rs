@@ -4,8 +4,8 @@ use film::Part;
 use leptos::prelude::*;
 
 use super::{Control, Row, Timelines, of_reels};
-use crate::theatre::player::Player;
-use crate::theatre::stage::Stage;
+use crate::stage::Stage;
+use crate::stage::player::Player;
 use crate::ui::icons::Icon;
 use crate::ui::{client, rebuilt};
 

@@ -10,7 +10,7 @@ mod svg;
 use film::timeline::{Alignment, Position, Stack, Timeline};
 use leptos::prelude::*;
 
-use crate::theatre::player::Player;
+use crate::stage::player::Player;
 use crate::ui::client::http::{self, Body};
 use crate::ui::client::{self, SizeWatch};
 use crate::ui::html::Html;

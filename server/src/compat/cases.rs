@@ -1,7 +1,7 @@
 //! The runs that `see=` starts on the lesson's last page. Today's page links to recorded runs instead, but programs
 //! may still ask for these. A run is named like a script of the lesson, as in `race-after@pg-lease+unique-slot`.
 
-use app::theatre::screening::Screening;
+use app::stage::screening::Screening;
 use course::lesson::scripts;
 use domain::application::Trial;
 use domain::incident::Incident;

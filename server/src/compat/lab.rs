@@ -5,7 +5,7 @@ use std::sync::Arc;
 use app::run::data::MoveHistory;
 use app::run::state::RunState;
 use app::run::state::replica::{Process, Replica};
-use app::theatre::screening::{RunStatus, Screening};
+use app::stage::screening::{RunStatus, Screening};
 use domain::incident::Incident;
 use domain::setup::{Gated, Setup};
 use film::{Film, LESSON_STRATEGIES, Show};

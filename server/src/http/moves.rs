@@ -2,7 +2,7 @@
 
 use app::Page;
 use app::run::data::MovesPage;
-use app::theatre::View;
+use app::stage::View;
 use axum::extract::{Query, State};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;

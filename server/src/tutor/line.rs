@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use app::theatre::screening::RunStatus;
+use app::stage::screening::RunStatus;
 use engine::run::decisions::Decision;
 use engine::run::log::RunId;
 use futures_util::future::join_all;

@@ -1,7 +1,7 @@
 //! Decides from the event logs of a scene's runs which frames the learner may see, and whether the runs count.
 
 use app::lesson::pages::Text;
-use app::theatre::screening::RunStatus;
+use app::stage::screening::RunStatus;
 use course::lesson::scene::Ending;
 use course::lesson::trial::Trial;
 use course::lesson::{Check, Evaluation, LessonStep, Proof, Record, Scene, earlier, scripts};

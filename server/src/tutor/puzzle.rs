@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use app::run::puzzle::{Click, Command, PuzzleState, Round, Stand};
 use app::run::state::RunState;
-use app::theatre::screening::RunStatus;
+use app::stage::screening::RunStatus;
 use course::lesson::puzzle::{Puzzle, Standing};
 use course::lesson::{Evaluation, Proof, Record};
 use domain::event::{Event, Kind, in_force};

@@ -2,7 +2,7 @@
 //! shows that its goal was reached, the learner has passed the scene's question, and playback has ended.
 
 use app::lesson::scenes::data::{LearnerState, OpenRun, SceneData, StoredResult};
-use app::theatre::screening::RunStatus;
+use app::stage::screening::RunStatus;
 use course::lesson::trial::Trial;
 use course::lesson::{LessonStep, Scene, earlier, scripts};
 use domain::event::RunKind;

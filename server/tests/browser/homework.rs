@@ -63,7 +63,7 @@ async fn table_exercise_fails_then_passes() {
     chrome.until("the run", "return location.pathname.startsWith('/runs/') && hydrated()").await;
     let both = "return document.querySelector('.st').textContent.includes('Both running')
         && document.querySelector('.run-title h1').textContent.includes('from the model checker')
-        && !/Never paid|Inconclusive/.test(document.querySelector('.theatre').textContent)";
+        && !/Never paid|Inconclusive/.test(document.querySelector('.stage').textContent)";
     chrome.until("both inside", both).await;
     chrome.save_screenshot("homework-keep-run").await;
     chrome.client.back().await.unwrap();

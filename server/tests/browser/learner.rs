@@ -115,7 +115,7 @@ impl Learner {
     pub async fn submit(&self, name: &str, value: &str) {
         self.script("window.isSamePage = true").await;
         self.press_by(&format!(
-            ".playhouse :is(.dock, .theatre, .own) button[name={name}][value='{value}']:not([aria-disabled=true])"
+            ".playhouse :is(.dock, .stage, .own) button[name={name}][value='{value}']:not([aria-disabled=true])"
         ))
         .await;
         self.until(name, "return window.isSamePage && !document.querySelector('.playhouse[data-busy]')").await;

@@ -39,7 +39,7 @@ const STOP_CLOCK: &str = "
 /// Moves the clock and all animations on, until the picture changes or the run is over. Answers with a [`Change`].
 const ADVANCE: &str = "
     const [frameMs, maxMs, done] = arguments;
-    const stage = document.querySelector('.theatre');
+    const stage = document.querySelector('.stage');
     const moving = () => stage.getAnimations({ subtree: true }).filter(one => one.playState !== 'finished');
     const before = stage.innerHTML;
     const advance = async () => {
@@ -99,7 +99,7 @@ async fn play() -> Export {
 
 /// Writes one picture for each change of the stage, and `frames.txt`, which tells ffmpeg how long each one stays.
 async fn record(chrome: &Chrome, folder: &Path) {
-    let stage = chrome.client.find(Locator::Css(".theatre")).await.unwrap();
+    let stage = chrome.client.find(Locator::Css(".stage")).await.unwrap();
     let mut list = Vec::new();
     let mut at_ms = 0;
     loop {

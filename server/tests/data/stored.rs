@@ -6,7 +6,7 @@ use std::process::Command;
 
 use app::lesson::scenes::data::LearnerState;
 use app::run::puzzle;
-use app::theatre::screening::RunStatus;
+use app::stage::screening::RunStatus;
 use common::learner::{Learner, form};
 use common::served::{Served, serve};
 use common::{OwnArena, data_dir, until};

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use app::lesson::scenes::data::{LearnerState, OpenRun};
 use app::matrix::{MatrixPage, PendingRun};
 use app::run::puzzle::{Command, PuzzleState};
-use app::theatre::screening::RunStatus;
+use app::stage::screening::RunStatus;
 use serde_json::json;
 
 use super::by_hand::Run;

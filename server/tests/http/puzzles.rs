@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use app::lesson::scenes::data::LearnerState;
 use app::run::puzzle::{Click, Command, PuzzleState, Stand, Way};
-use app::theatre::screening::RunStatus;
+use app::stage::screening::RunStatus;
 use course::lesson::minutes::{WORDS_PER_CONCLUSION, WORDS_PER_MOVE, words};
 use course::lesson::puzzle;
 use domain::action::{Action, Direction, NodeAction};

@@ -7,8 +7,8 @@ use wasm_bindgen::JsCast;
 use super::data::{BenchPage, CodeLine, GoalLine, NightLine, QuestionLine, Standing, SwitchLine};
 use super::{IN_EFFECT_PATH, NUMBER, PATH, chip, poll};
 use crate::lesson::scenes::view::step_bar::step_bar;
-use crate::theatre::controls::press_by_digit;
-use crate::theatre::remote::Remote;
+use crate::stage::controls::press_by_digit;
+use crate::stage::remote::Remote;
 use crate::ui::icons::Icon;
 use crate::ui::{highlight, memo, reactive, with_code};
 

@@ -18,7 +18,7 @@ mod tests;
 use leptos::prelude::*;
 
 use self::data::{BenchPage, NightLine, NightPage, NightStatus};
-use crate::theatre::remote::Poll;
+use crate::stage::remote::Poll;
 use crate::ui::outcome::Chip;
 use crate::ui::root::Root;
 

@@ -6,10 +6,10 @@ use leptos::prelude::*;
 use super::data::{NightPage, NightStatus};
 use super::{NUMBER, PATH, chip, poll};
 use crate::lesson::scenes::view::step_bar::step_bar;
-use crate::theatre::controls::Controls;
-use crate::theatre::player::{Pace, Player};
-use crate::theatre::remote::Remote;
-use crate::theatre::stage::{Slots, Stage};
+use crate::stage::controls::Controls;
+use crate::stage::player::{Pace, Player};
+use crate::stage::remote::Remote;
+use crate::stage::{Slots, Stage};
 use crate::timeline::{Control, Timelines, of_reels};
 use crate::ui::client::{prefers_reduced_motion, reveal};
 use crate::ui::icons::Icon;
@@ -31,14 +31,14 @@ pub(super) fn page(first: NightPage) -> AnyView {
                 <dl class="run-facts">{facts.collect_view()}</dl>
             </header>
             {remote.alert()}
-            {theatre(page)}
+            {stage_panel(page)}
             {ending(page)}
         </div>
     }
     .into_any()
 }
 
-fn theatre(page: RwSignal<NightPage>) -> AnyView {
+fn stage_panel(page: RwSignal<NightPage>) -> AnyView {
     let player = Player::new(page.read_untracked().show.clone(), Pace::Paused);
     let run = memo(move || match &page.read().shown.status {
         NightStatus::Measured { run, .. } => Some(run.clone()),
@@ -53,7 +53,7 @@ fn theatre(page: RwSignal<NightPage>) -> AnyView {
     let clock = Callback::new(|()| "A real run, which this server keeps for all learners".into_any());
     let slots = Slots { clock: Some(clock), ..Slots::default() };
     view! {
-        <section class="panel theatre" aria-label="The run">
+        <section class="panel stage" aria-label="The run">
             {strip(page)}
             <Timelines timelines=of_reels(player) control=Control::of_reels(player, false) />
             <Stage player fills=true slots />

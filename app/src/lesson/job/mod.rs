@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use self::code::Code;
 use super::scenes::view::controls::submit_on_change;
-use crate::theatre::remote::Remote;
+use crate::stage::remote::Remote;
 use crate::ui::icons::Icon;
 use crate::ui::memo;
 use crate::ui::root::Root;

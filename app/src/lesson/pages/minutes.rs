@@ -9,7 +9,7 @@ use film::{Beat, Moment, Picture};
 
 use super::{Lesson, Text};
 use crate::lesson::scenes::data::{Activity, Question, RunData, SceneData};
-use crate::theatre::player::cut_ms;
+use crate::stage::player::cut_ms;
 
 /// The words in the table of trade-offs. The server makes that table, and its test checks this number.
 pub const TRADEOFF_WORDS: usize = 370;

@@ -93,7 +93,7 @@ fn the_short_route_keeps_its_time_and_leads_to_the_finale() {
 #[test]
 fn no_caption_plays_at_more_than_200_words_a_minute() {
     for beat in lesson().steps.values().flat_map(|text| text.beats.values().flatten()) {
-        let minutes = crate::theatre::player::cut_ms(&beat.caption) / 60_000.0;
+        let minutes = crate::stage::player::cut_ms(&beat.caption) / 60_000.0;
         assert!((words(&beat.caption) as f64 / minutes).round() <= 200.0, "{}", beat.caption);
     }
 }

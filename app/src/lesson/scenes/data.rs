@@ -7,7 +7,7 @@ use domain::strategy::Anchor;
 use film::{Cost, Line, Part, Picture, RunResult, Show};
 use serde::{Deserialize, Serialize};
 
-use crate::theatre::screening::RunStatus;
+use crate::stage::screening::RunStatus;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ScenePage {

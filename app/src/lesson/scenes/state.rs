@@ -4,9 +4,9 @@
 use leptos::prelude::*;
 
 use super::data::{Activity, LearnerState, RunData, SceneData, ScenePage, Shortcut};
-use crate::theatre::player::{Pace, Player};
-use crate::theatre::remote::{Poll, Remote};
-use crate::theatre::screening::RunStatus;
+use crate::stage::player::{Pace, Player};
+use crate::stage::remote::{Poll, Remote};
+use crate::stage::screening::RunStatus;
 use crate::ui::client::http::Fields;
 
 /// The current phase of a scene, which determines what the learner does next.

@@ -6,7 +6,7 @@ use leptos::prelude::*;
 
 use super::data::*;
 use super::state::{Phase, SceneState};
-use crate::theatre::screening::RunStatus;
+use crate::stage::screening::RunStatus;
 
 fn learned(cuts: usize, status: RunStatus) -> LearnerState {
     let run = OpenRun { id: "r".to_owned(), script: "both".to_owned(), runs: vec!["r".to_owned()], status };

@@ -6,8 +6,8 @@ use super::menu::LinkMenu;
 use super::{actions, cell, lock_title};
 use crate::matrix::state::MatrixState;
 use crate::matrix::{CellState, Heading, MatrixQuery, RowKind};
-use crate::theatre::controls::Controls;
-use crate::theatre::player::{Pace, Player};
+use crate::stage::controls::Controls;
+use crate::stage::player::{Pace, Player};
 use crate::timeline::comparison::{Run, comparison};
 use crate::ui::icons::Icon;
 use crate::ui::{client, reactive, rebuilt};
@@ -33,7 +33,7 @@ pub(super) fn race(state: MatrixState) -> AnyView {
             <span class="grow mx-wide"></span>
             {actions::run_or_cancel(state)}
         </div>
-        <section class="panel theatre mx-race" id="race" aria-label="The race">
+        <section class="panel stage mx-race" id="race" aria-label="The race">
             {rebuilt(move || state.page.read().strategies.clone(), runs)}
             <Controls player is_complete=true run />
         </section>

@@ -11,10 +11,10 @@ use self::state::Board;
 use super::button::when;
 use super::{controls, menu};
 use crate::run::puzzle::PuzzleState;
-use crate::theatre::chart::{Chart, Marker};
-use crate::theatre::controls::is_shortcut;
-use crate::theatre::player::Player;
-use crate::theatre::stage::Stage;
+use crate::stage::Stage;
+use crate::stage::chart::{Chart, Marker};
+use crate::stage::controls::is_shortcut;
+use crate::stage::player::Player;
 use crate::ui::{memo, rebuilt};
 
 /// How the page around a board takes part.
@@ -44,7 +44,7 @@ pub(crate) fn board(id: &str, hooks: Hooks) -> AnyView {
     view! {
         <div class="lab pz with-scripts" data-puzzle=id.to_owned() data-ready=move || has_run() && board.is_at_rest()>
             {goal::bar(board, hooks)}
-            <section class="panel theatre" class:lab-waits=move || board.busy_text().is_some() aria-label="The puzzle’s run">
+            <section class="panel stage" class:lab-waits=move || board.busy_text().is_some() aria-label="The puzzle’s run">
                 {when(has_run, stage)}
                 {lines::caption(board)}
                 {lines::moves_and_hints(board)}

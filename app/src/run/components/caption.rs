@@ -8,9 +8,9 @@ use super::view_state::{ViewState, view_state};
 use crate::run::state::controls;
 use crate::run::state::menu::Start;
 use crate::run::story::{Conclusion, Ending};
-use crate::theatre::View;
-use crate::theatre::controls::scrubber;
-use crate::theatre::player::Pace;
+use crate::stage::View;
+use crate::stage::controls::scrubber;
+use crate::stage::player::Pace;
 use crate::ui::outcome::{self, Chip};
 use crate::ui::{memo, reactive};
 

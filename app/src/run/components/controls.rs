@@ -13,8 +13,8 @@ use crate::run::state::RunState;
 use crate::run::state::controls::{self, Control};
 use crate::run::state::menu::Target;
 use crate::run::state::replica::{Process, Replica};
-use crate::theatre::marks::capitalized;
-use crate::theatre::stage::{Slots, WireTo};
+use crate::stage::marks::capitalized;
+use crate::stage::{Slots, WireTo};
 use crate::ui::icons::Icon;
 use crate::ui::{memo, reactive};
 

@@ -5,7 +5,7 @@ use leptos::prelude::*;
 use super::controls::step;
 use super::view_state::ViewState;
 use crate::run::state::menu::{action_of_key, is_replica_key};
-use crate::theatre::controls::is_shortcut;
+use crate::stage::controls::is_shortcut;
 
 /// Listen for keyboard shortcuts until the run view is unmounted.
 pub(super) fn listen(state: ViewState) {

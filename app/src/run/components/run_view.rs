@@ -8,7 +8,7 @@ use super::notice::Notices;
 use super::view_state::ViewState;
 use super::{controls, drive, heading, incidents, keys, menu, setup, strip, tools};
 use crate::run::data::RunPage;
-use crate::theatre::stage::Stage;
+use crate::stage::Stage;
 use crate::ui::memo;
 
 /// The id of the element that the browser hydrates.
@@ -53,7 +53,7 @@ fn run_view(mut page: RunPage) -> AnyView {
     view! {
         <div class="lab" data-ready=is_ready data-at-end=move || state.player.is_at_end() data-seq=move || state.with_live(|run| run.seq)>
             {above}
-            <section class="panel theatre" class:lab-waits=move || state.busy_text().is_some() aria-label="The run">
+            <section class="panel stage" class:lab-waits=move || state.busy_text().is_some() aria-label="The run">
                 {strip::job_tabs(state)}
                 {strip::strip(state)}
                 <Stage player=state.player fills=true slots=controls::slots(state) view=Some(state.view) selected=state.selected breach />

@@ -28,8 +28,8 @@ use crate::run::puzzle::PuzzleState;
 use crate::run::state::RunState;
 use crate::run::state::history::History;
 use crate::run::story::{Ending, Poster};
-use crate::theatre::ViewChoice;
-use crate::theatre::player::{Pace, Player};
+use crate::stage::ViewChoice;
+use crate::stage::player::{Pace, Player};
 pub(crate) use crate::ui::client::http::Notice;
 use crate::ui::memo;
 

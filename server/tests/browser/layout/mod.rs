@@ -296,7 +296,7 @@ impl Walk {
         self.click(&format!("[data-puzzle={id}][data-ready] .pz-next-hint")).await;
         self.look(name).await;
         self.click(".pz-show").await;
-        self.learner.sees(".pz-goal:not(.won) + .theatre .lab-replay").await;
+        self.learner.sees(".pz-goal:not(.won) + .stage .lab-replay").await;
         self.click(".pz .lab-replay").await;
         self.learner.sees(".pz[data-ready] .pz-goal.won .pz-moral p").await;
         self.look(&format!("{name}-end")).await;

@@ -43,7 +43,7 @@ async fn press(one: &Learner, css: &str) {
 /// Presses a button that plays moves, and skips to their end.
 async fn watch(one: &Learner, css: &str) {
     press(one, css).await;
-    one.sees(".pz-goal:not(.won) + .theatre .lab-replay").await;
+    one.sees(".pz-goal:not(.won) + .stage .lab-replay").await;
     one.press_by(".pz .lab-replay").await;
 }
 

@@ -70,7 +70,7 @@ pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
 /// Answers the scene's main question wrongly, reloads the page, and then answers it correctly.
 async fn key_question(learner: &Learner, key: &Question, name: &str) {
     learner.skip_to("stop").await;
-    learner.sees(".theatre .look").await;
+    learner.sees(".stage .look").await;
     learner.answer(key, false).await;
     learner.reload().await;
     learner.sees(".dock:not(:has([name=go_on])) .reply").await;

@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use app::lesson::pages::Lesson;
 use app::lesson::scenes::data::SceneData;
-use app::theatre::screening::RunStatus;
+use app::stage::screening::RunStatus;
 use course::lesson::scripts;
 use engine::run::runner::run;
 

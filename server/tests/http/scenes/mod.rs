@@ -7,7 +7,7 @@ mod partition;
 
 use app::lesson::pages::Lesson;
 use app::lesson::scenes::data::{LearnerState, SceneData};
-use app::theatre::screening::RunStatus;
+use app::stage::screening::RunStatus;
 use domain::machine::TaskState;
 use film::Picture;
 

@@ -7,10 +7,10 @@ use leptos::prelude::*;
 use super::controls::{MAIN, QUIET, actions, body, button, heading, intro, reveal, submit};
 use super::{activity, fleet, questions, result, scene_state, switches, test_form};
 use crate::lesson::scenes::state::{Phase, SceneState};
-use crate::theatre::clock::rules;
-use crate::theatre::controls::press_by_digit;
-use crate::theatre::player::Pace;
-use crate::theatre::screening::RunStatus;
+use crate::stage::clock::rules;
+use crate::stage::controls::press_by_digit;
+use crate::stage::player::Pace;
+use crate::stage::screening::RunStatus;
 use crate::ui::client::is_narrow;
 use crate::ui::{memo, reactive, rebuilt};
 
@@ -52,7 +52,7 @@ fn draw_attention(dock: web_sys::HtmlElement, phase: Phase, is_page_new: bool) {
     match phase {
         _ if is_page_new => {}
         Phase::Stop | Phase::Keep | Phase::Retry => reveal(dock.into()),
-        Phase::Watch if is_narrow() => find(".theatre").into_iter().for_each(reveal),
+        Phase::Watch if is_narrow() => find(".stage").into_iter().for_each(reveal),
         Phase::Predict | Phase::Activity if is_narrow() => window().scroll_to_with_x_and_y(0.0, 0.0),
         _ => {}
     }

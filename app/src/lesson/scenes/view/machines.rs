@@ -9,10 +9,10 @@ use leptos::prelude::*;
 use super::picture::{enlarge, result, runs};
 use crate::lesson::scenes::data::RunData;
 use crate::lesson::scenes::state::{Phase, SceneState};
-use crate::theatre::chart::{Chart, Marker, cell};
-use crate::theatre::fleet::TASK_ARROWS;
-use crate::theatre::history;
-use crate::theatre::marks::{badge, classes, header, verdict};
+use crate::stage::chart::{Chart, Marker, cell};
+use crate::stage::fleet::TASK_ARROWS;
+use crate::stage::history;
+use crate::stage::marks::{badge, classes, header, verdict};
 use crate::ui::{memo, reactive};
 
 pub(super) fn machines(state: SceneState) -> AnyView {

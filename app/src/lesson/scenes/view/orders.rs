@@ -6,7 +6,7 @@ use leptos::prelude::*;
 use super::picture::{enlarge, result, runs};
 use crate::lesson::scenes::data::RunData;
 use crate::lesson::scenes::state::SceneState;
-use crate::theatre::marks::{badge, colour, verdict};
+use crate::stage::marks::{badge, colour, verdict};
 use crate::ui::keyed::Keyed;
 use crate::ui::{memo, reactive};
 

@@ -6,12 +6,11 @@ use leptos::prelude::*;
 use super::{costs, editor, machines, orders, places, test_code, test_form};
 use crate::lesson::scenes::data::{Activity, RunData};
 use crate::lesson::scenes::state::{Phase, SceneState};
-use crate::theatre::ViewChoice;
-use crate::theatre::clock::{clock, rules};
-use crate::theatre::controls::Controls;
-use crate::theatre::marks::{classes, verdict};
-use crate::theatre::screening::RunStatus;
-use crate::theatre::stage::Stage;
+use crate::stage::clock::{clock, rules};
+use crate::stage::controls::Controls;
+use crate::stage::marks::{classes, verdict};
+use crate::stage::screening::RunStatus;
+use crate::stage::{Stage, ViewChoice};
 use crate::timeline::comparison::{Run, comparison};
 use crate::ui::{memo, reactive, rebuilt};
 
@@ -22,7 +21,7 @@ pub(super) fn picture(state: SceneState) -> AnyView {
     };
     rebuilt(key, move |(_, reels, is_building)| match state.scene(|scene| scene.activity.clone()) {
         None if is_building => test_form::form(state),
-        None | Some(Activity::Puzzle(_)) => theatre(state, reels),
+        None | Some(Activity::Puzzle(_)) => stage_panel(state, reels),
         Some(Activity::Tradeoffs(html)) => view! { <div inner_html=html></div> }.into_any(),
         Some(Activity::Editor { example, strategies }) => editor::editor(state, example, strategies),
         Some(Activity::Matrix) => reactive(move || costs::costs(&state.learned.read().costs)),
@@ -30,7 +29,7 @@ pub(super) fn picture(state: SceneState) -> AnyView {
     })
 }
 
-fn theatre(state: SceneState, reels: usize) -> AnyView {
+fn stage_panel(state: SceneState, reels: usize) -> AnyView {
     let player = state.player;
     let look = Signal::derive(move || {
         state.scene(|scene| scene.look).filter(|_| state.phase() == Phase::Stop && player.is_at_end())
@@ -74,7 +73,7 @@ fn theatre(state: SceneState, reels: usize) -> AnyView {
     let is_complete = Signal::derive(move || state.status().is_none_or(|status| status.poll_ms().is_none()));
     let run =
         Signal::derive(move || state.run_id().filter(|_| state.status().as_ref().is_some_and(RunStatus::has_begun)));
-    view! { <section class="panel theatre" aria-label="The run">{body}{clock}<Controls player is_complete run view /></section> }
+    view! { <section class="panel stage" aria-label="The run">{body}{clock}<Controls player is_complete run view /></section> }
         .into_any()
 }
 

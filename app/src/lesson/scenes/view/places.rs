@@ -5,7 +5,7 @@ use leptos::prelude::*;
 
 use super::picture::{runs, timelines};
 use crate::lesson::scenes::state::{Phase, SceneState};
-use crate::theatre::marks::{badge, classes, colour};
+use crate::stage::marks::{badge, classes, colour};
 use crate::ui::icons::Icon;
 use crate::ui::memo;
 

@@ -7,8 +7,8 @@ use super::controls::{MAIN, QUIET, actions, body, button, heading, open_hints, s
 use super::{activity, explanation, questions};
 use crate::lesson::scenes::data::{Activity, ExerciseLink, LearnerState, Profile, SceneData};
 use crate::lesson::scenes::state::SceneState;
-use crate::theatre::player::Pace;
-use crate::theatre::screening::RunStatus;
+use crate::stage::player::Pace;
+use crate::stage::screening::RunStatus;
 use crate::ui::html::escaped;
 
 pub(super) fn keep(state: SceneState) -> AnyView {

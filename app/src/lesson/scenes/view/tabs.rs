@@ -6,7 +6,7 @@ use leptos::prelude::*;
 use super::{explanation, scene_state};
 use crate::lesson::scenes::data::{ExerciseLink, LearnerState, SceneData};
 use crate::lesson::scenes::state::{Phase, SceneState};
-use crate::theatre::marks::capitalized;
+use crate::stage::marks::capitalized;
 use crate::ui::icons::Icon;
 use crate::ui::outcome::Chip;
 use crate::ui::{memo, reactive};

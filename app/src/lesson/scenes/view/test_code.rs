@@ -3,7 +3,7 @@
 use leptos::prelude::*;
 
 use crate::lesson::scenes::state::SceneState;
-use crate::theatre::marks::{classes, header};
+use crate::stage::marks::{classes, header};
 use crate::ui::{highlight, reactive};
 
 pub(super) fn running(state: SceneState) -> AnyView {

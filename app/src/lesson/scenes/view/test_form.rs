@@ -6,7 +6,7 @@ use super::controls::{MAIN, QUIET, body, heading, radios, submit, submit_on_chan
 use super::test_code;
 use crate::lesson::scenes::data::{Choice, Picks, TestForm};
 use crate::lesson::scenes::state::SceneState;
-use crate::theatre::marks::{badge, header};
+use crate::stage::marks::{badge, header};
 use crate::ui::icons::Icon;
 use crate::ui::{highlight, memo, reactive};
 
@@ -22,7 +22,7 @@ pub(super) fn form(state: SceneState) -> AnyView {
     };
     let file = move || test.get().map(|test| highlight::html("toml", &test.file));
     view! {
-        <form id=ID class="panel theatre test-form" method="post" action=state.address() on:change=submit_on_change>
+        <form id=ID class="panel stage test-form" method="post" action=state.address() on:change=submit_on_change>
             <div class="test-picks">
                 {radios("1. Give the lock a bug", &first.bug)}
                 {radios("2. Pick a fault for A", &first.strike)}

@@ -6,8 +6,8 @@ use super::Board;
 use crate::run::components::button::{button, face, when};
 use crate::run::components::caption::chip;
 use crate::run::puzzle::{Command, Round, Stand};
-use crate::theatre::controls::scrubber;
-use crate::theatre::marks::badge;
+use crate::stage::controls::scrubber;
+use crate::stage::marks::badge;
 use crate::ui::icons::Icon;
 use crate::ui::{memo, reactive, rebuilt};
 

@@ -8,8 +8,8 @@ use serde_json::json;
 
 use crate::run::components::view_state::{Notice, Request, Rules, Sending, ViewState};
 use crate::run::puzzle::{Command, PuzzleState};
-use crate::theatre::player::Pace;
-use crate::theatre::screening::RunStatus;
+use crate::stage::player::Pace;
+use crate::stage::screening::RunStatus;
 use crate::ui::client::http::{self, Body};
 use crate::ui::client::{performance_ms, reveal, sleep};
 

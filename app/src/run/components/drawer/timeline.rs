@@ -10,7 +10,7 @@ use crate::run::components::transport::{PlayheadPosition, Transport};
 use crate::run::components::view_state::{ViewState, view_state};
 use crate::run::state::view::figures::{self, Figure};
 use crate::run::story;
-use crate::theatre::player::Pace;
+use crate::stage::player::Pace;
 use crate::timeline::{Control, Row, Timelines, ticks};
 use crate::ui::icons::Icon;
 use crate::ui::{client, memo, reactive, rebuilt};

@@ -4,7 +4,7 @@ use leptos::prelude::*;
 
 use crate::run::components::view_state::ViewState;
 use crate::run::data::MoveHistory;
-use crate::theatre::View;
+use crate::stage::View;
 use crate::ui::client::http::{self, Body};
 use crate::ui::icons::Icon;
 use crate::ui::{client, memo, reactive};

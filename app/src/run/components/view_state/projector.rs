@@ -10,7 +10,7 @@ use leptos::prelude::*;
 use super::{Playhead, Tab, ViewState};
 use crate::run::state::view::catalog;
 use crate::run::story::{self, Ending};
-use crate::theatre::player::Pace;
+use crate::stage::player::Pace;
 
 impl ViewState {
     /// Brings the film up to date with the log. Returns whether the focus has changed.

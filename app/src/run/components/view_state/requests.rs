@@ -18,9 +18,9 @@ use crate::run::state::controls::Control;
 use crate::run::state::history::History;
 use crate::run::state::menu::Start;
 use crate::run::state::{RunState, controls};
-use crate::theatre::View;
-use crate::theatre::marks::capitalized;
-use crate::theatre::player::Pace;
+use crate::stage::View;
+use crate::stage::marks::capitalized;
+use crate::stage::player::Pace;
 use crate::ui::client::http::{self, Body};
 use crate::ui::client::{query_parameter, replace_address};
 

@@ -3,7 +3,7 @@
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | `stage` | lays out the parts, and has the slots for a page's controls |
+//! | `layout` | lays out the parts, and has the slots for a page's controls |
 //! | `view`, `fleet` | the choice between code and state machine, and the stage of the latter |
 //! | `replica`, `others`, `store`, `bank`, `wires`, `message`, `clock` | one part each |
 //! | `history` | what has happened to the store during this tick |
@@ -26,6 +26,7 @@ pub(crate) mod controls;
 pub(crate) mod fleet;
 pub(crate) mod history;
 mod journal;
+mod layout;
 mod listing;
 mod machine;
 pub(crate) mod marks;
@@ -36,10 +37,10 @@ pub(crate) mod remote;
 mod replica;
 pub mod screening;
 mod script;
-pub(crate) mod stage;
 mod store;
 mod view;
 mod wires;
 
+pub(crate) use layout::{Slots, Stage, WireTo};
 pub use view::View;
 pub(crate) use view::ViewChoice;

@@ -15,9 +15,9 @@ use film::lock_title;
 use leptos::prelude::*;
 
 pub(crate) use self::machine::TASK_ARROWS;
+use super::layout::{Scene, foot};
 use super::marks::{alarm, badge, classes};
 use super::player::{Motion, Player};
-use super::stage::{Scene, foot};
 use super::{View, bank, clock, replica, store};
 use crate::ui::{memo, reactive, rebuilt};
 

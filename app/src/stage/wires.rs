@@ -9,10 +9,10 @@ use film::{Cast, Fate, Frame, Message, Part, Replica, Scenery, StoreKind, Verb, 
 use leptos::prelude::*;
 
 use super::journal::JOB_ROW;
+use super::layout::{Scene, WireTo};
 use super::listing::marked_line;
 use super::marks::{classes, colour};
 use super::message::{Pill, as_one};
-use super::stage::{Scene, WireTo};
 use crate::ui::icons::Icon;
 use crate::ui::keyed::Keyed;
 use crate::ui::{memo, reactive};

@@ -4,7 +4,7 @@ use leptos::prelude::*;
 use leptos::svg;
 
 use super::{Chart, Point, line};
-use crate::theatre::marks::colour;
+use crate::stage::marks::colour;
 use crate::ui::rebuilt;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -47,7 +47,7 @@ fn route(chart: &Chart, before: &Placed, now: &Placed) -> Option<String> {
 }
 
 /// Draws a marker that travels to each new place. `face` draws it around the origin, given its replica's name.
-pub(in crate::theatre) fn travelling(
+pub(in crate::stage) fn travelling(
     chart: Memo<Chart>,
     placed: Memo<Placed>,
     face: Callback<String, AnyView>,

@@ -5,7 +5,7 @@ use domain::machine::TaskState::{
 };
 use film::{Frame, Outline, Replica, Scenery};
 
-use crate::theatre::chart::{Marker, Point};
+use crate::stage::chart::{Marker, Point};
 
 const NOT_DUE: &str = "Not yet due";
 const FIRES: &str = "the timer fires";

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use leptos::prelude::*;
 
+use super::layout::Scene;
 use super::marks::{badge, classes};
 use super::replica::standing;
-use super::stage::Scene;
 use crate::ui::icons::Icon;
 use crate::ui::keyed::Keyed;
 use crate::ui::{memo, reactive, rebuilt};

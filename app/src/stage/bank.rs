@@ -8,8 +8,8 @@ use film::{AMOUNT, AuditRow, Cast, Frame, Part, Payment, Refusal, euros, time_of
 use leptos::prelude::*;
 
 use super::View;
+use super::layout::Scene;
 use super::marks::{alarm, badge, capitalized, classes, header};
-use super::stage::Scene;
 use crate::ui::keyed::Keyed;
 use crate::ui::outcome::Chip;
 use crate::ui::{memo, reactive};

@@ -5,9 +5,9 @@ use domain::machine::TaskState;
 use film::{Cast, Frame, Health, Part, Replica, Scenery, pause_span, seconds, span, time_of_day};
 use leptos::prelude::*;
 
+use super::layout::{Scene, foot};
 use super::machine::{PLAIN_TASK, TASK, machine};
 use super::marks::{alarm, badge, classes, colour};
-use super::stage::{Scene, foot};
 use super::{journal, listing};
 use crate::ui::icons::Icon;
 use crate::ui::{reactive, rebuilt};

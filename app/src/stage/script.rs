@@ -3,7 +3,7 @@
 use film::{Change, ScriptCall, Verb};
 use leptos::prelude::*;
 
-use super::stage::Scene;
+use super::layout::Scene;
 use crate::ui::{highlight, memo, reactive};
 
 pub(super) fn script(scene: Scene, names: StoredValue<Vec<String>>) -> AnyView {

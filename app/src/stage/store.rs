@@ -6,9 +6,9 @@ use film::{Cast, Claim, ClaimState, Frame, Node, Part, Scenery, Store, StoreKind
 use leptos::prelude::*;
 
 use super::history;
+use super::layout::{Scene, foot};
 use super::machine::{CLAIM, LOCK, PLAIN_LOCK, machine};
 use super::marks::{alarm, badge, classes, colour, header};
-use super::stage::{Scene, foot};
 use crate::ui::icons::Icon;
 use crate::ui::{memo, reactive, rebuilt, with_code};
 

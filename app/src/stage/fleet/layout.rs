@@ -2,7 +2,7 @@
 //! the drawing, which are pixels unless it is scaled.
 
 use super::machine::Machine;
-use crate::theatre::chart::{Arrow, Chart, Label, Point, State};
+use crate::stage::chart::{Arrow, Chart, Label, Point, State};
 
 pub(super) const MARKER_HEIGHT: i32 = 24;
 /// Around the lines of markers. Within a line, they stand half as far apart.

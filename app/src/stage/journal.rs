@@ -3,8 +3,8 @@
 use film::{Cast, Entry, EntryKind, Journal, Replica, Tail, seconds, time_of_day};
 use leptos::prelude::*;
 
+use super::layout::Scene;
 use super::marks::classes;
-use super::stage::Scene;
 use crate::ui::icons::Icon;
 use crate::ui::reactive;
 

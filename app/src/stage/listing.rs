@@ -4,8 +4,8 @@ use domain::strategy::Anchor;
 use film::{Health, Line, Replica, Scenery, seconds};
 use leptos::prelude::*;
 
+use super::layout::Scene;
 use super::marks::{badge, classes, colour};
-use super::stage::Scene;
 use crate::ui::icons::Icon;
 use crate::ui::{highlight, memo, reactive};
 

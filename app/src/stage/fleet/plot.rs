@@ -9,10 +9,10 @@ use leptos::prelude::*;
 
 use super::layout::{Layout, MARKER_HEIGHT};
 use super::machine::Machine;
-use crate::theatre::chart::{Marker, Point, travelling};
-use crate::theatre::marks::classes;
-use crate::theatre::replica::standing;
-use crate::theatre::stage::Scene;
+use crate::stage::chart::{Marker, Point, travelling};
+use crate::stage::layout::Scene;
+use crate::stage::marks::classes;
+use crate::stage::replica::standing;
 use crate::ui::keyed::Keyed;
 use crate::ui::{client, memo, reactive, rebuilt};
 
