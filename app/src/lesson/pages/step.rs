@@ -1,5 +1,6 @@
 //! The page of a step (`/lesson/{n}`).
 
+use course::lesson::StageOption;
 use leptos::prelude::*;
 
 use super::glossary;
@@ -7,9 +8,22 @@ use crate::lesson::scenes;
 use crate::lesson::scenes::data::ScenePage;
 
 pub(super) fn main(page: ScenePage) -> AnyView {
-    let step = page.step;
-    let terms = course::lesson::step(step).map(|step| glossary::popovers(step.text));
-    view! { <main id="main" class="lesson" data-step=step>{scenes::ROOT.render(page)} {terms}</main> }.into_any()
+    let number = page.step;
+    let step = course::lesson::step(number);
+    let terms = step.map(|step| glossary::popovers(step.text));
+    let mut classes = vec!["lesson"];
+    classes.extend(step.iter().flat_map(|step| step.stage).map(|option| class_of(*option)));
+    let class = classes.join(" ");
+    view! { <main id="main" class=class data-step=number>{scenes::ROOT.render(page)} {terms}</main> }.into_any()
+}
+
+fn class_of(option: StageOption) -> &'static str {
+    match option {
+        StageOption::HideTaskMachine => "hides-task-machine",
+        StageOption::HideLockMachine => "hides-lock-machine",
+        StageOption::HideOwnerToken => "hides-owner-token",
+        StageOption::MarkCriticalSection => "marks-critical-section",
+    }
 }
 
 /// Renders a lesson step as an HTML fragment.

@@ -80,6 +80,16 @@ pub struct LessonStep {
     pub formerly_required: &'static [&'static [&'static str]],
     /// The situations that the learner runs in this step. The page also has a tab for each task that needs no run.
     pub scenes: &'static [Scene],
+    pub stage: &'static [StageOption],
+}
+
+/// A step can hide what a later one introduces, and mark what it is about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StageOption {
+    HideTaskMachine,
+    HideLockMachine,
+    HideOwnerToken,
+    MarkCriticalSection,
 }
 
 #[derive(Debug)]

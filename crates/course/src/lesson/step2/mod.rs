@@ -5,7 +5,7 @@
 use film::{Film, Frame, Part, Picture, RunResult};
 
 use super::scene::{self, Ending, Stop};
-use super::{DONE_ONLY, LessonStep, Record, Scene, Task};
+use super::{DONE_ONLY, LessonStep, Record, Scene, StageOption, Task};
 
 const CELLS: &[&str] =
     &["tick-m1", "tick-m2", "tick-m3", "handler-m1", "handler-m2", "handler-m3", "effect-m1", "effect-m2", "effect-m3"];
@@ -24,6 +24,7 @@ pub(super) const STEP: LessonStep = LessonStep {
     required: &["d", "e", "f"],
     formerly_required: &[&["a", "b", "c"], &["a", "b"], &["d", "e"]],
     scenes: SCENES,
+    stage: &[StageOption::HideTaskMachine, StageOption::HideLockMachine, StageOption::HideOwnerToken],
 };
 
 const SCENES: &[Scene] = &[

@@ -3,7 +3,7 @@
 
 use film::Picture;
 
-use super::{LessonStep, Scene, Task, scene};
+use super::{LessonStep, Scene, StageOption, Task, scene};
 
 pub(super) const STEP: LessonStep = LessonStep {
     number: 3,
@@ -20,6 +20,7 @@ pub(super) const STEP: LessonStep = LessonStep {
     required: &["b", "c"],
     formerly_required: &[&["a", "b", "c"], &["a", "b", "c", "d"]],
     scenes: &[Scene { picture: Picture::Orders, result: scene::entries, ..Scene::new("orders", &["d/orders"]) }],
+    stage: &[StageOption::HideLockMachine, StageOption::MarkCriticalSection],
 };
 
 const TASKS: &[Task] = &[

@@ -24,6 +24,7 @@ pub(super) const STEP: LessonStep = LessonStep {
     required: &["d", "e", "p"],
     formerly_required: &[&["a", "b", "c"], &["b", "d"]],
     scenes: SCENES,
+    stage: &[],
 };
 
 const SCENES: &[Scene] = &[

@@ -31,6 +31,7 @@ pub(super) const STEP: LessonStep = LessonStep {
     required: &["f", "h", "i", "p"],
     formerly_required: &[&["a", "b", "c", "d"], &["e", "f"], &["f", "g", "h", "p"]],
     scenes: scenes::SCENES,
+    stage: &[],
 };
 
 const TASKS: &[Task] = &[

@@ -19,6 +19,7 @@ pub(super) const STEP: LessonStep = LessonStep {
     required: &["e", "f"],
     formerly_required: &[&["a", "b", "c", "d"]],
     scenes: scenes::SCENES,
+    stage: &[],
 };
 
 const TASKS: &[Task] = &[

@@ -26,6 +26,7 @@ pub(super) const STEP: LessonStep = LessonStep {
     required: &["d", "f", "p"],
     formerly_required: &[&["a", "b", "c", "d"], &["b", "d", "e"]],
     scenes: scenes::SCENES,
+    stage: &[],
 };
 
 const TASKS: &[Task] = &[
