@@ -1,5 +1,5 @@
 //! Joins all stylesheets into one, so that the page needs only one request: replaces each `@import "file.css";` by that
-//! file. Any other form of import is an error.
+//! file, within a layer if it ends with `layer(name);`. Any other form of import is an error.
 
 use std::{
     fs,
@@ -25,8 +25,15 @@ fn append(file: &Path, open: &mut Vec<PathBuf>, css: &mut String) -> Result<()> 
     for (index, line) in text.lines().enumerate() {
         if line.trim_start().starts_with("@import") {
             let here = || format!("{}:{}", file.display(), index + 1);
-            let name = imported(line).with_context(|| format!("{}: expected @import \"file.css\";", here()))?;
+            let expected = "expected @import \"file.css\"; or @import \"file.css\" layer(name);";
+            let (name, layer) = imported(line).with_context(|| format!("{}: {expected}", here()))?;
+            if let Some(layer) = layer {
+                css.push_str(&format!("@layer {layer} {{\n"));
+            }
             append(&file.with_file_name(name), open, css).with_context(here)?;
+            if layer.is_some() {
+                css.push_str("}\n");
+            }
         } else {
             css.push_str(line);
             css.push('\n');
@@ -36,11 +43,16 @@ fn append(file: &Path, open: &mut Vec<PathBuf>, css: &mut String) -> Result<()> 
     Ok(())
 }
 
-/// The name in `@import "name";`.
-fn imported(line: &str) -> Option<&str> {
-    let name = line.trim().strip_prefix("@import")?.trim_start();
-    let name = name.strip_prefix('"')?.strip_suffix("\";")?;
-    (!name.contains(['"', ':'])).then_some(name)
+/// The file and the layer that an import names.
+pub(crate) fn imported(line: &str) -> Option<(&str, Option<&str>)> {
+    let import = line.trim().strip_prefix("@import")?.strip_suffix(';')?;
+    let (name, rest) = import.trim_start().strip_prefix('"')?.split_once('"')?;
+    let layer = match rest.trim() {
+        "" => None,
+        rest => Some(rest.strip_prefix("layer(")?.strip_suffix(')')?),
+    };
+    let is_name = |layer: &str| !layer.is_empty() && layer.chars().all(|c| c.is_ascii_lowercase() || c == '-');
+    (!name.contains(':') && layer.is_none_or(is_name)).then_some((name, layer))
 }
 
 #[cfg(test)]
@@ -73,9 +85,17 @@ mod tests {
     }
 
     #[test]
+    fn an_import_can_put_its_file_into_a_layer() {
+        let css = joined(&[("main.css", "@import \"a.css\" layer(base);\r\nbody {}\n"), ("a.css", ".a {}")]);
+        assert_eq!(css.unwrap(), "@layer base {\n.a {}\n}\nbody {}\n");
+    }
+
+    #[test]
     fn the_error_for_another_form_of_import_names_the_line() {
-        let error = joined(&[("main.css", "\n@import url(tokens.css);\n")]).unwrap_err();
-        assert!(format!("{error:#}").contains("main.css:2: expected @import"));
+        for import in ["url(a.css)", "\"a.css\" print", "\"a.css\" layer()", "\"a.css\" layer(a) supports(b)"] {
+            let error = joined(&[("main.css", &format!("\n@import {import};\n")), ("a.css", "")]).unwrap_err();
+            assert!(format!("{error:#}").contains("main.css:2: expected @import"), "{import}");
+        }
     }
 
     #[test]
