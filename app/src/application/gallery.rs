@@ -256,7 +256,7 @@ fn text_and_buttons(state: State, position: Position) -> AnyView {
     });
     let watch =
         cell.has_run.then(|| view! { <a class="btn btn-main" href=href><Icon name="play" />"Watch the run"</a> });
-    let fault = view! { <small class="mx-wide">{format!("{}. ", grid.faults[position.0].detail())}</small> };
+    let fault = view! { <small>{format!("{}. ", grid.faults[position.0].detail())}</small> };
     // The timeline tells what these sentences do.
     let text = match timeline {
         Some(timeline) => view! {

@@ -275,7 +275,7 @@ fn node(scene: Scene, number: u8) -> AnyView {
         let colour = tenant.as_ref().map_or_else(|| "c-none".to_owned(), |tenant| colour(&tenant.replica));
         let is_looked_at = scene.is_looked_at(Part::Node(number));
         classes(
-            &format!("st-node {colour}"),
+            &format!("st-card st-node {colour}"),
             [
                 ("set", tenant.is_some()),
                 ("crashed", is_down()),

@@ -6,6 +6,8 @@
 
 mod bindings;
 mod precompress;
+#[cfg(test)]
+mod style_rules;
 mod stylesheet;
 
 use std::{

@@ -135,7 +135,7 @@ async fn check_program(program: &Path) {
     chrome
         .until("the hydrated lab", "return hydrated() && document.querySelectorAll('[data-step]').length === 2")
         .await;
-    chrome.until("the stylesheet", "return document.styleSheets[0].cssRules.length > 100").await;
+    chrome.until("the stylesheet", "return getComputedStyle(document.querySelector('.st')).display === 'grid'").await;
     let cookie = chrome.client.get_named_cookie("aegis_learner").await.unwrap();
     let learner = Learner { lab: &lab, cookie: format!("aegis_learner={}", cookie.value()) };
     complete_first_task(&chrome, &learner).await;

@@ -180,7 +180,7 @@ fn TransitionItem(transition: Row, positions: Memo<Positions>) -> impl IntoView 
     let times = move || taken.get().filter(|(_, times)| *times > 1).map(|(_, times)| format!(" {times}×"));
     view! {
         <li class=move || positions.read().transition_class(from, to)>
-            <span class="n num">{reactive(link)}{reactive(times)}</span>
+            <span class="num">{reactive(link)}{reactive(times)}</span>
             <span><b>{label_in_words(&format!("{from} → {to}"))}</b>{format!(" {}", label_in_words(on))}</span>
         </li>
     }

@@ -38,7 +38,7 @@ pub(crate) fn prefers_reduced_motion() -> bool {
 
 /// Whether the page has one column, as on a phone.
 pub(crate) fn is_narrow() -> bool {
-    let query = window().match_media("(max-width: 1099px)");
+    let query = window().match_media("(width < 1100px)");
     query.ok().flatten().is_some_and(|query| query.matches())
 }
 
