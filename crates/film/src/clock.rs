@@ -70,9 +70,14 @@ impl Clock {
         (!self.is_scripted).then(|| self.origin_ms.saturating_add(since_ms))
     }
 
-    /// Makes this clock read the same as that of another job in its run.
-    pub(crate) fn set_by(self, other: &Clock) -> Clock {
-        Clock { skips: self.skips, ..*other }
+    /// Of the clocks of several jobs in one run, the one that the others can follow.
+    pub fn earliest<'a>(clocks: impl Iterator<Item = &'a Clock>) -> Option<&'a Clock> {
+        clocks.min_by_key(|clock| clock.origin_us)
+    }
+
+    /// On timers, a clock counts only the skips since its own first tick. This makes it count from an earlier job's.
+    pub(crate) fn set_by(self, earliest: &Clock) -> Clock {
+        if self.is_scripted || earliest.is_scripted { self } else { Clock { skips: self.skips, ..*earliest } }
     }
 
     pub(crate) fn skips_within(&self, times_us: RangeInclusive<u64>) -> bool {

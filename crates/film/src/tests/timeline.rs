@@ -164,7 +164,7 @@ fn a_renewal_after_the_expiry_is_not_named_as_stuck() {
 }
 
 #[test]
-fn an_overlap_covers_only_the_lanes_of_its_jobs() {
+fn an_overlap_reaches_only_from_one_of_its_jobs_to_the_other() {
     for (one, other) in [("A", "B"), ("B", "C")] {
         let mut log = Log::new(json!({ "strategy": "pg-lease", "replicas": ["A", "B", "C"] }));
         let drawing = drawing(log.holds(10, &format!("{one}.1.1"), 1).holds(20, &format!("{other}.1.1"), 1));
@@ -213,25 +213,43 @@ fn a_clock_that_is_set_back_makes_a_break_and_the_axis_goes_on() {
     assert_eq!(times.iter().filter(|(_, text)| text == "01:10").count(), 2, "{times:?}");
 }
 
-#[test]
-fn on_timers_the_clock_returns_to_the_next_tick_after_a_skip_in_all_jobs() {
-    let mut log = Log::new(json!({ "strategy": "none", "cron": true }));
-    log.pays(60_000, "A.1.1", 1, EffectAnswer::Accepted).step(61_000, elapse(600_000));
-    log.pays(120_000, "A.1.2", 2, EffectAnswer::Accepted);
-    log.job = "backup";
-    log.pays(180_000, "A.1.3", 3, EffectAnswer::Accepted);
+/// The timelines of all jobs on one axis, with that of [`JOB`] first.
+fn all_jobs(log: &Log) -> Vec<Timeline> {
     let index = Index::of(&log.events);
     let ticks = Ticks::of(&log.events, &index);
     let window = ticks.around(JOB, 0, 6);
-    let (first, clock) = window.timeline(&log.events, &index, &[], None).unwrap();
-    let (other, _) = ticks.beside(&window, 6)[0].timeline(&log.events, &index, &[], Some(&clock)).unwrap();
-    let story = [first.list(None), other.list(None)].concat().join("\n");
-    for line in
-        ["00:02:00.0: the timers skip no time: back to 00:02", "00:02:00.0: 00:02 tick", "00:03:00.0: 00:03 tick"]
-    {
-        assert!(story.contains(line), "{story}");
+    let windows = [vec![window.clone()], ticks.beside(&window, 6)].concat();
+    let read =
+        |shared| windows.iter().map(|window| window.timeline(&log.events, &index, &[], shared).unwrap()).collect();
+    let alone: Vec<(Timeline, Clock)> = read(None);
+    read(Clock::earliest(alone.iter().map(|(_, clock)| clock))).into_iter().map(|(timeline, _)| timeline).collect()
+}
+
+#[test]
+fn on_timers_the_clock_returns_to_the_next_tick_after_a_skip_in_all_jobs() {
+    for (first, second) in [(JOB, "backup"), ("backup", JOB)] {
+        let mut log = Log::new(json!({ "strategy": "none", "cron": true }));
+        log.job = first;
+        log.pays(60_000, "A.1.1", 1, EffectAnswer::Accepted).step(61_000, elapse(600_000));
+        log.pays(120_000, "A.1.2", 2, EffectAnswer::Accepted);
+        log.job = second;
+        let all = all_jobs(log.pays(180_000, "A.1.3", 3, EffectAnswer::Accepted));
+        let story = all.iter().flat_map(|timeline| timeline.list(None)).collect::<Vec<_>>().join("\n");
+        assert!(story.contains("00:02:00.0: the timers skip no time: back to 00:02"), "{story}");
+        assert!((1..=3).all(|n| story.contains(&format!("00:0{n}:00.0: 00:0{n} tick"))), "{story}");
+        assert_eq!(all[0].start_ms().abs_diff(all[1].start_ms()), 720_000);
     }
-    assert_eq!(other.start_ms() - first.start_ms(), 720_000);
+}
+
+#[test]
+fn by_hand_an_earlier_job_keeps_its_durations_beside_a_later_one() {
+    let mut log = under("none");
+    log.job = "backup";
+    log.due(10, "A.1.1", 1).entered(11, "A.1.1").strike(20, "pause", "A").step(30, elapse(600_000));
+    log.process(40, "A.1.1", domain::event::ProcessState::Continued);
+    log.job = JOB;
+    let story = all_jobs(log.pays(100, "B.1.1", 1, EffectAnswer::Accepted))[1].list(None).join("\n");
+    assert!(story.contains("A: paused for 10 min") && !story.contains("timers"), "{story}");
 }
 
 #[test]

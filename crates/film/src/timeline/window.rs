@@ -96,7 +96,7 @@ impl Window {
         self.left_out.0..self.left_out.0 + self.ticks.len()
     }
 
-    /// `results` are the judge's. `shared` is the clock of another job on the same axis. Also returns the clock, which
+    /// `results` are the judge's. `shared` is the earliest clock of the jobs on one axis. Also returns the clock, which
     /// tells where any other event lies.
     pub fn timeline(
         &self,

@@ -80,13 +80,18 @@ pub(super) fn TimelinePanel() -> impl IntoView {
 }
 
 fn read(state: ViewState, window: &Window, others: &[Window]) -> Shown {
-    let mut jobs: Vec<(String, Timeline, Clock)> = Vec::new();
-    for window in [window].into_iter().chain(others.iter().take(OTHER_JOBS)) {
-        let shared = jobs.first().map(|(.., clock)| clock);
-        let read = state.with_filmed(|log, index, ticks| {
-            story::timeline(window, log, index, ticks, &state.subject.read_value(), shared)
-        });
-        jobs.extend(read.map(|(timeline, clock)| (window.job.clone(), timeline, clock)));
+    let read_all = |shared: Option<&Clock>| {
+        let of_window = |window: &Window| {
+            let (timeline, clock) = state.with_filmed(|log, index, ticks| {
+                story::timeline(window, log, index, ticks, &state.subject.read_value(), shared)
+            })?;
+            Some((window.job.clone(), timeline, clock))
+        };
+        [window].into_iter().chain(others.iter().take(OTHER_JOBS)).filter_map(of_window).collect::<Vec<_>>()
+    };
+    let mut jobs = read_all(None);
+    if jobs.len() > 1 {
+        jobs = read_all(Clock::earliest(jobs.iter().map(|(.., clock)| clock)));
     }
     Shown { jobs, more_jobs: others.len().saturating_sub(OTHER_JOBS) }
 }
