@@ -28,7 +28,7 @@ pub(super) struct Attempts {
     explained: BTreeSet<AttemptId>,
     /// The attempts whose payment the bank has decided on.
     settled: BTreeSet<AttemptId>,
-    /// The attempts whose acquire has had no answer.
+    /// The attempts whose latest acquire has had no answer.
     unanswered: BTreeSet<AttemptId>,
     /// The gate at which each replica waits.
     gates: BTreeMap<String, Gate>,
@@ -104,6 +104,7 @@ impl Reader<'_> {
             }
             Kind::GatePassed { attempt, .. } => _ = self.attempts.gates.remove(&attempt.replica),
             Kind::Sent { attempt: Some(id), command, .. } if command.name == CommandName::Acquire => {
+                self.attempts.unanswered.remove(id);
                 self.ask_again(&id.replica);
                 if self.holds.is_taken_from(&id.replica) {
                     self.wait(&id.replica);
@@ -211,11 +212,13 @@ impl Reader<'_> {
     pub(super) fn name_release_without_job(&mut self, id: &AttemptId) {
         let attempt = self.attempts.all.get(id).filter(|_| self.attempts.follows(id));
         let Some(attempt) = attempt.filter(|attempt| attempt.entered.is_none()) else { return };
-        if attempt.granted.is_none() && self.attempts.unanswered.contains(id) {
-            self.explain(id, Sign::Skip, words(["skips: no answer in time, so it releases", "no answer, releases"]));
-        } else {
-            self.begin_at(&id.replica, Sign::Note, words(["releases the unused lock", "releases"]));
-        }
+        // A quorum lock can do without the answers of some nodes.
+        let is_unanswered = self.attempts.unanswered.contains(id) && self.scenery.stores.len() == 1;
+        let names = match attempt.granted {
+            None if is_unanswered => ["gets no answer in time, so it releases", "no answer, releases"],
+            _ => ["releases the unused lock", "releases"],
+        };
+        self.begin_at(&id.replica, Sign::Note, words(names));
     }
 
     pub(super) fn wait(&mut self, replica: &str) {
