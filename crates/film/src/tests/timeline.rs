@@ -278,6 +278,17 @@ fn a_phone_names_a_short_retry_and_at_least_two_times() {
 }
 
 #[test]
+fn a_crowded_ending_gets_room_even_if_its_words_do_not_fit() {
+    let mut log = under("none");
+    log.pays(10, "A.1.1", 1, EffectAnswer::Accepted).step(100, elapse(3_600_000));
+    for n in 2..=7u64 {
+        log.pays(n * 100, &format!("A.1.{n}"), n.cast_signed(), EffectAnswer::Accepted);
+    }
+    let ticks = places(&drawing(&log), Sign::Tick);
+    assert!((0.45 * WIDTH..0.68 * WIDTH).contains(&ticks[1]), "{ticks:?}");
+}
+
+#[test]
 fn the_axis_says_where_it_is_zoomed_in() {
     let mut log = under("none");
     log.pays(10, "A.1.1", 1, EffectAnswer::Accepted).strike(20, "kill", "A").step(30, elapse(600_000));

@@ -17,7 +17,13 @@ const STEP: f32 = 4.0;
 /// The room at the end, for the bars that go on.
 const TAIL: f32 = 14.0;
 /// Long and short words may take room until the time that is to scale has this share of the width left.
-const SCALED_SHARES: [(Room, f32); 2] = [(Room::Long, 0.68), (Room::Short, 0.5)];
+const SCALED_SHARES: [(Room, f32); 5] = [
+    (Room::Long, 0.68),
+    (Room::Short, 0.5),
+    (Room::Symbols { spread: 0.75 }, 0.5),
+    (Room::Symbols { spread: 0.5 }, 0.5),
+    (Room::Symbols { spread: 0.25 }, 0.5),
+];
 /// How far a timeline without a scale is stretched to fill its width.
 const MAX_STRETCH: f32 = 2.0;
 /// A shorter stretch that is zoomed in is not worth pointing out, in pixels.
@@ -42,8 +48,11 @@ pub(super) struct Axis {
 enum Room {
     Long,
     Short,
-    /// Only the symbols have room, and their words stand beside the lane.
-    Symbols,
+    /// Only the symbols have room, and their words stand beside the lane. So that a reader can tell whose words those
+    /// are, each symbol also gets this share of what its short words would need.
+    Symbols {
+        spread: f32,
+    },
 }
 
 /// What a mark asks of the columns behind it.
@@ -62,6 +71,17 @@ struct Wish {
     first: Option<usize>,
 }
 
+impl Wish {
+    fn width(&self, room: Room) -> f32 {
+        let [long, short, symbol] = self.widths;
+        match room {
+            Room::Long => long,
+            Room::Short => short,
+            Room::Symbols { spread } => symbol + (short - symbol).max(0.0) * spread,
+        }
+    }
+}
+
 impl Axis {
     pub fn new(runs: &[&Timeline], width: f32, alignment: Alignment) -> Axis {
         let columns = columns(runs, alignment);
@@ -78,7 +98,8 @@ impl Axis {
         };
         let full_scale = if is_scaled { width / span_ms as f32 } else { 0.0 };
         let fits = |(room, share): &(Room, f32)| place(*room, full_scale * share).end() <= width;
-        let (room, share) = SCALED_SHARES.into_iter().find(fits).unwrap_or((Room::Symbols, SCALED_SHARES[1].1));
+        let (room, share) =
+            SCALED_SHARES.into_iter().find(fits).unwrap_or((Room::Symbols { spread: 0.0 }, SCALED_SHARES[1].1));
         let mut scales = full_scale * share..full_scale;
         for _ in 0..10 {
             let middle = scales.start.midpoint(scales.end);
@@ -101,7 +122,7 @@ impl Axis {
             for &(run, mark) in &column.marks {
                 let wish = wishes[run][mark];
                 let first = wish.first.filter(|first| !column.marks.contains(&(run, *first)));
-                let bar_end = first.map(|first| self.marks[run][first] + wishes[run][first].widths[room as usize]);
+                let bar_end = first.map(|first| self.marks[run][first] + wishes[run][first].width(room));
                 let step = if self.places.is_empty() { 0.0 } else { wish.step };
                 x = x.max(last.1 + step).max(bar_end.or(wish.lane.map(|lane| free[lane])).unwrap_or(0.0));
                 x = x.max(wish.holder.map_or(0.0, |lane| free[lane] - STEP));
@@ -111,7 +132,7 @@ impl Axis {
             }
             for &(run, mark) in &column.marks {
                 let wish = wishes[run][mark];
-                let end = x + wish.widths[room as usize];
+                let end = x + wish.width(room);
                 self.marks[run][mark] = x;
                 if let Some(lane) = wish.lane {
                     free[lane] = free[lane].max(end);
