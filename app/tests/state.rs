@@ -166,7 +166,7 @@ fn stored_run_names_its_set_up_and_outcome_and_has_no_controls() {
     log.none_slot(1000.0, SETTLE, &["A", "B"]);
     log.record(9000.0, Source::Runner, Kind::Ended { why: domain::event::EndReason::Done });
     let html = page(&log);
-    for text in ["No lock", "Bank’s check", "Retry", "Paid twice", "both ran", "Position in the run"] {
+    for text in ["No lock", "Bank’s check", "Retry", "Paid twice", "both ran", "aria-label=\"Timeline\""] {
         assert!(html.contains(text), "{text}");
     }
     for text in ["Every 5 s", "lab-crash", "id=\"tab-panel"] {

@@ -7,7 +7,7 @@
 (function () {
   /** Code, the editor, the names of replicas, and what the stores hold or answer. */
   const VERBATIM = `code, pre, kbd, samp, textarea, .verbatim, .mono, .editor, .brand, .rep, .st-badge, .st-note, .st-pill,
-    .st-fields, .st-key b, .st-row, .st-audit table, .seq-fields, .seq-call, .contract dt, .rk table,
+    .st-row, .seq-fields, .seq-call, .contract dt, .rk table,
     .log tbody, .xo > p, .commands td.b, .way-replica .handler, .order-key, .order li`;
 
   /** @typedef {MutationRecord[]} Replacement What was done to the children of one element in one go. */

@@ -10,8 +10,8 @@ use leptos::prelude::*;
 #[cfg(feature = "ssr")]
 pub(crate) use page::page;
 
-use crate::stage::Stage;
 use crate::stage::player::{Pace, Player};
+use crate::stage::{Stage, ViewChoice};
 use crate::ui::client::prefers_reduced_motion;
 use crate::ui::icons::Icon;
 use crate::ui::reactive;
@@ -39,7 +39,7 @@ fn replay(show: Show) -> AnyView {
                 <Icon name="clock" />
                 <b>{reactive(move || player.frame(0).map(|frame| time_of_day(frame.time_ms)))}</b>
             </p>
-            <Stage player noun="Pod" />
+            <Stage player view=ViewChoice::new(player) noun="Pod" />
             <figcaption class="st-controls">
                 <p class="st-caption">{reactive(move || player.caption())}</p>
                 <button class="btn btn-quiet btn-ic with-scripts" on:click=move |_| player.toggle(Pace::Looping, true)>

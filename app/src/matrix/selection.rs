@@ -5,15 +5,13 @@ use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 use web_sys::HtmlElement;
 
-use crate::ui::client::{self, SizeWatch};
+use crate::ui::client;
 
 const SELECTED: &str = ".og .selected";
 
 /// Returns the reference that the bar must get.
 pub(crate) fn keep_above_bar() -> NodeRef<Section> {
-    let bar = NodeRef::<Section>::new();
-    let size = RwSignal::new((0, 0));
-    Effect::new(move |_| bar.get().map(|bar| SizeWatch::new(&bar, size)));
+    let (bar, size) = client::measured::<Section>((0, 0));
     Effect::new(move |before: Option<Option<f64>>| {
         size.track();
         let bar = bar.get()?.get_bounding_client_rect();

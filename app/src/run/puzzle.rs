@@ -3,6 +3,7 @@
 
 use domain::action::{Direction, NextMove};
 use domain::tool::Tool;
+use film::Show;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -50,6 +51,8 @@ pub struct PuzzleState {
     pub sequel: Option<String>,
     /// Why the session is not ready. A move or an undo has then not been made.
     pub wait: Option<RunStatus>,
+    /// The idle stage, while there is no session.
+    pub idle: Option<Show>,
     /// The session's run. The fields below are empty without one.
     pub run: Option<String>,
     /// The event at which the scene was first set.
@@ -62,6 +65,8 @@ pub struct PuzzleState {
     pub text: Option<String>,
     /// The replica and the label of each move.
     pub moves: Vec<(Option<String>, String)>,
+    /// The first event of each of those moves.
+    pub move_seqs: Vec<u64>,
     /// The actions of those moves, each as a line of a scenario file.
     pub actions: Vec<String>,
     /// How many actions each move has.

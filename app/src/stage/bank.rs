@@ -16,7 +16,7 @@ use crate::ui::{memo, reactive};
 
 /// The bank and the audit table show this many of their latest rows, and count the others.
 const ROWS: usize = 3;
-/// Beside the state machine, many payments shrink to their badges.
+/// Beside the state machine, the payments are badges in the header.
 const BADGES: usize = 24;
 
 pub(super) fn bank(scene: Scene, view: View) -> AnyView {
@@ -34,12 +34,8 @@ pub(super) fn bank(scene: Scene, view: View) -> AnyView {
     let is_on_timers = scene.scenery.read_value().is_on_timers;
     let owed = move || euros(AMOUNT * if is_on_timers { 1 } else { scene.frame.read().ticks.len().max(1) as u64 });
     let has_euros = scene.cast() == Cast::Jobs;
-    let aside = move || match (outcome.get(), bank.read().accepted().count()) {
-        (Some(outcome), _) => Chip::counted(outcome, bank.read().most_per_tick()).view(),
-        (_, 0) => has_euros.then(|| view! { <span class="st-owed">"Owed " {reactive(owed)}</span> }).into_any(),
-        (_, 1) => "1 payment".into_any(),
-        (_, count) => format!("{count} payments").into_any(),
-    };
+    let owed = (has_euros && view == View::Code).then(|| view! { <span>"Owed " {reactive(owed)}</span> });
+    let chip = move || outcome.get().map(|outcome| Chip::counted(outcome, bank.read().most_per_tick()).view());
     let guards = scene.scenery.with_value(|scenery| scenery.guards.clone());
     let checks = guards.into_iter().filter(|_| has_euros).map(|guard| {
         let check = memo(move || check(guard, &scene.frame.read(), is_on_timers));
@@ -57,82 +53,111 @@ pub(super) fn bank(scene: Scene, view: View) -> AnyView {
     let has_several_ticks = move || {
         !bank.read().unpaid.is_empty() || bank.read().payments.windows(2).any(|pair| pair[0].tick != pair[1].tick)
     };
-    let paid = move || euros(AMOUNT * bank.read().accepted().count() as u64);
-    let total = has_euros
-        .then(|| view! { <p class="st-total"><span>"Owed " {reactive(owed)}</span><span>"Paid " <b>{reactive(paid)}</b></span></p> });
+    let list = view! {
+        <div class="st-payments">
+            <Keyed each=move || payments().zip(std::iter::repeat(has_several_ticks())) key=Clone::clone children=move |(one, names_tick)| payment(scene, one, names_tick) />
+            {reactive(unpaid)}
+            {reactive(move || {
+                bank.read().payments.is_empty().then(|| view! { <p class="st-empty">{if outcome.get().is_some() { "No payment" } else { "No payment yet" }}</p> })
+            })}
+        </div>
+    };
+    let (within, below) = if view == View::Machine { (Some(list), None) } else { (None, Some(list)) };
     view! {
         <div class=class>
-            {header("bank", "Bank", (move || hidden_rows(earlier()), aside).into_any())}
-            <div class=move || classes("st-payments", [("of-ticks", has_several_ticks())])>
-                <Keyed each=payments key=Clone::clone children=move |one| payment(scene, one) />
-                {reactive(unpaid)}
-                {reactive(move || {
-                    bank.read().payments.is_empty().then(|| view! { <p class="st-empty">{if outcome.get().is_some() { "No payment" } else { "No payment yet" }}</p> })
-                })}
-            </div>
+            {header("bank", "Bank", (reactive(move || hidden_rows(earlier())), owed, within, reactive(chip)).into_any())}
+            {below}
             {checks.collect_view()}
-            {total}
         </div>
     }
     .into_any()
 }
 
-/// What the bank goes by when it applies a check, as a label and a value.
+/// What the bank goes by when it applies a check, as a label and a value. For a fencing token, that is its latest
+/// comparison, once it has made one.
 fn check(guard: Guard, frame: &Frame, is_on_timers: bool) -> (&'static str, String) {
-    let token = |token: Option<u64>| token.map_or_else(|| "none yet".to_owned(), |token| token.to_string());
+    let or_none = |token: Option<u64>| token.map_or_else(|| "none yet".to_owned(), |token| token.to_string());
+    let (latest, earlier) = frame.bank.payments.split_last().unzip();
+    let compared = |sign: &str, other: Option<u64>| {
+        let Payment { replica, fencing_token, .. } = latest?;
+        Some(("Fencing token", format!("{replica}’s {} {sign} {}", (*fencing_token)?, other?)))
+    };
+    let verdict = latest.map(|payment| payment.nth);
     match guard {
-        Guard::MaxSeen => ("Highest token seen", token(frame.bank.highest_token)),
-        Guard::CurrentEpoch => ("Current token in the store", token(frame.store.fencing_token)),
+        Guard::MaxSeen => {
+            let accepted = earlier.into_iter().flatten().filter(|payment| payment.nth.is_ok());
+            let comparison = match verdict {
+                Some(Err(Refusal::OlderToken)) => compared("< highest seen", frame.bank.highest_token),
+                Some(Ok(_)) => compared("≥ highest seen", accepted.filter_map(|payment| payment.fencing_token).max()),
+                _ => None,
+            };
+            comparison.unwrap_or_else(|| ("Highest fencing token seen", or_none(frame.bank.highest_token)))
+        }
+        Guard::CurrentEpoch => {
+            let sent = latest.and_then(|payment| payment.fencing_token);
+            let current = frame.store.fencing_token;
+            let comparison = match verdict {
+                Some(Err(Refusal::NotCurrent)) if sent != current => compared("≠ current", current),
+                Some(Ok(_)) if sent == current => compared("= current", current),
+                _ => None,
+            };
+            comparison.unwrap_or_else(|| ("Current fencing token", or_none(current)))
+        }
         Guard::UniqueSlot if is_on_timers => {
             let is_paid = frame.bank.accepted().any(|payment| payment.tick + 1 == frame.ticks.len());
-            ("This tick’s key", if is_paid { "already paid" } else { "not seen yet" }.to_owned())
+            ("This tick’s idempotency key", if is_paid { "already paid" } else { "not seen yet" }.to_owned())
         }
         Guard::UniqueSlot => {
             let keys: Vec<String> = frame.bank.accepted().map(|payment| frame.tick_name(payment.tick)).collect();
-            (
-                "Keys already paid",
-                match keys.len() {
-                    0 => "none yet".to_owned(),
-                    1 | 2 => keys.join(", "),
-                    count => count.to_string(),
-                },
-            )
+            let keys = match keys.len() {
+                0 => "none yet".to_owned(),
+                1 | 2 => keys.join(", "),
+                count => count.to_string(),
+            };
+            ("Idempotency keys already paid", keys)
         }
     }
 }
 
 fn hidden_rows(count: usize) -> Option<AnyView> {
-    (count > 0).then(|| view! { <span class="st-earlier">{format!("+{count} earlier")}</span> }.into_any())
+    (count > 0).then(|| view! { <span>{format!("+{count} earlier")}</span> }.into_any())
 }
 
-fn payment(scene: Scene, Payment { replica, tick, time_ms, fencing_token, nth, .. }: Payment) -> AnyView {
+/// Among the payments of several ticks, its tick matters more than its amount.
+fn payment(
+    scene: Scene,
+    Payment { replica, tick, time_ms, fencing_token, nth, .. }: Payment,
+    names_tick: bool,
+) -> AnyView {
     let tick = scene.frame.read_untracked().tick_name(tick);
     let (what, detail) = match fencing_token.filter(|_| scene.scenery.read_value().is_fenced()) {
         _ if scene.cast() == Cast::Application => {
             (format!("Tick {tick}"), format!("at {}", &time_of_day(time_ms)[..8]))
         }
-        Some(token) => (euros(AMOUNT), format!("token {token}")),
+        Some(token) => (euros(AMOUNT), format!("fencing token {token}")),
+        None if names_tick => (format!("{tick} tick"), euros(AMOUNT)),
         None => (euros(AMOUNT), format!("{tick} tick")),
     };
     let (class, what, detail) = match nth {
         Ok(..=1) => ("st-payment", what, detail),
+        Ok(_) if scene.scenery.read_value().is_fenced() => ("st-payment again", what, detail),
         Ok(_) => ("st-payment again", what, detail + ", again"),
-        Err(Refusal::Repeat) => ("st-payment refused", "ignored".to_owned(), "a repeat, same key".to_owned()),
+        Err(Refusal::Repeat) => ("st-payment refused", "ignored".to_owned(), "a repeat".to_owned()),
         Err(_) => ("st-payment refused", "refused".to_owned(), detail),
     };
     view! { <p class=class>{badge(&replica)}<b>{what}</b><span>{detail}</span></p> }.into_any()
 }
 
 /// The promise that the lock breaks in this run. It is marked from the event that shows the breach.
-pub(super) fn promise(scene: Scene, breach: Option<(Promise, u64)>, is_at_end: Signal<bool>) -> AnyView {
+pub(super) fn promise(scene: Scene, breach: Option<(Promise, u64)>) -> AnyView {
     let (title, meaning) = breach.map_or(("Promises", "no broken promise is known for this run"), |(promise, _)| {
         (promise.title(), promise.meaning())
     });
-    let is_broken = move || breach.is_some_and(|(_, seq)| is_at_end.get() || scene.frame.read().seq >= seq);
+    let is_broken = move || breach.is_some_and(|(_, seq)| scene.player.is_at_end() || scene.frame.read().seq >= seq);
     view! {
         <div class=move || classes("st-card st-bank", [("wrong", is_broken())])>
             {header("lock", title, reactive(move || is_broken().then(|| Chip::PromiseBroken.view())))}
-            <p class="st-promise">{capitalized(meaning) + "."}</p>
+            <p class="st-empty">{capitalized(meaning) + "."}</p>
         </div>
     }
     .into_any()
@@ -163,7 +188,7 @@ pub(super) fn audit(scene: Scene) -> AnyView {
     view! {
         <div class=move || classes("st-card st-audit", [("wrong", has_repeat())])>
             {header("table", "Audit table", (earlier, move || has_repeat().then(|| alarm("One tick, two runs"))).into_any())}
-            <table>
+            <table class="st-row">
                 <thead><tr><th>"tick"</th><th>"instance"</th><th>"task state"</th></tr></thead>
                 <tbody><Keyed each=move || rows.get() key=Clone::clone children=row /></tbody>
             </table>
@@ -180,4 +205,38 @@ fn is_repeat(row: &AuditRow, all: &[AuditRow]) -> bool {
     let is_success =
         |other: &AuditRow| other.outcome == Outcome::Executed && !other.is_ignored_repeat && other.tick == row.tick;
     is_success(row) && all.iter().filter(|other| is_success(other)).count() > 1
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_bank_shows_the_comparison_of_fencing_tokens() {
+        let payment = |replica: &str, token, nth| Payment {
+            seq: 0,
+            time_ms: 0,
+            replica: replica.to_owned(),
+            tick: 0,
+            fencing_token: Some(token),
+            nth,
+        };
+        for (guard, payments, shown) in [
+            (Guard::MaxSeen, vec![payment("B", 2, Ok(1))], "2"),
+            (
+                Guard::MaxSeen,
+                vec![payment("B", 2, Ok(1)), payment("A", 1, Err(Refusal::OlderToken))],
+                "A’s 1 < highest seen 2",
+            ),
+            (Guard::MaxSeen, vec![payment("A", 1, Ok(1)), payment("B", 2, Ok(2))], "B’s 2 ≥ highest seen 1"),
+            (Guard::CurrentEpoch, vec![payment("A", 1, Err(Refusal::NotCurrent))], "A’s 1 ≠ current 2"),
+            (Guard::CurrentEpoch, vec![payment("B", 2, Ok(1))], "B’s 2 = current 2"),
+            (Guard::CurrentEpoch, vec![payment("A", 1, Ok(1))], "2"),
+        ] {
+            let mut frame = Frame::default();
+            frame.bank = film::Bank { payments, highest_token: Some(2), ..frame.bank };
+            frame.store.fencing_token = Some(2);
+            assert_eq!(check(guard, &frame, false).1, shown);
+        }
+    }
 }

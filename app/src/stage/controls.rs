@@ -1,4 +1,4 @@
-//! The bar below the stage: the caption, the link to the real commands, and the scrubber. Also the player's keys.
+//! The bar below the timeline: the switch between the views, the caption, and the player's buttons. Also its keys.
 
 use leptos::prelude::*;
 use wasm_bindgen::JsCast;
@@ -17,7 +17,7 @@ pub(crate) fn Controls(
     /// The id of the run whose listing is shown, once it has begun.
     #[prop(into)]
     run: Signal<Option<String>>,
-    #[prop(optional_no_strip)] view: Option<ViewChoice>,
+    view: ViewChoice,
 ) -> impl IntoView {
     let toggle = move || player.toggle(Pace::Reading, is_complete.get_untracked());
     Effect::new(move |_| {
@@ -32,12 +32,12 @@ pub(crate) fn Controls(
         move || run.read().is_some().then(|| view! { <a href=address target="_blank">"See the real commands"</a> });
     view! {
         <div class="st-controls">
+            {view.switch()}
             // A screen reader hears a caption when the learner steps to it, and is not interrupted during playback.
             <p class="st-caption" aria-live=move || if is_playing(player, is_complete) { "off" } else { "polite" }>
                 {reactive(move || player.caption())}
             </p>
             <p class="st-sketch"><span>"The code is a sketch. "</span>{reactive(commands)}</p>
-            {view.map(ViewChoice::switch)}
             {scrubber(player, is_complete)}
         </div>
     }
@@ -48,7 +48,7 @@ fn is_playing(player: Player, is_complete: Signal<bool>) -> bool {
     player.pace.get() != Pace::Paused && !(player.is_at_end() && is_complete.get())
 }
 
-/// The buttons and the track that move a player through its show.
+/// The buttons that move a player through its show.
 pub(crate) fn scrubber(player: Player, is_complete: Signal<bool>) -> AnyView {
     let toggle = move || player.toggle(Pace::Reading, is_complete.get_untracked());
     let is_at_start = Signal::derive(move || player.at.get() == 0);
@@ -60,42 +60,14 @@ pub(crate) fn scrubber(player: Player, is_complete: Signal<bool>) -> AnyView {
     view! {
         <div class="st-scrubber with-scripts">
             {button("st-redo", "redo", "Play from the start", is_still, move || player.rewind(Pace::Reading))}
-            {button("st-prev", "right", "One change back", is_at_start, move || step(player, -1))}
+            {button("st-prev", "right", "One change back", is_at_start, move || player.step(-1))}
             <button type="button" class="btn btn-quiet btn-ic st-play" aria-disabled=move || is_still.get().to_string() on:click=move |_| toggle()>
                 {reactive(play)}
             </button>
-            {button("st-next", "right", "One change forward", Signal::derive(move || player.is_at_end()), move || step(player, 1))}
-            <span class="st-track">
-                {segments(player)}
-                <input
-                    type="range"
-                    min="0"
-                    max=move || player.last()
-                    aria-label="Position in the run"
-                    aria-valuetext=move || player.caption()
-                    prop:value=move || player.at.get()
-                    on:input=move |event| player.seek(event_target_value(&event).parse().unwrap_or_default())
-                />
-            </span>
-            <span class="num">{reactive(move || format!("{} / {}", player.at.get() + 1, player.last() + 1))}</span>
+            {button("st-next", "right", "One change forward", Signal::derive(move || player.is_at_end()), move || player.step(1))}
         </div>
     }
 .into_any()
-}
-
-/// The scrubber's track: one segment for each change, filled up to the one that is shown.
-fn segments(player: Player) -> AnyView {
-    let count = move || player.last().max(1);
-    let line = |class: &'static str, filled: Signal<usize>| {
-        view! { <line class=class y1="0.5" y2="0.5" x2=filled /> }
-    };
-    view! {
-        <svg viewBox=move || format!("0 0 {} 1", count()) preserveAspectRatio="none" aria-hidden="true">
-            {line("ahead", Signal::derive(count))}
-            {line("shown", player.at.into())}
-        </svg>
-    }
-    .into_any()
 }
 
 /// A button that keeps the keyboard focus when it has nothing to do.
@@ -117,10 +89,6 @@ fn button(
         </button>
     }
     .into_any()
-}
-
-fn step(player: Player, cuts: isize) {
-    player.seek(player.at.get_untracked().saturating_add_signed(cuts));
 }
 
 /// Whether a key is free for the page's own use: no modifier is down, and the focused element does not need it.
@@ -155,8 +123,8 @@ fn on_key(player: Player, event: &web_sys::KeyboardEvent, toggle: impl Fn()) {
     match event.key().as_str() {
         _ if !is_shortcut(event) || player.last() == 0 => return,
         " " => toggle(),
-        "ArrowLeft" => step(player, -1),
-        "ArrowRight" if !player.is_at_end() => step(player, 1),
+        "ArrowLeft" => player.step(-1),
+        "ArrowRight" if !player.is_at_end() => player.step(1),
         _ => return,
     }
     event.prevent_default();

@@ -1,89 +1,68 @@
-//! The view "State machine": the lock's machine fills the stage, and every replica is a marker in it. The store, the
-//! bank and the counts of the tick stand beside it.
-//!
-//! | module | what it holds |
-//! |---|---|
-//! | `machine` | the states and arrows, and where each replica is |
-//! | `layout` | places them in the room that there is |
-//! | `plot` | draws them, and lets the learner select a marker |
+//! The middle of the view "State machine": the large machine with a marker for each replica, and below it the cards of
+//! the replicas with their current lines. Of a fleet, only the selected replica has a card.
 
-mod layout;
-mod machine;
-mod plot;
-
-use film::lock_title;
+use film::{FLEET, Frame, lock_title};
 use leptos::prelude::*;
 
-pub(crate) use self::machine::TASK_ARROWS;
-use super::layout::{Scene, foot};
-use super::marks::{alarm, badge, classes};
-use super::player::{Motion, Player};
-use super::{View, bank, clock, replica, store};
+use super::layout::Scene;
+use super::marks::alarm;
+use super::{MachineKind, View, machine, replica};
 use crate::ui::{memo, reactive, rebuilt};
 
-pub(super) fn stage(scene: Scene, player: Player) -> AnyView {
-    let title = lock_title(&scene.scenery.read_value().strategy.as_str().into());
+pub(super) fn view(scene: Scene) -> AnyView {
+    let outline = scene.scenery.read_value().outline().filter(|_| scene.view.kind.get() == MachineKind::Strategy);
+    let title = match outline {
+        Some(_) => lock_title(&scene.scenery.read_value().strategy.as_str().into()),
+        None => "Each replica’s task".to_owned(),
+    };
+    let is_fleet = memo(move || scene.names().len() >= FLEET);
+    let remark = move || match is_fleet.get() {
+        true => counts(&scene.frame.read()),
+        false => {
+            outline.map_or("This is what a replica knows, whatever the store says.", |outline| outline.note).into_any()
+        }
+    };
     let running = memo(move || scene.frame.read().running());
     let news = move || (running.get() > 1).then(|| alarm(&format!("{} in the job at once", running.get())));
-    let clock = clock::clock(player, None, scene.shows_rules.then(|| clock::rules(player)).into_any());
-    view! {
-        <div class=move || classes("fleet", [("jumped", player.motion.get() == Motion::Jumped)]) role="group" aria-label="The stage">
-            <div class="st-card fleet-machine">
-                <div class="fleet-title"><b>{title}</b>{reactive(news)}{clock}</div>
-                {plot::plot(scene)}
-                {rebuilt(move || scene.selection(), move |name| selection(scene, name))}
-            </div>
-            <div class="fleet-side">{store::card(scene)}{bank::bank(scene, View::Machine)}{counts(scene)}</div>
-        </div>
-    }
-    .into_any()
-}
-
-fn selection(scene: Scene, name: Option<String>) -> AnyView {
-    let Some(name) = name else {
-        let hint = if scene.slots.replica.is_some() {
-            "Select a replica to move it, break it or see its code."
-        } else {
-            "Select a replica to see its code."
+    let hint = move || {
+        let text = if scene.slots.replica.is_some() { "Select a replica to move it." } else { "Select a replica." };
+        (is_fleet.get() && scene.selection().is_none()).then(|| view! { <span class="with-scripts">{text}</span> })
+    };
+    let names = move || if is_fleet.get() { scene.selection().into_iter().collect() } else { scene.names() };
+    let card = move |name: String| {
+        let own = name.clone();
+        let show_code = move |_| {
+            scene.give_card(own.clone());
+            scene.view.chosen.set(Some(View::Code));
         };
-        return view! { <p class="fleet-pick muted with-scripts">{hint}</p> }.into_any();
-    };
-    let replica = scene.replica(name.clone());
-    let condition = move || replica::condition(&replica.read(), &scene.frame.read(), &scene.scenery.read_value());
-    let show_code = move |_| {
-        scene.give_card(replica.get().name);
-        scene.view.chosen.set(Some(View::Code));
+        let button = view! { <button type="button" class="btn btn-quiet btn-s" on:click=show_code>"Its code"</button> };
+        replica::card(scene, "", scene.replica(name), is_fleet.get().then_some(button).into_any())
     };
     view! {
-        <div class="fleet-pick" role="group" aria-label=format!("Replica {name}") data-replica=name.clone()>
-            {badge(&name)}
-            <span class="fleet-condition">{reactive(condition)}</span>
-            {foot(scene.slots.replica, name.clone())}
-            <button type="button" class="btn btn-quiet" on:click=show_code>"Its code"</button>
+        <div class="fleet">
+            <div class="st-card">
+                <div class="fleet-title"><b>{title}</b><p class="grow">{reactive(remark)}</p>{reactive(news)}{reactive(hint)}</div>
+                {machine::plot(scene, outline)}
+            </div>
+            <div class="fleet-cards">{rebuilt(names, move |names| names.into_iter().map(card).collect_view().into_any())}</div>
         </div>
     }
     .into_any()
 }
 
-fn counts(scene: Scene) -> AnyView {
-    let tally = memo(move || scene.frame.read().tallies.last().copied().unwrap_or_default());
-    let noun = |count: u32, [one, several]: [&'static str; 2]| if count == 1 { one } else { several };
-    let items = move || {
-        let tally = tally.get();
-        let retries = (tally.retries > 0)
-            .then(|| format!(" with {} {}", tally.retries, noun(tally.retries, ["retry", "retries"])));
-        let counts = [
-            (tally.jobs, ["job run", "jobs run"], None),
-            (tally.bank_calls, ["call to the bank", "calls to the bank"], None),
-            (tally.commands, ["lock command", "lock commands"], retries),
-        ];
-        counts.map(|(count, nouns, note)| {
-            view! { <li><b>{count}</b>" "{noun(count, nouns)}<small>{note}</small></li> }.into_any()
-        })
+/// What the latest tick has cost.
+fn counts(frame: &Frame) -> AnyView {
+    let tally = frame.tallies.last().copied().unwrap_or_default();
+    let count = |count: u32, one: &str, several: &str| {
+        view! { <b>{count}</b>{format!(" {}", if count == 1 { one } else { several })} }.into_any()
     };
-    // Markers may still be in an earlier tick.
-    let scope =
-        move || (scene.frame.read().ticks.len() > 1).then(|| view! { <p class="st-label">"In the latest tick"</p> });
-    view! { <div class="st-card fleet-counts">{reactive(scope)}<ul aria-label="This tick">{reactive(items)}</ul></div> }
-        .into_any()
+    view! {
+        // Markers may still be in an earlier tick.
+        {(frame.ticks.len() > 1).then_some("In the latest tick: ")}
+        {count(tally.jobs, "job run, ", "jobs run, ")}
+        {count(tally.bank_calls, "call to the bank, ", "calls to the bank, ")}
+        {count(tally.commands, "lock command", "lock commands")}
+        {(tally.retries > 0).then(|| (" with ", count(tally.retries, "retry", "retries")))}
+    }
+    .into_any()
 }

@@ -3,40 +3,42 @@
 use domain::event::{Fault, ProcessName};
 use domain::ids::Endpoint;
 use film::{Cast, ClaimState, Frame, Scenery, StoreKind, time_of_day};
-use leptos::prelude::*;
-
-use crate::ui::icons::Icon;
-use crate::ui::reactive;
-
-/// The card has room for this many lines.
-const LINES: usize = 2;
 
 /// An icon's name, and a few words.
 type Line = (&'static str, String);
 
-pub(crate) fn view(lines: Memo<Vec<Line>>) -> AnyView {
-    let line = |(name, text): Line| view! { <p class="st-past"><Icon name />{text}</p> };
-    reactive(move || lines.get().into_iter().map(line).collect_view())
-}
-
-pub(crate) fn lines(scenery: &Scenery, frame: &Frame) -> Vec<Line> {
+/// The one thing that matters most. The timeline has the rest.
+pub(super) fn line(scenery: &Scenery, frame: &Frame) -> Option<Line> {
     let store = &frame.store;
-    let mut lines = Vec::new();
-    if store.claims.last().is_some_and(|claim| claim.state() == ClaimState::Doubtful) {
-        lines.push(("help", "Doubtful: it may have been paid".to_owned()));
-    } else if let Some((owner, at_ms)) = &store.expired {
-        let what = if scenery.store == StoreKind::Claim { "claim" } else { "lease" };
-        let when = if scenery.cast == Cast::Calls { String::new() } else { format!(" at {}", time_of_day(*at_ms)) };
-        lines.push(("clock", format!("{owner}’s {what} expired{when}")));
+    let endpoint = scenery.stores.first().copied().unwrap_or(Endpoint::Postgres);
+    if scenery.stores.len() <= 1 && frame.is_down(endpoint) {
+        return Some(("power", "It is down".to_owned()));
     }
-    lines.extend(frame.past_faults.iter().rev().find_map(|fault| of_fault(scenery, frame, fault)));
-    if let Some(owner) = &store.lost_session {
-        lines.push(("open", format!("{owner}’s lock ended with its session")));
+    if scenery.stores.len() <= 1 && frame.is_frozen(endpoint) {
+        return Some(("snow", "It is paused".to_owned()));
+    }
+    if frame.faults.iter().filter_map(film::link_of).any(|(_, to)| to.primary() == Some(endpoint)) {
+        return Some(("cut", "Its standby falls behind".to_owned()));
+    }
+    if store.claims.last().is_some_and(|claim| claim.state() == ClaimState::Doubtful) {
+        return Some(("help", "Doubtful: a person has to ask the bank".to_owned()));
     }
     if let Some((releaser, owner)) = &store.foreign_release {
-        lines.push(("open", format!("{releaser}’s release freed {owner}’s lock")));
+        return Some(("open", format!("{releaser}’s release freed {owner}’s lock")));
     }
-    lines.split_off(lines.len().saturating_sub(LINES))
+    if let Some(owner) = &store.lost_session {
+        return Some(("open", format!("{owner}’s lock ended with its session")));
+    }
+    if let Some(line) = frame.past_faults.iter().rev().find_map(|fault| of_fault(scenery, frame, fault)) {
+        return Some(line);
+    }
+    if let Some(old) = store.overwritten.as_ref().filter(|_| scenery.store == StoreKind::PlainKey) {
+        return Some(("open", format!("{}’s owner token {} was overwritten", old.replica, old.token)));
+    }
+    let (owner, at_ms) = store.expired.as_ref()?;
+    let what = if scenery.store == StoreKind::Claim { "claim" } else { "lease" };
+    let when = if scenery.cast == Cast::Calls { String::new() } else { format!(" at {}", time_of_day(*at_ms)) };
+    Some(("clock", format!("{owner}’s {what} expired{when}")))
 }
 
 fn of_fault(scenery: &Scenery, frame: &Frame, fault: &Fault) -> Option<Line> {
@@ -114,7 +116,7 @@ mod tests {
             ("pg-row-lock", "It restarted"),
         ] {
             let scenery = Scenery::of(&Setup { strategy: strategy.into(), ..Setup::by_hand() });
-            assert_eq!(lines(&scenery, &frame), [("power", words.to_owned())]);
+            assert_eq!(line(&scenery, &frame), Some(("power", words.to_owned())));
         }
     }
 }

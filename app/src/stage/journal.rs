@@ -8,9 +8,6 @@ use super::marks::classes;
 use crate::ui::icons::Icon;
 use crate::ui::reactive;
 
-/// The row of an application's card at which its job begins: below two blocks, each with a title and three entries.
-pub(super) const JOB_ROW: usize = 8;
-
 pub(super) fn application(scene: Scene, replica: Memo<Replica>) -> AnyView {
     let block = |title: &'static str, tail: fn(&Journal) -> &Tail| {
         let rows = move || rows(scene, tail(&replica.read().journal));

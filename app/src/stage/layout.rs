@@ -1,4 +1,4 @@
-//! The stage: two replicas with their code, the store, the bank, the audit table, and the wires between them.
+//! The stage: the store, the bank and the audit table, and beside them the replicas in one of the two views.
 
 use domain::promise::Promise;
 use film::{Cast, Frame, Part, Replica, Scenery, StoreKind};
@@ -6,7 +6,7 @@ use leptos::prelude::*;
 
 use super::marks::classes;
 use super::player::{Motion, Player};
-use super::{View, ViewChoice, bank, clock, fleet, listing, others, replica, store, wires};
+use super::{View, ViewChoice, bank, fleet, listing, others, replica, store, wires};
 use crate::ui::{client, memo, rebuilt};
 
 /// Renders a page's controls for one part of the stage. It runs once for each card.
@@ -25,8 +25,6 @@ pub(crate) struct Slots {
     pub compact: Slot<String>,
     /// The end of the row of those replicas.
     pub add: Slot<()>,
-    /// The line under the clock.
-    pub clock: Slot<()>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -35,9 +33,20 @@ pub(crate) enum WireTo {
     Bank,
 }
 
+/// How much of the stage is drawn.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Extent {
+    #[default]
+    Whole,
+    /// Only the store's card, to compare it with that of another run.
+    Store,
+}
+
 /// What every part of the stage is drawn from.
 #[derive(Clone, Copy)]
 pub(super) struct Scene {
+    pub player: Player,
+    pub reel: usize,
     pub scenery: StoredValue<Scenery>,
     pub frame: Memo<Frame>,
     pub look: Signal<Option<Part>>,
@@ -48,7 +57,6 @@ pub(super) struct Scene {
     /// Whether there are more replicas than cards.
     pub is_crowded: Memo<bool>,
     pub noun: &'static str,
-    pub shows_rules: bool,
     pub view: ViewChoice,
     /// The replica whose marker is selected.
     pub selected: RwSignal<Option<String>>,
@@ -65,23 +73,15 @@ pub(crate) fn Stage(
     /// What a replica is called. The home page says "Pod".
     #[prop(default = "Replica")]
     noun: &'static str,
-    /// Whether the stage takes the free height of its parent, a flex column.
-    #[prop(optional)]
-    fills: bool,
+    view: ViewChoice,
+    #[prop(optional)] extent: Extent,
     #[prop(optional)] slots: Slots,
-    /// Whether the job's rules stand beside the clock.
-    #[prop(optional)]
-    shows_rules: bool,
-    /// Without this, the stage shows the code.
-    #[prop(optional_no_strip)]
-    view: Option<ViewChoice>,
     #[prop(optional)] selected: RwSignal<Option<String>>,
     /// The promise that a user's lock has broken, and the event that shows it.
     #[prop(optional_no_strip)]
     breach: Option<(Promise, u64)>,
 ) -> impl IntoView {
     let frame = memo(move || player.frame(reel).unwrap_or_default());
-    let view = view.unwrap_or_else(|| ViewChoice::code_only(player));
     let pinned = RwSignal::new(Vec::<String>::new());
     let scenery = move || player.show.read().reels.get(reel).map(|reel| reel.scenery.clone());
     let draw = move |scenery: Option<Scenery>| {
@@ -90,69 +90,70 @@ pub(crate) fn Stage(
             frame.read().seats(&scenery.read_value(), &pinned.read(), seated.map_or(&[], Vec::as_slice))
         });
         let is_crowded = memo(move || frame.read().present(&scenery.read_value()).len() > seats.read().len());
-        let scene = Scene { scenery, frame, look, slots, seats, pinned, is_crowded, noun, shows_rules, view, selected };
-        rebuilt(
-            move || view.shown.get(),
-            move |view| match view {
-                View::Code => parts(scene, player, reel, fills, breach),
-                View::Machine => fleet::stage(scene, player),
-            },
-        )
+        let scene =
+            Scene { player, reel, scenery, frame, look, slots, seats, pinned, is_crowded, noun, view, selected };
+        match extent {
+            Extent::Whole => {
+                rebuilt(move || (view.shown.get(), view.kind.get()), move |(view, _)| parts(scene, view, breach))
+            }
+            Extent::Store => store::card(scene),
+        }
     };
-    let stage = view! { <div class="st-box">{rebuilt(scenery, draw)}</div> }.into_any();
-    if fills { view! { <div class="st-room">{stage}</div> }.into_any() } else { stage }
+    view! { <div class="st-box">{rebuilt(scenery, draw)}</div> }.into_any()
 }
 
-fn parts(scene: Scene, player: Player, reel: usize, fills: bool, breach: Option<(Promise, u64)>) -> AnyView {
-    let cast = scene.cast();
-    let seat = move |side: usize| {
-        let draw = move |name: Option<String>| {
-            name.map(|name| scene.replica(name))
-                .map(|one| (replica::card(scene, side, one), wires::of_replica(scene, side, one)))
-                .into_any()
-        };
-        rebuilt(move || scene.seats.read().get(side).cloned(), draw)
+fn parts(scene: Scene, view: View, breach: Option<(Promise, u64)>) -> AnyView {
+    let replicas = match view {
+        View::Code => cards(scene),
+        View::Machine => fleet::view(scene),
     };
-    let shared = move || {
-        let listing = rebuilt(move || scene.seats.get(), move |names| listing::listing(scene, names));
-        view! { <div class="st-card st-shared">{listing}</div> }
+    let books = match scene.cast() {
+        Cast::Jobs => (store::done_marks(scene), bank::bank(scene, view), bank::audit(scene)).into_any(),
+        Cast::Application => bank::bank(scene, view),
+        Cast::Calls => bank::promise(scene, breach),
     };
-    let books = match cast {
-        Cast::Jobs => (bank::bank(scene, View::Code), bank::audit(scene)).into_any(),
-        Cast::Application => bank::bank(scene, View::Code),
-        Cast::Calls => bank::promise(scene, breach, Signal::derive(move || player.is_at_end())),
-    };
-    let pace =
-        scene.slots.clock.map_or_else(|| "The run is real, and slowed down for you".into_any(), |slot| slot.run(()));
-    let beside = view! { {scene.shows_rules.then(|| clock::rules(player))}<span class="st-pace">{pace}</span> };
+    let others = move |is_shown: bool| is_shown.then(|| others::row(scene)).into_any();
     view! {
-        <div class=move || layout(scene, fills, player.motion.get()) role="group" aria-label="The stage">
-            {(cast == Cast::Jobs).then(shared)}
-            {seat(0)}
-            {seat(1)}
+        <div class=move || layout(scene, view) role="group" aria-label="The stage">
+            {replicas}
             {store::card(scene)}
             {books}
-            {clock::clock(player, Some(reel), beside.into_any())}
-            {rebuilt(move || scene.is_crowded.get(), move |is_crowded| is_crowded.then(|| others::row(scene)).into_any())}
+            {rebuilt(move || view == View::Code && scene.is_crowded.get(), others)}
         </div>
     }
     .into_any()
 }
 
+/// The cards of two replicas with their wires, and the listing that they share on a narrow stage.
+fn cards(scene: Scene) -> AnyView {
+    let seat = move |side: usize| {
+        let draw = move |name: Option<String>| {
+            let Some(one) = name.map(|name| scene.replica(name)) else { return ().into_any() };
+            let pin = rebuilt(
+                move || scene.is_crowded.get(),
+                move |is_crowded| is_crowded.then(|| replica::pin(scene, one)).into_any(),
+            );
+            (replica::card(scene, ["at-0", "at-1"][side], one, pin), wires::of_replica(scene, side, one)).into_any()
+        };
+        rebuilt(move || scene.seats.read().get(side).cloned(), draw)
+    };
+    let shared = (scene.cast() == Cast::Jobs).then(|| {
+        let listing = rebuilt(move || scene.seats.get(), move |names| listing::listing(scene, names));
+        view! { <div class="st-card st-shared">{listing}</div> }
+    });
+    (shared, seat(0), seat(1)).into_any()
+}
+
 /// The classes by which the style sheets place the parts.
-fn layout(scene: Scene, fills: bool, motion: Motion) -> String {
+fn layout(scene: Scene, view: View) -> String {
     let store = scene.scenery.read_value().store;
-    let is_quorum = matches!(store, StoreKind::Nodes(_));
-    let is_alone = scene.seats.read().len() == 1 && !fills;
+    let motion = scene.player.motion.get();
     classes(
-        "st",
+        if view == View::Code { "st of-code" } else { "st of-machine" },
         [
             ("no-lock", store == StoreKind::Catalog),
-            ("quorum", is_quorum),
-            ("of-1", is_alone),
+            ("quorum", matches!(store, StoreKind::Nodes(_))),
             ("crowded", scene.is_crowded.get()),
-            ("of-app", scene.cast() == Cast::Application),
-            ("of-calls", scene.cast() == Cast::Calls),
             ("jumped", motion == Motion::Jumped),
             ("leaving", motion == Motion::Leaving),
         ],

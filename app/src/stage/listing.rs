@@ -7,7 +7,7 @@ use leptos::prelude::*;
 use super::layout::Scene;
 use super::marks::{badge, classes, colour};
 use crate::ui::icons::Icon;
-use crate::ui::{highlight, memo, reactive};
+use crate::ui::{client, highlight, memo, reactive};
 
 /// A check that lies further back than this is shown with its age.
 pub(super) const OLD_CHECK_MS: i64 = 500;
@@ -22,8 +22,17 @@ pub(super) fn listing(scene: Scene, names: Vec<String>) -> AnyView {
     let scene = Scene { scenery: StoredValue::new(scenery), ..scene };
     let names = StoredValue::new(names);
     let lines = lines.into_iter().enumerate().map(|(number, text)| line(scene, names, number, text));
+    // A low card shows only a part of a long listing.
+    let (element, room) = client::measured::<leptos::html::Div>((0, 0));
+    Effect::new(move |_| {
+        room.track();
+        scene.frame.track();
+        if let Some(listing) = element.get() {
+            request_animation_frame(move || client::reveal_within(&listing, ".here, .held"));
+        }
+    });
     view! {
-        <div class="st-listing">
+        <div class="st-listing" node_ref=element tabindex="0" role="group" aria-label=format!("The code of {}", names.read_value().join(" and "))>
             {lines.collect_view()}
             <div class="st-line brace"><span class="st-gutter"></span><code>"}"</code></div>
             {super::script::script(scene, names)}
@@ -53,7 +62,7 @@ fn line(scene: Scene, names: StoredValue<Vec<String>>, number: usize, Line { anc
         let here = here.read();
         let moving: Vec<&String> =
             here.iter().filter(|(_, health)| *health == Health::Up).map(|(name, _)| name).collect();
-        let colour = if let [one] = moving[..] { colour(one) } else { "c-none".to_owned() };
+        let colour = colour(if let [one] = moving[..] { one } else { "" });
         classes(&format!("st-line {colour}"), [("here", !moving.is_empty()), ("held", paused().is_some())])
     };
     let gutter = move || match here.get().as_slice() {
@@ -67,9 +76,11 @@ fn line(scene: Scene, names: StoredValue<Vec<String>>, number: usize, Line { anc
         if !is_shared {
             return note(own.next()?, anchor?, frame.time_ms);
         }
-        // A shared listing has room only for the check of a paused replica.
-        let paused = own.find(|replica| replica.is_paused() && anchor == Some(Anchor::Check))?;
-        note(paused, Anchor::Check, frame.time_ms).map(|(text, is_old)| (format!("{}: {text}", paused.name), is_old))
+        // A shared listing has room only for a check that has grown old.
+        own.find_map(|replica| {
+            let (text, is_old) = note(replica, anchor?, frame.time_ms)?;
+            is_old.then(|| (format!("{}: {text}", replica.name), true))
+        })
     });
     let clean_up = move || {
         let cleans_up = scene.frame.read().replicas.iter().filter(is_own).any(|replica| replica.cleans_up);
@@ -82,7 +93,7 @@ fn line(scene: Scene, names: StoredValue<Vec<String>>, number: usize, Line { anc
                 paused().map(|_| view! { <span class="st-pause-bar"><Icon name="snow" />"paused here"</span> })
             })}
             <span class="st-gutter">{reactive(gutter)}</span>
-            <code title=(anchor == Some(Anchor::Tick)).then(|| text.clone()) inner_html=highlight::html("java", &text)></code>
+            <code inner_html=highlight::html("java", &text)></code>
             {reactive(move || {
                 note.get().map(|(text, is_old)| view! { <span class=classes("st-note", [("old", is_old)])>{text}</span> })
             })}
@@ -93,7 +104,7 @@ fn line(scene: Scene, names: StoredValue<Vec<String>>, number: usize, Line { anc
 }
 
 /// The index of the line that the replica runs next. `None` if its method has returned, and it plans no retry.
-pub(super) fn marked_line(scenery: &Scenery, replica: &Replica) -> Option<usize> {
+fn marked_line(scenery: &Scenery, replica: &Replica) -> Option<usize> {
     if replica.state().is_final() {
         return replica.plans_retry.then(|| scenery.line_of(Anchor::Look));
     }
@@ -102,11 +113,28 @@ pub(super) fn marked_line(scenery: &Scenery, replica: &Replica) -> Option<usize>
 
 /// The result beside a line, and whether it is a check that has grown old during a pause.
 fn note(replica: &Replica, anchor: Anchor, now_ms: i64) -> Option<(String, bool)> {
+    if anchor == Anchor::Skip && replica.plans_retry {
+        return Some(("will retry".to_owned(), false));
+    }
     let text = replica.note(anchor)?;
-    Some(match replica.health {
-        Health::Paused { since_ms } if anchor == Anchor::Check && now_ms - since_ms > OLD_CHECK_MS => {
-            (format!("{text}, {} ago", seconds(now_ms - since_ms)), true)
-        }
+    let was_paused = anchor == Anchor::Check && (replica.is_paused() || replica.paused_ms.is_some());
+    Some(match replica.checked_ms.map(|ms| now_ms - ms) {
+        Some(age_ms) if was_paused && age_ms > OLD_CHECK_MS => (format!("{text}, {} ago", seconds(age_ms)), true),
         _ => (text.to_owned(), false),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_check_stays_old_after_its_replica_has_woken_up() {
+        let checked =
+            Replica { notes: vec![(Anchor::Check, "true".to_owned())], checked_ms: Some(0), ..Replica::default() };
+        let paused = Replica { health: Health::Paused { since_ms: 5 }, ..checked.clone() };
+        let awake = Replica { paused_ms: Some(600_000), ..checked.clone() };
+        let texts = [checked, paused, awake].map(|replica| note(&replica, Anchor::Check, 600_005).unwrap().0);
+        assert_eq!(texts, ["true", "true, 10 min ago", "true, 10 min ago"]);
+    }
 }

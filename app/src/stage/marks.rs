@@ -6,9 +6,9 @@ use leptos::prelude::*;
 use crate::ui::icons::Icon;
 use crate::ui::{hue, outcome};
 
-/// The class that gives an element a replica's colours.
+/// The class that gives an element a replica's colours. An empty name stands for nobody.
 pub(crate) fn colour(replica: &str) -> String {
-    format!("c-{}", hue(replica))
+    if replica.is_empty() { "c-none".to_owned() } else { format!("c-{}", hue(replica)) }
 }
 
 pub(crate) fn badge(replica: &str) -> AnyView {

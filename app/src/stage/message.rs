@@ -1,5 +1,5 @@
-//! A message beside its wire. It names its purpose and its command, and a reply adds the store's answer. A command is
-//! filled, and a reply is outlined.
+//! A message beside its wire. It names its purpose, and a reply adds the answer. A command is filled, and a reply is
+//! outlined.
 
 use domain::event::CommandName;
 use film::{Fate, Message, Verb};
@@ -20,8 +20,9 @@ pub(super) struct Pill {
 
 impl Pill {
     pub fn view(self) -> AnyView {
-        let Message { verb, command, reply, is_stuck, .. } = self.message;
-        let (state, remark) = match (self.fate, &reply) {
+        let message = &self.message;
+        let is_stuck = message.is_stuck;
+        let (state, remark) = match (self.fate, &message.reply) {
             (None, None) if is_stuck => ("stuck", Some("stuck")),
             (None, Some(_)) if is_stuck => ("stuck", Some("reply stuck")),
             (None, _) => ("moving", None),
@@ -30,55 +31,52 @@ impl Pill {
             (Some(Fate::Lost), None) => ("lost", Some("request lost")),
             (Some(Fate::Lost), Some(_)) => ("lost", Some("reply lost")),
         };
-        let purpose = verb.map_or("", |verb| verb.purpose(self.has_grant));
-        let command = command.strip_prefix(purpose).unwrap_or(&command).trim_start().replace('\n', " ");
-        let class = classes(&format!("st-pill {state}"), [("is-reply", reply.is_some())]);
-        let arrow = view! { <Icon name="arrow" /> }.into_any();
-        let (out, back) = match reply {
-            Some(reply) => (
-                None,
-                Some(view! { <samp>{arrow}{reply.clone()}<span>{meaning(verb, &reply)}</span></samp> }.into_any()),
-            ),
-            None => (Some(arrow), None),
-        };
+        let purpose = purpose(message, self.has_grant);
+        // The store's card has the text of a lock's command.
+        let details =
+            message.statement.is_empty().then(|| message.command.trim_start_matches(purpose).trim().to_owned());
+        let class = classes(&format!("st-pill {state}"), [("is-reply", message.reply.is_some())]);
+        let arrow = message.reply.is_none().then(|| view! { <Icon name="arrow" /> });
         // The captions tell a screen reader about the messages that pass.
         view! {
             <span class=class aria-hidden=remark.is_none().then_some("true")>
-                <b>{out}{purpose}</b>" "<code>{command}</code>" "{back}" "<small>{remark}</small>
+                <b>{arrow}{purpose}</b>" "<span>{details}</span>" "{reply(message)}" "<small>{remark}</small>
             </span>
         }
         .into_any()
     }
 }
 
-/// A script answers with a bare number.
-fn meaning(verb: Option<Verb>, reply: &str) -> Option<&'static str> {
-    match (verb, reply) {
+pub(super) fn purpose(message: &Message, has_grant: bool) -> &'static str {
+    message.verb.map_or("", |verb| verb.purpose(has_grant))
+}
+
+pub(super) fn reply(message: &Message) -> Option<AnyView> {
+    let reply = message.reply.clone()?;
+    // A script answers with a bare number.
+    let meaning = match (message.verb, reply.as_str()) {
         (Some(Verb::Release | Verb::Upkeep(CommandName::Renew)), "1") => Some(" (done)"),
         (Some(Verb::Release | Verb::Upkeep(CommandName::Renew)), "0") => Some(" (not mine)"),
         _ => None,
-    }
+    };
+    Some(view! { <samp><Icon name="arrow" />{reply}<span>{meaning}</span></samp> }.into_any())
 }
 
-/// Folds the messages to several nodes into one pill, such as `OK ×3, nil ×2`.
+/// Folds the messages to several nodes into one, with a reply such as `OK ×3, nil ×2`.
 pub(super) fn as_one(messages: &[&Message]) -> Option<Message> {
     let first = *messages.first()?;
-    if messages.len() == 1 {
-        return Some(first.clone());
-    }
-    let mut texts: Vec<&str> = messages.iter().map(|one| one.reply.as_deref().unwrap_or(&one.command)).collect();
-    // A script answers 1 where it has released or renewed the key, and 0 elsewhere.
-    if texts.iter().all(|text| matches!(*text, "0" | "1")) {
-        let done = texts.iter().filter(|text| **text == "1").count();
-        return Some(Message { reply: Some(format!("{done} of {}", texts.len())), ..first.clone() });
-    }
-    texts.sort_unstable();
-    let counted: Vec<String> =
-        texts.chunk_by(PartialEq::eq).map(|same| format!("{} ×{}", same[0], same.len())).collect();
-    Some(match first.reply {
-        Some(_) => Message { reply: Some(counted.join(", ")), ..first.clone() },
-        None => Message { command: counted.join(", "), ..first.clone() },
-    })
+    let mut replies: Vec<&str> = messages.iter().filter_map(|one| one.reply.as_deref()).collect();
+    replies.sort_unstable();
+    let counted = |same: &[&str]| format!("{} ×{}", same[0], same.len());
+    let reply = match replies.len() {
+        ..=1 => return Some(first.clone()),
+        // A script answers 1 where it has released or renewed the key, and 0 elsewhere.
+        all if replies.iter().all(|reply| matches!(*reply, "0" | "1")) => {
+            format!("{} of {all}", replies.iter().filter(|reply| **reply == "1").count())
+        }
+        _ => replies.chunk_by(PartialEq::eq).map(counted).collect::<Vec<_>>().join(", "),
+    };
+    Some(Message { reply: Some(reply), ..first.clone() })
 }
 
 #[cfg(test)]
@@ -95,6 +93,7 @@ mod tests {
                 to: Endpoint::Redis(1),
                 verb: None,
                 command: String::new(),
+                statement: String::new(),
                 reply: Some(reply.to_owned()),
                 is_stuck: false,
             });

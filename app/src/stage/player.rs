@@ -128,6 +128,11 @@ impl Player {
         }
     }
 
+    /// Goes back or forward by so many cuts, and stays there.
+    pub(crate) fn step(self, cuts: isize) {
+        self.seek(self.at.get_untracked().saturating_add_signed(cuts));
+    }
+
     /// Goes to a cut, and keeps the pace.
     pub(crate) fn jump(self, cut: usize) {
         let cut = cut.min(untrack(|| self.last()));

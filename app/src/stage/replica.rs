@@ -6,23 +6,24 @@ use film::{Cast, Frame, Health, Part, Replica, Scenery, pause_span, seconds, spa
 use leptos::prelude::*;
 
 use super::layout::{Scene, foot};
-use super::machine::{PLAIN_TASK, TASK, machine};
+use super::machine::{self, Machine};
 use super::marks::{alarm, badge, classes, colour};
-use super::{journal, listing};
+use super::{View, journal, listing};
 use crate::ui::icons::Icon;
-use crate::ui::{reactive, rebuilt};
+use crate::ui::{memo, reactive};
 
-pub(super) fn card(scene: Scene, side: usize, replica: Memo<Replica>) -> AnyView {
+/// `place` is a class, and `button` stands at the end of the header.
+pub(super) fn card(scene: Scene, place: &str, replica: Memo<Replica>, button: AnyView) -> AnyView {
     let name = replica.read_untracked().name.clone();
     let index = scene.scenery.read_value().replicas.iter().position(|other| *other == name);
-    let base = format!("st-card st-replica at-{side} {}", colour(&name));
+    let base = format!("st-card st-replica {place} {}", colour(&name));
     let class = move || {
         let replica = replica.read();
         let is_looked_at = index.is_some_and(|index| scene.is_looked_at(Part::Replica(index)));
         classes(&base, [("paused", replica.is_paused()), ("crashed", !replica.is_alive()), ("look", is_looked_at)])
     };
     let body = match scene.cast() {
-        Cast::Jobs => (listing::listing(scene, vec![name.clone()]), task(scene, replica)).into_any(),
+        Cast::Jobs => listing::listing(scene, vec![name.clone()]),
         Cast::Application => journal::application(scene, replica),
         Cast::Calls => journal::calls(scene, replica),
     };
@@ -35,25 +36,25 @@ pub(super) fn card(scene: Scene, side: usize, replica: Memo<Replica>) -> AnyView
                 {reactive(move || clock_shift(&replica.read(), &scene.frame.read()))}
                 {reactive(move || earlier_pause(&replica.read()))}
                 <span class="st-aside">{reactive(condition)}</span>
-                {reactive(move || scene.is_crowded.get().then(|| pin(scene, replica.get_untracked().name)))}
+                {button}
             </header>
             {body}
             {foot(scene.slots.replica, name.clone())}
+            {(scene.cast() == Cast::Jobs && scene.view.shown.get() == View::Code).then(|| task(scene, replica))}
         </div>
     }
     .into_any()
 }
 
 fn task(scene: Scene, replica: Memo<Replica>) -> AnyView {
-    let has_lock = scene.scenery.read_value().of_replica(&replica.read_untracked().name).has_lock();
-    let path = Signal::derive(move || replica.read().shown_path());
-    let is_plain = move || !has_lock && !matches!(replica.read().state(), TaskState::Skipped | TaskState::Lost);
-    let diagram =
-        rebuilt(is_plain, move |is_plain| machine(if is_plain { &PLAIN_TASK } else { &TASK }, path, |_| None));
-    view! { <footer>{diagram}</footer>{reactive(move || progress(&replica.read(), has_lock))} }.into_any()
+    let scenery = StoredValue::new(scene.scenery.read_value().of_replica(&replica.read_untracked().name).clone());
+    let machine = memo(move || Machine::of_replicas(None, &scenery.read_value(), &scene.frame.read()));
+    let marker = memo(move || machine.read().marker(None, &scenery.read_value(), &scene.frame.read(), &replica.read()));
+    machine::small("Task state", machine, marker)
 }
 
-fn pin(scene: Scene, name: String) -> AnyView {
+pub(super) fn pin(scene: Scene, replica: Memo<Replica>) -> AnyView {
+    let name = replica.get_untracked().name;
     let label = format!("Keep {name} on a card");
     let own = name.clone();
     view! {
@@ -86,12 +87,12 @@ pub(super) fn standing(replica: &Replica, frame: &Frame, cast: Cast) -> (Option<
     }
 }
 
-pub(super) fn condition(replica: &Replica, frame: &Frame, scenery: &Scenery) -> AnyView {
+fn condition(replica: &Replica, frame: &Frame, scenery: &Scenery) -> AnyView {
     let (_, word) = standing(replica, frame, scenery.cast);
     let remark = match (replica.health, replica.restarted_ms) {
         (Health::Paused { since_ms }, _) => return paused(frame.time_ms.saturating_sub(since_ms)),
         (Health::Crashed | Health::Exited, _) => {
-            return view! { <span class="st-chip st-long"><Icon name="power" />{word}</span> }.into_any();
+            return view! { <span class="st-chip"><Icon name="power" />{word}</span> }.into_any();
         }
         _ if scenery.has_lock() && replica.is_running && frame.running() > 1 => {
             return alarm(&if frame.running() == 2 {
@@ -100,16 +101,12 @@ pub(super) fn condition(replica: &Replica, frame: &Frame, scenery: &Scenery) -> 
                 format!("{} running", frame.running())
             });
         }
-        _ if replica.plans_retry => Some(match frame.store.holder().filter(|holder| holder.replica != replica.name) {
-            Some(holder) => format!("Will retry if {} does not finish", holder.replica),
-            None => "Will retry".to_owned(),
-        }),
         _ if replica.is_draining => Some("Asked to shut down".to_owned()),
         (_, Some(ms)) if scenery.cast != Cast::Calls => Some(format!("Started again at {}", &time_of_day(ms)[..8])),
-        _ => None,
+        // A job's card has its machine.
+        _ => (scenery.cast != Cast::Jobs).then(|| word.to_owned()),
     };
-    let remark = remark.map(|text| view! { <span class="st-says">{text}</span> });
-    view! { {remark}<span class="st-word">{word}</span> }.into_any()
+    remark.into_any()
 }
 
 fn paused(for_ms: i64) -> AnyView {
@@ -143,23 +140,4 @@ fn shown_state(replica: &Replica) -> TaskState {
         TaskState::Releasing if !replica.path.contains(&TaskState::Acquiring) => TaskState::Running,
         state => state,
     }
-}
-
-/// The task state in a word and a row of dots, for a card that is too small for the state machine.
-fn progress(replica: &Replica, has_lock: bool) -> AnyView {
-    use TaskState::{Acquiring, Due, Releasing, Running, Scheduled};
-    let state = shown_state(replica);
-    let steps: &[TaskState] =
-        if has_lock { &[Scheduled, Due, Acquiring, Running, Releasing] } else { &[Scheduled, Due, Running] };
-    let dots =
-        steps.iter().map(|step| classes("", [("now", *step == state), ("visited", replica.path.contains(step))]));
-    let dots = dots.chain([classes("", [("now", state.is_final())])]).map(|class| view! { <i class=class></i> });
-    let word = match replica.health {
-        Health::Crashed if replica.is_draining => "Killed",
-        Health::Crashed => "Crashed",
-        Health::Exited => "Shut down",
-        _ if replica.is_draining => "Asked to leave",
-        _ => state.name(),
-    };
-    view! { <p class="st-progress"><b>{word}</b><span class="st-dots">{dots.collect_view()}</span></p> }.into_any()
 }

@@ -1,269 +1,194 @@
-//! The store's card: the real row or key, the time that the lease has left, and the state of the lock.
+//! The store's card: the real row or key, the last command, and the state of the lock. Also the card of the done marks.
 
+use domain::event::CommandName;
 use domain::ids::Endpoint;
 use domain::machine::LockState;
-use film::{Cast, Claim, ClaimState, Frame, Node, Part, Scenery, Store, StoreKind, Tenant, seconds, time_of_day};
+use domain::strategy::Anchor;
+use film::{
+    Answer, Cast, Change, ClaimState, Frame, Node, Part, Scenery, StoreKind, Tenant, Verb, seconds, time_of_day,
+};
 use leptos::prelude::*;
 
-use super::history;
 use super::layout::{Scene, foot};
-use super::machine::{CLAIM, LOCK, PLAIN_LOCK, machine};
+use super::machine::{self, Machine, Marker};
 use super::marks::{alarm, badge, classes, colour, header};
+use super::{View, command, history};
 use crate::ui::icons::Icon;
-use crate::ui::{memo, reactive, rebuilt, with_code};
+use crate::ui::{memo, reactive};
+
+/// The class of a column's cells, its heading, and its value.
+type Column = (&'static str, &'static str, AnyView);
 
 pub(super) fn card(scene: Scene) -> AnyView {
-    let Scenery { store: kind, store_name, stores, schedule, cron, ignores_cron, cast, .. } = scene.scenery.get_value();
-    let (place, body) = match kind {
-        StoreKind::Catalog => ("one row in `schedules`", catalog(schedule, cron, ignores_cron)),
-        StoreKind::PlainKey => ("one key", (key(scene, schedule), lock_state(scene)).into_any()),
-        StoreKind::LeaseKey => ("one key", lease(scene)),
-        StoreKind::LeaseRow => ("one row in `locks`", lease(scene)),
-        StoreKind::Holder => ("", lease(scene)),
-        StoreKind::Claim => ("a row in `slot_claims`", claim(scene)),
-        StoreKind::Nodes(count) => ("five nodes", nodes(scene, count)),
-        StoreKind::Hidden if cast == Cast::Application => ("", clients(scene)),
-        StoreKind::Hidden => {
-            ("", view! { <p class="st-blind">"Aegis sees your lock’s commands, but not who holds it."</p> }.into_any())
+    let Scenery { store: kind, store_name, stores, cast, .. } = scene.scenery.get_value();
+    let remark = |class: &'static str, text: &'static str| view! { <p class=class>{text}</p> }.into_any();
+    let data = move || reactive(move || table(columns(&scene.scenery.read_value(), &scene.frame.read())));
+    let body = match kind {
+        StoreKind::Catalog => (
+            data(),
+            remark(
+                "st-remark",
+                "Every replica sets its own timer from the schedule, which only says when the job runs.",
+            ),
+        )
+            .into_any(),
+        StoreKind::Nodes(count) => {
+            view! { <div class="st-nodes">{(1..=count).map(|number| node(scene, number)).collect_view()}</div> }
+                .into_any()
         }
+        StoreKind::Hidden if cast != Cast::Application => {
+            remark("st-empty", "Aegis sees your lock’s commands, but not who holds it.")
+        }
+        StoreKind::Hidden if stores.is_empty() => remark("st-empty", "Your application’s replicas share no store."),
+        StoreKind::Hidden => remark("st-empty", "Aegis sees the application’s commands, but not who holds its lock."),
+        _ => data(),
+    };
+    let table_name = match kind {
+        StoreKind::Catalog => Some("schedules"),
+        StoreKind::LeaseRow => Some("locks"),
+        StoreKind::Claim => Some("slot_claims"),
+        _ => None,
     };
     let endpoint = stores.first().copied().unwrap_or(Endpoint::Postgres);
-    let is_quorum = stores.len() > 1;
-    let is_down = move || !is_quorum && scene.frame.read().is_down(endpoint);
-    let is_frozen = move || !is_quorum && scene.frame.read().is_frozen(endpoint);
+    let is_single = stores.len() <= 1;
     let class = move || {
-        classes(
-            "st-card st-store",
-            [("look", scene.is_looked_at(Part::Store)), ("crashed", is_down()), ("paused", is_frozen())],
-        )
-    };
-    let aside = memo(move || {
         let frame = scene.frame.read();
-        let lags = frame.faults.iter().filter_map(film::link_of).any(|(_, to)| to.primary() == Some(endpoint));
-        match frame.store.holder().map(|holder| &holder.replica) {
-            _ if is_down() => "Down".to_owned(),
-            _ if is_frozen() => "Paused".to_owned(),
-            _ if lags => "Its standby falls behind".to_owned(),
-            Some(holder) if is_quorum => format!("{holder} holds {} of 5 nodes", frame.store.votes(holder)),
-            _ => place.to_owned(),
-        }
-    });
+        let states = [
+            ("look", scene.is_looked_at(Part::Store)),
+            ("crashed", is_single && frame.is_down(endpoint)),
+            ("paused", is_single && frame.is_frozen(endpoint)),
+        ];
+        classes("st-card st-store", states)
+    };
     let icon = if matches!(endpoint, Endpoint::Redis(_)) { "node" } else { "db" };
     let name = if cast == Cast::Application && stores.is_empty() { "No store" } else { &store_name };
-    let header = header(icon, name, reactive(move || with_code(&aside.get())));
-    let past = history::view(memo(move || history::lines(&scene.scenery.read_value(), &scene.frame.read())));
-    view! { <div class=class>{header}{body}{past}{foot(scene.slots.store, ())}</div> }.into_any()
-}
-
-/// How many commands each replica of an application has sent.
-fn clients(scene: Scene) -> AnyView {
-    if scene.scenery.read_value().stores.is_empty() {
-        return view! { <p class="st-blind">"Your application’s replicas share no store."</p> }.into_any();
-    }
-    let row = move |name: String| {
-        let count = scene.frame.read().replica(&name).map_or(0, |replica| replica.journal.traffic.total());
-        let commands = format!("{count} {}", if count == 1 { "command" } else { "commands" });
-        view! { <div><dt>{badge(&name)}" has sent"</dt><dd>{commands}</dd></div> }
-    };
+    // In the other view, each node's wires show its vote.
+    let votes = move || (scene.view.shown.get() == View::Machine).then(|| votes(&scene.frame.read()));
+    let past = memo(move || history::line(&scene.scenery.read_value(), &scene.frame.read()));
     view! {
-        <div class="st-lease">
-            <dl class="st-fields">{reactive(move || scene.seats.get().into_iter().map(row).collect_view())}</dl>
+        <div class=class>
+            {header(icon, name, (table_name.map(|name| view! { <code>{name}</code> }), reactive(votes)).into_any())}
+            {body}
+            {(cast == Cast::Jobs && kind != StoreKind::Catalog).then(|| command::last(scene))}
+            {reactive(move || past.get().map(|(name, text)| view! { <p class="st-past" data-icon=name><Icon name />{text}</p> }))}
+            {(!matches!(kind, StoreKind::Catalog | StoreKind::Hidden)).then(|| lock_state(scene))}
+            {foot(scene.slots.store, ())}
         </div>
-        <p class="st-blind">"Aegis sees the application’s commands, but not who holds its lock."</p>
     }
     .into_any()
 }
 
-fn catalog(schedule: String, cron: String, ignores_cron: bool) -> AnyView {
-    let heading = if ignores_cron { "cron (timers off)" } else { "cron" };
-    view! {
-        <table class="st-row">
-            <thead><tr><th>"name"</th><th>{heading}</th></tr></thead>
-            <tbody><tr><td>{schedule}</td><td>{cron}</td></tr></tbody>
-        </table>
-        <p class="st-remark">"Whether the schedule is in a row or in the annotation, every replica sets its own timer from it. It says when the job runs, and that is all."</p>
-    }
-    .into_any()
+/// The done marks are data of the job, so they have a card of their own, which no fault of the lock's store reaches.
+pub(super) fn done_marks(scene: Scene) -> Option<AnyView> {
+    let marks = memo(move || {
+        let frame = scene.frame.read();
+        frame.store.done_marks.last().map(|(tick, replica)| (frame.tick_name(*tick), replica.clone()))
+    });
+    let latest = move || match marks.get() {
+        Some((tick, replica)) => (format!("{tick} tick, set by"), badge(&replica)).into_any(),
+        None => "none yet".into_any(),
+    };
+    let has_marks = scene.scenery.read_value().has_line(Anchor::Mark);
+    has_marks.then(|| {
+        view! { <div class="st-card st-marks">{header("check", "Done mark", reactive(latest))}</div> }.into_any()
+    })
 }
 
-fn holder_colour(store: &Store) -> String {
-    store.holder().map_or_else(|| "c-none".to_owned(), |holder| colour(&holder.replica))
+/// As in "A has 3 of 5, B has 2 of 5".
+fn votes(Frame { store, replicas, .. }: &Frame) -> String {
+    let voted_for = replicas.iter().map(|one| (&one.name, store.votes(&one.name))).filter(|(_, votes)| *votes > 0);
+    voted_for.map(|(name, votes)| format!("{name} has {votes} of {}", store.nodes.len())).collect::<Vec<_>>().join(", ")
+}
+
+fn table(columns: Vec<Column>) -> AnyView {
+    let cells =
+        |(class, name, value): Column| (view! { <th class=class>{name}</th> }, view! { <td class=class>{value}</td> });
+    let (names, values): (Vec<_>, Vec<_>) = columns.into_iter().map(cells).unzip();
+    view! { <table class="st-row"><thead><tr>{names}</tr></thead><tbody><tr>{values}</tr></tbody></table> }.into_any()
+}
+
+/// The lock's row, or its key. An expired row keeps its values, and an expired key is gone.
+fn columns(scenery: &Scenery, frame: &Frame) -> Vec<Column> {
+    let store = &frame.store;
+    let or_else = |word: &'static str, value: Option<AnyView>| {
+        value.unwrap_or_else(|| view! { <span class="muted">{word}</span> }.into_any())
+    };
+    let text = |name, value: Option<String>| ("", name, or_else("–", value.map(IntoAny::into_any)));
+    let owner = |name: Option<&String>| ("", "owner", or_else("–", name.map(|name| badge(name))));
+    let (holder, tenant) = (store.holder(), store.tenant.as_ref());
+    let left = text("expires in", holder.and_then(|holder| holder.left_ms(frame.time_ms)).map(seconds));
+    let job = Some(scenery.schedule.clone());
+    let mut columns = match scenery.store {
+        StoreKind::Catalog => {
+            let heading = if scenery.ignores_cron { "cron (timers off)" } else { "cron" };
+            return vec![text("name", job), text(heading, Some(scenery.cron.clone()))];
+        }
+        StoreKind::PlainKey | StoreKind::LeaseKey => {
+            let key = if scenery.cast == Cast::Calls { job } else { job.map(|job| format!("lock:{job}")) };
+            let value = holder.map(|holder| (badge(&holder.replica), format!(" {}", holder.token)).into_any());
+            let mut columns = vec![text("Redis key", key), ("", "owner token", or_else("nil", value))];
+            columns.extend((scenery.store == StoreKind::LeaseKey && !scenery.is_fenced()).then_some(left));
+            columns
+        }
+        StoreKind::LeaseRow => {
+            let token = or_else("null", tenant.map(|tenant| tenant.token.clone().into_any()));
+            let mut columns = vec![text("name", job), owner(tenant.map(|tenant| &tenant.replica))];
+            columns.extend((!scenery.is_fenced()).then_some(("st-detail", "owner token", token)));
+            columns.push(text("expires_at", tenant.and_then(Tenant::end_ms).map(time_of_day)));
+            columns
+        }
+        StoreKind::Claim => {
+            let claim = store.claims.last();
+            let version = claim.map(|claim| match claim.version {
+                0 => "0".to_owned(),
+                version => format!("{} → {version}", version - 1),
+            });
+            return vec![
+                text("tick", claim.map(|claim| frame.tick_name(claim.tick))),
+                text("state", claim.map(|claim| claim.state().name().to_owned())),
+                owner(claim.and_then(|claim| claim.owner.as_ref())),
+                ("decides", "version", text("", version).2),
+            ];
+        }
+        _ => {
+            let mut columns = vec![text("lock", job), owner(holder.map(|holder| &holder.replica))];
+            columns.extend(scenery.has_lease.then_some(left));
+            columns
+        }
+    };
+    if scenery.is_fenced() {
+        columns.push(text("fencing token", store.fencing_token.map(|token| token.to_string())));
+    }
+    columns
 }
 
 fn lock_state(scene: Scene) -> AnyView {
-    let path = Signal::derive(move || {
-        [LockState::Free].iter().chain(&scene.frame.read().store.path).copied().collect::<Vec<_>>()
-    });
-    let owner = move |state: LockState| {
-        let store = &scene.frame.read().store;
-        let held = store.holder().map(|holder| (LockState::Held, holder.replica.clone()));
-        let expired = store.expired.clone().map(|(replica, _)| (LockState::Expired, replica));
-        held.into_iter().chain(expired).find(|(of, _)| *of == state).map(|(_, replica)| replica)
-    };
-    let has_lease =
-        scene.scenery.with_value(|all| all.has_lease && (all.store != StoreKind::PlainKey || all.cast == Cast::Calls));
-    let can_expire = move || has_lease || scene.frame.read().store.path.contains(&LockState::Expired);
-    let diagram =
-        rebuilt(can_expire, move |can_expire| machine(if can_expire { &LOCK } else { &PLAIN_LOCK }, path, owner));
-    view! { <footer class=move || holder_colour(&scene.frame.read().store)>{diagram}</footer> }.into_any()
-}
-
-/// A Redis key in large print.
-fn key(scene: Scene, schedule: String) -> AnyView {
-    let store = memo(move || scene.frame.read().store.clone());
-    let value = move || match store.read().holder() {
-        Some(holder) => (badge(&holder.replica), format!("\"{}\"", holder.token)).into_any(),
-        None => "nil".into_any(),
-    };
-    let remark = move || match (&store.read().overwritten, store.read().holder()) {
-        (Some(old), _) => format!("{}’s token \"{}\" was overwritten", old.replica, old.token),
-        (None, Some(holder)) => format!("{}’s token", holder.replica),
-        (None, None) => match &store.read().deleted {
-            Some(old) => format!("{}’s token \"{}\" was deleted", old.replica, old.token),
-            None => "the key does not exist".to_owned(),
-        },
-    };
-    let name = if scene.cast() == Cast::Calls { schedule } else { format!("lock:{schedule}") };
-    view! {
-        <div class=move || classes(&format!("st-key {}", holder_colour(&store.read())), [("set", store.read().holder().is_some())])>
-            <code>{name}</code>
-            <b>{reactive(value)}</b>
-            <span>{reactive(remark)}</span>
-        </div>
-    }
-    .into_any()
-}
-
-fn lease(scene: Scene) -> AnyView {
-    let fields = move || scene.scenery.with_value(|scenery| fields(scenery, &scene.frame.read()));
-    view! {
-        <div class="st-lease">{ring(scene)}<dl class="st-fields">{reactive(fields)}</dl></div>
-        {lock_state(scene)}
-    }
-    .into_any()
-}
-
-/// The columns of the lock's row, or its key. An expired row keeps its values, and an expired key is gone.
-fn fields(scenery: &Scenery, frame: &Frame) -> AnyView {
-    let store = &frame.store;
-    let nothing = |word: &'static str| view! { <span class="muted">{word}</span> }.into_any();
-    let or_else = |word, text: Option<String>| text.map_or_else(|| nothing(word), IntoAny::into_any);
-    let owner = |tenant: Option<&Tenant>| tenant.map_or_else(|| nothing("null"), |tenant| badge(&tenant.replica));
-    let (holder, tenant) = (store.holder(), store.tenant.as_ref());
-    let mut fields = match scenery.store {
-        StoreKind::LeaseKey => {
-            let value = holder.map(|holder| (badge(&holder.replica), format!("\"{}\"", holder.token)).into_any());
-            vec![
-                ("key", or_else("none", holder.map(|_| "lock:…".to_owned()))),
-                ("value", value.unwrap_or_else(|| nothing("nil"))),
-                (
-                    "PTTL",
-                    or_else("–", holder.and_then(|holder| holder.left_ms(frame.time_ms)).map(|ms| ms.to_string())),
-                ),
-            ]
+    let Scenery { store: kind, has_lease, cast, rules, .. } = scene.scenery.get_value();
+    let marker = memo(move || {
+        let Frame { store, change, .. } = &*scene.frame.read();
+        let mut replica = store.tenant.as_ref().map(|tenant| tenant.replica.clone());
+        let mut path: Vec<_> = [LockState::Free].iter().chain(&store.path).map(|state| state.name()).collect();
+        if kind == StoreKind::Claim {
+            let claim = store.claims.last();
+            replica = claim.and_then(|claim| claim.owner.clone());
+            path = claim
+                .iter()
+                .flat_map(|claim| [ClaimState::Due].iter().chain(&claim.path))
+                .map(|state| state.name())
+                .collect();
         }
-        StoreKind::LeaseRow => vec![
-            ("token", or_else("null", tenant.map(|tenant| tenant.token.clone()))),
-            ("owner", if tenant.is_some() { owner(tenant) } else { nothing("–") }),
-            ("expires_at", or_else("–", tenant.and_then(Tenant::end_ms).map(time_of_day))),
-        ],
-        _ => vec![("holder", owner(holder))],
-    };
-    if scenery.is_fenced() {
-        // The stage calls only one thing a token at a time.
-        fields.retain(|(name, _)| *name != "token");
-        fields.push(("fencing token", or_else("–", store.fencing_token.map(|token| token.to_string()))));
-    }
-    fields
-        .into_iter()
-        .map(|(name, value)| view! { <div><dt>{name}</dt><dd>{value}</dd></div> })
-        .collect_view()
-        .into_any()
-}
-
-/// How much of the tenant's lease is left, in per cent. A lock without an end is always full.
-fn percent_left(tenant: Option<&Tenant>, now_ms: i64) -> i64 {
-    let Some(tenant) = tenant else { return 0 };
-    let lease_ms = tenant.until_ms.map(|until_ms| (until_ms - tenant.since_ms).max(1));
-    tenant
-        .left_ms(now_ms)
-        .zip(lease_ms)
-        .map_or(100, |(left_ms, lease_ms)| (left_ms.saturating_mul(100) / lease_ms).min(100))
-}
-
-fn ring(scene: Scene) -> AnyView {
-    let words = memo(move || {
-        let frame = scene.frame.read();
-        match (frame.store.state(), frame.store.holder()) {
-            (LockState::Expired, _) => (seconds(0), "expired".to_owned()),
-            (_, Some(holder)) => match holder.left_ms(frame.time_ms) {
-                Some(ms) => (seconds(ms), format!("left for {}", holder.replica)),
-                None => ("held".to_owned(), format!("by {}", holder.replica)),
-            },
-            (LockState::Held, None) => ("held".to_owned(), String::new()),
-            (_, None) => ("–".to_owned(), "no lease".to_owned()),
+        path.dedup();
+        if *change == Change::Replied(Verb::Upkeep(CommandName::Renew), Answer::Yes) {
+            path.extend(path.last().copied());
         }
+        Marker { replica: replica.unwrap_or_default(), path, ..Marker::default() }
     });
-    let used = move || scene.frame.with(|frame| 100 - percent_left(frame.store.holder(), frame.time_ms));
-    view! {
-        <div class=move || format!("st-ring {}", holder_colour(&scene.frame.read().store))>
-            <svg viewBox="0 0 80 80" aria-hidden="true">
-                <circle cx="40" cy="40" r="35" />
-                <circle class="left" cx="40" cy="40" r="35" pathLength="100" stroke-dashoffset=used />
-            </svg>
-            <span><b>{reactive(move || words.get().0)}</b><small>{reactive(move || words.get().1)}</small></span>
-        </div>
-    }
-    .into_any()
-}
-
-fn claim(scene: Scene) -> AnyView {
-    let claim = memo(move || scene.frame.read().store.claims.last().cloned());
-    let row = move || match claim.get() {
-        Some(claim) => claim_row(&claim, scene.frame.read_untracked().tick_name(claim.tick)),
-        None => view! { <tr><td colspan="4" class="st-empty">"No row for this tick yet"</td></tr> }.into_any(),
-    };
-    let remark = move || match claim.get() {
-        _ if scene.frame.read().store.state() == LockState::Expired => "The owner’s heartbeat is overdue.".to_owned(),
-        Some(claim) if claim.state() == ClaimState::Doubtful => "A person has to ask the bank.".to_owned(),
-        Some(Claim { version: version @ 1.., .. }) => {
-            format!("An update that still expects version {} matches nothing.", version - 1)
-        }
-        _ => "Nobody has claimed this tick yet.".to_owned(),
-    };
-    let path = Signal::derive(move || {
-        claim.get().map(|claim| [&[ClaimState::Due], &claim.path[..]].concat()).unwrap_or_default()
+    let has_lease = has_lease && (kind != StoreKind::PlainKey || cast == Cast::Calls);
+    let machine = memo(move || match kind {
+        StoreKind::Claim => Machine::of_claim(),
+        _ => Machine::of_lock(has_lease || marker.read().path.contains(&LockState::Expired.name()), rules.renews),
     });
-    view! {
-        <table class="st-row claim">
-            <thead><tr><th>"tick"</th><th>"state"</th><th>"owner"</th><th class="decides">"version"</th></tr></thead>
-            <tbody>{reactive(row)}</tbody>
-        </table>
-        <p class="st-remark">{reactive(remark)}</p>
-        <footer class=move || holder_colour(&scene.frame.read().store)>{machine(&CLAIM, path, |_| None)}</footer>
-    }
-    .into_any()
-}
-
-fn claim_row(claim: &Claim, tick: String) -> AnyView {
-    let before = claim.version.checked_sub(1).map(|version| view! { <small>{format!("{version} → ")}</small> });
-    view! {
-        <tr>
-            <td>{tick}</td>
-            <td>{claim.state().name()}</td>
-            <td>{claim.owner.as_deref().map_or_else(|| "null".into_any(), badge)}</td>
-            <td class="decides">{before}<b>{claim.version}</b></td>
-        </tr>
-    }
-    .into_any()
-}
-
-fn nodes(scene: Scene, count: u8) -> AnyView {
-    view! {
-        <div class="st-nodes">{(1..=count).map(|number| node(scene, number)).collect_view()}</div>
-        {lock_state(scene)}
-    }
-    .into_any()
+    machine::small(if kind == StoreKind::Claim { "Claim state" } else { "Lock state" }, machine, marker)
 }
 
 fn node(scene: Scene, number: u8) -> AnyView {
@@ -272,29 +197,26 @@ fn node(scene: Scene, number: u8) -> AnyView {
     let is_frozen = move || scene.frame.read().is_frozen(Endpoint::Redis(number));
     let class = move || {
         let Node { tenant, has_voted_twice, .. } = node.get();
-        let colour = tenant.as_ref().map_or_else(|| "c-none".to_owned(), |tenant| colour(&tenant.replica));
-        let is_looked_at = scene.is_looked_at(Part::Node(number));
-        classes(
-            &format!("st-card st-node {colour}"),
-            [
-                ("set", tenant.is_some()),
-                ("crashed", is_down()),
-                ("paused", is_frozen()),
-                ("wrong", has_voted_twice),
-                ("look", is_looked_at),
-            ],
-        )
+        let states = [
+            ("set", tenant.is_some()),
+            ("crashed", is_down()),
+            ("paused", is_frozen()),
+            ("wrong", has_voted_twice),
+            ("look", scene.is_looked_at(Part::Node(number))),
+        ];
+        classes(&format!("st-card st-node {}", colour(&tenant.unwrap_or_default().replica)), states)
     };
     let content = move || match node.get() {
         _ if is_down() => "Crashed".into_any(),
         _ if is_frozen() => "Paused".into_any(),
         Node { has_voted_twice: true, .. } => alarm("Voted twice"),
-        Node { tenant: Some(tenant), .. } => view! { <code>{format!("lock:… = {}", tenant.token)}</code> }.into_any(),
+        Node { tenant: Some(tenant), .. } => {
+            let left = tenant.left_ms(scene.frame.read().time_ms).map(|ms| format!(", {} left", seconds(ms)));
+            format!("owner token {}{}", tenant.token, left.unwrap_or_default()).into_any()
+        }
         Node { forgot: Some(_), .. } => "Restarted, with no keys".into_any(),
         Node { .. } => "No key".into_any(),
     };
-    let now_ms = move || scene.frame.read().time_ms;
-    let left = move || node.read().tenant.as_ref().and_then(|tenant| tenant.left_ms(now_ms())).map(seconds);
     let owner = move || match &node.read().tenant {
         Some(tenant) => badge(&tenant.replica),
         None if is_down() => view! { <span class="st-badge none"><Icon name="power" /></span> }.into_any(),
@@ -302,17 +224,9 @@ fn node(scene: Scene, number: u8) -> AnyView {
     };
     view! {
         <div class=class>
-            <b><Icon name="node" />{format!("Node {number}")}</b>
-            <span class="st-node-key">
-                {reactive(content)}
-                <span class="st-ttl">
-                    <svg viewBox="0 0 100 4" preserveAspectRatio="none" aria-hidden="true">
-                        <rect height="4" width=move || percent_left(node.read().tenant.as_ref(), now_ms()) />
-                    </svg>
-                    {reactive(left)}
-                </span>
-            </span>
+            <b>{format!("Node {number}")}</b>
             {reactive(owner)}
+            <span class="st-node-key">{reactive(content)}</span>
             {scene.slots.node.map(|slot| slot.run(number))}
         </div>
     }

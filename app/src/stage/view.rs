@@ -4,7 +4,7 @@ use film::{Cast, FLEET};
 use leptos::prelude::*;
 
 use super::player::Player;
-use crate::ui::{client, memo};
+use crate::ui::{client, memo, reactive};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum View {
@@ -34,13 +34,21 @@ impl View {
     }
 }
 
+/// Whose machine the view "State machine" shows. A strategy without an outline has only the task's.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum MachineKind {
+    Task,
+    Strategy,
+}
+
 #[derive(Clone, Copy)]
 pub(crate) struct ViewChoice {
     /// `None` leaves the choice to the number of replicas.
     pub chosen: RwSignal<Option<View>>,
     pub shown: Memo<View>,
+    pub kind: RwSignal<MachineKind>,
     /// The lab knows no machine of a user's application, nor of single calls to a lock.
-    pub has_machine: Memo<bool>,
+    has_machine: Memo<bool>,
 }
 
 impl ViewChoice {
@@ -62,12 +70,7 @@ impl ViewChoice {
             None if is_fleet() => View::Machine,
             None => View::Code,
         });
-        ViewChoice { chosen, shown, has_machine }
-    }
-
-    /// For a page that has no switch.
-    pub(super) fn code_only(player: Player) -> ViewChoice {
-        ViewChoice { shown: memo(|| View::Code), ..ViewChoice::new(player) }
+        ViewChoice { chosen, shown, kind: RwSignal::new(MachineKind::Strategy), has_machine }
     }
 
     /// Takes the view from the page's address, and keeps that up to date. Call this in the browser only.
@@ -82,7 +85,7 @@ impl ViewChoice {
             let is_shown = move || (self.shown.get() == view).to_string();
             view! { <button type="button" aria-pressed=is_shown on:click=move |_| self.chosen.set(Some(view))>{view.words().1}</button> }
         };
-        view! { <span class="seg st-views with-scripts" role="group" aria-label="View">{View::ALL.map(button)}</span> }
-            .into_any()
+        let switch = move || view! { <span class="seg st-views with-scripts" role="group" aria-label="View">{View::ALL.map(button)}</span> };
+        reactive(move || self.has_machine.get().then(switch))
     }
 }

@@ -2,15 +2,12 @@
 //! in it.
 
 use domain::action::Direction;
-use domain::event::{CommandName, Fault};
+use domain::event::Fault;
 use domain::ids::Endpoint;
-use domain::strategy::Anchor;
-use film::{Cast, Fate, Frame, Message, Part, Replica, Scenery, StoreKind, Verb, link_of, span};
+use film::{Cast, Fate, Frame, Message, Part, Replica, Scenery, StoreKind, link_of, span};
 use leptos::prelude::*;
 
-use super::journal::JOB_ROW;
 use super::layout::{Scene, WireTo};
-use super::listing::marked_line;
 use super::marks::{classes, colour};
 use super::message::{Pill, as_one};
 use crate::ui::icons::Icon;
@@ -28,10 +25,6 @@ enum Target {
 
 #[derive(Clone, Default, PartialEq, Eq)]
 struct Wire {
-    /// The index of the line at which the wire starts.
-    line: usize,
-    /// The bar of a pause has pushed that line down.
-    is_below_bar: bool,
     /// The wire carries a message, or the target has something of this replica.
     is_live: bool,
     obstacle: Option<Obstacle>,
@@ -75,7 +68,7 @@ fn wire(scene: Scene, side: usize, replica: Memo<Replica>, target: Target) -> An
     let (kind, fitting) = match target {
         Target::Store => ("to-store", knob(WireTo::Store)),
         Target::Bank => ("to-bank", knob(WireTo::Bank)),
-        Target::Node(_) => ("to-node", curves()),
+        Target::Node(_) => ("to-node", ().into_any()),
     };
     let base = format!("st-wire {kind} from-{side} {}", colour(&name));
     let class = move || {
@@ -87,7 +80,6 @@ fn wire(scene: Scene, side: usize, replica: Memo<Replica>, target: Target) -> An
                 ("live", wire.is_live),
                 ("broken", wire.obstacle.is_some()),
                 ("cut", wire.obstacle == Some(Obstacle::Cut)),
-                ("below-bar", wire.is_below_bar),
                 ("look", is_looked_at),
             ],
         )
@@ -104,7 +96,7 @@ fn wire(scene: Scene, side: usize, replica: Memo<Replica>, target: Target) -> An
         view! { <Keyed each=move || of(wire.get()) key=Clone::clone children=Pill::view /> }.into_any()
     };
     view! {
-        <div class=class data-line=move || wire.read().line>
+        <div class=class>
             {fitting}
             {reactive(obstacle)}
             <div class="st-traffic">
@@ -117,13 +109,6 @@ fn wire(scene: Scene, side: usize, replica: Memo<Replica>, target: Target) -> An
         </div>
     }
     .into_any()
-}
-
-/// The curves from a line of code down and up to a node. The style sheet gives a height to the one that fits.
-fn curves() -> AnyView {
-    let curve =
-        |path: &'static str| view! { <svg viewBox="0 0 100 100" preserveAspectRatio="none"><path d=path /></svg> };
-    (curve("M0 0C38 0 22 100 64 100H100"), curve("M0 100C38 100 22 0 64 0H100")).into_any()
 }
 
 fn label(fault: &Fault) -> Option<String> {
@@ -166,7 +151,6 @@ impl Wire {
                 tenant.is_some_and(|tenant| tenant.replica == *name)
             }
         };
-        let line = line(scenery, replica, target, passing.as_ref().or(stopped.as_ref()));
         let is_drawn = |to: Endpoint| to == Endpoint::Bank || scenery.stores.is_empty() || scenery.stores.contains(&to);
         let is_on_wire = |fault: &&Fault| {
             link_of(fault).is_some_and(|(from, to)| from == name && target.includes(to) && is_drawn(to))
@@ -189,15 +173,7 @@ impl Wire {
             (Some(fault), _) => label(fault),
             (None, _) => frame.past_faults.iter().find(is_cut).map(|_| "was cut off".to_owned()),
         };
-        Wire {
-            line,
-            is_below_bar: replica.is_paused() && marked_line(scenery, replica).is_some_and(|marked| marked <= line),
-            is_live: has_something || passing.is_some() || stopped.is_some(),
-            obstacle,
-            fault,
-            passing,
-            stopped,
-        }
+        Wire { is_live: has_something || passing.is_some() || stopped.is_some(), obstacle, fault, passing, stopped }
     }
 }
 
@@ -217,22 +193,4 @@ fn pills(frame: &Frame, replica: &Replica, target: Target) -> (Option<Pill>, Opt
     // The reason for an ending matters more than the reply to the tidying up that followed it.
     let passing = if replica.state().is_final() { refused.or(moving) } else { moving.or(refused) };
     (passing, pill(None, true).or(pill(Some(Fate::Lost), false)).or(late))
-}
-
-/// The index of the row at which a wire starts.
-fn line(scenery: &Scenery, replica: &Replica, target: Target, pill: Option<&Pill>) -> usize {
-    let verb = pill.and_then(|pill| pill.message.verb);
-    let of_port = scenery.line_of(replica.port.unwrap_or(Anchor::Look));
-    // The row of the clean-up stands below the call that has timed out.
-    let inserted = usize::from(replica.cleans_up);
-    match (scenery.cast, target, verb) {
-        (Cast::Application, Target::Bank, _) => JOB_ROW,
-        (Cast::Application, ..) => 0,
-        (Cast::Calls, ..) => replica.journal.traffic.entries.len().saturating_sub(1),
-        (Cast::Jobs, Target::Bank, _) => scenery.line_of(Anchor::Pay) + inserted,
-        _ if !scenery.has_lock() => scenery.line_of(Anchor::Tick),
-        (.., Some(Verb::Upkeep(CommandName::Renew))) => scenery.line_of_renewal().unwrap_or(of_port),
-        (.., Some(Verb::Release)) => of_port + inserted,
-        _ => of_port,
-    }
 }

@@ -1,13 +1,16 @@
-//! Runs that advance together, as a stack of timelines. Selecting one opens its stage at the same moment.
+//! Runs that advance together, as a stack of timelines. Selecting one puts its stage above them, at the same moment.
 
 use film::Part;
 use leptos::prelude::*;
 
 use super::{Control, Row, Timelines, of_reels};
-use crate::stage::Stage;
 use crate::stage::player::Player;
+use crate::stage::{Stage, ViewChoice};
 use crate::ui::icons::Icon;
 use crate::ui::{client, rebuilt};
+
+/// Below a stage, there is room for the timelines of so many runs. Of more, only that of the stage's run stays.
+const BELOW_STAGE: usize = 2;
 
 /// What a page says about one of the runs.
 pub(crate) struct Run {
@@ -20,43 +23,45 @@ pub(crate) struct Run {
     pub look: Signal<Option<Part>>,
 }
 
-/// Takes one run for each of the player's reels.
-pub(crate) fn comparison(player: Player, runs: Vec<Run>) -> AnyView {
-    let opened = RwSignal::new(None::<usize>);
-    let stages: Vec<_> = runs.iter().map(|run| (run.title.clone(), run.look)).collect();
+/// Takes one run for each of the player's reels. `opened` is the one on the stage.
+pub(crate) fn comparison(player: Player, view: ViewChoice, opened: RwSignal<Option<usize>>, runs: Vec<Run>) -> AnyView {
+    let looks: Vec<_> = runs.iter().map(|run| run.look).collect();
+    let count = runs.len();
     let row = |(reel, run): (usize, Run)| {
-        let open = move |_| {
-            opened.set(Some(reel));
-            request_animation_frame(|| client::focus(".tl-stage > header button"));
+        let is_open = move || (opened.get() == Some(reel)).to_string();
+        let title = view! {
+            <button type="button" class="link" title="Show this run on the stage" data-run=reel aria-pressed=is_open on:click=move |_| opened.set(Some(reel))>
+                {run.title}
+            </button>
         };
-        let title = view! { <button type="button" title="Show this run on the stage" data-run=reel on:click=open>{run.title}</button> };
-        Row { head: view! { <h2>{title}</h2>{run.why} }.into_any(), result: run.result, class: run.class }
+        let class = move || match opened.get() {
+            None => run.class.get(),
+            Some(other) if other == reel => "picked",
+            Some(_) if count > BELOW_STAGE => "left-out",
+            Some(_) => "",
+        };
+        Row { head: view! { <h2>{title}</h2>{run.why} }.into_any(), result: run.result, class: Signal::derive(class) }
     };
     let rows = runs.into_iter().enumerate().map(row).collect();
     let stage = move |reel: Option<usize>| {
-        let Some((reel, (title, look))) = reel.and_then(|reel| Some((reel, stages.get(reel)?.clone()))) else {
-            return ().into_any();
+        let stage = |(reel, look): (usize, &Signal<Option<Part>>)| view! { <Stage player reel view look=*look /> };
+        reel.and_then(|reel| Some((reel, looks.get(reel)?))).map(stage).into_any()
+    };
+    let hint = move |reel: Option<usize>| {
+        let Some(reel) = reel else {
+            return view! { <p class="tl-hint with-scripts">"Select a name to see its stage."</p> }.into_any();
         };
         let close = move |_| {
             opened.set(None);
-            request_animation_frame(move || client::focus(&format!(".tl-head [data-run='{reel}']")));
+            client::focus(&format!(".tl-head [data-run='{reel}']"));
         };
-        view! {
-            <div class="tl-stage">
-                <header>
-                    <button type="button" class="btn btn-s" on:click=close><Icon name="prev" small=true />"All runs"</button>
-                    <h2>{title}</h2>
-                </header>
-                <Stage player reel look fills=true />
-            </div>
-        }
-        .into_any()
+        view! { <button type="button" class="link tl-hint with-scripts" on:click=close><Icon name="prev" small=true />"All runs"</button> }.into_any()
     };
     view! {
-        <div class="tl-runs" hidden=move || opened.read().is_some()>
-            <Timelines timelines=of_reels(player) rows control=Control::of_reels(player, true) hint="Select a name to see its stage." />
+        <div class="tl-runs">
+            {rebuilt(move || opened.get(), stage)}
+            <Timelines timelines=of_reels(player) rows control=Control::of_reels(player, true) hint=rebuilt(move || opened.get(), hint) />
         </div>
-        {rebuilt(move || opened.get(), stage)}
     }
     .into_any()
 }

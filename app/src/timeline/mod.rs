@@ -8,11 +8,12 @@ pub(crate) mod comparison;
 mod svg;
 
 use film::timeline::{Alignment, Position, Stack, Timeline};
+use film::{Cast, seconds, time_of_day};
 use leptos::prelude::*;
 
-use crate::stage::player::Player;
+use crate::stage::player::{Pace, Player};
+use crate::ui::client;
 use crate::ui::client::http::{self, Body};
-use crate::ui::client::{self, SizeWatch};
 use crate::ui::html::Html;
 use crate::ui::{memo, reactive};
 
@@ -37,14 +38,17 @@ pub(crate) struct Control {
     pub go_to: Callback<(usize, u64, usize)>,
     /// Moves the film by one change, back or forward.
     pub step: Callback<isize>,
+    /// Whether the axis has the stage's clock. The timelines must then be those of the player's reels.
+    pub has_clock: bool,
 }
 
 impl Control {
-    /// For the timelines of a player's reels. Unless they grow, they are whole, and a line shows the film's position.
-    pub(crate) fn of_reels(player: Player, grows: bool) -> Control {
+    /// For the timelines of a player's reels. They grow with the film. Unless they `keep_secret` what follows, they are
+    /// whole while it is paused, so that any moment can be clicked.
+    pub(crate) fn of_reels(player: Player, keep_secret: bool) -> Control {
         let position = move |reel| {
             let position = player.show.read().position(reel, player.at.get())?;
-            Some(Position { hides_rest: grows, ..position })
+            Some(Position { hides_rest: keep_secret || player.pace.get() != Pace::Paused, ..position })
         };
         Control {
             player,
@@ -53,7 +57,8 @@ impl Control {
                 let cut = player.show.read_untracked().cut_of(reel, frame);
                 player.seek(cut);
             }),
-            step: Callback::new(move |cuts| player.seek(player.at.get_untracked().saturating_add_signed(cuts))),
+            step: Callback::new(move |cuts| player.step(cuts)),
+            has_clock: true,
         }
     }
 }
@@ -63,13 +68,18 @@ pub(crate) fn of_reels(player: Player) -> Memo<Vec<Timeline>> {
     memo(move || player.show.read().reels.iter().map(|reel| reel.timeline.clone()).collect())
 }
 
+/// The timeline of a stage that shows a single run.
+pub(crate) fn below_stage(timelines: Memo<Vec<Timeline>>, alignment: Signal<Alignment>, control: Control) -> AnyView {
+    view! { <div class="tl-below"><Timelines timelines alignment control /></div> }.into_any()
+}
+
 #[component]
 pub(crate) fn Timelines(
     timelines: Memo<Vec<Timeline>>,
     /// One for each timeline. A single timeline needs none.
     #[prop(optional)]
     rows: Vec<Row>,
-    #[prop(optional)] alignment: Alignment,
+    #[prop(optional, into)] alignment: Signal<Alignment>,
     #[prop(optional)] control: Option<Control>,
     /// The page of each timeline's run. Without a `control`, each moment is a link to it.
     #[prop(optional)]
@@ -79,25 +89,23 @@ pub(crate) fn Timelines(
     shows_list: Signal<bool>,
     /// What stands above the titles of the runs.
     #[prop(optional)]
-    hint: Option<&'static str>,
+    hint: Option<AnyView>,
 ) -> impl IntoView {
-    let size = RwSignal::new((0, 0));
-    let axis = NodeRef::<leptos::html::Div>::new();
-    Effect::new(move |_| axis.get().map(|axis| SizeWatch::new(&axis, size)));
+    let (axis, size) = client::measured((0, 0));
     let width = memo(move || size.get().0);
     let stacks = memo(move || {
         let widths = if width.get() > 0 { vec![("", width.get())] } else { WIDTHS.to_vec() };
-        let stack = |width: i32| Stack::aligned(&timelines.read(), (width as f32 - svg::MARGINS).max(100.0), alignment);
+        let stack =
+            |width: i32| Stack::aligned(&timelines.read(), (width as f32 - svg::MARGINS).max(100.0), alignment.get());
         widths.into_iter().map(|(class, width)| (class, stack(width))).collect::<Vec<_>>()
     });
-    let picture = Picture { timelines, stacks, control, shows_list };
+    let picture = Picture { timelines, stacks, control, shows_list, axis };
     let class = if rows.is_empty() { "tl" } else { "tl tl-compares" };
     let rows: Vec<Option<Row>> = if rows.is_empty() { vec![None] } else { rows.into_iter().map(Some).collect() };
     let rows = rows.into_iter().enumerate().map(|(run, row)| picture.row(run, row, addresses.get(run).cloned()));
-    let hint = hint.map(|hint| view! { <p class="tl-hint with-scripts">{hint}</p> });
     view! {
         <div class=class>
-            <div class="tl-row">{hint}{picture.axis(axis)}</div>
+            <div class="tl-row">{hint}{picture.axis()}</div>
             {rows.collect_view()}
         </div>
     }
@@ -137,6 +145,7 @@ struct Picture {
     stacks: Memo<Vec<(&'static str, Stack)>>,
     control: Option<Control>,
     shows_list: Signal<bool>,
+    axis: NodeRef<leptos::html::Div>,
 }
 
 impl Picture {
@@ -149,9 +158,20 @@ impl Picture {
         html.finish()
     }
 
+    /// The place and the reading of the stage's clock. Of several runs, it follows the one that has come furthest.
+    fn clock(self, stack: &Stack) -> Option<(f32, String)> {
+        let Control { player, position, .. } = self.control.filter(|control| control.has_clock)?;
+        let (show, at) = (player.show.read(), player.at.get());
+        let reel = show.latest_reel(at)?;
+        let time_ms = show.reels[reel].frames.get(show.cuts[at].frames[reel])?.time_ms;
+        let time = if show.reels[reel].scenery.cast == Cast::Calls { seconds(time_ms) } else { time_of_day(time_ms) };
+        Some((stack.now(reel, position.run(reel)?)?, format!("now {time}")))
+    }
+
     /// With a film, the axis is the slider that stands for the whole picture.
-    fn axis(self, element: NodeRef<leptos::html::Div>) -> AnyView {
-        let markup = move || self.markup(|stack| svg::axis(stack, self.control.is_some()));
+    fn axis(self) -> AnyView {
+        let element = self.axis;
+        let markup = move || self.markup(|stack| svg::axis(stack, self.control.is_some(), self.clock(stack)));
         let Some(Control { player, step, .. }) = self.control else {
             return view! { <div class="tl-axis" node_ref=element inner_html=markup></div> }.into_any();
         };
@@ -180,6 +200,7 @@ impl Picture {
                 inner_html=markup
                 on:keydown=press
                 on:click=move |event| self.click(0, &event)
+                on:mousemove=move |event| if event.buttons() == 1 { self.click(0, &event) }
             ></div>
         }
         .into_any()
@@ -190,7 +211,7 @@ impl Picture {
         let number = |name| target.as_ref()?.get_attribute(name)?.parse::<u64>().ok();
         if let (Some(control), Some(seq), Some(frame)) = (self.control, number("data-event"), number("data-frame")) {
             control.go_to.run((run, seq, frame as usize));
-            client::focus(".tl-axis[role=slider]");
+            _ = self.axis.get_untracked().map(|axis| axis.focus());
         }
     }
 
@@ -234,7 +255,7 @@ impl Picture {
         view! {
             <div class=move || format!("tl-row {}", class.get())>
                 {beside}
-                <div class="tl-lanes" inner_html=lanes on:click=move |event| self.click(run, &event)></div>
+                <div class="tl-lanes" inner_html=lanes on:click=move |event| self.click(run, &event) on:mousemove=move |event| if event.buttons() == 1 { self.click(run, &event) }></div>
                 {reactive(move || left_out().map(|note| view! { <p class="tl-note">{note}</p> }))}
                 <ol
                     class=move || if self.shows_list.get() { "tl-list" } else { "tl-list sr" }

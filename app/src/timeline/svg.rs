@@ -1,7 +1,7 @@
 //! Writes the axis and the drawings of a stack as SVG. Places are percentages, so a drawing stretches to its box while
 //! its text keeps its size. The names of the lanes stand in the margin to the left of the box.
 
-use film::timeline::{Drawing, LANE_HEIGHT, Label, LaneName, Place, Shape, Side, Sign, Stack, ZOOM};
+use film::timeline::{Drawing, LANE_HEIGHT, Label, LaneName, Place, Shape, Side, Sign, Stack, ZOOM, text_width};
 
 use crate::ui::html::Html;
 use crate::ui::hue;
@@ -17,18 +17,24 @@ struct Svg {
     width: f32,
 }
 
-/// A click on the axis means the moment of the first run that lies below it.
-pub(super) fn axis(stack: &Stack, takes_clicks: bool) -> String {
+/// A click on the axis means the moment of the first run that lies below it. Other words give way to the `clock`.
+pub(super) fn axis(stack: &Stack, takes_clicks: bool, clock: Option<(f32, String)>) -> String {
     let mut svg = Svg::new(stack, AXIS_HEIGHT);
+    let half = |text: &str| text_width(text) / 2.0 + 4.0;
+    let clock = clock.map(|(x, text)| (x.min(stack.width() - half(&text)), text));
+    let is_free =
+        |middle: f32, text: &str| clock.as_ref().is_none_or(|(x, now)| (middle - x).abs() > half(text) + half(now));
+    let mut words = Vec::new();
     for (zoom, middle) in stack.zooms() {
         svg.rect("tl-zoom", zoom, 2.0, AXIS_HEIGHT - 2.0);
-        if let Some(x) = middle {
-            svg.at("tl-zoom-name", x, 0.0);
-            svg.text(0.0, AXIS_HEIGHT / 2.0 + 1.0, ZOOM).close();
-        }
+        words.extend(middle.filter(|x| is_free(*x, ZOOM)).map(|x| ("tl-zoom-name", x, ZOOM.to_owned())));
     }
     for (x, text) in stack.times() {
-        svg.at(if stack.is_scaled() { "tl-time" } else { "tl-time tl-start" }, x, 0.0);
+        let (class, middle) = if stack.is_scaled() { ("tl-time", x) } else { ("tl-time tl-start", x + half(&text)) };
+        words.extend(is_free(middle, &text).then_some((class, x, text)));
+    }
+    for (class, x, text) in words.into_iter().chain(clock.map(|(x, text)| ("tl-clock", x, text))) {
+        svg.at(class, x, 0.0);
         svg.text(0.0, AXIS_HEIGHT / 2.0 + 1.0, &text).close();
     }
     if takes_clicks {

@@ -9,7 +9,6 @@ use crate::stylesheet::imported;
 const WINDOW_WIDTHS: [u32; 3] = [760, 1100, 1440];
 const WINDOW_HEIGHTS: [u32; 1] = [800];
 const CONTAINER_WIDTHS: [u32; 3] = [600, 900, 1200];
-const CONTAINER_HEIGHTS: [u32; 3] = [470, 520, 590];
 const LAYERS: [&str; 4] = ["base", "controls", "components", "pages"];
 /// Whoever uses a class of these layers, or of `status.css`, may adjust it.
 const SHARED_LAYERS: [&str; 3] = ["base", "controls", ""];
@@ -49,7 +48,7 @@ fn heads(css: &str) -> Vec<String> {
 fn has_listed_thresholds(condition: &str) -> bool {
     let (widths, heights): (&[u32], &[u32]) = match condition.split([' ', '(']).next() {
         Some("@media") => (&WINDOW_WIDTHS, &WINDOW_HEIGHTS),
-        Some("@container") => (&CONTAINER_WIDTHS, &CONTAINER_HEIGHTS),
+        Some("@container") => (&CONTAINER_WIDTHS, &[]),
         _ => return true,
     };
     let is_listed = |dimension: &str, size: &str| {

@@ -121,7 +121,7 @@ fn phase_of(frame: &Frame, previous: Option<Phase>) -> Option<Phase> {
             Verb::Complete | Verb::Release => on_the_way_out,
         },
         Change::Starts | Change::Checked => Phase::Working,
-        Change::Ends => on_the_way_out,
+        Change::MarksDone | Change::Ends => on_the_way_out,
         Change::StoreChanged => previous?,
         _ => return None,
     })

@@ -156,6 +156,9 @@ pub struct Replica {
     /// How long it was paused in this attempt, once it runs again.
     #[serde(default)]
     pub paused_ms: Option<i64>,
+    /// When it passed its last check before the payment.
+    #[serde(default)]
+    pub checked_ms: Option<i64>,
     /// It never heard whether it got the lock, so it releases just in case.
     #[serde(default)]
     pub cleans_up: bool,
@@ -222,6 +225,9 @@ pub struct Store {
     /// The rows of the ticks. The one that changed last is at the end.
     pub claims: Vec<Claim>,
     pub nodes: Vec<Node>,
+    /// The ticks that are marked as done, each with the replica that marked it first. No fault reaches these marks.
+    #[serde(default)]
+    pub done_marks: Vec<(usize, String)>,
 }
 
 /// A replica that a store names as the owner of a lock or key.
@@ -320,6 +326,13 @@ impl Frame {
     /// Whether this frame shows `change`, and the change is about the replica `name`.
     pub fn shows(&self, change: Change, name: &str) -> bool {
         self.change == change && self.who.iter().any(|who| who == name)
+    }
+
+    /// The commands to the lock's store that are on their way, and their replies.
+    pub fn commands(&self) -> impl DoubleEndedIterator<Item = &Message> {
+        let has_left =
+            |message: &&Message| !message.is_stuck && message.reply.as_deref() != Some(crate::pills::NOT_SENT);
+        self.messages.iter().filter(has_left).filter(|message| !message.statement.is_empty())
     }
 
     /// The number of replicas that are in their critical section, paused ones included.

@@ -5,8 +5,7 @@
 //! |---|---|
 //! | `focus`, `excerpt`, `index` | which job or tick a film shows, and the events that it needs |
 //! | `clock` | the time on the stage |
-//! | `scenery` | what stays the same during a run: the listing, the kind of store, the bank's checks |
-//! | `rules` | whether the job checks its lease, renews and retries |
+//! | `scenery` | what stays the same during a run: the job's code, the kind of store, the bank's checks |
 //! | `frame`, `message`, `journal` | what the stage shows at one moment |
 //! | `seats` | which two replicas have a card |
 //! | `order` | puts causes before their results |
@@ -18,7 +17,7 @@
 //! | `names` | the titles of locks, stores and the bank's checks |
 //! | `show` | one run, or several that advance together |
 //! | [`timeline`] | what happened when, in lanes on the stage's clock |
-//! | `moves` | what came of a learner's move, in one sentence |
+//! | `moves` | a learner's moves on the timeline, and what came of each |
 //!
 //! The course and the browser both need these types. They have their own crate, so that the browser needs no course.
 
@@ -40,7 +39,6 @@ mod order;
 mod outline;
 mod pills;
 mod replicas;
-mod rules;
 mod scenery;
 mod seats;
 mod show;
@@ -72,8 +70,7 @@ pub use message::{Answer, Fate, Message, Verb};
 pub use names::{LESSON_STRATEGIES, endpoint_title, guard_title, lock_title, strategy_title};
 pub use outline::Outline;
 pub use pills::{AMOUNT, euros, pause_span, seconds, span, time_of_day};
-pub use rules::{Rules, rules_in_words};
-pub use scenery::{Cast, Line, Scenery, StoreKind};
+pub use scenery::{Cast, Line, Rules, Scenery, StoreKind};
 pub use show::{Beat, Cut, Moment, Part, Picture, Reel, Show};
 pub use summary::{Cost, RunResult};
 pub use tally::Tally;
@@ -103,18 +100,9 @@ impl Film {
 
     /// Judges a short run, and films its first job. Returns `None` if the log does not begin with its run's set-up.
     pub fn of<'a>(events: impl IntoIterator<Item = &'a Event>) -> Option<Film> {
-        Film::of_short_run(events.into_iter().collect(), drop_unlisted_marks)
-    }
-
-    /// Like [`Film::of`], for a caller whose own listing has a line that marks the tick as done.
-    pub fn with_done_marks<'a>(events: impl IntoIterator<Item = &'a Event>) -> Option<Film> {
-        Film::of_short_run(events.into_iter().collect(), |_| ())
-    }
-
-    fn of_short_run(mut log: Vec<&Event>, select: fn(&mut Vec<&Event>)) -> Option<Film> {
+        let log: Vec<&Event> = events.into_iter().collect();
         let mut judge = Judge::default();
         log.iter().for_each(|event| judge.push(event));
-        select(&mut log);
         let log = in_force(&log);
         Film::of_part(log, &Focus::first_job(log), &judge.verdict().ticks)
     }
@@ -126,9 +114,7 @@ impl Film {
 
     /// Like [`Film::focused`], for a caller that films one log many times.
     pub fn indexed(log: &[Event], index: &Index, focus: &Focus, results: &[TickResult]) -> Option<Film> {
-        let mut part = index.part_with(log, focus.ticks());
-        drop_unlisted_marks(&mut part);
-        Film::of_part(&part, focus, results)
+        Film::of_part(&index.part_with(log, focus.ticks()), focus, results)
     }
 
     fn of_part(log: &[&Event], focus: &Focus, results: &[TickResult]) -> Option<Film> {
@@ -177,13 +163,5 @@ impl Film {
     /// Whether two replicas were running the job at the same time.
     pub fn has_overlap(&self) -> bool {
         self.frames.iter().any(|frame| frame.running() > 1)
-    }
-}
-
-/// A mark that only retries read has no line in the strategies' listings.
-fn drop_unlisted_marks(log: &mut Vec<&Event>) {
-    let first = log.first().map(|event| &event.kind);
-    if !matches!(first, Some(Kind::Began { setup, .. } | Kind::Undone { setup, .. }) if setup.has_done_mark()) {
-        log.retain(|event| !matches!(event.kind, Kind::MarkedDone { .. }));
     }
 }

@@ -15,8 +15,11 @@ pub struct Message {
     /// `None` for the traffic of a user's program.
     #[serde(default)]
     pub verb: Option<Verb>,
-    /// The real command, shortened. May have two lines.
+    /// The gist of the real command, with its values.
     pub command: String,
+    /// The whole command, with its values. Only the commands of the lab's own replicas to a store have it.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub statement: String,
     /// `None` while the command is on its way.
     pub reply: Option<String>,
     pub is_stuck: bool,
@@ -92,8 +95,8 @@ impl Verb {
             Verb::Complete => "complete",
             Verb::Release if has_grant => "release",
             Verb::Release => "clean up",
-            Verb::Upkeep(CommandName::Mint) => "draw token",
-            Verb::Upkeep(CommandName::Publish) => "record token",
+            Verb::Upkeep(CommandName::Mint) => "draw fencing token",
+            Verb::Upkeep(CommandName::Publish) => "record fencing token",
             Verb::Upkeep(CommandName::Ensure) => "prepare",
             Verb::Upkeep(command) => command.as_str(),
         }
@@ -116,7 +119,15 @@ impl Verb {
 impl Message {
     pub(crate) fn request(replica: &str, to: Endpoint, command: String) -> Message {
         let verb = (to == Endpoint::Bank).then_some(Verb::Pay);
-        Message { replica: replica.to_owned(), to, verb, command, reply: None, is_stuck: false }
+        Message {
+            replica: replica.to_owned(),
+            to,
+            verb,
+            command,
+            statement: String::new(),
+            reply: None,
+            is_stuck: false,
+        }
     }
 
     pub(crate) fn is_on(&self, replica: &str, to: Endpoint) -> bool {

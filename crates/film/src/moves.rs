@@ -1,4 +1,5 @@
-//! Says in one sentence what came of a learner's move. A move has up to six frames, which pass too quickly to be read.
+//! Names a learner's moves on the timeline, and says in one sentence what came of a move. A move has up to six frames,
+//! which pass too quickly to be read.
 
 use domain::event::Fault;
 use domain::ids::Endpoint;
@@ -6,7 +7,44 @@ use domain::machine::TaskState;
 use domain::strategy::Anchor;
 
 use crate::caption::capitalized;
-use crate::{Change, Film, Frame, Replica, Verb, endpoint_title, span};
+use crate::timeline::{Edge, Lane, Mark, Sign, Timeline};
+use crate::{Change, Film, Frame, Reel, Replica, Verb, endpoint_title, span};
+
+impl Reel {
+    /// The timeline with a mark for each move, which is given as its first event, its replica and its label. The mark
+    /// stands just before the first of those that the move has caused.
+    pub fn timeline_with(&self, moves: impl Iterator<Item = (u64, Option<String>, String)>) -> Timeline {
+        let mut timeline = self.timeline.clone();
+        let marks = &mut timeline.marks;
+        let first_item = marks.iter().map(|mark| mark.item + 1).max().unwrap_or(0);
+        let mut earliest = 0;
+        for (number, (seq, holder, label)) in moves.enumerate() {
+            let frame = self.frames.iter().position(|frame| frame.seq >= seq);
+            let index = (earliest..marks.len()).find(|index| marks[*index].seq >= seq).unwrap_or(marks.len());
+            let time_ms = frame.map_or(timeline.end_ms, |frame| self.frames[frame].time_ms);
+            let time_ms = time_ms.min(marks.get(index).map_or(i64::MAX, |next| next.time_ms));
+            let time_ms = time_ms.max(marks[..index].last().map_or(i64::MIN, |before| before.time_ms));
+            let who = holder.as_ref().map(|name| format!("{name}: ")).unwrap_or_default();
+            let mark = Mark {
+                seq,
+                frame: frame.unwrap_or(self.frames.len().saturating_sub(1)),
+                time_ms,
+                item: first_item + number,
+                edge: Edge::Begins,
+                lane: Lane::Top,
+                sign: Sign::Move,
+                words: vec![format!("{}. {who}{label}", number + 1)],
+                until_ms: None,
+                holder,
+                is_earlier: false,
+            };
+            marks.insert(index, mark);
+            earliest = index + 1;
+            timeline.end_ms = timeline.end_ms.max(time_ms);
+        }
+        timeline
+    }
+}
 
 impl Film {
     /// Sums up the frames from the event `seq` on.

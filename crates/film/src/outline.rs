@@ -11,20 +11,20 @@ pub struct Outline {
     pub arrows: &'static [Row],
 }
 
-/// The name, the column and row in the picture, and the real states that it stands for.
-type State = (&'static str, (i32, i32), &'static [&'static str]);
+/// The name, and the real states that it stands for. A state that the task's machine has too bears the same name.
+type State = (&'static str, &'static [&'static str]);
 /// An arrow: where it begins, its label, and where it ends.
 type Row = (&'static str, &'static str, &'static str);
 
 const READING: &str = "Reading";
 const OPENING: &str = "Opening";
-const ASKING: &str = "Asking";
-const HOLDING: &str = "Holding";
+const ACQUIRING: &str = "Acquiring";
+const RUNNING: &str = "Running";
 const CLAIMED: &str = "Claimed";
 const SENDING: &str = "Sending";
 pub(crate) const SENT: &str = "Sent";
 const DONE: &str = "Done";
-const OUT: &str = "Stays out";
+const SKIPPED: &str = "Skipped";
 pub(crate) const GAVE_UP: &str = "Gave up";
 
 const WITHOUT_LOCK: &[&str] = &["waiting", "rolling back", "releasing", "settling", "idle"];
@@ -33,16 +33,16 @@ const WITHOUT_PAYMENT: &[&str] = &["stopping", "leaving", "releasing", "settling
 const AFTER_PAYMENT: &[&str] = &["effect sent", "leaving", "releasing", "settling"];
 
 const LEASE: &[State] = &[
-    (ASKING, (0, 0), &["minting", "acquiring", "publishing"]),
-    (OUT, (1, 0), WITHOUT_LOCK),
-    (HOLDING, (0, 1), WITH_LOCK),
-    (GAVE_UP, (1, 1), WITHOUT_PAYMENT),
-    (SENT, (0, 2), AFTER_PAYMENT),
-    (DONE, (0, 3), &["idle"]),
+    (ACQUIRING, &["minting", "acquiring", "publishing"]),
+    (SKIPPED, WITHOUT_LOCK),
+    (RUNNING, WITH_LOCK),
+    (GAVE_UP, WITHOUT_PAYMENT),
+    (SENT, AFTER_PAYMENT),
+    (DONE, &["idle"]),
 ];
-const ASKS_AGAIN: Row = (OUT, "may ask again", ASKING);
-const STOPS: Row = (HOLDING, "sees its lease is over,\nor the job fails", GAVE_UP);
-const PAYS: Row = (HOLDING, "pays, without asking the store", SENT);
+const ASKS_AGAIN: Row = (SKIPPED, "may ask again", ACQUIRING);
+const STOPS: Row = (RUNNING, "sees its lease is over, or the job fails", GAVE_UP);
+const PAYS: Row = (RUNNING, "pays, without asking the store", SENT);
 
 const ALL: [Outline; 5] = [
     Outline {
@@ -50,12 +50,12 @@ const ALL: [Outline; 5] = [
         note: "The row outlasts its lease, so the next replica’s statement has to notice the expiry.",
         states: LEASE,
         arrows: &[
-            (ASKING, "1 row: it was free, or had expired", HOLDING),
-            (ASKING, "0 rows: it’s still held,\nor no answer in time", OUT),
+            (ACQUIRING, "1 row: it was free, or had expired", RUNNING),
+            (ACQUIRING, "0 rows: it’s still held, or no answer in time", SKIPPED),
             ASKS_AGAIN,
             STOPS,
             PAYS,
-            (SENT, "clears the row, if it still has its token", DONE),
+            (SENT, "clears the row, if it still has its owner token", DONE),
         ],
     },
     Outline {
@@ -63,12 +63,12 @@ const ALL: [Outline; 5] = [
         note: "Redis deletes an expired key by itself, and tells nobody.",
         states: LEASE,
         arrows: &[
-            (ASKING, "OK: there was no key", HOLDING),
-            (ASKING, "nil: the key exists,\nor no answer in time", OUT),
+            (ACQUIRING, "OK: there was no key", RUNNING),
+            (ACQUIRING, "nil: the key exists, or no answer in time", SKIPPED),
             ASKS_AGAIN,
             STOPS,
             PAYS,
-            (SENT, "deletes the key, if it still has its token", DONE),
+            (SENT, "deletes the key, if it still has its owner token", DONE),
         ],
     },
     Outline {
@@ -76,11 +76,11 @@ const ALL: [Outline; 5] = [
         note: "No node knows who holds the lock. Each replica counts its own votes.",
         states: LEASE,
         arrows: &[
-            (ASKING, "3 of 5 said yes, in time", HOLDING),
-            (ASKING, "fewer than 3, or too late:\ngives its keys back", OUT),
+            (ACQUIRING, "3 of 5 said yes, in time", RUNNING),
+            (ACQUIRING, "fewer than 3, or too late: gives its keys back", SKIPPED),
             ASKS_AGAIN,
             STOPS,
-            (HOLDING, "pays, without counting again", SENT),
+            (RUNNING, "pays, without counting again", SENT),
             (SENT, "deletes its key on all 5 nodes", DONE),
         ],
     },
@@ -88,22 +88,22 @@ const ALL: [Outline; 5] = [
         strategy: "pg-claim",
         note: "If its owner goes silent in “sending”, the row becomes “doubtful”, and waits for a person.",
         states: &[
-            (READING, (0, 0), &["looking"]),
-            (ASKING, (0, 1), &["acquiring", "looking it up"]),
-            (OUT, (1, 1), WITHOUT_LOCK),
-            (CLAIMED, (0, 2), &["entering", "working", "keying"]),
-            (GAVE_UP, (1, 2), WITHOUT_PAYMENT),
-            (SENDING, (0, 3), &["effecting", "effect sent", "leaving", "settling", "completing", "releasing"]),
-            (DONE, (0, 4), &["idle"]),
+            (READING, &["looking"]),
+            (ACQUIRING, &["acquiring", "looking it up"]),
+            (SKIPPED, WITHOUT_LOCK),
+            (CLAIMED, &["entering", "working", "keying"]),
+            (GAVE_UP, WITHOUT_PAYMENT),
+            (SENDING, &["effecting", "effect sent", "leaving", "settling", "completing", "releasing"]),
+            (DONE, &["idle"]),
         ],
         arrows: &[
-            (READING, "it’s due, or its owner is silent", ASKING),
-            (READING, "the tick is taken", OUT),
-            (ASKING, "1 row: the version was the same", CLAIMED),
-            (ASKING, "0 rows: the version\nhas changed", OUT),
-            (OUT, "may read again", READING),
+            (READING, "it’s due, or its owner is silent", ACQUIRING),
+            (READING, "the tick is taken", SKIPPED),
+            (ACQUIRING, "1 row: the version was the same", CLAIMED),
+            (ACQUIRING, "0 rows: the version has changed", SKIPPED),
+            (SKIPPED, "may read again", READING),
             (CLAIMED, "writes “sending”, if the claim is still its own", SENDING),
-            (CLAIMED, "the claim is gone,\nor the job fails", GAVE_UP),
+            (CLAIMED, "the claim is gone, or the job fails", GAVE_UP),
             (SENDING, "pays, and writes down how that went", DONE),
         ],
     },
@@ -111,22 +111,22 @@ const ALL: [Outline; 5] = [
         strategy: "pg-row-lock",
         note: "There is no lease. The lock lasts as long as the transaction.",
         states: &[
-            (OPENING, (0, 0), &["minting", "ensuring", "beginning"]),
-            (ASKING, (0, 1), &["acquiring", "confirming", "publishing"]),
-            (OUT, (1, 1), WITHOUT_LOCK),
-            (HOLDING, (0, 2), WITH_LOCK),
-            (GAVE_UP, (1, 2), WITHOUT_PAYMENT),
-            (SENT, (0, 3), AFTER_PAYMENT),
-            (DONE, (0, 4), &["idle"]),
+            (OPENING, &["minting", "ensuring", "beginning"]),
+            (ACQUIRING, &["acquiring", "confirming", "publishing"]),
+            (SKIPPED, WITHOUT_LOCK),
+            (RUNNING, WITH_LOCK),
+            (GAVE_UP, WITHOUT_PAYMENT),
+            (SENT, AFTER_PAYMENT),
+            (DONE, &["idle"]),
         ],
         arrows: &[
-            (OPENING, "BEGIN", ASKING),
-            (OPENING, "no answer", OUT),
-            (ASKING, "FOR UPDATE has locked the row", HOLDING),
-            (ASKING, "the row is locked:\nNOWAIT fails at once", OUT),
-            (OUT, "may ask again", OPENING),
-            (HOLDING, "pays, with the transaction open", SENT),
-            (HOLDING, "the transaction ends,\nor the job fails", GAVE_UP),
+            (OPENING, "BEGIN", ACQUIRING),
+            (OPENING, "no answer", SKIPPED),
+            (ACQUIRING, "FOR UPDATE has locked the row", RUNNING),
+            (ACQUIRING, "the row is locked: NOWAIT fails at once", SKIPPED),
+            (SKIPPED, "may ask again", OPENING),
+            (RUNNING, "pays, with the transaction open", SENT),
+            (RUNNING, "the transaction ends, or the job fails", GAVE_UP),
             (SENT, "COMMIT frees the row", DONE),
         ],
     },
@@ -154,14 +154,18 @@ impl Outline {
         Some(next)
     }
 
+    /// Whether a replica in this state will not pay.
+    pub fn is_exit(state: &str) -> bool {
+        [SKIPPED, GAVE_UP].contains(&state)
+    }
+
     pub fn first(&self) -> &'static str {
         self.states[0].0
     }
 
     fn next(&self, state: &'static str, real: &str) -> Option<&'static str> {
         let targets = self.arrows.iter().filter(|(from, ..)| *from == state).map(|(.., to)| *to);
-        let stands_for_it =
-            |state: &&str| self.states.iter().any(|(name, _, all)| name == state && all.contains(&real));
+        let stands_for_it = |state: &&str| self.states.iter().any(|(name, all)| name == state && all.contains(&real));
         [state].into_iter().chain(targets).find(stands_for_it)
     }
 }

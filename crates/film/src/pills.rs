@@ -1,6 +1,7 @@
 //! Commands, replies, amounts and times in the short form that fits on the stage.
 
 use domain::event::{CommandName, Param, Reply};
+use domain::log_model::token_in;
 use domain::strategy::own::protocol::AdapterReply;
 use domain::strategy::{Commands, listing};
 
@@ -8,8 +9,12 @@ use crate::{Answer, Verb};
 
 /// The amount of every payment, in euros. It is dressing: the replicas send no amount.
 pub const AMOUNT: u64 = 48_200;
+/// Stands for the reply of a store that was down.
+pub(crate) const NOT_SENT: &str = "not sent";
 /// The most characters in one line of a pill.
 const LINE_CHARS: usize = 18;
+/// The most characters of a command on the store's card.
+const COMMAND_CHARS: usize = 135;
 /// The most characters in an entry of a journal, and in its result.
 pub(crate) const ENTRY_CHARS: usize = 120;
 const RESULT_CHARS: usize = 12;
@@ -72,33 +77,57 @@ pub(crate) fn token(text: &str) -> String {
     text.chars().take(4).collect()
 }
 
-/// Shortens the command `text`. Uses the strategy's short form if it fits this text: a variant may send another one.
+/// The gist of the command `text`, with its values. Uses the strategy's short form if it fits this text: a variant may
+/// send another one.
 pub(crate) fn command(name: Option<CommandName>, text: &str, params: &[Param], short_commands: Commands) -> String {
-    // A request to the adapter of an own lock is a line of JSON.
-    if let Some(name) = name.filter(|_| text.starts_with(r#"{"op""#)) {
-        return format!("{name}()");
+    match short_commands.iter().find(|(of, short)| Some(*of) == name && listing::abbreviates(short, text)) {
+        Some((_, short)) => statement(short, params),
+        None => clipped(&statement(&listing::in_one_line(text), params), COMMAND_CHARS),
     }
-    let short = short_commands.iter().find(|(of, short)| Some(*of) == name && listing::abbreviates(short, text));
-    let short = short.map(|(_, short)| filled(short, params));
-    if text.contains("redis.call(") {
-        return format!("EVAL {}", short.as_deref().unwrap_or("…"));
-    }
-    short.unwrap_or_else(|| two_lines(&filled(text, params)))
 }
 
-/// Replaces the placeholders `$1` to `$9` with their shortened values.
-fn filled(text: &str, params: &[Param]) -> String {
-    (1..=9).zip(params).fold(text.to_owned(), |text, (number, param)| {
-        let value = match param {
-            Param::Key(_) => "lock:…".to_owned(),
-            Param::Text(key) if key.contains(Param::KEY) => "lock:…".to_owned(),
-            Param::Text(word) if word.len() <= 8 => format!("'{word}'"),
-            Param::Text(long) => token(long),
-            Param::Int(value) => value.to_string(),
-            Param::Null | Param::Bool(_) | Param::Time(_) | Param::WallClock => "…".to_owned(),
+/// A command with its values in the place of `$1`, or of a script's `KEYS[1]` and `ARGV[1]`.
+pub(crate) fn statement(text: &str, params: &[Param]) -> String {
+    let is_script = text.contains("redis.call(");
+    let is_redis = params.first().and_then(redis_key).is_some();
+    let quote = if is_redis && !is_script { "" } else { "'" };
+    let keys = (1..=params.len()).rfind(|number| text.contains(&format!("KEYS[{number}]"))).unwrap_or(0);
+    let mut text = if is_script { format!("EVAL {text}") } else { text.to_owned() };
+    // `$1` is also the beginning of `$10`.
+    for (index, param) in params.iter().enumerate().rev() {
+        let placeholder = match index.checked_sub(keys) {
+            _ if !is_script => format!("${}", index + 1),
+            Some(argument) => format!("ARGV[{}]", argument + 1),
+            None => format!("KEYS[{}]", index + 1),
         };
-        text.replace(&format!("${number}"), &value)
-    })
+        let value = match param {
+            Param::Key(_) | Param::Text(_) => format!("{quote}{}{quote}", text_of(param)),
+            Param::Int(number) => number.to_string(),
+            Param::Bool(flag) => flag.to_string(),
+            Param::Null => "null".to_owned(),
+            // The stage's clock is not the one that the store uses.
+            Param::Time(_) | Param::WallClock => "<the replica’s time>".to_owned(),
+        };
+        text = text.replace(&placeholder, &value);
+    }
+    text
+}
+
+/// The name of a lock's key, without the prefix that keeps runs apart.
+fn redis_key(param: &Param) -> Option<String> {
+    match param {
+        Param::Key(lock) => Some(format!("{}{lock}", Param::KEY)),
+        Param::Text(text) => text.find(Param::KEY).map(|start| text[start..].to_owned()),
+        _ => None,
+    }
+}
+
+fn text_of(param: &Param) -> String {
+    match (token_in(param), param) {
+        (Some(random), _) => token(random),
+        (None, Param::Text(text)) => redis_key(param).unwrap_or_else(|| text.clone()),
+        (None, _) => redis_key(param).unwrap_or_default(),
+    }
 }
 
 /// Wraps a command into two lines at most, and marks what is left out.
@@ -149,7 +178,7 @@ pub(crate) fn reply(verb: Verb, reply: &Reply) -> Option<(String, Answer)> {
         },
         Reply::Busy => ("busy".to_owned(), Answer::No),
         Reply::Refused { .. } => ("error".to_owned(), Answer::Error),
-        Reply::NotSent => ("not sent".to_owned(), Answer::Error),
+        Reply::NotSent => (NOT_SENT.to_owned(), Answer::Error),
         Reply::Adapter { line, .. } => adapter_reply(verb, line),
         Reply::Unknown => return None,
     })
@@ -179,27 +208,29 @@ mod tests {
 
     #[test]
     fn commands_keep_their_real_values() {
-        let params = [Param::Key("job".into()), Param::Text("c0ffee99c0ffee".into()), Param::Int(3000)];
-        let short = redis_set_nx::INFO.short_commands;
-        assert_eq!(command(Some(CommandName::Acquire), redis_keys::SET, &params, short), "SET lock:… c0ff NX\nPX 3000");
-        assert_eq!(command(Some(CommandName::Release), redis_keys::DELETE_OWN, &params, short), "EVAL …\n'DEL' …");
-        assert_eq!(command(Some(CommandName::Release), redis_keys::DELETE, &params, short), "DEL lock:…");
-
-        let short = pg_lease::INFO.short_commands;
+        let token = Param::Text("c0ffee99".repeat(5));
+        let params = [Param::Text("run7:lock:settle-invoices".into()), token.clone(), Param::Int(3000)];
+        let gist = |text| command(None, text, &params, redis_set_nx::INFO.short_commands);
+        assert_eq!(gist(redis_keys::SET), "SET lock:settle-invoices c0ff NX PX 3000");
         assert_eq!(
-            command(Some(CommandName::Release), pg_lease::sql::RELEASE, &params, short),
-            "UPDATE … WHERE\n… token = c0ff"
+            gist(redis_keys::DELETE_OWN),
+            "EVAL if redis.call('GET', 'lock:settle-invoices') == 'c0ff' then \
+             return redis.call('DEL', 'lock:settle-invoices') end return 0"
         );
-        assert!(!command(Some(CommandName::Release), pg_lease::sql::RELEASE_ANY, &params, short).contains("c0ff"));
+        assert!(gist(redis_keys::EXTEND_OWN).contains("'lock:settle-invoices', 3000)"));
+
+        let params = [Param::Text("job".into()), token];
+        let release = |text| command(Some(CommandName::Release), text, &params, pg_lease::INFO.short_commands);
+        assert!(release(pg_lease::sql::RELEASE).ends_with("WHERE name = 'job' AND token = 'c0ff' …"));
+        assert!(!release(pg_lease::sql::RELEASE_ANY).contains("c0ff"));
+        let whole = statement(pg_lease::sql::RELEASE, &params);
+        assert!(whole.contains("\n   and token = 'c0ff'::text\n") && !whole.contains('$'), "{whole}");
 
         let params = [Param::Null, Param::Null, Param::Null, Param::Null, Param::Int(7)];
-        let short = pg_claim::INFO.short_commands;
-        assert_eq!(
-            command(Some(CommandName::Acquire), pg_claim::sql::CLAIM, &params, short),
-            "UPDATE … WHERE\n… version = 7"
-        );
-        let unchecked = command(Some(CommandName::Acquire), pg_claim::sql::CLAIM_BY_ID, &params, short);
-        assert!(!unchecked.contains("version") && unchecked.ends_with('…'), "{unchecked}");
+        let claim = |text| command(Some(CommandName::Acquire), text, &params, pg_claim::INFO.short_commands);
+        assert!(claim(pg_claim::sql::CLAIM).contains("WHERE … version = 7"));
+        let unchecked = claim(pg_claim::sql::CLAIM_BY_ID);
+        assert!(!unchecked.contains("version = 7") && unchecked.ends_with('…'), "{unchecked}");
     }
 
     #[test]

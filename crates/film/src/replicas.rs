@@ -58,7 +58,12 @@ impl Replica {
             }
             Kind::RetryPlanned { .. } => self.plans_retry = true,
             Kind::RetryDropped { .. } => self.plans_retry = false,
-            Kind::MarkedDone { .. } => self.set_note(Anchor::Mark, "marked".to_owned()),
+            Kind::MarkedDone { .. } => {
+                self.set_note(Anchor::Mark, "marked".to_owned());
+                if self.marker == Some(Anchor::Mark) {
+                    self.marker = Some(if scenery.has_lock() { Anchor::Release } else { Anchor::Audit });
+                }
+            }
             Kind::FoundDone { .. } => {
                 self.has_found_mark = true;
                 self.marker = Some(Anchor::ReadMark);
@@ -111,7 +116,7 @@ impl Replica {
             }
             Kind::Granted { epoch, nodes, .. } => {
                 let note = match (scenery.store, epoch) {
-                    (_, Some(token)) if scenery.is_fenced() => format!("token {token}"),
+                    (_, Some(token)) if scenery.is_fenced() => format!("fencing token {token}"),
                     (StoreKind::Nodes(all), _) => format!("{} of {all}", nodes.len()),
                     _ if self.wait != Wait::None => "waited".to_owned(),
                     _ => "got it".to_owned(),

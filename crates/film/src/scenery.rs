@@ -7,12 +7,6 @@ use domain::setup::Setup;
 use domain::strategy::{Anchor, LockAt, listing};
 use serde::{Deserialize, Serialize};
 
-use crate::Rules;
-
-const RENEWAL: &str = ".renewInBackground();";
-/// The most lines that fit a replica's card, without those of the done mark.
-const MAX_LINES: usize = 8;
-
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Scenery {
     /// The strategy's name, with its variant.
@@ -45,6 +39,14 @@ pub struct Scenery {
     pub(crate) has_one_sound_lock: bool,
     /// The replicas whose code differs from the run's.
     exceptions: Vec<(String, Scenery)>,
+}
+
+/// The three habits of a job that decide how a fault ends.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Rules {
+    pub checks: bool,
+    pub renews: bool,
+    pub retries: bool,
 }
 
 /// What the replicas are.
@@ -167,9 +169,11 @@ impl Scenery {
         })
     }
 
-    /// The index of the line that starts the renewals, if the listing has one.
-    pub fn line_of_renewal(&self) -> Option<usize> {
-        self.lines.iter().position(|line| line.text.ends_with(RENEWAL))
+    /// For a run whose script retries in the place of the job. Such a retry needs no done mark.
+    pub fn add_retry(&mut self) {
+        self.rules.retries = true;
+        self.lines = with_retry(std::mem::take(&mut self.lines), "retryLater(tick)");
+        self.exceptions.iter_mut().for_each(|(_, own)| own.add_retry());
     }
 
     pub fn has_lock(&self) -> bool {
@@ -208,36 +212,53 @@ fn lines(job: &Schedule, setup: &Setup, body: listing::Listing, checks: bool, gu
     let mut lines: Vec<Line> = head.into_iter().chain(body).collect();
     let renews = setup.renew && setup.info(&setup.strategy).is_some_and(|info| info.has_lease);
     let work = lines.iter().position(|line| line.anchor == Some(Anchor::Work));
-    if let Some(work) = work.filter(|_| renews && lines.len() < MAX_LINES) {
-        lines.insert(work, Line { anchor: None, text: format!("  {lock}{RENEWAL}") });
+    if let Some(work) = work.filter(|_| renews) {
+        lines.insert(work, Line { anchor: None, text: format!("  {lock}.renewInBackground();") });
     }
     if setup.acquire_timeout_ms > 0 {
         let call = format!("waitFor(JOB, \"{}\")", crate::span(setup.acquire_timeout_ms));
         lines.iter_mut().for_each(|line| line.text = line.text.replace("acquire(JOB)", &call));
     }
-    if setup.has_done_mark() { with_done_mark(lines) } else { lines }
+    if setup.retry {
+        lines = with_retry(lines, "retryUntilDone(tick)");
+    }
+    if setup.retry || setup.has_done_mark() { with_done_mark(lines, setup.has_done_mark()) } else { lines }
 }
 
-/// Puts the work and the payment between the two lines of the done mark. A card has no room for lines of braces.
-fn with_done_mark(plain: Vec<Line>) -> Vec<Line> {
+/// Puts `call` on a line of its own, where the job gives up the tick. A card has no room for lines of braces.
+fn with_retry(mut lines: Vec<Line>, call: &str) -> Vec<Line> {
+    if let Some(index) = lines.iter().position(|line| line.text.ends_with(") return;")) {
+        let Line { anchor, text } = &lines[index];
+        let condition =
+            Line { anchor: anchor.filter(|anchor| *anchor != Anchor::Skip), text: text.replace("return;", "{") };
+        let retry = Line { anchor: Some(Anchor::Skip), text: format!("    {call}; return; }}") };
+        lines.splice(index..=index, [condition, retry]);
+    }
+    lines
+}
+
+/// Sets the done mark after the payment. Unless the job `reads` it before the work, only a retry does.
+fn with_done_mark(plain: Vec<Line>, reads: bool) -> Vec<Line> {
     let mut lines = Vec::new();
-    let mut mark = "    markDone(tick); }";
+    let mut open_blocks = 0;
     for Line { anchor, text } in plain {
-        let mut add = |anchor, text: &str| lines.push(Line { anchor, text: text.to_owned() });
+        let mut add = |anchor, text: String| lines.push(Line { anchor, text });
+        if reads && anchor == Some(Anchor::Work) {
+            add(Some(Anchor::ReadMark), "  if (!isDone(tick)) {".to_owned());
+            open_blocks += 1;
+        }
+        let indent = "  ".repeat(open_blocks + 1);
         match anchor {
-            Some(Anchor::Work) => {
-                add(Some(Anchor::ReadMark), "  if (!isDone(tick)) {");
-                add(anchor, &format!("  {text}"));
-            }
             Some(Anchor::Check) => {
-                add(anchor, &format!("  {text} {{"));
-                mark = "      markDone(tick); } }";
+                add(anchor, format!("{indent}{} {{", text.trim_start()));
+                open_blocks += 1;
             }
+            Some(Anchor::Work) => add(anchor, format!("{indent}{}", text.trim_start())),
             Some(Anchor::Pay) => {
-                add(anchor, &format!("  {text}"));
-                add(Some(Anchor::Mark), mark);
+                add(anchor, format!("{indent}{}", text.trim_start()));
+                add(Some(Anchor::Mark), format!("{indent}markDone(tick);{}", " }".repeat(open_blocks)));
             }
-            _ => add(anchor, &text),
+            _ => add(anchor, text),
         }
     }
     lines
@@ -295,10 +316,28 @@ mod tests {
     }
 
     #[test]
-    fn a_job_that_renews_its_lease_has_a_line_for_that() {
-        for renew in [false, true] {
-            let setup = Setup { handler: domain::setup::Handler::Stubborn, renew, ..Setup::by_hand() };
-            assert_eq!(Scenery::of(&setup).lines.iter().any(|line| line.text.contains("lease.renew")), renew);
+    fn whatever_the_job_does_is_in_its_code() {
+        for info in domain::strategy::ALL.iter().filter(|info| info.name != "none") {
+            for switches in 0..8 {
+                let [renew, retry, done_mark] = [1, 2, 4].map(|bit| switches & bit != 0);
+                let setup = Setup { strategy: info.name.into(), renew, retry, done_mark, ..Setup::by_hand() };
+                let code: String = Scenery::of(&setup).lines.into_iter().map(|line| line.text + "\n").collect();
+                let has =
+                    ["renewInBackground", "retryUntilDone", "isDone", "markDone(tick)"].map(|call| code.contains(call));
+                let reads = setup.has_done_mark();
+                assert_eq!(has, [renew && info.has_lease, retry, reads, retry || reads], "{code}");
+                assert_eq!(code.matches('{').count(), code.matches('}').count() + 1, "only the method is open: {code}");
+            }
+        }
+    }
+
+    #[test]
+    fn the_retry_of_a_script_gets_a_line_unless_the_job_has_its_own() {
+        for retry in [false, true] {
+            let mut scenery = Scenery::of(&Setup { retry, ..Setup::by_hand() });
+            scenery.add_retry();
+            assert_eq!(scenery.lines.iter().filter(|line| line.text.contains("retry")).count(), 1);
+            assert_eq!(scenery.has_line(Anchor::Mark), retry);
         }
     }
 

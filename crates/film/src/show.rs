@@ -93,7 +93,7 @@ pub enum Picture {
     /// One stage for a single run, and a stack of timelines for several.
     #[default]
     Stages,
-    /// Small stages side by side, which show the votes of a quorum lock's nodes.
+    /// Like `Wires`, for the votes of a quorum lock's nodes.
     Votes,
     /// The path of a tick through the scheduler, with a timeline for each place of the lock.
     Places,
@@ -103,9 +103,9 @@ pub enum Picture {
     Test,
     /// The learner picks one run at a time with switches, and the results fill a table.
     Switches,
-    /// Stages side by side, with the room of the code given to their commands.
+    /// A stack of timelines, each with its store's card.
     Wires,
-    /// The state machines of the first replica's task, and of each run's lock.
+    /// A stack of timelines below the stage of the first run, which shows the machine of the task.
     Machines,
     /// Like `Switches`, with a whole fleet in the lock's state machine.
     Fleet,
@@ -222,6 +222,12 @@ impl Show {
         self.cuts.iter().position(|cut| cut.frames.get(reel) >= Some(&frame)).unwrap_or(self.last_cut())
     }
 
+    /// The latest frame up to a cut in which a command has reached the lock's store.
+    pub fn last_command(&self, reel: usize, cut: usize) -> Option<&Frame> {
+        let last = *self.cuts.get(cut.min(self.last_cut()))?.frames.get(reel)?;
+        self.reels.get(reel)?.frames.get(..=last)?.iter().rfind(|frame| frame.commands().next().is_some())
+    }
+
     /// The frame that a reel shows at a cut. If the reel stands still, its messages have arrived and are gone.
     pub fn frame(&self, reel: usize, cut: usize) -> Option<Frame> {
         let index = |cut: usize| self.cuts.get(cut)?.frames.get(reel).copied();
@@ -243,6 +249,12 @@ impl Beat {
             _ if self.moment == Moment::End => film.is_over.then_some(last),
             // The last frame of a live run may still be completed.
             Some(index) => (index < last || index == 0 || film.is_over).then_some(index),
+            // Time also passes for a lock that does not expire.
+            None if self.moment == Moment::Expired => {
+                let waits = |change| matches!(change, Change::TimeSkips(_) | Change::Replied(Verb::Upkeep(_), _));
+                let later = film.frames.iter().skip(from + 1);
+                film.is_over.then(|| from + later.take_while(|frame| waits(frame.change)).count())
+            }
             None => film.is_over.then_some(from),
         }
     }

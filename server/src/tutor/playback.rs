@@ -49,7 +49,9 @@ impl Recording {
     /// Adds what only the name of its scenario tells: a script may retry in the place of the job.
     pub(super) fn of_script(mut self, script: &str) -> Recording {
         let is_test = Trial::of_script(script).or_else(|| Trial::of_script(self.record.script())).is_some();
-        self.film.scenery.rules.retries |= is_test || scripts::retries(script);
+        if is_test || scripts::retries(script) {
+            self.film.scenery.add_retry();
+        }
         self
     }
 

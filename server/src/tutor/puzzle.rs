@@ -12,12 +12,12 @@ use app::run::puzzle::{Click, Command, PuzzleState, Round, Stand};
 use app::run::state::RunState;
 use app::stage::screening::RunStatus;
 use course::lesson::puzzle::{Puzzle, Standing};
-use course::lesson::{Evaluation, Proof, Record};
+use course::lesson::{Evaluation, Proof, Record, scripts};
 use domain::event::{Event, Kind, in_force};
 use engine::run::ActError;
 use engine::run::decisions::short_form;
 use engine::run::log::new_run_id;
-use film::Film;
+use film::{Film, Show};
 use serde::Deserialize;
 use tokio::time::timeout;
 
@@ -101,9 +101,9 @@ impl Turn<'_> {
         let live = match self.session().await? {
             Session::Ready(live) => live,
             Session::Coming(status) => {
-                return Ok(PuzzleState { wait: Some(status), ..self.game.overview(self.puzzle) });
+                return Ok(PuzzleState { wait: Some(status), ..self.idle() });
             }
-            Session::Closed if command == Command::Look => return Ok(self.game.overview(self.puzzle)),
+            Session::Closed if command == Command::Look => return Ok(self.idle()),
             Session::Closed => return Err(ActError::Ended.into()),
         };
         let _keep_open = live.watch();
@@ -115,6 +115,11 @@ impl Turn<'_> {
         let made = live.decisions().await.made.into_iter().enumerate();
         self.game.times = made.filter(|(_, one)| !one.is_move()).map(|(place, one)| (place, one.action)).collect();
         self.judge(&live, known).await
+    }
+
+    fn idle(&self) -> PuzzleState {
+        let show = Show::of(Film::before(&(self.puzzle.setup)(), scripts::TICK_MS));
+        PuzzleState { idle: Some(show), ..self.game.overview(self.puzzle) }
     }
 
     /// Asks for a session unless there is one, and gives it a moment to get ready.
@@ -212,11 +217,27 @@ impl Turn<'_> {
             last_move: self.last_move(&log),
             text,
             moves: self.game.moves.iter().map(|one| (one.replica.clone(), one.label.clone())).collect(),
+            move_seqs: self.move_seqs(&log),
             actions: self.game.actions().map(short_form).collect(),
             action_counts: self.game.moves.iter().map(|one| one.actions.len()).collect(),
             events: domain::packed::pack_text(&events),
             ..self.game.overview(self.puzzle)
         })
+    }
+
+    /// The first event of each move. The log also has steps that are no moves, such as the time that an Undo repeats.
+    fn move_seqs(&self, log: &[Arc<Event>]) -> Vec<u64> {
+        let steps = in_force(log).iter().filter_map(|event| match &event.kind {
+            Kind::StepBegan { step: 1.., action, .. } => Some((event.seq, action)),
+            _ => None,
+        });
+        let mut steps = steps.skip(self.puzzle.opening().len());
+        let mut seqs = Vec::new();
+        for one in &self.game.moves {
+            let found = one.actions.iter().filter_map(|action| steps.find(|(_, made)| *made == action));
+            seqs.extend(found.map(|(seq, _)| seq).min());
+        }
+        seqs
     }
 
     /// Says what came of the last move.

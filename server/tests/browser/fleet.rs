@@ -27,8 +27,8 @@ async fn by_mouse_three_clicks_pay_twelve_times_and_two_more_once() {
     one.press("Database lease").await;
     one.press("All wake together").await;
     one.reads(".lab-said", "Paid once").await;
-    one.reads("[aria-label=States]", "Stays out: B, C, D, E, F, G, H, I, J, K, L").await;
-    one.reads(".fleet-counts", "1 job run").await;
+    one.reads("[aria-label=States]", "Skipped: B, C, D, E, F, G, H, I, J, K, L").await;
+    one.reads(".fleet-title", "1 job run").await;
 
     one.press_by(".fleet-marker[data-replica=K]").await;
     one.press("Its code").await;
@@ -53,13 +53,13 @@ async fn keys_reach_a_replica_within_a_count_on_a_phone() {
     one.sees("[data-ready] .counted[data-replica=L]").await;
     one.press_by(".fleet-marker[data-replica=A]").await;
     one.key(Key::Left.into()).await;
-    one.sees("[data-replica=L][aria-pressed=true]:focus:not(.counted)").await;
+    one.sees(".fleet-marker[data-replica=L][aria-pressed=true]:focus:not(.counted)").await;
     one.make_moves("L", &["acquire", "run"]).await;
     one.press_by(".lab-pause").await;
-    one.sees(".paused[aria-label='L (paused): Holding']").await;
+    one.sees(".paused[aria-label='L (paused): Running']").await;
     one.press("Let the lease run out").await;
     one.press("Step all").await;
-    counts(&one, "[data-state='Stays out']", 10).await;
+    counts(&one, "[data-state='Skipped']", 10).await;
     one.press("Step all").await;
     one.reads(".fleet-title", "2 in the job at once").await;
     counts(&one, ".fleet-marker.wrong", 2).await;

@@ -81,12 +81,21 @@ async fn pause_past_the_lease(one: &Learner) {
     one.make_moves("A", &["acquire", "run"]).await;
     one.make_moves("B", &["acquire"]).await;
     one.reads("[data-step=B]", "retry").await;
+    one.reads("[data-replica=B] .st-line[data-anchor=skip]", "retryUntilDone(tick); return; }will retry").await;
+    one.reads(".st-command > p", "0 rows").await;
+    one.press("Whole statement").await;
+    one.reads(".st-statement:popover-open", "values ('settle-invoices'::text").await;
+    one.key(ESCAPE).await;
     one.press_by("[data-replica=A] .lab-pause").await;
     one.reads("[data-replica=A] header", "Paused").await;
+    // On a phone, the button may lie behind the caption until the learner scrolls.
+    one.script("document.querySelector('.lab-lease').scrollIntoView({ block: 'nearest' })").await;
     one.press("Let the lease run out").await;
     one.make_moves("B", &["retry", "run", "pay", "release"]).await;
     one.press("Resume").await;
+    one.reads("[data-replica=A] .st-note.old", "true, 10 min ago").await;
     one.make_moves("A", &["pay", "release"]).await;
+    one.reads(".st-marks", "tick, set by").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -152,7 +161,8 @@ async fn small_windows_keep_the_state_machines_and_the_label_of_step() {
         one.resize(1366, height).await;
         assert_eq!(count(".st-machine", "it.checkVisibility()").await, 3, "{height}");
         assert_eq!(count(".st-card", "it.scrollHeight > it.clientHeight + 1").await, 0, "{height}");
-        assert_eq!(one.page_height().await, height);
+        let is_below = "it.getBoundingClientRect().bottom + scrollY > innerHeight";
+        assert_eq!(count(".st, .tl, .lab-line", is_below).await, 0, "{height}");
     }
     for width in [800, 1000, 1200] {
         one.resize(width, 700).await;

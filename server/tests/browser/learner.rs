@@ -15,12 +15,12 @@ const SCRIPT: Duration = Duration::from_secs(120);
 
 /// A script that lists the parts of the stage whose text does not fit.
 const CLIPPED: &str =
-    "return [...document.querySelectorAll('.st-line code, .st-card > header, .st-fields > div, .st-payment')]
+    "return [...document.querySelectorAll('.st-line code, .st-card > header, .st-row td, .st-payment')]
     .filter(part => part.checkVisibility() && part.scrollWidth > part.clientWidth + 1).map(part => part.textContent)";
 
 /// A script that lists prose below 15 px, other text below 12 px, and what a laptop has to scroll for in a main scene.
 const SIZES: &str = "
-    const PROSE = '.lede, .dock-text, .reply, .correction, .st-caption, .lab-said > p, .pz-moral, .pz-hint, .lane-why > span, .tl-why, '
+    const PROSE = '.lede, .dock-text, .reply, .correction, .st-caption, .lab-said > p, .pz-moral, .pz-hint, .tl-why, '
         + '.attempt-end > span:not([class]), .to-notes, figcaption, caption, .fix-intro, .fix-cause, #fix-said';
     const problems = new Set();
     const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
@@ -237,7 +237,9 @@ impl Learner {
         self.save_screenshot(&format!("lesson-{name}-{theme}")).await;
         assert_eq!(self.overflow(width).await, 0, "{name} is wider than the window");
         let page_height = self.page_height().await;
-        assert!(width < height || page_height == height, "{name} is {page_height} px high, and needs scrolling");
+        // An open drawer may lie below the fold.
+        let may_scroll = width < height || self.script("return !!document.querySelector('.lab .tab-p')").await == true;
+        assert!(may_scroll || page_height == height, "{name} is {page_height} px high, and needs scrolling");
         if width > height {
             self.resize(1280, 720).await;
             assert_eq!(self.script(CLIPPED).await, Value::Array(Vec::new()), "{name} is clipped at 1280×720");

@@ -48,7 +48,7 @@ async fn terms_and_explanation_open_in_place() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
-async fn stage_and_question_fit_a_phone_and_a_low_window() {
+async fn the_question_is_in_view_on_a_phone_and_all_fits_a_low_window() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Mouse, 390, 844).await;
     one.to_step(&lab, 6).await;
@@ -58,7 +58,9 @@ async fn stage_and_question_fit_a_phone_and_a_low_window() {
     one.press("Just run it").await;
     one.at_moment("watch").await;
     one.skip_to("stop").await;
-    assert_eq!((has_text().await, one.page_height().await), (json!(false), json!(844)));
+    assert_eq!(has_text().await, false);
+    let is_in_view = "return document.querySelector('.dock').getBoundingClientRect().bottom <= innerHeight";
+    one.until("the question is in view", is_in_view).await;
     one.press_by(".text-switch").await;
     assert_eq!(has_text().await, true);
 
@@ -173,16 +175,15 @@ async fn answers_give_a_recommendation_that_opens_runs_and_prints_on_one_page() 
 async fn a_run_by_itself_has_its_name_and_a_way_back_while_it_plays() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
-    one.to_step(&lab, 4).await;
-    one.submit("open", "restart").await;
-    one.skip_to("stop").await;
-    one.press("Restart both stores").await;
+    one.to_step(&lab, 3).await;
+    one.to_scene("orders").await;
+    one.submit("choice", "4").await;
     one.at_moment("watch").await;
     one.skip_to("keep").await;
-    one.submit("watch", "restart@pg-lease").await;
-    one.reads("[data-moment=watch] .dock h2", "A row in Postgres").await;
+    one.submit("watch", "order-abba").await;
+    one.reads("[data-moment=watch] .dock h2", "A B B A").await;
     one.press("Back to all runs").await;
-    one.sees("[data-moment=keep] .lanes.of-2").await;
+    one.sees("[data-moment=keep] .orders > :nth-child(6) .enlarge").await;
     one.close().await;
 }
 

@@ -24,9 +24,9 @@ async fn keys_make_moves_and_a_command_leads_to_its_state() {
     }
 
     one.press("State machine").await;
-    one.sees(".fleet-marker[aria-label='A: Holding']").await;
+    one.sees(".fleet-marker[aria-label='A: Running']").await;
     one.key('2').await;
-    one.sees(".fleet-marker[aria-label='B: Stays out'] .c-b[style*=offset-path]").await;
+    one.sees(".fleet-marker[aria-label='B: Skipped'] .c-b[style*=offset-path]").await;
     one.press_by("#tab-commands").await;
     let state =
         one.value("the command's state", "return document.querySelector('.commands-text .link').textContent").await;

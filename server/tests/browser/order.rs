@@ -75,10 +75,28 @@ async fn a_puzzle_keeps_the_order_and_joins_undos() {
         one.keys(keys).await;
         link.set("/api/puzzles", Fate::Pass);
         one.until_ready().await;
-        assert_eq!(one.script("return document.querySelectorAll('.pz-moves li').length").await, moves, "{keys}");
+        assert_eq!(one.script("return document.querySelectorAll('.tl-label.is-move').length").await, moves, "{keys}");
     }
     // B's move is not even sent if a poll was under way.
     assert_eq!(link.count("count=2") + link.count("count=3"), 1);
     one.reads("[data-step=A]", "run").await;
+    one.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn a_puzzle_draws_its_idle_stage_while_it_starts() {
+    /// Holds back the request that starts the session, until the test calls `pass`.
+    const HOLD: &str = "{ const send = fetch, gate = new Promise(open => window.pass = open);
+        window.fetch = async (request, ...more) => {
+            if (await request.clone?.().text() === '\"open\"') await gate;
+            return send(request, ...more) } }";
+    let lab = Served::start();
+    let one = Learner::open(InputDevice::Mouse, 1366, 657).await;
+    one.before_each_page(HOLD).await;
+    one.client.goto(&format!("{}/lesson/6?scene=p", lab.url)).await.unwrap();
+    one.reads(".pz:not([data-ready]) .st.of-machine .st-nodes", "Node 5").await;
+    one.script("window.pass()").await;
+    one.reads("[data-ready] [data-step=B]", "acquire").await;
     one.close().await;
 }

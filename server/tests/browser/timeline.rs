@@ -8,12 +8,17 @@ use crate::device::InputDevice;
 use crate::learner::Learner;
 
 /// Clicks a label as a pointer does, whatever lies on top of it.
-async fn click_label(learner: &Learner, sign: &str) {
+async fn click_label(learner: &Learner, within: &str, sign: &str) {
+    point_at_label(learner, within, sign, "click").await;
+}
+
+/// Sends a mouse event to a label, with the main button held down.
+async fn point_at_label(learner: &Learner, within: &str, sign: &str, event: &str) {
     let click = format!(
-        "const label = document.querySelector('.tl-label.is-{sign} text');
+        "const label = document.querySelector('{within} .tl-label.is-{sign} text');
         label.scrollIntoView({{ block: 'center' }});
         const {{ x, y, width, height }} = label.getBoundingClientRect();
-        return document.elementFromPoint(x + width / 2, y + height / 2).dispatchEvent(new MouseEvent('click', {{ bubbles: true }}))"
+        return document.elementFromPoint(x + width / 2, y + height / 2).dispatchEvent(new MouseEvent('{event}', {{ bubbles: true, buttons: 1 }}))"
     );
     learner.until(sign, &click).await;
 }
@@ -32,7 +37,7 @@ async fn by_mouse_and_keys_through_the_race() {
     let places = "return [...new Set([...document.querySelectorAll('.tl-label.is-crash')].map(label => label.getAttribute('x')))].length";
     assert_eq!(one.script(places).await, 1, "the four crashes stand above each other");
 
-    click_label(&one, "crash").await;
+    click_label(&one, ".stage", "crash").await;
     one.reads(".st-caption", "A crashes before it can release.").await;
     one.sees(".tl:has(.tl-ahead):not(:has(.is-expiry, .is-paid-again))").await;
     one.key(Key::Right.into()).await;
@@ -40,7 +45,7 @@ async fn by_mouse_and_keys_through_the_race() {
     one.reads(".tl-list", "Postgres: expires.").await;
 
     one.press("Redis SET NX").await;
-    one.reads(".tl-stage .st-store", "expired").await;
+    one.reads(".st-store", "expired").await;
     one.reads(".st-caption", "Its ten minutes run out.").await;
     one.inspect("race-stage", true).await;
     one.press("All runs").await;
@@ -76,11 +81,18 @@ async fn by_mouse_through_the_tab() {
     one.to_lab(&lab).await;
     one.fetched("/api/lab/start", "POST", &json!({ "incident": "long-pause" }).to_string()).await;
     one.client.goto(&format!("{}/lab?tab=timeline", lab.url)).await.unwrap();
-    one.reads(".tl-lanes", "pays again").await;
-    one.reads(".tl-label.is-pause", "paused for 10 min").await;
-    click_label(&one, "paid").await;
-    one.reads(".lab-said", "B’s payment").await;
-    one.sees(".tl:has(.tl-now):has(.is-paid-again)").await;
+    for within in [".stage", "#tab-panel"] {
+        one.reads(&format!("{within} .tl-lanes"), "pays again").await;
+        one.reads(&format!("{within} .tl-label.is-pause"), "paused for 10 min").await;
+    }
+    for (within, sign, caption) in [(".stage", "paid-again", "A’s payment"), ("#tab-panel", "paid", "B’s payment")]
+    {
+        click_label(&one, within, sign).await;
+        one.reads(".lab-said", caption).await;
+        one.sees(&format!("{within} .tl:has(.tl-now):has(.is-paid-again):has([role=slider]:focus)")).await;
+    }
+    point_at_label(&one, ".stage", "paid-again", "mousemove").await;
+    one.reads(".lab-said", "A’s payment").await;
     one.inspect("lab-timeline", true).await;
 
     one.press_by(".lab-undo:not([aria-disabled])").await;

@@ -64,7 +64,7 @@ async fn captions_follow_and_code_and_values_stay() {
         open_translated(&one, &link, "/lab", translator).await;
         one.press("START AGAIN").await;
         one.make_moves("A", &["ACQUIRE", "RUN", "PAY"]).await;
-        one.reads(".st-fields", "expires_at").await;
+        one.reads(".st-row", "expires_at").await;
         one.press_by(".lab-lease").await;
         one.make_moves("B", &["ACQUIRE", "RUN", "PAY", "RELEASE"]).await;
         one.make_moves("A", &["RELEASE"]).await;

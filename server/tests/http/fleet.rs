@@ -54,11 +54,11 @@ fn step_all_is_one_move_for_undo_and_links() {
     let learner = Learner::new(&served);
     let run = Run::start(&learner, json!({ "replicas": 12 }));
     run.act(json!({ "pause": "A" }));
-    assert_eq!(run.step_all().caption, "B gets the lock. C, D and 8 others have to stay out.");
-    assert_eq!(["Asking", "Holding", "Stays out"].map(|state| run.names_in(state)), ["A", "B", "CDEFGHIJKL"]);
+    assert_eq!(run.step_all().caption, "B gets the lock. C, D and 8 others have to skip the tick.");
+    assert_eq!(["Acquiring", "Running", "Skipped"].map(|state| run.names_in(state)), ["A", "B", "CDEFGHIJKL"]);
 
     let retried = run.step_all();
-    assert_eq!(retried.caption, "B adds up the invoices. C, D and 8 others retry, and have to stay out.");
+    assert_eq!(retried.caption, "B adds up the invoices. C, D and 8 others retry, and have to skip the tick.");
     assert_eq!(retried.tallies, [Tally { jobs: 1, bank_calls: 0, commands: 21, retries: 10 }]);
 
     assert_eq!(run.step_all().tallies[0].bank_calls, 1);

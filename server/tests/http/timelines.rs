@@ -49,7 +49,7 @@ fn incidents_tell_their_causes_in_order() {
     for (lock, incident, parts) in [
         ("pg-claim", "crash-after-paying", ["silent too long", "B: retries, and waits 3 min", "may have been paid"]),
         ("pg-claim", "store-fails-over", ["A’s claim", "lost in the failover", "B’s claim"]),
-        ("redis-set-nx", "store-restarts", ["Redis crashes", "lost in the crash", "B’s key"]),
+        ("redis-set-nx", "store-restarts", ["Redis restarts", "lost in the outage", "B’s key"]),
     ] {
         let run = Run::start(&learner, json!({ "set": { "strategy": lock }, "incident": incident }));
         run.summary();

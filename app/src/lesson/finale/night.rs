@@ -9,8 +9,8 @@ use crate::lesson::scenes::view::step_bar::step_bar;
 use crate::stage::controls::Controls;
 use crate::stage::player::{Pace, Player};
 use crate::stage::remote::Remote;
-use crate::stage::{Slots, Stage};
-use crate::timeline::{Control, Timelines, of_reels};
+use crate::stage::{Stage, ViewChoice};
+use crate::timeline::{Control, below_stage, of_reels};
 use crate::ui::client::{prefers_reduced_motion, reveal};
 use crate::ui::icons::Icon;
 use crate::ui::{memo, outcome, reactive};
@@ -50,14 +50,13 @@ fn stage_panel(page: RwSignal<NightPage>) -> AnyView {
         player.rewind(if prefers_reduced_motion() { Pace::Paused } else { Pace::Reading });
     };
     Effect::watch(move || run.get(), move |_, _, _| play(), true);
-    let clock = Callback::new(|()| "A real run, which this server keeps for all learners".into_any());
-    let slots = Slots { clock: Some(clock), ..Slots::default() };
+    let view = ViewChoice::new(player);
     view! {
         <section class="panel stage" aria-label="The run">
             {strip(page)}
-            <Timelines timelines=of_reels(player) control=Control::of_reels(player, false) />
-            <Stage player fills=true slots />
-            <Controls player is_complete=true run />
+            <Stage player view />
+            {below_stage(of_reels(player), Signal::default(), Control::of_reels(player, false))}
+            <Controls player is_complete=true run view />
         </section>
     }
     .into_any()

@@ -19,9 +19,7 @@ pub(super) fn main(page: ScenePage) -> AnyView {
 
 fn class_of(option: StageOption) -> &'static str {
     match option {
-        StageOption::HideTaskMachine => "hides-task-machine",
-        StageOption::HideLockMachine => "hides-lock-machine",
-        StageOption::HideOwnerToken => "hides-owner-token",
+        StageOption::HideLockDetails => "hides-lock-details",
         StageOption::MarkCriticalSection => "marks-critical-section",
     }
 }

@@ -8,7 +8,6 @@ mod dock;
 mod editor;
 mod explanation;
 mod fleet;
-mod machines;
 mod orders;
 mod picture;
 mod places;

@@ -6,6 +6,7 @@ use super::menu::LinkMenu;
 use super::{actions, cell, lock_title};
 use crate::matrix::state::MatrixState;
 use crate::matrix::{CellState, Heading, MatrixQuery, RowKind};
+use crate::stage::ViewChoice;
 use crate::stage::controls::Controls;
 use crate::stage::player::{Pace, Player};
 use crate::timeline::comparison::{Run, comparison};
@@ -21,9 +22,10 @@ pub(super) fn race(state: MatrixState) -> AnyView {
         player.rewind(if client::prefers_reduced_motion() { Pace::Skipping } else { Pace::Reading });
     });
     let run = state.select(|page| page.cell((0, 0))?.shown_result()?.run.clone());
+    let view = ViewChoice::new(player);
     let runs = move |strategies: Vec<String>| {
         let run = |(reel, name): (usize, &String)| run_of_lock(state, reel, name);
-        comparison(player, strategies.iter().enumerate().map(run).collect())
+        comparison(player, view, RwSignal::new(None), strategies.iter().enumerate().map(run).collect())
     };
     view! {
         <div class="mx-actions mx-above">
@@ -35,7 +37,7 @@ pub(super) fn race(state: MatrixState) -> AnyView {
         </div>
         <section class="panel stage mx-race" id="race" aria-label="The race">
             {rebuilt(move || state.page.read().strategies.clone(), runs)}
-            <Controls player is_complete=true run />
+            <Controls player is_complete=true run view />
         </section>
     }
     .into_any()

@@ -1,20 +1,19 @@
-//! A puzzle's board: the goal, the lab's stage with the puzzle's controls, and the moves so far. It loads its own data,
-//! so any page can add and remove it at any time.
+//! A puzzle's board: the goal, the lab's stage with the puzzle's controls, and the timeline with the moves so far. It
+//! loads its own data, so any page can add and remove it at any time.
 
 mod goal;
 mod lines;
 mod state;
 
+use film::timeline::Alignment;
 use leptos::prelude::*;
 
 use self::state::Board;
-use super::button::when;
 use super::{controls, menu};
 use crate::run::puzzle::PuzzleState;
-use crate::stage::Stage;
-use crate::stage::chart::{Chart, Marker};
 use crate::stage::controls::is_shortcut;
-use crate::stage::player::Player;
+use crate::stage::{MachineKind, Slots, Stage, View};
+use crate::timeline::{Control, below_stage};
 use crate::ui::{memo, rebuilt};
 
 /// How the page around a board takes part.
@@ -33,21 +32,17 @@ pub(crate) fn board(id: &str, hooks: Hooks) -> AnyView {
     let state = board.stage;
     Effect::new(move |_| untrack(|| connect(board, hooks)));
     let has_run = move || state.log_complete.get();
-    let stage = move || {
-        let stage =
-            view! { <Stage player=state.player fills=true shows_rules=true slots=controls::slots(state) /> }.into_any();
-        if !board.latest.read_untracked().shows_machine {
-            return stage;
-        }
-        view! { <div class="pz-beside">{stage}{outline(state.player)}</div> }.into_any()
+    let stage = move |has_run| {
+        let slots = if has_run { controls::slots(state) } else { Slots::default() };
+        view! { <Stage player=state.player view=state.view selected=state.selected slots /> }.into_any()
     };
     view! {
         <div class="lab pz with-scripts" data-puzzle=id.to_owned() data-ready=move || has_run() && board.is_at_rest()>
             {goal::bar(board, hooks)}
             <section class="panel stage" class:lab-waits=move || board.busy_text().is_some() aria-label="The puzzle’s run">
-                {when(has_run, stage)}
+                {rebuilt(has_run, stage)}
+                {timeline(board)}
                 {lines::caption(board)}
-                {lines::moves_and_hints(board)}
             </section>
             {menu::open_menu(state)}
         </div>
@@ -59,26 +54,31 @@ pub(crate) fn board(id: &str, hooks: Hooks) -> AnyView {
     .into_any()
 }
 
-/// The outline of the lock's machine, if it has one.
-fn outline(player: Player) -> AnyView {
-    let scenery = move || player.show.read().reels.first().map(|reel| reel.scenery.clone()).unwrap_or_default();
-    rebuilt(scenery, move |scenery| {
-        let Some(outline) = scenery.outline() else { return ().into_any() };
-        let marker = |replica: film::Replica| Marker {
-            path: outline.path(&replica),
-            tries: replica.tries,
-            replica: replica.name,
-            is_overlapping: false,
-        };
-        let markers = memo(move || player.frame(0).unwrap_or_default().replicas.into_iter().map(marker).collect());
-        let chart = Chart::of_outline(outline).view(film::lock_title(&scenery.strategy.as_str().into()), markers);
-        view! { <figure class="mach-outline">{chart}<figcaption>{outline.note}</figcaption></figure> }.into_any()
-    })
+/// The timeline names each move. It is to scale only once time has been skipped, because the rest is the learner's thinking.
+fn timeline(board: Board) -> AnyView {
+    let player = board.stage.player;
+    let timelines = memo(move || {
+        let latest = board.latest.read();
+        let moves =
+            || latest.move_seqs.iter().zip(&latest.moves).map(|(seq, (who, label))| (*seq, who.clone(), label.clone()));
+        player.show.read().reels.iter().map(|reel| reel.timeline_with(moves())).collect()
+    });
+    let alignment = memo(move || {
+        let has_skip = player.show.read().reels.iter().flat_map(|reel| &reel.frames).any(|frame| frame.skipped_ms > 0);
+        if has_skip { Alignment::Moments } else { Alignment::Order }
+    });
+    below_stage(timelines, alignment.into(), Control::of_reels(player, true))
 }
 
 /// Brings the board to life in the browser.
 fn connect(board: Board, hooks: Hooks) {
     board.connect();
+    let shows_machine = memo(move || board.latest.read().shows_machine);
+    Effect::new(move |_| {
+        let view = board.stage.view;
+        view.kind.set(if shows_machine.get() { MachineKind::Strategy } else { MachineKind::Task });
+        view.chosen.set(shows_machine.get().then_some(View::Machine));
+    });
     let is_solved = memo(move || board.shown.read().is_won());
     Effect::new(move |_| {
         if let Some(on_solved) = hooks.on_solved.filter(|_| is_solved.get()) {

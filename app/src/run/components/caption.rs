@@ -32,11 +32,12 @@ pub(super) fn CaptionLine() -> impl IntoView {
     let is_read_out = move || player.pace.get() == Pace::Paused || (state.is_by_hand.get() && !state.is_replaying());
     view! {
         <div class="lab-line">
-            {when(move || state.view.has_machine.get(), move || state.view.switch())}
+            {state.view.switch()}
             <div class="lab-said oc-big" aria-atomic="true" aria-live=move || if is_read_out() { "polite" } else { "off" }>
                 {reactive(move || result.get().map(|result| chip(result, state.setup.read().replicas.len())))}
                 <p>{text}</p>
             </div>
+            {when(move || state.is_live() && !state.owner, || view! { <p class="lab-kicker">"You are watching live. Only its owner can change this run."</p> }.into_any())}
             <div class="lab-tools with-scripts">
                 {when(move || !state.is_live() || state.is_behind(), move || scrubber(player, Signal::stored(true)))}
                 {when(move || state.is_live() && state.is_by_hand.get(), move || by_hand(state, ending))}

@@ -7,7 +7,6 @@ use leptos::prelude::*;
 use super::button::{Face, button, face, when};
 use super::menu::{Menu, opener};
 use super::view_state::ViewState;
-use crate::run::heading::Subject;
 use crate::run::puzzle::{Click, sends_message};
 use crate::run::state::RunState;
 use crate::run::state::controls::{self, Control};
@@ -19,9 +18,8 @@ use crate::ui::icons::Icon;
 use crate::ui::{memo, reactive};
 
 pub(super) fn slots(state: ViewState) -> Slots {
-    let clock = Some(Callback::new(move |()| reactive(move || pace_text(state))));
     if !state.owner {
-        return Slots { clock, ..Slots::default() };
+        return Slots::default();
     }
     let wire = move |(name, to): (String, WireTo)| {
         let target = match to {
@@ -38,19 +36,6 @@ pub(super) fn slots(state: ViewState) -> Slots {
         compact: Some(Callback::new(move |name| more(state, "btn btn-quiet lab-more", Target::Replica(name)))),
         add: Some(Callback::new(add)),
         wire: state.offers(Tool::Menus).then(|| Callback::new(wire)),
-        clock,
-    }
-}
-
-fn pace_text(state: ViewState) -> &'static str {
-    match *state.subject.read_value() {
-        Subject::Application { .. } => "A run of a real application",
-        Subject::Calls(_) => "A run that tests your lock",
-        _ if !state.is_live() => "A stored run, slowed down for you",
-        _ if !state.owner => "You are watching live. Only its owner can change this run",
-        _ if state.is_replaying() => "The run is real, and slowed down for you",
-        _ if state.is_by_hand.get() => "The replicas wait until you make a move",
-        _ => "The replicas’ own timers fire the ticks",
     }
 }
 

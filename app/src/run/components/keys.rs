@@ -22,8 +22,8 @@ fn press(state: ViewState, key: &str) -> bool {
     let player = state.player;
     match (key, state.tab.get()) {
         (" ", _) => state.toggle_picture(),
-        ("ArrowLeft", None) => player.seek(player.at.get().saturating_sub(1)),
-        ("ArrowRight", None) => player.seek(player.at.get() + 1),
+        ("ArrowLeft", None) => player.step(-1),
+        ("ArrowRight", None) => player.step(1),
         ("ArrowLeft", _) => state.step(-1),
         ("ArrowRight", _) => state.step(1),
         ("Home", _) => state.seek(state.peek(|run| run.undone_seq)),

@@ -9,6 +9,7 @@ use super::view_state::ViewState;
 use super::{controls, drive, heading, incidents, keys, menu, setup, strip, tools};
 use crate::run::data::RunPage;
 use crate::stage::Stage;
+use crate::timeline::{Control, below_stage, of_reels};
 use crate::ui::memo;
 
 /// The id of the element that the browser hydrates.
@@ -56,7 +57,8 @@ fn run_view(mut page: RunPage) -> AnyView {
             <section class="panel stage" class:lab-waits=move || state.busy_text().is_some() aria-label="The run">
                 {strip::job_tabs(state)}
                 {strip::strip(state)}
-                <Stage player=state.player fills=true slots=controls::slots(state) view=Some(state.view) selected=state.selected breach />
+                <Stage player=state.player slots=controls::slots(state) view=state.view selected=state.selected breach />
+                {below_stage(of_reels(state.player), Signal::default(), Control::of_reels(state.player, false))}
                 <CaptionLine />
             </section>
             {below}

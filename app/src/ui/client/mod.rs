@@ -2,7 +2,7 @@
 //! These functions are not called when the server renders a page.
 
 use leptos::prelude::*;
-pub(crate) use size::SizeWatch;
+pub(crate) use size::measured;
 
 mod changes;
 pub(crate) mod http;
@@ -28,6 +28,19 @@ pub(crate) fn reveal(selector: &str) {
         let options = web_sys::ScrollIntoViewOptions::new();
         options.set_block(web_sys::ScrollLogicalPosition::Nearest);
         element.scroll_into_view_with_scroll_into_view_options(&options);
+    }
+}
+
+/// Scrolls a box just far enough to show the first element in it that matches, with a margin of that element's height.
+/// This leaves the page where it is. The Tab key stops at the box only if there is something to scroll.
+pub(crate) fn reveal_within(scroller: &web_sys::HtmlElement, selector: &str) {
+    let fits =
+        scroller.scroll_height() <= scroller.client_height() && scroller.scroll_width() <= scroller.client_width();
+    scroller.set_tab_index(if fits { -1 } else { 0 });
+    if let Ok(Some(row)) = scroller.query_selector(selector) {
+        let (room, row) = (scroller.get_bounding_client_rect(), row.get_bounding_client_rect());
+        let hidden_below = (row.bottom() + row.height() - room.bottom()).max(0.0);
+        scroller.scroll_by_with_x_and_y(0.0, hidden_below.min(row.top() - row.height() - room.top()));
     }
 }
 

@@ -86,9 +86,8 @@ pub struct LessonStep {
 /// A step can hide what a later one introduces, and mark what it is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StageOption {
-    HideTaskMachine,
-    HideLockMachine,
-    HideOwnerToken,
+    /// Leaves out the owner token, and the text of the last command.
+    HideLockDetails,
     MarkCriticalSection,
 }
 

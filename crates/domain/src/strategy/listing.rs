@@ -12,7 +12,7 @@ pub enum Anchor {
     Look,
     Acquire,
     Skip,
-    /// Reads the done mark. Only a set-up with `done_mark` adds this line, and that of `Mark`.
+    /// Reads the done mark. Only a set-up with `done_mark` adds this line. One with `retry` also has that of `Mark`.
     ReadMark,
     Work,
     /// The last check before the payment.
@@ -24,7 +24,7 @@ pub enum Anchor {
     Audit,
 }
 
-/// The body of the job's method. With the annotation and the signature, a listing has at most eight lines.
+/// The body of the job's method. The stage adds the lines for what a run's set-up turns on.
 pub type Listing = &'static [(Anchor, &'static str)];
 
 /// For own locks, and for variants that have no listing of their own.
@@ -37,15 +37,16 @@ pub const GENERAL: Listing = &[
     (Anchor::Release, "lock.release();"),
 ];
 
-/// Splits the short form of a command into the parts that it quotes. Parts end at `…` and at line breaks.
-fn quoted_parts(short: &str) -> impl Iterator<Item = String> {
-    short.split(['…', '\n']).map(|part| part.trim().to_lowercase()).filter(|part| !part.is_empty())
+/// A command in one line, without the casts of its parameters.
+pub fn in_one_line(command: &str) -> String {
+    command.split_whitespace().collect::<Vec<_>>().join(" ").replace("::text", "").replace("::bigint", "")
 }
 
-/// Whether `short` only leaves out parts of `command`. Ignores case and line breaks.
+/// Whether `short` only leaves out parts of `command`, each marked with `…`. Ignores case, line breaks and casts.
 pub fn abbreviates(short: &str, command: &str) -> bool {
-    let command = command.split_whitespace().collect::<Vec<_>>().join(" ").to_lowercase();
-    quoted_parts(short).try_fold(command.as_str(), |rest, part| Some(rest.split_once(&part)?.1)).is_some()
+    let command = in_one_line(command).to_lowercase();
+    let mut parts = short.split('…').map(|part| part.trim().to_lowercase());
+    parts.try_fold(command.as_str(), |rest, part| Some(rest.split_once(&part)?.1)).is_some()
 }
 
 #[cfg(test)]

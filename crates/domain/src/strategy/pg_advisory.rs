@@ -91,8 +91,8 @@ pub const INFO: Info = Info {
         (CommandName::Publish, epochs::PUBLISH),
     ],
     short_commands: &[
-        (CommandName::Acquire, "SELECT … pg_try_\nadvisory_lock …"),
-        (CommandName::Release, "SELECT … pg_\nadvisory_unlock …"),
+        (CommandName::Acquire, "SELECT … WHERE pg_try_advisory_lock(hashtextextended($1, 0))"),
+        (CommandName::Release, "SELECT … WHERE pg_advisory_unlock(hashtextextended($1, 0))"),
     ],
     listings: &[(
         None,

@@ -78,7 +78,7 @@ pub const INFO: Info = Info {
         (CommandName::Mint, epochs::MINT),
         (CommandName::Publish, epochs::PUBLISH),
     ],
-    short_commands: &[(CommandName::Acquire, "UPDATE …\nSKIP LOCKED …")],
+    short_commands: &[(CommandName::Acquire, "UPDATE slot_jobs SET state = 'done' WHERE … FOR UPDATE SKIP LOCKED) …")],
     listings: &[(
         None,
         &[

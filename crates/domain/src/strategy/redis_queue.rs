@@ -147,7 +147,7 @@ pub const INFO: Info = Info {
         (CommandName::Mint, epochs::MINT),
         (CommandName::Publish, epochs::PUBLISH),
     ],
-    short_commands: &[(CommandName::Acquire, "LMOVE …"), (CommandName::Complete, "…\n'DEL' …")],
+    short_commands: &[],
     listings: &[(
         None,
         &[

@@ -115,7 +115,7 @@ pub const INFO: Info = Info {
     uses: &[Endpoint::Redis(1)],
     transitions: super::lease::MINTING_TRANSITIONS,
     commands: COMMANDS,
-    short_commands: &[(CommandName::Renew, "…\n'PEXPIRE' …"), (CommandName::Release, "…\n'DEL' …")],
+    short_commands: &[],
     listings: &[
         (
             None,

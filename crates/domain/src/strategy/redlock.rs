@@ -69,7 +69,7 @@ pub const INFO: Info = Info {
     uses: &NODES,
     transitions: super::lease::MINTING_TRANSITIONS,
     commands: COMMANDS,
-    short_commands: &[(CommandName::Acquire, "SET … NX")],
+    short_commands: &[],
     listings: &[(
         None,
         &[

@@ -38,7 +38,7 @@ impl Context<'_> {
                 format!("{name} asks for the lock, but the request gets stuck in the network.")
             }
             Verb::Acquire if self.scenery.has_line(Anchor::Look) && self.scenery.store != StoreKind::Holder => {
-                format!("{name} was told “free”, so it writes its token.")
+                format!("{name} was told “free”, so it writes its owner token.")
             }
             Verb::Acquire => format!("{name} asks {store} for the lock."),
             Verb::Rescue => format!("{name} tries to take the claim over from its silent owner."),
@@ -88,7 +88,7 @@ impl Context<'_> {
                 format!("There is no key, so {name} concludes that the lock is free.")
             }
             (Verb::Look, ..) => match self.rival() {
-                Some(rival) => format!("{name} finds {rival}’s token, so the lock is taken."),
+                Some(rival) => format!("{name} finds {rival}’s owner token, so the lock is taken."),
                 None => format!("{name} has read the lock."),
             },
             (Verb::Rescue, _, Some(claim)) if claim.state() == ClaimState::Doubtful => {
@@ -155,10 +155,13 @@ impl Context<'_> {
                 format!("The lock is taken, but your script says yes, so {name} gets it too{start}.")
             }
             (Some(old), _) if frame.store.is_held_by(name) && self.scenery.store == StoreKind::PlainKey => {
-                format!("{store} overwrites {old}’s token and says OK, and {old} never hears of it.", old = old.replica)
+                format!(
+                    "{store} overwrites {old}’s owner token and says OK, and {old} never hears of it.",
+                    old = old.replica
+                )
             }
             _ if self.scenery.store == StoreKind::PlainKey => {
-                format!("{name}’s token is in the key now, so {name} believes that it may start the job.")
+                format!("{name}’s owner token is in the Redis key now, so {name} believes that it may start the job.")
             }
             _ if frame.running() > 1 && self.before.store.state() == LockState::Free => {
                 format!("The lock looks free, so {name} gets it and starts, although the job is already running.")
@@ -259,7 +262,9 @@ impl Context<'_> {
             Ok(..=1) => format!("The bank accepts {name}’s payment."),
             Ok(nth @ 3..) => format!("The bank accepts {name}’s payment too, so this tick is now paid {nth} times."),
             Ok(_) => format!("The bank accepts {name}’s payment too, so this tick is now paid twice."),
-            Err(Refusal::Repeat) => format!("The bank has seen this key before, so it ignores {name}’s repeat."),
+            Err(Refusal::Repeat) => {
+                format!("The bank has seen this idempotency key before, so it ignores {name}’s repeat.")
+            }
             Err(Refusal::CannotCheck) => {
                 format!("The bank cannot look up the current fencing token, so it refuses {name}’s payment.")
             }
@@ -268,9 +273,11 @@ impl Context<'_> {
             }
             Err(Refusal::OlderToken) => {
                 let highest = self.frame.bank.highest_token.unwrap_or_default();
-                format!("The bank has already seen token {highest}, so it refuses token {token}.")
+                format!("The bank has already seen fencing token {highest}, so it refuses the lower {token}.")
             }
-            Err(Refusal::NotCurrent) => format!("Token {token} is not the current one, so the bank refuses it."),
+            Err(Refusal::NotCurrent) => {
+                format!("Fencing token {token} is not the current one, so the bank refuses it.")
+            }
         }
     }
 

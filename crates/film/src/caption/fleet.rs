@@ -96,9 +96,10 @@ fn words(deed: Deed, store: StoreKind) -> [&'static str; 2] {
         Deed::MarksSending => ["writes “sending” into the row", "write “sending” into their rows"],
         Deed::SendsPayment => ["sends its payment", "send their payments"],
         Deed::Pays => ["pays", "pay"],
-        Deed::IsIgnored => {
-            ["sends the same key, so the bank ignores it", "send the same key, so the bank ignores them"]
-        }
+        Deed::IsIgnored => [
+            "sends the same idempotency key, so the bank ignores it",
+            "send the same idempotency key, so the bank ignores them",
+        ],
         Deed::IsRefused => ["is refused by the bank", "are refused by the bank"],
         Deed::Leaves => ["leaves the job", "leave the job"],
         Deed::Finishes => ["records a success", "each record a success"],
@@ -110,7 +111,7 @@ fn words(deed: Deed, store: StoreKind) -> [&'static str; 2] {
         Deed::Asks => ["asks for the lock", "ask for the lock"],
         Deed::HearsNothing => ["gets no answer in time", "get no answer in time"],
         Deed::CleansUp => ["tries to clean up, in case it got the lock", "try to clean up, in case they got the lock"],
-        Deed::StaysOut => ["has to stay out", "have to stay out"],
+        Deed::StaysOut => ["has to skip the tick", "have to skip the tick"],
     }
 }
 

@@ -84,10 +84,7 @@ impl Context<'_> {
             Change::GivesUp => self.gives_up(),
             Change::Ends => self.ends(),
             Change::FindsDone => format!("{name} finds the done mark of this tick, so it doesn’t pay again."),
-            Change::MarksDone if self.scenery.has_line(Anchor::Mark) => {
-                format!("{name} writes the done mark of this tick.")
-            }
-            Change::MarksDone => format!("{name} marks the tick as done, so nobody needs to retry it."),
+            Change::MarksDone => format!("{name} writes the done mark of this tick."),
             // This one was written when its frames were joined.
             Change::Together => frame.caption.clone(),
             Change::StillBusy => {

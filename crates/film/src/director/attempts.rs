@@ -141,7 +141,12 @@ impl Director {
             }
             Kind::Left { .. } if is_unanswered => self.begin_frame(Change::GivesUp, Some(name), None),
             Kind::FoundDone { .. } => self.begin_frame(Change::FindsDone, Some(name), None),
-            Kind::MarkedDone { .. } => self.begin_frame(Change::MarksDone, Some(name), None),
+            Kind::MarkedDone { .. } => {
+                let marks = &mut self.now.store.done_marks;
+                let new = tick.filter(|tick| marks.iter().all(|(marked, _)| marked != tick));
+                marks.extend(new.map(|tick| (tick, name.to_owned())));
+                self.begin_frame(Change::MarksDone, Some(name), None);
+            }
             Kind::Finished { why: LoggedWhy::Known(Why::Missed), .. } => self.join_frame(Change::Misses, name, None),
             Kind::Finished { .. } => match self.last().change {
                 Change::Replied(Verb::Release | Verb::Complete, _) if self.last().who == [name] => self.complete(),
@@ -224,6 +229,7 @@ impl Director {
 
     /// Shows the last check before the payment. A claim's check is a command, which has had its own frames.
     fn check(&mut self, name: &str) {
+        self.replica(name).checked_ms = Some(self.now.time_ms);
         let scenery = self.film.scenery.of_replica(name);
         if scenery.has_line(Anchor::Check) && scenery.store != StoreKind::Claim {
             self.begin_frame(Change::Checked, Some(name), None);

@@ -17,10 +17,12 @@ impl Director {
     pub(super) fn send(&mut self, name: &str, command: &StoreCommand) {
         let Some(verb) = command.name.known().and_then(Verb::of) else { return };
         let mut text = pills::command(command.name.known(), &command.text, &command.params, self.short_commands);
+        let mut statement = pills::statement(&command.text, &command.params);
         if self.has_scripts
             && let Some(script) = command.name.known().and_then(Script::of)
         {
             text = script.placeholder().to_owned();
+            statement.clone_from(&command.text);
             self.replica(name).script =
                 Some(ScriptCall { name: text.clone(), text: command.text.clone(), reply: None });
         }
@@ -29,7 +31,8 @@ impl Director {
             self.has_heard(name, |heard, reply| heard == verb && (reply.to == command.to || verb == Verb::Release));
         let was_stuck = self.wires.is_stuck(name, command.to);
         let key = (name.to_owned(), Some(command.command));
-        let travelling = self.wires.send(key, verb, Message::request(name, command.to, text), &self.now.faults);
+        let message = Message { statement, ..Message::request(name, command.to, text) };
+        let travelling = self.wires.send(key, verb, message, &self.now.faults);
         let is_shown = match verb {
             Verb::Upkeep(_) => travelling.is_none() && !was_stuck,
             _ => !is_repeat,
@@ -103,9 +106,9 @@ impl Director {
         let amount = euros(AMOUNT);
         let command = match fencing_token {
             _ if scenery.cast == Cast::Application => "pay".to_owned(),
-            Some(token) if scenery.is_fenced() => format!("pay {amount}\ntoken {token}"),
+            Some(token) if scenery.is_fenced() => format!("pay {amount}\nfencing token {token}"),
             _ if scenery.guards.contains(&Guard::UniqueSlot) => {
-                format!("pay {amount}\nkey {}", self.now.tick_name(tick))
+                format!("pay {amount}\nidempotency key {}", self.now.tick_name(tick))
             }
             _ => format!("pay {amount}"),
         };

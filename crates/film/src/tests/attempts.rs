@@ -114,6 +114,30 @@ fn runs_side_by_side_share_the_clock_that_has_come_furthest() {
     assert_eq!(Show::together([10, 13, 10].map(skipping).into(), &[end]).latest_reel(0), Some(1));
 }
 
+#[test]
+fn time_passes_for_a_lock_that_does_not_expire_beside_one_that_does() {
+    let skipping = |state| {
+        let mut log = under("pg-lease");
+        log.holds(10, "A.1.1", 1).strike(50, "pause", "A").step(100, json!({ "elapse": { "ms": 600_000 } }));
+        film(log.store_reports(110, state, Some("A.1.1")).due(200, "B.1.1", 1).ended(300))
+    };
+    let expired = Beat { moment: Moment::Expired, replica: String::new(), caption: String::new(), code: Vec::new() };
+    let paused = Beat { moment: Moment::Paused, replica: "A".to_owned(), ..expired.clone() };
+    let show = Show::together([LockState::Expired, LockState::Held].map(skipping).into(), &[paused, expired]);
+    assert_eq!([0, 1].map(|reel| show.frame(reel, 1).unwrap().change), [Change::Expired, Change::TimeSkips(600_000)]);
+}
+
+#[test]
+fn a_command_that_was_not_sent_is_not_the_last_one_of_the_store() {
+    for (reply, commands) in [(Reply::Busy, 1), (Reply::NotSent, 0)] {
+        let mut log = under("redis-set-nx");
+        log.due(10, "A.1.1", 1).command(20, "A.1.1", "acquire", reply);
+        let mut frame = film(&log).frames.into_iter().rfind(|frame| !frame.messages.is_empty()).unwrap();
+        frame.messages[0].statement = "SET".to_owned();
+        assert_eq!(frame.commands().count(), commands);
+    }
+}
+
 /// A page may read a log at any moment, and an imported log may lack any event.
 #[test]
 fn every_part_of_a_log_gives_frames_in_order_of_time() {
@@ -144,11 +168,11 @@ fn a_release_after_a_timeout_belongs_to_the_line_that_asked() {
 }
 
 #[test]
-fn a_done_mark_has_a_frame_only_if_it_has_a_line() {
-    let mut log = under("pg-lease");
+fn a_done_mark_has_a_frame_and_stays_in_the_store() {
+    let mut log = Log::new(json!({ "strategy": "pg-lease", "retry": true }));
     log.holds(10, "A.1.1", 1).by(50, "A.1.1", "marked_done", json!({ "slot": log::slot(1) }));
-    assert!(!changes(&log).contains(&Change::MarksDone));
-    assert_eq!(Film::with_done_marks(&log.events).unwrap().frames.pop().unwrap().change, Change::MarksDone);
+    assert!(changes(&log).contains(&Change::MarksDone));
+    assert_eq!(last(log.due(60, "B.1.1", 1)).store.done_marks, [(0, "A".to_owned())]);
 }
 
 #[test]

@@ -22,9 +22,9 @@ fn a_crowd_stays_out_in_one_frame() {
     }
     assert_eq!(changes(&log), [Change::Due, Change::Together]);
     let last = last(&log);
-    assert_eq!(last.caption, "R11, R12 and 47 others have to stay out.");
+    assert_eq!(last.caption, "R11, R12 and 47 others have to skip the tick.");
     assert_eq!(last.tallies[0].commands, 49);
-    assert_eq!(Outline::of("redis-set-nx").unwrap().path(&last.replicas[49]), ["Asking", "Stays out"]);
+    assert_eq!(Outline::of("redis-set-nx").unwrap().path(&last.replicas[49]), ["Acquiring", "Skipped"]);
 }
 
 /// The replicas take turns in a seeded order, and one of them is paused at some point.

@@ -49,6 +49,38 @@ fn an_expiry_stands_at_its_own_time_after_a_longer_skip() {
 }
 
 #[test]
+fn moves_are_named_in_order_however_long_the_learner_thought() {
+    let places = |thought_ms: u64, alignment| {
+        let mut log = under("pg-lease");
+        let mut moves = Vec::new();
+        let mut begin = |log: &Log, who: &str, label: &str| {
+            moves.push((log.events.len() as u64 + 1, Some(who.to_owned()), label.to_owned()));
+        };
+        log.due(5, "A.1.1", 1);
+        begin(&log, "A", "acquire");
+        log.holds(10, "A.1.1", 1);
+        begin(&log, "A", "pause");
+        log.strike(20, "pause", "A");
+        begin(&log, "B", "crash");
+        log.strike(thought_ms, "kill", "B");
+        // A move may change nothing that the timeline shows.
+        begin(&log, "A", "wait");
+        let timeline = Reel::from(film(&log)).timeline_with(moves.into_iter());
+        let drawing = Stack::aligned(&[timeline], WIDTH, alignment).draw(0, None);
+        let names: Vec<_> = drawing.labels.iter().filter(|label| label.sign == Sign::Move).collect();
+        let texts: Vec<&str> = names.iter().map(|label| label.text.as_str()).collect();
+        assert_eq!(texts, ["1. A: acquire", "2. A: pause", "3. B: crash", "4. A: wait"]);
+        assert!(names.windows(2).all(|two| two[0].y == two[1].y && two[0].x + two[0].width <= two[1].x), "{names:?}");
+        let crash = places(&drawing, Sign::Crash)[0];
+        assert!(names[2].x <= crash && crash <= names[3].x, "a move stands before what it causes");
+        names.iter().map(|label| label.x as i32).collect::<Vec<_>>()
+    };
+    assert_eq!(places(2000, Alignment::Order), places(2900, Alignment::Order));
+    places(90_000, Alignment::Order);
+    places(90_000, Alignment::Moments);
+}
+
+#[test]
 fn a_lease_that_is_shortened_says_so() {
     let mut log = under("pg-lease");
     log.holds(10, "A.1.1", 1).store_reports(20, LockState::Held, Some("A.1.1"));
@@ -338,9 +370,9 @@ fn replicas_of_a_fleet_that_do_the_same_share_a_lane() {
         log.due(20, &attempt, 1).finished(30, &attempt, 1, Outcome::Skipped);
     }
     let lanes = |log: &Log| drawing(log).lanes.into_iter().map(|lane| lane.text).collect::<Vec<_>>();
-    assert_eq!(lanes(&log), ["Ticks", "A", "Postgres", "B–H"]);
+    assert_eq!(lanes(&log), ["A", "Postgres", "B–H"]);
     assert!(drawing(&log).labels.iter().any(|label| label.sign == Sign::Skip && label.text.ends_with("×7")));
-    assert_eq!(lanes(log.strike(40, "kill", "H")), ["Ticks", "A", "Postgres", "H", "B–G"]);
+    assert_eq!(lanes(log.strike(40, "kill", "H")), ["A", "Postgres", "H", "B–G"]);
 }
 
 #[test]

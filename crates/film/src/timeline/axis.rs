@@ -24,6 +24,7 @@ const SCALED_SHARES: [(Room, f32); 5] = [
     (Room::Symbols { spread: 0.5 }, 0.5),
     (Room::Symbols { spread: 0.25 }, 0.5),
 ];
+const SHARE_BESIDE_MOVES: f32 = 0.1;
 /// How far a timeline without a scale is stretched to fill its width.
 const MAX_STRETCH: f32 = 2.0;
 /// A shorter stretch that is zoomed in is not worth pointing out, in pixels.
@@ -97,10 +98,13 @@ impl Axis {
             axis
         };
         let full_scale = if is_scaled { width / span_ms as f32 } else { 0.0 };
-        let fits = |(room, share): &(Room, f32)| place(*room, full_scale * share).end() <= width;
+        // The names of a learner's moves come first, and time gets what they leave.
+        let has_moves = wishes.iter().flatten().any(|wish| wish.sign == Some(Sign::Move));
+        let least_scale = |share: f32| full_scale * if has_moves { SHARE_BESIDE_MOVES } else { share };
+        let fits = |(room, share): &(Room, f32)| place(*room, least_scale(*share)).end() <= width;
         let (room, share) =
             SCALED_SHARES.into_iter().find(fits).unwrap_or((Room::Symbols { spread: 0.0 }, SCALED_SHARES[1].1));
-        let mut scales = full_scale * share..full_scale;
+        let mut scales = least_scale(share)..full_scale;
         for _ in 0..10 {
             let middle = scales.start.midpoint(scales.end);
             scales = if place(room, middle).end() <= width { middle..scales.end } else { scales.start..middle };

@@ -20,12 +20,15 @@ pub enum Alignment {
     Moments,
     /// Only the same times, in different jobs or in runs of different scripts.
     Times,
+    /// Only the order, in a run whose time has mostly passed while a learner thought.
+    Order,
 }
 
 impl Alignment {
     /// Whether only the order of these runs' marks means anything.
     pub(super) fn ignores_time(self, runs: &[&Timeline]) -> bool {
-        self == Alignment::Moments && runs.len() > 1 && runs.iter().all(|run| run.span_ms() < ALL_NOISE_MS)
+        let is_all_noise = runs.len() > 1 && runs.iter().all(|run| run.span_ms() < ALL_NOISE_MS);
+        self == Alignment::Order || (self == Alignment::Moments && is_all_noise)
     }
 }
 
@@ -42,7 +45,7 @@ pub(super) fn columns(runs: &[&Timeline], alignment: Alignment) -> Vec<Column> {
     let noise_ms = match alignment {
         Alignment::Moments if alignment.ignores_time(runs) => ALL_NOISE_MS,
         Alignment::Moments => (longest_ms / 10).clamp(*NOISE_MS.start(), *NOISE_MS.end()),
-        Alignment::Times => SAME_TIME_MS,
+        Alignment::Times | Alignment::Order => SAME_TIME_MS,
     };
     let key = |&(run, index): &(usize, usize)| {
         let mark: &Mark = &runs[run].marks[index];

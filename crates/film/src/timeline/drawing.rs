@@ -9,11 +9,11 @@ use super::lanes::Lanes;
 use super::{Alignment, Edge, Lane, Mark, Position, Sign, Timeline, Until};
 use crate::span;
 
-pub const LANE_HEIGHT: f32 = 20.0;
+pub const LANE_HEIGHT: f32 = 18.0;
 pub const ZOOM: &str = "zoomed in";
-const LANE_GAP: f32 = 3.0;
+const LANE_GAP: f32 = 2.0;
 /// The height of a row of labels beside a lane.
-const ROW_HEIGHT: f32 = 17.0;
+const ROW_HEIGHT: f32 = 16.0;
 /// A bar that has just begun is at least this long.
 const STUB: f32 = 6.0;
 
@@ -135,11 +135,24 @@ impl Stack {
         marks.map(|(mark, x)| (*x, mark.seq, mark.frame)).collect()
     }
 
+    fn pen(&self, run: usize) -> Pen<'_> {
+        let Lanes { timeline, members } = &self.runs[run];
+        Pen { stack: self, timeline, members, places: &self.axis.marks[run] }
+    }
+
+    /// Where the film of a run stands.
+    pub fn now(&self, run: usize, position: Position) -> Option<f32> {
+        let marks = &self.runs.get(run)?.timeline.marks;
+        Some(match position.hides_rest {
+            true => self.pen(run).reach(position, &items(marks, Some(position.until))),
+            false => self.pen(run).now(position),
+        })
+    }
+
     /// Draws one run. Each lane is as high as it will be at the end, so that the picture stays put while it grows.
     pub fn draw(&self, run: usize, position: Option<Position>) -> Drawing {
         let Some(lanes) = self.runs.get(run) else { return Drawing::default() };
-        let pen =
-            Pen { stack: self, timeline: &lanes.timeline, members: &lanes.members, places: &self.axis.marks[run] };
+        let pen = self.pen(run);
         let hides = |position: &Position| lanes.timeline.marks.iter().any(|mark| !position.until.includes(mark));
         let partial = position
             .filter(|position| position.hides_rest && (hides(position) || position.time_ms < lanes.timeline.end_ms));
@@ -171,12 +184,8 @@ impl Stack {
             }
         }
         drawing.shapes.sort_by_key(|shape| layer(shape.sign));
-        drawing.now = position.filter(|position| position.hides_rest || hides(position)).map(|position| match position
-            .hides_rest
-        {
-            true => pen.reach(position, &items(&lanes.timeline.marks, Some(position.until))),
-            false => pen.now(position),
-        });
+        drawing.now =
+            position.filter(|position| position.hides_rest || hides(position)).and_then(|at| self.now(run, at));
         drawing.moments = self.moments(run);
         drawing
     }
@@ -212,9 +221,13 @@ impl Pen<'_> {
         }
         let is_tick = |mark: &Mark| matches!(mark.sign, Sign::Tick | Sign::Unpaid);
         let mut top = self.timeline.marks.iter().filter(|mark| mark.lane == Lane::Top && mark.sign != Sign::Overlap);
-        // Compared runs save the height of this lane if they can. Among many ticks, a name needs it to be unambiguous.
+        // The axis names a lone tick, and compared runs save the height of this lane if they can. Among many ticks, a
+        // name needs it to be unambiguous.
         let has_many_ticks = top.clone().filter(|mark| mark.sign == Sign::Tick).count() > 2;
-        if has_many_ticks || top.any(|mark| !is_tick(mark) || self.stack.runs.len() == 1) {
+        let has_news = self.stack.runs.len() == 1 && top.clone().count() > 1;
+        if top.clone().any(|mark| mark.sign == Sign::Move) {
+            all.insert(0, (Lane::Top, named("Moves")));
+        } else if has_many_ticks || has_news || top.any(|mark| !is_tick(mark)) {
             all.insert(0, (Lane::Top, named(if self.timeline.marks.iter().any(is_tick) { "Ticks" } else { "" })));
         }
         all

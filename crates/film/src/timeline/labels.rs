@@ -79,7 +79,7 @@ pub(super) struct Placed {
     pub missing: usize,
 }
 
-pub(super) fn text_width(text: &str) -> f32 {
+pub fn text_width(text: &str) -> f32 {
     let width = |letter| match letter {
         ' ' | 'i' | 'j' | 'l' | 'I' | '.' | ',' | ':' | '’' => 3.7,
         'f' | 'r' | 't' | '-' | '(' | ')' => 5.2,
@@ -105,7 +105,10 @@ impl Label {
 
 /// Whether the label takes the place of the point's symbol.
 pub(super) fn is_pill(sign: Sign) -> bool {
-    matches!(sign, Sign::Paid | Sign::PaidAgain | Sign::Refused | Sign::Crash | Sign::Breach | Sign::Unpaid)
+    matches!(
+        sign,
+        Sign::Paid | Sign::PaidAgain | Sign::Refused | Sign::Crash | Sign::Breach | Sign::Unpaid | Sign::Move
+    )
 }
 
 /// How far from its place the label of a point or bar begins.

@@ -27,7 +27,7 @@ mod window;
 pub use columns::Alignment;
 pub use drawing::{Drawing, LANE_HEIGHT, LaneName, Shape, Stack, ZOOM};
 pub use items::Item;
-pub use labels::{Label, Place, Side};
+pub use labels::{Label, Place, Side, text_width};
 pub(crate) use read::read;
 use serde::{Deserialize, Serialize};
 pub use window::{Ticks, Window};
@@ -66,7 +66,7 @@ pub struct Mark {
     /// When a hold's lease ends, or the time that the clock was set to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until_ms: Option<i64>,
-    /// The replica that a hold belongs to.
+    /// The replica that a hold or a move belongs to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub holder: Option<String>,
     /// Whether it really lies before the start of the timeline.
@@ -130,6 +130,8 @@ pub enum Sign {
     Breach,
     ClockSet,
     Note,
+    /// A learner's move in a puzzle.
+    Move,
 }
 
 impl Sign {

@@ -105,8 +105,7 @@ impl Window {
         results: &[TickResult],
         shared: Option<&Clock>,
     ) -> Option<(Timeline, Clock)> {
-        let mut part = index.part_with(log, &self.ticks);
-        crate::drop_unlisted_marks(&mut part);
+        let part = index.part_with(log, &self.ticks);
         let excerpt = Excerpt::of_ticks(&part, &self.job, &self.ticks)?;
         let mut clock = Clock::of_log(&part, &excerpt)?;
         if let Some(shared) = shared {

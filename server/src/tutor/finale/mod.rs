@@ -80,7 +80,7 @@ impl Finale {
         let runs = self.nights.runs(switches);
         let film = match runs.nights.get(&night) {
             Some(NightStatus::Measured { run, .. }) => {
-                Film::with_done_marks(self.tutor.0.archive.log(run).await?.after(0).iter().map(|event| &**event))
+                Film::of(self.tutor.0.archive.log(run).await?.after(0).iter().map(|event| &**event))
             }
             _ => finale::script(switches, night).map(|script| Film::before(&script.setup, TICK_MS)),
         };

@@ -102,9 +102,9 @@ async fn incidents_of_the_lab() {
             walk.learner
                 .until_within(INCIDENT_LIMIT, incident, &format!("return {}", by("[data-at-end] .lab-said .oc")))
                 .await;
-            walk.look(&format!("lab-{strategy}-{incident}")).await;
+            walk.look_at_views(&format!("lab-{strategy}-{incident}")).await;
             walk.click("#tab-timeline").await;
-            walk.learner.sees(".tl-label").await;
+            walk.learner.sees("#tab-panel .tl-label").await;
             walk.look(&format!("lab-{strategy}-{incident}-timeline")).await;
         }
     }
@@ -193,6 +193,17 @@ impl Walk {
         }
     }
 
+    /// Looks at the stage in both of its views, and ends in the one in which it began.
+    async fn look_at_views(&mut self, name: &str) {
+        const OTHER_VIEW: &str = ".stage:has(.st) .st-views [aria-pressed=false]";
+        self.look(name).await;
+        if self.has(OTHER_VIEW).await {
+            self.click(OTHER_VIEW).await;
+            self.look(&format!("{name}-other-view")).await;
+            self.click(OTHER_VIEW).await;
+        }
+    }
+
     async fn has(&self, css: &str) -> bool {
         self.learner.script(&format!("return {} !== null", by(css))).await == true
     }
@@ -268,12 +279,12 @@ impl Walk {
     async fn ending(&mut self, name: &str) {
         self.learner.skip_to("keep").await;
         self.open_hints().await;
-        self.look(&format!("{name}-end")).await;
+        self.look_at_views(&format!("{name}-end")).await;
     }
 
     /// Goes back through a scene that has ended.
     async fn each_caption(&mut self, name: &str) {
-        let last = self.learner.script("return Number(document.querySelector('.st-track input').max)").await;
+        let last = self.learner.script("return Number(document.querySelector('[role=slider]').ariaValueMax)").await;
         for cut in (1..last.as_u64().unwrap()).rev() {
             self.click(".st-prev").await;
             self.look(&format!("{name}-cut-{cut}")).await;
@@ -299,7 +310,7 @@ impl Walk {
         self.learner.sees(".pz-goal:not(.won) + .stage .lab-replay").await;
         self.click(".pz .lab-replay").await;
         self.learner.sees(".pz[data-ready] .pz-goal.won .pz-moral p").await;
-        self.look(&format!("{name}-end")).await;
+        self.look_at_views(&format!("{name}-end")).await;
     }
 
     /// A and B take turns, until neither has a move left.

@@ -115,43 +115,28 @@ function* crowdedLabels(timeline) {
   }
 }
 
-/** Where a point lies that is placed in a wire's box. */
-function pointIn(wire, inset) {
-  const probe = wire.appendChild(document.createElement("i"));
-  Object.assign(probe.style, { position: "absolute", inset });
-  const point = boxOf(probe);
-  probe.remove();
-  return point;
-}
-
-/** A wire begins with its dot, and ends where its border meets a card. A node's wire is a curve. */
+/** A wire is a border of its box, which leads from its replica's card to its target. A quorum's stub has no target. */
 function* looseEnds(wire) {
   const stage = wire.closest(".st");
   const card = stage.querySelector(wire.matches(".from-0") ? ".st-replica.at-0" : ".st-replica.at-1");
   const name = `wire: ${card.dataset.replica} ${wire.classList[1]}`;
-  const line = shown(".st-line > code", card)[wire.dataset.line];
-  const dot = getComputedStyle(wire, "::before");
-  const start = pointIn(wire, `${dot.top} auto auto ${dot.left}`);
-  const { x, width } = boxOf(card);
-  const { y, height } = boxOf(line ?? card);
-  if (dot.display !== "none" && !isWithin(start, new DOMRect(x, y, width, height), 4)) {
-    yield `${name} does not start at ${line ? quoted(line) : "its card"}`;
-  }
-  if (wire.matches(".to-node")) {
-    const node = boxOf(shown(".st-node", stage)[[...wire.parentElement.children].indexOf(wire)]);
-    const end = pointIn(wire, `var(--level) auto auto ${wire.matches(".from-0") ? "100%" : "0"}`);
-    if (!isWithin(end, node, 4)) yield `${name} does not reach its node`;
-    return;
-  }
-  const [fan] = wire.matches(".to-store") ? shown(`.st-fan.${wire.classList[2]}`, stage) : [];
-  const target = boxOf(fan ?? stage.querySelector(wire.matches(".to-bank") ? ".st-bank" : ".st-store"));
   const box = boxOf(wire);
   const hasBorder = (side) => getComputedStyle(wire).getPropertyValue(`border-${side}-width`) !== "0px";
   const corners = ["left", "right"].flatMap((across) => ["top", "bottom"].map((down) => [across, down]));
   const ends = corners.filter(([across, down]) => hasBorder(across) !== hasBorder(down));
-  if (!ends.some(([across, down]) => isWithin(new DOMRect(box[across], box[down]), target, 4))) {
-    yield `${name} does not reach its card`;
+  const reaches = (part) => ends.some(([across, down]) => isWithin(new DOMRect(box[across], box[down]), boxOf(part), 4));
+  if (!reaches(card)) yield `${name} does not start at its card`;
+  if (wire.matches(".to-store") && shown(".st-fan", stage).length > 0) return;
+  const node = wire.matches(".to-node") && shown(".st-node", stage)[[...wire.parentElement.children].indexOf(wire)];
+  if (!reaches(node || stage.querySelector(wire.matches(".to-bank") ? ".st-bank" : ".st-store"))) {
+    yield `${name} does not reach its target`;
   }
+}
+
+/** A listing that scrolls keeps its marker in sight. */
+function* hiddenMarker(listing) {
+  const [line] = shown(".here, .held", listing);
+  if (line && !isWithin(boxOf(line), boxOf(listing))) yield `code: ${quoted(line)} is out of sight`;
 }
 
 /** `width` is the window's, because a phone widens `innerWidth` to fit the page. */
@@ -169,6 +154,7 @@ window.layoutProblems = (width) => {
     ...shown(".step-now > b").flatMap((title) => [...tallTitle(title)]),
     ...covered(all),
     ...shown(".tl").flatMap((timeline) => [...crowdedLabels(timeline)]),
+    ...shown(".st-listing").flatMap((listing) => [...hiddenMarker(listing)]),
     ...shown(".st-wire").flatMap((wire) => [...looseEnds(wire)]),
   ];
   document.adoptedStyleSheets = [];

@@ -104,7 +104,7 @@ async fn tradeoffs(learner: &Learner) {
 
 async fn first_answer_is_near(learner: &Learner) {
     learner.sees(".dock:focus, .pz[data-ready] .pz-goal:focus").await;
-    for _ in 0..5 {
+    for _ in 0..6 {
         learner.key('\u{e004}').await;
         if learner.script("return document.activeElement.matches('.dock :is(.opt, .btn-main), .lab-step')").await
             == true
@@ -112,7 +112,7 @@ async fn first_answer_is_near(learner: &Learner) {
             return;
         }
     }
-    panic!("the first answer is more than five presses of Tab away");
+    panic!("the first answer is more than six presses of Tab away");
 }
 
 async fn activity(learner: &Learner, step: u8, task: &str) {

@@ -17,8 +17,10 @@ pub async fn play(one: &Learner, id: &str) {
         "one-command" => neck_and_neck(one, &["acquire"]).await,
         "same-version" => {
             neck_and_neck(one, &["look", "acquire"]).await;
-            one.reads(".from-1 .st-pill.refused", "version = 0 0 rows").await;
-            one.sees(".chart[aria-label*='A now: Claimed. B now: Stays out.']").await;
+            one.reads(".st-command > code", "version = 0").await;
+            one.reads(".st-command > p", "0 rows").await;
+            one.sees(".chart:has([aria-label='A: Claimed']):has([aria-label='B: Skipped'])").await;
+            one.reads(".tl-list", "4. B: acquire").await;
         }
         "lost-message" => lost_message(one).await,
         "pay-twice" => pay_twice(one).await,
@@ -73,14 +75,15 @@ async fn lost_message(one: &Learner) {
 async fn pay_twice(one: &Learner) {
     one.make_moves("A", &["acquire", "run", "pay"]).await;
     press(one, "[data-replica=A] .lab-crash").await;
-    one.reads(".pz-moves", "crash").await;
+    one.reads(".tl-lanes", "4. A: crash").await;
     one.reload().await;
+    one.reads("[data-ready] .tl-lanes", "4. A: crash").await;
     press(one, ".lab-lease").await;
     one.make_moves("B", &["acquire", "run", "pay"]).await;
     one.reads(".pz-goal", "You found 1 of 3 ways").await;
     press(one, ".pz-sequel").await;
     one.reads("[data-ready] .pz-goal:not(.won)", "before A has paid").await;
-    one.reads(".pz-played", "No moves yet").await;
+    one.sees(".tl:not(:has(.is-move))").await;
     watch(one, ".pz-show").await;
     one.reads(".lab-said", "by a former holder").await;
 }

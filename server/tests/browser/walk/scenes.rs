@@ -8,22 +8,22 @@ use crate::learner::Learner;
 
 /// A script that pauses the run after its first change, so that it cannot finish while the test inspects the page.
 const PAUSE: &str = "const button = document.querySelector('.dock .pause');
-    const scrubber = document.querySelector('.st-scrubber input');
-    if (button?.textContent.includes('Pause') && scrubber.max > 1) button.click();
+    const slider = document.querySelector('[role=slider]');
+    if (button?.textContent.includes('Pause') && slider.ariaValueMax > 1) button.click();
     return button?.textContent.includes('Play')";
 
 /// What the last picture of a scene must show, and where.
 const EVIDENCE: [(&str, &str, &str); 12] = [
     ("next", ".tl-row.picked", "Lock the handler"),
     ("combined", ".tl-row:last-child .tl-lanes", "never paid"),
-    ("stores", ".lane:first-child .st-store", "lost its keys"),
-    ("stores", ".lane:last-child .st-fields", "ownerA"),
-    ("stores", ".lane:last-child .from-1 .refused", "0 rows"),
-    ("request", ".st-pill.late", "SET"),
+    ("stores", ".tl-row:nth-child(2) .st-store", "lost its keys"),
+    ("stores", ".tl-row:nth-child(2) .st-row", "lock:settle-invoices"),
+    ("stores", ".tl-row:last-child .st-store", "kept its rows"),
+    ("request", ".st-pill.late", "acquire"),
     ("payment", ".to-bank .st-pill.lost", "accepted"),
     ("release", ".st-store", "A’s release freed B’s lock"),
     ("deploy", ".tl-row:last-child .tl-lanes", "shuts down"),
-    ("race", ".st-rules", "and retries"),
+    ("token", ".st-check", "A’s 1 < highest seen 2"),
     ("cut", ".tl-lanes .tl-label.is-fault", "cut off"),
     ("kills", ".st-caption", " s, "),
 ];
@@ -108,7 +108,7 @@ async fn fleet(learner: &Learner) {
         learner.at_moment("watch").await;
         learner.skip_to("keep").await;
         learner.reads(".nights tr:has([aria-current]) .nights-jobs", jobs).await;
-        learner.reads(".fleet-counts", &format!("{jobs} calls to the bank")).await;
+        learner.reads(".fleet-title", &format!("{jobs} calls to the bank")).await;
     }
 }
 
@@ -129,7 +129,8 @@ async fn partition(learner: &Learner) {
         learner.skip_to("keep").await;
         learner.reads(".nights td[aria-current]", outcome).await;
         learner.sees(".to-store.from-0.cut .st-break").await;
-        learner.reads(".st-clock", "min skipped").await;
+        learner.reads(".tl-lanes", "cut off").await;
+        learner.reads(".st-replica .st-listing", "retryUntilDone").await;
         learner.inspect(&format!("6-partition-{outcome}"), true).await;
     }
 }

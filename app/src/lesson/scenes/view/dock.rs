@@ -7,7 +7,6 @@ use leptos::prelude::*;
 use super::controls::{MAIN, QUIET, actions, body, button, heading, intro, reveal, submit};
 use super::{activity, fleet, questions, result, scene_state, switches, test_form};
 use crate::lesson::scenes::state::{Phase, SceneState};
-use crate::stage::clock::rules;
 use crate::stage::controls::press_by_digit;
 use crate::stage::player::Pace;
 use crate::stage::screening::RunStatus;
@@ -28,8 +27,7 @@ pub(super) fn Dock() -> impl IntoView {
     });
     press_by_digit(".dock .opt");
     view! {
-        <section class="panel dock" node_ref=dock tabindex="-1" aria-label="What to do now" aria-describedby="lede dock-h">
-            {rules(state.player)}
+        <section class="panel dock" node_ref=dock tabindex="-1" aria-label="What to do now" aria-describedby="dock-h lede">
             {rebuilt(move || shown.get(), move |(phase, ..)| content(state, phase))}
             {state.remote.alert()}
         </section>
@@ -77,7 +75,7 @@ fn content(state: SceneState, phase: Phase) -> AnyView {
         Phase::Retry => result::retry(state),
         Phase::Activity => activity::activity(state),
     };
-    (has_intro.then(|| intro(state)), content).into_any()
+    (content, has_intro.then(|| intro(state))).into_any()
 }
 
 fn watch(state: SceneState) -> AnyView {
@@ -86,7 +84,7 @@ fn watch(state: SceneState) -> AnyView {
     let label = if single.is_some() { "One run by itself".to_owned() } else { questions::with_guess(state, "Watch") };
     let back = single.is_some().then(|| submit(QUIET, "scene", &state.learned.read().scene, "Back to all runs"));
     let title = single.or(question).unwrap_or_else(|| match state.player.show.read_untracked().reels.len() {
-        ..=1 => "Follow the marker in the code, and the messages on the wires.".to_owned(),
+        ..=1 => "Follow the markers on the stage, and the timeline below it.".to_owned(),
         _ => "The runs move together, so you can compare them at each change.".to_owned(),
     });
     (heading(&label, &title), playing(state, back)).into_any()

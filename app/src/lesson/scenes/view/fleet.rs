@@ -47,7 +47,7 @@ pub(super) fn dock(state: SceneState, phase: Phase) -> AnyView {
             (goal, form(state, index, MAIN)).into_any()
         }
     };
-    view! { <div class="nights">{story}<div class="nights-play">{buttons}</div>{table(state, index)}</div> }.into_any()
+    view! { <div class="nights"><div class="nights-play">{buttons}</div>{story}{table(state, index)}</div> }.into_any()
 }
 
 fn run(state: SceneState, index: usize) -> RunData {

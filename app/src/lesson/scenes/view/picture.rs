@@ -3,15 +3,15 @@
 use film::{Part, Picture, RunResult};
 use leptos::prelude::*;
 
-use super::{costs, editor, machines, orders, places, test_code, test_form};
+use super::{costs, editor, orders, places, test_code, test_form};
 use crate::lesson::scenes::data::{Activity, RunData};
 use crate::lesson::scenes::state::{Phase, SceneState};
-use crate::stage::clock::{clock, rules};
 use crate::stage::controls::Controls;
-use crate::stage::marks::{classes, verdict};
+use crate::stage::marks::verdict;
 use crate::stage::screening::RunStatus;
-use crate::stage::{Stage, ViewChoice};
+use crate::stage::{Extent, MachineKind, Stage, View, ViewChoice};
 use crate::timeline::comparison::{Run, comparison};
+use crate::timeline::{Control, below_stage, of_reels};
 use crate::ui::{memo, reactive, rebuilt};
 
 pub(super) fn picture(state: SceneState) -> AnyView {
@@ -34,59 +34,59 @@ fn stage_panel(state: SceneState, reels: usize) -> AnyView {
     let look = Signal::derive(move || {
         state.scene(|scene| scene.look).filter(|_| state.phase() == Phase::Stop && player.is_at_end())
     });
-    let view = state.scene(|scene| scene.picture == Picture::Fleet).then(|| ViewChoice::new(player));
-    let body = match (state.scene(|scene| scene.picture), reels) {
-        (Picture::Fleet, _) => view! { <Stage player fills=true shows_rules=true view /> }.into_any(),
-        (_, ..=1) => {
-            // A stage that fills a low window leaves out the audit table, which a job without a lock is about.
-            let fills = player
-                .show
-                .read_untracked()
-                .reels
-                .iter()
-                .all(|reel| reel.scenery.has_lock() && reel.scenery.replicas.len() > 1);
-            view! { <Stage player look fills shows_rules=true /> }.into_any()
+    let picture = state.scene(|scene| scene.picture);
+    let view = ViewChoice::new(player);
+    view.chosen.set((picture == Picture::Machines).then_some(View::Machine));
+    // Unless a scene is about the strategies themselves, both views show the same states.
+    let strategies =
+        player.show.with_untracked(|show| show.reels.chunk_by(|a, b| a.scenery.strategy == b.scenery.strategy).count());
+    if picture != Picture::Fleet && strategies <= 1 {
+        view.kind.set(MachineKind::Task);
+    }
+    let body = match picture {
+        _ if reels <= 1 => {
+            let timeline = below_stage(of_reels(player), Signal::default(), Control::of_reels(player, true));
+            view! { <Stage player view look />{timeline} }.into_any()
         }
-        (Picture::Places, _) => places::places(state, look),
-        (Picture::Machines, _) => machines::machines(state),
-        (Picture::Orders, _) => orders::orders(state),
-        (Picture::Stages | Picture::Test | Picture::Switches, _) => {
+        Picture::Places => places::places(state, view, look),
+        Picture::Orders => orders::orders(state),
+        _ => {
             let has_test = !state.learned.read_untracked().statements.is_empty();
             let test = has_test.then(|| test_code::running(state));
             // A question is about the first run.
-            view! { <div class="compared">{test}{timelines(state, look, 0, Signal::default())}</div> }.into_any()
-        }
-        (Picture::Wires | Picture::Votes, _) => {
-            // A question is about the first run, and a strike hits all.
-            let is_strike = state.scene(|scene| scene.strike.is_some());
-            let lanes = runs(state).map(|(reel, run)| {
-                let look = Signal::derive(move || look.get().filter(|_| reel == 0 || is_strike));
-                view! { <section class="lane">{lane_header(state, reel, run)}<Stage player reel look /></section> }
-            });
-            let shows_commands = state.scene(|scene| scene.picture == Picture::Wires);
-            let class = classes(&format!("lanes of-{reels}"), [("of-commands", shows_commands)]);
-            view! { <div class=class>{lanes.collect_view()}</div> }.into_any()
+            view! { <div class="compared">{test}{timelines(state, view, look, 0, Signal::default())}</div> }.into_any()
         }
     };
-    // Runs that are shown together share one clock.
-    let clock = (reels > 1).then(|| clock(player, None, rules(player)));
     let is_complete = Signal::derive(move || state.status().is_none_or(|status| status.poll_ms().is_none()));
     let run =
         Signal::derive(move || state.run_id().filter(|_| state.status().as_ref().is_some_and(RunStatus::has_begun)));
-    view! { <section class="panel stage" aria-label="The run">{body}{clock}<Controls player is_complete run view /></section> }
+    view! { <section class="panel stage" aria-label="The run">{body}<Controls player is_complete run view /></section> }
         .into_any()
 }
 
 /// The scene's runs as a stack of timelines. `asked` is the one that its question is about, and `picked` the learner's guess.
 pub(super) fn timelines(
     state: SceneState,
+    view: ViewChoice,
     look: Signal<Option<Part>>,
     asked: usize,
     picked: Signal<Option<usize>>,
 ) -> AnyView {
+    let player = state.player;
+    let (picture, is_strike) = state.scene(|scene| (scene.picture, scene.strike.is_some()));
+    let opened = RwSignal::new((picture == Picture::Machines).then_some(0));
     let run = |(reel, run): (usize, RunData)| {
         let result = result(state, reel);
-        let look = Signal::derive(move || look.get().filter(|_| reel == asked));
+        // A strike hits all runs.
+        let look = Signal::derive(move || look.get().filter(|_| reel == asked || is_strike));
+        let verdict = reactive(move || result.read().as_ref().map(verdict));
+        let store = move |is_shown: bool| {
+            is_shown.then(|| view! { <Stage player reel view extent=Extent::Store /> }).into_any()
+        };
+        let (above, beside) = match picture {
+            Picture::Wires | Picture::Votes => (Some(verdict), rebuilt(move || opened.read().is_none(), store)),
+            _ => (None, verdict),
+        };
         let title = run.label.clone();
         let why = move || {
             result.read().as_ref()?;
@@ -99,15 +99,9 @@ pub(super) fn timelines(
             None if picked.get() == Some(reel) && state.phase() != Phase::Stop => "picked",
             None => "",
         };
-        Run {
-            title,
-            why: reactive(why),
-            result: reactive(move || result.read().as_ref().map(verdict)),
-            class: Signal::derive(class),
-            look,
-        }
+        Run { title, why: (above, reactive(why)).into_any(), result: beside, class: Signal::derive(class), look }
     };
-    comparison(state.player, runs(state).map(run).collect())
+    comparison(player, view, opened, runs(state).map(run).collect())
 }
 
 /// The runs of the selected scene, each with the index of its reel.
@@ -128,21 +122,8 @@ pub(super) fn result(state: SceneState, reel: usize) -> Memo<Option<RunResult>> 
 pub(super) fn enlarge(state: SceneState, run: &RunData) -> AnyView {
     view! {
         <form class="enlarge" method="post" action=state.address()>
-            <button name="watch" value=run.script.clone()>"Watch alone"<span class="sr">{format!(": {}", run.label)}</span></button>
+            <button class="link" name="watch" value=run.script.clone()>"Watch alone"<span class="sr">{format!(": {}", run.label)}</span></button>
         </form>
-    }
-    .into_any()
-}
-
-fn lane_header(state: SceneState, reel: usize, run: RunData) -> AnyView {
-    let (result, label) = (result(state, reel), run.label.clone());
-    let why = move || {
-        result.read().as_ref()?;
-        Some(view! { <span inner_html=run.after.clone()></span>{enlarge(state, &run)} })
-    };
-    view! {
-        <header><h2>{label}</h2>{reactive(move || result.read().as_ref().map(verdict))}</header>
-        <div class="lane-why">{reactive(why)}</div>
     }
     .into_any()
 }

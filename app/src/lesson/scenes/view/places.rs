@@ -5,6 +5,7 @@ use leptos::prelude::*;
 
 use super::picture::{runs, timelines};
 use crate::lesson::scenes::state::{Phase, SceneState};
+use crate::stage::ViewChoice;
 use crate::stage::marks::{badge, classes, colour};
 use crate::ui::icons::Icon;
 use crate::ui::memo;
@@ -12,7 +13,7 @@ use crate::ui::memo;
 /// The run with the lock on the handler, which the question in this picture is about.
 const HANDLER: usize = 1;
 
-pub(super) fn places(state: SceneState, look: Signal<Option<Part>>) -> AnyView {
+pub(super) fn places(state: SceneState, view: ViewChoice, look: Signal<Option<Part>>) -> AnyView {
     // The learner's guess is highlighted until the result corrects it.
     let picked = memo(move || {
         let question = state.scene(|scene| scene.prediction.clone())?;
@@ -22,7 +23,7 @@ pub(super) fn places(state: SceneState, look: Signal<Option<Part>>) -> AnyView {
         let chosen = *state.learned.read().chosen(&question).first()?;
         question.choices.iter().position(|choice| choice == chosen)
     });
-    view! { <div class="places">{scheduler(state, picked)}{timelines(state, look, HANDLER, picked.into())}</div> }
+    view! { <div class="places">{scheduler(state, picked)}{timelines(state, view, look, HANDLER, picked.into())}</div> }
         .into_any()
 }
 

@@ -41,8 +41,8 @@ pub(super) fn dock(state: SceneState, phase: Phase) -> AnyView {
     let onward = (is_complete && phase != Phase::Watch).then(|| actions(state, result::onward(state)));
     view! {
         <div class="nights">
-            {story}
             <div class="nights-play">{(!is_complete).then(|| goals(state))}{onward}{buttons}</div>
+            {story}
             {table(state, index)}
         </div>
     }

@@ -1,4 +1,5 @@
-//! The panel that goes with a board's stage: the story and the goal, and after a win the conclusion and what comes next.
+//! The panel that goes with a board's stage: the goal, the story and the hints, and after a win the conclusion and
+//! what comes next.
 
 use leptos::html::Section;
 use leptos::prelude::*;
@@ -40,6 +41,29 @@ pub(super) fn bar(board: Board, hooks: Hooks) -> AnyView {
     let show_me = move || {
         button("btn-quiet pz-show", move || face("", "Show me").enabled_if(is_free()), move || send(Command::ShowMe))
     };
+    let is_open = move || !is_won() && shown.read().round != Round::Remedy;
+    let hints = memo(move || if is_open() { shown.read().hints.clone() } else { Vec::new() });
+    let number = RwSignal::new(0_usize);
+    Effect::watch(move || hints.get(), move |_, _, _| number.set(0), false);
+    let hint = move || {
+        let text = hints.read().get(number.get().checked_sub(1)?)?.clone();
+        Some(
+            view! { <p class="pz-hint"><b>{format!("Hint {} of {} ", number.get(), hints.read().len())}</b>{text}</p> },
+        )
+    };
+    let next_hint = move || {
+        let is_last = move || number.get() >= hints.read().len();
+        let label = move || match number.get() {
+            0 => "Hint",
+            _ if is_last() => "Hide the hint",
+            _ => "Next hint",
+        };
+        button(
+            "pz-next-hint",
+            move || face("", label()),
+            move || number.set(if is_last() { 0 } else { number.get() + 1 }),
+        )
+    };
     let another = move || button("pz-another", || face("", "Find another way"), move || send(Command::StartAgain));
     let sequel = move || {
         let label = move || shown.read().sequel.clone();
@@ -53,14 +77,16 @@ pub(super) fn bar(board: Board, hooks: Hooks) -> AnyView {
     let onward = move || view! { <div class="pz-onward">{hooks.onward.map(|onward| onward.run(()))}</div> }.into_any();
     view! {
         <section class="panel pz-goal" class:won=is_won node_ref=bar tabindex="-1" aria-label="Your goal">
-            {when(move || !is_won() && shown.read().round != Round::Remedy, move || hooks.intro.map(|intro| intro.run(())).into_any())}
             <div class="pz-aim">
                 <p class="pz-kicker" role="status">{rebuilt(is_won, icon)}{kicker}</p>
                 {when(move || !shown.read().goal.is_empty(), move || view! { <h2>{reactive(move || shown.read().goal.clone())}</h2> }.into_any())}
             </div>
-            <div class="pz-moral" role="status">{reactive(moral)}</div>
             {reactive(move || list(ways.get()))}
+            {when(is_open, move || hooks.intro.map(|intro| intro.run(())).into_any())}
+            <div class="pz-moral" role="status">{reactive(moral)}</div>
+            <div class="pz-hints" role="status">{reactive(hint)}</div>
             <div class="pz-acts">
+                {when(move || !hints.read().is_empty(), next_hint)}
                 {when(move || !is_won() && shown.read().has_solution, show_me)}
                 {when(move || is_free() && shown.read().sequel.is_some(), sequel)}
                 {when(move || shown.with(|now| now.is_done && now.sequel.is_none() && (now.round != Round::Second || now.is_won())), onward)}

@@ -137,6 +137,7 @@ impl Board {
     fn take(self, mut answer: PuzzleState, command: &Command) -> Result<(), Notice> {
         let Some(run) = answer.run.clone() else {
             if self.latest.read().run.is_none() {
+                self.stage.player.update(answer.idle.take().unwrap_or_default());
                 self.latest.set(answer);
             }
             return Ok(());

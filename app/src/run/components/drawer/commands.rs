@@ -78,7 +78,11 @@ pub(super) fn Commands() -> impl IntoView {
     });
     let selected = memo(move || page.read().command_at(state.with(|run| run.seq)));
     let selected_seq = memo(move || selected.read().as_ref().map(|line| line.seq));
-    Effect::watch(move || selected_seq.get(), |_, _, _| request_animation_frame(scroll_to_selected), true);
+    let list = NodeRef::<leptos::html::Div>::new();
+    let reveal = move || {
+        list.try_get_untracked().flatten().iter().for_each(|list| client::reveal_within(list, "[aria-current]"))
+    };
+    Effect::watch(move || selected_seq.get(), move |_, _, _| request_animation_frame(reveal), true);
     let earlier =
         move || button("btn-quiet", || face("up", "Earlier commands"), move || state.seek(page.get().from - 1));
     let later =
@@ -88,7 +92,7 @@ pub(super) fn Commands() -> impl IntoView {
     let has_later = move || page.read().until < state.with_live(|run| run.seq);
     view! {
         <div class="commands">
-            <div class="commands-list">
+            <div class="commands-list" node_ref=list>
                 {when(has_earlier, earlier)}
                 <table>
                     <thead><tr>{heads}</tr></thead>
@@ -102,16 +106,6 @@ pub(super) fn Commands() -> impl IntoView {
         </div>
     }
     .into_any()
-}
-
-/// Scrolls the list, and leaves the page where it is.
-fn scroll_to_selected() {
-    let find = |selector| document().query_selector(selector).ok().flatten();
-    let Some((list, row)) = find(".commands-list").zip(find(".commands [aria-current]")) else { return };
-    let room = list.get_bounding_client_rect();
-    let row = row.get_bounding_client_rect();
-    let hidden_above = (room.top() + row.height() - row.top()).max(0.0);
-    list.scroll_by_with_x_and_y(0.0, (row.bottom() - room.bottom()).max(0.0) - hidden_above);
 }
 
 fn row(state: ViewState, row: Row, selected: Memo<Option<u64>>) -> AnyView {

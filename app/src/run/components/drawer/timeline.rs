@@ -130,6 +130,7 @@ fn control(state: ViewState, shown: Memo<Shown>, is_inside: Memo<bool>) -> Contr
             state.seek_in_job(seq, job.as_deref());
         }),
         step: Callback::new(move |changes| untrack(|| step(changes))),
+        has_clock: false,
     }
 }
 

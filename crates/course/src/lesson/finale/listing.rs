@@ -111,7 +111,7 @@ pub fn on_stage(switches: Switches) -> Vec<film::Line> {
         (None, Some(Anchor::Work), "  var total = sumInvoices(tick);"),
         (Some(Switch::Key), None, "  var key = \"settle-…\" + tick;"),
         (None, Some(Anchor::Pay), payment),
-        (Some(Switch::Retry), None, "  ticks.markDone(tick);"),
+        (Some(Switch::Retry), Some(Anchor::Mark), "  ticks.markDone(tick);"),
         (Some(Switch::Lock), Some(Anchor::Release), "  // ShedLock unlocks"),
     ];
     let shown = lines.into_iter().filter(|(needed, ..)| needed.is_none_or(|switch| switches.has(switch)));

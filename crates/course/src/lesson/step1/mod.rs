@@ -1,6 +1,6 @@
 //! Step 1: without a lock, every replica runs every slot of the shared schedule.
 
-use super::{DONE_ONLY, LessonStep, Scene, StageOption, Task};
+use super::{DONE_ONLY, LessonStep, Scene, Task};
 
 pub(super) const STEP: LessonStep = LessonStep {
     number: 1,
@@ -10,7 +10,7 @@ pub(super) const STEP: LessonStep = LessonStep {
     required: &["b", "d"],
     formerly_required: &[&["a", "b", "c"]],
     scenes: SCENES,
-    stage: &[StageOption::HideTaskMachine],
+    stage: &[],
 };
 
 const SCENES: &[Scene] =

@@ -24,7 +24,7 @@ pub(super) const STEP: LessonStep = LessonStep {
     required: &["d", "e", "f"],
     formerly_required: &[&["a", "b", "c"], &["a", "b"], &["d", "e"]],
     scenes: SCENES,
-    stage: &[StageOption::HideTaskMachine, StageOption::HideLockMachine, StageOption::HideOwnerToken],
+    stage: &[StageOption::HideLockDetails],
 };
 
 const SCENES: &[Scene] = &[

@@ -20,7 +20,7 @@ pub(super) const STEP: LessonStep = LessonStep {
     required: &["b", "c"],
     formerly_required: &[&["a", "b", "c"], &["a", "b", "c", "d"]],
     scenes: &[Scene { picture: Picture::Orders, result: scene::entries, ..Scene::new("orders", &["d/orders"]) }],
-    stage: &[StageOption::HideLockMachine, StageOption::MarkCriticalSection],
+    stage: &[StageOption::MarkCriticalSection],
 };
 
 const TASKS: &[Task] = &[

@@ -2,7 +2,7 @@
 
 use film::{Change, Frame, Part, Picture, Verb};
 
-use super::{DONE_ONLY, LessonStep, Scene, StageOption, Task};
+use super::{DONE_ONLY, LessonStep, Scene, Task};
 
 pub(super) const STEP: LessonStep = LessonStep {
     number: 4,
@@ -18,7 +18,7 @@ pub(super) const STEP: LessonStep = LessonStep {
     required: &["f", "p"],
     formerly_required: &[&["a", "b", "c", "d"], &["a", "b", "c", "d", "e"]],
     scenes: SCENES,
-    stage: &[StageOption::HideLockMachine],
+    stage: &[],
 };
 
 const SCENES: &[Scene] = &[

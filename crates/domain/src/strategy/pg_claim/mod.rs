@@ -107,12 +107,12 @@ pub const INFO: Info = Info {
     ],
     commands: COMMANDS,
     short_commands: &[
-        (CommandName::Look, "SELECT state,\nversion …"),
-        (CommandName::Acquire, "UPDATE … WHERE\n… version = $5"),
-        (CommandName::Rescue, "UPDATE … WHERE\n… version = $5"),
-        (CommandName::Key, "UPDATE … SET\nstate = 'sending'"),
-        (CommandName::Complete, "UPDATE … SET\nstate = $2"),
-        (CommandName::Release, "UPDATE … SET\nstate = 'due'"),
+        (CommandName::Look, "INSERT INTO slot_claims … ON CONFLICT … DO NOTHING … SELECT state, version, …"),
+        (CommandName::Acquire, "UPDATE slot_claims SET state = 'claimed', … WHERE … version = $5 AND state = 'due' …"),
+        (CommandName::Rescue, "UPDATE slot_claims SET state = … WHERE … version = $5 AND … heartbeat_at + …"),
+        (CommandName::Key, "UPDATE slot_claims SET state = 'sending' WHERE … version = $2 AND state = 'claimed'"),
+        (CommandName::Complete, "UPDATE slot_claims SET state = $2, … WHERE … version = $3 …"),
+        (CommandName::Release, "UPDATE slot_claims SET state = 'due', … WHERE … version = $2 …"),
     ],
     listings: &[(
         None,

@@ -80,8 +80,14 @@ pub const INFO: Info = Info {
     transitions: super::lease::TRANSITIONS,
     commands: COMMANDS,
     short_commands: &[
-        (CommandName::Acquire, "INSERT … WHERE …\nexpires_at <= …"),
-        (CommandName::Release, "UPDATE … WHERE\n… token = $2"),
+        (
+            CommandName::Acquire,
+            "INSERT INTO locks … ($1, $2, …) ON CONFLICT … DO UPDATE … WHERE held.token IS NULL \
+             OR held.expires_at <= clock_timestamp() …",
+        ),
+        (CommandName::Renew, "UPDATE locks SET expires_at = … + $3 … WHERE name = $1 AND token = $2 …"),
+        (CommandName::Release, "UPDATE locks SET token = NULL, … WHERE name = $1 AND token = $2 …"),
+        (CommandName::Release, "UPDATE locks SET token = NULL, … WHERE name = $1 AND … expires_at > …"),
     ],
     listings: &[
         (

@@ -125,8 +125,8 @@ pub const INFO: Info = Info {
     ],
     commands: COMMANDS,
     short_commands: &[
-        (CommandName::Acquire, "SELECT … FOR\nUPDATE NOWAIT"),
-        (CommandName::Acquire, "SELECT …\nFOR UPDATE"),
+        (CommandName::Acquire, "SELECT name FROM row_locks WHERE name = $1 FOR UPDATE NOWAIT"),
+        (CommandName::Acquire, "SELECT name FROM row_locks WHERE name = $1 FOR UPDATE"),
     ],
     listings: &[
         (

@@ -274,8 +274,8 @@ impl Reader<'_> {
             EffectAnswer::Rejected(Guard::UniqueSlot) => {
                 (Sign::Refused, words(["the bank ignores the repeat: same idempotency key", "repeat ignored"]))
             }
-            EffectAnswer::Rejected(Guard::MaxSeen) => refusal("is too old", "old token"),
-            EffectAnswer::Rejected(Guard::CurrentEpoch) => refusal("is not current", "old token"),
+            EffectAnswer::Rejected(Guard::MaxSeen) => refusal("is too old", "old fencing token"),
+            EffectAnswer::Rejected(Guard::CurrentEpoch) => refusal("is not current", "old fencing token"),
             EffectAnswer::GuardUnreachable(_) => refusal("cannot be checked", "no check"),
             EffectAnswer::Unknown => return,
         };
@@ -292,7 +292,7 @@ impl Reader<'_> {
             None => " an earlier tick".to_owned(),
         };
         let mut long = format!("pays{what}{again}");
-        long.extend(token.map(|token| format!(", token {token}")));
+        long.extend(token.map(|token| format!(", fencing token {token}")));
         let sent_us = self.attempts.all.get(id).and_then(|attempt| attempt.effect_sent_us);
         let way_ms = sent_us.map_or(0, |us| self.now_ms.abs_diff(self.clock.ms(us)));
         if way_ms >= NAMED_MS && self.scenery.cast == Cast::Jobs {

@@ -110,7 +110,7 @@ impl Reader<'_> {
             None => self.store_lane(),
         };
         match fault {
-            Fault::Kill { .. } => self.holds.blow = Some("the crash"),
+            Fault::Kill { .. } => self.holds.blow = Some("the outage"),
             Fault::Restart { .. } => self.holds.blow = Some("the restart"),
             Fault::Failover { .. } => self.holds.blow = Some("the failover"),
             _ => {}
@@ -150,6 +150,11 @@ impl Reader<'_> {
             let has_length = matches!(fault, Fault::Cut { .. } | Fault::Hold { .. } | Fault::Pause { .. });
             if let Some(time) = self.duration(&bar).filter(|_| has_length) {
                 words.insert(0, format!("{} for {time}", words[0]));
+            }
+            // A store that is back has restarted, as its card says.
+            if let Fault::Kill { process: ProcessName::Store(store) } = fault {
+                let [before, now] = ["crashes", "restarts"].map(|verb| format!("{} {verb}", self.title(*store)));
+                words = words.iter().map(|text| text.replacen(&before, &now, 1)).collect();
             }
             self.end(&bar, words);
         }

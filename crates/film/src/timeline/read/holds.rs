@@ -432,7 +432,7 @@ impl Reader<'_> {
             let limit = self.holds.idle_limit_ms.map(|ms| format!("ends if idle for {}", span(ms)));
             parts.push(limit.unwrap_or_else(|| "no expiry".to_owned()));
         }
-        parts.extend(hold.fencing_token.map(|token| format!("token {token}")));
+        parts.extend(hold.fencing_token.map(|token| format!("fencing token {token}")));
         parts.extend(match hold.renewals {
             0 => None,
             1 => Some("renewed once".to_owned()),
@@ -442,7 +442,7 @@ impl Reader<'_> {
         // If there is room for only one of them, the fencing token matters more than the length of the lease.
         if let Some(token) = hold.fencing_token {
             all.retain(|words| words.contains("token"));
-            all.extend([format!("{name}, token {token}"), format!("{holder}, token {token}")]);
+            all.extend([format!("{name}, fencing token {token}"), format!("{holder}, fencing token {token}")]);
         }
         all.extend([name, holder.to_owned()]);
         all.dedup();

@@ -1,24 +1,25 @@
-//! The drawing of the machine, with a marker for each replica. If a state is too small for its crowd, its last seat
+//! The large machine, with a marker for each replica. If a state is too small for its crowd, its last seat
 //! counts the rest.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use film::Outline;
 use leptos::ev::KeyboardEvent;
 use leptos::prelude::*;
 
-use super::layout::{Layout, MARKER_HEIGHT};
-use super::machine::Machine;
-use crate::stage::chart::{Marker, Point, travelling};
+use super::chart::{Chart, Point};
+use super::layout::{self, Crowd, MARKER_HEIGHT};
+use super::marker::travelling;
+use super::{Machine, Marker};
 use crate::stage::layout::Scene;
 use crate::stage::marks::classes;
 use crate::stage::replica::standing;
 use crate::ui::keyed::Keyed;
 use crate::ui::{client, memo, reactive, rebuilt};
 
-/// The room in a low desktop window. The server draws for this, and a larger room enlarges the drawing up to a point.
-const USUAL_ROOM: Point = (900, 332);
-const MAX_ZOOM: f64 = 1.2;
+/// The room in a low desktop window, for which the server draws.
+const USUAL_ROOM: Point = (900, 220);
 /// A marker shows at most so many letters of a name.
 const MAX_LETTERS: usize = 3;
 
@@ -38,31 +39,32 @@ struct Plot {
     marker_width: Memo<i32>,
 }
 
-pub(super) fn plot(scene: Scene) -> AnyView {
-    let machine = memo(move || Machine::of(&scene.scenery.read_value(), &scene.frame.read()));
-    let markers = memo(move || machine.read().markers(&scene.scenery.read_value(), &scene.frame.read()));
+pub(in crate::stage) fn plot(scene: Scene, outline: Option<&'static Outline>) -> AnyView {
+    let machine = memo(move || Machine::of_replicas(outline, &scene.scenery.read_value(), &scene.frame.read()));
+    let markers = memo(move || {
+        let (scenery, frame) = (scene.scenery.read_value(), scene.frame.read());
+        let marker = |replica| machine.read().marker(outline, &scenery, &frame, replica);
+        frame.present(&scenery).into_iter().map(marker).collect::<Vec<_>>()
+    });
     let marker_width = memo(move || {
         let letters = markers.read().iter().map(|marker| letters(&marker.replica).chars().count()).max();
         17 + 7 * letters.unwrap_or(1) as i32
     });
-    let room = RwSignal::new(USUAL_ROOM);
-    let element = NodeRef::<leptos::html::Div>::new();
-    Effect::new(move |_| element.get().map(|element| client::SizeWatch::new(&element, room)));
-    let layout =
-        memo(move || Layout::new(&machine.read(), zoomed(room.get()), markers.read().len(), marker_width.get()));
-    let chart = memo(move || layout.read().chart.clone());
-    let seating = memo(move || seating(scene, &layout.read(), &markers.read()));
+    let (element, room) = client::measured(USUAL_ROOM);
+    let count = memo(move || markers.read().len() as i32);
+    let crowd = move || Crowd { count: count.get(), marker_width: marker_width.get() };
+    let chart = memo(move || layout::large(&machine.read(), room.get(), crowd()));
+    let seating = memo(move || seating(scene, &chart.read(), crowd(), &markers.read()));
     let plot = Plot { scene, markers, seating, marker_width };
     let marker = move |name: String| {
         let own = name.clone();
         let placed = memo(move || Some((plot.marker(&own)?, seating.read().seats.get(&own)?.0)));
         plot.button(name, travelling(chart, placed, Callback::new(move |name| plot.face(name))))
     };
-    let view_box = move || layout.with(|layout| format!("0 0 {} {}", layout.size.0, layout.size.1));
     view! {
-        <div class="fleet-plot" node_ref=element data-rows=move || machine.read().rows()>
+        <div class="fleet-plot" node_ref=element>
             <ul class="sr" aria-label="States">{reactive(move || plot.in_words(&machine.read()))}</ul>
-            <svg class="chart" viewBox=view_box role="toolbar" aria-label="Replicas">
+            <svg class="chart" viewBox=move || chart.read().view_box() role="toolbar" aria-label="Replicas">
                 <g aria-hidden="true">{reactive(move || chart.get().drawing(markers))}</g>
                 <Keyed each=move || scene.names() key=Clone::clone children=marker />
                 <Keyed each=move || seating.get().crowds key=Clone::clone children=move |(seat, names)| plot.crowd(seat, names) />
@@ -70,12 +72,6 @@ pub(super) fn plot(scene: Scene) -> AnyView {
         </div>
     }
     .into_any()
-}
-
-fn zoomed((width, height): Point) -> Point {
-    let zoom = (f64::from(width) / f64::from(USUAL_ROOM.0)).min(f64::from(height) / f64::from(USUAL_ROOM.1 + 60));
-    let scaled = |length: i32| (f64::from(length) / zoom.clamp(1.0, MAX_ZOOM)) as i32;
-    (scaled(width), scaled(height))
 }
 
 /// Names mostly differ in their last word, or in a number at their end.
@@ -101,11 +97,11 @@ fn fault(scene: Scene, name: &str) -> Option<(&'static str, &'static str)> {
 }
 
 /// The selected replica is the last to disappear in a count, and then those that a fault has struck.
-fn seating(scene: Scene, layout: &Layout, markers: &[Marker]) -> Seating {
+fn seating(scene: Scene, chart: &Chart, crowd: Crowd, markers: &[Marker]) -> Seating {
     let mut seating = Seating::default();
-    for state in &layout.chart.states {
+    for state in &chart.states {
         let mut names = names_in(markers, state.name);
-        let seats = layout.seats(state, names.len());
+        let seats = crowd.seats(state, names.len());
         if let Some(last) = seats.last().filter(|_| seats.len() < names.len()) {
             let mut ranked = names.clone();
             ranked.sort_by_key(|name| Reverse((scene.is_selected(name), fault(scene, name).is_some())));
@@ -129,13 +125,13 @@ impl Plot {
     }
 
     fn in_words(self, machine: &Machine) -> AnyView {
-        let item = |&(state, _): &(&str, Point)| {
+        let item = |state: &&str| {
             let names: Vec<String> =
                 names_in(&self.markers.read(), state).iter().map(|name| self.title(name)).collect();
             let names = if names.is_empty() { "nobody".to_owned() } else { names.join(", ") };
             view! { <li>{format!("{state}: {names}")}</li> }.into_any()
         };
-        machine.states.iter().map(item).collect_view().into_any()
+        machine.way.iter().chain(&machine.exits).map(item).collect_view().into_any()
     }
 
     /// The markers share one stop of the Tab key, and the arrow keys move among them.

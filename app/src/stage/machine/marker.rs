@@ -3,13 +3,13 @@
 use leptos::prelude::*;
 use leptos::svg;
 
-use super::{Chart, Point, line};
+use super::chart::{Chart, Point, line};
 use crate::stage::marks::colour;
 use crate::ui::rebuilt;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Marker {
-    /// Empty for a marker that belongs to no replica.
+pub(in crate::stage) struct Marker {
+    /// Empty for the marker of a lock that nobody holds.
     pub replica: String,
     /// The states so far. While it is empty, the marker is not drawn.
     pub path: Vec<&'static str>,
@@ -25,10 +25,13 @@ type Placed = Option<(Marker, Point)>;
 impl Marker {
     /// The states that lead here from an earlier position. Empty if the marker has gone back.
     fn way_from(&self, before: &Marker) -> Vec<&'static str> {
+        // A state stands twice only while its own arrow is being taken.
+        let mut known = before.path.clone();
+        known.dedup();
         if self.tries > before.tries {
             before.path.last().into_iter().chain(&self.path).copied().collect()
-        } else if self.tries == before.tries && self.path.starts_with(&before.path) {
-            self.path[before.path.len().saturating_sub(1)..].to_vec()
+        } else if self.tries == before.tries && self.path.starts_with(&known) {
+            self.path[known.len().saturating_sub(1)..].to_vec()
         } else {
             Vec::new()
         }
@@ -42,16 +45,13 @@ fn route(chart: &Chart, before: &Placed, now: &Placed) -> Option<String> {
     if states.is_empty() || (states.len() == 1 && start == end) {
         return None;
     }
-    let arrows = states.windows(2).filter_map(|two| chart.between(two)).flat_map(|arrow| arrow.points.clone());
+    let between = |two: &[&str]| chart.arrows.iter().find(|arrow| two == [arrow.from, arrow.to]);
+    let arrows = states.windows(2).filter_map(between).flat_map(|arrow| arrow.points.clone());
     Some(line([*start].into_iter().chain(arrows).chain([*end]).map(|(x, y)| (x - end.0, y - end.1))))
 }
 
 /// Draws a marker that travels to each new place. `face` draws it around the origin, given its replica's name.
-pub(in crate::stage) fn travelling(
-    chart: Memo<Chart>,
-    placed: Memo<Placed>,
-    face: Callback<String, AnyView>,
-) -> AnyView {
+pub(super) fn travelling(chart: Memo<Chart>, placed: Memo<Placed>, face: Callback<String, AnyView>) -> AnyView {
     let trip = Memo::new(move |before: Option<&(Placed, Option<String>)>| {
         let now = placed.get();
         let route = before.and_then(|(before, _)| route(&chart.read_untracked(), before, &now));
@@ -68,7 +68,7 @@ pub(in crate::stage) fn travelling(
                 _ = badge.style().set_property("offset-path", &format!("path('{route}')"));
             }
         });
-        let class = format!("st-owner {}", if replica.is_empty() { "c-none".to_owned() } else { colour(&replica) });
+        let class = format!("st-owner {}", colour(&replica));
         view! { <g transform=format!("translate({x} {y})")><g class=class node_ref=badge>{face.run(replica)}</g></g> }
             .into_any()
     })
@@ -81,9 +81,9 @@ mod tests {
     #[test]
     fn a_marker_travels_forward_and_through_a_retry_but_jumps_back() {
         let marker = |path: &[&'static str], tries| Marker { path: path.to_vec(), tries, ..Marker::default() };
-        let out = marker(&["Asking", "Stays out"], 1);
-        assert_eq!(out.way_from(&marker(&["Asking"], 1)), ["Asking", "Stays out"]);
-        assert_eq!(marker(&out.path, 2).way_from(&out), ["Stays out", "Asking", "Stays out"]);
-        assert!(marker(&["Asking"], 1).way_from(&out).is_empty());
+        let out = marker(&["Acquiring", "Skipped"], 1);
+        assert_eq!(out.way_from(&marker(&["Acquiring"], 1)), ["Acquiring", "Skipped"]);
+        assert_eq!(marker(&out.path, 2).way_from(&out), ["Skipped", "Acquiring", "Skipped"]);
+        assert!(marker(&["Acquiring"], 1).way_from(&out).is_empty());
     }
 }

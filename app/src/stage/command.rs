@@ -1,0 +1,49 @@
+//! The latest command that has reached the store: who sent it and why, the reply, and its gist. A button opens the whole
+//! statement.
+
+use film::Message;
+use leptos::prelude::*;
+
+use super::layout::Scene;
+use super::marks::badge;
+use super::message::{as_one, purpose, reply};
+use crate::ui::{highlight, memo, reactive};
+
+pub(super) fn last(scene: Scene) -> AnyView {
+    let Scene { player, reel, .. } = scene;
+    let last = memo(move || {
+        let show = player.show.read();
+        let frame = show.last_command(reel, player.at.get())?;
+        let sender = frame.replica(&frame.commands().next_back()?.replica)?;
+        let own: Vec<&Message> = frame.commands().filter(|message| message.replica == sender.name).collect();
+        Some((as_one(&own)?, sender.has_grant))
+    });
+    let head = move || match last.get() {
+        Some((message, has_grant)) => {
+            view! { {badge(&message.replica)}<b>{purpose(&message, has_grant)}</b>{reply(&message)} }.into_any()
+        }
+        None => view! { <span class="muted">"No command yet"</span> }.into_any(),
+    };
+    let html = move |text: fn(&Message) -> &String| {
+        move || last.read().as_ref().map(|(message, _)| highlight::command(text(message))).unwrap_or_default()
+    };
+    let id = format!("statement-{reel}");
+    view! {
+        <div class="st-command">
+            <p>
+                {reactive(head)}
+                <button type="button" class="link" popovertarget=id.clone() hidden=move || last.read().is_none()>"Whole statement"</button>
+            </p>
+            <code inner_html=html(|message| &message.command)></code>
+            <div id=id.clone() class="panel st-statement" popover="auto" role="dialog" aria-label="The whole statement">
+                <p>
+                    {reactive(head)}
+                    <button type="button" class="btn btn-s" popovertarget=id.clone() popovertargetaction="hide" autofocus>"Close"</button>
+                </p>
+                <pre inner_html=html(|message| &message.statement)></pre>
+                <small class="muted">"The values stand in the place of the parameters, and an owner token is cut to four characters."</small>
+            </div>
+        </div>
+    }
+    .into_any()
+}

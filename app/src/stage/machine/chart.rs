@@ -1,0 +1,171 @@
+//! A machine whose states and arrows have their places, and its drawing. The current state is filled, visited states are
+//! solid, and the others are dotted.
+
+use leptos::prelude::*;
+
+use super::layout::{self, ROOMY_HEIGHT};
+use super::marker::travelling;
+use super::{Machine, Marker};
+use crate::stage::marks::{classes, colour};
+use crate::ui::{client, memo, reactive};
+
+pub(super) type Point = (i32, i32);
+
+pub(super) const TEXT_LINE: i32 = 15;
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Chart {
+    /// It exceeds the room only if the machine would not fit with one line of markers in each state.
+    pub size: Point,
+    pub states: Vec<State>,
+    pub arrows: Vec<Arrow>,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct State {
+    pub name: &'static str,
+    /// The top left corner.
+    pub corner: Point,
+    pub size: Point,
+    pub label: Label,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Arrow {
+    pub from: &'static str,
+    pub to: &'static str,
+    pub points: Vec<Point>,
+    pub label: Label,
+}
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Label {
+    pub lines: Vec<String>,
+    /// The value of SVG's `text-anchor`.
+    anchor: &'static str,
+    /// The place of the first line.
+    pub at: Point,
+}
+
+impl Label {
+    pub(super) fn new(text: &str, anchor: &'static str, at: Point, width: i32) -> Label {
+        Label { lines: wrapped(text, width), anchor, at }
+    }
+
+    fn view(self) -> AnyView {
+        let (x, y) = self.at;
+        let line = |(row, text): (i32, String)| view! { <text x=x y=y + row * TEXT_LINE text-anchor=self.anchor>{text}</text> };
+        (0..).zip(self.lines).map(line).collect_view().into_any()
+    }
+}
+
+pub(super) fn width_of(text: &str) -> i32 {
+    film::timeline::text_width(text) as i32
+}
+
+/// The estimate of a width is for bold letters, which those of a label are not.
+pub(super) fn wrapped(text: &str, width: i32) -> Vec<String> {
+    let width = width + width / 14;
+    let mut lines: Vec<String> = Vec::new();
+    for word in text.split_whitespace() {
+        match lines.last_mut() {
+            Some(line) if width_of(&format!("{line} {word}")) <= width => *line += &format!(" {word}"),
+            _ => lines.push(word.to_owned()),
+        }
+    }
+    lines
+}
+
+impl State {
+    pub(super) fn centre(&self) -> Point {
+        (self.corner.0 + self.size.0 / 2, self.corner.1 + self.size.1 / 2)
+    }
+
+    /// The bottom right corner.
+    pub(super) fn end(&self) -> Point {
+        (self.corner.0 + self.size.0, self.corner.1 + self.size.1)
+    }
+}
+
+impl Chart {
+    /// Adds the arrows between these states. `route` gets the ends of one, its label, and whether another leads back.
+    pub(super) fn joined(
+        size: Point,
+        states: Vec<State>,
+        machine: &Machine,
+        route: impl Fn(&State, &str, &State, bool) -> (Vec<Point>, Label),
+    ) -> Chart {
+        let mut chart = Chart { size, states, arrows: Vec::new() };
+        for &(from, text, to) in &machine.arrows {
+            let Some((start, end)) = chart.state(from).zip(chart.state(to)) else { continue };
+            let (points, label) =
+                route(start, text, end, machine.arrows.iter().any(|back| (back.2, back.0) == (from, to)));
+            chart.arrows.push(Arrow { from, to, points, label });
+        }
+        chart
+    }
+
+    pub(super) fn state(&self, name: &str) -> Option<&State> {
+        self.states.iter().find(|state| state.name == name)
+    }
+
+    pub(super) fn view_box(&self) -> String {
+        format!("0 0 {} {}", self.size.0, self.size.1)
+    }
+
+    /// The arrows and the states, lit as far as the markers have come.
+    pub(super) fn drawing(self, markers: Memo<Vec<Marker>>) -> AnyView {
+        let arrows = self.arrows.into_iter().map(|one| arrow(one, markers));
+        arrows.chain(self.states.into_iter().map(|one| state(one, markers))).collect_view().into_any()
+    }
+}
+
+/// The machine on a card, in the colour of its marker's replica.
+pub(in crate::stage) fn small(title: &'static str, machine: Memo<Machine>, marker: Memo<Marker>) -> AnyView {
+    let (element, room) = client::measured((340, 24));
+    let chart =
+        memo(move || layout::small(&machine.read(), layout::zoomed(room.get(), (360, 80)), &marker.read().path));
+    let markers = memo(move || vec![marker.get()]);
+    let placed = memo(move || {
+        let (x, y) = chart.read().state(marker.read().path.last()?)?.corner;
+        (room.get().1 >= ROOMY_HEIGHT && !marker.read().replica.is_empty()).then(|| (marker.get(), (x + 4, y - 4)))
+    });
+    let face = |name: String| {
+        view! { <rect x="-8" y="-8" width="16" height="16" rx="4" /><text y="4">{name.chars().next()}</text> }
+            .into_any()
+    };
+    let label = move || format!("{title}: {}", marker.read().path.last().unwrap_or(&"none yet"));
+    view! {
+        <div class=move || format!("st-machine {}", colour(&marker.read().replica)) node_ref=element>
+            <svg class="chart" viewBox=move || chart.read().view_box() role="img" aria-label=label>
+                {reactive(move || chart.get().drawing(markers))}
+                {travelling(chart, placed, Callback::new(face))}
+            </svg>
+        </div>
+    }
+    .into_any()
+}
+
+pub(super) fn line(points: impl IntoIterator<Item = Point>) -> String {
+    format!("M{}", points.into_iter().map(|(x, y)| format!("{x} {y}")).collect::<Vec<_>>().join("L"))
+}
+
+fn arrow(Arrow { from, to, points, label }: Arrow, markers: Memo<Vec<Marker>>) -> AnyView {
+    let [.., before, (x, y)] = points[..] else { return ().into_any() };
+    let dx = (x - before.0).signum();
+    let dy = (y - before.1).signum();
+    let head = line([(x - 4 * dx - 3 * dy, y - 4 * dy - 3 * dx), (x, y), (x - 4 * dx + 3 * dy, y - 4 * dy + 3 * dx)]);
+    let is_taken = move || markers.read().iter().any(|marker| marker.path.windows(2).any(|two| two == [from, to]));
+    view! { <g class=move || classes("st-edge", [("taken", is_taken())])><path d=line(points) + &head />{label.view()}</g> }.into_any()
+}
+
+fn state(State { name, corner: (x, y), size: (width, height), label }: State, markers: Memo<Vec<Marker>>) -> AnyView {
+    let class = move || {
+        let markers = markers.read();
+        let here = || markers.iter().filter(|marker| marker.path.last() == Some(&name));
+        let is_visited = markers.iter().any(|marker| marker.path.contains(&name));
+        let is_wrong = here().any(|marker| marker.is_overlapping);
+        classes("st-state", [("now", here().next().is_some()), ("wrong", is_wrong), ("visited", is_visited)])
+    };
+    view! { <g class=class><rect x=x y=y width=width height=height rx="11" />{label.view()}</g> }.into_any()
+}

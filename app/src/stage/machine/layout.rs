@@ -1,0 +1,307 @@
+//! Places a machine in the room that there is. All lengths are in the units of the drawing, which are pixels unless a
+//! large room enlarges it.
+
+use super::chart::{Arrow, Chart, Label, Point, State, TEXT_LINE, width_of, wrapped};
+use super::{Machine, Transition};
+
+pub(super) const MARKER_HEIGHT: i32 = 24;
+/// The height of a line of markers, and that of a large state with one such line.
+const LINE: i32 = MARKER_HEIGHT + 2;
+const LEAST_HEIGHT: i32 = LINE + 2;
+/// What the name takes of a large state, if it stands beside the markers and if it stands above them.
+const INSETS: [Point; 2] = [(84, 0), (6, 18)];
+/// In a narrower room, the way of a large machine leads down.
+const LEAST_WIDTH_ACROSS: i32 = 760;
+/// The room for labels between the columns of such a machine, and between its rows.
+const GAPS: Point = (158, 24);
+const SMALL_HEIGHT: i32 = 22;
+/// From this height on, a small machine has its ways out, its labels and its marker.
+pub(super) const ROOMY_HEIGHT: i32 = 64;
+
+/// The markers that a large state should have room for.
+#[derive(Clone, Copy)]
+pub(super) struct Crowd {
+    pub count: i32,
+    pub marker_width: i32,
+}
+
+impl Crowd {
+    /// The inset of the name, and the columns and lines of seats, in a state of this size.
+    fn grid(self, (width, height): Point) -> (Point, Point) {
+        let grids = INSETS.map(|(left, top)| {
+            ((left, top), ((width - left - 2) / (self.marker_width + 2), (height - top - 2) / LINE))
+        });
+        let [beside, above] = grids.map(|(_, (columns, lines))| columns * lines);
+        grids[usize::from(beside < self.count.min(above))]
+    }
+
+    /// The least height that seats all, but no more than `most` unless two markers need that.
+    fn height(self, width: i32, most: i32) -> i32 {
+        let is_enough = |height: &i32| {
+            let (_, (columns, lines)) = self.grid((width, *height));
+            columns * lines >= if *height >= most { 2 } else { self.count.max(2) }
+        };
+        (LEAST_HEIGHT..most.max(4 * LINE)).find(is_enough).unwrap_or(most)
+    }
+
+    /// The centres of the seats for so many markers. There are fewer if they do not all fit.
+    pub(super) fn seats(self, state: &State, markers: usize) -> Vec<Point> {
+        let ((left, top), (columns, lines)) = self.grid(state.size);
+        let columns = columns.max(1);
+        let count = (markers as i32).min(columns * lines);
+        let used_lines = (count + columns - 1) / columns;
+        let x = state.corner.0 + left + self.marker_width / 2;
+        let y = state.corner.1 + (top + state.size.1 - (used_lines - 1) * LINE) / 2;
+        (0..count).map(|seat| (x + seat % columns * (self.marker_width + 2), y + seat / columns * LINE)).collect()
+    }
+
+    fn state(self, name: &'static str, corner: Point, size: Point) -> State {
+        let ((_, top), _) = self.grid(size);
+        let y = corner.1 + if top > 0 { 16 } else { size.1 / 2 + 5 };
+        State { name, corner, size, label: Label::new(name, "start", (corner.0 + 9, y), size.0) }
+    }
+}
+
+pub(super) fn large(machine: &Machine, room: Point, crowd: Crowd) -> Chart {
+    if room.0 >= LEAST_WIDTH_ACROSS {
+        across(machine, zoomed(room, (900, 220)), crowd)
+    } else {
+        down(machine, (room.0.max(340), room.1.max(400)), crowd)
+    }
+}
+
+/// Shrinks a room that is larger than `usual`, so that the drawing is enlarged up to a point.
+pub(super) fn zoomed((width, height): Point, usual: Point) -> Point {
+    let percent = (100 * width / usual.0).min(100 * height / usual.1).clamp(100, 130);
+    (100 * width / percent, 100 * height / percent)
+}
+
+/// The way leads from left to right, with its labels above it. The ways out lie below.
+fn across(machine: &Machine, room: Point, crowd: Crowd) -> Chart {
+    let count = machine.way.len() as i32;
+    let gap = (room.0 / count / 5).min(56);
+    let pitch = (room.0 + gap) / count;
+    let (falls, steps): (Vec<Transition>, Vec<Transition>) =
+        machine.arrows.iter().partition(|(from, _, to)| machine.exits.contains(from) || machine.exits.contains(to));
+    let label_widths = (pitch - 8, pitch - 44);
+    let height_of = |arrows: &[Transition], width, margin| {
+        arrows.iter().map(|(_, label, _)| wrapped(label, width).len() as i32 * TEXT_LINE + margin).max().unwrap_or(0)
+    };
+    let above = height_of(&steps, label_widths.0, 2);
+    let between = height_of(&falls, label_widths.1, 8);
+
+    // Where each arrow to or from a way out leaves the way. Of two at one state, the first has its label on the left.
+    let source = |(from, _, to): &Transition| machine.way.iter().position(|state| state == from || state == to);
+    let port = |fall: &Transition| {
+        let left = source(fall).unwrap_or(0) as i32 * pitch;
+        let mut siblings: Vec<_> = falls.iter().filter(|other| source(other) == source(fall)).collect();
+        siblings.sort_by_key(|(from, ..)| machine.way.contains(from));
+        match siblings[..] {
+            [first, _] if first == fall => (left + 12, "end"),
+            [_, _] => (left + 46, "start"),
+            _ => (left + 22, "start"),
+        }
+    };
+    let mut spans: Vec<(&'static str, i32, i32)> = Vec::new();
+    for (index, exit) in machine.exits.iter().enumerate().rev() {
+        let own = falls.iter().filter(|(from, _, to)| from == exit || to == exit);
+        let left = own.map(|fall| port(fall).0).min().unwrap_or(0) - 14;
+        let right = spans.last().map_or((left + pitch + gap).min(room.0), |(_, next, _)| next - 8);
+        spans.push((exit, if index == 0 && crowd.count > 3 { 0 } else { left.min(right - pitch + 8).max(0) }, right));
+    }
+
+    let free = room.1 - above - between;
+    let mut height = crowd.height(pitch - gap, free - if spans.is_empty() { 0 } else { LEAST_HEIGHT });
+    let mut exit_height =
+        spans.iter().map(|(_, left, right)| crowd.height(right - left, free - height)).max().unwrap_or(0);
+    let padding = ((free - height - exit_height) / 2).clamp(0, 14);
+    height += padding;
+    exit_height += if spans.is_empty() { 0 } else { padding };
+    let top = above + (free - height - exit_height).max(0) / 2;
+    let (bottom, exit_top) = (top + height, top + height + between);
+
+    let way =
+        (0..).zip(&machine.way).map(|(column, name)| crowd.state(name, (column * pitch, top), (pitch - gap, height)));
+    let exits =
+        spans.iter().map(|&(name, left, right)| crowd.state(name, (left, exit_top), (right - left, exit_height)));
+    let steps = (1..).zip(&steps).map(|(column, &(from, text, to))| {
+        let (x, y) = (column * pitch, top + (height / 2).min(20));
+        let mut label = Label::new(text, "middle", (x - gap / 2, top - 5), label_widths.0);
+        label.at.1 -= (label.lines.len() as i32 - 1) * TEXT_LINE;
+        Arrow { from, to, points: vec![(x - gap, y), (x, y)], label }
+    });
+    let falls = falls.iter().map(|fall @ &(from, text, to)| {
+        let (x, anchor) = port(fall);
+        let label =
+            Label::new(text, anchor, (x + if anchor == "end" { -7 } else { 7 }, bottom + TEXT_LINE), label_widths.1);
+        let ends = if machine.exits.contains(&to) { [bottom, exit_top] } else { [exit_top, bottom] };
+        Arrow { from, to, points: ends.map(|y| (x, y)).into(), label }
+    });
+    let size = (room.0, room.1.max(exit_top + exit_height));
+    Chart { size, states: way.chain(exits).collect(), arrows: steps.chain(falls).collect() }
+}
+
+/// The way leads down the first column, and the second has the ways out.
+fn down(machine: &Machine, size: Point, crowd: Crowd) -> Chart {
+    let pitch = (size.1 + GAPS.1) / machine.way.len() as i32;
+    let width = (size.0 - GAPS.0) / 2;
+    let rows_of = |exit: &'static str| {
+        let sources = machine.arrows.iter().filter(move |(.., to)| *to == exit);
+        sources.filter_map(|(from, ..)| Some(machine.way.iter().position(|state| state == from)? as i32))
+    };
+    let mut states = Vec::new();
+    let mut free_row = 0;
+    for exit in &machine.exits {
+        // A way out that several states lead to stands beside all of them.
+        let first = rows_of(exit).min().unwrap_or(0).max(free_row);
+        free_row = rows_of(exit).fold(first, i32::max) + 1;
+        states.push(crowd.state(exit, (size.0 - width, first * pitch), (width, (free_row - first) * pitch - GAPS.1)));
+    }
+    let exits = states.clone();
+    for (row, name) in (0..).zip(&machine.way) {
+        let is_shared = exits.iter().any(|exit| (exit.corner.1..exit.end().1).contains(&(row * pitch)));
+        states.push(crowd.state(name, (0, row * pitch), (if is_shared { width } else { size.0 }, pitch - GAPS.1)));
+    }
+    Chart::joined(size, states, machine, |from, text, to, is_two_way| {
+        let (right, bottom) = from.end();
+        let beside = |y: i32| Label::new(text, "middle", (size.0 / 2, y), GAPS.0 - 4);
+        if from.corner.0 == to.corner.0 {
+            (vec![(28, bottom), (28, to.corner.1)], Label::new(text, "start", (38, bottom + GAPS.1 / 2 + 4), size.0))
+        } else if to.corner.0 == 0 {
+            let y = to.centre().1 + 10;
+            (vec![(from.corner.0, y), (to.end().0, y)], beside(y + 13))
+        } else if to.corner.1 > bottom {
+            let y = to.centre().1;
+            (vec![(right, bottom - 6), (right + 8, bottom - 6), (right + 8, y), (to.corner.0, y)], beside(y - 4))
+        } else {
+            let y = from.centre().1 - if is_two_way { 10 } else { 0 };
+            (vec![(right, y), (to.corner.0, y)], beside(y - 4))
+        }
+    })
+}
+
+/// The machine on a card. A low room has one row, which ends in the way out that `path` has taken. A narrow one shows
+/// the states around the current one.
+pub(super) fn small(machine: &Machine, room: Point, path: &[&'static str]) -> Chart {
+    let is_roomy = room.1 >= ROOMY_HEIGHT;
+    let width = |name: &&str| width_of(name) + 9;
+    let spare = |row: &[&str]| room.0 - row.iter().map(width).sum::<i32>() - 8 * (row.len() as i32 - 1);
+    let mut row = machine.way.clone();
+    let mut below = if is_roomy { machine.exits.clone() } else { Vec::new() };
+    if below.len() > 1 && spare(&row) < 0 {
+        below.splice(1..1, row.pop());
+    }
+    if let [.., before, now] = path
+        && !is_roomy
+        && machine.exits.contains(now)
+    {
+        row.truncate(row.iter().position(|state| state == before).map_or(row.len() - 1, |index| index + 1));
+        row.push(now);
+    }
+    while spare(&row) < 0 && row.len() > 1 {
+        let is_past =
+            row.iter().position(|state| Some(state) == path.last()).is_some_and(|now| now >= 2.min(row.len() - 1));
+        row.remove(if is_past { 0 } else { row.len() - 1 });
+    }
+
+    let gaps = (row.len() as i32 - 1).max(1);
+    let gap = (8 + spare(&row) / gaps).min(if is_roomy { 84 } else { 28 });
+    let margin = (spare(&row) - (gap - 8) * gaps) / 2;
+    let top = (room.1 - if below.is_empty() { SMALL_HEIGHT } else { ROOMY_HEIGHT }) / 2;
+    let mut states = Vec::new();
+    let rows = [(&row, margin, top, gap), (&below, spare(&below) - margin, top + ROOMY_HEIGHT - SMALL_HEIGHT, 8)];
+    for (names, mut x, y, gap) in rows {
+        for name in names {
+            let label = Label::new(name, "middle", (x + width(name) / 2, y + 15), room.0);
+            states.push(State { name, corner: (x, y), size: (width(name), SMALL_HEIGHT), label });
+            x += width(name) + gap;
+        }
+    }
+    Chart::joined(room, states, machine, |from, text, to, is_two_way| {
+        let ((x, y), (right, bottom)) = (from.centre(), from.end());
+        let label = |at| Label::new(if is_roomy && width_of(text) < gap { text } else { "" }, "middle", at, room.0);
+        if from == to {
+            let points = vec![(x - 8, bottom), (x - 8, bottom + 9), (x + 8, bottom + 9), (x + 8, bottom)];
+            (points.into_iter().filter(|_| is_roomy).collect(), label((x, bottom + 20)))
+        } else if to.corner.1 > bottom {
+            // The further left an arrow leads, the further left and the higher it turns.
+            let lane = ((x - to.centre().0) / 40).clamp(-1, 2);
+            let (start, level) = (x + 8 - 10 * lane, bottom + 14 - 4 * lane.abs());
+            let end = if (to.corner.0 + 8..to.end().0 - 8).contains(&start) { start } else { to.centre().0 };
+            (vec![(start, bottom), (start, level), (end, level), (end, to.corner.1)], Label::default())
+        } else if to.corner.0 > x {
+            let y = y - if is_two_way { 4 } else { 0 };
+            (vec![(right, y), (to.corner.0, y)], label((right + gap / 2, y - 6)))
+        } else {
+            (vec![(from.corner.0, y + 4), (to.end().0, y + 4)], label((to.end().0 + gap / 2, y + 18)))
+        }
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use domain::setup::Setup;
+    use film::{Frame, Scenery};
+
+    use super::*;
+
+    fn machines() -> impl Iterator<Item = Machine> {
+        let setups = domain::strategy::ALL.iter().map(|info| Setup { strategy: info.name.into(), ..Setup::default() });
+        setups
+            .map(|setup| Scenery::of(&setup))
+            .map(|scenery| Machine::of_replicas(scenery.outline(), &scenery, &Frame::default()))
+    }
+
+    fn assert_apart(chart: &Chart) {
+        let is_before = |one: &State, other: &State| one.end().0 < other.corner.0 || one.end().1 < other.corner.1;
+        for (index, state) in chart.states.iter().enumerate() {
+            assert!(state.corner.0 >= 0 && state.end().0 <= chart.size.0 && state.end().1 <= chart.size.1, "{chart:?}");
+            let is_apart = |other: &State| is_before(other, state) || is_before(state, other);
+            assert!(chart.states[..index].iter().all(is_apart), "{chart:?}");
+        }
+    }
+
+    #[test]
+    fn large_states_stay_apart_and_hold_their_markers_in_any_room() {
+        let rooms = (0..1300).step_by(70).flat_map(|width| (0..700).step_by(83).map(move |height| (width, height)));
+        for (machine, room) in rooms.flat_map(|room| machines().map(move |machine| (machine, room))) {
+            for (count, marker_width) in [(2, 24), (24, 24), (50, 38)] {
+                let crowd = Crowd { count, marker_width };
+                let chart = large(&machine, room, crowd);
+                assert_apart(&chart);
+                assert_eq!(chart.arrows.len(), machine.arrows.len());
+                for state in &chart.states {
+                    let seats = crowd.seats(state, count as usize);
+                    assert!(seats.len() >= 2, "there is room for the selected replica and a count in {state:?}");
+                    let is_within =
+                        |(x, y): &Point| x + marker_width / 2 < state.end().0 && y + MARKER_HEIGHT / 2 < state.end().1;
+                    assert!(seats.iter().all(is_within), "{state:?}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn twelve_replicas_can_skip_together_in_a_low_window() {
+        let crowd = Crowd { count: 12, marker_width: 24 };
+        for machine in machines() {
+            let chart = large(&machine, (900, 220), crowd);
+            let state = chart.state("Skipped").or(chart.state("Running")).unwrap();
+            assert_eq!((crowd.seats(state, 12).len(), chart.size), (12, (900, 220)), "{chart:?}");
+        }
+    }
+
+    #[test]
+    fn a_small_machine_shows_the_current_state_in_any_room() {
+        let task = Machine::of_replicas(None, &Scenery::of(&Setup::by_hand()), &Frame::default());
+        for machine in [task, Machine::of_claim(), Machine::of_lock(true, true)] {
+            for room in (120..480).step_by(30).map(|width| (width, 24)).chain([(334, 64), (420, 200)]) {
+                for (from, _, to) in &machine.arrows {
+                    let chart = small(&machine, room, &[from, to]);
+                    assert_apart(&chart);
+                    assert!(chart.state(to).is_some(), "{to} in {room:?}");
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,152 @@
+//! The state machines of the stage: that of a task, of a strategy, and of the lock in the store. Each is drawn small on
+//! a card, or large in the view "State machine".
+//!
+//! | module | what it holds |
+//! |---|---|
+//! | this one | the states and arrows, and where each replica is |
+//! | `layout` | places them in the room that there is |
+//! | `chart` | draws the states and arrows, and a small machine |
+//! | `marker` | moves a marker along the arrows |
+//! | `plot` | draws a large machine, whose markers the learner can select |
+
+mod chart;
+mod layout;
+mod marker;
+mod plot;
+
+use domain::machine::LockState::{Expired, Free, Held};
+use domain::machine::TaskState::{
+    self, Acquiring, Due, Executed, Failed, Lost, Releasing, Running, Scheduled, Skipped,
+};
+use film::{ClaimState, Frame, Outline, Replica, Scenery};
+
+pub(super) use self::chart::small;
+pub(super) use self::marker::Marker;
+pub(super) use self::plot::plot;
+
+const FIRES: &str = "the timer fires";
+const FAILS: &str = "the job or its payment failed";
+
+const WITH_LOCK: [(TaskState, &str, TaskState); 8] = [
+    (Scheduled, FIRES, Due),
+    (Due, "asks for the lock", Acquiring),
+    (Acquiring, "the lock is busy", Skipped),
+    (Acquiring, "gets it", Running),
+    (Running, "leaves the job", Releasing),
+    (Releasing, "paid", Executed),
+    (Releasing, "saw its lease was over, and didn’t pay", Lost),
+    (Releasing, FAILS, Failed),
+];
+const WITHOUT_LOCK: [(TaskState, &str, TaskState); 6] = [
+    (Scheduled, FIRES, Due),
+    (Due, "starts the job, without asking anybody", Running),
+    (Due, "never starts", Skipped),
+    (Running, "returns, after it has paid", Executed),
+    (Running, FAILS, Failed),
+    (Running, "is stopped", Lost),
+];
+
+/// Where an arrow begins, its label, and where it ends.
+type Transition = (&'static str, &'static str, &'static str);
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Machine {
+    /// The states in the order in which they follow each other if all goes well.
+    way: Vec<&'static str>,
+    /// The other states, in the order of those that lead to them.
+    exits: Vec<&'static str>,
+    arrows: Vec<Transition>,
+}
+
+impl Machine {
+    /// Takes the states from the arrows, of which the first begins the way.
+    fn new(arrows: Vec<Transition>, is_exit: impl Fn(&str) -> bool) -> Machine {
+        let mut machine = Machine { way: vec![arrows[0].0], exits: Vec::new(), arrows };
+        for (.., state) in machine.arrows.clone() {
+            match machine.has(state) {
+                true => {}
+                false if is_exit(state) => machine.exits.push(state),
+                false => machine.way.push(state),
+            }
+        }
+        machine
+    }
+
+    /// The machine that the replicas move in. Without an `outline`, that is the task's.
+    pub(super) fn of_replicas(outline: Option<&Outline>, scenery: &Scenery, frame: &Frame) -> Machine {
+        if let Some(outline) = outline {
+            return Machine::new(
+                [&[(Scheduled.name(), FIRES, outline.first())], outline.arrows].concat(),
+                Outline::is_exit,
+            );
+        }
+        let exits = [Skipped, Lost, Failed];
+        let mut arrows = WITH_LOCK.to_vec();
+        if !scenery.has_lock() {
+            // Without a lock the ways out are rare, so they take no room until they are used.
+            arrows = WITHOUT_LOCK.to_vec();
+            arrows.retain(|(.., to)| !exits.contains(to) || frame.replicas.iter().any(|one| one.state() == *to));
+        }
+        let arrows = arrows.into_iter().map(|(from, label, to)| (from.name(), label, to.name()));
+        Machine::new(arrows.collect(), |state| exits.map(TaskState::name).contains(&state))
+    }
+
+    pub(super) fn of_lock(can_expire: bool, is_renewed: bool) -> Machine {
+        let mut arrows = vec![(Free, "acquire", Held), (Held, "release", Free)];
+        if can_expire {
+            arrows.extend([(Held, "time is up", Expired), (Expired, "take over", Held)]);
+            arrows.extend(is_renewed.then_some((Held, "renew", Held)));
+        }
+        Machine::new(arrows.into_iter().map(|(from, label, to)| (from.name(), label, to.name())).collect(), |_| false)
+    }
+
+    pub(super) fn of_claim() -> Machine {
+        use ClaimState::{Claimed, Done, Doubtful, Due, Failed, Sending};
+        let arrows = [(Due, Claimed), (Claimed, Sending), (Sending, Done), (Sending, Doubtful), (Sending, Failed)];
+        let arrows = arrows.map(|(from, to)| (from.name(), "", to.name()));
+        Machine::new(arrows.into(), |state| [Doubtful.name(), Failed.name()].contains(&state))
+    }
+
+    fn has(&self, state: &str) -> bool {
+        self.way.contains(&state) || self.exits.contains(&state)
+    }
+
+    /// Where a replica is in a machine that was made with the same `outline`.
+    pub(super) fn marker(&self, outline: Option<&Outline>, scenery: &Scenery, frame: &Frame, of: &Replica) -> Marker {
+        let mut path: Vec<&'static str> = match outline {
+            Some(outline) => [vec![Scheduled.name()], outline.path(of)].concat(),
+            None if scenery.has_lock() || of.path.is_empty() => {
+                of.shown_path().into_iter().map(TaskState::name).collect()
+            }
+            // Without a lock, a replica that waits before its first line has not begun the job.
+            None => of.path.iter().map(|state| state.name()).collect(),
+        };
+        path.retain(|state| self.has(state));
+        // A replica that died in an earlier tick has no part in this one, unless the store still counts on it.
+        if !of.is_alive() && of.tick < frame.ticks.len().checked_sub(1) && !frame.store.is_held_by(&of.name) {
+            path.truncate(1);
+        }
+        // A retry needs no timer. It takes the arrow that leads back, if there is one.
+        if of.is_retry && path.len() > 1 {
+            let back = self.arrows.iter().skip(1).find(|(.., to)| *to == path[1] && of.tries > 1);
+            path.splice(..1, back.map(|(from, ..)| *from));
+        }
+        Marker { replica: of.name.clone(), path, tries: of.tries, is_overlapping: of.is_running && frame.running() > 1 }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_dead_holder_leaves_its_state_with_the_next_tick() {
+        let scenery = Scenery::of(&domain::setup::Setup::by_hand());
+        let dead = Replica { health: film::Health::Crashed, tick: Some(0), route: vec![0, 2], ..Replica::default() };
+        for (ticks, state) in [(vec![1], "Running"), (vec![1, 2], "Scheduled")] {
+            let frame = Frame { ticks, ..Frame::default() };
+            let machine = Machine::of_replicas(scenery.outline(), &scenery, &frame);
+            assert_eq!(machine.marker(scenery.outline(), &scenery, &frame, &dead).path.last(), Some(&state));
+        }
+    }
+}
