@@ -62,14 +62,14 @@ fn replicas_are_shown_at_their_state() {
 fn path_of_the_selected_replica_is_marked() {
     let log = log();
     let of_a = positions(&log.events, "");
-    assert_eq!(of_a.state_class("working"), "sm-s lit s-a", "A entered last");
+    assert_eq!(of_a.state_class("working"), "sm-s lit rep-line c-a", "A entered last");
     assert_eq!(of_a.state_class("acquiring"), "sm-s took");
     assert_eq!(of_a.transition_class("entering", "working"), "sm-e took");
     assert_eq!(of_a.transition_class("working", "effecting"), "sm-e next");
     assert_eq!(of_a.transition_class("acquiring", "waiting"), "sm-e");
 
     let of_b = positions(&log.events, "B");
-    assert_eq!(of_b.state_class("waiting"), "sm-s lit s-b");
+    assert_eq!(of_b.state_class("waiting"), "sm-s lit rep-line c-b");
     assert_eq!(of_b.transition_class("acquiring", "waiting"), "sm-e took");
     assert!(html(&log.events, SETTLE, "B").contains("2×"), "B asked twice");
     assert_eq!(of_b.replicas_in("working"), ["A"], "the positions of the other replicas do not change");
@@ -80,7 +80,7 @@ fn picture_of_an_earlier_event_ignores_later_ones() {
     let log = log();
     let entering = log.events.iter().position(|e| matches!(&e.kind, Kind::Strategy { to, .. } if to == "entering"));
     let drawn = positions(&log.events[..=entering.unwrap()], "A");
-    assert_eq!(drawn.state_class("entering"), "sm-s lit s-a");
+    assert_eq!(drawn.state_class("entering"), "sm-s lit rep-line c-a");
     assert_eq!(drawn.transition_class("entering", "working"), "sm-e next");
     assert_eq!(drawn.replicas_in("idle"), ["B", "C"]);
 }
@@ -92,7 +92,10 @@ fn finished_replica_stays_at_the_end_until_its_next_slot() {
     moves(&mut log, 1400.0, &a, &["working", "effecting", "effect sent", "leaving", "releasing", "idle"]);
     let drawn = positions(&log.events, "A");
     assert_eq!(drawn.replicas_in("."), ["A"]);
-    assert_eq!((drawn.state_class(".").as_str(), drawn.state_class("idle").as_str()), ("sm-s lit s-a", "sm-s took"));
+    assert_eq!(
+        (drawn.state_class(".").as_str(), drawn.state_class("idle").as_str()),
+        ("sm-s lit rep-line c-a", "sm-s took")
+    );
     log.due(6000.0, "A", SETTLE);
     assert_eq!(positions(&log.events, "A").replicas_in("idle"), ["A", "C"]);
 }

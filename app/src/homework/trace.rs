@@ -124,13 +124,13 @@ fn draw_a<'a>(svg: &mut String, states: impl Iterator<Item = &'a State>) {
         let (x, wide) = (from * COLUMN_WIDTH, (to - from) * COLUMN_WIDTH);
         match phase {
             Phase::Asking => {
-                _ = write!(svg, r#"<path d="M{x} {}H{}" class="wait s-a"/>"#, AXIS_HEIGHT + 12, x + wide);
+                _ = write!(svg, r#"<path d="M{x} {}H{}" class="wait rep-line c-a"/>"#, AXIS_HEIGHT + 12, x + wide);
             }
             Phase::Stopped => {}
             phase if denied => {
                 _ = write!(
                     svg,
-                    r#"<rect x="{0}.75" y="{1}.75" width="{2}" height="13.5" rx="2" class="hollow s-a"/><rect x="{0}.75" y="{1}.75" width="{2}" height="13.5" rx="2" fill="url(#oa)"/><text x="{3}" y="{4}" class="t t-b t-halo">{phase:?}</text>"#,
+                    r#"<rect x="{0}.75" y="{1}.75" width="{2}" height="13.5" rx="2" class="hollow rep-line c-a"/><rect x="{0}.75" y="{1}.75" width="{2}" height="13.5" rx="2" fill="url(#oa)"/><text x="{3}" y="{4}" class="t t-b t-halo">{phase:?}</text>"#,
                     x,
                     AXIS_HEIGHT + 7,
                     wide - 2,
@@ -148,7 +148,7 @@ fn bar(svg: &mut String, hue: &str, (from, to): (usize, usize), lane: usize, tex
     let (x, wide) = (from * COLUMN_WIDTH, (to - from) * COLUMN_WIDTH);
     _ = write!(
         svg,
-        r#"<rect x="{x}" y="{0}" width="{1}" height="15" rx="3" class="f-{hue}"/><rect x="{x}" y="{0}" width="{1}" height="15" rx="3" fill="url(#h{hue})"/><text x="{2}" y="{3}" class="t t-6 i-{hue} h-{hue}">{text}</text>"#,
+        r#"<rect x="{x}" y="{0}" width="{1}" height="15" rx="3" class="rep-fill c-{hue}"/><rect x="{x}" y="{0}" width="{1}" height="15" rx="3" fill="url(#h{hue})"/><text x="{2}" y="{3}" class="t t-6 rep-ink c-{hue}">{text}</text>"#,
         lane + 7,
         wide - 1,
         x + 5,
@@ -181,7 +181,7 @@ fn draw_store<'a>(svg: &mut String, states: impl Iterator<Item = &'a State>) {
             _ => {
                 _ = write!(
                     svg,
-                    r#"<rect x="{x}" y="{y}" width="{wide}" height="16" class="lk s-{hue}"/><path d="M{x} {0}.5h{wide}" class="lk-base s-{hue}"/><text x="{1}" y="{2}" class="t t-b">{text}</text>"#,
+                    r#"<rect x="{x}" y="{y}" width="{wide}" height="16" class="lk rep-line c-{hue}"/><path d="M{x} {0}.5h{wide}" class="lk-base rep-line c-{hue}"/><text x="{1}" y="{2}" class="t t-b">{text}</text>"#,
                     y + 15,
                     x + 6,
                     y + 11

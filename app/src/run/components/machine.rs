@@ -163,9 +163,9 @@ fn StateBadge(name: String, x: f64) -> impl IntoView {
     let hue = hue(&name);
     view! {
         <g class="mb" transform=format!("translate({x:.1} 18)")>
-            <rect x="-6" width="12" height="12" rx="2" class=format!("f-{hue}")></rect>
+            <rect x="-6" width="12" height="12" rx="2" class=format!("rep-fill c-{hue}")></rect>
             <rect x="-6" width="12" height="12" rx="2" fill=format!("url(#h{hue})")></rect>
-            <text y="9.5" class=format!("i-{hue} h-{hue}") text-anchor="middle">{name}</text>
+            <text y="9.5" class=format!("rep-ink c-{hue}") text-anchor="middle">{name}</text>
         </g>
     }
     .into_any()

@@ -77,7 +77,7 @@ impl Positions {
     /// The CSS class of a state: current, visited, or neither.
     pub fn state_class(&self, key: &str) -> String {
         if key == self.state_of(&self.selected) {
-            return format!("sm-s lit s-{}", hue(&self.selected));
+            return format!("sm-s lit rep-line c-{}", hue(&self.selected));
         }
         let is_passed = self.path().is_some_and(|path| path.moves.iter().any(|taken| taken.from == key));
         if is_passed { "sm-s took" } else { "sm-s" }.to_owned()
