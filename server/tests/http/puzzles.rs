@@ -220,8 +220,8 @@ fn the_late_payment_must_come_first_and_the_key_stops_the_same_moves() {
     let learner = Learner::new(&lab);
     let board = Board(&learner, "late-payment");
     board.ends("resume:A B B", Stand::DeadEnd, "will refuse");
-    board.ends("A", Stand::DeadEnd, "refused A’s token 1");
-    let won = board.ends("undo undo A B", Stand::Solved, "token 1 and then token 2");
+    board.ends("A", Stand::DeadEnd, "refused A’s 1");
+    let won = board.ends("undo undo A B", Stand::Solved, "fencing token 1 and then 2");
     let with_key = board.ends("sequel", Stand::Prevented, "ignored the second");
     assert_eq!((with_key.actions, with_key.sequel), (won.actions, None));
     board.ends("again resume:A A B B", Stand::Solved, "");

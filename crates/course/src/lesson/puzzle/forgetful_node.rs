@@ -13,7 +13,7 @@ use crate::lesson::record::AttemptRecord;
 
 pub(super) const PUZZLE: Puzzle = Puzzle {
     id: "forgetful-node",
-    goal: "Give both replicas a majority at once, and pay twice",
+    goal: "Make both replicas count a majority, and pay twice",
     situation: "Nodes 4 and 5 were down when A asked, so A holds the lock with three of five votes. Now they are back, and B is about to ask.",
     setup: || without_retry("redlock"),
     opening,
@@ -54,7 +54,7 @@ fn judge(play: &Play) -> Standing {
     };
     match forgetful {
         Some(node) => RESTART.solved(format!(
-            "Node {node} forgot its vote for A and voted again, so each replica had a majority. A node that has lost its keys must stay away for a whole lease."
+            "Node {node} forgot its vote for A and voted again, so each replica counted a majority. A node that has lost its keys must stay away for a whole lease."
         )),
         None if play.attempts.iter().any(is_outvoted) => Standing::DeadEnd(
             "B got only two votes, because nodes 1 to 3 still remembered A. Any two majorities have a node in common.".to_owned(),

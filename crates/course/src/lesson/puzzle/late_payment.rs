@@ -14,7 +14,7 @@ use crate::lesson::record::SCHEDULE;
 pub(super) const PUZZLE: Puzzle = Puzzle {
     id: "late-payment",
     goal: "Get A’s late payment past the bank’s check, and pay twice",
-    situation: "A was paused just before paying, with fencing token 1. Its lease ran out, and B has taken over with token 2.",
+    situation: "A was paused just before paying, with fencing token 1. Its lease ran out, and B has taken over with fencing token 2.",
     setup: || Setup { guard: vec![Guard::MaxSeen], ..nightly() },
     opening,
     tools: &[Tool::Pause],
@@ -32,8 +32,8 @@ const FIRST: Way = Way {
     id: "late-first",
     title: "The late payment comes first",
     hints: &[
-        "The bank refuses a token that is lower than one it has seen. What has it seen so far?",
-        "The bank only learns about token 2 from B’s payment.",
+        "The bank refuses a fencing token that is lower than one it has seen. What has it seen so far?",
+        "The bank only learns about fencing token 2 from B’s payment.",
         "Resume A and let it pay. Only then step B until it has paid.",
     ],
     solution: Some(|| vec![Move::step(B, Run), strike(A, Action::Resume), Move::step(A, Pay), Move::step(B, Pay)]),
@@ -49,21 +49,21 @@ fn opening() -> Vec<Action> {
 
 fn judge(play: &Play) -> Standing {
     if play.double().is_some() {
-        let text = "The bank saw token 1 and then token 2, so it had no reason to refuse either. A fencing token keeps payments in order, but it doesn’t count them.";
+        let text = "The bank saw fencing token 1 and then 2, so it had no reason to refuse either. A fencing token keeps payments in order, but it doesn’t count them.";
         FIRST.solved(text.to_owned())
     } else if play.tick.notes.contains(&TickNote::RepeatIgnored) {
         let is_late = play.tick.notes.contains(&TickNote::ByFormerHolder);
         let first = if is_late { "A paid after losing the lock" } else { "B paid first" };
         Standing::Prevented(format!(
-            "{first}. But both payments carried the tick as their key, so the bank ignored the second. That works whichever comes first."
+            "{first}. But both payments carried the tick as their idempotency key, so the bank ignored the second. That works whichever comes first."
         ))
     } else if play.record.rejected(&play.tick.slot, Guard::MaxSeen).next().is_some() {
         Standing::DeadEnd(
-            "B’s payment had shown the bank token 2, so it refused A’s token 1. In this order, the check works."
+            "B’s payment had shown the bank fencing token 2, so it refused A’s 1. In this order, the check works."
                 .to_owned(),
         )
     } else if is_fenced_off(play) {
-        Standing::DeadEnd("B’s payment has shown the bank token 2, so it will refuse A’s token 1.".to_owned())
+        Standing::DeadEnd("B’s payment has shown the bank fencing token 2, so it will refuse A’s 1.".to_owned())
     } else {
         play.otherwise()
     }

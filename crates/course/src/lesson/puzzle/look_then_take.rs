@@ -12,7 +12,7 @@ const TWO_COMMANDS: &str = "redis-set-nx/look-then-take";
 pub(super) const BOTH_INSIDE: Puzzle = Puzzle {
     id: "both-inside",
     goal: "Get both replicas into the critical section",
-    situation: "Both replicas are about to look at the key.",
+    situation: "Both replicas are about to look at the lock’s Redis key.",
     setup: || without_check(with_look(TWO_COMMANDS)),
     opening: || vec![fire()],
     tools: &[],
@@ -41,7 +41,9 @@ fn judge_both_inside(play: &Play) -> Standing {
         return GAP.solved(text.to_owned());
     }
     if let Some(name) = play.ended_as(Outcome::Skipped) {
-        return Standing::DeadEnd(format!("{name} looked when the other token was already there, so it stays out."));
+        return Standing::DeadEnd(format!(
+            "{name} looked when the other token was already there, so it skips the tick."
+        ));
     }
     released_too_soon(play)
 }
