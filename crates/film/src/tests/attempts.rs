@@ -251,3 +251,18 @@ fn a_renewal_after_skipped_time_does_not_lengthen_the_first_lease() {
     let left = film(&log).frames.into_iter().filter_map(|frame| frame.store.holder()?.left_ms(frame.time_ms));
     assert_eq!(left.map(seconds).collect::<Vec<_>>(), ["10 min", "7 min", "10 min"]);
 }
+
+#[test]
+fn a_hold_has_its_holders_fencing_token_although_the_lab_has_read_the_one_before() {
+    let reading = json!({ "lock": log::JOB, "state": "held", "owner": "B.1.1", "epoch": 3, "ttl_ms": 3000 });
+    let grant = json!({ "lock": log::JOB, "token": "t", "epoch": 4, "nodes": [] });
+    let new_log = || Log::new(json!({ "strategy": "redis-set-nx", "guard": ["max-seen"] }));
+    let (mut read_first, mut granted_first) = (new_log(), new_log());
+    read_first.due(0, "B.1.1", 1).json(10, "store redis-1", "store_says", reading.clone());
+    read_first.by(20, "B.1.1", "granted", grant.clone());
+    granted_first.due(0, "B.1.1", 1).by(10, "B.1.1", "granted", grant).json(20, "store redis-1", "store_says", reading);
+    for log in [read_first, granted_first] {
+        let story = film(&log).timeline.list(None).join("\n");
+        assert!(story.contains("fencing token 4") && !story.contains("fencing token 3"), "{story}");
+    }
+}

@@ -174,10 +174,10 @@ impl Reader<'_> {
         }
     }
 
-    /// A Redis key does not contain its fencing token, so only the holder can report that.
+    /// A Redis key does not contain its fencing token, and until the holder has published it, the lab reads the last one.
     fn add_fencing_token(&mut self, lock: &str, replica: &str, token: u64) {
         let Some(hold) = self.holds.open.get_mut(lock) else { return };
-        if hold.fencing_token.is_none() && hold.holder.as_deref() == Some(replica) {
+        if hold.fencing_token != Some(token) && hold.holder.as_deref() == Some(replica) {
             hold.fencing_token = Some(token);
             self.rename(lock);
         }
@@ -326,7 +326,7 @@ impl Reader<'_> {
         let is_planned =
             |ms: u64| planned_ms.filter(|planned| planned.abs_diff(ms) <= (planned / 5).min(LATE_READING_MS));
         let sign = if claim == Some(ClaimState::Doubtful) { Sign::Doubt } else { Sign::Hold };
-        let fencing_token = fencing_token.or_else(|| self.attempts.fencing_token(holder?));
+        let fencing_token = holder.and_then(|name| self.attempts.fencing_token(name)).or(fencing_token);
         let hold = Hold {
             bar: self.begin(Lane::Lock, sign, Vec::new()),
             holder: holder.map(str::to_owned),
