@@ -112,5 +112,5 @@ impl PuzzleState {
 
 /// Whether this move sends a message that could get lost.
 pub fn sends_message(next: NextMove) -> bool {
-    matches!(next, NextMove::Send(_) | NextMove::Pay | NextMove::Release)
+    matches!(next, NextMove::Send(_) | NextMove::Pay | NextMove::Release | NextMove::CleanUp)
 }

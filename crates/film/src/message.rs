@@ -1,5 +1,6 @@
 //! A command or a reply on a wire: what it is for, and what has become of it.
 
+use domain::action::NextMove;
 use domain::event::CommandName;
 use domain::ids::Endpoint;
 use domain::strategy::Anchor;
@@ -84,22 +85,20 @@ impl Verb {
         })
     }
 
-    /// What a message is for, in a word or two. A replica without a grant releases only just in case.
+    /// What a message is for, in the words of the move that sends it. A replica without a grant releases only just in case.
     pub fn purpose(self, has_grant: bool) -> &'static str {
-        match self {
-            Verb::Look => "look",
-            Verb::Acquire => "acquire",
-            Verb::Rescue => "take over",
-            Verb::MarkSending => "mark sending",
-            Verb::Pay => "pay",
-            Verb::Complete => "complete",
-            Verb::Release if has_grant => "release",
-            Verb::Release => "clean up",
-            Verb::Upkeep(CommandName::Mint) => "draw fencing token",
-            Verb::Upkeep(CommandName::Publish) => "record fencing token",
-            Verb::Upkeep(CommandName::Ensure) => "prepare",
-            Verb::Upkeep(command) => command.as_str(),
-        }
+        let next = match self {
+            Verb::Look => NextMove::Send(CommandName::Look),
+            Verb::Acquire => NextMove::Send(CommandName::Acquire),
+            Verb::Rescue => NextMove::Send(CommandName::Rescue),
+            Verb::MarkSending => NextMove::Send(CommandName::Key),
+            Verb::Pay => NextMove::Pay,
+            Verb::Complete => NextMove::Send(CommandName::Complete),
+            Verb::Release if has_grant => NextMove::Release,
+            Verb::Release => NextMove::CleanUp,
+            Verb::Upkeep(command) => NextMove::Send(command),
+        };
+        next.label()
     }
 
     /// The line that sends the command. `None` if it is sent in the background.

@@ -63,8 +63,8 @@ pub fn step_all(run: &RunState) -> Control {
 /// What stands beside "Step".
 pub fn step_label(run: &RunState, name: &str) -> &'static str {
     let Some(replica) = run.replicas.get(name) else { return "has left" };
-    match replica.next_label() {
-        Some(label) => label,
+    match replica.next_move() {
+        Some(next) => next.label(),
         None if replica.process == Process::Dead => "crashed",
         None if replica.attempts.is_empty() => "no tick",
         None => "finished",

@@ -43,14 +43,11 @@ impl Replica {
     pub fn next_move(&self) -> Option<NextMove> {
         let open = self.attempts.values().filter(|attempt| attempt.finished.is_none() || attempt.gate.is_some());
         let attempt = open.min_by_key(|attempt| (attempt.finished.is_some(), attempt.began_us))?;
-        NextMove::of(attempt, attempt.gate.as_ref(), !self.retries.is_empty()).filter(|_| self.process != Process::Dead)
-    }
-
-    /// What stands beside "Step". A release without a grant only tidies up after a failed request.
-    pub fn next_label(&self) -> Option<&'static str> {
-        let next = self.next_move()?;
-        let has_grant = self.attempts.values().any(|attempt| attempt.granted.is_some() && attempt.finished.is_none());
-        Some(if next == NextMove::Send(CommandName::Release) && !has_grant { "clean up" } else { next.label() })
+        match NextMove::of(attempt, attempt.gate.as_ref(), !self.retries.is_empty())? {
+            _ if self.process == Process::Dead => None,
+            NextMove::Send(CommandName::Release) if attempt.granted.is_none() => Some(NextMove::CleanUp),
+            next => Some(next),
+        }
     }
 
     pub fn can_step(&self) -> bool {

@@ -16,6 +16,8 @@ pub enum NextMove {
     Pay,
     /// Leaves the critical section, and gives the lock back.
     Release,
+    /// Sends a release without having got the lock, in case a request that timed out has taken it.
+    CleanUp,
     /// Leaves the critical section, without a lock to give back.
     Finish,
     /// Begins the planned retry, and asks for the lock.
@@ -25,18 +27,21 @@ pub enum NextMove {
 }
 
 impl NextMove {
-    /// What stands beside "Step" on the replica's card.
+    /// What stands beside "Step" on the replica's card, and on the wire that carries the move's command.
     pub fn label(self) -> &'static str {
         match self {
             NextMove::Send(CommandName::Key) => "mark as sending",
             NextMove::Send(CommandName::Rescue) => "take over",
-            NextMove::Send(CommandName::Publish) => "publish its token",
+            NextMove::Send(CommandName::Mint) => "draw fencing token",
+            NextMove::Send(CommandName::Publish) => "record fencing token",
+            NextMove::Send(CommandName::Ensure) => "prepare",
             NextMove::Send(CommandName::Expire) => "set the expiry",
             NextMove::Send(command) => command.as_str(),
             NextMove::Run => "run",
             NextMove::FinishJob => "finish the job",
             NextMove::Pay => "pay",
             NextMove::Release => "release",
+            NextMove::CleanUp => "clean up",
             NextMove::Finish => "finish",
             NextMove::Retry => "retry",
             NextMove::Wait => "wait",

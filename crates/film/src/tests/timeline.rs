@@ -115,7 +115,8 @@ fn a_lost_reply_is_named_before_the_release_that_it_causes() {
     log.due(10, "A.1.1", 1).store_reports(11, LockState::Held, Some("A.1.1"));
     log.command(1000, "A.1.1", "acquire", Reply::Unknown).command(1100, "A.1.1", "release", Reply::Unknown);
     let story = story(log.finished(1200, "A.1.1", 1, Outcome::Skipped));
-    let order = ["A: gets no answer in time, so it releases", "A: skips"].map(|words| story.find(words).expect(&story));
+    let order =
+        ["A: gets no answer in time, so it cleans up", "A: skips"].map(|words| story.find(words).expect(&story));
     assert!(order.is_sorted(), "{story}");
 }
 

@@ -67,6 +67,7 @@ async fn lost_message(one: &Learner) {
     one.reads(".lab-said", "Never paid").await;
     one.reads(".from-0 .st-pill.lost samp", "OK").await;
     one.reads("[data-replica=A] .st-listing", "cleanUp").await;
+    one.reads(".tl-list", "3. A: clean up").await;
     press(one, ".pz-another").await;
     watch(one, ".pz-show").await;
     one.reads(".pz-moral", "the payment never arrived").await;

@@ -1,7 +1,7 @@
 //! The puzzle of step 4: a replica without an answer cannot know whether its request took effect.
 
 use domain::action::Direction;
-use domain::action::NextMove::{Pay, Release, Run};
+use domain::action::NextMove::{CleanUp, Pay, Release, Run};
 use domain::event::Fault;
 use domain::ids::Endpoint;
 use domain::tool::Tool;
@@ -33,7 +33,7 @@ const REPLY: Way = Way {
         "From the start: lose A’s reply, step B, and then step A.",
     ],
     solution: Some(|| {
-        vec![Move::lose(A, ACQUIRE, Direction::Reply, REDIS), Move::step(B, ACQUIRE), Move::step(A, Release)]
+        vec![Move::lose(A, ACQUIRE, Direction::Reply, REDIS), Move::step(B, ACQUIRE), Move::step(A, CleanUp)]
     }),
 };
 

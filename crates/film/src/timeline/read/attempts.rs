@@ -215,7 +215,7 @@ impl Reader<'_> {
         // A quorum lock can do without the answers of some nodes.
         let is_unanswered = self.attempts.unanswered.contains(id) && self.scenery.stores.len() == 1;
         let names = match attempt.granted {
-            None if is_unanswered => ["gets no answer in time, so it releases", "no answer, releases"],
+            None if is_unanswered => ["gets no answer in time, so it cleans up", "no answer, cleans up"],
             _ => ["releases the unused lock", "releases"],
         };
         self.begin_at(&id.replica, Sign::Note, words(names));
