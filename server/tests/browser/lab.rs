@@ -173,6 +173,29 @@ async fn small_windows_keep_the_state_machines_and_the_label_of_step() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn the_stage_keeps_its_height_through_a_tick() {
+    const HEIGHT: &str = "return document.querySelector('.st').offsetHeight";
+    let lab = Served::start();
+    let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
+    one.to_lab(&lab).await;
+    for (width, height) in [(1440, 900), (390, 844)] {
+        one.resize(width, height).await;
+        one.fetched("/api/lab/start", "POST", r#"{"set":{"strategy":"pg-lease"}}"#).await;
+        // With the drawer open, the stage has no room to spare.
+        one.client.goto(&format!("{}/lab?tab=timeline", lab.url)).await.unwrap();
+        one.until_ready().await;
+        let first = one.script(HEIGHT).await;
+        for next in ["acquire", "run", "pay", "release"] {
+            one.make_moves("A", &[next]).await;
+            one.sees(".lab[data-ready][data-at-end]").await;
+            assert_eq!(one.script(HEIGHT).await, first, "after {next} at {width}");
+        }
+    }
+    one.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn undo_shows_the_earlier_picture_before_the_server_answers() {
     /// Holds each Undo back until the test calls `pass` or `refuse`.
     const HOLD: &str = "const send = fetch;

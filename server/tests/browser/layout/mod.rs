@@ -94,18 +94,25 @@ async fn each_bar_of_the_lab_is_one_row_on_a_small_laptop() {
 async fn incidents_of_the_lab() {
     let mut walk = Walk::begin().await;
     walk.learner.to_lab(&walk.lab).await;
-    for strategy in ["pg-lease", "pg-claim", "redlock"] {
+    for (strategy, replicas) in [("pg-lease", 2), ("pg-claim", 2), ("redlock", 2), ("redlock", 3)] {
         for incident in ["long-pause", "lost-reply", "network-partition", "store-fails-over"] {
-            let start = json!({ "set": { "strategy": strategy, "guard": ["max-seen"] }, "incident": incident });
+            let set = json!({ "strategy": strategy, "guard": ["max-seen"] });
+            let start = json!({ "set": set, "replicas": replicas, "incident": incident });
+            let name = format!("lab-{strategy}-{replicas}-{incident}");
             walk.learner.fetched("/api/lab/start", "POST", &start.to_string()).await;
             walk.learner.to_lab(&walk.lab).await;
             walk.learner
                 .until_within(INCIDENT_LIMIT, incident, &format!("return {}", by("[data-at-end] .lab-said .oc")))
                 .await;
-            walk.look_at_views(&format!("lab-{strategy}-{incident}")).await;
+            walk.look_at_views(&name).await;
+            let below_fold =
+                "return document.querySelector('.stage').getBoundingClientRect().bottom + scrollY > innerHeight";
+            if walk.learner.script(below_fold).await == true {
+                walk.problems.push(format!("{name}: the stage, its timeline and its caption are not in view together"));
+            }
             walk.click("#tab-timeline").await;
             walk.learner.sees("#tab-panel .tl-label").await;
-            walk.look(&format!("lab-{strategy}-{incident}-timeline")).await;
+            walk.look(&format!("{name}-timeline")).await;
         }
     }
     let shows_note =

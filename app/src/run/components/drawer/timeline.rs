@@ -72,9 +72,9 @@ pub(super) fn TimelinePanel() -> impl IntoView {
     };
     view! {
         {bar(state, shows_list)}
+        {pages(state, window, centre, count)}
         {rebuilt(move || shown.read().jobs.iter().map(|(job, ..)| job.clone()).collect::<Vec<_>>(), picture)}
         {reactive(more_jobs)}
-        {pages(state, window, centre, count)}
     }
     .into_any()
 }
@@ -164,7 +164,8 @@ fn counters(state: ViewState) -> AnyView {
     reactive(move || counters.get().into_iter().map(counter).collect_view())
 }
 
-/// The buttons that pan through a long run. They also say how much of it lies outside the picture.
+/// The buttons that pan through a long run. They also say how much of it lies outside the picture. They stand above it,
+/// because its height changes with each tick.
 fn pages(state: ViewState, window: Memo<Window>, centre: RwSignal<usize>, count: usize) -> AnyView {
     let pan = move |is_later: bool| {
         let numbers = window.read_untracked().numbers();
