@@ -6,7 +6,7 @@
 // its nodes only with `remove()`, so any other removal is a replacement.
 (function () {
   /** Code, the editor, the names of replicas, and what the stores hold or answer. */
-  const VERBATIM = `code, pre, kbd, samp, textarea, .verbatim, .mono, .editor, .brand, .rep, .st-badge, .st-note, .st-pill,
+  const VERBATIM = `code, pre, kbd, samp, textarea, .verbatim, .mono, .editor, .brand, .st-badge, .st-note, .st-pill,
     .st-row, .seq-fields, .seq-call, .contract dt, .rk table,
     .log tbody, .xo > p, .commands td.b, .way-replica .handler, .order-key, .order li`;
 

@@ -9,7 +9,7 @@ use course::homework::keep::state::{Phase, Row, State};
 use course::homework::keep::table::Table;
 use leptos::prelude::*;
 
-use crate::ui::badge::Badge;
+use crate::stage::marks::badge;
 use crate::ui::html::escaped;
 use crate::ui::{static_html, with_code};
 
@@ -29,7 +29,7 @@ pub(super) fn html(submission: &str) -> Option<String> {
             <div class="tr-p">
                 <div class="tr-lanes" aria-hidden="true">
                     <div class="ln-axis"></div>
-                    {["A", "B"].map(|name| view! { <div class="ln-rep"><Badge name=name.to_owned() /></div> })}
+                    {["A", "B"].map(|name| view! { <div class="ln-rep">{badge(name)}</div> })}
                     <div class="ln-rep">"store"</div>
                 </div>
                 <div inner_html=picture(&trace, &lines)></div>

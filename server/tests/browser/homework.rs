@@ -435,7 +435,7 @@ async fn check_all_is_in_view(chrome: &Chrome) {
 
 /// A script that returns who made each step of a test case.
 const WHO: &str =
-    "return [...document.querySelectorAll('.seq li')].map(step => step.querySelector('.rep')?.textContent).join()";
+    "return [...document.querySelectorAll('.seq li')].map(step => step.querySelector('.st-badge')?.textContent).join()";
 
 /// A script that returns true once a run page lists the run's database sessions.
 const SESSIONS: &str = "return location.pathname.startsWith('/runs/') && document.querySelector('.seq') !== null";

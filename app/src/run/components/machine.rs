@@ -8,7 +8,7 @@ use leptos::prelude::*;
 use super::event_link::EventLink;
 use super::view_state::ViewState;
 use crate::run::machine::{Arrow, Drawing, Orientation, Positions, Row, StateBox, Trace};
-use crate::ui::badge::Badge;
+use crate::stage::marks::badge;
 use crate::ui::keyed::Keyed;
 use crate::ui::{hue, memo, reactive};
 
@@ -83,7 +83,7 @@ fn ReplicaBar(positions: Memo<Positions>, selected: RwSignal<Option<String>>) ->
         let pressed = move || (positions.read().selected == *replica.read_value()).to_string();
         view! {
             <button class="btn btn-s who-b" aria-pressed=pressed on:click=move |_| selected.set(Some(replica.get_value()))>
-                <Badge name />
+                {badge(&name)}
                 <span>{reactive(move || label_in_words(&positions.read().status(&replica.read_value())))}</span>
             </button>
         }

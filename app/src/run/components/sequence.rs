@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use leptos::prelude::*;
 
 use crate::run::test_case::{Record, StepKind, StepLine, StoreLane};
-use crate::ui::badge::Badge;
+use crate::stage::marks::badge;
 use crate::ui::icons::Icon;
 use crate::ui::{hue, with_code};
 
@@ -39,7 +39,7 @@ pub(crate) fn Sequence(
 
 fn replica_head(name: String) -> AnyView {
     let class = format!("seq-{}", hue(&name));
-    view! { <div class=class><Badge name /></div> }.into_any()
+    view! { <div class=class>{badge(&name)}</div> }.into_any()
 }
 
 fn row(number: usize, step: StepLine, replicas: &[String], mistake: Option<&str>) -> AnyView {
@@ -65,7 +65,7 @@ fn action(step: &StepLine) -> AnyView {
         StepKind::Request | StepKind::Reply | StepKind::Session => ("", None),
     };
     let who = match step.replica.clone() {
-        Some(name) => view! { <Badge name /> }.into_any(),
+        Some(name) => badge(&name),
         None => (step.kind != StepKind::Time).then_some("The grader").into_any(),
     };
     let arrow = (step.kind == StepKind::Request && step.replica.is_some()).then(|| view! { <i class="seq-arrow"></i> });

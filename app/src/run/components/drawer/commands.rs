@@ -7,7 +7,7 @@ use crate::run::components::button::{button, face, when};
 use crate::run::components::view_state::{Playhead, ViewState, view_state};
 use crate::run::state::RunState;
 use crate::run::state::view::rows::{self, WireLine};
-use crate::ui::badge::Badge;
+use crate::stage::marks::badge;
 use crate::ui::keyed::Keyed;
 use crate::ui::{client, highlight, memo, reactive, rebuilt};
 
@@ -116,7 +116,7 @@ fn row(state: ViewState, row: Row, selected: Memo<Option<u64>>) -> AnyView {
             let WireLine { replica, to, purpose, text, result, latency, .. } = *line;
             let ellipsis = text.chars().nth(PREVIEW_CHARS).map(|_| '…');
             let preview: String = text.chars().take(PREVIEW_CHARS).chain(ellipsis).collect();
-            view! { <td><Badge name=replica /></td><td>{to}</td><td>{purpose}</td><td><code>{preview}</code></td><td class="b">{result}</td><td>{latency}</td> }.into_any()
+            view! { <td>{badge(&replica)}</td><td>{to}</td><td>{purpose}</td><td><code>{preview}</code></td><td class="b">{result}</td><td>{latency}</td> }.into_any()
         }
     };
     view! {
@@ -150,7 +150,7 @@ fn details(state: ViewState, line: Option<WireLine>) -> AnyView {
         .then(|| view! { " · sent in the state "<button class="link" on:click=show_state>{machine}</button> });
     let copy = button("btn-quiet lab-page", || face("copy", "Copy"), move || client::copy_to_clipboard(&text));
     view! {
-        <p class="row"><Badge name /><b>{purpose}</b><code class="muted grow">{params}</code>{copy}</p>
+        <p class="row">{badge(&name)}<b>{purpose}</b><code class="muted grow">{params}</code>{copy}</p>
         <pre inner_html=code></pre>
         <p class="muted">"Reply: "<b>{result}</b>{machine}{(!task.is_empty()).then(|| format!(" · {task}"))}</p>
     }

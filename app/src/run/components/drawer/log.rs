@@ -7,7 +7,7 @@ use leptos::prelude::*;
 use crate::run::components::event_link::EventLink;
 use crate::run::components::view_state::view_state;
 use crate::run::state::view::rows::{self, LogLine};
-use crate::ui::badge::Badge;
+use crate::stage::marks::badge;
 use crate::ui::keyed::Keyed;
 use crate::ui::{memo, reactive};
 
@@ -82,7 +82,7 @@ pub(super) fn Log(keeps: fn(&Event) -> bool) -> impl IntoView {
 #[component]
 fn LogRow(line: LogLine, is_current: bool) -> impl IntoView {
     let source = match line.replica {
-        Some(name) => view! { <Badge name /> }.into_any(),
+        Some(name) => badge(&name),
         None => line.source.into_any(),
     };
     view! {

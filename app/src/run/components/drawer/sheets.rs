@@ -4,7 +4,7 @@ use leptos::prelude::*;
 
 use crate::run::components::view_state::view_state;
 use crate::run::state::view::rows::{self, Sheet, SheetCellData};
-use crate::ui::badge::Badge;
+use crate::stage::marks::badge;
 use crate::ui::icons::Icon;
 use crate::ui::keyed::Keyed;
 use crate::ui::{memo, reactive};
@@ -54,7 +54,7 @@ fn SheetTable(sheet: Sheet) -> impl IntoView {
 #[component]
 fn SheetCell(cell: SheetCellData) -> impl IntoView {
     match cell.replica {
-        Some(name) => view! { <td><Badge name /></td> }.into_any(),
+        Some(name) => view! { <td>{badge(&name)}</td> }.into_any(),
         None if cell.harm => view! { <td class="bad b"><Icon name="oct" small=true />{cell.text}</td> }.into_any(),
         None => view! { <td class=cell.number.then_some("r num")>{cell.text}</td> }.into_any(),
     }

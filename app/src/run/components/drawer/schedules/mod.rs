@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use crate::run::components::view_state::{ViewState, view_state};
 use crate::run::state::view::catalog::{self, Binding};
-use crate::ui::badge::Badge;
+use crate::stage::marks::badge;
 use crate::ui::client::http::Notice;
 use crate::ui::keyed::Keyed;
 use crate::ui::{memo, reactive};
@@ -61,7 +61,7 @@ fn Row(name: String, editing: RwSignal<Option<Schedule>>, error: RwSignal<Option
     let field = move |read: fn(Schedule) -> String| move || schedule.get().map(read);
     let status = move || schedule.get().map_or(" (deleted)", |schedule| if schedule.paused { " (paused)" } else { "" });
     let binding = |Binding { replica, text, is_outdated }| {
-        view! { <span class="row row-5" class:bad=is_outdated class:b=is_outdated><Badge name=replica />{text}</span> }
+        view! { <span class="row row-5" class:bad=is_outdated class:b=is_outdated>{badge(&replica)}{text}</span> }
     };
     view! {
         <tr data-schedule=name.get_value()>
