@@ -95,11 +95,7 @@ fn condition(replica: &Replica, frame: &Frame, scenery: &Scenery) -> AnyView {
             return view! { <span class="st-chip"><Icon name="power" />{word}</span> }.into_any();
         }
         _ if scenery.has_lock() && replica.is_running && frame.running() > 1 => {
-            return alarm(&if frame.running() == 2 {
-                "Both running".into()
-            } else {
-                format!("{} running", frame.running())
-            });
+            return alarm(&format!("{} in the job", frame.running()));
         }
         _ if replica.is_draining => Some("Asked to shut down".to_owned()),
         (_, Some(ms)) if scenery.cast != Cast::Calls => Some(format!("Started again at {}", &time_of_day(ms)[..8])),

@@ -61,7 +61,7 @@ async fn table_exercise_fails_then_passes() {
         .await;
     chrome.press("See it on the stage").await;
     chrome.until("the run", "return location.pathname.startsWith('/runs/') && hydrated()").await;
-    let both = "return document.querySelector('.st').textContent.includes('Both running')
+    let both = "return document.querySelector('.st').textContent.includes('2 in the job')
         && document.querySelector('.run-title h1').textContent.includes('from the model checker')
         && !/Never paid|Inconclusive/.test(document.querySelector('.stage').textContent)";
     chrome.until("both inside", both).await;
