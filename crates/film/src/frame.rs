@@ -328,11 +328,16 @@ impl Frame {
         self.change == change && self.who.iter().any(|who| who == name)
     }
 
-    /// The commands to the lock's store that are on their way, and their replies.
+    /// The commands to the lock's store that are on their way, and their replies. A rollback is left out, because the
+    /// refused command before it says more.
     pub fn commands(&self) -> impl DoubleEndedIterator<Item = &Message> {
         let has_left =
             |message: &&Message| !message.is_stuck && message.reply.as_deref() != Some(crate::pills::NOT_SENT);
-        self.messages.iter().filter(has_left).filter(|message| !message.statement.is_empty())
+        let is_rollback = |message: &Message| message.verb == Some(Verb::Upkeep(CommandName::Rollback));
+        self.messages
+            .iter()
+            .filter(has_left)
+            .filter(move |message| !message.statement.is_empty() && !is_rollback(message))
     }
 
     /// The number of replicas that are in their critical section, paused ones included.

@@ -26,6 +26,21 @@ fn retries_of_a_waiting_replica_are_not_shown() {
 }
 
 #[test]
+fn a_rollback_does_not_hide_the_command_that_was_refused() {
+    let mut log = under("pg-row-lock");
+    let no_rows = || Reply::Rows { affected: 0, row: Vec::new() };
+    log.due(10, "B.1.1", 1).command(20, "B.1.1", "acquire", no_rows()).command(30, "B.1.1", "rollback", no_rows());
+    for event in &mut log.events {
+        if let domain::event::Kind::Sent { command, .. } = &mut event.kind {
+            command.text = "a statement".to_owned();
+        }
+    }
+    let show = Show::of(film(&log));
+    let last = show.last_command(0, usize::MAX).and_then(|frame| frame.commands().next_back());
+    assert_eq!(last.and_then(|message| message.verb), Some(Verb::Acquire));
+}
+
+#[test]
 fn a_late_reading_is_shown_with_the_reply_that_it_confirms() {
     let mut log = under("pg-lease");
     log.due(10, "A.1.1", 1).command(15, "A.1.1", "acquire", Reply::Rows { affected: 1, row: Vec::new() });
