@@ -81,6 +81,19 @@ fn moves_are_named_in_order_however_long_the_learner_thought() {
 }
 
 #[test]
+fn a_tick_is_not_called_unpaid_while_its_job_goes_on() {
+    for (fault, is_unpaid) in [(None, false), (Some("kill"), true)] {
+        let mut log = under("pg-lease");
+        log.holds(10, "A.1.1", 1);
+        if let Some(fault) = fault {
+            log.strike(20, fault, "A");
+        }
+        let story = story(log.ended(100));
+        assert_eq!(story.contains("never paid"), is_unpaid, "{story}");
+    }
+}
+
+#[test]
 fn a_lease_that_is_shortened_says_so() {
     let mut log = under("pg-lease");
     log.holds(10, "A.1.1", 1).store_reports(20, LockState::Held, Some("A.1.1"));

@@ -174,6 +174,11 @@ impl Reader<'_> {
             let point = Begun { sign: Sign::Unpaid, ..self.attempts.ticks[tick].point.clone() };
             let Tick { fire_ms, .. } = self.attempts.ticks[tick];
             let is_own = |attempt: &&Attempt| attempt.slot.as_ref().is_some_and(|slot| slot.fire_ms == fire_ms);
+            // A script may stop a run in the middle of the job, which would still have paid.
+            let goes_on = |(id, attempt)| is_own(&attempt) && attempt.is_inside() && !self.is_struck(id);
+            if self.scenery.cast == Cast::Jobs && self.attempts.all.iter().any(goes_on) {
+                continue;
+            }
             // An application reports no skips, so nothing else shows that its replicas stayed out.
             let is_left_out = self.scenery.cast == Cast::Application
                 && !self.attempts.all.values().filter(is_own).any(|attempt| attempt.entered.is_some());
@@ -182,12 +187,14 @@ impl Reader<'_> {
         }
     }
 
+    fn is_struck(&self, id: &AttemptId) -> bool {
+        self.faults.is_struck(&id.replica)
+            || self.attempts.processes.of_attempt(id).is_some_and(|process| process.gone.is_some())
+    }
+
     fn become_due(&mut self, id: &AttemptId, slot: &Slot, by_timer: bool) {
         self.attempts.due.insert(id.clone());
-        let is_struck = |other: &AttemptId| {
-            self.faults.is_struck(&other.replica)
-                || self.attempts.processes.of_attempt(other).is_some_and(|process| process.gone.is_some())
-        };
+        let is_struck = |other: &AttemptId| self.is_struck(other);
         if replicas::is_retry(id, &self.attempts.all, &is_struck, self.holds.has_expired, self.scenery.is_on_timers) {
             self.attempts.retries.insert(id.clone());
             return;
