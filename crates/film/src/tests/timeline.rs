@@ -81,6 +81,18 @@ fn moves_are_named_in_order_however_long_the_learner_thought() {
 }
 
 #[test]
+fn a_bar_ends_close_to_the_move_that_ends_it() {
+    let mut log = under("pg-lease");
+    log.holds(10, "A.1.1", 1);
+    let crash = (log.events.len() as u64 + 1, Some("A".to_owned()), "crash".to_owned());
+    log.strike(20, "kill", "A");
+    let timeline = Reel::from(film(&log)).timeline_with([crash].into_iter());
+    let drawing = Stack::aligned(&[timeline], WIDTH, Alignment::Order).draw(0, None);
+    let distance = places(&drawing, Sign::Crash)[0] - places(&drawing, Sign::Move)[0];
+    assert!((0.0..40.0).contains(&distance), "{distance}");
+}
+
+#[test]
 fn a_tick_is_not_called_unpaid_while_its_job_goes_on() {
     for (fault, is_unpaid) in [(None, false), (Some("kill"), true)] {
         let mut log = under("pg-lease");

@@ -125,13 +125,19 @@ impl Axis {
             let mut x = in_time;
             for &(run, mark) in &column.marks {
                 let wish = wishes[run][mark];
-                let first = wish.first.filter(|first| !column.marks.contains(&(run, *first)));
-                let bar_end = first.map(|first| self.marks[run][first] + wishes[run][first].width(room));
+                let end_of_bar = |first: usize| self.marks[run][first] + wishes[run][first].width(room);
+                let bar_end = wish.first.filter(|first| !column.marks.contains(&(run, *first))).map(end_of_bar);
                 let step = if self.places.is_empty() { 0.0 } else { wish.step };
                 x = x.max(last.1 + step).max(bar_end.or(wish.lane.map(|lane| free[lane])).unwrap_or(0.0));
                 x = x.max(wish.holder.map_or(0.0, |lane| free[lane] - STEP));
                 if wish.sign == Some(Sign::Tick) {
                     x = x.max(paid[run]);
+                }
+                // A bar that a move ends gets its room before that move, so that its end stands close to its cause.
+                if wish.sign == Some(Sign::Move) {
+                    let caused = wishes[run][mark + 1..].iter().take_while(|next| next.sign != Some(Sign::Move));
+                    let ended = caused.filter_map(|next| next.first).filter(|first| *first < mark);
+                    x = ended.map(end_of_bar).fold(x, f32::max);
                 }
             }
             for &(run, mark) in &column.marks {
