@@ -5,6 +5,7 @@ mod goal;
 mod lines;
 mod state;
 
+use domain::tool::Tool;
 use film::timeline::Alignment;
 use leptos::prelude::*;
 
@@ -77,7 +78,8 @@ fn connect(board: Board, hooks: Hooks) {
     Effect::new(move |_| {
         let view = board.stage.view;
         view.kind.set(if shows_machine.get() { MachineKind::Strategy } else { MachineKind::Task });
-        view.chosen.set(shows_machine.get().then_some(View::Machine));
+        // A puzzle about single nodes needs their wires.
+        view.chosen.set((shows_machine.get() && !board.stage.offers(Tool::RestartNode)).then_some(View::Machine));
     });
     let is_solved = memo(move || board.shown.read().is_won());
     Effect::new(move |_| {
