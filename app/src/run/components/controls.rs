@@ -1,6 +1,7 @@
 //! The lab's buttons on the stage: on the replicas' cards, on the store, and on the wires.
 
 use domain::action::{Action, Direction};
+use domain::strategy::Anchor;
 use domain::tool::Tool;
 use leptos::prelude::*;
 
@@ -148,6 +149,9 @@ fn of_node(state: ViewState, node: u8) -> AnyView {
 fn step_button(state: ViewState, name: StoredValue<String>) -> AnyView {
     let label = memo(move || with_shown(state, |run| controls::step_label(run, &name.read_value())));
     let why = memo(move || why_not(state, |run| controls::step(run, &name.read_value())));
+    // The move after the payment runs two lines.
+    let marker = memo(move || state.player.frame(0)?.replica(&name.read_value())?.marker);
+    let sets_mark = move || marker.get() == Some(Anchor::Mark) && state.player.is_at_end() && why.read().is_none();
     view! {
         <button
             class="btn btn-main lab-step"
@@ -157,7 +161,7 @@ fn step_button(state: ViewState, name: StoredValue<String>) -> AnyView {
             on:click=move |_| if why.read().is_none() || state.is_busy() { step(state, &name.get_value()) } else { state.why_not.set(why.get()) }
         >
             <Icon name="play" />"Step"<span class="sr">{format!(" {}: ", name.get_value())}</span>
-            <small>{reactive(move || label.get())}</small>
+            <small>{reactive(move || sets_mark().then_some("mark done, "))}{reactive(move || label.get())}</small>
         </button>
     }
     .into_any()

@@ -75,6 +75,7 @@ async fn lost_message(one: &Learner) {
 
 async fn pay_twice(one: &Learner) {
     one.make_moves("A", &["acquire", "run", "pay"]).await;
+    one.reads("[data-step=A]", "mark done, release").await;
     press(one, "[data-replica=A] .lab-crash").await;
     one.reads(".tl-lanes", "4. A: crash").await;
     one.reload().await;
