@@ -40,6 +40,8 @@ pub(crate) enum Extent {
     Whole,
     /// Only the store's card, to compare it with that of another run.
     Store,
+    /// Only the lock's state machine, likewise.
+    Lock,
 }
 
 /// What every part of the stage is drawn from.
@@ -57,6 +59,7 @@ pub(super) struct Scene {
     /// Whether there are more replicas than cards.
     pub is_crowded: Memo<bool>,
     pub noun: &'static str,
+    pub title: StoredValue<Option<String>>,
     pub view: ViewChoice,
     /// The replica whose marker is selected.
     pub selected: RwSignal<Option<String>>,
@@ -73,6 +76,9 @@ pub(crate) fn Stage(
     /// What a replica is called. The home page says "Pod".
     #[prop(default = "Replica")]
     noun: &'static str,
+    /// Names the run on the store's card, if the page shows several.
+    #[prop(optional)]
+    title: Option<String>,
     view: ViewChoice,
     #[prop(optional)] extent: Extent,
     #[prop(optional)] slots: Slots,
@@ -83,6 +89,7 @@ pub(crate) fn Stage(
 ) -> impl IntoView {
     let frame = memo(move || player.frame(reel).unwrap_or_default());
     let pinned = RwSignal::new(Vec::<String>::new());
+    let title = StoredValue::new(title);
     let scenery = move || player.show.read().reels.get(reel).map(|reel| reel.scenery.clone());
     let draw = move |scenery: Option<Scenery>| {
         let Some(scenery) = scenery.map(StoredValue::new) else { return ().into_any() };
@@ -91,12 +98,13 @@ pub(crate) fn Stage(
         });
         let is_crowded = memo(move || frame.read().present(&scenery.read_value()).len() > seats.read().len());
         let scene =
-            Scene { player, reel, scenery, frame, look, slots, seats, pinned, is_crowded, noun, view, selected };
+            Scene { player, reel, scenery, frame, look, slots, seats, pinned, is_crowded, noun, title, view, selected };
         match extent {
             Extent::Whole => {
                 rebuilt(move || (view.shown.get(), view.kind.get()), move |(view, _)| parts(scene, view, breach))
             }
             Extent::Store => store::card(scene),
+            Extent::Lock => store::lock_state(scene),
         }
     };
     view! { <div class="st-box">{rebuilt(scenery, draw)}</div> }.into_any()

@@ -67,7 +67,7 @@ pub(super) fn card(scene: Scene) -> AnyView {
     let past = memo(move || history::line(&scene.scenery.read_value(), &scene.frame.read()));
     view! {
         <div class=class>
-            {header(icon, name, (table_name.map(|name| view! { <code>{name}</code> }), reactive(votes)).into_any())}
+            {header(icon, name, (table_name.map(|name| view! { <code>{name}</code> }), reactive(votes), scene.title.get_value()).into_any())}
             {body}
             {(cast == Cast::Jobs && kind != StoreKind::Catalog).then(|| command::last(scene))}
             {reactive(move || past.get().map(|(name, text)| view! { <p class="st-past" data-icon=name><Icon name />{text}</p> }))}
@@ -85,13 +85,16 @@ pub(super) fn done_marks(scene: Scene) -> Option<AnyView> {
         frame.store.done_marks.last().map(|(tick, replica)| (frame.tick_name(*tick), replica.clone()))
     });
     let latest = move || match marks.get() {
-        Some((tick, replica)) => (format!("{tick} tick, set by"), badge(&replica)).into_any(),
+        Some((tick, replica)) => {
+            view! { <span>{tick}<span class="st-long">" tick, set"</span>" by"</span>{badge(&replica)} }.into_any()
+        }
         None => "none yet".into_any(),
     };
     let has_marks = scene.scenery.read_value().has_line(Anchor::Mark);
-    has_marks.then(|| {
-        view! { <div class="st-card st-marks">{header("check", "Done mark", reactive(latest))}</div> }.into_any()
-    })
+    let title =
+        if scene.scenery.read_value().has_line(Anchor::ReadMark) { "Done mark" } else { "Done mark for retries" };
+    has_marks
+        .then(|| view! { <div class="st-card st-marks">{header("check", title, reactive(latest))}</div> }.into_any())
 }
 
 /// As in "A has 3 of 5, B has 2 of 5".
@@ -162,7 +165,7 @@ fn columns(scenery: &Scenery, frame: &Frame) -> Vec<Column> {
     columns
 }
 
-fn lock_state(scene: Scene) -> AnyView {
+pub(super) fn lock_state(scene: Scene) -> AnyView {
     let Scenery { store: kind, has_lease, cast, rules, .. } = scene.scenery.get_value();
     let marker = memo(move || {
         let Frame { store, change, .. } = &*scene.frame.read();

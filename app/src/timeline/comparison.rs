@@ -25,7 +25,7 @@ pub(crate) struct Run {
 
 /// Takes one run for each of the player's reels. `opened` is the one on the stage.
 pub(crate) fn comparison(player: Player, view: ViewChoice, opened: RwSignal<Option<usize>>, runs: Vec<Run>) -> AnyView {
-    let looks: Vec<_> = runs.iter().map(|run| run.look).collect();
+    let stages: Vec<_> = runs.iter().map(|run| (run.title.clone(), run.look)).collect();
     let count = runs.len();
     let row = |(reel, run): (usize, Run)| {
         let is_open = move || (opened.get() == Some(reel)).to_string();
@@ -44,8 +44,8 @@ pub(crate) fn comparison(player: Player, view: ViewChoice, opened: RwSignal<Opti
     };
     let rows = runs.into_iter().enumerate().map(row).collect();
     let stage = move |reel: Option<usize>| {
-        let stage = |(reel, look): (usize, &Signal<Option<Part>>)| view! { <Stage player reel view look=*look /> };
-        reel.and_then(|reel| Some((reel, looks.get(reel)?))).map(stage).into_any()
+        let (title, look) = stages.get(reel?)?.clone();
+        Some(view! { <Stage player reel=reel? view title look /> })
     };
     let hint = move |reel: Option<usize>| {
         let Some(reel) = reel else {
@@ -59,7 +59,7 @@ pub(crate) fn comparison(player: Player, view: ViewChoice, opened: RwSignal<Opti
     };
     view! {
         <div class="tl-runs">
-            {rebuilt(move || opened.get(), stage)}
+            {rebuilt(move || opened.get(), move |reel| stage(reel).into_any())}
             <Timelines timelines=of_reels(player) rows control=Control::of_reels(player, true) hint=rebuilt(move || opened.get(), hint) />
         </div>
     }

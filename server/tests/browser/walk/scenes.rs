@@ -13,7 +13,9 @@ const PAUSE: &str = "const button = document.querySelector('.dock .pause');
     return button?.textContent.includes('Play')";
 
 /// What the last picture of a scene must show, and where.
-const EVIDENCE: [(&str, &str, &str); 12] = [
+const EVIDENCE: [(&str, &str, &str); 14] = [
+    ("renew", ".st-store header", "A fixed lease"),
+    ("renew", ".tl-row:last-child .st-machine", "renew"),
     ("next", ".tl-row.picked", "Lock the handler"),
     ("combined", ".tl-row:last-child .tl-lanes", "never paid"),
     ("stores", ".tl-row:nth-child(2) .st-store", "lost its keys"),

@@ -85,6 +85,7 @@ pub(super) fn timelines(
         };
         let (above, beside) = match picture {
             Picture::Wires | Picture::Votes => (Some(verdict), rebuilt(move || opened.read().is_none(), store)),
+            Picture::Machines => (Some(verdict), view! { <Stage player reel view extent=Extent::Lock /> }.into_any()),
             _ => (None, verdict),
         };
         let title = run.label.clone();
