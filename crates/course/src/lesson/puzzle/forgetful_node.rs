@@ -13,7 +13,7 @@ use crate::lesson::record::AttemptRecord;
 
 pub(super) const PUZZLE: Puzzle = Puzzle {
     id: "forgetful-node",
-    goal: "Make both replicas count a majority, and pay twice",
+    goal: "Make A and B count a majority at once, and pay twice",
     situation: "Nodes 4 and 5 were down when A asked, so A holds the lock with three of five votes. Now they are back, and B is about to ask.",
     setup: || without_retry("redlock"),
     opening,
