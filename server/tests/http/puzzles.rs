@@ -196,7 +196,7 @@ fn the_lease_pays_twice_in_three_ways() {
     assert!(second.moves.is_empty() && second.goal.contains("before A has paid"), "{second:?}");
     board.ends("again A A A A B B B", Stand::OtherHarm, "timer fires late");
     board.ends("again B B lease A B A A", Stand::Solved, "B’s check was true");
-    let all = board.ends("again A A A A B B B", Stand::Solved, "timer fires late");
+    let all = board.ends("again A A A A B B B", Stand::Solved, "Only a retry reads the done mark");
     assert_eq!(
         all.ways,
         ["Long pause", "Stopped after paying", "Late timer"].map(|title| Way::Found(title.to_owned()))

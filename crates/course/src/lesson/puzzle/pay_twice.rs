@@ -69,5 +69,6 @@ fn judge(play: &Play) -> Standing {
         Cause::Unfinished => CRASH,
         Cause::LateTimer => TIMER,
     };
-    way.solved(double.explanation())
+    let about_the_mark = if double.cause == Cause::LateTimer { " Only a retry reads the done mark." } else { "" };
+    way.solved(double.explanation() + about_the_mark)
 }
