@@ -1,5 +1,6 @@
 //! A replica's code, with a marker and with results as a debugger shows them.
 
+use domain::machine::TaskState;
 use domain::strategy::Anchor;
 use film::{Health, Line, Replica, Scenery, seconds};
 use leptos::prelude::*;
@@ -113,7 +114,7 @@ fn marked_line(scenery: &Scenery, replica: &Replica) -> Option<usize> {
 
 /// The result beside a line, and whether it is a check that has grown old during a pause.
 fn note(replica: &Replica, anchor: Anchor, now_ms: i64) -> Option<(String, bool)> {
-    if anchor == Anchor::Skip && replica.plans_retry {
+    if anchor == Anchor::Skip && replica.plans_retry && !replica.shown_path().contains(&TaskState::Running) {
         return Some(("will retry".to_owned(), false));
     }
     let text = replica.note(anchor)?;
@@ -127,6 +128,15 @@ fn note(replica: &Replica, anchor: Anchor, now_ms: i64) -> Option<(String, bool)
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_line_for_a_taken_lock_has_no_note_after_a_lost_lease() {
+        use TaskState::{Acquiring, Lost, Releasing, Running, Skipped};
+        for (path, has_note) in [(vec![Acquiring, Skipped], true), (vec![Acquiring, Running, Releasing, Lost], false)] {
+            let replica = Replica { path, plans_retry: true, ..Replica::default() };
+            assert_eq!(note(&replica, Anchor::Skip, 0).is_some(), has_note);
+        }
+    }
 
     #[test]
     fn a_check_stays_old_after_its_replica_has_woken_up() {

@@ -98,6 +98,7 @@ fn condition(replica: &Replica, frame: &Frame, scenery: &Scenery) -> AnyView {
             return alarm(&format!("{} in the job", frame.running()));
         }
         _ if replica.is_draining => Some("Asked to shut down".to_owned()),
+        _ if replica.plans_retry && replica.shown_path().contains(&TaskState::Running) => Some("Will retry".to_owned()),
         (_, Some(ms)) if scenery.cast != Cast::Calls => Some(format!("Started again at {}", &time_of_day(ms)[..8])),
         // A job's card has its machine.
         _ => (scenery.cast != Cast::Jobs).then(|| word.to_owned()),
