@@ -30,6 +30,7 @@ pub async fn play(one: &Learner, id: &str) {
         _ => panic!("the walk lacks the puzzle {id}"),
     }
     one.sees(".pz[data-ready] .pz-goal.won:has(.pz-onward):has(.pz-moral p)").await;
+    one.sees(".pz-goal a[href^='/runs/'][href$='?tab=commands']").await;
     one.sees(".puzzle .pz-goal:focus, body:not(:has(.puzzle))").await;
     one.inspect(&format!("puzzle-{id}"), true).await;
 }

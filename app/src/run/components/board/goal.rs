@@ -74,6 +74,10 @@ pub(super) fn bar(board: Board, hooks: Hooks) -> AnyView {
         }
         .into_any()
     };
+    let commands = move || {
+        let address = move || format!("/runs/{}?tab=commands", board.stage.id.get());
+        view! { <a class="btn btn-quiet" href=address target="_blank">"See the real commands"</a> }.into_any()
+    };
     let onward = move || view! { <div class="pz-onward">{hooks.onward.map(|onward| onward.run(()))}</div> }.into_any();
     view! {
         <section class="panel pz-goal" class:won=is_won node_ref=bar tabindex="-1" aria-label="Your goal">
@@ -91,6 +95,7 @@ pub(super) fn bar(board: Board, hooks: Hooks) -> AnyView {
                 {when(move || is_free() && shown.read().sequel.is_some(), sequel)}
                 {when(move || shown.with(|now| now.is_done && now.sequel.is_none() && (now.round != Round::Second || now.is_won())), onward)}
                 {when(move || is_won() && ways.read().contains(&Way::Unknown), another)}
+                {when(is_won, commands)}
             </div>
         </section>
     }
