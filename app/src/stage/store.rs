@@ -184,7 +184,7 @@ pub(super) fn lock_state(scene: Scene) -> AnyView {
         if *change == Change::Replied(Verb::Upkeep(CommandName::Renew), Answer::Yes) {
             path.extend(path.last().copied());
         }
-        Marker { replica: replica.unwrap_or_default(), path, ..Marker::default() }
+        Marker { replica: replica.unwrap_or_default(), path, has_looped: store.was_renewed, ..Marker::default() }
     });
     let has_lease = has_lease && (kind != StoreKind::PlainKey || cast == Cast::Calls);
     let machine = memo(move || match kind {

@@ -210,6 +210,8 @@ pub struct Store {
     pub tenant: Option<Tenant>,
     /// The last lease that ran out, as its owner and its end.
     pub expired: Option<(String, i64)>,
+    #[serde(default)]
+    pub was_renewed: bool,
     /// The holder whose token was overwritten by the current one.
     pub overwritten: Option<Tenant>,
     /// The last holder, while the lock is free.

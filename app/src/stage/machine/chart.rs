@@ -155,7 +155,8 @@ fn arrow(Arrow { from, to, points, label }: Arrow, markers: Memo<Vec<Marker>>) -
     let dx = (x - before.0).signum();
     let dy = (y - before.1).signum();
     let head = line([(x - 4 * dx - 3 * dy, y - 4 * dy - 3 * dx), (x, y), (x - 4 * dx + 3 * dy, y - 4 * dy + 3 * dx)]);
-    let is_taken = move || markers.read().iter().any(|marker| marker.path.windows(2).any(|two| two == [from, to]));
+    let took = move |one: &Marker| (from == to && one.has_looped) || one.path.windows(2).any(|two| two == [from, to]);
+    let is_taken = move || markers.read().iter().any(took);
     view! { <g class=move || classes("st-edge", [("taken", is_taken())])><path d=line(points) + &head />{label.view()}</g> }.into_any()
 }
 

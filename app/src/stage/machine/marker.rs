@@ -13,6 +13,8 @@ pub(in crate::stage) struct Marker {
     pub replica: String,
     /// The states so far. While it is empty, the marker is not drawn.
     pub path: Vec<&'static str>,
+    /// Whether it has taken the arrow that leads from a state back to the same state.
+    pub has_looped: bool,
     /// Rises whenever the path begins anew.
     pub tries: u32,
     /// Whether the replica runs the job while another one does.

@@ -131,7 +131,8 @@ impl Machine {
             let back = self.arrows.iter().skip(1).find(|(.., to)| *to == path[1] && of.tries > 1);
             path.splice(..1, back.map(|(from, ..)| *from));
         }
-        Marker { replica: of.name.clone(), path, tries: of.tries, is_overlapping: of.is_running && frame.running() > 1 }
+        let is_overlapping = of.is_running && frame.running() > 1;
+        Marker { replica: of.name.clone(), path, has_looped: false, tries: of.tries, is_overlapping }
     }
 }
 

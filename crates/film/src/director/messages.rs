@@ -89,6 +89,7 @@ impl Director {
     /// Renewals with nothing between them share a frame, which shows the latest.
     fn renew(&mut self, name: &str, message: Message) {
         let change = Change::Replied(RENEW, Answer::Yes);
+        self.now.store.was_renewed = true;
         let is_next_round = self.last().messages.iter().any(|shown| shown.to == message.to);
         if self.last().shows(change, name) && is_next_round {
             self.film.frames.pop();

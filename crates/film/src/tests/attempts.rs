@@ -220,6 +220,7 @@ fn renewals_share_a_frame_until_one_fails() {
     }
     let renew = Verb::Upkeep(domain::event::CommandName::Renew);
     assert_eq!(changes(&log)[before..], [Change::Replied(renew, Answer::Yes), Change::Replied(renew, Answer::No)]);
+    assert!(last(&log).store.was_renewed && !film(&log).frames[before].store.was_renewed);
 }
 
 #[test]

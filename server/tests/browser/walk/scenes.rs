@@ -15,7 +15,7 @@ const PAUSE: &str = "const button = document.querySelector('.dock .pause');
 /// What the last picture of a scene must show, and where.
 const EVIDENCE: [(&str, &str, &str); 14] = [
     ("renew", ".st-store header", "A fixed lease"),
-    ("renew", ".tl-row:last-child .st-machine", "renew"),
+    ("renew", ".tl-row:last-child .st-edge.taken:has(+ .st-state)", "renew"),
     ("next", ".tl-row.picked", "Lock the handler"),
     ("combined", ".tl-row:last-child .tl-lanes", "never paid"),
     ("stores", ".tl-row:nth-child(2) .st-store", "lost its keys"),
