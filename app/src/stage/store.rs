@@ -62,12 +62,14 @@ pub(super) fn card(scene: Scene) -> AnyView {
     };
     let icon = if matches!(endpoint, Endpoint::Redis(_)) { "node" } else { "db" };
     let name = if cast == Cast::Application && stores.is_empty() { "No store" } else { &store_name };
-    // In the other view, each node's wires show its vote.
-    let votes = move || (scene.view.shown.get() == View::Machine).then(|| votes(&scene.frame.read()));
+    // In the other view, each node's wires show its vote, and the code tells the runs apart.
+    let aside = move || {
+        (scene.view.shown.get() == View::Machine).then(|| (votes(&scene.frame.read()), scene.title.get_value()))
+    };
     let past = memo(move || history::line(&scene.scenery.read_value(), &scene.frame.read()));
     view! {
         <div class=class>
-            {header(icon, name, (table_name.map(|name| view! { <code>{name}</code> }), reactive(votes), scene.title.get_value()).into_any())}
+            {header(icon, name, (table_name.map(|name| view! { <code>{name}</code> }), reactive(aside)).into_any())}
             {body}
             {(cast == Cast::Jobs && kind != StoreKind::Catalog).then(|| command::last(scene))}
             {reactive(move || past.get().map(|(name, text)| view! { <p class="st-past" data-icon=name><Icon name />{text}</p> }))}
