@@ -95,7 +95,7 @@ async fn a_puzzle_draws_its_idle_stage_while_it_starts() {
     let one = Learner::open(InputDevice::Mouse, 1366, 657).await;
     one.before_each_page(HOLD).await;
     one.client.goto(&format!("{}/lesson/6?scene=p", lab.url)).await.unwrap();
-    one.reads(".pz:not([data-ready]) .st.of-machine .st-nodes", "Node 5").await;
+    one.reads(".pz:not([data-ready]) .st.of-code .st-nodes", "Node 5").await;
     one.script("window.pass()").await;
     one.reads("[data-ready] [data-step=B]", "acquire").await;
     one.close().await;
