@@ -82,14 +82,16 @@ fn moves_are_named_in_order_however_long_the_learner_thought() {
 
 #[test]
 fn a_bar_ends_close_to_the_move_that_ends_it() {
-    let mut log = under("pg-lease");
+    let crash = json!({ "fault_kind": "kill", "process": { "store": "redis-1" } });
+    let mut log = under("redis-set-nx");
     log.holds(10, "A.1.1", 1);
-    let crash = (log.events.len() as u64 + 1, Some("A".to_owned()), "crash".to_owned());
-    log.strike(20, "kill", "A");
-    let timeline = Reel::from(film(&log)).timeline_with([crash].into_iter());
+    let restart = (log.events.len() as u64 + 1, None, "restart".to_owned());
+    log.fault(20, &crash).heal(30, &crash).store_reports(40, LockState::Free, None);
+    let timeline = Reel::from(film(&log)).timeline_with([restart].into_iter());
     let drawing = Stack::aligned(&[timeline], WIDTH, Alignment::Order).draw(0, None);
-    let distance = places(&drawing, Sign::Crash)[0] - places(&drawing, Sign::Move)[0];
-    assert!((0.0..40.0).contains(&distance), "{distance}");
+    let hold = drawing.shapes.iter().find(|shape| shape.sign == Sign::Hold).unwrap();
+    let before = places(&drawing, Sign::Move)[0] - hold.x.start;
+    assert!(before > (hold.x.end - hold.x.start) / 2.0, "{before} of {:?}", hold.x);
 }
 
 #[test]
