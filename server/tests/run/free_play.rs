@@ -325,7 +325,7 @@ fn last_frame(film: &Film) -> Vec<String> {
     for replica in &frame.replicas {
         let film::Replica { name, path, tick, marker, plans_retry, route, .. } = replica;
         let health = (replica.is_alive(), replica.is_paused());
-        let notes: Vec<_> = replica.notes.iter().filter(|(_, text)| !text.starts_with("token")).collect();
+        let notes: Vec<_> = replica.notes.iter().filter(|(_, text)| !text.starts_with("fencing token")).collect();
         lines.push(format!("{name} {health:?}: tick {tick:?}, {path:?} at {marker:?}, {notes:?}, retry {plans_retry}"));
         lines.push(format!("{name} in the outline: {route:?}"));
     }
