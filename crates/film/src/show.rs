@@ -176,6 +176,10 @@ impl Show {
             let from = |reel: usize| cuts.last().map_or(0, |cut| cut.frames[reel]);
             let frames = films.iter().enumerate().map(|(reel, film)| beat.frame_in(film, from(reel)));
             let Some(frames) = frames.collect::<Option<Vec<_>>>() else { break };
+            let happens = films.iter().zip(&frames).any(|(film, frame)| beat.is_in(&film.frames[*frame]));
+            if beat.moment == Moment::Expired && !happens {
+                continue;
+            }
             if beat.moment == Moment::End || cuts.last().is_none_or(|cut| cut.frames != frames) {
                 cuts.push(Cut { frames, caption: beat.caption.clone(), beat: index });
             }
@@ -249,7 +253,7 @@ impl Beat {
             _ if self.moment == Moment::End => film.is_over.then_some(last),
             // The last frame of a live run may still be completed.
             Some(index) => (index < last || index == 0 || film.is_over).then_some(index),
-            // Time also passes for a lock that does not expire.
+            // Time also passes for a lock that does not expire, beside one that does.
             None if self.moment == Moment::Expired => {
                 let waits = |change| matches!(change, Change::TimeSkips(_) | Change::Replied(Verb::Upkeep(_), _));
                 let later = film.frames.iter().skip(from + 1);

@@ -138,7 +138,9 @@ fn time_passes_for_a_lock_that_does_not_expire_beside_one_that_does() {
     };
     let expired = Beat { moment: Moment::Expired, replica: String::new(), caption: String::new(), code: Vec::new() };
     let paused = Beat { moment: Moment::Paused, replica: "A".to_owned(), ..expired.clone() };
-    let show = Show::together([LockState::Expired, LockState::Held].map(skipping).into(), &[paused, expired]);
+    let beats = [paused, expired];
+    assert_eq!(Show::together(vec![skipping(LockState::Held)], &beats).cuts.len(), 1, "alone, nothing expires");
+    let show = Show::together([LockState::Expired, LockState::Held].map(skipping).into(), &beats);
     assert_eq!([0, 1].map(|reel| show.frame(reel, 1).unwrap().change), [Change::Expired, Change::TimeSkips(600_000)]);
 }
 
