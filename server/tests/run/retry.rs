@@ -100,3 +100,15 @@ async fn only_the_done_mark_stops_a_late_first_try_and_a_crash_can_come_before_i
     let crash = [FIRE, "A leave", "kill = 'A'", "elapse = { ms = 600000 }", "B done"];
     assert_eq!(outcome(&play("done_mark = true", &crash).await), TickOutcome::Twice);
 }
+
+#[tokio::test]
+async fn a_retry_without_gates_begins_while_time_passes() {
+    let setup = "handler = 'stubborn'\nwork_ms = 900000\nstore_timeout_ms = 2000\ngated = false\nlockstep = true";
+    let steps = [
+        "fire = { schedule = 'settle-invoices', to = 'A' }",
+        "pass_time = { ms = 1000 }",
+        "fire = { schedule = 'settle-invoices', to = 'B', again = true }",
+        "pass_time = { ms = 1860000 }",
+    ];
+    assert_eq!(outcome(&play(setup, &steps).await), TickOutcome::Twice);
+}

@@ -147,7 +147,7 @@ impl Driver {
             }
             let flush_deadline = self.context.flush_deadline();
             let tick = self.strategy.next_timer().map(|at| at.max(self.last_tick.plus(1)));
-            let of_attempt = tick.into_iter().chain(self.gates.next_timer()).min();
+            let of_attempt = tick.into_iter().chain(self.gates.next_timer()).chain(self.next_retry()).min();
             let _listed = of_attempt.map(|at| self.context.list_timer(at));
             let timer = of_attempt.into_iter().chain(self.retries.next_timer()).min();
             tokio::select! {

@@ -152,6 +152,12 @@ impl Driver {
         attempt.kind == Try::Needless
     }
 
+    /// When the next retry begins by itself. `pass_time` stops there, as at any other timer.
+    pub(super) fn next_retry(&self) -> Option<At> {
+        let begins = self.setup.gated == Gated::No && self.attempt.is_none() && !self.retries.plans.is_empty();
+        begins.then_some(self.retries.next_try)
+    }
+
     pub(super) fn tick_retries(&mut self, at: At) {
         self.retries.next_look = at.plus(LOOK_EVERY_MS);
         if self.setup.gated == Gated::No && at >= self.retries.next_try {
