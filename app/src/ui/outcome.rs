@@ -46,7 +46,7 @@ impl Chip {
     }
 
     pub fn with_notes(self, class: &'static str, notes: &[String]) -> AnyView {
-        let notes = (!notes.is_empty()).then(|| view! { " " <span class="oc-notes">{notes.join(" · ")}</span> });
+        let notes = (!notes.is_empty()).then(|| view! { " " <span class="oc-notes">{self::notes(notes)}</span> });
         view! { <span class=class>{self.view()} {notes}</span> }.into_any()
     }
 
@@ -64,6 +64,13 @@ impl Chip {
         };
         view! { <span class=format!("oc oc-{class}")><Icon name=self.icon() />{title}</span> }.into_any()
     }
+}
+
+/// Joins the notes below a chip. The reports' "by a former holder" needs a subject here, where it follows other notes.
+pub fn notes(notes: &[String]) -> String {
+    let former = TickNote::ByFormerHolder.title();
+    let whole = |note: &String| if note == former { format!("one payment {former}") } else { note.clone() };
+    notes.iter().map(whole).collect::<Vec<_>>().join(" · ")
 }
 
 /// The chip of a summary, followed by its count and notes.

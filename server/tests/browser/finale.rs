@@ -42,7 +42,7 @@ async fn fix_the_job(learner: Learner) {
     scores(&learner, "at-least", "5 of 6").await;
     next_goal(&learner, "Goal 2 of 3").await;
     learner.press_by("[role=switch][value=retry]").await;
-    learner.reads("#fix-said:focus", "Guess first").await;
+    learner.reads("[value=retry] + #fix-asks:focus", "Guess first").await;
     learner.inspect("finale-guess", true).await;
     learner.key('1').await;
     scores(&learner, "retry", "3 of 6").await;
@@ -66,13 +66,14 @@ async fn fix_the_job(learner: Learner) {
     learner.press_by("[role=switch][value=key]").await;
     for (answer, reply) in [("uuid", "a UUID of its own"), ("current-time", "minutes after A")] {
         learner.press_by(&format!("[value={answer}]")).await;
-        learner.reads(".fix:has([value=key][aria-checked=false]) .fix-review", reply).await;
+        learner.reads(".fix:has([value=key][aria-checked=false]) .fix-asks", reply).await;
     }
     learner.press_by("[value=planned-tick]").await;
     scores(&learner, "key", "6 of 6").await;
     learner.inspect("finale-won", false).await;
     learner.sees(".steps [aria-current] .done").await;
     learner.sees("[value=lock]:enabled").await;
+    learner.sees(".fix-tools [href='/matrix?guard=unique-slot']:not([hidden])").await;
     learner.follow(".fix-tools [href$='on=key']").await;
     scores(&learner, "key", "6 of 6").await;
     learner.reads(".fix-review", "The key alone pays every night once.").await;

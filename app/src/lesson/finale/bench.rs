@@ -10,7 +10,10 @@ use crate::lesson::scenes::view::step_bar::step_bar;
 use crate::stage::controls::press_by_digit;
 use crate::stage::remote::Remote;
 use crate::ui::icons::Icon;
-use crate::ui::{highlight, memo, reactive, with_code};
+use crate::ui::{highlight, memo, outcome, reactive, with_code};
+
+/// The failure matrix, with a bank that checks idempotency keys.
+const MATRIX_WITH_KEY: &str = "/matrix?guard=unique-slot";
 
 type Page = RwSignal<BenchPage>;
 
@@ -48,6 +51,10 @@ fn focus(id: &str) {
     }
 }
 
+fn focus_soon(id: &'static str) {
+    request_animation_frame(move || focus(id));
+}
+
 fn goal(page: Page) -> AnyView {
     let count = page.read_untracked().nights.len();
     let goal = memo(move || page.read().goal.clone());
@@ -75,7 +82,17 @@ fn goal(page: Page) -> AnyView {
 
 fn switches(page: Page) -> AnyView {
     let count = page.read_untracked().switches.len();
-    let all = (0..count).map(|index| switch(memo(move || page.read().switches[index].clone())));
+    let asked = memo(move || page.read().question.clone());
+    Effect::watch(
+        move || asked.get(),
+        |asked, _, _| focus_soon(if asked.is_some() { "fix-asks" } else { "fix-said" }),
+        false,
+    );
+    let all = (0..count).map(|index| {
+        let line = memo(move || page.read().switches[index].clone());
+        let own = move || asked.get().filter(|asked| asked.switch == line.read().name);
+        (switch(line), reactive(move || own().map(|asked| question(page, asked))))
+    });
     view! { <section class="panel fix-switches"><header><h2>"Change the job"</h2></header>{all.collect_view()}</section> }
         .into_any()
 }
@@ -155,7 +172,7 @@ fn night(line: Memo<NightLine>) -> AnyView {
         let text = format!("was {}", line.read().was?.name());
         Some(view! { <span class="fix-was">{text}<Icon name="arrow" small=true /></span> })
     };
-    let notes = move || line.read().status.summary().map(|summary| summary.details().join(" · "));
+    let notes = move || line.read().status.summary().map(|summary| outcome::notes(&summary.details()));
     view! {
         <a href=move || line.read().path.clone() data-night=night.name()>
             <b>{night.title()}</b>
@@ -173,16 +190,12 @@ fn review(page: Page) -> AnyView {
     let hints = memo(move || page.read().hints.join(" "));
     let hint =
         move || (!hints.read().is_empty()).then(|| view! { <p class="fix-hint"><b>"Hint "</b>{hints.get()}</p> });
-    let question = memo(move || page.read().question.clone());
-    Effect::watch(move || question.get(), |_, _, _| focus("fix-said"), false);
-    let headline = move || question.get().map_or_else(|| page.read().headline.clone(), |question| question.text);
-    let reply = move || page.read().reply.clone().map(|reply| view! { <b>{reply}" "</b> });
-    let comment = move || question.read().is_none().then(|| page.read().comment.clone());
+    let reply = move || reply(page).filter(|_| page.read().question.is_none());
     view! {
-        <section class="panel fix-review" class:fix-asks=move || question.read().is_some()>
+        <section class="panel fix-review">
             <div id="fix-said" tabindex="-1" role="status">
-                <h2>{reactive(headline)}</h2>
-                <div>{reactive(move || question.get().map(answers))}<p>{reactive(reply)}{reactive(comment)}</p>{reactive(hint)}</div>
+                <h2>{reactive(move || page.read().headline.clone())}</h2>
+                <div><p>{reactive(reply)}{reactive(move || page.read().comment.clone())}</p>{reactive(hint)}</div>
             </div>
             {tools(page)}
         </section>
@@ -190,11 +203,23 @@ fn review(page: Page) -> AnyView {
     .into_any()
 }
 
-fn answers(question: QuestionLine) -> AnyView {
-    let buttons = (1..).zip(question.answers).map(|(number, (name, label)): (usize, _)| {
+fn reply(page: Page) -> Option<AnyView> {
+    page.read().reply.clone().map(|reply| view! { <b>{reply}" "</b> }.into_any())
+}
+
+/// Stands right below the switch that waits for its answer.
+fn question(page: Page, QuestionLine { text, answers, .. }: QuestionLine) -> AnyView {
+    let buttons = (1..).zip(answers).map(|(number, (name, label)): (usize, _)| {
         view! { <button class="opt" name="answer" value=name><kbd aria-hidden="true">{number}</kbd><b>{label}</b></button> }
     });
-    view! { <div class="opts">{buttons.collect_view()}</div> }.into_any()
+    view! {
+        <div id="fix-asks" class="fix-asks" tabindex="-1" role="group" aria-labelledby="fix-question">
+            <h3 id="fix-question">{text}</h3>
+            <div class="opts">{buttons.collect_view()}</div>
+            <p role="status">{reactive(move || reply(page))}</p>
+        </div>
+    }
+    .into_any()
 }
 
 fn tools(page: Page) -> AnyView {
@@ -215,6 +240,7 @@ fn tools(page: Page) -> AnyView {
                 "Next goal"<Icon name="arrow" />
             </button>
             <a class="btn" href=format!("{PATH}?on=key") hidden=move || !is_fixed(page)>"Try the key alone"</a>
+            <a class="btn" href=MATRIX_WITH_KEY hidden=move || !is_finished()>"All locks with the key"</a>
             <a class="btn" href=IN_EFFECT_PATH hidden=move || !is_finished()>"Before you ship it"</a>
             <a class="btn btn-main" href="/lesson/guide" hidden=move || !is_finished()>"Your own job"<Icon name="arrow" /></a>
         </p>

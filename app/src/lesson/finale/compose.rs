@@ -110,7 +110,11 @@ pub fn bench(bench: Bench, runs: &Runs, before: &Review, steps: Vec<StepProgress
 
 fn question_line(question: Question) -> QuestionLine {
     let answers = question.answers().map(|answer| (answer.name().to_owned(), answer.label().to_owned()));
-    QuestionLine { text: question.text().to_owned(), answers: answers.into() }
+    QuestionLine {
+        switch: question.switch().name().to_owned(),
+        text: question.text().to_owned(),
+        answers: answers.into(),
+    }
 }
 
 fn goal_line(goal: Goal, review: &Review) -> GoalLine {

@@ -36,6 +36,8 @@ pub struct BenchPage {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct QuestionLine {
+    /// The name of the switch that waits for the answer.
+    pub switch: String,
     pub text: String,
     /// The name and the label of each answer.
     pub answers: Vec<(String, String)>,

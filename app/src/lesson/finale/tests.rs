@@ -101,7 +101,9 @@ fn the_key_alone_is_neither_a_win_nor_luck_and_has_no_lease() {
 
 #[test]
 fn the_minutes_are_those_of_the_text() {
-    let lines: BTreeSet<String> = walk().into_iter().chain([running()]).flat_map(lines).collect();
+    let mut lines: BTreeSet<String> = walk().into_iter().chain([running()]).flat_map(lines).collect();
+    // These buttons appear only without scripts, or after a night without a result.
+    lines.retain(|line| !["Update the results", "Run again"].contains(&line.trim()));
     let answers = [Answer::SeveralNights, Answer::PlannedTick];
     let asked = answers.iter().flat_map(|answer| {
         let question = answer.question();

@@ -44,7 +44,7 @@ impl Switch {
     pub fn titles(self) -> (&'static str, &'static str) {
         match self {
             Switch::Lock => ("Lock", "Lock"),
-            Switch::AtLeast => ("Keep it at least", "Keep lock"),
+            Switch::AtLeast => ("Keep the lock longer", "Keep lock"),
             Switch::Retry => ("Retry an unfinished tick", "Retry"),
             Switch::Renew => ("Renew the lease", "Renew"),
             Switch::Key => ("Idempotency key", "Key"),
