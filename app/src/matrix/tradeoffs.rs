@@ -2,7 +2,7 @@
 //! each row into a card, whose cells show their `data-label`. The page has the table with and without Retry, and the
 //! style sheet shows the one that the switch asks for.
 
-use course::lesson::tradeoffs::{CAPTION, INCIDENTS, LOCKS, Lock, NOTES, WITH_RETRY, WITHOUT_RETRY};
+use course::lesson::tradeoffs::{CAPTION, INCIDENTS, LOCKS, Lock, NOBODY_ASKED, NOTES, WITH_RETRY, WITHOUT_RETRY};
 use domain::incident::Incident;
 use domain::outcome::TickOutcome;
 use film::lock_title;
@@ -10,7 +10,7 @@ use leptos::prelude::*;
 
 use super::{CellName, MatrixQuery, Retry};
 use crate::ui::outcome::Chip;
-use crate::ui::{static_html, with_code};
+use crate::ui::static_html;
 
 const COSTS: &str = "What it costs";
 const USED_BY: &str = "Who uses it";
@@ -20,8 +20,8 @@ pub type Outcomes = fn(&str, Incident, Retry) -> Option<TickOutcome>;
 
 pub fn html(outcomes: Outcomes) -> String {
     static_html(|| {
-        let notes = NOTES.map(|note| view! { <p><b>{note.question}</b>" "{with_code(note.answer)}</p> }.into_any());
-        let tables = [Retry::On, Retry::Off].map(|retry| table(outcomes, retry));
+        let notes = NOTES.map(|note| view! { <p><b>{note.question}</b>" "{note.answer}</p> }.into_any());
+        let tables = [Retry::Off, Retry::On].map(|retry| table(outcomes, retry));
         view! { <div class="tradeoffs">{switch()}{tables}<div class="to-notes">{notes}</div></div> }.into_any()
     })
 }
@@ -30,12 +30,12 @@ fn switch() -> AnyView {
     view! {
         <div class="to-switch">
             <label class="btn">
-                <input type="checkbox" role="switch" class="sr" aria-describedby="to-retry" checked />
+                <input type="checkbox" role="switch" class="sr" aria-describedby="to-retry" />
                 <i class="lab-toggle"></i>"Retry"
             </label>
             <p id="to-retry">
-                <b class="to-on">"Retry is on. "{WITH_RETRY}</b>
-                <b class="to-off">"Retry is off. "{WITHOUT_RETRY}</b>
+                <b class="to-on">{WITH_RETRY}</b>
+                <b class="to-off">{WITHOUT_RETRY}</b>
                 {CAPTION}
             </p>
         </div>
@@ -65,25 +65,35 @@ fn row(lock: &Lock, outcomes: Outcomes, retry: Retry) -> AnyView {
         <tr>
             <th scope="row">{lock_title(&lock.strategy.into())}<small>{lock.needs}</small></th>
             <td data-label=COSTS>{lock.costs}</td>
-            {INCIDENTS.map(|incident| cell(lock, incident, retry, outcomes(lock.strategy, incident, retry)))}
+            {INCIDENTS.map(|incident| cell(lock, incident, retry, outcomes))}
             <td data-label=USED_BY>{lock.used_by}</td>
         </tr>
     }
     .into_any()
 }
 
-fn cell(lock: &Lock, incident: Incident, retry: Retry, outcome: Option<TickOutcome>) -> AnyView {
+fn cell(lock: &Lock, incident: Incident, retry: Retry, outcomes: Outcomes) -> AnyView {
     let href =
         MatrixQuery { retry, ..MatrixQuery::default() }.with_cell(CellName::new(lock.strategy, incident.name())).href();
+    let content = match outcomes(lock.strategy, incident, retry) {
+        Some(outcome) => {
+            let caveat = caveat(lock, incident, retry, outcomes).filter(|_| outcome.is_good());
+            view! {
+                <a href=href class=caveat.map(|_| "to-conditional") target="_blank">
+                    {Chip::Tick(outcome).view()}{caveat.map(|text| view! { <small>{text}</small> })}
+                </a>
+            }
+            .into_any()
+        }
+        None => view! { <small>"no lock store"</small> }.into_any(),
+    };
+    view! { <td class="to-outcome" data-label=incident.title()>{content}</td> }.into_any()
+}
+
+/// What a good outcome depends on.
+fn caveat(lock: &Lock, incident: Incident, retry: Retry, outcomes: Outcomes) -> Option<&'static str> {
+    let is_bad_with_retry = outcomes(lock.strategy, incident, Retry::On).is_some_and(|outcome| !outcome.is_good());
     let with_retry = if retry == Retry::On { lock.retry_caveats } else { &[] };
-    let caveat = lock
-        .caveats
-        .iter()
-        .chain(with_retry)
-        .find(|(of, _)| *of == incident)
-        .map(|&(_, text)| view! { <small>{text}</small> });
-    let class = caveat.is_some().then_some("to-conditional");
-    let link = outcome
-        .map(|outcome| view! { <a href=href class=class target="_blank">{Chip::Tick(outcome).view()}{caveat}</a> });
-    view! { <td class="to-outcome" data-label=incident.title()>{link}</td> }.into_any()
+    let own = lock.caveats.iter().chain(with_retry).find(|(of, _)| *of == incident).map(|&(_, text)| text);
+    own.or(is_bad_with_retry.then_some(NOBODY_ASKED))
 }

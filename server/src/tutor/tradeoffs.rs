@@ -38,7 +38,11 @@ mod tests {
         for lock in LOCKS {
             for incident in INCIDENTS {
                 for (retry, query) in [(true, ""), (false, "retry=off&amp;")] {
-                    let expected = incidents::expected(incident, lock.strategy, retry).unwrap().outcome(None);
+                    let Some(expected) = incidents::expected(incident, lock.strategy, retry) else {
+                        assert_eq!(lock.strategy, "none");
+                        continue;
+                    };
+                    let expected = expected.outcome(None);
                     let link = link_to(&format!("{query}cell={}/{}", lock.strategy, incident.name()));
                     assert!(link.contains(expected.title()), "{} {incident:?}: {link}", lock.strategy);
                     assert!(
@@ -63,6 +67,31 @@ mod tests {
     fn no_two_locks_have_the_same_outcomes() {
         let rows = LOCKS.map(|lock| INCIDENTS.map(|incident| outcome(lock.strategy, incident, Retry::On)));
         assert_eq!(BTreeSet::from(rows).len(), LOCKS.len());
+    }
+
+    #[test]
+    fn table_begins_without_retry_and_shows_what_a_lock_wins() {
+        assert!(!html().contains(" checked"));
+        for lock in LOCKS {
+            let is_once = link_to(&format!("retry=off&amp;cell={}/wake-together", lock.strategy)).contains("Paid once");
+            assert_eq!(is_once, lock.strategy != "none");
+        }
+    }
+
+    #[test]
+    fn a_good_cell_says_what_it_is_owed_to() {
+        for (cell, says) in [
+            ("pg-lease/crash-after-paying", Some("nobody retries")),
+            ("redis-set-nx/long-pause", Some("nobody retries")),
+            ("redlock/network-partition", Some("nobody retries")),
+            ("none/crash-before-paying", Some("B runs anyway")),
+            ("redlock/store-fails-over", Some("only 1 of 5 fails")),
+            ("pg-claim/crash-after-paying", None),
+            ("pg-lease/store-restarts", None),
+        ] {
+            let link = link_to(&format!("retry=off&amp;cell={cell}"));
+            assert!(says.map_or(!link.contains("<small>"), |says| link.contains(says)), "{cell}: {link}");
+        }
     }
 
     #[test]

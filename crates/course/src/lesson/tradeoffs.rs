@@ -1,4 +1,4 @@
-//! The texts of the screen that compares the lesson's five locks. Its outcomes come from the failure matrix.
+//! The texts of the screen that compares the lesson's five locks with each other, and with none. Its outcomes come from the failure matrix.
 
 use domain::incident::Incident;
 
@@ -13,29 +13,44 @@ pub struct Lock {
     pub retry_caveats: &'static [(Incident, &'static str)],
 }
 
-/// A question that the table raises. Its answer has code between backticks.
+/// A question that the table raises.
 pub struct Note {
     pub question: &'static str,
     pub answer: &'static str,
 }
 
 /// Together, these tell each lock from every other.
-pub const INCIDENTS: [Incident; 7] = [
+pub const INCIDENTS: [Incident; 8] = [
+    Incident::WakeTogether,
     Incident::LateTimer,
-    Incident::LongPause,
     Incident::CrashBeforePaying,
     Incident::CrashAfterPaying,
+    Incident::LongPause,
     Incident::NetworkPartition,
     Incident::StoreRestarts,
     Incident::StoreFailsOver,
 ];
 
-pub const WITH_RETRY: &str = "B asks again for an unfinished tick. That’s your own retry, which ShedLock lacks.";
-pub const WITHOUT_RETRY: &str = "Nobody asked again after being turned away, as with ShedLock alone.";
-pub const CAPTION: &str = "The bank checks nothing. In a failover, a standby without the latest writes takes over. A dashed \
-    outcome has a condition.";
+pub const WITHOUT_RETRY: &str =
+    "This is the job from step 1 plus a lock. Find the ticks that stay unpaid, and then switch Retry on.";
+pub const WITH_RETRY: &str =
+    "The retry rescues a crash before paying. But it pays twice if A had already paid, or is still alive.";
+pub const CAPTION: &str = "The bank checks nothing. In a failover, the store’s standby takes over without the latest writes, \
+    so it has never heard of A’s lock.";
+/// Stands below an outcome that is good without Retry, and bad with it.
+pub const NOBODY_ASKED: &str = "nobody retries";
 
-pub const LOCKS: [Lock; 5] = [
+const ONE_NODE: &str = "only 1 of 5 fails";
+
+pub const LOCKS: [Lock; 6] = [
+    Lock {
+        strategy: "none",
+        needs: "Nothing",
+        costs: "Every replica runs every tick.",
+        used_by: "Plain @Scheduled",
+        caveats: &[(Incident::CrashBeforePaying, "B runs anyway")],
+        retry_caveats: &[],
+    },
     Lock {
         strategy: "pg-lease",
         needs: "One committed row per job",
@@ -76,18 +91,15 @@ pub const LOCKS: [Lock; 5] = [
         needs: "Five independent Redis nodes",
         costs: "It’s the same wait, and five times the commands.",
         used_by: "Redisson, which has deprecated it.",
-        caveats: &[
-            (Incident::StoreRestarts, "if A had 4 or 5 nodes"),
-            (Incident::StoreFailsOver, "if A had 4 or 5 nodes"),
-        ],
+        caveats: &[(Incident::StoreRestarts, ONE_NODE), (Incident::StoreFailsOver, ONE_NODE)],
         retry_caveats: &[],
     },
 ];
 
 pub const NOTES: [Note; 2] = [
     Note {
-        question: "Database lease or Redis key?",
-        answer: "Only the database lease survives a restart. `appendfsync always` would save the key, but slow every write.",
+        question: "Which one should you take?",
+        answer: "If you have Postgres, start with its lease, which survives a restart. Take the claim if a double is worse than a miss.",
     },
     Note {
         question: "And the row lock?",
